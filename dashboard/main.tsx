@@ -97,18 +97,21 @@ function Verdict(props: {
             <Message text={problem} />
           </li>
         )}
-        {answer?.findings.slice(0, props.isBrief ? 1 : undefined).map(({ message, remedy, severity }) => (
-          <li key={message}>
-            <strong class={severity}>
-              <Message text={message} />.
-            </strong>{' '}
-            {!props.isBrief && (
-              <span class="dim">
-                <Message text={remedy} />
-              </span>
-            )}
-          </li>
-        ))}
+        {answer?.findings
+          .slice(0, props.isBrief ? 1 : undefined)
+          .map(({ found_on: foundOn = [], message, remedy, severity }) => (
+            <li key={`${foundOn[0]} ${message}`}>
+              {foundOn.length > 0 && foundOn[0] !== answer.server_id && `On ${foundOn[0]}: `}
+              <strong class={severity}>
+                <Message text={message} />.
+              </strong>{' '}
+              {!props.isBrief && (
+                <span class="dim">
+                  <Message text={remedy} />
+                </span>
+              )}
+            </li>
+          ))}
       </ul>
     </section>
   )

@@ -1,7 +1,7 @@
 import type { JSX } from 'preact'
 import type { Given } from './api.js'
 import { MeshRing } from './mesh-ring.js'
-import { linksAmong, markOf, notesOn, type Server, toneOf } from './server-state.js'
+import { isStopped, linksAmong, markOf, notesOn, type Server, toneOf } from './server-state.js'
 
 type Overview = Given<'overview'>
 
@@ -72,7 +72,14 @@ function Badge({ leader, server }: { readonly server: Server; readonly leader: s
   )
 }
 
-function summarise({ hubs, servers, tier }: Overview): string {
+function summarise(overview: Overview): string {
+  const stopped = overview.servers.filter(isStopped).map(({ server_id }) => server_id)
+  if (stopped.length === 0) return summariseLinks(overview, 'servers')
+  const servers = overview.servers.filter((server) => !isStopped(server))
+  return `Stopped cleanly: ${some(stopped)}. ${summariseLinks({ ...overview, servers }, 'running servers')}`
+}
+
+function summariseLinks({ hubs, servers, tier }: Overview, subject: string): string {
   const names = (away: boolean) =>
     servers.flatMap((server) => (server.away === away ? [server.server_id] : []))
   const tiers =
@@ -81,13 +88,13 @@ function summarise({ hubs, servers, tier }: Overview): string {
     names(false).length > NAMES_IN_SUMMARY ? `${names(false).length} servers` : some(names(false))
   if (names(true).length > 0) return `Split: ${reached} cannot reach ${some(names(true))}.${tiers}`
   // Between tiers most links are missing by design.
-  if (tier !== 'flat') return `All servers are reached through hubs.${tiers}`
+  if (tier !== 'flat') return `All ${subject} are reached through hubs.${tiers}`
   const cut = linksAmong(servers)
     .filter(({ state }) => state === 'cut')
     .map(({ from, to }) => `${from.server_id} – ${to.server_id}`)
   return cut.length > 0
     ? `No link: ${some(cut)}. Other servers relay their writes.`
-    : 'All servers are linked.'
+    : `All ${subject} are linked.`
 }
 
 function some(names: readonly string[]): string {

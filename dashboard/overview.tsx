@@ -26,6 +26,9 @@ export function OverviewView({
   const { disk_free_bytes: free, items, loop_delay_ms: delay, operations, servers, storages } = overview
   const width = fitsRing(overview) ? undefined : 'wide'
   const pages = usePages()
+  const { sessions = [] } = overview
+  const players = new Map(sessions.map((each) => [each.server_id, each.players]))
+  const failing = sessions.filter((each) => each.failing > 0)
   const troubledFirst = fitsRing(overview)
     ? servers
     : servers.toSorted((left, right) => Number(isTroubled(right)) - Number(isTroubled(left)))
@@ -38,6 +41,7 @@ export function OverviewView({
     }))
   return (
     <>
+      {failing.length > 0 && <FailingSaves sessions={failing} />}
       <section class={width}>
         <h2>Mesh</h2>
         <MeshMap overview={overview} />
@@ -58,6 +62,12 @@ export function OverviewView({
                 <span class={toneOf(server)}>{server.self ? 'this server' : statusOf(server)}</span>
               ),
             ],
+            ['Keeper', ({ keeper }) => keeper && 'yes'],
+            [
+              'Players',
+              ({ server_id }) => players.has(server_id) && count(players.get(server_id)!),
+              'number',
+            ],
             [
               'Lag',
               ({ lag }) => lag && `${count(lag.writes)} writes, ${(lag.ms / 1000).toFixed(1)} s`,
@@ -73,6 +83,7 @@ export function OverviewView({
         />
         <Pager next={listed.next} pages={pages} />
         <p class="dim">
+          {`Players online: ${count(sessions.reduce((sum, each) => sum + each.players, 0))}. `}
           {storages !== null && `${count(items ?? 0)} items in ${count(storages)} storages. `}
           {free !== null && `${(free / 2 ** 30).toFixed(1)} GiB of disk are free. `}
           {`The event loop was recently delayed by up to ${delay} ms.`}
@@ -96,6 +107,29 @@ export function OverviewView({
         <RateChart label="Writes per second" readings={readings(writeTotals(overview))} />
       </section>
     </>
+  )
+}
+
+function FailingSaves({ sessions }: { readonly sessions: NonNullable<Overview['sessions']> }): JSX.Element {
+  return (
+    <section id="failing-saves" class="wide">
+      <h2>Saves that fail</h2>
+      <Table
+        label="Saves that fail"
+        rows={sessions}
+        empty="All saves are stored."
+        columns={[
+          ['Server', ({ server_id }) => <span class="whole">{server_id}</span>],
+          [
+            'Whose',
+            ({ failing, failing_scopes: scopes }) =>
+              scopes.join(', ') +
+              (failing > scopes.length ? ` and ${count(failing - scopes.length)} more` : ''),
+          ],
+          ['Sessions', ({ failing }) => count(failing), 'number'],
+        ]}
+      />
+    </section>
   )
 }
 

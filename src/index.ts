@@ -449,3 +449,4 @@ export {
   UnknownMethodError,
   UsageError,
 } from './node/deprecated.js'
+export type { StopReport } from './node/lifecycle/shut-down.js'

@@ -8,6 +8,7 @@ import type { Ledger } from '../durable/ledger/ledger.js'
 import type { PeerLink } from '../mesh/gossip/core/peer.js'
 import { PeerRequests } from '../mesh/link/peer-requests.js'
 import {
+  type HealthAnswer,
   type Inquiry,
   inquiryFromTuple,
   inquiryToTuple,
@@ -28,8 +29,8 @@ export interface ReportRequestsOptions {
   readonly ledger: () => Ledger | undefined
   /** Hands the ledger what has only been added up so far. */
   readonly writeSums: () => void
-  /** Runs this server's health checks, and gives their findings as JSON. */
-  readonly findings: () => Promise<string>
+  /** Runs this server's health checks. */
+  readonly findings: (isRoutine: boolean) => Promise<HealthAnswer>
   readonly cutLedger: (filter: LedgerFilter) => Promise<LedgerCut>
   readonly linkTo: (server: string) => PeerLink | undefined
 }
@@ -40,7 +41,7 @@ export class ReportRequests {
   /** The servers for which a search runs, at most `MAX_SEARCHES`. Each is removed when its search ends. */
   private readonly searchingFor = new Set<string>()
   /** The health check under way, which answers every question that arrives meanwhile. */
-  private checking: Promise<string> | undefined
+  private checking: Promise<HealthAnswer> | undefined
   private lastId = 0
 
   constructor(private readonly options: ReportRequestsOptions) {
@@ -74,7 +75,7 @@ export class ReportRequests {
     if (!asked) return false
     const { id, inquiry } = asked
     if (inquiry.type === 'ledger' || inquiry.type === 'cut') void this.search(server, id, inquiry)
-    else if (inquiry.type === 'health') void this.checkHealth(server, id)
+    else if (inquiry.type === 'health') void this.checkHealth(server, id, inquiry.isRoutine === true)
     else {
       const reply = { type: 'clock', wallMs: this.options.environment.clock.wallMs() } as const
       this.options.linkTo(server)?.sendControl(encodeMessage(replyToTuple(id, reply)))
@@ -92,14 +93,14 @@ export class ReportRequests {
     this.requests.abandon()
   }
 
-  private async checkHealth(server: string, id: number): Promise<void> {
-    this.checking ??= this.options.findings().finally(() => {
+  private async checkHealth(server: string, id: number, isRoutine: boolean): Promise<void> {
+    this.checking ??= this.options.findings(isRoutine).finally(() => {
       this.checking = undefined
     })
     // If the node stops meanwhile, the asker names it as a server that did not answer.
-    const findings = await this.checking.catch(() => undefined)
-    if (findings === undefined) return
-    const reply = replyToTuple(id, { type: 'health', findings })
+    const answer = await this.checking.catch(() => undefined)
+    if (answer === undefined) return
+    const reply = replyToTuple(id, { type: 'health', ...answer })
     this.options.linkTo(server)?.sendBulk(encodeMessage(reply, MAX_PARTED_BYTES))
   }
 

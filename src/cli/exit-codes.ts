@@ -4,7 +4,7 @@ import { SiloMeshError } from '../base/model/errors.js'
 /** What a shell script can rely on; the numbers are those of sysexits.h. */
 export const ExitCode = {
   ok: 0,
-  /** `demo` has found items lost or duplicated, servers that did not converge, or nothing to judge; `audit` a mismatch; `chaos` a defect. */
+  /** `demo` has found items lost or duplicated, servers that did not converge, or nothing to judge; `audit` a mismatch; `chaos` a defect; `stop` lost saves. */
   failed: 1,
   /** `chaos` can say neither that all is well nor that something is wrong. */
   unknown: 2,
@@ -20,7 +20,7 @@ export const EXIT_CODE_HELP = `
 Exit codes:
   0   done
   1   demo: items were lost or duplicated, the servers did not converge, or too little happened; audit: a mismatch;
-      chaos: something is wrong; doctor: a warning; rollback: items were gone
+      chaos: something is wrong; doctor: a warning; rollback: items were gone; stop: last saves were lost
   2   doctor: a failure; chaos: the run shows too little for a verdict, or the scenario or history cannot be used
   64  usage: a wrong option or argument; nothing was done
   69  no node runs there

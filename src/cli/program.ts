@@ -85,7 +85,7 @@ function withCommands(context: CommandContext, setExitCode: (code: number) => vo
   addInit(program, context)
   addJoin(program, context)
   addInvite(program, context)
-  addStop(program, context)
+  addStop(program, context, setExitCode)
   addHandOver(program, context)
   addConfig(program, context)
   addStatus(program, context)

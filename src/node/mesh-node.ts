@@ -8,6 +8,7 @@ import { requireKnownOptions } from '../base/model/options.js'
 import type { SyncProvider } from '../base/model/sync-provider.js'
 import type { Environment } from '../base/ports/environment.js'
 import { INSPECT, inspected } from '../base/util/inspection.js'
+import { nextTurn } from '../base/util/next-turn.js'
 import type { Anchor } from '../consensus/registry/anchor.js'
 import type { Anchors } from '../consensus/registry/anchors.js'
 import type { ContainerTransfers } from '../consensus/registry/container-transfers.js'
@@ -42,6 +43,7 @@ import { checkOptions, type MeshNodeOptions, type NodeConfig } from './config/co
 import { callable, DeprecatedNodeMethods } from './deprecated.js'
 import { registerCore } from './internals.js'
 import { requireMayLeave } from './lifecycle/leaving.js'
+import type { StopReport } from './lifecycle/shut-down.js'
 import { NodeCore } from './node-core.js'
 import type { NodeEvents } from './node-events.js'
 import { MeshSyncProvider } from './provider/mesh-sync-provider.js'
@@ -300,14 +302,14 @@ export class MeshNode extends DeprecatedNodeMethods implements AsyncDisposable {
    * Stops the node. It first closes the open save sessions, for at most `saveTimeoutMs` (default 10,000); a session
    * that has not saved by then ends as in a crash. It then refuses new writes, makes earlier ones durable, informs its
    * peers, and closes links and files. Pending promises settle, and the node no longer keeps the process alive. The
-   * call is idempotent.
+   * call is idempotent. It resolves even if saves are lost, and its report names them.
    *
    * If another keeper is running, the node hands it its rights, for at most five seconds. `keepRights` skips that, for a
    * shutdown of the whole network. A server without a `dataDir` cannot keep any, and ignores the option.
    *
    * With `depart` the server leaves the mesh for good. It settles its debts and hands over its rights, it stops
    * counting towards majorities, and the others take over its writes. If it is started again, it begins as a new
-   * server.
+   * server. While a stored save may lack moves that were made here, it stops without leaving, and reports that.
    * @throws DepartureRefusedError with `depart`, in which case the node keeps running
    */
   async stop(
@@ -316,7 +318,8 @@ export class MeshNode extends DeprecatedNodeMethods implements AsyncDisposable {
       readonly keepRights?: boolean
       readonly saveTimeoutMs?: number
     } = {},
-  ): Promise<void> {
+    // biome-ignore lint/suspicious/noConfusingVoidType: programs that pass the result on as `Promise<void>` must still compile
+  ): Promise<StopReport & void> {
     requireKnownOptions('stop', options, { depart: true, keepRights: true, saveTimeoutMs: true })
     if (options.depart && options.keepRights)
       throw new InvalidArgumentError('stop: a server that departs cannot keep its rights')
@@ -334,12 +337,22 @@ export class MeshNode extends DeprecatedNodeMethods implements AsyncDisposable {
       // Without sessions nothing is awaited here, so the node refuses writes from this turn on.
       const closing = this.saves.closeForStop(saveTimeoutMs)
       if (closing) await closing
+      let staysBecause: string | undefined
       if (options.depart && !this.#core.stopping) {
         const undoing = this.saves.undoCarried()
         if (undoing) await undoing
-        this.saves.warnOfUnreconciled()
+        staysBecause = this.saves.whyNotLeave()
+        if (staysBecause === undefined) this.saves.warnOfUnreconciled()
       }
-      await this.#core.stop(options)
+      const unfinished = await this.#core.stop({ ...options, staysBecause })
+      const report: StopReport = {
+        unsaved: this.saves.unsaved(),
+        keptRights: this.#core.keepers.hasKeptRights,
+        notLeft: options.depart ? unfinished : undefined,
+      }
+      // A game may end its process as soon as this resolves, and `silo-mesh stop` has to get the bad news before that.
+      if (report.unsaved.length > 0) await nextTurn(this.#core.environment.scheduler)
+      return report as Awaited<ReturnType<MeshNode['stop']>>
     } finally {
       this.#core.storages.end()
       this.#letProcessEnd()

@@ -385,7 +385,7 @@ export class NodeCore implements StorageHost, DurableStateOwner {
       settlements,
       view,
       writeSums: () => this.recorder?.writeSums(),
-      findings: () => answerDoctor(this),
+      findings: (isRoutine) => answerDoctor(this, isRoutine),
       cutLedger: (filter) => cutLedger(this, filter),
     })
   }

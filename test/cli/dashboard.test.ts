@@ -2,6 +2,7 @@ import t from 'tap'
 import type { Given } from '../../src/admin/routes.js'
 import { cutLinks } from '../../src/node/internals.js'
 import { withoutChromium } from '../chaos/chromium.js'
+import { Login, SaveFile } from '../items/saves/player.js'
 import { until } from '../until.js'
 import { DESKTOP, openPage, PHONE } from './browser.js'
 import { servedAlone, servedThree } from './served.js'
@@ -74,11 +75,22 @@ t.test(
     await open('Conflicts')
     await page.getByText('No operation has taken effect twice.').waitFor()
 
+    const player = new Login(b.node, new SaveFile())
+    const session = await b.node.saves.open({ player: MARKUP }, player.callbacks)
+    player.isFailing = true
+    await t.rejects(session.save())
+    await open('Overview')
+    await row('Saves that fail', `player:${MARKUP}`)
+    await page.getByText('Players online: 1.').waitFor()
+    t.match(await page.locator('#verdict').textContent(), /^Warning.*On b: 1 of 1 sessions cannot save/)
+    t.equal(await page.locator('img').count(), 0)
+    player.isFailing = false
+
     await Promise.all([b.node.stop(), c.node.stop()])
     await page.setViewportSize(PHONE)
     await page.emulateMedia({ colorScheme: 'dark' })
     await open('Overview')
-    await page.getByText('Split: a cannot reach b, c.').waitFor()
+    await page.getByText('Stopped cleanly: b, c. All running servers are linked.').waitFor()
     t.match(await page.locator('#verdict').textContent(), /^Failure.*no majority/)
     t.ok(
       Number(await page.evaluate('document.documentElement.scrollWidth - innerWidth')) <= 0,

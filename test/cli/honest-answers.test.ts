@@ -11,7 +11,7 @@ import { readOptions } from '../../src/node/config/option-table.js'
 import { coreOf } from '../../src/node/internals.js'
 import { Rollbacks } from '../../src/node/rollback/rollbacks.js'
 import { TestMesh } from '../../src/testing.js'
-import { twoServers } from '../items/saves/player.js'
+import { Login, SaveFile, twoServers } from '../items/saves/player.js'
 import { udpPorts } from '../udp-ports.js'
 import { silo, temporaryDirectory } from './harness.js'
 
@@ -130,6 +130,28 @@ t.test('stop warns of an unfinished hand-over', async (t) => {
   coreOf(node).keepers.wasCutShort = true
   await serveAdmin(node, { onStop: () => node.stop() })
   t.match(await run('stop', '--json'), { stdout: /"hand_over_unfinished": ?true/, stderr: /may stay locked/ })
+})
+
+t.test('stop warns of rights that it has kept', async (t) => {
+  const { node, run } = await loneServer(t)
+  coreOf(node).keepers.hasKeptRights = true
+  await serveAdmin(node, { onStop: () => node.stop() })
+  const { exitCode, stderr, stdout } = await run('stop', '--json')
+  t.strictSame([exitCode, JSON.parse(stdout)], [0, { server_id: 'a', stopped: true, kept_rights: true }])
+  t.match(stderr, /no keeper could take the rights of a/)
+})
+
+t.test('stop fails, and names the players whose last save is not stored', async (t) => {
+  const { node, run } = await loneServer(t)
+  await new Login(node, new SaveFile()).open()
+  const alex = new Login(node, new SaveFile())
+  await node.saves.open({ player: 'alex' }, alex.callbacks)
+  alex.isFailing = true
+  await serveAdmin(node, { onStop: () => node.stop({ saveTimeoutMs: 1_000 }) })
+  const { exitCode, stderr, stdout } = await run('stop', '--json')
+  t.equal(exitCode, 1)
+  t.strictSame(JSON.parse(stdout).unsaved, { count: 1, scopes: ['player:alex'] })
+  t.match(stderr, /without the last save of player:alex\. /)
 })
 
 t.test('key rotate warns of a secret that is not on disk', async (t) => {

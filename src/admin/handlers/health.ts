@@ -2,6 +2,7 @@ import { ConfigError } from '../../base/model/errors.js'
 import { RefusedError } from '../../base/model/program-errors.js'
 import { pause } from '../../base/util/deadline.js'
 import { callHost } from '../../base/util/host-callback.js'
+import { scopeKey } from '../../durable/checkpoints/scope.js'
 import { isAway } from '../../node/health/absences.js'
 import { advise, RESTORED_SAVES } from '../../node/health/advice.js'
 import type { HealthFacts } from '../../node/health/health-facts.js'
@@ -14,9 +15,12 @@ import { toWire } from '../wire.js'
 
 /** The time between two lines of a hand-over's progress. */
 const PROGRESS_MS = 200
+/** The most lost saves that the answer to a stop names. */
+const MAX_UNSAVED_NAMED = 1_000
 
 export function healthHandlers(served: ServedNode): Handlers<typeof healthRoutes> {
   const { environment, monitor, node } = served
+  const meshWatch = served.access.watchMesh(monitor)
   return {
     health: async ({ fresh }) => {
       if (!fresh) return describeHealth(monitor.facts())
@@ -33,10 +37,16 @@ export function healthHandlers(served: ServedNode): Handlers<typeof healthRoutes
       }
     },
     overview: async () => {
-      const facts = monitor.facts()
+      const { facts, health, sessions } = await meshWatch.look()
       const hubs = served.access.hubsWithEdges(facts)
       return {
-        ...describeHealth(facts),
+        ...describeHealth(facts, health),
+        sessions: [...sessions].map(([serverId, { failing, failingScopes, players }]) => ({
+          server_id: serverId,
+          players,
+          failing,
+          failing_scopes: [...failingScopes],
+        })),
         ...toWire({ ...served.activity(), uptimeMs: facts.status.uptimeMs, hubs }),
         item_scales: [...served.itemScales],
       }
@@ -77,7 +87,14 @@ export function healthHandlers(served: ServedNode): Handlers<typeof healthRoutes
         node.on('stopped', resolve)
       })
       await served.access.stopping()
-      return { hand_over_unfinished: served.access.isHandOverUnfinished() }
+      const unsaved = node.saves.unsaved()
+      return {
+        hand_over_unfinished: served.access.isHandOverUnfinished(),
+        ...(served.access.hasKeptRights() && { kept_rights: true }),
+        ...(unsaved.length > 0 && {
+          unsaved: { count: unsaved.length, scopes: unsaved.slice(0, MAX_UNSAVED_NAMED).map(scopeKey) },
+        }),
+      }
     },
   }
 }
@@ -112,6 +129,7 @@ function describeHealth(
       serverId,
       self,
       away: isAway(server),
+      keeper: server.keeper,
       status,
       version,
       lag,

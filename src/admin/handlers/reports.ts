@@ -45,10 +45,13 @@ export function reportHandlers(node: MeshNode, scheduler: Scheduler): Handlers<t
     },
     leave: async () => {
       const { serverId } = node.identity
-      await node.stop({ depart: true })
-      const unfinished = await adminAccess(node).stopping()
-      if (unfinished)
-        throw new RefusedError(`${serverId} has stopped, but its departure is not complete: ${unfinished}`)
+      // The command has warned of the saves that were stranded before, and a player may never return to close one.
+      node.saves.giveUpUnreconciled(true)
+      const { notLeft } = await node
+        .stop({ depart: true })
+        .finally(() => node.saves.giveUpUnreconciled(false))
+      if (notLeft)
+        throw new RefusedError(`${serverId} has stopped, but its departure is not complete: ${notLeft}`)
       const { length } = node.saves.unreconciled()
       return { server_id: serverId, left: true, ...(length > 0 && { unreconciled_saves: length }) }
     },

@@ -26,6 +26,7 @@ const health = {
       server_id: v.string(),
       self: v.boolean(),
       away: v.boolean(),
+      keeper: v.optional(v.boolean()),
       status: v.string(),
       version: v.string(),
       lag: v.nullable(v.object({ writes: v.number(), ms: v.number() })),
@@ -60,11 +61,22 @@ export const healthRoutes = {
   ),
   overview: call(
     'GET /v1/overview',
-    'Get the health together with running totals of writes and operations',
+    'Get the recent health of all servers, together with running totals of writes and operations',
     {},
     v.object({
       ...health,
       uptime_ms: v.number(),
+      /** The save sessions of each server that reports them. At most ten of the failing ones are named. */
+      sessions: v.optional(
+        v.array(
+          v.object({
+            server_id: v.string(),
+            players: v.number(),
+            failing: v.number(),
+            failing_scopes: v.array(v.string()),
+          }),
+        ),
+      ),
       item_scales: v.array(v.tuple([v.string(), v.number()])),
       /** The live hubs, each with the edges that prefer it. A flat mesh has none. */
       hubs: v.array(v.object({ server_id: v.string(), edges: v.array(v.string()) })),
@@ -100,6 +112,12 @@ export const healthRoutes = {
     'POST /v1/stop-and-wait',
     'Stop this server, and answer with the outcome once its journal is closed',
     { keep_rights: flag },
-    v.object({ hand_over_unfinished: v.boolean() }),
+    v.object({
+      hand_over_unfinished: v.boolean(),
+      /** The server has kept rights because no keeper could take them. */
+      kept_rights: v.optional(v.boolean()),
+      /** The sessions whose last save is not stored, with the first thousand of their scopes, such as `player:steve`. */
+      unsaved: v.optional(v.object({ count: v.number(), scopes: v.array(v.string()) })),
+    }),
   ),
 }

@@ -49,15 +49,22 @@ export interface LedgerDetails {
 /** A question that one message answers. */
 export type Inquiry =
   | { readonly type: 'clock' }
-  | { readonly type: 'health' }
+  /** A routine question is repeated every few seconds, and content with the latest measurements. */
+  | { readonly type: 'health'; readonly isRoutine?: boolean }
   | ({ readonly type: 'ledger' } & LedgerSearch)
   | ({ readonly type: 'cut' } & LedgerFilter)
+
+export interface HealthAnswer {
+  /** What the server's own health checks have found, as JSON. */
+  readonly findings: string
+  /** Its save sessions, as JSON. Earlier versions omit and ignore it. */
+  readonly sessions?: string
+}
 
 export type Reply =
   | ({ readonly type: 'cut' } & LedgerCut)
   | { readonly type: 'clock'; readonly wallMs: number }
-  /** What the server's own health checks have found, as JSON. */
-  | { readonly type: 'health'; readonly findings: string }
+  | ({ readonly type: 'health' } & HealthAnswer)
   | {
       readonly type: 'ledger'
       /** The lines in the format of the ledger's files, or undefined if the server keeps no ledger. */
@@ -68,7 +75,7 @@ export type Reply =
 
 export function inquiryToTuple(id: number, inquiry: Inquiry): WireTuple {
   if (inquiry.type === 'clock') return [MessageType.audit, id, CLOCK]
-  if (inquiry.type === 'health') return [MessageType.audit, id, HEALTH]
+  if (inquiry.type === 'health') return [MessageType.audit, id, HEALTH, ...(inquiry.isRoutine ? [true] : [])]
   const { by = null, item = null, loose = false, sinceMs = 0, storage = null, untilMs } = inquiry
   if (inquiry.type === 'cut')
     return [MessageType.audit, id, CUT, item, storage, by, timeToWire(sinceMs), timeToWire(untilMs), loose]
@@ -80,7 +87,11 @@ export function inquiryToTuple(id: number, inquiry: Inquiry): WireTuple {
 
 /** Undefined for any other audit message. @throws FrameError */
 export function inquiryFromTuple(tuple: WireTuple): { id: number; inquiry: Inquiry } | undefined {
-  if (tuple[2] === HEALTH) return { id: expectUint(tuple[1], 'inquiry.id'), inquiry: { type: 'health' } }
+  if (tuple[2] === HEALTH)
+    return {
+      id: expectUint(tuple[1], 'inquiry.id'),
+      inquiry: { type: 'health', ...(tuple[3] === true && { isRoutine: true }) },
+    }
   if (tuple[2] === CUT) return { id: expectUint(tuple[1], 'inquiry.id'), inquiry: cutInquiryOf(tuple) }
   if (tuple[2] !== CLOCK && tuple[2] !== LEDGER) return undefined
   const id = expectUint(tuple[1], 'inquiry.id')
@@ -116,7 +127,8 @@ function cutInquiryOf(tuple: WireTuple): Inquiry {
 }
 
 export function replyToTuple(id: number, reply: Reply): WireTuple {
-  if (reply.type === 'health') return [MessageType.auditAnswer, id, HEALTH, reply.findings]
+  if (reply.type === 'health')
+    return [MessageType.auditAnswer, id, HEALTH, reply.findings, ...(reply.sessions ? [reply.sessions] : [])]
   if (reply.type === 'cut') return [MessageType.auditAnswer, id, CUT, ...cutToWire(reply)]
   return reply.type === 'clock'
     ? [MessageType.auditAnswer, id, CLOCK, Math.max(0, Math.floor(reply.wallMs))]
@@ -134,7 +146,11 @@ export function replyToTuple(id: number, reply: Reply): WireTuple {
 export function replyFromTuple(tuple: WireTuple): { id: number; reply: Reply } | undefined {
   if (tuple[2] === HEALTH) {
     const findings = expectString(tuple[3], MAX_ANSWER_BYTES, 'reply.findings')
-    return { id: expectUint(tuple[1], 'reply.id'), reply: { type: 'health', findings } }
+    const sessions = tuple.length > 4 && expectString(tuple[4], MAX_ANSWER_BYTES, 'reply.sessions')
+    return {
+      id: expectUint(tuple[1], 'reply.id'),
+      reply: { type: 'health', findings, ...(sessions && { sessions }) },
+    }
   }
   if (tuple[2] === CUT)
     return { id: expectUint(tuple[1], 'reply.id'), reply: { type: 'cut', ...cutFromWire(tuple.slice(3)) } }

@@ -6,6 +6,8 @@ import { OverloadedError } from '../../base/model/errors.js'
 import { pause } from '../../base/util/deadline.js'
 import type { CommandContext } from '../../terminal/context.js'
 import { printJson } from '../../terminal/output.js'
+import { plain } from '../../terminal/visible.js'
+import { ExitCode } from '../exit-codes.js'
 import { addClientOptions, ask, type CommonOptions } from './common.js'
 
 interface StopOptions extends CommonOptions {
@@ -25,17 +27,22 @@ export function addDashboard(program: Command, context: CommandContext): void {
   })
 }
 
-export function addStop(program: Command, context: CommandContext): void {
+export function addStop(
+  program: Command,
+  context: CommandContext,
+  setExitCode: (code: number) => void,
+): void {
   addClientOptions(program.command('stop').description('End a running server cleanly, and wait for it'))
     .option('--keep-rights', 'hand nothing to the keepers, as when all servers stop')
     .addHelpText(
       'after',
-      '\nIt has the effect of SIGTERM: the server stays a member, and hands its rights to the keepers, if any are running.\nCompare `hand-over` and `leave`.',
+      '\nIt has the effect of SIGTERM: the server stays a member, and hands its rights to the keepers, if any are running.\nIt fails, and names the players, if their last saves could not be stored.\nCompare `hand-over` and `leave`.',
     )
-    .action((options: StopOptions) => stop(context, options))
+    .action(async (options: StopOptions) => setExitCode(await stop(context, options)))
 }
 
-async function stop(context: CommandContext, options: StopOptions): Promise<void> {
+/** Returns the exit code. */
+async function stop(context: CommandContext, options: StopOptions): Promise<number> {
   const { clock, scheduler } = context.environment
   const { server_id } = await ask(context, options, 'status', {})
   const endMs = clock.monotonicMs() + STOP_MS
@@ -46,13 +53,37 @@ async function stop(context: CommandContext, options: StopOptions): Promise<void
       throw new OverloadedError(`${server_id} is still stopping after ${STOP_MS} ms: check its log`)
     await pause(scheduler, LOOK_MS)
   }
-  const isUnfinished = outcome?.hand_over_unfinished
-  if (isUnfinished)
+  const { hand_over_unfinished: isUnfinished, kept_rights: hasKeptRights, unsaved } = outcome ?? {}
+  if (hasKeptRights)
+    context.stderr.write(
+      `warning: no keeper could take the rights of ${server_id}, so their items stay locked until it returns\n`,
+    )
+  else if (isUnfinished)
     context.stderr.write(
       `warning: the hand-over ran out of time or lost a keeper, so items may stay locked until ${server_id} returns. Before a long downtime, start it and run \`silo-mesh hand-over\`\n`,
     )
-  if (options.json) printJson(context.stdout, { server_id, stopped: true, ...(isUnfinished && outcome) })
-  else context.stdout.write(`${server_id} has stopped\n`)
+  if (options.json)
+    printJson(context.stdout, {
+      server_id,
+      stopped: true,
+      ...(isUnfinished && { hand_over_unfinished: true }),
+      ...(hasKeptRights && { kept_rights: true }),
+      ...(unsaved && { unsaved }),
+    })
+  else if (!unsaved) context.stdout.write(`${server_id} has stopped\n`)
+  if (unsaved) context.stderr.write(describeLostSaves(server_id, unsaved))
+  return unsaved ? ExitCode.failed : ExitCode.ok
+}
+
+function describeLostSaves(
+  server: string,
+  { count, scopes }: NonNullable<Given<'stop_and_wait'>['unsaved']>,
+): string {
+  const more = count > scopes.length ? ` and ${count - scopes.length} more` : ''
+  return (
+    `silo-mesh: ${server} has stopped without the last save of ${scopes.map(plain).join(', ')}${more}. Repair the store of ` +
+    'the saves, and start the server again with its data directory, so that it can undo their unsaved moves\n'
+  )
 }
 
 /** There is no outcome from a server of an earlier version, or from a game that ends its process before the answer. */
@@ -63,7 +94,13 @@ async function askToStop(
   const input = { keep_rights: options.keepRights }
   try {
     const outcome = await ask(context, options, 'stop_and_wait', input, STOP_MS).catch(unlessUnknown)
-    if (!outcome) await ask(context, options, 'stop', input)
+    if (!outcome)
+      await ask(context, options, 'stop', input).catch((error: unknown) => {
+        // A server from before the keepers refuses the option, and keeps its rights in any case.
+        if (!(options.keepRights && error instanceof ReportedError && error.code === 'INVALID_ARGUMENT'))
+          throw error
+        return ask(context, options, 'stop', {})
+      })
     return outcome
   } catch (error) {
     if (error instanceof ReportedError) throw error

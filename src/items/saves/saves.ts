@@ -3,6 +3,7 @@ import { AbortedError, NotRunningError, OverloadedError, SaveInUseError } from '
 import { eitherSignal } from '../../base/util/abort.js'
 import { pause } from '../../base/util/deadline.js'
 import { type CheckpointScope, scopeKey, scopeKeys, scopeOfKey } from '../../durable/checkpoints/scope.js'
+import { isUndone } from '../../durable/checkpoints/scoped-operation.js'
 import type { SaveMark } from './core/save-mark.js'
 import { HandoverChannel } from './handover-channel.js'
 import { RemoteSessions } from './remote-sessions.js'
@@ -30,6 +31,16 @@ export interface UnreconciledSave {
   readonly isOpen: boolean
 }
 
+/** The sessions of one server, as operators see them. */
+export interface SaveActivity {
+  /** The players with an open session, including those of games in other processes. */
+  readonly players: number
+  /** The number of sessions in this process whose saves fail. */
+  readonly failing: number
+  /** The first few of their scopes. */
+  readonly failingScopes: readonly string[]
+}
+
 /**
  * `node.saves`: keeps the saves of players and worlds consistent with the storages, across crashes and across servers.
  * See docs/guide/saves.md.
@@ -40,6 +51,15 @@ export class Saves {
   readonly #parts: SaveParts
   /** A session stays from `open` until its last write has settled. Beyond `MAX_SESSIONS`, `open` is refused. */
   readonly #sessions = new Map<string, SessionDriver>()
+  /** The sessions that the game has got, and that no other server is known to have taken over. */
+  readonly #played = new WeakSet<SessionDriver>()
+  /**
+   * The scopes whose session has ended without its last save. Each is removed at its next login here, and the oldest
+   * beyond `MAX_SESSIONS`.
+   */
+  readonly #unsaved = new Set<string>()
+  /** The unreconciled scopes that an operator has been warned of. Each `leave` replaces them. */
+  #givenUp: ReadonlySet<string> = new Set()
   readonly #owner: SaveOwner
   readonly #channel: HandoverChannel
   /** Fires when the node begins to stop, and ends the logins that are under way. */
@@ -89,7 +109,7 @@ export class Saves {
   }
 
   /**
-   * Closes every open session. `node.stop()` does so too, but only logs a save that fails.
+   * Closes every open session. `node.stop()` does so too, but resolves with the saves that have failed.
    * @throws the first error of a `SaveSession.close()`, after all of them have settled
    */
   async closeAll(): Promise<void> {
@@ -126,6 +146,46 @@ export class Saves {
       worst: oldestOf(failing) ?? oldestOf(lags),
       outdated: this.#parts.outdated.problem,
     }
+  }
+
+  /** @internal */
+  activity(): SaveActivity {
+    const { log } = this.#parts
+    const sessions = [...this.#sessions.values()]
+    const embedded = sessions.flatMap(({ isOpen, key }) => (isOpen ? [key] : []))
+    const remote = log.unreconciled().filter((key) => log.remoteMark(key)?.stage === 'open')
+    const failing = sessions.filter(({ isOpening, lag }) => !isOpening && lag.problem !== undefined)
+    return {
+      players: [...embedded, ...remote].filter((key) => 'player' in scopeOfKey(key)).length,
+      failing: failing.length,
+      failingScopes: failing.slice(0, MAX_NAMED).map(({ key }) => key),
+    }
+  }
+
+  /** @internal The sessions that have ended without their last save, unless another server has loaded them since. */
+  unsaved(): CheckpointScope[] {
+    const unreconciled = new Set(this.#parts.log.unreconciled())
+    return [...this.#unsaved].filter((key) => unreconciled.has(key)).map(scopeOfKey)
+  }
+
+  /** @internal Lets the server leave in spite of the unreconciled saves that have no session now. */
+  giveUpUnreconciled(isGivenUp: boolean): void {
+    const keys = isGivenUp ? this.#parts.log.unreconciled() : []
+    this.#givenUp = new Set(keys.filter((key) => !this.#sessions.has(key)))
+  }
+
+  /** @internal Only this server can undo a move that no stored save contains, so it must not leave with one. */
+  whyNotLeave(): string | undefined {
+    const { hasDisk, log } = this.#parts
+    if (!hasDisk) return undefined
+    const hasMoves = (key: string) =>
+      log.since(key, { at: 0 }).some((move) => !isUndone(move) && !log.isFinal(move))
+    const keys = log.unreconciled().filter((key) => !this.#givenUp.has(key) && hasMoves(key))
+    if (keys.length === 0) return undefined
+    return (
+      `the stored saves of ${named(keys)} may lack moves that only this server can undo. Keep its data directory, ` +
+      'start it again, let the game open and close those saves, and repeat the departure'
+    )
   }
 
   /** @internal */
@@ -196,7 +256,21 @@ export class Saves {
     const reason = new NotRunningError('the node has stopped')
     this.#stopping.abort(reason)
     this.#stopped.abort(reason)
-    for (const session of [...this.#sessions.values()]) session.end(reason)
+    for (const session of [...this.#sessions.values()]) {
+      if (this.#played.delete(session)) this.#unsaved.add(session.key)
+      session.end(reason)
+    }
+  }
+
+  #ended(session: SessionDriver): void {
+    this.#sessions.delete(session.key)
+    if (!this.#played.delete(session)) return
+    // On a session that has ended, `close` only gives the outcome. A write may still have succeeded after it rejected.
+    session.close().catch(() => {
+      if (session.lag.problem === undefined) return
+      this.#unsaved.add(session.key)
+      if (this.#unsaved.size > MAX_SESSIONS) this.#unsaved.delete(this.#unsaved.values().next().value!)
+    })
   }
 
   #warnOfMemory(): void {
@@ -250,11 +324,14 @@ export class Saves {
       throw new OverloadedError(
         `${MAX_SESSIONS} save sessions are open; close those of players who have left`,
       )
-    const driver = new SessionDriver(this.#parts, this.#channel, key, options, {
+    const driver: SessionDriver = new SessionDriver(this.#parts, this.#channel, key, options, {
       stopped: this.#stopped.signal,
-      ended: () => this.#sessions.delete(key),
+      ended: () => this.#ended(driver),
       overwritten: (mark) => this.#abandon(mark),
-      takenOver: (mark) => this.#owner.noteCarried(mark),
+      takenOver: (mark) => {
+        this.#played.delete(driver)
+        this.#owner.noteCarried(mark)
+      },
     })
     this.#sessions.set(key, driver)
     try {
@@ -268,6 +345,8 @@ export class Saves {
     if (options.signal?.aborted) await driver.close()
     requireNotAborted(options.signal, key)
     driver.inherited.loggedIn()
+    this.#played.add(driver)
+    this.#unsaved.delete(key)
     return new SaveSession(this.#parts, driver)
   }
 

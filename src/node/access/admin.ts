@@ -1,6 +1,7 @@
 import type { StrongOptions } from '../../consensus/group/strong-store.js'
 import type { Ledger } from '../../durable/ledger/ledger.js'
 import { judgeMesh } from '../health/mesh-health.js'
+import { MeshWatch } from '../health/mesh-watch.js'
 import { coreOf } from '../internals.js'
 import type { MeshNode } from '../mesh-node.js'
 import type { NodeCore } from '../node-core.js'
@@ -20,6 +21,8 @@ export interface AdminAccess extends Pick<NodeCore, 'config' | 'environment' | '
   stopping(): Promise<string | undefined> | undefined
   /** Whether the stop ran out of time, or of keepers, while it handed rights over. */
   isHandOverUnfinished(): boolean
+  /** Whether the stop has kept rights because no keeper could take them. */
+  hasKeptRights(): boolean
   /** Decides for a stop that the program which owns the node will make. */
   keepRightsAtStop(keepsRights: boolean): void
   /** Resolves once this server has every strong write that was made before the call. @throws NoQuorumError */
@@ -27,6 +30,7 @@ export interface AdminAccess extends Pick<NodeCore, 'config' | 'environment' | '
   /** Starts the monitor, which also answers the `doctor` of other servers until it is stopped. */
   startMonitor(): Monitor
   judgeMesh(monitor: Monitor): ReturnType<typeof judgeMesh>
+  watchMesh(monitor: Monitor): MeshWatch
   hubsWithEdges(facts: ReturnType<Monitor['facts']>): ReturnType<typeof hubsWithEdges>
 }
 
@@ -43,6 +47,7 @@ export function adminAccess(node: MeshNode): AdminAccess {
     packImport: () => core.durableState.packImport(),
     stopping: () => core.stopping,
     isHandOverUnfinished: () => core.keepers.wasCutShort,
+    hasKeptRights: () => core.keepers.hasKeptRights,
     keepRightsAtStop: (keepsRights) => {
       core.keepsRightsAtStop = keepsRights
     },
@@ -52,6 +57,7 @@ export function adminAccess(node: MeshNode): AdminAccess {
       return core.monitor
     },
     judgeMesh: (monitor) => judgeMesh(core, monitor),
+    watchMesh: (monitor) => new MeshWatch(core, monitor),
     hubsWithEdges: (facts) => hubsWithEdges(core, facts),
   }
 }

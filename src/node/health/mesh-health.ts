@@ -1,5 +1,7 @@
 import * as v from 'valibot'
+import type { HealthAnswer } from '../../audit/core/inquiry-messages.js'
 import { pause } from '../../base/util/deadline.js'
+import type { SaveActivity } from '../../items/saves/saves.js'
 import { isBefore } from '../../version.js'
 import type { NodeCore } from '../node-core.js'
 import { Monitor } from '../status/monitor.js'
@@ -28,27 +30,39 @@ const answerSchema = v.pipe(
   ),
 )
 
+const sessionsSchema = v.pipe(
+  v.string(),
+  v.parseJson(),
+  v.object({ players: v.number(), failing: v.number(), failingScopes: v.array(v.string()) }),
+)
+
 /** A finding with the servers that made it. "This server" in its texts means the first of them. */
 export interface MeshFinding extends Finding {
   readonly foundOn: readonly string[]
 }
 
-interface Report {
+export interface Report {
   readonly serverId: string
   readonly findings: readonly Finding[]
+  /** Undefined from a server of an earlier version. */
+  readonly sessions?: SaveActivity | undefined
 }
 
-/** Answers another server's `doctor` with this server's findings, as JSON. A node that is not served answers too. */
-export async function answerDoctor(core: NodeCore): Promise<string> {
+/** The answer of each server that was asked, or undefined if it gave none. */
+export type Answers = ReadonlyMap<string, Report | undefined>
+
+/** Answers another server's `doctor` with this server's findings. A node that is not served answers too. */
+export async function answerDoctor(core: NodeCore, isRoutine: boolean): Promise<HealthAnswer> {
   const served = core.monitor
   const monitor = served ?? new Monitor(core)
   const surveyed = new AbortController()
   try {
-    await Promise.race([monitor.survey(), pause(core.environment.scheduler, SURVEY_MS, surveyed.signal)])
+    if (!(served && isRoutine))
+      await Promise.race([monitor.survey(), pause(core.environment.scheduler, SURVEY_MS, surveyed.signal)])
     const findings = judge(monitor.facts()).findings.slice(0, MAX_FINDINGS_SENT)
-    return JSON.stringify(findings, (_, value) =>
-      typeof value === 'string' ? value.slice(0, MAX_TEXT_SENT) : value,
-    )
+    const shorten = (_: string, value: unknown) =>
+      typeof value === 'string' ? value.slice(0, MAX_TEXT_SENT) : value
+    return { findings: JSON.stringify(findings, shorten), sessions: JSON.stringify(core.saves.activity()) }
   } finally {
     surveyed.abort()
     if (!served) monitor.stop()
@@ -60,32 +74,41 @@ export async function judgeMesh(
   core: NodeCore,
   monitor: Monitor,
 ): Promise<{ readonly facts: HealthFacts; readonly health: Health<MeshFinding> }> {
-  // The check `members` reports the absent servers, and `versions` those that do not know the question.
-  const asked = monitor
-    .facts()
-    .servers.filter((server) => !server.self && !isAway(server) && !isBefore(server.version, '0.3.0'))
-  const [answers] = await Promise.all([
-    Promise.all(asked.map(({ serverId }) => askServer(core, serverId))),
-    monitor.survey(),
-  ])
+  const [answers] = await Promise.all([askServers(core, monitor.facts(), false), monitor.survey()])
   const facts = monitor.facts()
-  const silent = asked.filter((_, index) => answers[index] === undefined)
-  const own = [...judge(facts).findings, ...silent.map(({ serverId }) => unanswered(serverId))]
-  const reports = [
-    { serverId: core.config.serverId, findings: own },
-    ...answers.flatMap((each) => each ?? []),
-  ]
-  return { facts, health: healthOf(mergeReports(reports)) }
+  return { facts, health: judgeAnswers(facts, answers) }
 }
 
-async function askServer({ auditor }: NodeCore, serverId: string): Promise<Report | undefined> {
+export async function askServers(core: NodeCore, facts: HealthFacts, isRoutine: boolean): Promise<Answers> {
+  // The check `members` reports the absent servers, and `versions` those that do not know the question.
+  const asked = facts.servers.filter(
+    (server) => !server.self && !isAway(server) && !isBefore(server.version, '0.3.0'),
+  )
+  const answers = await Promise.all(asked.map(({ serverId }) => askServer(core, serverId, isRoutine)))
+  return new Map(asked.map(({ serverId }, index) => [serverId, answers[index]]))
+}
+
+/** Gives one verdict over this server's facts and the answers of the others. */
+export function judgeAnswers(facts: HealthFacts, answers: Answers): Health<MeshFinding> {
+  const silent = [...answers].flatMap(([serverId, report]) => (report ? [] : [unanswered(serverId)]))
+  const own = { serverId: facts.status.serverId, findings: [...judge(facts).findings, ...silent] }
+  return healthOf(mergeReports([own, ...[...answers.values()].flatMap((report) => report ?? [])]))
+}
+
+async function askServer(
+  { auditor }: NodeCore,
+  serverId: string,
+  isRoutine: boolean,
+): Promise<Report | undefined> {
   const reply = await auditor.reportRequests.ask(
     serverId,
-    { type: 'health' },
+    { type: 'health', isRoutine },
     { timeoutMs: ANSWER_TIMEOUT_MS },
   )
   const answer = v.safeParse(answerSchema, reply?.findings)
-  return answer.success ? { serverId, findings: answer.output } : undefined
+  if (!answer.success) return undefined
+  const sessions = v.safeParse(sessionsSchema, reply?.sessions)
+  return { serverId, findings: answer.output, sessions: sessions.success ? sessions.output : undefined }
 }
 
 function unanswered(server: string): Finding {

@@ -4,6 +4,7 @@ import type { Coalesced } from '../../base/util/coalesced.js'
 import { pause } from '../../base/util/deadline.js'
 import type { GroupGuard } from '../../consensus/group/group-guard.js'
 import type { StoreMigrator } from '../../consensus/home/store-migrator.js'
+import type { CheckpointScope } from '../../durable/checkpoints/scope.js'
 import type { Keepers } from '../../items/keepers/keepers.js'
 import type { Consistency } from '../../items/levels/consistency.js'
 import type { LedgerRecorder } from '../../items/storage/ledger-recorder.js'
@@ -56,11 +57,24 @@ export interface ShutDownParts extends LeavingParts {
 export interface ShutDownOptions {
   readonly depart?: boolean
   readonly keepRights?: boolean
+  /** Why a departure has become a plain stop. */
+  readonly staysBecause?: string | undefined
+}
+
+/** What `MeshNode.stop()` resolves with. */
+export interface StopReport {
+  /** The players and worlds whose last save is not stored. They lose what has happened since their previous one. */
+  readonly unsaved: readonly CheckpointScope[]
+  /** Whether the server has kept rights because no keeper could take them, which locks their items until it returns. */
+  readonly keptRights: boolean
+  /** With `depart`, why the server has stopped without leaving, and the remedy. Undefined if it has left. */
+  readonly notLeft: string | undefined
 }
 
 /** Stops the parts of a node in order, each before the parts that it depends on. Returns why it has not left the mesh, unless it has. */
 export async function shutDown(core: ShutDownParts, options: ShutDownOptions): Promise<string | undefined> {
-  const { depart = false, keepRights = core.keepsRightsAtStop } = options
+  const { keepRights = core.keepsRightsAtStop, staysBecause } = options
+  const depart = options.depart === true && staysBecause === undefined
   const { consistency, durableState, gossip, groups, links, presence, reachable, retirements } = core
   const { settlements, startupCheck, overlay, transfers, garbageCollector } = core
   // The hand-over to keepers comes first, because players notice it. Packing gets the time that remains.
@@ -90,7 +104,7 @@ export async function shutDown(core: ShutDownParts, options: ShutDownOptions): P
     if (!isLeaving && !keepRights && mayGrant) await core.keepers.handOverAtStop()
   }
   const leavesGroup = depart && durableState.raftDisk.belongsTo !== ''
-  let unfinished: string | undefined
+  let unfinished = staysBecause
   if (leavesGroup) {
     await handOver()
     unfinished = await leaveMesh(core)
@@ -99,7 +113,8 @@ export async function shutDown(core: ShutDownParts, options: ShutDownOptions): P
   if (!leavesGroup) await handOver()
   if (depart && !leavesGroup) unfinished = await awaitHolder(core)
   if (unfinished) core.config.logger.warn({}, `this server stops without having left the mesh: ${unfinished}`)
-  gossip.announceLeave()
+  // The others would list it as 'left', exactly as after a departure, and its directory might then be deleted.
+  if (staysBecause === undefined) gossip.announceLeave()
   // Let writes become durable and replicate before the links close. `close` reports a disk that refuses them.
   await durableState.committer.whenIdle()
   if (core.config.dataDir === undefined) reportUnnumbered(core)
@@ -114,7 +129,7 @@ export async function shutDown(core: ShutDownParts, options: ShutDownOptions): P
   core.readiness.fail(new NotRunningError('the node stopped before it was ready'), true)
   core.emitter.emit('stopped')
   if (failure) throw failure
-  return depart ? unfinished : 'it was already stopping. Start it again, and repeat `silo-mesh leave`'
+  return options.depart ? unfinished : 'it was already stopping. Start it again, and repeat `silo-mesh leave`'
 }
 
 /** A write without a number cannot be sent, and a memory-only server has no next start that could number it. */

@@ -1,7 +1,9 @@
 import t, { type Test } from 'tap'
 import type { HandOverProgress, MeshNode } from '../../../src/index.js'
+import { coreOf } from '../../../src/node/internals.js'
 import { CellKind } from '../../../src/state/model/cell.js'
 import type { TestNodeOptions } from '../../../src/testing.js'
+import type { ProcessDisk } from '../../../src/virtual/disk/process-disk.js'
 import {
   GOLD,
   ORE,
@@ -13,6 +15,7 @@ import {
   vault,
 } from '../../durable/dormant/vaults.js'
 import { virtualMesh } from '../../node/virtual-mesh.js'
+import { warningsOf } from '../saves/carrier.js'
 
 const KEEPER = { keeper: true }
 const vaults = Array.from({ length: VAULTS }, (_, number) => vault(number))
@@ -25,6 +28,11 @@ function rights(node: MeshNode, storage = 'vault', item = ORE): number {
 
 const vaultsOf = (node: MeshNode) => vaults.filter((id) => rights(node, id) > 0).length
 const writesOf = (...nodes: MeshNode[]) => nodes.map((node) => sharedOf(node).ownReplica.known)
+
+function fillDisk(node: MeshNode, isFull = true): void {
+  const { store } = coreOf(node).environment.disk as ProcessDisk
+  store.full = isFull
+}
 
 async function network(t: Test, options: TestNodeOptions = {}) {
   const mesh = virtualMesh(t)
@@ -172,6 +180,78 @@ t.test('an edge hands over to a keeper with which it has no link', async (t) => 
   await mesh.passUntil(match.stop({ depart: true }))
   await mesh.pass(1_000)
   t.equal(rights(keeper), 10)
+})
+
+t.test('a restarted keeper is given rights as soon as it is ready', async (t) => {
+  for (const end of ['a stop', 'a kill during the stop', 'a crash']) {
+    const { mesh, lobby, hub } = await network(t)
+    if (end === 'a stop') await mesh.passUntil(lobby.stop())
+    else {
+      if (end !== 'a crash') await mesh.passUntil(lobby.handOver())
+      mesh.crash('lobby')
+    }
+    hub.storage('vault').deposit(ORE, 10)
+    await mesh.pass(20_000)
+    const again = await mesh.start('lobby', KEEPER)
+    await mesh.passUntil(again.ready)
+    const { keptRights } = await mesh.passUntil(hub.stop())
+    t.strictSame([keptRights, rights(again)], [false, 10], `after ${end}`)
+  }
+})
+
+t.test('a keeper with a full disk is granted nothing on any path', async (t) => {
+  const paths: Record<string, (mine: MeshNode) => Promise<unknown> | undefined> = {
+    idleness: () => undefined,
+    'a hand-over': (mine) => mine.handOver(),
+    'a stop': (mine) => mine.stop(),
+    'a departure': (mine) => mine.stop({ depart: true }),
+  }
+  for (const [path, give] of Object.entries(paths)) {
+    const { mesh, lobby, hub, mine } = await network(t)
+    for (const id of vaults) mine.storage(id).deposit(ORE, 5)
+    // Only on the idle path does the keeper miss the deposits. On the others it owes no acknowledgement.
+    if (path !== 'idleness') await mesh.pass(500)
+    fillDisk(hub)
+    await mesh.passUntil(Promise.resolve(give(mine)))
+    await mesh.pass(15_000)
+    t.equal(vaultsOf(lobby), VAULTS, path)
+    fillDisk(hub, false)
+  }
+})
+
+t.test(
+  'storages fall asleep without a grant to a full keeper, which gets them when it has room',
+  async (t) => {
+    const mesh = sleepyMesh(t)
+    const lobby = await mesh.start('lobby', KEEPER)
+    const mine = await mesh.start('mine')
+    await mesh.pass(10_000)
+    fillDisk(lobby)
+    for (const id of vaults) mine.storage(id).deposit(ORE, 5)
+    await untilAsleep(mesh, mine)
+    t.equal(vaultsOf(mine), VAULTS)
+    fillDisk(lobby, false)
+    await mesh.pass(100_000)
+    t.equal(vaultsOf(lobby), VAULTS)
+  },
+)
+
+t.test('a stop says so if it keeps rights for lack of a keeper', async (t) => {
+  for (const why of ['is off', 'has a full disk', 'is not asked', 'has nothing to get']) {
+    const mesh = virtualMesh(t)
+    const { logger, warnings } = warningsOf()
+    const lobby = await mesh.start('lobby', KEEPER)
+    const mine = await mesh.start('mine', { logger })
+    await mesh.pass(8_000)
+    if (why === 'has a full disk') fillDisk(lobby)
+    else await mesh.passUntil(lobby.stop())
+    if (why !== 'has nothing to get') mine.storage('vault').deposit(ORE, 5)
+    const { keptRights } = await mesh.passUntil(mine.stop({ keepRights: why === 'is not asked' }))
+    const said = warnings.filter((warning) => warning.includes('stops with its rights')).length
+    const isKept = why === 'is off' || why === 'has a full disk'
+    t.strictSame([keptRights, said], [isKept, Number(isKept)], `the keeper ${why}`)
+    fillDisk(lobby, false)
+  }
 })
 
 t.test('a keeper needs a disk, and cannot be an observer', async (t) => {

@@ -39,9 +39,9 @@ export class KeeperWatch {
   constructor(private readonly ports: KeeperWatchPorts) {}
 
   look(nowMs: number): void {
-    this.nowMs = nowMs
     const progress = [...this.ports.keeperProgress()]
-    this.watched = new Map(progress.map(([server, now]) => [server, this.advance(server, now)]))
+    this.watched = new Map(progress.map(([server, now]) => [server, this.advance(server, now, nowMs)]))
+    this.nowMs = nowMs
   }
 
   /** Whether the server was a keeper at the latest look. */
@@ -84,12 +84,13 @@ export class KeeperWatch {
     return this.nowMs - (this.watched.get(server)?.owedSinceMs ?? this.nowMs)
   }
 
-  private advance(server: string, now: KeeperProgress): Watched {
+  private advance(server: string, now: KeeperProgress, nowMs: number): Watched {
     const before = this.watched.get(server)
     if (!before) return { ...now, owedSinceMs: undefined, acknowledgedMs: undefined }
-    const owedSinceMs = before.owedSinceMs ?? (now.written > before.written ? this.nowMs : undefined)
+    const owedSinceMs = before.owedSinceMs ?? (now.written > before.written ? nowMs : undefined)
     // A keeper repeats its old acknowledgements over each new link, which says nothing about its disk.
     const hasAnswered = owedSinceMs !== undefined && now.acknowledged > before.acknowledged
+    // The answer dates from the previous look, because this server may have stalled since.
     return hasAnswered
       ? { ...now, owedSinceMs: undefined, acknowledgedMs: this.nowMs }
       : { ...now, owedSinceMs, acknowledgedMs: before.acknowledgedMs }
