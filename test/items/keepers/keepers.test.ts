@@ -207,7 +207,7 @@ t.test('a keeper with a full disk is granted nothing on any path', async (t) => 
     'a departure': (mine) => mine.stop({ depart: true }),
   }
   for (const [path, give] of Object.entries(paths)) {
-    const { mesh, lobby, hub, mine } = await network(t)
+    const { mesh, lobby, hub, mine } = await network(t, { worlds: ['nether'] })
     for (const id of vaults) mine.storage(id).deposit(ORE, 5)
     // Only on the idle path does the keeper miss the deposits. On the others it owes no acknowledgement.
     if (path !== 'idleness') await mesh.pass(500)

@@ -1,12 +1,14 @@
 import t from 'tap'
 import { carrierOnTwoServers, warningsOf } from './carrier.js'
-import { DIAMOND, inVault, STEVE, twoServers } from './player.js'
+import { DIAMOND, inVault, Login, STEVE, twoServers } from './player.js'
 
 t.test('a stop reports the last saves that are not stored, and no others', async (t) => {
   for (const store of ['works', 'is away', 'is away since the logout', 'is back after the logout']) {
     await using world = await twoServers()
-    const { game, login, mesh } = world
-    const steve = await login(game, { callbackTimeoutMs: 1_000 })
+    const { file, game, mesh } = world
+    const steve = new Login(game, file)
+    const read = () => (steve.isFailing ? Promise.reject(new Error('the store is down')) : file.stored)
+    await mesh.passUntil(steve.open({ read }))
     steve.deposit(10)
     steve.isFailing = store !== 'works'
     if (store.endsWith('logout')) await t.rejects(mesh.passUntil(steve.session.close()))
