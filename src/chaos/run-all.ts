@@ -6,6 +6,7 @@ import type { CommandContext } from '../terminal/context.js'
 import { type Figures, figuresOf } from './core/figures.js'
 import { type History, HistoryError, parseHistory } from './core/history/history.js'
 import { judge, type Verdict } from './core/judge/judge.js'
+import { type PlayerFigures, playerFiguresOf } from './core/player-figures.js'
 import { runScenario, type ScenarioOptions } from './harness/run-scenario.js'
 import { ChaosInputError } from './input-error.js'
 import { printVerdict } from './report/print-verdict.js'
@@ -16,8 +17,8 @@ import type { Scenario } from './script.js'
 
 const MAX_HISTORY_BYTES = 512 * 1024 * 1024
 
-/** The result of one run, as `--json` prints it. */
-export type RunSummary = {
+/** The result of one run, as `--json` prints it. A scenario that could not be played has no figures of players. */
+export type RunSummary = Partial<PlayerFigures> & {
   readonly scenario: string
   readonly verdict: 'pass' | 'fail' | 'unknown'
   /** The numbers of items lost and duplicated, or null if the scenario could not be played. */
@@ -65,7 +66,8 @@ export async function runAll(context: CommandContext, options: RunAllOptions): P
     context.stderr.write(`${scenario.name}: ${scenario.title}\n`)
     try {
       const text = await runScenario(context, scenario, options)
-      const name = `${scenario.name}-${options.backend ? `${options.backend}-` : ''}${seed}.jsonl`
+      const saves = options.saves && `saves-${options.saves}`
+      const name = `${[scenario.name, options.backend, saves, String(seed)].filter(Boolean).join('-')}.jsonl`
       await writeTextFile(disk, { directory: out, name }, text)
       runs.push(await summarize(context, parseHistory(text), `${out}/${name}`))
     } catch (error) {
@@ -120,6 +122,7 @@ async function summarize(context: CommandContext, history: History, path: string
     operations: operations.length,
     acknowledged: operations.filter(({ outcome }) => outcome === 'ok').length,
     faults: faults.length,
+    ...playerFiguresOf(history),
     convergence_ms: rested === undefined || converged === undefined ? null : Math.round(converged - rested),
     findings: checks.flatMap(({ findings }) => findings.map((finding) => finding.text)),
     history: path,

@@ -1,9 +1,15 @@
 /** The interface for chaos scripts. */
 
+/** How long a step lasts, apart from its share of the run. */
+export interface StepOptions {
+  /** The step takes this long even in a short run, for example to outlast a timeout. */
+  readonly atLeastMs?: number
+}
+
 /** A fault that a script can inject. The methods of `Chaos` only describe a fault; `for` or `begin` starts it. */
 export interface Fault {
   /** Injects the fault, lets the clients work for this share of the run, and then ends the fault. */
-  for(share: number): Promise<void>
+  for(share: number, options?: StepOptions): Promise<void>
   /** Injects the fault and returns a function that ends it. The harness ends any fault that outlasts the script. */
   begin(): Promise<() => Promise<void>>
 }
@@ -12,8 +18,17 @@ export interface Fault {
 export interface Chaos {
   /** The names of all servers. */
   readonly servers: readonly string[]
+  /** The names of the keepers, which are the first two servers. */
+  readonly keepers: readonly string[]
   /** Lets the clients work for a share of the run. The shares of a script should add up to 1. */
-  play(share: number): Promise<void>
+  play(share: number, options?: StepOptions): Promise<void>
+  /** Waits until a running server is ready, as an orchestrator does before it restarts the next one. */
+  ready(server: string): Promise<void>
+  /**
+   * Has a player put items into new vaults, and returns a function that has the player take them back. The run fails unless
+   * all of them come back then.
+   */
+  putAway(): Promise<() => Promise<void>>
   /** Returns the Raft leader, waiting for an election if there is none. */
   leader(): Promise<string>
   /** Returns the servers that relay for others in a mesh with tiers, waiting until there are any. */
@@ -85,6 +100,16 @@ export interface Chaos {
   killBackend(): Fault
   /** Suspends the server of `--backend` with SIGSTOP until the fault ends. */
   freezeBackend(): Fault
+  /** Freezes the server right after its players have handed items to their friends. The givers leave, and the friends stay. */
+  stall(server: string): Fault
+  /** Makes the store of saves slow. A save that is on its way to a database still arrives after its server has died. */
+  slowStore(): Fault
+  /** Makes the store of saves silent. The connections that a database had at the beginning never answer again. */
+  silenceStore(): Fault
+  /** Makes the store of saves refuse writes. The connections that a database accepts meanwhile stay read-only. */
+  makeStoreReadOnly(): Fault
+  /** Kills the database of saves with SIGKILL, or makes their folder fail every call. It is back when the fault ends. */
+  killStore(): Fault
 }
 
 /**

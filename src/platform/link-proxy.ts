@@ -4,6 +4,7 @@ import { clearTimeout, setTimeout } from 'node:timers'
 /** Bytes of one connection and direction that wait in the proxy; beyond it the sender has to wait, as with a real network. */
 export const MAX_PROXY_QUEUE_BYTES = 256 * 1024
 const HOST = '127.0.0.1'
+const LISTEN_AGAIN_MS = 100
 
 interface Moving {
   readonly queuedBytes?: number
@@ -38,6 +39,7 @@ export class Lane {
     // Count bytes that are already queued, because a client waiting for their response sends nothing more.
     if (!this.isCut) for (const { queuedBytes = 0 } of this.users) this.heldBytes += queuedBytes
     this.cuts += 1
+    for (const user of [...this.users]) user.move()
     return () => {
       if (isOver) return
       isOver = true
@@ -58,7 +60,13 @@ export class LinkProxy implements Moving {
   private readonly waiting = new Set<Socket>()
   /** The proxied connections, each removed when it closes. */
   private readonly sockets = new Set<Socket>()
+  /** The directions of the connections that have been passed on, each removed when its sink closes. */
+  private readonly pumps = new Set<Pump>()
   private readonly leave: (() => void)[]
+  private readonly port: number
+  private isRefusing = false
+  private isListening = true
+  private isClosed = false
 
   private constructor(
     private readonly server: Server,
@@ -68,7 +76,13 @@ export class LinkProxy implements Moving {
     private readonly targetPort: () => number | undefined,
   ) {
     this.leave = [there.join(this), back.join(this)]
+    this.port = (server.address() as AddressInfo).port
     server.on('connection', (socket) => this.accept(socket))
+    // Another socket may have been given the port while the proxy was refusing.
+    server.on('error', () => {
+      this.isListening = server.listening
+      setTimeout(() => this.move(), LISTEN_AGAIN_MS).unref()
+    })
   }
 
   /** Listens on a free port of this machine. */
@@ -81,7 +95,18 @@ export class LinkProxy implements Moving {
   }
 
   get address(): string {
-    return `ws://${HOST}:${(this.server.address() as AddressInfo).port}`
+    return `ws://${HOST}:${this.port}`
+  }
+
+  /** Makes the kernel refuse new connections, except while a lane is cut: a refusal cannot cross a cut either. */
+  setRefusing(isRefusing: boolean): void {
+    this.isRefusing = isRefusing
+    this.move()
+  }
+
+  /** Drops all further data of the present connections and tells neither end, as a firewall does that has forgotten them. */
+  forget(): void {
+    for (const pump of this.pumps) pump.forget()
   }
 
   /** Ends all connections with a reset, as a firewall does that has lost its table. Returns how many there were. */
@@ -96,6 +121,7 @@ export class LinkProxy implements Moving {
   }
 
   close(): void {
+    this.isClosed = true
     for (const leave of this.leave) leave()
     this.server.close()
     for (const socket of this.sockets) socket.destroy()
@@ -103,9 +129,18 @@ export class LinkProxy implements Moving {
 
   /** Forwards the waiting connections once neither lane is cut, since a connection needs both directions. */
   move(): void {
-    if (this.there.isCut || this.back.isCut) return
+    const isCut = this.there.isCut || this.back.isCut
+    this.setListening(!this.isClosed && (isCut || !this.isRefusing))
+    if (isCut) return
     for (const socket of this.waiting) this.pass(socket)
     this.waiting.clear()
+  }
+
+  private setListening(isListening: boolean): void {
+    if (isListening === this.isListening) return
+    this.isListening = isListening
+    if (isListening) this.server.listen(this.port, HOST)
+    else this.server.close()
   }
 
   private accept(socket: Socket): void {
@@ -130,8 +165,14 @@ export class LinkProxy implements Moving {
     const onward = connect({ port, host: HOST, noDelay: true })
     this.keep(onward)
     onward.once('error', () => socket.destroy())
-    new Pump(socket, onward, this.there)
-    new Pump(onward, socket, this.back)
+    this.pump(socket, onward, this.there)
+    this.pump(onward, socket, this.back)
+  }
+
+  private pump(source: Socket, sink: Socket, lane: Lane): void {
+    const pump = new Pump(source, sink, lane)
+    this.pumps.add(pump)
+    sink.once('close', () => this.pumps.delete(pump))
   }
 
   private keep(socket: Socket): void {
@@ -157,6 +198,7 @@ class Pump implements Moving {
   private readonly queue: Piece[] = []
   queuedBytes = 0
   private lastDueMs = 0
+  private isForgotten = false
   private timer: NodeJS.Timeout | undefined
   private readonly leave: () => void
 
@@ -194,8 +236,13 @@ class Pump implements Moving {
     }
   }
 
+  forget(): void {
+    this.isForgotten = true
+    this.stop()
+  }
+
   private take(data: Uint8Array | undefined): void {
-    if (this.sink.destroyed) return
+    if (this.sink.destroyed || this.isForgotten) return
     const { lane } = this
     const length = data?.length ?? 0
     if (lane.isCut) lane.heldBytes += length

@@ -28,7 +28,7 @@ const ARROWS: Readonly<Record<string, readonly string[]>> = {
   admin: ['base', 'consensus', 'items', 'audit', 'platform', 'node'],
   'game-api': ['base', 'state', 'consensus', 'durable', 'items', 'node'],
   terminal: ['base', 'platform'],
-  chaos: ['base', 'items', 'audit', 'platform', 'node', 'admin', 'terminal'],
+  chaos: ['base', 'items', 'audit', 'platform', 'node', 'game-files', 'admin', 'terminal'],
   cli: ['base', 'durable', 'mesh', 'platform', 'node', 'admin', 'game-api', 'terminal', 'chaos'],
   simulation: [
     'base',
@@ -130,8 +130,8 @@ const PACKAGES: Readonly<Record<string, RegExp>> = {
   // An optional peer dependency: loaded when a server connects.
   ioredis: /^backends\/redis\//,
   kysely: /^backends\/sql\//,
-  pg: /^backends\/sql\/postgres\//,
-  mysql2: /^backends\/sql\/mariadb\//,
+  pg: /^(backends\/sql\/postgres\/|chaos\/players\/database-pools\.ts$)/,
+  mysql2: /^(backends\/sql\/mariadb\/|chaos\/players\/database-pools\.ts$)/,
   'better-sqlite3': /^backends\/sql\/sqlite\//,
   '@nats-io/jetstream': /^backends\/nats\//,
   '@nats-io/transport-node': /^backends\/nats\//,

@@ -156,3 +156,35 @@ t.test('bytes that are under way when a lane is cut count as held', async (t) =>
   there.cut()
   t.equal(there.heldBytes, 3)
 })
+
+t.test('the port of a server that is gone refuses connections, except across a cut', async (t) => {
+  const { dial, open, proxy, there } = await line(t)
+  const outcome = () =>
+    once(dial(), 'connect').then(
+      () => 'accepted',
+      (error: NodeJS.ErrnoException) => error.code,
+    )
+  proxy.setRefusing(true)
+  t.equal(await outcome(), 'ECONNREFUSED')
+  const heal = there.cut()
+  t.equal(await outcome(), 'accepted')
+  await until(() => there.heldConnections === 1)
+  heal()
+  t.equal(await outcome(), 'ECONNREFUSED')
+  proxy.setRefusing(false)
+  await open()
+})
+
+t.test('a forgotten connection stays open and silent, and a new one works', async (t) => {
+  const { open, proxy } = await line(t)
+  const old = await open()
+  const heard: string[] = []
+  old.near.on('data', () => heard.push('data')).on('close', () => heard.push('close'))
+  proxy.forget()
+  old.far.end('lost')
+  await once(old.far.resume(), 'close')
+  const { near, far } = await open()
+  far.write('new')
+  t.equal(await text(near), 'new')
+  t.strictSame(heard, [])
+})

@@ -1,17 +1,10 @@
-import {
-  memorySaves,
-  type PreparedItem,
-  SaveOwnerRetiredError,
-  type SaveSession,
-  SaveUnverifiableError,
-} from '../../../src/index.js'
+import { addItems, type Items } from '../../../src/chaos/core/history/plays.js'
+import { logIn, RECOMMENDED } from '../../../src/chaos/players/log-in.js'
+import { memorySaves, type SaveSession } from '../../../src/index.js'
 import type { Servers } from './servers.js'
 
-const TAKE_OVER_AFTER_MS = 2_000
 /** Long enough for a session to reconcile what a take-over has left for later. */
 const RECONCILE_MS = 10_000
-
-export type Items = Record<string, number>
 
 export interface Count {
   readonly items: number
@@ -36,55 +29,29 @@ export class Game {
 
   register(player: string, kit: Items): void {
     this.kits.set(player, kit)
-    for (const [kind, amount] of Object.entries(kit)) add(this.created, kind, amount)
+    for (const [kind, amount] of Object.entries(kit)) addItems(this.created, kind, amount)
   }
 
   stock(server: string, storage: string, kind: string, amount: number): void {
     this.servers.node(server).storage(storage).deposit(kind, amount)
     this.stocked.add(storage)
-    add(this.created, kind, amount)
+    addItems(this.created, kind, amount)
   }
 
-  async logIn(
-    player: string,
-    server: string,
-    accept?: string,
-  ): Promise<{ items: Items; session: SaveSession }> {
+  async logIn(player: string, server: string): Promise<{ items: Items; session: SaveSession }> {
     const { cutFromStore, hasOptions } = this.servers
-    const items: Items = {}
     const reachStore = () => {
       if (cutFromStore.has(server)) throw new Error('the database is out of reach')
       return this.saves.of(player)
     }
-    const move = ({ text }: PreparedItem, amount: number) => {
-      add(items, text, amount)
-      return Math.abs(amount)
-    }
-    try {
-      const session = await this.servers.node(server).saves.open<Items>(
-        { player },
-        {
-          comparesAndSwaps: true,
-          read: (context) => reachStore().read(context),
-          write: (save, context) => reachStore().write(save, context),
-          ...(hasOptions && { takeOverAfterMs: TAKE_OVER_AFTER_MS }),
-          autosaveMs: 5_000,
-          inventory: {
-            contents: () => Object.entries(items).map(([item, amount]) => ({ item, amount })),
-            insert: move,
-            extract: (item, most) => move(item, -Math.min(most, items[item.text] ?? 0)),
-          },
-          snapshot: () => items,
-          apply: (saved) => Object.assign(items, saved ?? this.kits.get(player)),
-          accept,
-        },
-      )
-      return { items, session }
-    } catch (error) {
-      const canAccept = error instanceof SaveOwnerRetiredError || error instanceof SaveUnverifiableError
-      if (accept !== undefined || !canAccept) throw error
-      return this.logIn(player, server, error.mark)
-    }
+    const { session, state } = await logIn(this.servers.node(server), player, {
+      comparesAndSwaps: true,
+      read: (context) => reachStore().read(context),
+      write: (save, context) => reachStore().write(save, context),
+      kit: this.kits.get(player),
+      tuning: hasOptions ? RECOMMENDED : {},
+    })
+    return { items: state.items, session }
   }
 
   /** Loads every save, empties the storages that were used, reads the others, and compares each kind with the books. */
@@ -102,14 +69,14 @@ export class Game {
 
     const surplus: Items = {}
     let stuck = 0
-    for (const [kind, amount] of Object.entries(this.created)) add(surplus, kind, -amount)
+    for (const [kind, amount] of Object.entries(this.created)) addItems(surplus, kind, -amount)
     for (const { items } of [...players, clerk])
-      for (const [kind, amount] of Object.entries(items)) add(surplus, kind, amount)
+      for (const [kind, amount] of Object.entries(items)) addItems(surplus, kind, amount)
     const debts = players.flatMap(({ session }) => session.debts)
-    for (const { amount, text } of debts) add(surplus, text, Number(amount))
+    for (const { amount, text } of debts) addItems(surplus, text, Number(amount))
     for (const id of new Set([...this.stocked, ...this.visited])) {
       for (const { item, quantity } of node.storage(id).items()) {
-        add(surplus, item, Number(quantity))
+        addItems(surplus, item, Number(quantity))
         if (this.visited.has(id)) stuck += Number(quantity)
       }
     }
@@ -121,10 +88,6 @@ export class Game {
       stuck,
     }
   }
-}
-
-function add(items: Items, kind: string, amount: number): void {
-  items[kind] = (items[kind] ?? 0) + amount
 }
 
 function sumOfPositive(amounts: readonly number[]): number {

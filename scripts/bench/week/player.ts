@@ -1,12 +1,19 @@
 import type { SeededRandom } from '../../../src/base/util/seeded-random.js'
-import { type MeshNode, type SaveSession, SiloMeshError } from '../../../src/index.js'
+import {
+  buy,
+  type Character,
+  characterOf,
+  chooseMove,
+  type Place,
+  SHOP,
+  TILL,
+} from '../../../src/chaos/players/habits.js'
+import { isRefusal } from '../../../src/chaos/players/log-in.js'
+import type { MeshNode, SaveSession } from '../../../src/index.js'
 import type { Game } from './game.js'
 import { OLD_KINDS, OLD_VAULTS, oldVault } from './old-vaults.js'
 import type { Tally } from './tally.js'
 
-export const WARE = 'game:ware'
-const COIN = 'game:coin'
-const GUILDS = 5
 const MEAN_PAUSE_MS = 3_000
 const MEAN_STAY_MS = 30_000
 const RETRY_LOGIN_MS = 2_000
@@ -18,11 +25,6 @@ export interface Stage {
   nowMs: number
   tally: Tally
   isOpen: boolean
-}
-
-interface Place {
-  readonly storage: string
-  readonly kinds: readonly string[]
 }
 
 /** A stay on one server. It is abandoned when that server goes, since the promises of a crashed node never settle. */
@@ -37,9 +39,7 @@ interface Visit {
 
 /** A player who roams over the servers, and uses a vault, a guild's chest and a shop. */
 export class Player {
-  private readonly id: string
-  private readonly vault: Place
-  private readonly guild: Place
+  private readonly character: Character
   private visit: Visit | undefined
   private nextMs = 0
 
@@ -48,11 +48,8 @@ export class Player {
     index: number,
     private readonly random: SeededRandom,
   ) {
-    this.id = `player${index}`
-    this.vault = placeOf(this.id)
-    this.guild = placeOf(`guild${index % GUILDS}`)
-    const stacks = [...this.vault.kinds, ...this.guild.kinds].map((kind) => [kind, 256])
-    stage.game.register(this.id, { [COIN]: 2_000, ...Object.fromEntries(stacks) })
+    this.character = characterOf(`player${index}`, index)
+    stage.game.register(this.character.name, this.character.kit)
   }
 
   async tick(): Promise<void> {
@@ -86,11 +83,11 @@ export class Player {
     // Among old vaults, each visit stands for an owner who returns after a long time.
     const vault = hasOldVaults
       ? { storage: oldVault(this.random.integer(0, OLD_VAULTS - 1)), kinds: OLD_KINDS }
-      : this.vault
+      : this.character.vault
     const untilMs = startMs + MEAN_STAY_MS / 2 + this.random.integer(0, MEAN_STAY_MS)
     const visit: Visit = { server, node, vault, untilMs, isBusy: true }
     this.visit = visit
-    const opened = await game.logIn(this.id, server).catch(refused)
+    const opened = await game.logIn(this.character.name, server).catch(refused)
     if (game.servers.up.get(server) !== node) return
     tally.logins.note(!opened)
     if (hasStore) {
@@ -104,13 +101,12 @@ export class Player {
 
   private async act(visit: Visit, session: SaveSession): Promise<void> {
     const { game, tally } = this.stage
-    if (this.random.chance(1 / 6)) return this.buy(session)
-    const place = this.random.chance(0.6) ? visit.vault : this.guild
-    game.visited.add(place.storage)
-    const storage = session.storage(place.storage)
-    const kind = this.random.pick(place.kinds)
-    const amount = this.random.integer(1, 64)
-    if (this.random.chance(0.5)) {
+    const wish = chooseMove(this.random, { ...this.character, vault: visit.vault })
+    if (wish.kind === 'trade') return this.buy(session)
+    const { amount, item: kind } = wish
+    game.visited.add(wish.storage)
+    const storage = session.storage(wish.storage)
+    if (wish.kind === 'insert') {
       storage.insert(kind, amount)
       return
     }
@@ -126,24 +122,14 @@ export class Player {
 
   private async buy(session: SaveSession): Promise<void> {
     const { game, tally } = this.stage
-    game.visited.add('shop').add('till')
-    const trade = session.storage('shop').trade([
-      { item: COIN, insert: 5, storage: 'till' },
-      { item: WARE, take: 1 },
-    ])
-    const isDone = await trade.then(() => true, refused)
+    game.visited.add(SHOP).add(TILL)
+    const isDone = await buy(session).then(() => true, refused)
     if (!session.signal.aborted) tally.trades.note(!isDone)
   }
 }
 
-/** Each owner has kinds of its own, so that one's loss seldom hides another's gain. */
-function placeOf(owner: string): Place {
-  return { storage: `vault:${owner}`, kinds: [0, 1, 2].map((index) => `game:${owner}_${index}`) }
-}
-
 /** A refusal is a result. A defect of the library or of this benchmark ends the run. */
 export function refused(error: unknown): undefined {
-  if (!(error instanceof SiloMeshError) || ['INVALID_ARGUMENT', 'INVARIANT_VIOLATED'].includes(error.code))
-    throw error
+  if (!isRefusal(error)) throw error
   return undefined
 }

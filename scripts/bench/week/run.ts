@@ -1,8 +1,9 @@
 import { SeededRandom } from '../../../src/base/util/seeded-random.js'
+import { SHOP, SHOP_STOCK, WARE } from '../../../src/chaos/players/habits.js'
 import type { WeekEvent } from './events.js'
 import { type Count, Game } from './game.js'
 import { dormantShare, fillOldVaults } from './old-vaults.js'
-import { Player, refused, type Stage, WARE } from './player.js'
+import { Player, refused, type Stage } from './player.js'
 import { PERMANENT, Servers } from './servers.js'
 import { Tally } from './tally.js'
 
@@ -28,7 +29,7 @@ export async function runEvent(event: WeekEvent, seed: number, hasOptions: boole
   for (const name of permanent) await servers.start(name)
   await mesh.pass(5_000)
   if (hasOldVaults) await fillOldVaults(game)
-  game.stock(permanent[2] ?? 's1', 'shop', WARE, 100_000)
+  game.stock(permanent[2] ?? 's1', SHOP, WARE, SHOP_STOCK)
 
   const stage: Stage = { game, hasOldVaults, nowMs: 0, tally: new Tally(), isOpen: true }
   const over = new AbortController()

@@ -1,6 +1,7 @@
 import type { History } from './history/history.js'
 import { addTo } from './judge/groups.js'
 import { judge } from './judge/judge.js'
+import { playerFiguresOf } from './player-figures.js'
 
 export type Figures = Record<string, string | number | null>
 
@@ -26,6 +27,7 @@ export function figuresOf(history: History): Figures {
     compensated: operations.filter((each) => each.type === 'withdraw' && each.settled === 'compensated')
       .length,
     convergence_ms: rested === undefined || converged === undefined ? null : Math.round(converged - rested),
+    ...playerFiguresOf(history),
   }
   for (const type of ['deposit', 'withdraw', 'lock', 'write-key', 'read-key']) {
     const sorted = spans.get(type)?.sort((left, right) => left - right) ?? []

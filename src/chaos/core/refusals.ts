@@ -1,4 +1,6 @@
 import type { History } from './history/history.js'
+import type { Play } from './history/plays.js'
+import type { Operation } from './history/records.js'
 import { addTo } from './judge/groups.js'
 
 /** The operations that were refused with one error code. */
@@ -20,12 +22,20 @@ const REASONS: Readonly<Record<string, string>> = {
   LOCK_TIMEOUT: 'the lock did not become free in time',
   LOCK_LOST: 'the lease ended while the lock was held',
   DISK_FULL: 'the disk was full',
+  SAVE_OWNER_UNAVAILABLE: "the player's last server had not released the save",
+  SAVE_OVERDUE: 'an earlier move was still unsaved',
+  SAVE_CALLBACK_FAILED: 'the store of saves failed',
+  SAVE_WRITE_STALLED: 'the store of saves did not answer',
+  SCOPE_CLOSED: 'the session had ended',
+  TRADE_REFUSED: 'the shop or the player lacked the items',
 }
 
 /** Groups the refused operations by their error code, the most frequent first. */
-export function refusalsOf({ faults, operations }: History): Refusals[] {
-  const byCode = new Map<string, History['operations'][number][]>()
-  for (const each of operations) if (each.outcome === 'failed') addTo(byCode, each.error ?? 'no code', each)
+export function refusalsOf({ faults, operations, plays }: History): Refusals[] {
+  const byCode = new Map<string, (Operation | Play)[]>()
+  // The game itself calls a gift off, when a friend has just left.
+  const attempts = [...operations, ...plays.filter(({ type }) => type !== 'gift')]
+  for (const each of attempts) if (each.outcome === 'failed') addTo(byCode, each.error ?? 'no code', each)
   return [...byCode]
     .map(([code, refused]) => ({
       code,

@@ -1,12 +1,13 @@
 import type { CommandContext, TextSink } from '../../terminal/context.js'
 import { painter, printTable } from '../../terminal/output.js'
+import { describePlayers, type PlayerFigures } from '../core/player-figures.js'
 import type { DemoResult } from './result.js'
 import { UPDATE } from './update.js'
 
 const MAX_FINDINGS = 10
 
 /** The demo's last line with --json. Fields may be added, but none changes its meaning. */
-export interface DemoJson {
+export interface DemoJson extends PlayerFigures {
   readonly servers: number
   /** The item operations in the servers' own logs, and how many of them were acknowledged as durable. */
   readonly operations: number
@@ -46,8 +47,15 @@ export function isGood(result: DemoResult): boolean {
 }
 
 /** A run in which nothing happened proves nothing. */
-function hasHappened({ servers, counts, leaderChanges, movedItems, structure }: DemoResult): boolean {
-  const hasPlayed = servers.every(({ acknowledged }) => acknowledged > 0)
+function hasHappened({
+  servers,
+  players,
+  counts,
+  leaderChanges,
+  movedItems,
+  structure,
+}: DemoResult): boolean {
+  const hasPlayed = servers.every(({ acknowledged }) => acknowledged > 0) && players.moves > 0
   return (
     hasPlayed && structure.acknowledged > 0 && movedItems.moved > 0 && leaderChanges >= counts.leaderKills
   )
@@ -55,6 +63,7 @@ function hasHappened({ servers, counts, leaderChanges, movedItems, structure }: 
 
 export function toJson({
   servers,
+  players,
   counts,
   converged,
   convergenceMs,
@@ -73,6 +82,7 @@ export function toJson({
     converged,
     lost: tally.lost,
     duplicated: tally.duplicated,
+    ...players,
     kills: counts.kills,
     cuts: counts.cuts,
     backend_kills: counts.backendKills,
@@ -128,6 +138,8 @@ export function printReport(
     'kinds seen',
     'items seen',
   ]
+  for (const line of describePlayers(result.players)) sink.write(`${line}\n`)
+  sink.write('Meanwhile, farms and hoppers filled and emptied storages of their own:\n')
   printTable(sink, head, rows)
   const { happened, didNot, unclear } = tally.unknown
   if (happened + didNot + unclear > 0) {
@@ -171,7 +183,7 @@ export function printReport(
       : `${counted(counts.cuts, 'link')} cut`
   const word = isGood(result) ? paint('PASSED', 'good') : paint('FAILED', 'bad')
   sink.write(
-    `${paint(word, 'strong')}: ${counted(tally.lost, 'item')} lost, ${number(tally.duplicated)} duplicated, by the servers' own logs ` +
+    `${paint(word, 'strong')}: ${counted(tally.lost, 'item')} lost, ${number(tally.duplicated)} duplicated, in all inventories and storages ` +
       `(${disturbance}, ${counted(counts.kills, 'server')} killed, ${seconds} s).\n`,
   )
 }

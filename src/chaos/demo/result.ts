@@ -1,5 +1,6 @@
 /** The figures of the demo. They come from its history and the harness's judge; only the audit comes from the mesh. */
 import type { History } from '../core/history/history.js'
+import { PLAYER_ITEMS } from '../core/history/plays.js'
 import type { FinalRead, Operation } from '../core/history/records.js'
 import { backedWithdrawals } from '../core/judge/backed-withdrawals.js'
 import { bookItems, keyOf } from '../core/judge/books.js'
@@ -8,26 +9,33 @@ import { conservation } from '../core/judge/conservation.js'
 import { convergence } from '../core/judge/convergence.js'
 import { durability } from '../core/judge/durability.js'
 import { finalState } from '../core/judge/final-state.js'
+import { playersItems } from '../core/judge/players/count.js'
+import { giftsAreKept } from '../core/judge/players/gifts.js'
+import { playersReturn } from '../core/judge/players/service.js'
 import { withdrawalsSettle } from '../core/judge/settlements.js'
 import { type Tally, tallyItems } from '../core/judge/tally.js'
+import { type PlayerFigures, playerFiguresOf } from '../core/player-figures.js'
 import { sum } from '../harness/faults/words.js'
 import { type AuditRow, type AuditVerdict, judgeAudits } from './audit-verdict.js'
 import { isChest } from './chests.js'
 import type { DemoCounts } from './scenario.js'
 import { UPDATE } from './update.js'
 
-/** The checks of the harness that apply to what players and builders do. */
+/** The checks of the harness that apply to what players, farms and builders do. */
 const CHECKS: readonly Check[] = [
   convergence,
   conservation,
   durability,
+  playersItems,
+  giftsAreKept,
+  playersReturn,
   backedWithdrawals,
   withdrawalsSettle,
   finalState,
 ]
 const ALL_CHESTS = 'all-chests'
 
-/** The item operations of one server, and what it shows at the end. */
+/** The item operations of one server's farms and builders, and what it shows of their items at the end. */
 export interface ServerFigures {
   readonly id: string
   readonly wasKilled: boolean
@@ -54,6 +62,7 @@ export interface StructureFigures {
 
 export interface DemoResult {
   readonly servers: readonly ServerFigures[]
+  readonly players: PlayerFigures
   readonly counts: DemoCounts
   readonly converged: boolean
   readonly convergenceMs: number
@@ -83,6 +92,7 @@ export function resultOf(logged: History, { counts, audits, seconds }: DemoFacts
   const { rested = 0, converged } = run
   return {
     servers: reads.map((read) => figuresOf(history, read)),
+    players: playerFiguresOf(history),
     counts,
     converged: converged !== undefined,
     convergenceMs: Math.round((converged ?? reads[0]!.at) - rested),
@@ -100,7 +110,7 @@ export function resultOf(logged: History, { counts, audits, seconds }: DemoFacts
   }
 }
 
-/** The players go on using the old name of the renamed item, while the servers must count it under the new one. */
+/** The farms go on using the old name of the renamed item, while the servers must count it under the new one. */
 function withNewNames(history: History): History {
   const operations = history.operations.map((each) =>
     'item' in each && each.item === UPDATE.from ? { ...each, item: UPDATE.to } : each,
@@ -125,7 +135,9 @@ function withChestsPooled(history: History): History {
   return { ...history, operations, reads }
 }
 
-function figuresOf({ operations, faults }: History, { server, quantities }: FinalRead): ServerFigures {
+function figuresOf({ operations, faults }: History, read: FinalRead): ServerFigures {
+  const { server } = read
+  const quantities = read.quantities.filter(([, item]) => !item.startsWith(PLAYER_ITEMS))
   const own = operations.filter((each) => 'item' in each).filter((each) => each.server === server)
   const standing = own.filter(stands)
   const items = (type: Operation['type']) =>

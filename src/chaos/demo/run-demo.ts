@@ -6,6 +6,7 @@ import { MeshChaos } from '../harness/mesh-chaos.js'
 import { onStage } from '../harness/run-scenario.js'
 import { type Cast, PATIENCE_MS, type Stage } from '../harness/stage.js'
 import { ChaosInputError } from '../input-error.js'
+import type { DatabaseType } from '../players/database-pools.js'
 import type { AuditRow } from './audit-verdict.js'
 import { LOOT_DATA_SOURCE } from './loot.js'
 import { type DemoResult, resultOf } from './result.js'
@@ -17,6 +18,7 @@ const CAST: Cast = {
   servers: ['lobby-1', 'lobby-2', 'lobby-3'],
   module: moduleBeside(import.meta.url, './server-process'),
   counted: 'operations acknowledged',
+  hasPlayers: true,
 }
 
 export interface DemoOptions {
@@ -25,6 +27,8 @@ export interface DemoOptions {
   readonly seed: number
   /** One of `PRIVATE_BACKENDS`, which the demo starts for itself. Without it, links connect the servers. */
   readonly backend?: string
+  /** A private database for the players' saves, which are in a folder otherwise. */
+  readonly saves?: DatabaseType
   /** Whether to keep the directory with the data and the witness logs. */
   readonly keep: boolean
   /** Whether one server serves the dashboard. All then keep a ledger, for its history. */
@@ -57,9 +61,9 @@ async function play(stage: Stage, onDashboard: ((url: string) => void) | undefin
   if (url) onDashboard(url)
   const onRestart = async (server: string) => url && server === host && serve(Number(new URL(url).port))
   const counts = await playDemo(new MeshChaos(stage), stage, onRestart)
-  const rested = await progress.step('the players rest', () => rest(stage))
-  return progress.step('all servers compare what they have', async () => {
-    const ending = await converge(stage, rested)
+  const atRest = await progress.step('everybody logs out, and every inventory is counted', () => rest(stage))
+  return progress.step('all servers compare what is in their storages', async () => {
+    const ending = await converge(stage, atRest)
     const audits = await readAudits(stage)
     const history = historyOf(await collectHistory(stage, { name: 'demo', title: 'the demo' }, ending))
     await stage.all((server) => server.stop())

@@ -11,21 +11,26 @@ import type { RunDirectory } from './run-directory.js'
 const START_ATTEMPTS = 5
 const RETRY_MS = 500
 
-/** The private backend of one run. */
+/** The private backend of one run, or its private database of saves. */
 export class ChaosBackend {
   private constructor(
     private readonly environment: Environment,
     private readonly directory: RunDirectory,
-    private readonly settings: BackendSettings,
+    readonly settings: BackendSettings,
     private readonly program: ServerProgram | undefined,
   ) {}
 
-  /** Prepares the backend without starting it. @throws ChaosInputError if its programs are missing */
-  static async make(environment: Environment, directory: RunDirectory, type: string): Promise<ChaosBackend> {
-    const path = `${directory.path}/backend`
+  /** Prepares what that option has asked for, without starting it. @throws ChaosInputError if its programs are missing */
+  static async make(
+    environment: Environment,
+    directory: RunDirectory,
+    option: 'backend' | 'saves',
+    type: string,
+  ): Promise<ChaosBackend> {
+    const path = `${directory.path}/${option}`
     await environment.disk.makeDirectory(path)
     const { program, settings } = await PRIVATE_BACKENDS[type]!(path).catch((cause: Error) => {
-      throw new ChaosInputError(`--backend ${type}: ${cause.message}`, { cause })
+      throw new ChaosInputError(`--${option} ${type}: ${cause.message}`, { cause })
     })
     return new ChaosBackend(environment, directory, settings, program)
   }

@@ -17,12 +17,16 @@ export function moduleBeside(url: string, name: string): string {
 export interface ChaosServerOptions {
   readonly environment: Environment
   readonly module: string
-  readonly params: Omit<StartParams, 'routes' | 'found' | 'isToRepeat'>
-  readonly ways: () => Pick<StartParams, 'routes' | 'backend'>
+  readonly params: Omit<StartParams, 'routes' | 'found' | 'isKeeper' | 'isToRepeat'>
+  readonly ways: () => Pick<StartParams, 'routes' | 'backend' | 'saves' | 'isKeeper'>
   /**
    * Receives the id of each process as soon as it runs, so that the process can be ended even if the harness dies.
    */
   readonly onLaunch: (pid: number) => Promise<void>
+  /** Is called just before a process is killed without warning. */
+  readonly onCrash: () => void
+  /** Is called when the process is gone, and when its successor listens. */
+  readonly onGone: (isGone: boolean) => void
   readonly onUnexpectedEnd: (error: ProcessFailure) => void
 }
 
@@ -31,6 +35,8 @@ export class ChaosServer {
   /** The port at which the server listens, or undefined while it does not. */
   port: number | undefined
   isFrozen = false
+  /** Whether the server takes players. */
+  isPlaying = false
   /** Whether the server's clients are blocked by a full disk. */
   isStalled = false
   /** See `StartParams`. A change takes effect at the next start. */
@@ -72,6 +78,10 @@ export class ChaosServer {
     return this.operationsBefore + this.operationsNow
   }
 
+  get pid(): number | undefined {
+    return this.program.pid
+  }
+
   get isRunning(): boolean {
     return this.program.pid !== undefined
   }
@@ -90,19 +100,26 @@ export class ChaosServer {
       isToRepeat,
     })
     this.port = port
+    this.options.onGone(false)
   }
 
   /** Restarts the server and its workload. */
   async resume({ isToRepeat = true } = {}): Promise<void> {
     await this.start({ isToRepeat })
+    await this.play()
+  }
+
+  async play(): Promise<void> {
     await this.call('play', undefined)
+    this.isPlaying = true
   }
 
   /** Stops the server cleanly, as for an update. */
   async stop(): Promise<void> {
+    this.isPlaying = false
     await this.call('rest', undefined)
     await this.call('stop', undefined)
-    await this.kill()
+    await this.end()
   }
 
   /** Copies the data directory while the process is frozen, which is equivalent to a snapshot of a volume. */
@@ -116,8 +133,15 @@ export class ChaosServer {
   }
 
   /** Sends SIGKILL, and resolves when the process is gone. */
-  async kill(): Promise<void> {
+  kill(): Promise<void> {
+    if (this.isRunning) this.options.onCrash()
+    return this.end()
+  }
+
+  private async end(): Promise<void> {
+    this.isPlaying = false
     await this.program.kill()
+    this.options.onGone(true)
     this.port = undefined
     this.isFrozen = false
     this.operationsBefore += this.operationsNow

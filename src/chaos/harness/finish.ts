@@ -1,4 +1,5 @@
 import { ProcessFailure } from '../../platform/forked-program.js'
+import type { Inventory } from '../core/history/plays.js'
 import type { FinalRead, HistoryLine, RunFacts } from '../core/history/records.js'
 import { areEqual } from '../processes/server-state.js'
 import type { Scenario } from '../script.js'
@@ -9,21 +10,27 @@ import { PATIENCE_MS, type Stage } from './stage.js'
 /** The last events may still be on their way when the states are already equal. */
 const EVENTS_TIMEOUT_MS = 20_000
 
-export interface Ending {
+export interface Rest {
+  /** When the last operation ended. */
   readonly rested: number
+  readonly inventories: readonly Inventory[]
+}
+
+export interface Ending extends Rest {
   /** Absent if the servers did not converge in time. */
   readonly converged?: number
   readonly reads: readonly FinalRead[]
 }
 
-/** Stops the workload on all servers, and returns the time at which its last operation ended. */
-export async function rest(stage: Stage): Promise<number> {
-  await stage.all((server) => server.call('rest', undefined))
-  return stage.now()
+/** Stops the workload on all servers, and reads the inventories. That comes last, since a login may still undo moves. */
+export async function rest(stage: Stage): Promise<Rest> {
+  await Promise.all([stage.players?.rest(), stage.all((server) => server.call('rest', undefined))])
+  const inventories = (await stage.players?.count()) ?? []
+  return { rested: stage.now(), inventories }
 }
 
 /** Waits until the resting servers have converged, and reads the final state of each. */
-export async function converge(stage: Stage, rested: number): Promise<Ending> {
+export async function converge(stage: Stage, atRest: Rest): Promise<Ending> {
   await stage.all((server) => server.call('conclude', undefined))
   let reads: FinalRead[] = []
   const hasConverged = await stage.becomes(PATIENCE_MS, async () => {
@@ -38,7 +45,7 @@ export async function converge(stage: Stage, rested: number): Promise<Ending> {
     const counts = await stage.all((server) => server.call('events', undefined))
     return new Set(counts).size === 1
   })
-  return { rested, ...(hasConverged && { converged }), reads }
+  return { ...atRest, ...(hasConverged && { converged }), reads }
 }
 
 /** Sorts the quantities, because servers hold the same items in different orders. */
@@ -52,7 +59,7 @@ async function read(stage: Stage, server: ChaosServer): Promise<FinalRead> {
 export async function collectHistory(
   stage: Stage,
   { name, title }: Pick<Scenario, 'name' | 'title'>,
-  { reads, ...times }: Ending,
+  { inventories, reads, ...times }: Ending,
 ): Promise<HistoryLine[]> {
   const { backend, seed, seconds } = stage.options
   const facts: RunFacts = {
@@ -63,6 +70,7 @@ export async function collectHistory(
     servers: [...stage.servers.keys()],
     seconds,
     ...(backend && { backend }),
+    ...(stage.players && { players: stage.players.facts }),
     ...times,
   }
   const logs = await Promise.all(
@@ -76,7 +84,9 @@ export async function collectHistory(
   return [
     facts,
     ...stage.faults,
+    ...stage.crashes,
     ...logs.flat().sort((left, right) => timeOf(left) - timeOf(right)),
+    ...inventories,
     ...reads,
   ]
 }

@@ -1,4 +1,4 @@
-import type { Fault } from '../script.js'
+import type { Fault, StepOptions } from '../script.js'
 import type { Stage } from './stage.js'
 
 /** The description and the implementation of a fault. */
@@ -22,9 +22,9 @@ export class LastingFault implements Fault {
     private readonly deed: Deed,
   ) {}
 
-  async for(share: number): Promise<void> {
+  async for(share: number, options?: StepOptions): Promise<void> {
     const end = await this.begin()
-    await this.stage.play(share)
+    await this.stage.play(share, options)
     await end()
   }
 

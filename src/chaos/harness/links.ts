@@ -7,8 +7,10 @@ const MOST_DELAY_MS = 40
 
 /** The name under which the backend appears among the servers. */
 export const BACKEND = 'the backend'
+/** The same for the database of saves. */
+export const DATABASE = 'the database'
 
-/** The network of a run, with one proxy for each route from a server to another server or to the backend. */
+/** The network of a run, with one proxy for each route from a server to another server or to a database. */
 export class Links {
   private readonly lanes = new Map<string, Lane>()
   private readonly proxies: (readonly [from: string, to: string, proxy: LinkProxy])[] = []
@@ -49,6 +51,16 @@ export class Links {
         (some.includes(from) && others.includes(to)) || (some.includes(to) && others.includes(from)),
     )
     return concerned.reduce((sum, [, , proxy]) => sum + proxy.reset(), 0)
+  }
+
+  /** Makes the connections to this end fall silent for good. */
+  forget(name: string): void {
+    for (const [, to, proxy] of this.proxies) if (to === name) proxy.forget()
+  }
+
+  /** While a server's process is gone, its machine refuses connections, which tells the others that it has ended. */
+  setGone(name: string, isGone: boolean): void {
+    for (const [, to, proxy] of this.proxies) if (to === name) proxy.setRefusing(isGone)
   }
 
   close(): void {

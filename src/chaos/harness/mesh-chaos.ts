@@ -1,20 +1,23 @@
 import { SeededRandom } from '../../base/util/seeded-random.js'
-import type { Chaos, Fault } from '../script.js'
+import type { Chaos, Fault, StepOptions } from '../script.js'
 import * as disks from './faults/disks.js'
 import * as network from './faults/network.js'
 import * as processes from './faults/processes.js'
+import { troubleStore } from './faults/store.js'
 import { type Deed, LastingFault } from './lasting-fault.js'
 import type { Stage } from './stage.js'
 
 /** Implements the interface for scripts on the servers of a stage. */
 export class MeshChaos implements Chaos {
   readonly servers: readonly string[]
+  readonly keepers: readonly string[]
   private readonly random: SeededRandom
   private readonly lasting = new Set<() => Promise<void>>()
   private readonly backups = new Map<string, string>()
 
   constructor(private readonly stage: Stage) {
     this.servers = [...stage.servers.keys()]
+    this.keepers = stage.keepers
     this.random = new SeededRandom(stage.options.seed).fork('script')
   }
 
@@ -23,8 +26,16 @@ export class MeshChaos implements Chaos {
     for (const end of [...this.lasting].reverse()) await end()
   }
 
-  play(share: number): Promise<void> {
-    return this.stage.progress.step('the clients work', () => this.stage.play(share))
+  play(share: number, options?: StepOptions): Promise<void> {
+    return this.stage.progress.step('the clients work', () => this.stage.play(share, options))
+  }
+
+  async ready(server: string): Promise<void> {
+    await this.stage.server(server).call('ready', undefined)
+  }
+
+  putAway(): Promise<() => Promise<void>> {
+    return this.stage.requirePlayers().putAway()
   }
 
   async leader(): Promise<string> {
@@ -118,6 +129,26 @@ export class MeshChaos implements Chaos {
 
   freezeBackend(): Fault {
     return this.fault(processes.loseBackend(this.stage, 'frozen'))
+  }
+
+  stall(server: string): Fault {
+    return this.fault(processes.stall(this.stage, server))
+  }
+
+  slowStore(): Fault {
+    return this.fault(troubleStore(this.stage, 'slow'))
+  }
+
+  silenceStore(): Fault {
+    return this.fault(troubleStore(this.stage, 'silent'))
+  }
+
+  makeStoreReadOnly(): Fault {
+    return this.fault(troubleStore(this.stage, 'read-only'))
+  }
+
+  killStore(): Fault {
+    return this.fault(troubleStore(this.stage, 'away'))
   }
 
   loseDisk(server: string): Fault {

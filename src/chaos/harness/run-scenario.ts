@@ -26,6 +26,8 @@ export function runScenario(
     servers: Array.from({ length: options.servers }, (_, index) => `s${index + 1}`),
     module: moduleBeside(import.meta.url, '../servers/server-process'),
     counted: 'operations',
+    // An older package may lack what the players use.
+    hasPlayers: !(scenario.startsPrevious && options.previous),
   }
   return onStage(context, cast, options, async (stage) => {
     const { progress } = stage

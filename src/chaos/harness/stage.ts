@@ -4,15 +4,21 @@ import { onAbort } from '../../base/util/abort.js'
 import { holdsWithin, pause } from '../../base/util/deadline.js'
 import { ProcessFailure } from '../../platform/forked-program.js'
 import { machineMs } from '../../platform/machine-time.js'
+import type { Crash } from '../core/history/plays.js'
 import type { Fault } from '../core/history/records.js'
 import { MIN_OPERATIONS } from '../core/judge/evidence.js'
+import type { DatabaseType } from '../players/database-pools.js'
+import type { StorePlace } from '../players/player-store.js'
 import type { ProgressReport } from '../processes/progress.js'
+import type { StepOptions } from '../script.js'
 import { ChaosBackend } from './chaos-backend.js'
 import { ChaosServer } from './chaos-server.js'
-import { BACKEND, Links } from './links.js'
+import { BACKEND, DATABASE, Links } from './links.js'
+import { PlayerProxy } from './player-proxy.js'
 import type { RunDirectory } from './run-directory.js'
 
 const SECRET_BYTES = 32
+const KEEPERS = 2
 const LOOK_MS = 50
 const DETAIL_MS = 100
 /**
@@ -33,6 +39,8 @@ export interface Cast {
   readonly module: string
   /** What the progress line calls the operations that the workload has completed. */
   readonly counted: string
+  /** Whether players roam over the servers, and some servers are keepers. */
+  readonly hasPlayers: boolean
 }
 
 export interface StageOptions {
@@ -45,6 +53,8 @@ export interface StageOptions {
   readonly seed: number
   /** Type of a backend that the servers share instead of links. */
   readonly backend?: string
+  /** The type of a private database for the players' saves, which are in a folder otherwise. */
+  readonly saves?: DatabaseType
   /** The directory of a built package that speaks the previous protocol version. */
   readonly previous?: string
 }
@@ -53,10 +63,15 @@ export interface StageOptions {
 export class Stage {
   readonly servers: ReadonlyMap<string, ChaosServer>
   readonly faults: Fault[] = []
+  readonly crashes: Crash[] = []
+  readonly keepers: readonly string[]
+  readonly players: PlayerProxy | undefined
   readonly originMs = machineMs()
   readonly clones: ChaosServer[] = []
   readonly network: Links
   backend: ChaosBackend | undefined
+  /** The database of saves. */
+  database: ChaosBackend | undefined
   private readonly secret: string
   private readonly ended = new AbortController()
 
@@ -71,10 +86,20 @@ export class Stage {
     onAbort(interrupted, () => this.end(new AbortedError('the run was interrupted')))
     this.secret = Buffer.from(environment.random.bytes(SECRET_BYTES)).toString('hex')
     this.servers = new Map(cast.servers.map((name) => [name, this.create(name, name)]))
-    this.network = new Links(
-      (name) => (name === BACKEND ? this.backend : this.server(name))?.port,
-      options.seed,
-    )
+    this.network = new Links((name) => this.portOf(name), options.seed)
+    this.keepers = cast.hasPlayers ? cast.servers.slice(0, KEEPERS) : []
+    this.players = cast.hasPlayers ? new PlayerProxy(this) : undefined
+  }
+
+  private portOf(name: string): number | undefined {
+    if (name === BACKEND) return this.backend?.port
+    return name === DATABASE ? this.database?.port : this.server(name).port
+  }
+
+  /** @throws ProcessFailure */
+  requirePlayers(): PlayerProxy {
+    if (!this.players) throw new ProcessFailure('this step needs players, and a run from --previous has none')
+    return this.players
   }
 
   /** Creates a second process for the server, which reaches only `others`. The caller starts it. */
@@ -105,18 +130,29 @@ export class Stage {
         isClone: name !== serverId,
       },
       ways: () => {
-        const routes = this.network.routesOf(name)
+        const { [Links.advertised(DATABASE)]: toDatabase, ...routes } = this.network.routesOf(name)
         return {
           routes,
+          isKeeper: this.keepers.includes(serverId),
+          ...(this.players && name === serverId && { saves: this.savesBy(toDatabase) }),
           ...(this.backend && { backend: this.backend.settingsBy(routes[Links.advertised(BACKEND)]!) }),
         }
       },
       onLaunch: (pid) => directory.add(pid),
+      onCrash: () => this.crashes.push({ type: 'crash', server: name, at: this.now() }),
+      onGone: (isGone) => this.network.setGone(name, isGone),
       onUnexpectedEnd: (error) => this.end(error),
     })
   }
 
-  private end(reason: Error): void {
+  private savesBy(proxy: string | undefined): StorePlace {
+    const { database, directory, options } = this
+    if (!database) return { type: 'folder', at: `${directory.path}/saves` }
+    return { type: options.saves!, at: String(database.settingsBy(proxy!).url) }
+  }
+
+  /** Makes every step of the run fail for this reason. */
+  end(reason: Error): void {
     if (!this.ended.signal.aborted) this.ended.abort(reason)
   }
 
@@ -150,10 +186,13 @@ export class Stage {
   /** Starts all servers, and their clients once all are linked. */
   async open(): Promise<void> {
     const names = [...this.servers.keys()]
-    const { backend } = this.options
-    if (backend) this.backend = await ChaosBackend.make(this.environment, this.directory, backend)
+    const { directory, environment } = this
+    const { backend, saves } = this.options
+    if (backend) this.backend = await ChaosBackend.make(environment, directory, 'backend', backend)
+    if (saves) this.database = await ChaosBackend.make(environment, directory, 'saves', saves)
     await this.backend?.start()
-    await this.network.open(names, backend ? [BACKEND] : names)
+    await this.database?.start()
+    await this.network.open(names, [...(backend ? [BACKEND] : names), ...(saves ? [DATABASE] : [])])
     const [first, ...others] = [...this.servers.values()]
     await this.orEnd(first!.start({ found: true }))
     await this.orEnd(Promise.all(others.map((server) => server.start())))
@@ -169,7 +208,8 @@ export class Stage {
       )
     })
     await this.orEnd(first!.call('setUp', undefined))
-    await this.all((server) => server.call('play', undefined))
+    await this.all((server) => server.play())
+    this.players?.play()
   }
 
   /** @throws ProcessFailure when it has not become true in time */
@@ -186,7 +226,7 @@ export class Stage {
    * Lets the workload run for a share of the run. On a busy machine this takes longer, until every working server
    * has made the operations that a verdict needs.
    */
-  async play(share: number): Promise<void> {
+  async play(share: number, { atLeastMs = 0 }: StepOptions = {}): Promise<void> {
     const startMs = machineMs()
     const needed = Math.min(1, share / WHOLE_STEP) * OPERATIONS_A_STEP
     const goals = this.awake.map((server) => ({ server, goal: server.operations + needed }))
@@ -194,7 +234,7 @@ export class Stage {
       goals.every(
         ({ server, goal }) => server.operations >= goal || server.isStalled || !this.awake.includes(server),
       )
-    const untilMs = startMs + share * this.options.seconds * 1000
+    const untilMs = startMs + Math.max(atLeastMs, share * this.options.seconds * 1000)
     while (machineMs() < untilMs || !(isEnough() || machineMs() > untilMs + PATIENCE_MS)) {
       await this.pause(DETAIL_MS)
       this.progress.detail(`${this.operations.toLocaleString('en')} ${this.cast.counted}`)
@@ -203,7 +243,9 @@ export class Stage {
 
   /** Kills all remaining processes. */
   async tearDown(): Promise<void> {
-    await Promise.all([...this.servers.values(), ...this.clones, this.backend].map((each) => each?.kill()))
+    this.end(new AbortedError('the run is over'))
+    const all = [...this.servers.values(), ...this.clones, this.backend, this.database]
+    await Promise.all(all.map((each) => each?.kill()))
     this.network.close()
   }
 

@@ -4,6 +4,7 @@ import type { History } from '../core/history/history.js'
 import type { CheckVerdict } from '../core/judge/check.js'
 import type { Verdict } from '../core/judge/judge.js'
 import { describeTally } from '../core/judge/tally.js'
+import { describePlayers, playerFiguresOf } from '../core/player-figures.js'
 import { refusalsOf } from '../core/refusals.js'
 
 const MAX_FINDINGS = 5
@@ -24,6 +25,7 @@ export function printVerdict(
 ): void {
   const paint = painter(stderr, variables)
   stderr.write(`  ${paint(describeTally(tally), tally.lost + tally.duplicated > 0 ? 'bad' : 'strong')}\n`)
+  for (const line of describePlayers(playerFiguresOf(history))) stderr.write(`  ${line}\n`)
   const width = Math.max(...checks.map((check) => WORDS[check.verdict].length))
   for (const { name, verdict, checked, findings } of checks) {
     stderr.write(`  ${paint(WORDS[verdict].padEnd(width), TONES[verdict])}  ${name} (${number(checked)})\n`)

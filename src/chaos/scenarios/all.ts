@@ -4,22 +4,29 @@ import { clone } from './clone.js'
 import { damagedJournal } from './damaged-journal.js'
 import { flappingLink } from './flapping-link.js'
 import { frozenLeader } from './frozen-leader.js'
+import { fullKeeper } from './full-keeper.js'
 import { halves } from './halves.js'
 import { hubKills } from './hub-kills.js'
 import { leaderKills } from './leader-kills.js'
 import { lostBackend } from './lost-backend.js'
 import { lostDisk } from './lost-disk.js'
+import { lostStore } from './lost-store.js'
 import { minority } from './minority.js'
 import { oneWay } from './one-way.js'
 import { packetLoss } from './packet-loss.js'
 import { powerOff } from './power-off.js'
+import { promptRestart } from './prompt-restart.js'
 import { random } from './random.js'
+import { readOnlyStore } from './read-only-store.js'
 import { restoredBackup } from './restored-backup.js'
 import { retiredInSplit } from './retired-in-split.js'
 import { rollingRestart } from './rolling-restart.js'
 import { rollingUpgrade } from './rolling-upgrade.js'
+import { silentStore } from './silent-store.js'
 import { slowDisks } from './slow-disks.js'
+import { slowStore } from './slow-store.js'
 import { slowTicks } from './slow-ticks.js'
+import { stalledGame } from './stalled-game.js'
 
 /** The built-in scenarios. To add one, add a file to this folder and a row here. */
 export const SCENARIOS: readonly Scenario[] = [
@@ -43,5 +50,12 @@ export const SCENARIOS: readonly Scenario[] = [
   damagedJournal,
   slowTicks,
   lostBackend,
+  stalledGame,
+  promptRestart,
+  fullKeeper,
+  slowStore,
+  silentStore,
+  readOnlyStore,
+  lostStore,
   random,
 ]

@@ -1,5 +1,9 @@
 import type { BackendSettings } from '../../node/config/backend-settings.js'
+import type { Inventory } from '../core/history/plays.js'
 import type { FinalRead } from '../core/history/records.js'
+import type { Character } from '../players/habits.js'
+import type { Errand } from '../players/hosted-players.js'
+import type { StoreCondition, StorePlace } from '../players/player-store.js'
 import type { ServerState } from '../processes/server-state.js'
 import type { DiskCondition } from './faulty-disk.js'
 
@@ -28,6 +32,9 @@ export interface StartParams {
   readonly previous?: string | undefined
   /** Whether tiers begin at three servers, with at most three voters, so that a small mesh has edges. */
   readonly hasTiers?: boolean
+  /** Where the players' saves are. Without it, the server has no players. */
+  readonly saves?: StorePlace
+  readonly isKeeper: boolean
   readonly isClone?: boolean
   readonly ledger?: boolean
   readonly seed: number
@@ -57,6 +64,8 @@ export type Methods = {
   readonly rest: { params: undefined; result: unknown }
   /** Finishes what faults have left open, once all servers rest. */
   readonly conclude: { params: undefined; result: unknown }
+  /** Resolves when the node is ready. */
+  readonly ready: { params: undefined; result: unknown }
   readonly state: { params: undefined; result: ServerState }
   /** Counts the distinct events that the server's subscriber has received, across restarts. */
   readonly events: { params: undefined; result: number }
@@ -74,4 +83,13 @@ export type Methods = {
   readonly retire: { params: string; result: boolean }
   readonly takeOver: { params: undefined; result: boolean }
   readonly stop: { params: undefined; result: unknown }
+  /** These five are the methods of `HostedPlayers`. */
+  readonly logIn: { params: Character; result: string | null }
+  readonly logOut: { params: string; result: unknown }
+  readonly handAround: { params: undefined; result: string[] }
+  readonly errand: { params: Errand; result: boolean }
+  readonly count: { params: Character; result: Inventory | null }
+  /** These two are the methods of `PlayerStore`. */
+  readonly store: { params: StoreCondition; result: number }
+  readonly fillPool: { params: undefined; result: unknown }
 }

@@ -17,8 +17,13 @@ export function routedEnvironment(
     ...real,
     network: {
       keyPair: (seed) => real.network.keyPair(seed),
-      dial: (options) =>
-        real.network.dial({ ...options, address: routes[options.address] ?? options.address }),
+      dial: async (options) => {
+        const proxy = routes[options.address]
+        if (proxy === undefined) return real.network.dial(options)
+        // A proxy of the harness stands for the wire: it refuses a connection only when its server's process is gone.
+        const channel = await real.network.dial({ ...options, address: proxy })
+        return Object.assign(channel, { directAddress: options.address })
+      },
       listen: async (options) => {
         listener = await real.network.listen(options)
         return listener

@@ -6,6 +6,8 @@ import { leaveInterruptsToParent, reportToParent, serveParent } from '../../plat
 import { processContext } from '../../terminal/context.js'
 import { createLogger } from '../../terminal/logs.js'
 import { isOperation } from '../core/history/records.js'
+import { HostedPlayers } from '../players/hosted-players.js'
+import { PlayerStore } from '../players/player-store.js'
 import type { Handlers } from '../processes/calls.js'
 import { describeState, everyId } from '../processes/server-state.js'
 import { type Build, loadBuild } from './build.js'
@@ -30,6 +32,7 @@ let running:
       readonly faulty: FaultyDisk
       readonly node: MeshNode
       readonly workload: Workload
+      readonly players: HostedPlayers | undefined
       readonly events: ReadonlySet<string>
     }
   | undefined
@@ -60,16 +63,23 @@ export function serveNode<Own extends Workload>(
 }
 
 const handlers: Handlers<Omit<Methods, 'start'>> = {
-  setUp: async () => required().workload.setUp?.(),
-  play: async () => required().workload.play(),
+  setUp: async () => {
+    await required().workload.setUp?.()
+    await required().players?.setUp()
+  },
+  play: async () => {
+    required().workload.play()
+    required().players?.play()
+  },
   rest: async () => {
-    await required().workload.rest()
+    await Promise.all([required().workload.rest(), required().players?.rest()])
     await required().node.flush()
   },
   conclude: async () => {
     await required().workload.conclude()
     await required().node.flush()
   },
+  ready: () => required().node.ready,
   state: async () => describeState(required().node),
   events: async () => required().events.size,
   read: async () => {
@@ -93,7 +103,16 @@ const handlers: Handlers<Omit<Methods, 'start'>> = {
   slowTicks: async (isSlow) => slowTicks.set(isSlow),
   retire: (server) => succeeds(required().node.members.retire([server], { timeoutMs: 1_000 })),
   takeOver: () => succeeds(required().node.members.takeOver()),
-  stop: async () => required().node.stop(),
+  stop: async () => {
+    await required().node.stop()
+  },
+  logIn: (character) => players().logIn(character),
+  logOut: (login) => players().logOut(login),
+  handAround: () => players().handAround(),
+  errand: (errand) => players().runErrand(errand),
+  count: (character) => players().count(character),
+  store: async (condition) => players().store.set(condition),
+  fillPool: () => players().store.fillPool(),
 }
 
 async function start(params: StartParams, open: (context: WorkloadContext) => Workload): Promise<void> {
@@ -105,6 +124,7 @@ async function start(params: StartParams, open: (context: WorkloadContext) => Wo
   const now = () => Math.round((machineMs() - originMs) * 10) / 10
   const witness = await Witness.open(real.disk, witnessLog, now)
   const before = await witness.read()
+  const store = params.saves && (await PlayerStore.open(real.scheduler, params.saves))
   const node = await startNode(build, params, environment)
   await witness.write({ type: 'start', server, at: now() })
   const events = new Set(before.flatMap((line) => (line.type === 'event' ? [line.subject] : [])))
@@ -112,8 +132,9 @@ async function start(params: StartParams, open: (context: WorkloadContext) => Wo
   const lastNumber = before
     .filter(isOperation)
     .reduce((last, { id }) => Math.max(last, Number(id.slice(id.lastIndexOf('-') + 1))), 0)
-  const workload = open({ environment, node, witness, params, before, lastNumber })
-  running = { environment, build, faulty, node, workload, events }
+  const context = { environment, node, witness, params, before, lastNumber }
+  const players = store && new HostedPlayers(context, store)
+  running = { environment, build, faulty, node, workload: open(context), players, events }
 }
 
 /** Writes down what the node reports by itself. */
@@ -169,6 +190,7 @@ async function startNode(
       ? { backend }
       : { listen: { host: '127.0.0.1', port: 0 }, advertise, peers: Object.keys(routes), found }),
     ...(params.hasTiers && { tiersAbove: 2, raft: { maxVoters: 3 } }),
+    ...(params.isKeeper && { keeper: true }),
     ...(params.ledger && { ledger: {} }),
     ...(previous === '' && { protocolVersion: NODE_OPTIONS.protocolVersion.default - 1 }),
     environment,
@@ -187,6 +209,12 @@ async function succeeds(work: Promise<unknown>): Promise<boolean> {
     if (isStillAlive || error.retryable || error.indeterminate) return false
     throw error
   }
+}
+
+function players(): HostedPlayers {
+  const { players } = required()
+  if (!players) throw new Error('this server has no players')
+  return players
 }
 
 function required(): NonNullable<typeof running> {

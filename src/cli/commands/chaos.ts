@@ -14,6 +14,7 @@ interface RunCommandOptions extends CommonOptions {
   readonly seed: number
   readonly out: string
   readonly backend?: string
+  readonly saves?: 'postgres' | 'mariadb'
   readonly previous?: string
   readonly namespace?: boolean
 }
@@ -23,6 +24,12 @@ const MAX_SERVERS = 15
 const MIN_SECONDS = 5
 const MAX_SECONDS = 24 * 60 * 60
 const DEFAULT_OUT = 'chaos-runs'
+
+/** The option that the demo shares with chaos runs. */
+export function savesOption(): Option {
+  const meaning = "keep the players' saves in a private database (default: in a folder)"
+  return new Option('--saves <type>', meaning).choices(['postgres', 'mariadb'])
+}
 
 export function addChaos(
   program: Command,
@@ -54,6 +61,7 @@ function addRun(chaos: Command, context: CommandContext, setExitCode: (code: num
         'nats',
       ]),
     )
+    .addOption(savesOption())
     .option(
       '--previous <directory>',
       'a built package for upgrades to start from (default: this one, limited to the protocol before)',
@@ -63,7 +71,8 @@ function addRun(chaos: Command, context: CommandContext, setExitCode: (code: num
     'after',
     `
 Each server is a process with a data directory of its own. Each way between two servers goes through a proxy, which
-delays, holds back and resets. Clients on every server write down what they asked and what they were answered. The
+delays, holds back and resets. Players log in, move items, hand them to each other and change servers. They and the
+other clients on every server write down what they asked and what they were answered. The
 verdict comes from this history alone. Exit code 0: all is well. 1: something is wrong, and the operations are named.
 2: nothing is wrong, and the run shows too little to say more; or it could not be played.`,
   )

@@ -127,6 +127,7 @@ t.test(
   async (t) => {
     const lines: HistoryLine[] = [
       change(10),
+      { ...ATTEMPT, type: 'insert', login: 'l', storage: 'vault:steve', asked: { 'game:coin': 2 }, moved: 2 },
       { ...ATTEMPT, type: 'create-anchor', anchor: 'a' },
       ...['s1', 's1', 's2', 's1'].map(
         (leader, term) => ({ type: 'raft', server: 's1', at: 0, commit: 0, term, leader }) as const,
@@ -144,6 +145,15 @@ t.test(
       converged: true,
       lost: 0,
       duplicated: 0,
+      players: 0,
+      logins: 0,
+      logins_refused: 0,
+      switches: 0,
+      take_overs: 0,
+      moves: 1,
+      gifts: 0,
+      unsaved_gifts_lost: 0,
+      unsaved_gifts_duplicated: 0,
       kills: 1,
       cuts: 1,
       backend_kills: 0,
@@ -182,6 +192,7 @@ t.test(
     t.equal(isGood({ ...base, audit: { ...base.audit, isBalanced: false } }), false)
     t.equal(isGood(ending(9, ['a'], [change(-1, { backed: false })])), false, 'one is open')
     t.equal(isGood({ ...base, leaderChanges: 0 }), false, 'the kill of a leader changes it')
+    t.equal(isGood({ ...base, players: { ...base.players, moves: 0 } }), false, 'no player did anything')
     t.equal(isGood({ ...base, movedItems: { put: 64, moved: 0 } }), false, 'nothing moved')
     t.equal(isGood({ ...base, structure: { ...base.structure, acknowledged: 0 } }), false, 'nothing built')
     t.equal(

@@ -573,14 +573,18 @@ t.test('a witness log keeps what a killed process had begun', async (t) => {
 })
 
 t.test('the judge imports nothing of the product', async (t) => {
-  for (const folder of ['judge', 'history']) {
+  for (const folder of ['judge', 'judge/players', 'history']) {
     const path = join(ROOT, 'src/chaos/core', folder)
-    for (const name of readdirSync(path)) {
+    for (const name of readdirSync(path).filter((each) => each !== 'players')) {
       const imports = [...readFileSync(join(path, name), 'utf8').matchAll(/from '([^']+)'/g)].map(
         ([, from]) => from!,
       )
       for (const from of imports)
-        t.match(from, /^(\.|\.\.\/history)\/[a-z-]+\.js$/, `${name} imports ${from}`)
+        t.match(
+          join(folder, from),
+          /^(judge|judge\/players|history)\/[a-z-]+\.js$/,
+          `${name} imports ${from}`,
+        )
     }
   }
 })

@@ -1,3 +1,4 @@
+import { type Crash, type Inventory, PLAYS, type Play } from './plays.js'
 import type {
   Fault,
   FinalRead,
@@ -20,6 +21,9 @@ export interface History {
   readonly starts: readonly Start[]
   readonly faults: readonly Numbered<Fault>[]
   readonly reads: readonly Numbered<FinalRead>[]
+  readonly plays: readonly Numbered<Play>[]
+  readonly inventories: readonly Numbered<Inventory>[]
+  readonly crashes: readonly Crash[]
 }
 
 /** The text is not a complete history. */
@@ -76,6 +80,9 @@ function byType(lines: readonly Numbered<HistoryLine>[]): History {
     starts: ofType<Start>('start'),
     faults: ofType<Fault>('fault'),
     reads: ofType<FinalRead>('read'),
+    plays: ofType<Play>(...PLAYS),
+    inventories: ofType<Inventory>('inventory'),
+    crashes: ofType<Crash>('crash'),
   }
 }
 

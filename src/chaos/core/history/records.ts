@@ -1,8 +1,10 @@
 /**
  * The lines of a history: what clients asked of the servers, and what came of it. All times are milliseconds since
- * the run began, on a clock that all processes share. The judge imports only this folder, which imports nothing, so
+ * the run began, on a clock that all processes share. The judge imports only this folder, which imports nothing else, so
  * the judge cannot share a defect with the product.
  */
+
+import { type Crash, type Inventory, PLAYS, type Play, type PlayerFacts } from './plays.js'
 
 /** An outcome is 'unknown' if the server died or could not tell. The operation may then have taken effect or not. */
 export type Outcome = 'ok' | 'failed' | 'unknown'
@@ -208,16 +210,28 @@ export interface RunFacts {
   readonly seconds: number
   /** The type of backend, or absent if the servers have links. */
   readonly backend?: string
+  /** Absent if the run had no players. */
+  readonly players?: PlayerFacts
   /** When all faults and all operations had ended. */
   readonly rested?: number
   /** When all servers showed the same; absent when they did not. */
   readonly converged?: number
 }
 
-export type HistoryLine = RunFacts | Operation | Notice | RaftSample | Start | Fault | FinalRead
+export type HistoryLine =
+  | RunFacts
+  | Operation
+  | Notice
+  | RaftSample
+  | Start
+  | Fault
+  | FinalRead
+  | Play
+  | Inventory
+  | Crash
 
 export function isOperation(line: HistoryLine): line is Operation {
-  return 'id' in line
+  return 'id' in line && !PLAYS.includes(line.type)
 }
 
 /** Returns whether the operation is an acknowledged provisional withdrawal that is neither confirmed nor compensated. */

@@ -1,4 +1,5 @@
 import type { History, Numbered } from '../history/history.js'
+import { PLAYER_ITEMS } from '../history/plays.js'
 import { type FinalRead, type ItemAmount, MOVED_FROM, MOVED_TO, type Operation } from '../history/records.js'
 import { forgottenWithDisk, lostDisks } from './lost-disks.js'
 
@@ -23,11 +24,12 @@ export function keyOf({ storage, item }: Pick<ItemAmount, 'storage' | 'item'>): 
 
 /**
  * Returns a server's quantities by `keyOf`. Items that a transfer has moved count in the storage that they came
- * from.
+ * from. The players' items are left out, because they are counted together with the inventories.
  */
 export function shownBy({ quantities }: Pick<FinalRead, 'quantities'>): Map<string, number> {
   const shown = new Map<string, number>()
   for (const [storage, item, text] of quantities) {
+    if (item.startsWith(PLAYER_ITEMS)) continue
     const key = keyOf({ storage: storage === MOVED_TO ? MOVED_FROM : storage, item })
     shown.set(key, (shown.get(key) ?? 0) + Number(text))
   }

@@ -1,5 +1,4 @@
 import type { History } from '../history/history.js'
-import type { Operation } from '../history/records.js'
 
 /** 'none' means that the check had nothing to look at, which does not affect the overall verdict. */
 export type CheckVerdict = 'pass' | 'fail' | 'unknown' | 'none'
@@ -30,7 +29,9 @@ export function failIfAny(name: string, checked: number, findings: readonly Find
 }
 
 /** Lists the first few operations in the form `s2-17 (withdraw, line 80)`. */
-export function named(operations: readonly (Operation & { readonly line: number })[]): string {
+export function named(
+  operations: readonly { readonly id: string; readonly type: string; readonly line: number }[],
+): string {
   const names = operations.slice(0, MAX_NAMED).map(({ id, type, line }) => `${id} (${type}, line ${line})`)
   const rest = operations.length - names.length
   return names.join(', ') + (rest > 0 ? ` and ${rest} more` : '')

@@ -4,7 +4,7 @@ import type { Check, Finding } from './check.js'
 export const MIN_OPERATIONS = 100
 
 /** A run proves something only if its faults had an effect and there were enough operations to lose. */
-export const evidence: Check = ({ run, faults, operations }) => {
+export const evidence: Check = ({ run, faults, operations, plays }) => {
   const findings: Finding[] = []
   const say = (text: string, lines: readonly number[] = []) => findings.push({ text, lines })
   if (faults.length === 0) say('there was no fault')
@@ -24,6 +24,8 @@ export const evidence: Check = ({ run, faults, operations }) => {
       if (count < MIN_OPERATIONS)
         say(`${server} has only ${count} operations ${phase}, at least ${MIN_OPERATIONS} are needed`)
   }
+  const hasPlayed = plays.some((play) => 'moved' in play && play.moved !== 0)
+  if (run.players && !hasPlayed) say('no player has moved an item')
   // A fault that is repeated needs to have had an effect only once.
   const felt = new Set(faults.flatMap(({ title, effects }) => (effects.length > 0 ? [title] : [])))
   for (const { title, line } of faults) if (!felt.has(title)) say(`no effect was seen while ${title}`, [line])

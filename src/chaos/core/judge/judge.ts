@@ -12,6 +12,9 @@ import { evidence } from './evidence.js'
 import { finalState } from './final-state.js'
 import { locks } from './locks.js'
 import { moves } from './moves.js'
+import { playersItems } from './players/count.js'
+import { giftsAreKept } from './players/gifts.js'
+import { playersReturn, vaultsOpen } from './players/service.js'
 import { checkpointsUndone, withdrawalsSettle } from './settlements.js'
 import { sharedState } from './shared-state.js'
 import { strongKeys } from './strong-keys.js'
@@ -28,6 +31,10 @@ const CHECKS: readonly Check[] = [
   convergence,
   conservation,
   durability,
+  playersItems,
+  giftsAreKept,
+  playersReturn,
+  vaultsOpen,
   backedWithdrawals,
   withdrawalsSettle,
   compensations,

@@ -1,11 +1,12 @@
 import type { History } from '../history/history.js'
+import type { Move } from '../history/plays.js'
 import type { Operation } from '../history/records.js'
 
 /**
  * Returns whether an operation may have been lost with the only disk that held it. A server replicates its writes in
  * order, so an operation is safe once a majority holds a later deposit of the same server.
  */
-export function lostDisks({ faults, operations }: History): (operation: Operation) => boolean {
+export function lostDisks({ faults, operations }: History): (operation: Operation | Move) => boolean {
   const losses = faults.flatMap(({ start, end, lostDisk }) =>
     lostDisk.map((server) => {
       const safe = operations.filter(

@@ -1,5 +1,6 @@
 import type { History } from '../history/history.js'
 import { bookItems, deviationOf, outcomesOf, shownBy } from './books.js'
+import { miscounts } from './players/count.js'
 
 /** The headline figures of a run. */
 export interface Tally {
@@ -32,6 +33,10 @@ export function tallyItems(history: History): Tally {
       unknown.happened += happened
       unknown.didNot += open - happened
     }
+  }
+  for (const { surplus } of miscounts(history)) {
+    if (surplus < 0) lost -= surplus
+    else duplicated += surplus
   }
   return { lost, duplicated, unknown }
 }

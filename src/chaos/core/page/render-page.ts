@@ -92,6 +92,7 @@ function factsOf({ run, operations, faults }: History): Record<string, string> {
   return {
     servers: String(run.servers.length),
     over: run.backend ?? 'links',
+    ...(run.players && { players: `${run.players.names.length}, saved in ${run.players.saves}` }),
     seed: String(run.seed),
     operations: operations.length.toLocaleString('en'),
     accepted: accepted.toLocaleString('en'),

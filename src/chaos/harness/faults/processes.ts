@@ -37,6 +37,25 @@ export function freeze(stage: Stage, servers: Names): Deed {
   return { title: `${theyAre(servers)} frozen`, servers, down: servers, begin }
 }
 
+export function stall(stage: Stage, name: string): Deed {
+  const players = stage.requirePlayers()
+  const frozen = freeze(stage, [name])
+  const begin = async () => {
+    let friends: string[] = []
+    await stage.until(`two players on ${name}`, async () => {
+      friends = await stage.server(name).call('handAround', undefined)
+      return friends.length > 0
+    })
+    const release = players.hold(friends)
+    const thaw = await frozen.begin()
+    return () => {
+      release()
+      return thaw()
+    }
+  }
+  return { ...frozen, title: `the game on ${name} stalls`, begin }
+}
+
 export function setClock(stage: Stage, name: string, offsetMs: number): Deed {
   const set = (offset: number) =>
     onRunning(stage, [name], (server) => server.call('clock', { offsetMs: offset }))

@@ -1,0 +1,71 @@
+import { openMariadb, openPostgres } from '../../players/database-pools.js'
+import type { StoreCondition } from '../../players/player-store.js'
+import type { ChaosBackend } from '../chaos-backend.js'
+import type { Deed } from '../lasting-fault.js'
+import { DATABASE } from '../links.js'
+import type { Stage } from '../stage.js'
+import { change } from './network.js'
+import { seen, sum } from './words.js'
+
+/** A query then takes a moment and a save several seconds, so a save can outlive the process that sent it. */
+const SLOW_BYTES_PER_SECOND = 250
+
+type Trouble = Exclude<StoreCondition, 'good'>
+type Mend = () => unknown
+
+export function troubleStore(stage: Stage, trouble: Trouble): Deed {
+  const { database } = stage
+  const set = (condition: StoreCondition) =>
+    Promise.all(stage.awake.map((server) => server.call('store', condition)))
+  const begin = async () => {
+    const mend = database && (await DATABASE_TROUBLES[trouble](stage, database))
+    await set(trouble)
+    return async () => {
+      const calls = sum(await set('good'))
+      await mend?.()
+      return seen(calls, 'reads and writes of saves met it')
+    }
+  }
+  return { title: `the store of saves is ${trouble}`, servers: [...stage.servers.keys()], begin }
+}
+
+const DATABASE_TROUBLES: Readonly<Record<Trouble, (stage: Stage, database: ChaosBackend) => Promise<Mend>>> =
+  {
+    slow: async ({ network, servers }) =>
+      change(network.between([...servers.keys()], [DATABASE]), { bytesPerSecond: SLOW_BYTES_PER_SECOND }),
+
+    /** The connections that exist stay silent for good, as behind a firewall that has forgotten them. New ones wait for the end. */
+    async silent({ awake, network, servers }) {
+      await Promise.all(awake.map((server) => server.call('fillPool', undefined)))
+      const heals = network.between([...servers.keys()], [DATABASE]).map((lane) => lane.cut())
+      network.forget(DATABASE)
+      return () => {
+        for (const heal of heals) heal()
+      }
+    },
+
+    /** The connections that are opened meanwhile stay read-only for good, as those to the former primary do after a failover. */
+    async 'read-only'({ network, servers }, database) {
+      await setReadOnly(database, true)
+      network.reset([...servers.keys()], [DATABASE])
+      return () => setReadOnly(database, false)
+    },
+
+    async away(_, database) {
+      await database.kill()
+      return () => database.start()
+    },
+  }
+
+/** Sets the default of new connections. */
+async function setReadOnly({ settings }: ChaosBackend, isReadOnly: boolean): Promise<void> {
+  const url = String(settings.url)
+  if (settings.type === 'postgres') {
+    const pool = await openPostgres(url)
+    const alter = `ALTER ROLE CURRENT_USER SET default_transaction_read_only = ${isReadOnly}`
+    await pool.query(`BEGIN READ WRITE; ${alter}; COMMIT`).finally(() => pool.end())
+  } else {
+    const pool = await openMariadb(url)
+    await pool.query(`SET GLOBAL TRANSACTION READ ${isReadOnly ? 'ONLY' : 'WRITE'}`).finally(() => pool.end())
+  }
+}

@@ -1,0 +1,14 @@
+/** Pools with their default settings, as the guide shows them. The drivers are optional, so they are loaded on use. */
+
+export type DatabaseType = 'postgres' | 'mariadb'
+
+export async function openPostgres(url: string) {
+  const { Pool } = await import('pg')
+  // Without a listener, pg ends the process when an idle connection drops.
+  return new Pool({ connectionString: url }).on('error', () => undefined)
+}
+
+export async function openMariadb(url: string) {
+  const { createPool } = await import('mysql2')
+  return createPool(url).promise()
+}

@@ -1,0 +1,204 @@
+import { holdsWithin, pause } from '../../base/util/deadline.js'
+import { SeededRandom } from '../../base/util/seeded-random.js'
+import { addItems, type Inventory, type Items } from '../core/history/plays.js'
+import { PendingWork } from '../servers/pending-work.js'
+import type { WorkloadContext } from '../servers/workload.js'
+import { buy, type Character, COIN, chooseMove, PRICE, SHOP, SHOP_STOCK, WARE, type Wish } from './habits.js'
+import { type LoggedIn, logIn, type PlayerState, RECOMMENDED } from './log-in.js'
+import { PlayLog } from './play-log.js'
+import type { PlayerStore } from './player-store.js'
+
+const MEAN_PAUSE_MS = 400
+const GIFT_PAUSE_MS = 250
+/** A tenth of the default, so that a fault of a few seconds outlasts it as a real outage outlasts the default. */
+const CALLBACK_TIMEOUT_MS = 3_000
+const RECONCILE_TIMEOUT_MS = 30_000
+const LOOK_MS = 50
+
+/** A player's stay on this server. */
+interface Visit extends LoggedIn {
+  readonly login: string
+  readonly character: Character
+}
+
+/** A player's visit to the vaults of `Chaos.putAway`. */
+export interface Errand {
+  readonly character: Character
+  readonly kind: 'insert' | 'take'
+  readonly storages: readonly string[]
+}
+
+/** The players who are on one server. The harness sends them here and away again, as a network's proxy does. */
+export class HostedPlayers {
+  /** By the id of the login, each until its session ends. */
+  private readonly visits = new Map<string, Visit>()
+  private readonly log: PlayLog
+  private readonly random: SeededRandom
+  private readonly moves: PendingWork
+  private isResting = true
+  /** Gifts are made one after the other, so that a save which has one also has all earlier ones of its player. */
+  private giving: Promise<unknown> = Promise.resolve()
+
+  constructor(
+    private readonly context: WorkloadContext,
+    readonly store: PlayerStore,
+  ) {
+    const { before, environment, params, witness } = context
+    this.log = new PlayLog(witness, store, params.serverId, before)
+    this.random = new SeededRandom(params.seed).fork(params.serverId).fork(`players ${this.log.nextNumber}`)
+    this.moves = new PendingWork(environment)
+  }
+
+  async setUp(): Promise<void> {
+    await this.context.node.storage(SHOP).deposit(WARE, SHOP_STOCK).reached('QUORUM')
+  }
+
+  play(): void {
+    if (!this.isResting) return
+    this.isResting = false
+    this.moves.add(this.keepGiving())
+  }
+
+  /** The sessions stay open, since the node's stop has to save them. */
+  async rest(): Promise<void> {
+    this.isResting = true
+    await this.moves.wait()
+  }
+
+  /** Returns the id of the login, or null if it was refused. The player then plays until the session ends. */
+  async logIn(character: Character): Promise<string | null> {
+    const visit = await this.open(character)
+    if (!visit) return null
+    const { login, session } = visit
+    if (session.signal.aborted) return null
+    this.visits.set(login, visit)
+    session.signal.addEventListener('abort', () => this.visits.delete(login))
+    this.moves.add(this.keepMoving(visit))
+    return login
+  }
+
+  async logOut(login: string): Promise<void> {
+    await this.visits
+      .get(login)
+      ?.session.close()
+      .catch(() => undefined)
+  }
+
+  /** Has half of the players give something to the other half, and returns the names of those who got it. */
+  async handAround(): Promise<string[]> {
+    const visits = [...this.visits.values()]
+    const receivers: string[] = []
+    while (visits.length >= 2) {
+      const [from, to] = visits.splice(0, 2)
+      if (await this.give(from!, to!)) receivers.push(to!.character.name)
+    }
+    return receivers
+  }
+
+  /** Moves one coin to or from each storage. Returns false if the player could not log in. */
+  async runErrand({ character, kind, storages }: Errand): Promise<boolean> {
+    const visit = await this.open(character)
+    if (!visit) return false
+    await Promise.all(
+      storages.map((storage) => this.move(visit, { kind, storage, item: COIN, amount: 1 }, kind === 'take')),
+    )
+    await visit.session.close().catch(() => undefined)
+    return true
+  }
+
+  /** Loads a player's save, lets absent servers reconcile it, and returns what it holds. Returns null if that fails. */
+  async count(character: Character): Promise<Inventory | null> {
+    const visit = await this.open(character)
+    if (!visit) return null
+    const { login, session, state } = visit
+    const isReconciled = () => session.awaitedServers.length === 0
+    await holdsWithin(this.context.environment, isReconciled, RECONCILE_TIMEOUT_MS, LOOK_MS)
+    const debts: Items = {}
+    for (const { amount, text } of session.debts) addItems(debts, text, Number(amount))
+    const found = { items: { ...state.items }, debts, awaited: session.awaitedServers }
+    return session.close().then(
+      () => ({ type: 'inventory', player: character.name, login, ...found }),
+      () => null,
+    )
+  }
+
+  private async open(character: Character): Promise<Visit | undefined> {
+    const { log } = this
+    const { node, witness } = this.context
+    const { kit, name: player } = character
+    let visit: Visit | undefined
+    await log.attempt({ type: 'login', player }, async (login) => {
+      const onLoaded = async (state: PlayerState) => {
+        const loaded = state.point
+        state.point = { login, gift: 0 }
+        await log.add(login, { loadedAt: witness.now(), loaded })
+      }
+      const tuning = { ...RECOMMENDED, callbackTimeoutMs: CALLBACK_TIMEOUT_MS }
+      const opened = await logIn(node, player, { ...this.store.of(player), kit, tuning, onLoaded })
+      const { isAccepted, session } = opened
+      // However the session ends, a further `close` tells whether its last save is stored.
+      session.signal.addEventListener('abort', () =>
+        session.close().then(
+          () => log.add(login, { savedAt: witness.now() }),
+          () => undefined,
+        ),
+      )
+      visit = { ...opened, login, character }
+      return { awaited: session.awaitedServers, ...(isAccepted && { accepted: true }) }
+    })
+    return visit
+  }
+
+  private async keepMoving(visit: Visit): Promise<void> {
+    const { signal } = visit.session
+    for (;;) {
+      await pause(this.context.environment.scheduler, this.random.integer(0, 2 * MEAN_PAUSE_MS), signal)
+      if (this.isResting || signal.aborted) return
+      await this.move(visit, chooseMove(this.random, visit.character))
+    }
+  }
+
+  private move({ login, session }: Visit, wish: Wish, isDue = false): Promise<boolean> {
+    if (wish.kind === 'trade')
+      return this.log.attempt(
+        { type: 'trade', login, storage: SHOP, asked: { [COIN]: PRICE, [WARE]: 1 } },
+        () => buy(session).then(() => ({ moved: 1 })),
+      )
+    const { amount, item, kind, storage } = wish
+    const intent = { type: kind, login, storage, asked: { [item]: amount }, ...(isDue && { isDue }) }
+    return this.log.attempt(intent, async () => {
+      const receipt = await session.storage(storage)[kind](item, amount)
+      return { moved: Number(receipt.amount), shortfall: receipt.shortfall?.message }
+    })
+  }
+
+  private async keepGiving(): Promise<void> {
+    while (!this.isResting) {
+      const [from, to] = this.random.shuffle([...this.visits.values()])
+      if (from && to) await this.give(from, to)
+      await pause(this.context.environment.scheduler, GIFT_PAUSE_MS)
+    }
+  }
+
+  /** The library sees nothing of a gift but the two inventories in their next saves. */
+  private give(from: Visit, to: Visit): Promise<boolean> {
+    const given = this.giving.then(() => {
+      const item = this.random.pick(Object.keys(from.state.items))
+      const amount = this.random.integer(1, 16)
+      const number = this.log.nextNumber
+      return this.log.attempt(
+        { type: 'gift', number, from: from.login, to: to.login, item, amount },
+        async () => {
+          if (from.session.signal.aborted || to.session.signal.aborted || from.state.items[item]! < amount)
+            return { outcome: 'failed' }
+          addItems(from.state.items, item, -amount)
+          addItems(to.state.items, item, amount)
+          for (const { login, state } of [from, to]) state.point = { login, gift: number }
+          return {}
+        },
+      )
+    })
+    this.giving = given
+    return given
+  }
+}

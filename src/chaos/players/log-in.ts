@@ -1,0 +1,80 @@
+import { SaveOwnerRetiredError, SaveUnverifiableError, SiloMeshError } from '../../base/model/errors.js'
+import type { PreparedItem } from '../../base/model/items/item-key.js'
+import type { SaveStore, SessionOptions } from '../../items/saves/save-options.js'
+import type { SaveSession } from '../../items/saves/save-session.js'
+import type { MeshNode } from '../../node/mesh-node.js'
+import { addItems, type Items, type SavePoint } from '../core/history/plays.js'
+
+/** The options that the README recommends for players. */
+export const RECOMMENDED = {
+  takeOverAfterMs: 2_000,
+  refuseOutdated: true,
+} as const
+
+/** What the game saves of a player. */
+export interface PlayerState {
+  readonly items: Items
+  point?: SavePoint
+}
+
+export interface LoginOptions extends SaveStore<PlayerState> {
+  readonly kit: Items | undefined
+  readonly tuning: Partial<Pick<SessionOptions<PlayerState>, keyof typeof RECOMMENDED | 'callbackTimeoutMs'>>
+  /** Receives the loaded state before the session saves it for the first time. */
+  readonly onLoaded?: (state: PlayerState) => Promise<void>
+}
+
+export interface LoggedIn {
+  readonly state: PlayerState
+  readonly session: SaveSession
+  /** Whether the save could not be reconciled, and was loaded as it is. */
+  readonly isAccepted: boolean
+}
+
+/** Logs a player in as the README teaches, and accepts a save that no server can reconcile, as an operator would. */
+export async function logIn(
+  node: MeshNode,
+  player: string,
+  options: LoginOptions,
+  accept?: string,
+): Promise<LoggedIn> {
+  const { kit, onLoaded, tuning, ...store } = options
+  const state: PlayerState = { items: {} }
+  const { items } = state
+  const move = ({ text }: PreparedItem, amount: number) => {
+    addItems(items, text, amount)
+    return Math.abs(amount)
+  }
+  try {
+    const session = await node.saves.open<PlayerState>(
+      { player },
+      {
+        ...store,
+        ...tuning,
+        autosaveMs: 5_000,
+        inventory: {
+          contents: () => Object.entries(items).map(([item, amount]) => ({ item, amount })),
+          insert: move,
+          extract: (item, most) => move(item, -Math.min(most, items[item.text] ?? 0)),
+        },
+        snapshot: () => state,
+        apply: (saved) => {
+          Object.assign(items, saved?.items ?? kit)
+          if (saved?.point) state.point = saved.point
+          return onLoaded?.(state)
+        },
+        accept,
+      },
+    )
+    return { state, session, isAccepted: accept !== undefined }
+  } catch (error) {
+    const canAccept = error instanceof SaveOwnerRetiredError || error instanceof SaveUnverifiableError
+    if (accept !== undefined || !canAccept) throw error
+    return logIn(node, player, options, error.mark)
+  }
+}
+
+/** Tells a refusal, which is a result, from a defect of the library or of the players, which ends the run. */
+export function isRefusal(error: unknown): error is SiloMeshError {
+  return error instanceof SiloMeshError && !['INVALID_ARGUMENT', 'INVARIANT_VIOLATED'].includes(error.code)
+}

@@ -1,0 +1,87 @@
+import type { Scheduler } from '../../base/ports/environment.js'
+import { pause } from '../../base/util/deadline.js'
+import { folderSaves } from '../../game-files/stores/folder-saves.js'
+import { mariadbSaves } from '../../game-files/stores/mariadb-saves.js'
+import { postgresSaves } from '../../game-files/stores/postgres-saves.js'
+import type { SaveStores } from '../../game-files/stores/save-stores.js'
+import type { SaveStore } from '../../items/saves/save-options.js'
+import { type DatabaseType, openMariadb, openPostgres } from './database-pools.js'
+
+const TABLE = 'player_saves'
+const SLOW_CALL_MS = 400
+/** The default size of a pool, in both drivers. */
+const POOL_SIZE = 10
+
+/** Where the saves are: the path of a folder, or the URL of a database. */
+export interface StorePlace {
+  readonly type: 'folder' | DatabaseType
+  readonly at: string
+}
+
+export type StoreCondition = 'good' | 'slow' | 'silent' | 'read-only' | 'away'
+
+/** The store of saves as one server reaches it. The harness disturbs a database from outside, and a folder here. */
+export class PlayerStore {
+  private condition: StoreCondition = 'good'
+  private calls = 0
+  /** The errors of drivers and of the disk, with which a session may reject. */
+  private readonly failures = new WeakSet<object>()
+
+  private constructor(
+    private readonly scheduler: Scheduler,
+    private readonly stores: SaveStores,
+    /** Keeps one connection of the game's pool busy for a moment. */
+    private readonly occupy?: () => Promise<unknown>,
+  ) {}
+
+  static async open(scheduler: Scheduler, { type, at }: StorePlace): Promise<PlayerStore> {
+    if (type === 'folder') return new PlayerStore(scheduler, folderSaves(at))
+    if (type === 'postgres') {
+      const pool = await openPostgres(at)
+      return new PlayerStore(scheduler, postgresSaves(pool, TABLE), () => pool.query('SELECT pg_sleep(0.1)'))
+    }
+    const pool = await openMariadb(at)
+    return new PlayerStore(scheduler, mariadbSaves(pool, TABLE), () => pool.query('SELECT SLEEP(0.1)'))
+  }
+
+  of<State>(player: string): SaveStore<State> {
+    const store = this.stores.of(player)
+    return {
+      comparesAndSwaps: true,
+      read: (context) => this.call('read', () => store.read<State>(context)),
+      write: (save, context) => this.call('write', () => store.write(save, context)),
+    }
+  }
+
+  hasThrown(error: unknown): boolean {
+    return error instanceof Error && this.failures.has(error)
+  }
+
+  /** Changes the condition of a folder, and returns how many calls were made since the last change. */
+  set(condition: StoreCondition): number {
+    const { calls } = this
+    if (!this.occupy) this.condition = condition
+    this.calls = 0
+    return calls
+  }
+
+  /** Opens all connections of the pool, as the game's own queries do at a busy time. */
+  async fillPool(): Promise<void> {
+    await Promise.allSettled(Array.from({ length: POOL_SIZE }, () => this.occupy?.()))
+  }
+
+  private async call<Result>(kind: 'read' | 'write', work: () => Promise<Result>): Promise<Result> {
+    const { condition } = this
+    this.calls += 1
+    try {
+      if (condition === 'silent') await new Promise(() => undefined)
+      if (condition === 'slow') await pause(this.scheduler, SLOW_CALL_MS)
+      if (condition === 'away' || (condition === 'read-only' && kind === 'write'))
+        throw new Error(`the folder of saves is ${condition}`)
+      return await work()
+    } catch (error) {
+      if (error instanceof Error) this.failures.add(error)
+      throw error
+    }
+  }
+}

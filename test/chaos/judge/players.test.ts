@@ -1,0 +1,199 @@
+import t from 'tap'
+import { type History, historyOf } from '../../../src/chaos/core/history/history.js'
+import type { Gift, Inventory, Login, Move } from '../../../src/chaos/core/history/plays.js'
+import type { Fault, HistoryLine } from '../../../src/chaos/core/history/records.js'
+import { judge } from '../../../src/chaos/core/judge/judge.js'
+import { playerFiguresOf } from '../../../src/chaos/core/player-figures.js'
+
+const GEM = 'game:gem'
+const COUNT = 'inventories, debts and storages add up'
+const GIFTS = 'only a crash takes a gift back'
+const RETURN = 'every player can log in again'
+const VAULTS = 'what was put away can be taken back'
+const CRASH = { type: 'crash', server: 's1', at: 300 } as const
+
+/** Steve has 64 gems and gives Alex 10 on s1. Both then log in on s2, where they are counted. */
+interface Day {
+  /** Whose save from s1 lacks the gift. */
+  readonly lacking?: readonly string[]
+  readonly gift?: Partial<Gift>
+  /** Changes to Steve's login on s1, to his login on s2, and to his final inventory. */
+  readonly first?: Partial<Login>
+  readonly second?: Partial<Login>
+  readonly inventory?: Partial<Inventory> | 'missing'
+  readonly loadedAt?: number
+  readonly inVault?: number
+  readonly lines?: readonly HistoryLine[]
+}
+
+function historyOfDay(day: Day): History {
+  const { lacking = [], inVault = 0, loadedAt = 3_000 } = day
+  const player = (name: string, before: number, after: number): HistoryLine[] => {
+    const isKept = !lacking.includes(name)
+    const { first, second, inventory } = name === 'steve' ? day : ({} as Day)
+    const login = { type: 'login', player: name, outcome: 'ok' } as const
+    const loaded = { login: `${name}-1`, gift: isKept ? 7 : 0 }
+    const held = { items: { [GEM]: isKept ? after : before }, debts: {}, awaited: [] }
+    return [
+      { ...login, id: `${name}-1`, server: 's1', start: 10, end: 20, loadedAt: 15, ...first },
+      { ...login, id: `${name}-2`, server: 's2', start: 400, end: loadedAt, loadedAt, loaded, ...second },
+      ...(inventory === 'missing'
+        ? []
+        : [{ type: 'inventory', player: name, login: `${name}-2`, ...held, ...inventory } as const]),
+    ]
+  }
+  const players = { names: ['steve', 'alex'], saves: 'folder', created: { [GEM]: 64 }, silentMs: 60_000 }
+  const gift = { id: 'g', server: 's1', start: 200, number: 7, from: 'steve-1', to: 'alex-1', item: GEM }
+  return historyOf([
+    { type: 'run', scenario: 'day', title: '', seed: 1, servers: ['s2'], seconds: 1, players, converged: 1 },
+    ...player('steve', 64, 54),
+    ...player('alex', 0, 10),
+    { type: 'gift', ...gift, amount: 10, outcome: 'ok', ...day.gift },
+    ...(day.lines ?? []),
+    { type: 'read', server: 's2', at: 1, quantities: [['vault:steve', GEM, String(inVault)]], anchors: [] },
+  ])
+}
+
+/** Returns the checks that fail, and the items lost and duplicated. */
+function judged(day: Day): [string[], number, number] {
+  const { checks, tally } = judge(historyOfDay(day))
+  const failed = checks.filter(({ verdict }) => verdict === 'fail').map(({ name }) => name)
+  return [failed, tally.lost, tally.duplicated]
+}
+
+function fault(more: Partial<Fault>): Fault {
+  const servers = ['s1']
+  return {
+    type: 'fault',
+    title: 'f',
+    start: 300,
+    end: 9_000,
+    servers,
+    down: servers,
+    lostDisk: [],
+    effects: [],
+    ...more,
+  }
+}
+
+function move(more: Partial<Move>): Move {
+  const attempt = { id: 'm', server: 's1', start: 100, end: 110, outcome: 'ok' } as const
+  return {
+    type: 'insert',
+    ...attempt,
+    login: 'steve-1',
+    storage: 'vault:steve',
+    asked: { [GEM]: 5 },
+    moved: 5,
+    ...more,
+  }
+}
+
+t.test('inventories, debts and storages are counted together', async (t) => {
+  t.strictSame(judged({}), [[], 0, 0])
+  t.strictSame(judged({ inventory: { items: { [GEM]: 50 } }, inVault: 4 }), [[], 0, 0])
+  t.strictSame(judged({ inventory: { debts: { [GEM]: -4 } }, inVault: 4 }), [[], 0, 0])
+  t.strictSame(judged({ inVault: 4 }), [[COUNT], 0, 4])
+  t.strictSame(judged({ inventory: { items: { [GEM]: 51 } } }), [[COUNT], 3, 0])
+  t.strictSame(judged({ inventory: { debts: { [GEM]: 2 } } }), [[COUNT], 0, 2])
+  t.strictSame(judged({ inventory: { items: { [GEM]: 53, 'game:other': 1 } } }), [[COUNT], 1, 1])
+  t.strictSame(judged({ inVault: 5, lines: [CRASH, move({})] }), [[COUNT], 0, 5], 'a crash excuses no move')
+})
+
+t.test('a gift that a crash has cut in half is kept apart', async (t) => {
+  const apart = (day: Day) => {
+    const figures = playerFiguresOf(historyOfDay(day))
+    return [...judged(day), figures.unsaved_gifts_lost, figures.unsaved_gifts_duplicated]
+  }
+  const lines = [CRASH]
+  t.strictSame(apart({ lacking: ['steve'], lines }), [[], 0, 0, 0, 10])
+  t.strictSame(apart({ lacking: ['alex'], lines }), [[], 0, 0, 10, 0])
+  t.strictSame(apart({ lacking: ['steve', 'alex'], lines, gift: { outcome: 'unknown' } }), [[], 0, 0, 0, 0])
+  t.strictSame(apart({ lacking: ['steve'], lines, inVault: 1 }), [[COUNT], 0, 1, 0, 10], 'and nothing else')
+  t.strictSame(apart({ lacking: ['steve', 'alex'], gift: { outcome: 'failed' } }), [[], 0, 0, 0, 0])
+})
+
+t.test('without a crash, a gift must be in both saves', async (t) => {
+  const doubled = [[COUNT, GIFTS], 0, 10]
+  const lacking = ['steve']
+  const restart = { type: 'start', server: 's1', at: 250 } as const
+  t.strictSame(judged({ lacking, lines: [fault({})] }), doubled, 'the server had only stalled')
+  t.strictSame(judged({ lacking: ['alex'] }), [[COUNT, GIFTS], 10, 0])
+  t.strictSame(judged({ lacking: ['steve', 'alex'] }), [[GIFTS], 0, 0], 'although the count is right')
+  t.strictSame(
+    judged({ lacking, lines: [{ ...CRASH, at: 3_001 }] }),
+    doubled,
+    'it crashed after the take-over',
+  )
+  t.strictSame(judged({ lacking, lines: [{ ...CRASH, at: 5 }] }), doubled, 'it had crashed before the login')
+  t.strictSame(judged({ lacking, lines: [{ ...CRASH, server: 's2' }] }), doubled, 'another server crashed')
+  t.strictSame(judged({ lacking, lines: [restart, CRASH] }), doubled, 'a later process crashed')
+  t.strictSame(
+    judged({ lacking, lines: [CRASH], first: { savedAt: 250 } }),
+    doubled,
+    'the logout was confirmed',
+  )
+})
+
+t.test('a server counts as crashed once it has been silent for as long as the game allows', async (t) => {
+  const day = { lacking: ['steve'], lines: [fault({ end: 90_000 })] }
+  t.strictSame(judged({ ...day, loadedAt: 60_300 }), [[], 0, 0])
+  t.strictSame(judged({ ...day, loadedAt: 60_299 }), [[COUNT, GIFTS], 0, 10])
+})
+
+t.test('a lost disk excuses the moves that its server could not undo, and no others', async (t) => {
+  const lost = fault({ lostDisk: ['s1'] })
+  const majority = {
+    type: 'deposit',
+    id: 'd',
+    server: 's1',
+    client: 'c',
+    start: 150,
+    outcome: 'ok',
+    majority: true,
+  } as const
+  const replicated = { ...majority, storage: 's', item: 'a:b', amount: 0 }
+  t.strictSame(judged({ inVault: 5, lines: [lost, move({}), replicated] }), [[], 0, 0])
+  t.strictSame(judged({ inVault: 6, lines: [lost, move({})] }), [[COUNT], 0, 1])
+  t.strictSame(judged({ inVault: 5, lines: [lost, move({ outcome: 'failed' })] }), [[COUNT], 0, 5])
+  const closed = { inVault: 5, first: { savedAt: 250 } }
+  t.strictSame(judged({ ...closed, lines: [lost, move({})] }), [[], 0, 0], 'only that disk held it')
+  t.strictSame(judged({ ...closed, lines: [lost, move({}), replicated] }), [[COUNT], 0, 5])
+})
+
+t.test('every player must get back in, with a save that is reconciled', async (t) => {
+  t.strictSame(judged({ inventory: 'missing' }), [[RETURN], 0, 0])
+  t.strictSame(judged({ inventory: { awaited: ['s1'] } }), [[RETURN], 0, 0])
+  const second = { accepted: true }
+  t.strictSame(judged({ second, lines: [CRASH] }), [[RETURN], 0, 0])
+  t.strictSame(judged({ second, lines: [fault({ lostDisk: ['s1'] })] }), [[], 0, 0])
+})
+
+t.test('items that a script has put away must come back', async (t) => {
+  const take = (more: Partial<Move>) => judged({ lines: [move({ type: 'take', isDue: true, ...more })] })[0]
+  t.strictSame(take({}), [])
+  t.strictSame(take({ moved: 4 }), [VAULTS])
+  t.strictSame(take({ moved: 0, outcome: 'failed' }), [VAULTS])
+  t.strictSame(take({ moved: 0, isDue: false }), [], 'an ordinary take may be short')
+})
+
+t.test('a run in which no player has moved anything shows too little', async (t) => {
+  const doubts = (day: Day) =>
+    judge(historyOfDay(day))
+      .checks.at(-1)!
+      .findings.map(({ text }) => text)
+  t.equal(doubts({}).includes('no player has moved an item'), true)
+  t.equal(doubts({ lines: [move({})] }).includes('no player has moved an item'), false)
+})
+
+t.test('a switch is a take-over if the former server has yet to reconcile the save', async (t) => {
+  const counts = (second: Partial<Login>) => {
+    const { logins, logins_refused, switches, take_overs } = playerFiguresOf(historyOfDay({ second }))
+    return [logins, logins_refused, switches, take_overs]
+  }
+  t.strictSame(counts({}), [4, 0, 2, 0])
+  t.strictSame(counts({ awaited: ['s1'] }), [4, 0, 2, 1])
+  t.strictSame(counts({ awaited: ['s3'] }), [4, 0, 2, 0], 'that mark is from an earlier take-over')
+  t.strictSame(counts({ server: 's1' }), [4, 0, 1, 0])
+  t.strictSame(counts({ outcome: 'failed' }), [3, 1, 1, 0])
+})
