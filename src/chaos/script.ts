@@ -102,7 +102,7 @@ export interface Chaos {
   freezeBackend(): Fault
   /** Freezes the server right after its players have handed items to their friends. The givers leave, and the friends stay. */
   stall(server: string): Fault
-  /** Makes the store of saves slow. A save that is on its way to a database still arrives after its server has died. */
+  /** Makes the store of saves slow. A database answers reads, and gets the saves when the fault ends, even those of a server that has died. */
   slowStore(): Fault
   /** Makes the store of saves silent. The connections that a database had at the beginning never answer again. */
   silenceStore(): Fault

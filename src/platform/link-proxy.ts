@@ -23,6 +23,7 @@ export class Lane {
   heldConnections = 0
   passedBytes = 0
   private cuts = 0
+  private mostBytes = Number.POSITIVE_INFINITY
   /** The connections that share this line, each removed when it closes. */
   private readonly users = new Set<Moving>()
 
@@ -46,6 +47,16 @@ export class Lane {
       this.cuts -= 1
       if (!this.isCut) for (const user of [...this.users]) user.move()
     }
+  }
+
+  /** Holds back each piece of data that is longer than this, and whatever follows it on the same connection. */
+  holdAbove(bytes: number): void {
+    this.mostBytes = bytes
+    for (const user of [...this.users]) user.move()
+  }
+
+  admits(bytes: number): boolean {
+    return bytes <= this.mostBytes
   }
 
   join(user: Moving): () => void {
@@ -218,7 +229,7 @@ class Pump implements Moving {
     clearTimeout(this.timer)
     while (!this.lane.isCut && !this.sink.writableNeedDrain) {
       const [first] = this.queue
-      if (!first) return
+      if (!first || !this.lane.admits(first.data?.length ?? 0)) return
       const waitMs = first.dueMs - performance.now()
       if (waitMs > 0) {
         this.timer = setTimeout(() => this.move(), Math.ceil(waitMs))

@@ -70,7 +70,7 @@ export async function collectHistory(
     servers: [...stage.servers.keys()],
     seconds,
     ...(backend && { backend }),
-    ...(stage.players && { players: stage.players.facts }),
+    ...(stage.players && { keepers: stage.keepers, players: stage.players.facts }),
     ...times,
   }
   const logs = await Promise.all(

@@ -3,6 +3,7 @@ import { SeededRandom } from '../../base/util/seeded-random.js'
 import { ProcessFailure } from '../../platform/forked-program.js'
 import { addItems, type Inventory, type Items, type PlayerFacts } from '../core/history/plays.js'
 import { type Character, characterOf, SHOP_STOCK, WARE } from '../players/habits.js'
+import { RECOMMENDED } from '../players/log-in.js'
 import type { ChaosServer } from './chaos-server.js'
 import { PATIENCE_MS, type Stage } from './stage.js'
 
@@ -49,7 +50,7 @@ export class PlayerProxy {
       for (const [item, amount] of Object.entries(kit)) addItems(created, item, amount)
     const { saves = 'folder' } = this.stage.options
     const names = this.everybody.map(({ name }) => name)
-    return { names, saves, created, silentMs: 60_000 }
+    return { names, saves, created, silentMs: RECOMMENDED.takeOverSilentAfterMs }
   }
 
   private get everybody(): Character[] {

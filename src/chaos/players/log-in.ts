@@ -8,6 +8,7 @@ import { addItems, type Items, type SavePoint } from '../core/history/plays.js'
 /** The options that the README recommends for players. */
 export const RECOMMENDED = {
   takeOverAfterMs: 2_000,
+  takeOverSilentAfterMs: 60_000,
   refuseOutdated: true,
 } as const
 

@@ -6,7 +6,7 @@ export const slowStore: Scenario = {
   async run(chaos) {
     await chaos.play(0.3)
     const mend = await chaos.slowStore().begin()
-    await chaos.play(0.01, { atLeastMs: 1_000 })
+    await chaos.play(0.01, { atLeastMs: 1_500 })
     await chaos.kill([chaos.pick(chaos.servers)]).for(0)
     await chaos.play(0.4, { atLeastMs: 7_000 })
     await mend()

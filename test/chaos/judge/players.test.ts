@@ -1,9 +1,11 @@
 import t from 'tap'
 import { type History, historyOf } from '../../../src/chaos/core/history/history.js'
 import type { Gift, Inventory, Login, Move } from '../../../src/chaos/core/history/plays.js'
-import type { Fault, HistoryLine } from '../../../src/chaos/core/history/records.js'
+import type { Fault, HistoryLine, Withdrawal } from '../../../src/chaos/core/history/records.js'
+import { withinRights } from '../../../src/chaos/core/judge/availability.js'
 import { judge } from '../../../src/chaos/core/judge/judge.js'
 import { playerFiguresOf } from '../../../src/chaos/core/player-figures.js'
+import { change, historyWith } from './small-history.js'
 
 const GEM = 'game:gem'
 const COUNT = 'inventories, debts and storages add up'
@@ -196,4 +198,23 @@ t.test('a switch is a take-over if the former server has yet to reconcile the sa
   t.strictSame(counts({ awaited: ['s3'] }), [4, 0, 2, 0], 'that mark is from an earlier take-over')
   t.strictSame(counts({ server: 's1' }), [4, 0, 1, 0])
   t.strictSame(counts({ outcome: 'failed' }), [3, 1, 1, 0])
+})
+
+t.test('with keepers, a withdrawal need not be backed once its rights have been idle', async (t) => {
+  const verdict = (keepers: string[] | undefined, more: Partial<Withdrawal>) => {
+    const withdrawal = {
+      id: 'w',
+      within: 'd',
+      backed: false,
+      settled: 'confirmed',
+      end: 2_001,
+      ...more,
+    } as const
+    const history = historyWith([change(2, { id: 'd', start: 1 }), change(-1, withdrawal)], 1)
+    return withinRights({ ...history, run: { ...history.run, ...(keepers && { keepers }) } }).verdict
+  }
+  t.equal(verdict(['s2'], {}), 'pass')
+  t.equal(verdict(['s2'], { end: 2_000 }), 'fail')
+  t.equal(verdict(['s2'], { settled: 'compensated' }), 'fail')
+  t.equal(verdict(undefined, {}), 'fail')
 })

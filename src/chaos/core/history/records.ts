@@ -210,6 +210,8 @@ export interface RunFacts {
   readonly seconds: number
   /** The type of backend, or absent if the servers have links. */
   readonly backend?: string
+  /** Absent if the mesh had none. */
+  readonly keepers?: readonly string[]
   /** Absent if the run had no players. */
   readonly players?: PlayerFacts
   /** When all faults and all operations had ended. */

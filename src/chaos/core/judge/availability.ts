@@ -2,6 +2,9 @@ import type { Numbered } from '../history/history.js'
 import type { Deposit, Fault, Withdrawal } from '../history/records.js'
 import { type Check, type Finding, failIfAny, linesOf, named } from './check.js'
 
+/** In a mesh with keepers, rights that have been unused for this long may be with a keeper. */
+const IDLE_MS = 2_000
+
 /** Returns whether a fault kept the server from working at any moment between `from` and `to`. */
 function isDown(
   faults: readonly Fault[],
@@ -32,7 +35,7 @@ export const availability: Check = ({ faults, operations }) => {
 }
 
 /** A server that can work accepts each withdrawal to which it has the rights, and never takes it back. */
-export const withinRights: Check = ({ faults, operations }) => {
+export const withinRights: Check = ({ faults, operations, run }) => {
   // A server that meets its clone has no rights until it is clear which of the two goes on.
   const withClones = faults.map((fault) => (fault.cloned ? { ...fault, down: [fault.cloned] } : fault))
   const byId = new Map(operations.map((each) => [each.id, each]))
@@ -40,9 +43,13 @@ export const withinRights: Check = ({ faults, operations }) => {
     const deposit = each.type === 'withdraw' && each.within !== undefined ? byId.get(each.within) : undefined
     return deposit?.outcome === 'ok' && !isDown(withClones, each.server, deposit.start, each.end)
   })
+  const mayBeWithKeeper = ({ end = 0, within }: Withdrawal) =>
+    run.keepers !== undefined && end - byId.get(within!)!.start >= IDLE_MS
   const refused = due.filter(
-    ({ backed, numberingHeld, outcome, settled }) =>
-      outcome !== 'ok' || settled === 'compensated' || !(backed || numberingHeld),
+    (each) =>
+      each.outcome !== 'ok' ||
+      each.settled === 'compensated' ||
+      !(each.backed || each.numberingHeld || mayBeWithKeeper(each)),
   )
   const text = `${refused.length} withdrawals within rights were refused, or not final: ${named(refused)}`
   return failIfAny(

@@ -90,7 +90,7 @@ function cut(title: string, sides: readonly [Names, Names], lanes: readonly Lane
 }
 
 /** Changes the lanes, and returns a function that restores them. */
-export function change(
+function change(
   lanes: readonly Lane[],
   to: Partial<Pick<Lane, 'delayMs' | 'connectDelayMs' | 'bytesPerSecond'>>,
 ): () => void {

@@ -4,11 +4,10 @@ import type { ChaosBackend } from '../chaos-backend.js'
 import type { Deed } from '../lasting-fault.js'
 import { DATABASE } from '../links.js'
 import type { Stage } from '../stage.js'
-import { change } from './network.js'
 import { seen, sum } from './words.js'
 
-/** A query then takes a moment and a save several seconds, so a save can outlive the process that sent it. */
-const SLOW_BYTES_PER_SECOND = 250
+/** A handshake or a query is shorter than this, and a statement that carries a save is longer. */
+const MOST_QUERY_BYTES = 400
 
 type Trouble = Exclude<StoreCondition, 'good'>
 type Mend = () => unknown
@@ -31,8 +30,14 @@ export function troubleStore(stage: Stage, trouble: Trouble): Deed {
 
 const DATABASE_TROUBLES: Readonly<Record<Trouble, (stage: Stage, database: ChaosBackend) => Promise<Mend>>> =
   {
-    slow: async ({ network, servers }) =>
-      change(network.between([...servers.keys()], [DATABASE]), { bytesPerSecond: SLOW_BYTES_PER_SECOND }),
+    /** Reads are answered, while saves wait for the end of the fault, even if their process has died by then. */
+    async slow({ network, servers }) {
+      const lanes = network.between([...servers.keys()], [DATABASE])
+      for (const lane of lanes) lane.holdAbove(MOST_QUERY_BYTES)
+      return () => {
+        for (const lane of lanes) lane.holdAbove(Number.POSITIVE_INFINITY)
+      }
+    },
 
     /** The connections that exist stay silent for good, as behind a firewall that has forgotten them. New ones wait for the end. */
     async silent({ awake, network, servers }) {
