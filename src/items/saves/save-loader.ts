@@ -216,10 +216,10 @@ export class SaveLoader {
   /** A request waits for its answer only until one of the limits of a take-over could be reached. */
   private nextDecisionMs(sinceMs: number, untilTakeOverMs: number): number {
     const nowMs = this.nowMs()
-    const limits = [sinceMs + (this.options.takeOverAfterMs ?? 0), this.untilMs].filter(
-      (atMs) => atMs > nowMs,
-    )
-    return Math.min(nowMs + untilTakeOverMs, ...limits)
+    const { takeOverAfterMs = 0, takeOverSilentAfterMs } = this.options
+    // A login that is about to fail lets its last request run, so that the error tells a busy owner from a silent one.
+    const limits = [sinceMs + takeOverAfterMs, ...(takeOverSilentAfterMs === undefined ? [this.untilMs] : [])]
+    return Math.min(nowMs + untilTakeOverMs, ...limits.filter((atMs) => atMs > nowMs))
   }
 
   private untilTakeOver(

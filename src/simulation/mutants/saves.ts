@@ -1,7 +1,9 @@
 import { GuardedContainer } from '../../items/containers/guarded-container.js'
 import { HandoverChannel } from '../../items/saves/handover-channel.js'
 import { InheritedMarks } from '../../items/saves/inherited-marks.js'
+import { HeldLogouts } from '../../items/saves/last-save.js'
 import { OperationGate } from '../../items/saves/operation-gate.js'
+import { OwnerWatch } from '../../items/saves/owner-watch.js'
 import { RemoteCarriedMarks } from '../../items/saves/remote-carried-marks.js'
 import { RemoteSessions } from '../../items/saves/remote-sessions.js'
 import { SaveLoader } from '../../items/saves/save-loader.js'
@@ -137,6 +139,47 @@ export const saveMutants: readonly Mutant[] = [
       run.override(SaveLoader.prototype, 'load', (original) => {
         return function (this: SaveLoader) {
           return original.call(Object.assign(this, { options: { timeoutMs: 0 } }))
+        }
+      })
+    },
+  },
+  {
+    ...ofTakeOvers,
+    name: 'a-silent-owner-counts-as-ended',
+    invariant: 'U5',
+    apply(run) {
+      run.override(OwnerWatch.prototype, 'hasEnded', () => () => true)
+    },
+  },
+  {
+    ...ofTakeOvers,
+    name: 'a-silence-never-counts',
+    invariant: 'U4',
+    apply(run) {
+      run.override(SaveLoader.prototype, 'load', (original) => {
+        return function (this: SaveLoader) {
+          const { options } = this as unknown as { options: { takeOverSilentAfterMs?: number } }
+          options.takeOverSilentAfterMs &&= Number.MAX_SAFE_INTEGER
+          return original.call(this)
+        }
+      })
+    },
+  },
+  {
+    ...ofTakeOvers,
+    name: 'an-outage-discards-a-logout',
+    invariant: 'U6',
+    apply(run) {
+      run.override(HeldLogouts.prototype, 'hold', () => () => undefined)
+    },
+  },
+  {
+    ...ofTakeOvers,
+    name: 'an-undo-precedes-the-swap',
+    apply(run) {
+      run.override(SaveLoader.prototype, 'load', (original) => {
+        return function (this: SaveLoader) {
+          return original.call(Object.assign(this, { fenceStore: async () => false }))
         }
       })
     },

@@ -22,6 +22,7 @@ export interface Traveller {
   readonly hasInventoryFromUs: number
   /** The option of most of the traveller's sessions. The others stand for servers with an older plugin. */
   readonly takeOverAfterMs: number | undefined
+  readonly takeOverSilentAfterMs?: number | undefined
   /** The last logout of the run has been saved. */
   hasLeft: boolean
 }

@@ -12,7 +12,7 @@ const STAY_MS = { least: 200, most: 4_000 } as const
 const RETRY_MS = 300
 /** The share of moves in which the traveller logs out first. In the others a proxy connects to the next server at once. */
 const LOGOUT_SHARE = 0.5
-/** With take-over, the share of moves before which the traveller's server is cut off or killed, and for how long. */
+/** With take-over, the share of moves before which the traveller's server is cut off, stalled or killed, and for how long. */
 const AMBUSH_SHARE = 0.3
 const AWAY_MS = { least: 500, most: 4_000 } as const
 /** In a healed mesh, every save can be opened and closed within this time. */
@@ -63,12 +63,22 @@ export const takeOvers: Workload = {
       isConditional: true,
       failureShare: random.pick([0, 0.05, 0.3]),
       stallShare: random.pick([0, 0.05, 0.15]),
+      outages: Array.from({ length: random.integer(0, 2) }, () => {
+        const fromUs = random.integer(run.nowUs, untilUs)
+        const toUs = Math.min(untilUs, fromUs + random.integer(AWAY_MS.least, AWAY_MS.most) * 1_000)
+        return { fromUs, toUs, isReadOnly: random.chance(0.5) }
+      }),
     }
     const count = random.integer(2, 5)
     for (let number = 0; number < count; number++) {
-      const scope = { player: `traveller-${number}` }
-      const takeOverAfterMs = random.pick([100, 300, 1_000])
-      const traveller = { scope, stored: undefined, hasInventoryFromUs: 0, takeOverAfterMs, hasLeft: false }
+      const traveller = {
+        scope: { player: `traveller-${number}` },
+        stored: undefined,
+        hasInventoryFromUs: 0,
+        takeOverAfterMs: random.pick([100, 300, 1_000]),
+        takeOverSilentAfterMs: random.pick([0, 0, 1_000, 1_000, 5_000, 60_000]) || undefined,
+        hasLeft: false,
+      }
       travellersOf(run).push(traveller)
       travel(run, traveller, store, random.fork(number), untilUs)
     }
@@ -83,7 +93,7 @@ export function awaitLastLogouts(run: Run): void {
   })
 }
 
-/** Cuts off or kills a server for a while. */
+/** Cuts off, stalls or kills a server for a while. */
 export function ambush(
   run: Run,
   { server }: Pick<Visit, 'server'>,
@@ -93,7 +103,9 @@ export function ambush(
   const { cluster } = run
   const awayMs = random.integer(AWAY_MS.least, AWAY_MS.most)
   if (run.nowUs + awayMs * 1_000 >= untilUs) return
-  if (random.chance(0.7)) {
+  const kind = random.uniform()
+  if (kind < 0.2) server.machine.process?.blockUntil(run.nowUs + awayMs * 1_000)
+  else if (kind < 0.7) {
     const others = cluster.servers.filter((other) => other !== server)
     cluster.after(awayMs, cutBetween(run, [server], others))
   } else {

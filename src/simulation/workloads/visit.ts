@@ -1,5 +1,6 @@
-import { SaveOwnerUnavailableError } from '../../base/model/errors.js'
+import { SaveCallbackError, SaveOwnerUnavailableError } from '../../base/model/errors.js'
 import type { SeededRandom } from '../../base/util/seeded-random.js'
+import { takeOverFactsOf } from '../../items/saves/core/save-envelope.js'
 import type { NewSave, SaveWriteContext, StoredSave } from '../../items/saves/save-options.js'
 import type { SaveSession } from '../../items/saves/save-session.js'
 import type { WithdrawalCase } from '../../items/withdrawals/withdrawal.js'
@@ -15,6 +16,7 @@ import {
   type Traveller,
 } from '../run/travellers.js'
 import { hasCode } from './counters.js'
+import { type Stay, TakeOverJudge } from './take-over-judge.js'
 import { GAME_FAILED, gameFailure, TravellersInventory } from './travellers-inventory.js'
 
 /** The errors that a game has to expect from sessions and operations while faults are injected. */
@@ -49,8 +51,8 @@ const WITHDRAW_TIMEOUT_MS = 1_000
 const TWO_SIDED_SHARE = 0.7
 const TAKE_BACK_SHARE = 0.6
 const OLDER_PLUGIN_SHARE = 0.1
-
-const WRITTEN_WITH_TAKE_OVER = new WeakSet<StoredSave<unknown>>()
+/** The share of take-overs after which the new server loses its power, within so long, and for so long at most. */
+const POWER_CUT = { share: 0.15, withinMs: 200, mostMs: 2_000 } as const
 
 /** How the store of the saves behaves. */
 export interface SaveStore {
@@ -60,10 +62,17 @@ export interface SaveStore {
   readonly failureShare: number
   /** The share of reads and writes that outlast their time limit. */
   readonly stallShare: number
+  /** The times at which it refuses all writes, and all reads too unless it is read-only. */
+  readonly outages?: readonly {
+    readonly fromUs: number
+    readonly toUs: number
+    readonly isReadOnly: boolean
+  }[]
 }
 
 /** The stay of a traveller in one server process, from the attempt to log in to the end of the session. */
-export class Visit {
+export class Visit implements Stay {
+  readonly takeOverSilentAfterMs: number | undefined
   private readonly abort = new AbortController()
   private readonly generation: number
   private session: SaveSession | undefined
@@ -71,8 +80,9 @@ export class Visit {
   /** Whether the session moves the inventory's side, rather than the game. */
   private readonly isTwoSided: boolean
   private readonly takeOverAfterMs: number | undefined
-  /** Whether a session with that option wrote the save which this visit has read last. */
-  private mayTakeOver = false
+  private readonly judge: TakeOverJudge
+  private isLogoutDelayed = false
+  private playsUntilUs = 0
   private isSettled = false
   private writesInFlight = 0
 
@@ -89,6 +99,21 @@ export class Visit {
     this.takeOverAfterMs = random.fork('plugin').chance(OLDER_PLUGIN_SHARE)
       ? undefined
       : traveller.takeOverAfterMs
+    this.takeOverSilentAfterMs = this.usesTakeOver ? traveller.takeOverSilentAfterMs : undefined
+    this.judge = new TakeOverJudge(run, this)
+  }
+
+  get player(): string {
+    return this.traveller.scope.player
+  }
+
+  get usesTakeOver(): boolean {
+    return this.takeOverAfterMs !== undefined
+  }
+
+  get owesLogout(): boolean {
+    const { failureShare } = this.store
+    return this.isLogoutDelayed && failureShare === 0 && this.isAlive && this.server.state === 'running'
   }
 
   /** Whether `open` may still write the save. */
@@ -110,6 +135,7 @@ export class Visit {
   /** Logs in, and plays until `untilUs`. `opened` is called in the server's process if the login succeeds. */
   begin(untilUs: number, opened: () => void = () => undefined): void {
     const { node } = this.server
+    this.playsUntilUs = untilUs
     if (!node) {
       this.isSettled = true
       return
@@ -134,8 +160,18 @@ export class Visit {
     this.later(0, () => {
       this.abort.abort()
       const { session } = this
-      if (session) this.watch('close a save', () => session.close().then(closed))
+      if (session) this.watch('close a save', () => this.close(session).then(closed))
     })
+  }
+
+  private async close(session: SaveSession): Promise<void> {
+    try {
+      await session.close()
+    } catch (error) {
+      this.isLogoutDelayed = this.usesTakeOver && error instanceof SaveCallbackError
+      if (this.owesLogout) this.run.checked('U6')
+      throw error
+    }
   }
 
   private open(node: MeshNode): Promise<SaveSession> {
@@ -158,6 +194,9 @@ export class Visit {
         inventory,
         autosaveMs: AUTOSAVE_MS,
         takeOverAfterMs: this.takeOverAfterMs,
+        takeOverSilentAfterMs: this.takeOverSilentAfterMs,
+        // Nothing restores this store, so every refusal would be a false one.
+        refuseOutdated: true,
         apply: (state = STARTING_ITEMS, { give }) => {
           inventory.items = Math.max(0, state)
           give(TRAVELLERS_ITEM, Math.min(0, state))
@@ -180,33 +219,73 @@ export class Visit {
   }
 
   private async read(): Promise<StoredSave<unknown> | undefined> {
-    await this.storeDelay()
+    await new Promise<void>((resolve) => this.later(this.drawStoreMs(), resolve))
     const { stored } = this.traveller
     await this.delay(MOST_STORE_MS)
     this.failRarely('read')
-    this.mayTakeOver =
-      this.takeOverAfterMs !== undefined && stored !== undefined && WRITTEN_WITH_TAKE_OVER.has(stored)
+    if (this.outage?.isReadOnly === false) throw gameFailure('the store is away')
+    this.judge.read(stored)
     return stored
   }
 
-  /** The process may die before the write takes effect, or after that and before it learns so. */
+  /**
+   * The process may die before the write takes effect, or after that and before it learns so. A store that compares and swaps
+   * is a database, which commits a write that it has received whatever becomes of the sender.
+   */
   private async write(save: NewSave<unknown>, { replaces }: SaveWriteContext): Promise<void> {
-    const { random, store, traveller } = this
+    const { random, run, store } = this
     this.writesInFlight += 1
-    if (this.takeOverAfterMs !== undefined) WRITTEN_WITH_TAKE_OVER.add(save)
-    await this.storeDelay()
-    const isOutdated = store.isConditional && (traveller.stored?.mark ?? null) !== replaces
-    const fails = isOutdated || random.chance(store.failureShare)
-    if (!fails || (!isOutdated && random.chance(0.5))) traveller.stored = save
-    this.writesInFlight -= 1
+    const failure = await new Promise<Error | undefined>((resolve) => {
+      const delayMs = this.drawStoreMs()
+      if (!store.isConditional) this.later(delayMs, () => resolve(this.commit(save, replaces)))
+      else
+        run.cluster.after(delayMs, () => {
+          const outcome = this.commit(save, replaces)
+          this.later(0, () => resolve(outcome))
+        })
+    })
     // A store that compares and swaps may never answer, and the session has to get past that by itself.
     if (store.isConditional && random.chance(store.stallShare / 2)) await new Promise(() => undefined)
     await this.delay(MOST_STORE_MS)
-    if (fails) throw gameFailure('the store refused the save')
+    if (failure) throw failure
   }
 
-  private storeDelay(): Promise<void> {
-    return this.delay(this.random.chance(this.store.stallShare) ? MOST_STALL_MS : MOST_STORE_MS)
+  /** Returns the error that the store reports, which does not tell whether it has stored the save. */
+  private commit(save: NewSave<unknown>, replaces: string | null): Error | undefined {
+    const { random, store, traveller } = this
+    this.writesInFlight -= 1
+    if (this.outage) return new SaveCallbackError('the store takes no writes')
+    const { stored } = traveller
+    const isOutdated = store.isConditional && (stored?.mark ?? null) !== replaces
+    const fails = isOutdated || random.chance(store.failureShare)
+    if (!fails || (!isOutdated && random.chance(0.5))) {
+      traveller.stored = save
+      this.judge.stored(save, stored)
+      const { carried } = takeOverFactsOf(save.state, `player:${this.player}`)
+      if (carried.some(({ text }) => text === replaces) && random.chance(POWER_CUT.share)) this.cutPowerSoon()
+    }
+    return fails ? gameFailure('the store refused the save') : undefined
+  }
+
+  private cutPowerSoon(): void {
+    const { random, run, server } = this
+    const [afterMs, forMs] = [random.integer(0, POWER_CUT.withinMs), random.integer(1, POWER_CUT.mostMs)]
+    if (run.nowUs + (afterMs + forMs) * 1_000 >= this.playsUntilUs) return
+    run.cluster.after(afterMs, () => {
+      if (!this.isAlive) return
+      server.losePower()
+      run.cluster.after(forMs, () => server.start())
+    })
+  }
+
+  private get outage(): NonNullable<SaveStore['outages']>[number] | undefined {
+    const { nowUs } = this.run
+    return this.store.outages?.find(({ fromUs, toUs }) => fromUs <= nowUs && nowUs < toUs)
+  }
+
+  private drawStoreMs(): number {
+    const mostMs = this.random.chance(this.store.stallShare) ? MOST_STALL_MS : MOST_STORE_MS
+    return this.random.uniform() * mostMs
   }
 
   private play(node: MeshNode, session: SaveSession, untilUs: number): void {
@@ -299,7 +378,7 @@ export class Visit {
   private watch(what: string, action: () => Promise<unknown>): void {
     const { run, server, traveller } = this
     run.ask(server, what, action(), (error) => {
-      if (this.mayTakeOver && error instanceof SaveOwnerUnavailableError && error.reason !== 'busy')
+      if (error instanceof SaveOwnerUnavailableError && error.reason !== 'busy' && this.judge.isLockout())
         run.fail(
           'U4',
           `a silent server has locked ${traveller.scope.player} out: ${textOf(error)}`,

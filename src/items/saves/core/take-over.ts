@@ -28,6 +28,7 @@ export interface OwnerFacts {
 export function untilTakeOver(limits: TakeOverLimits, owner: OwnerFacts): number {
   const { takeOverAfterMs, takeOverSilentAfterMs, timeoutMs } = limits
   if (owner.isLate && takeOverSilentAfterMs === undefined) return 0
-  const forSilenceMs = owner.hasEnded ? 0 : (takeOverSilentAfterMs ?? timeoutMs) - owner.withheldMs
+  const silentMs = Math.max(owner.withheldMs, owner.waitedMs)
+  const forSilenceMs = owner.hasEnded ? 0 : (takeOverSilentAfterMs ?? timeoutMs) - silentMs
   return Math.max(0, forSilenceMs, owner.isLate ? 0 : takeOverAfterMs - owner.waitedMs)
 }

@@ -1,0 +1,173 @@
+import t from 'tap'
+import { untilTakeOver } from '../../../src/items/saves/core/take-over.js'
+import { EMERALD } from './carrier.js'
+import { recommendedNetwork } from './database.js'
+import { DIAMOND, inVault } from './player.js'
+
+const UNAVAILABLE = 'SAVE_OWNER_UNAVAILABLE'
+const RELEASED = { takeOverSilentAfterMs: undefined }
+
+t.test('the time until a take-over', async (t) => {
+  const limits = { takeOverAfterMs: 2, timeoutMs: 10 }
+  for (const [takeOverSilentAfterMs, hasEnded, waitedMs, withheldMs, isLate, expected] of [
+    [60, false, 3, 3, false, 57],
+    [60, false, 10, 10, true, 50],
+    [60, false, 1, 99, false, 1],
+    [60, true, 1, 1, false, 1],
+    [60, true, 2, 2, false, 0],
+    [60, true, 1, 1, true, 0],
+    [undefined, false, 3, 3, false, 7],
+    [undefined, false, 2, 10, false, 0],
+    [undefined, false, 0, 0, true, 0],
+  ] as const)
+    t.equal(
+      untilTakeOver({ ...limits, takeOverSilentAfterMs }, { hasEnded, waitedMs, withheldMs, isLate }),
+      expected,
+    )
+})
+
+t.test('a stall of 45 s doubles nothing that was handed over', async (t) => {
+  await using world = await recommendedNetwork()
+  const { lobby, login, mesh, mine, open } = world
+  ;(await login(mine, 'steve')).bag.items[DIAMOND] = 0
+  const refusals: string[] = []
+  const keepTrying = (): ReturnType<typeof open> =>
+    open(lobby, 'steve').catch(({ code }) => (refusals.push(code) < 9 ? keepTrying() : Promise.reject(code)))
+  const trying = keepTrying()
+  await mesh.freeze('mine', 45_000)
+  t.equal((await mesh.passUntil(trying)).diamonds(), 0)
+  t.same(refusals, Array(4).fill(UNAVAILABLE))
+})
+
+for (const [owner, asker] of [
+  ['mine', 'lobby'],
+  ['lobby', 'mine'],
+] as const)
+  t.test(
+    `a login on ${asker} takes 2 s after ${owner} was killed, whichever of them had dialled`,
+    async (t) => {
+      await using world = await recommendedNetwork()
+      await world.login(world[owner], 'steve')
+      await world.mesh.pass(1_000)
+      world.mesh.crash(owner)
+      const opening = world.open(world[asker], 'steve')
+      t.equal(await world.outcomeAfter(1_900, opening), 'waiting')
+      t.equal(await world.outcomeAfter(400, opening), 'in')
+    },
+  )
+
+t.test('a restart is evidence too, although the new process does not answer', async (t) => {
+  await using world = await recommendedNetwork()
+  const { lobby, login, mesh, mine, open, outcomeAfter, start } = world
+  await login(mine, 'steve')
+  mesh.crash('mine', { losePower: true })
+  await start('mine')
+  await mesh.pass(20_000)
+  mesh.cut('mine', 'lobby')
+  mesh.cut('mine', 'hub')
+  t.equal(await outcomeAfter(2_300, open(lobby, 'steve')), 'in')
+})
+
+t.test('the end of an earlier process says nothing about the one that has the player', async (t) => {
+  await using world = await recommendedNetwork()
+  const { lobby, login, mesh, mine, open, outcomeAfter, start } = world
+  await login(mine, 'alex')
+  await mesh.pass(1_000)
+  mesh.crash('mine')
+  await mesh.pass(1_000)
+  mesh.cut('mine', 'lobby')
+  mesh.cut('hub', 'lobby')
+  await login(await start('mine'), 'steve')
+  t.equal(await outcomeAfter(2_300, open(lobby, 'alex')), 'in')
+  t.equal(await outcomeAfter(10_500, open(lobby, 'steve')), UNAVAILABLE)
+})
+
+t.test('the silence of a lost machine counts across logins, players and servers', async (t) => {
+  await using world = await recommendedNetwork()
+  const { hub, lobby, login, mesh, mine, open, outcomeAfter } = world
+  for (const player of ['steve', 'alex']) await login(mine, player)
+  mesh.crash('mine', { losePower: true })
+  await t.rejects(login(lobby, 'steve'), { code: UNAVAILABLE, message: /take it over in (49|50) s/ })
+  await mesh.pass(44_000)
+  const opening = open(lobby, 'steve')
+  t.equal(await outcomeAfter(4_000, opening), 'waiting')
+  t.equal(await outcomeAfter(2_500, opening), 'in')
+  const next = open(hub, 'alex')
+  t.equal(await outcomeAfter(1_900, next), 'waiting', 'each take-over waits for takeOverAfterMs')
+  t.equal(await outcomeAfter(400, next), 'in')
+})
+
+t.test('a save that is stored meanwhile restarts the silence', async (t) => {
+  await using world = await recommendedNetwork()
+  const { lobby, login, mesh, mine, open, outcomeAfter } = world
+  const first = await login(mine, 'steve')
+  for (const other of ['lobby', 'hub']) mesh.cut('mine', other)
+  await t.rejects(login(lobby, 'steve'), { code: UNAVAILABLE })
+  first.bag.items[DIAMOND] = 1
+  await mesh.pass(55_000)
+  t.equal(await outcomeAfter(10_500, open(lobby, 'steve')), UNAVAILABLE)
+  await mesh.pass(50_000)
+  t.equal((await login(lobby, 'steve')).diamonds(), 1)
+})
+
+t.test(
+  'without the longer limit, a silent server keeps the save for timeoutMs, and the login succeeds',
+  async (t) => {
+    await using world = await recommendedNetwork()
+    await world.login(world.mine, 'steve', RELEASED)
+    world.mesh.crash('mine', { losePower: true })
+    const opening = world.open(world.lobby, 'steve', RELEASED)
+    t.equal(await world.outcomeAfter(8_500, opening), 'waiting')
+    t.equal(await world.outcomeAfter(2_000, opening), 'in')
+  },
+)
+
+t.test('a busy server keeps the save as long as a silent one', async (t) => {
+  await using world = await recommendedNetwork()
+  const { database, lobby, login, mesh, mine } = world
+  const connection = {}
+  await login(mine, 'steve', database.of('steve', connection))
+  Object.assign(connection, { mode: 'away' })
+  await t.rejects(login(lobby, 'steve'), { code: UNAVAILABLE, reason: 'busy' })
+  await mesh.pass(120_000)
+  t.same((await login(lobby, 'steve')).session.awaitedServers, ['mine'])
+  Object.assign(connection, { mode: 'up' })
+})
+
+t.test(
+  'a server that outlives a take-over reports what had left the inventory outside storages',
+  async (t) => {
+    await using world = await recommendedNetwork()
+    const { database, lobby, login, mesh, mine, warnings } = world
+    const connection = {}
+    const first = await login(mine, 'steve', database.of('steve', connection))
+    Object.assign(connection, { mode: 'away' })
+    first.vault.insert(DIAMOND, 10)
+    first.bag.items[DIAMOND]! -= 30
+    first.bag.items[EMERALD] = 5
+    await mesh.pass(300)
+    for (const other of ['lobby', 'hub']) mesh.cut('mine', other)
+    const second = await login(lobby, 'steve', { timeoutMs: 70_000 })
+    Object.assign(connection, { mode: 'up' })
+    mesh.heal()
+    await mesh.pass(30_000)
+    t.same([second.diamonds(), inVault(lobby)], [64, 0])
+    const reports = warnings.filter((text) => text.includes('may exist twice'))
+    t.equal(reports.length, 1)
+    t.match(reports[0], /^lobby has taken a save over, .* player:steve .*: 30 minecraft:diamond$/)
+    t.equal(mine.saves.backlog().outdated, reports[0], 'doctor has it')
+  },
+)
+
+t.test('the longer limit is checked', async (t) => {
+  await using world = await recommendedNetwork()
+  for (const options of [
+    { takeOverAfterMs: undefined },
+    { takeOverSilentAfterMs: 60 },
+    { takeOverSilentAfterMs: Number.NaN },
+  ])
+    await t.rejects(world.login(world.mine, 'steve', options), {
+      code: 'INVALID_ARGUMENT',
+      message: /takeOverSilentAfterMs/,
+    })
+})

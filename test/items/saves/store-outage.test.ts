@@ -1,0 +1,149 @@
+import t from 'tap'
+import type { MeshNode, SaveUnverifiableError } from '../../../src/index.js'
+import { HeldLogouts, MAX_HELD_CHARACTERS, MAX_HELD_LOGOUTS } from '../../../src/items/saves/last-save.js'
+import { EMERALD } from './carrier.js'
+import { recommendedNetwork } from './database.js'
+import { DIAMOND, inVault } from './player.js'
+
+const WITHOUT_TAKE_OVER = { takeOverAfterMs: undefined, takeOverSilentAfterMs: undefined }
+
+for (const mode of ['away', 'read-only'] as const)
+  t.test(
+    `a logout is stored after the store was ${mode} for five minutes, while the player kept trying`,
+    async (t) => {
+      await using world = await recommendedNetwork()
+      const { database, lobby, login, mesh, mine } = world
+      const first = await login(mine, 'steve')
+      database.mode = mode
+      first.bag.items = { [EMERALD]: 1 }
+      await t.rejects(mesh.passUntil(first.session.close()), { code: 'SAVE_CALLBACK_FAILED' })
+      for (const node of [lobby, mine, lobby, mine, lobby]) {
+        await t.rejects(login(node, 'steve'), { code: /^SAVE_(CALLBACK_FAILED|OWNER_UNAVAILABLE)$/ })
+        await mesh.pass(50_000)
+      }
+      t.equal(mine.saves.backlog().failing, 1)
+      database.recover()
+      await mesh.pass(1_000)
+      t.same(mine.saves.unreconciled(), [])
+      t.same((await login(lobby, 'steve')).bag.items, { [EMERALD]: 1 })
+    },
+  )
+
+for (const [mode, next] of [
+  ['refusing', 'mine'],
+  ['refusing', 'lobby'],
+  ['away', 'lobby'],
+] as const)
+  t.test(
+    `without take-over, a last save whose store stays ${mode} gives way to a login on ${next}`,
+    async (t) => {
+      await using world = await recommendedNetwork()
+      const { database, login, mesh, mine, warnings } = world
+      const connection = {}
+      const first = await login(mine, 'steve', { ...database.of('steve', connection), ...WITHOUT_TAKE_OVER })
+      Object.assign(connection, { mode })
+      first.vault.insert(DIAMOND, 4)
+      first.bag.items[DIAMOND] = 50
+      await t.rejects(mesh.passUntil(first.session.close()))
+      await mesh.pass(60_000)
+      const timeoutMs = mode === 'away' ? 40_000 : 5_000
+      const second = await login(world[next], 'steve', { ...WITHOUT_TAKE_OVER, timeoutMs })
+      t.same([second.diamonds(), inVault(mine)], [64, 0])
+      t.equal(warnings.filter((text) => text.endsWith('may exist twice: 10 minecraft:diamond')).length, 1)
+    },
+  )
+
+t.test('held logouts are bounded in number and size, and free their places', async (t) => {
+  const held = new HeldLogouts()
+  const free = held.hold(MAX_HELD_CHARACTERS)!
+  t.equal(held.hold(1), undefined)
+  free()
+  const places = Array.from({ length: MAX_HELD_LOGOUTS + 1 }, () => held.hold(1))
+  t.equal(places.indexOf(undefined), MAX_HELD_LOGOUTS)
+  places[0]!()
+  t.type(held.hold(1), 'function')
+})
+
+for (const next of ['lobby', 'mine'] as const)
+  for (const options of [{}, WITHOUT_TAKE_OVER])
+    t.test(`a write that outlives its server does not win against the undo, on ${next}`, async (t) => {
+      await using world = await recommendedNetwork()
+      const { database, lobby, login, mesh, open, start } = world
+      const first = await login(world.mine, 'steve', options)
+      database.mode = 'queueing'
+      first.vault.insert(DIAMOND, 64)
+      void first.session.save()
+      await mesh.pass(500)
+      mesh.crash('mine')
+      const servers: Record<string, MeshNode> = { lobby, mine: await start('mine') }
+      await mesh.pass(5_000)
+      const opening = open(servers[next]!, 'steve', options)
+      await mesh.pass(1_000)
+      database.recover()
+      const second = await mesh.passUntil(opening)
+      await mesh.pass(5_000)
+      t.same([second.diamonds(), inVault(lobby)], [0, 64])
+    })
+
+t.test('a move costs one write, and no read', async (t) => {
+  await using world = await recommendedNetwork()
+  const { database, login, mesh, mine } = world
+  const { vault } = await login(mine, 'steve')
+  Object.assign(database.calls, { reads: 0, writes: 0 })
+  for (let move = 0; move < 10; move++) {
+    vault.insert(DIAMOND, 1)
+    await mesh.pass(400)
+  }
+  t.same(database.calls, { reads: 0, writes: 10 })
+})
+
+/** The store alone is restored to a save that was open, and that lacks an insertion. */
+async function restoredOpenSave() {
+  const world = await recommendedNetwork()
+  const first = await world.login(world.mine, 'steve')
+  const backup = world.database.rows.get('steve')!
+  first.vault.insert(DIAMOND, 64)
+  await world.mesh.passUntil(first.session.close())
+  world.database.rows.set('steve', backup)
+  return { ...world, backup }
+}
+
+for (const next of ['lobby', 'mine'] as const)
+  t.test(
+    `refuseOutdated refuses an open save on ${next}, until either form of its mark is accepted`,
+    async (t) => {
+      await using world = await restoredOpenSave()
+      const error: SaveUnverifiableError = await world.login(world[next], 'steve').catch((thrown) => thrown)
+      t.equal(error.code, 'SAVE_UNVERIFIABLE')
+      await t.rejects(world.login(world[next], 'steve'), { code: 'SAVE_UNVERIFIABLE' })
+      const accept = next === 'mine' ? error.mark : world.backup.mark!
+      t.equal((await world.login(world[next], 'steve', { accept })).diamonds(), 64)
+    },
+  )
+
+t.test('an outdated save that was taken over is refused once its owner is back', async (t) => {
+  await using world = await restoredOpenSave()
+  const { hub, lobby, login, mesh, start } = world
+  await mesh.pass(1_000)
+  mesh.crash('mine')
+  const { session } = await login(lobby, 'steve')
+  const mine = await start('mine')
+  await mesh.pass(10_000)
+  t.equal(session.signal.reason.code, 'SAVE_UNVERIFIABLE')
+  for (const node of [hub, mine]) await t.rejects(login(node, 'steve'), { code: 'SAVE_UNVERIFIABLE' })
+  const accepted = await login(hub, 'steve', { accept: session.signal.reason.mark })
+  t.same(accepted.session.awaitedServers, [])
+})
+
+t.test('the server that has replaced an open save refuses its copy while the owner is away', async (t) => {
+  await using world = await recommendedNetwork()
+  const { database, lobby, login, mesh, mine } = world
+  await login(mine, 'steve')
+  const backup = database.rows.get('steve')!
+  await mesh.pass(1_000)
+  mesh.crash('mine')
+  await mesh.passUntil((await login(lobby, 'steve')).session.close())
+  database.rows.set('steve', backup)
+  await t.rejects(login(lobby, 'steve'), { code: 'SAVE_UNVERIFIABLE' })
+  t.equal(database.rows.get('steve'), backup)
+})
