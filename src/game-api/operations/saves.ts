@@ -61,7 +61,7 @@ export const saveOperations = {
       takeOverAfterMs: v.exactOptional(
         described(
           integer(1, MAX_GAME_WAIT_MS),
-          'Opens a claimed save although its server has been silent for so long.',
+          'Opens a claimed save although its node does not answer, once that has been silent for timeoutMs and the login has waited for so long.',
         ),
       ),
       refuseOutdated: v.exactOptional(

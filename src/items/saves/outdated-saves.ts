@@ -7,6 +7,9 @@ const MAX_REMEMBERED = 16_384
 /** How long the health check reports the latest outdated save. */
 const REPORTED_MS = 24 * 60 * 60 * 1000
 
+/** See `SaveBacklog`. */
+type Finding = 'outdated' | 'doubled'
+
 interface Succession {
   /** The checkpoint of the save that a session loaded. */
   readonly replaced: string
@@ -21,15 +24,16 @@ interface Succession {
  */
 export class OutdatedSaves {
   private readonly successions = new Map<string, Succession>()
-  private latest: { readonly message: string; readonly untilMs: number } | undefined
+  private readonly latest = new Map<Finding, { readonly message: string; readonly untilMs: number }>()
 
   constructor(
     private readonly parts: Pick<SaveParts, 'acceptances' | 'alert' | 'host' | 'log' | 'serverId'>,
   ) {}
 
   /** What the health check has to report, if anything. */
-  get problem(): string | undefined {
-    return this.latest && this.nowMs() < this.latest.untilMs ? this.latest.message : undefined
+  problem(kind: Finding): string | undefined {
+    const found = this.latest.get(kind)
+    return found && this.nowMs() < found.untilMs ? found.message : undefined
   }
 
   /** The first save of a session is stored in place of the one that it loaded. */
@@ -73,14 +77,14 @@ export class OutdatedSaves {
     this.reportCopy(mark, 'was loaded, so items may be doubled or lost')
   }
 
-  /** Alerts the operator to a save that is behind the game or the storages, and keeps that for the health check. */
-  report(fields: object, message: string): void {
-    this.latest = { message, untilMs: this.nowMs() + REPORTED_MS }
+  /** Alerts the operator to a save that is behind the storages or the game, and keeps that for the health check. */
+  report(kind: Finding, fields: object, message: string): void {
+    this.latest.set(kind, { message, untilMs: this.nowMs() + REPORTED_MS })
     this.parts.alert(fields, message)
   }
 
   private reportCopy({ checkpoint: { scope } }: SaveMark, outcome: string): void {
-    this.report({ scope }, `an outdated copy of the save of ${scope} ${outcome}`)
+    this.report('outdated', { scope }, `an outdated copy of the save of ${scope} ${outcome}`)
   }
 
   private successionOf(mark: SaveMark): Succession | undefined {

@@ -37,6 +37,7 @@ export function reportOutflow(
     .map(({ amount, item }) => `${amount} ${item.slice(0, MAX_NAME_LENGTH)}`)
   const more = left.length > MAX_NAMED ? ` and ${left.length - MAX_NAMED} more kinds` : ''
   parts.outdated.report(
+    'doubled',
     { scope, left },
     `${why}, and the stored save of ${scope} still has items that had left the inventory here outside storages, so they may exist twice: ${named.join(', ')}${more}`,
   )

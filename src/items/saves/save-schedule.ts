@@ -25,8 +25,10 @@ export interface SaveBacklog {
   readonly oldestUnsavedMs: number
   /** The session with the oldest unsaved move, among the failing ones if there are any. */
   readonly worst: SaveLag | undefined
-  /** Describes a save that was found to be behind the game or the storages within the last day. */
+  /** Describes an outdated save that a game has presented within the last day. */
   readonly outdated?: string | undefined
+  /** Describes the latest items, within the last day, that a player has kept although they had left the inventory here. */
+  readonly doubled?: string | undefined
 }
 
 /** The session whose saves are scheduled. */

@@ -144,7 +144,8 @@ export class Saves {
       failing: failing.length,
       oldestUnsavedMs: oldestOf(lags)?.unsavedMs ?? 0,
       worst: oldestOf(failing) ?? oldestOf(lags),
-      outdated: this.#parts.outdated.problem,
+      outdated: this.#parts.outdated.problem('outdated'),
+      doubled: this.#parts.outdated.problem('doubled'),
     }
   }
 

@@ -269,6 +269,11 @@ export const CHECKS = {
         saves.outdated,
         'Find out what brought the older save back, such as a restore or a plugin that syncs inventories, and put the newest one in its place. `silo-mesh saves accept` lets a refused one load.',
       )
+    if (saves?.doubled)
+      yield warning(
+        saves.doubled,
+        "This server's log lists every such player. Take the items back from the player or from whoever got them, and find out why the server or its store was away for so long.",
+      )
     if (!saves?.worst) return
     const { problem, scope, unsavedMs } = saves.worst
     const oldest = `the oldest unsaved move of ${scope} was made ${describeSpan(unsavedMs)} ago`

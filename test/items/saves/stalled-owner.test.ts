@@ -155,7 +155,7 @@ t.test(
     const reports = warnings.filter((text) => text.includes('may exist twice'))
     t.equal(reports.length, 1)
     t.match(reports[0], /^lobby has taken a save over, .* player:steve .*: 30 minecraft:diamond$/)
-    t.equal(mine.saves.backlog().outdated, reports[0], 'doctor has it')
+    t.equal(mine.saves.backlog().doubled, reports[0], 'doctor has it')
   },
 )
 
