@@ -2,6 +2,7 @@ import { type ReplicaId, serverOfReplica } from '../../base/model/identity.js'
 import type { Logger } from '../../base/model/logger.js'
 import type { Environment } from '../../base/ports/environment.js'
 import type { ProbeEvents } from '../../base/ports/probe.js'
+import { holdsWithin } from '../../base/util/deadline.js'
 import { nextTurn } from '../../base/util/next-turn.js'
 import { SHARED_PARTITION } from '../../durable/commit/partitions.js'
 import type { WriteGroup, WritePosition } from '../../durable/commit/write-group.js'
@@ -147,8 +148,10 @@ export class HandOver {
   async giveBeforeStop(): Promise<boolean> {
     const { environment, logger } = this.options
     this.untilMs = environment.clock.monotonicMs() + HAND_OVER_MS
-    await Promise.all([this.spreadAnnouncement(), this.hearKeepers(FIRST_ANSWER_MS)])
-    if (!this.hasKeeper()) return false
+    // Nothing cancels this wait, because the link to a keeper's former process may close just before the new one opens.
+    if (!(await holdsWithin(environment, () => this.hasKeeper(), FIRST_ANSWER_MS, LOOK_EVERY_MS)))
+      return false
+    await Promise.all([this.spreadAnnouncement(), this.hearKeepers(0)])
     const given = await this.give(({ table }) => table.awakeNamespaces())
     await this.giveAll()
     await this.delivered(given)
