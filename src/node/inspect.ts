@@ -47,6 +47,10 @@ export interface NodeInspection {
   knownServers(partition: string): readonly string[]
   /** The other live keepers that host a partition and take rights. */
   keepers(partition: string): readonly ReplicaId[]
+  /** Whether its stop has reported that it keeps rights for lack of a keeper. */
+  readonly hasKeptRights: boolean
+  /** The keys of an item under its present and its former names, as far as this server knows them. */
+  namesOf(item: string): readonly string[]
   /** The operations that may yet be undone, each once for every scope that retains it. */
   undoableOperations(): ScopedOperation[]
   /**
@@ -107,6 +111,13 @@ function inspectionOf(core: NodeCore): NodeInspection {
     isFormer: (replica) => view.isFormer(replica),
     knownServers: (partition) => view.knownServers(partition),
     keepers: (partition) => view.keepers(partition),
+    get hasKeptRights() {
+      return core.keepers.hasKeptRights
+    },
+    namesOf: (item) => {
+      const current = core.itemNames.current(item)
+      return [current, ...core.itemNames.former(current)]
+    },
     undoableOperations: () => durableState.checkpoints.unsealed(),
     unnumberedGenerations: (partition) => committer.unnumberedGenerations(partition),
     awaitedForFormer: (partition, state) => gossip.formerSums.awaited(partition, state),

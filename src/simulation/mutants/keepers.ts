@@ -1,5 +1,10 @@
 import { UndoableDeposits } from '../../durable/checkpoints/undoable-deposits.js'
 import { IdleRights, type IdleRightsPorts } from '../../items/keepers/core/idle-rights.js'
+import { KeeperWatch } from '../../items/keepers/core/keeper-watch.js'
+import { Keepers } from '../../items/keepers/keepers.js'
+import { HandOver } from '../../items/withdrawals/hand-over.js'
+import { Membership } from '../../mesh/gossip/core/membership.js'
+import { NO_FAULTS } from '../faults/draw-faults.js'
 import { RESTLESS } from '../run/sleep-sooner.js'
 import type { Mutant } from './mutant.js'
 
@@ -7,6 +12,8 @@ interface Internals {
   readonly ports: IdleRightsPorts
   receiverFor(): string | undefined
 }
+
+const ofUpkeep = { workload: 'keeper-upkeep', withinSeeds: 12, weather: NO_FAULTS } as const
 
 export const keeperMutants: readonly Mutant[] = [
   {
@@ -45,5 +52,55 @@ export const keeperMutants: readonly Mutant[] = [
     withinSeeds: 4,
     workload: 'checkpoints+keepers',
     apply: (run) => run.override(UndoableDeposits.prototype, 'of', () => () => 0),
+  },
+  {
+    // The undo log is asked only about the name that the item had when the run began.
+    name: 'a-keeper-gets-what-an-undo-needs-of-a-renamed-item',
+    invariant: 'P3',
+    withinSeeds: 12,
+    workload: 'renamed-saves+keepers',
+    apply: (run) =>
+      run.override(
+        Keepers.prototype,
+        'spare',
+        (spare) =>
+          function (this: Keepers, partition, entry) {
+            const isRenamed = [...run.renamed.values()].includes(partition.table.keyOf(entry))
+            return isRenamed ? partition.own.rights(entry) : spare.call(this, partition, entry)
+          },
+      ),
+  },
+  {
+    ...ofUpkeep,
+    name: 'a-keeper-is-trusted-without-an-acknowledgement',
+    invariant: 'P4',
+    apply: (run) =>
+      run.override(
+        KeeperWatch.prototype,
+        'confirm',
+        (confirm) =>
+          function (this: KeeperWatch, server) {
+            return confirm.call(this, server) || this.has(server)
+          },
+      ),
+  },
+  {
+    ...ofUpkeep,
+    name: 'a-stop-hands-over-to-a-keeper-with-a-full-disk',
+    invariant: 'P4',
+    apply: (run) => run.override(KeeperWatch.prototype, 'hasAnswered', () => () => true),
+  },
+  {
+    ...ofUpkeep,
+    name: 'a-hand-over-outlasts-a-restart',
+    invariant: 'P5',
+    replaceOptions: ({ node }) => ({ node: { ...node, rejoinGraceMs: 3_000 } }),
+    apply: (run) => run.override(Membership.prototype, 'startsOf', () => () => undefined),
+  },
+  {
+    ...ofUpkeep,
+    name: 'a-stop-keeps-its-rights-in-silence',
+    invariant: 'P6',
+    apply: (run) => run.override(HandOver.prototype, 'hasSpareRights', () => async () => false),
   },
 ]

@@ -3,6 +3,7 @@ import type { Mutant } from '../mutants/mutant.js'
 import { renderPage } from '../page/render-page.js'
 import { shrink } from '../shrink.js'
 import { type RunResult, simulate } from './simulate.js'
+import { KEEPER_VARIANTS } from './with-keepers.js'
 
 /** Runs spent on finding a shorter list of faults. */
 const MAX_TRIES = 150
@@ -48,7 +49,9 @@ export function pageOf(result: RunResult): string {
     servers: options.names.map((name, number) => `${name} (${options.durability[number]})`),
     facts: {
       seed: String(options.seed),
-      workload: options.workload + (options.keepers ? '+keepers' : ''),
+      workload:
+        options.workload +
+        (options.keepers && KEEPER_VARIANTS.has(`${options.workload}+keepers`) ? '+keepers' : ''),
       'trace hash': traceHash,
       servers: String(options.names.length),
       operations: String(result.operations),

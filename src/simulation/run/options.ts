@@ -25,7 +25,7 @@ import { forLastHolderHunt } from './last-holder-options.js'
 import { forLongLives } from './long-lives-options.js'
 import { drawResolvers, type ResolverChoice } from './resolvers.js'
 import { drawDormancy } from './sleep-sooner.js'
-import { KEEPER_VARIANTS, withKeepers } from './with-keepers.js'
+import { forKeeperUpkeep, KEEPER_VARIANTS, withKeepers } from './with-keepers.js'
 
 export type DurabilityChoice = 'sync' | 'group' | 'memory'
 
@@ -124,6 +124,7 @@ const MAX_SERVERS = 20 // The overlay above 16 is exercised too, but rarely, sin
 /** Faults name servers, so the number is fixed before they are drawn. */
 const FIXED_SERVERS: ReadonlyMap<string, number> = new Map([
   ['flood', 3],
+  ['keeper-upkeep', 3],
   ['membership', MEMBERSHIP_SERVERS],
   ['retired-ids', MEMBERSHIP_SERVERS],
 ])
@@ -217,6 +218,8 @@ function drawForWorkload(seed: number, workload: string): RunOptions {
   if (workload === 'backends') return forBackends(withoutForgetting(options), random.fork('backends'))
   if (['saves', 'take-overs', 'claimed-saves'].includes(workload)) return forSaves(options)
   if (workload === 'repeated-ids' || workload === 'requests') return forIds(withoutForgetting(options))
+  if (workload === 'renamed-saves') return forStrong(forSaves(options), random.fork('strong'))
+  if (workload === 'keeper-upkeep') return forKeeperUpkeep(withoutForgetting(options))
   if (workload === 'copy-hunt') return forCopyHunt(options, random.fork('copies'))
   const kept = KEEPING_WORKLOADS.has(workload) ? withoutForgetting(options) : options
   const ledgers = workload === 'transfers' ? drawLedgers(random.fork('ledgers'), kept.durability) : []
@@ -229,7 +232,17 @@ function drawForWorkload(seed: number, workload: string): RunOptions {
 
 /** Withdrawals meet each other where servers are cut off from each other. */
 function weatherOf(workload: string, rates: FaultRates): FaultRates {
-  if (['saves', 'take-overs', 'claimed-saves', 'containers', 'repeated-ids', 'requests'].includes(workload))
+  if (
+    [
+      'saves',
+      'take-overs',
+      'claimed-saves',
+      'renamed-saves',
+      'containers',
+      'repeated-ids',
+      'requests',
+    ].includes(workload)
+  )
     return { ...rates, crash: Math.max(rates.crash, 4), partition: Math.max(rates.partition, 4) }
   return workload === 'withdrawals' || workload === 'renames'
     ? { ...rates, partition: Math.max(rates.partition, 4) }

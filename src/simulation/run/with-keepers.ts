@@ -14,6 +14,7 @@ const WITH_KEEPERS = [
   'saves',
   'take-overs',
   'claimed-saves',
+  'renamed-saves',
   'requests',
   'membership',
   'worlds',
@@ -34,4 +35,17 @@ export function withKeepers(options: RunOptions, random: SeededRandom): RunOptio
   )
   const first = able.length > 0 ? random.pick(able) : undefined
   return { ...options, keepers: able.filter((server) => server === first || random.chance(0.35)) }
+}
+
+/** Two keepers and a game server. They share all storages, so that every right has a keeper. */
+export function forKeeperUpkeep(options: RunOptions): RunOptions {
+  const { durability, places, safetyMs } = options
+  return {
+    ...options,
+    keepers: [0, 1],
+    durability: durability.map((choice) => (choice === 'memory' ? 'group' : choice)),
+    places: places.filter(({ world }) => world === undefined),
+    operationsPerSecond: Math.min(options.operationsPerSecond, 100_000 / safetyMs),
+    batchShare: 0,
+  }
 }

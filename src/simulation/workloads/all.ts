@@ -16,6 +16,7 @@ import { freeing } from './freeing.js'
 import { grantHunt } from './grant-hunt.js'
 import { inventories } from './inventories.js'
 import { items } from './items.js'
+import { keeperUpkeep } from './keeper-upkeep.js'
 import { lastHolderHunt } from './last-holder-hunt.js'
 import { leaderHunt } from './leader-hunt.js'
 import { lockHunt } from './lock-hunt.js'
@@ -28,6 +29,7 @@ import { olderCopyHunt } from './older-copy-hunt.js'
 import { overdrawHunt } from './overdraw-hunt.js'
 import { partialViewHunt } from './partial-view-hunt.js'
 import { reads } from './reads.js'
+import { renamedSaves } from './renamed-saves.js'
 import { renames, upperCase } from './renames.js'
 import { repeatedIds } from './repeated-ids.js'
 import { requests } from './requests.js'
@@ -105,6 +107,8 @@ export const WORKLOADS: ReadonlyMap<string, Workload> = new Map(
     saves,
     takeOvers,
     claimedSaves,
+    renamedSaves,
+    keeperUpkeep,
     worlds,
     worldHunt,
     crossings,

@@ -5,7 +5,8 @@ import { attempt } from './attempt.js'
 /** In a run with keepers, an operator has a few servers hand over everything, and interrupts some of them. */
 export function orderHandOvers(run: Run): void {
   const { cluster, options } = run
-  if (!options.keepers) return
+  // After a hand-over a server is no keeper until its next start, and the upkeep needs both of its keepers.
+  if (!options.keepers || options.workload === 'keeper-upkeep') return
   const random = cluster.kernel.random.fork('hand-overs')
   for (let count = random.integer(0, 2); count > 0; count--) {
     const server = random.pick(run.members)
