@@ -2,6 +2,7 @@ import { randomBytes } from 'node:crypto'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { folderSaves, MeshNode, type SaveSession } from '../../src/index.js'
 import type { Benchmark } from './benchmark.js'
+import { onDatabases } from './core-databases.js'
 import { filledBox, plainItem, range, Stacks } from './core-game.js'
 import { rounded } from './report.js'
 import { median } from './statistics.js'
@@ -20,11 +21,12 @@ interface Server {
   readonly loadMs: number
 }
 
-/** The calls that the README teaches, with its store and options. No peer has such calls, so the yardstick is the tick. */
+/** The calls that the README teaches, with its store and options. The yardsticks are the tick, and one transaction a move. */
 export const core: Benchmark = {
   description: "what sessions, windows and hoppers cost the game's thread",
   defaultSeconds: 3,
-  async run({ report, seconds, workplace }) {
+  async run(context) {
+    const { report, seconds, workplace } = context
     report.line(
       `${this.description}, in CPU time; one server with journal, ledger, folderSaves and take-over`,
     )
@@ -38,7 +40,7 @@ export const core: Benchmark = {
       for (const [name, value] of measured) figures[name] = rounded(value, 1)
       report.rows(measured.map(([name, value]) => [name.replaceAll('_', ' '), value.toFixed(1)]))
     }
-    return figures
+    return { ...figures, ...(await onDatabases(context)) }
   },
 }
 

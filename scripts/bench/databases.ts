@@ -15,14 +15,14 @@ const WARM_UP_ROUNDS = 1
 /** Of each writer in one round, when each key is written once. */
 const FRESH_KEYS = 20_000
 
-interface Database {
+export interface Database {
   readonly kind: DatabaseKind
   readonly name: string
   readonly address: string
   run(address: string, statement: string): Promise<unknown>
 }
 
-const DATABASES: readonly Database[] = [
+export const DATABASES: readonly Database[] = [
   {
     kind: 'postgres',
     name: 'PostgreSQL',
