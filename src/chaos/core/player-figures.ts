@@ -9,7 +9,7 @@ export type PlayerFigures = {
   readonly logins_refused: number
   /** The logins that loaded a save from another server. */
   readonly switches: number
-  /** Those of them that did not wait for that server. */
+  /** Those of them that took the save over from that server. */
   readonly take_overs: number
   /** The insertions, takes and trades that moved something. */
   readonly moves: number
@@ -49,7 +49,7 @@ export function describePlayers(figures: PlayerFigures): string[] {
   const times = (count: number) => (count === 1 ? 'once' : `${count.toLocaleString('en')} times`)
   return [
     `${figures.players} players used a vault or the shop ${times(figures.moves)}, and handed items to a friend ${times(figures.gifts)}.`,
-    `They changed servers ${times(figures.switches)}, ${times(figures.take_overs)} without waiting for a server that was gone, and were told to try again ${times(figures.logins_refused)}.`,
+    `They changed servers ${times(figures.switches)}, ${times(figures.take_overs)} without the help of the server that they had left, and were told to try again ${times(figures.logins_refused)}.`,
     ...(lost + duplicated > 0
       ? [
           `As in any game, a crash caught gifts that only one friend had saved: of their items ${lost} vanished and ${duplicated} doubled.`,

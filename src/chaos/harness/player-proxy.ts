@@ -57,10 +57,12 @@ export class PlayerProxy {
     return [...this.roamers, this.collector]
   }
 
-  play(): void {
+  /** Resolves when every player has logged in, so that the first fault meets open sessions. */
+  async play(): Promise<void> {
     const random = new SeededRandom(this.stage.options.seed).fork('proxy')
     this.roaming = Promise.all(this.roamers.map((each) => this.roam(each, random.fork(each.name))))
     this.roaming.catch((error: Error) => this.stage.end(error))
+    await this.stage.until('a login of every player', async () => this.stays.size === this.roamers.length)
   }
 
   /** Resolves when every player has logged out. */

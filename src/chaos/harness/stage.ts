@@ -209,7 +209,7 @@ export class Stage {
     })
     await this.orEnd(first!.call('setUp', undefined))
     await this.all((server) => server.play())
-    this.players?.play()
+    await this.players?.play()
   }
 
   /** @throws ProcessFailure when it has not become true in time */

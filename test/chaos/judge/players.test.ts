@@ -143,6 +143,14 @@ t.test('a server counts as crashed once it has been silent for as long as the ga
   t.strictSame(judged({ ...day, loadedAt: 60_299 }), [[COUNT, GIFTS], 0, 10])
 })
 
+t.test('a clone passes for a restart of its server', async (t) => {
+  const cloned = (more: Partial<Fault>) =>
+    judged({ lacking: ['steve'], lines: [fault({ down: [], cloned: 's1', ...more })] })
+  t.strictSame(cloned({}), [[], 0, 0])
+  t.strictSame(cloned({ cloned: 's2' }), [[COUNT, GIFTS], 0, 10])
+  t.strictSame(cloned({ start: 3_001 }), [[COUNT, GIFTS], 0, 10])
+})
+
 t.test('a lost disk excuses the moves that its server could not undo, and no others', async (t) => {
   const lost = fault({ lostDisk: ['s1'] })
   const majority = {

@@ -81,6 +81,8 @@ function isCutShort(
   if (crashes.some((crash) => crash.server === server && crash.at >= start && crash.at <= untilMs))
     return true
   return faults.some((fault) => {
+    // A copy that links under the server's name cannot be told from a restart, which is evidence of a crash.
+    if (fault.cloned === server) return fault.start <= loadedAt && fault.end >= start
     const isAway = fault.down.includes(server) || fault.sides?.flat().includes(server)
     const awayMs = Math.min(fault.end, loadedAt) - fault.start
     return isAway && fault.end >= start && awayMs >= run.players!.silentMs
