@@ -63,7 +63,7 @@ function Groups({ overview: { hubs, leader, servers } }: { readonly overview: Ov
 }
 
 function Badge({ leader, server }: { readonly server: Server; readonly leader: string | null }): JSX.Element {
-  const notes = notesOn(server, leader)
+  const notes = [server.keeper && 'keeper', notesOn(server, leader)].filter(Boolean).join(', ')
   return (
     <span class={`server ${toneOf(server)}`}>
       {markOf(server, leader)} <span class="name">{server.server_id}</span>

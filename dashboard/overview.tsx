@@ -55,14 +55,21 @@ export function OverviewView({
           rows={listed.rows}
           empty="No server has announced itself yet."
           columns={[
-            ['Server', ({ server_id }) => <span class="whole">{server_id}</span>],
+            [
+              'Server',
+              ({ keeper, server_id }) => (
+                <>
+                  <span class="whole">{server_id}</span>
+                  {keeper && <span class="dim"> keeper</span>}
+                </>
+              ),
+            ],
             [
               'Status',
               (server) => (
                 <span class={toneOf(server)}>{server.self ? 'this server' : statusOf(server)}</span>
               ),
             ],
-            ['Keeper', ({ keeper }) => keeper && 'yes'],
             [
               'Players',
               ({ server_id }) => players.has(server_id) && count(players.get(server_id)!),
@@ -82,8 +89,8 @@ export function OverviewView({
           ]}
         />
         <Pager next={listed.next} pages={pages} />
+        <p>Players online: {count(sessions.reduce((sum, each) => sum + each.players, 0))}</p>
         <p class="dim">
-          {`Players online: ${count(sessions.reduce((sum, each) => sum + each.players, 0))}. `}
           {storages !== null && `${count(items ?? 0)} items in ${count(storages)} storages. `}
           {free !== null && `${(free / 2 ** 30).toFixed(1)} GiB of disk are free. `}
           {`The event loop was recently delayed by up to ${delay} ms.`}

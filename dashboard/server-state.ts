@@ -30,7 +30,6 @@ export function notesOn(server: Server, leader: string | null): string {
   const { self, server_id, status } = server
   const notes = [
     server_id === leader && 'leader',
-    server.keeper && 'keeper',
     self ? 'this server' : status !== 'alive' && statusOf(server),
     secondsBehind(server) > 0 && `${secondsBehind(server)} s behind`,
   ]

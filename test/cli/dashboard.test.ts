@@ -81,7 +81,7 @@ t.test(
     await t.rejects(session.save())
     await open('Overview')
     await row('Saves that fail', `player:${MARKUP}`)
-    await page.getByText('Players online: 1.').waitFor()
+    await page.getByText('Players online: 1', { exact: true }).waitFor()
     t.match(await page.locator('#verdict').textContent(), /^Warning.*On b: 1 of 1 sessions cannot save/)
     t.equal(await page.locator('img').count(), 0)
     player.isFailing = false
@@ -127,6 +127,7 @@ t.test('the map names every server legibly at any size', { skip: withoutChromium
       ...real.servers[0]!,
       ...{ server_id, self: index === 0, linked_with: names },
       ...(index === size - 1 && { away: true, status: 'dead' }),
+      keeper: index === 1,
     }))
     const writes = names.map((server_id, count) => ({ server_id, count }))
     const json = { ...real, hubs, servers, writes, leader: names[1], tier: hubCount > 0 ? 'core' : 'flat' }
@@ -144,6 +145,7 @@ t.test('the map names every server legibly at any size', { skip: withoutChromium
     }
   }
   const rows = page.getByRole('table', { name: 'Servers' }).locator('tbody tr')
+  t.same(await rows.filter({ hasText: 'keeper' }).locator('.whole').allTextContents(), ['survival-200-1'])
   t.match(await rows.first().textContent(), /-199dead/, 'the server in trouble comes first')
   t.equal(
     await page.locator('.u-legend').last().locator('.u-series').count(),

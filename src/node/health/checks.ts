@@ -39,7 +39,7 @@ const about = (topic: string, problem: Problem): Problem => ({ ...problem, topic
 const names = (servers: readonly { serverId: string }[]) => servers.map(({ serverId }) => serverId).join(', ')
 const bringBack = (facts: HealthFacts, server: PeerFacts) =>
   explainAbsence(facts, server) ??
-  `Start ${server.serverId} or repair the network. If it is gone for good, run \`silo-mesh members retire ${server.serverId}\`${lostMajorities(facts).voters ? ' once there is a majority again' : ''}.`
+  `Start ${server.serverId}${server.status === 'left' ? '' : ' or repair the network'}. If it is gone for good, run \`silo-mesh members retire ${server.serverId}\`${lostMajorities(facts).voters ? ' once there is a majority again' : ''}.`
 
 /** The absent voters and the absent writers, each with the size of their group if it lacks a majority without them. */
 function lostMajorities({ raft, servers }: HealthFacts) {

@@ -1,5 +1,10 @@
 import t from 'tap'
-import { MemberDirectory, type MemberRecord, memberToValue } from '../../../src/mesh/membership/members.js'
+import {
+  MemberDirectory,
+  type MemberRecord,
+  memberFromValue,
+  memberToValue,
+} from '../../../src/mesh/membership/members.js'
 import { CellKind, type Delta } from '../../../src/state/model/cell.js'
 import { Partition } from '../../../src/state/partition/partition.js'
 
@@ -89,3 +94,15 @@ t.test('the latest incarnation describes a server, in whatever order the records
   directory.announced('self', record('self@1', 'ws://self'))
   t.equal(directory.get('self')?.address, 'ws://self')
 })
+
+t.test(
+  'the start of a hand-over follows the fields that earlier versions read, and may be missing',
+  async (t) => {
+    const key = new Uint8Array(32)
+    const earlier = [0, 'a@1', '', [], '0.4.0', key, false, false, 0, 3, null, 0, '{}', 'handing-over', false]
+    const read = memberFromValue(earlier)
+    t.strictSame([read.keeper, read.handsOverInStart], ['handing-over', undefined])
+    t.strictSame(memberToValue({ ...read, handsOverInStart: 7 }), [...earlier, 7])
+    t.equal(memberFromValue([...earlier, 7]).handsOverInStart, 7)
+  },
+)
