@@ -13,6 +13,7 @@ import type { Anchor } from '../consensus/registry/anchor.js'
 import type { Anchors } from '../consensus/registry/anchors.js'
 import type { ContainerTransfers } from '../consensus/registry/container-transfers.js'
 import type { StorageDefinitions } from '../consensus/registry/storages.js'
+import { scopeOfKey } from '../durable/checkpoints/scope.js'
 import { worldOfPartition } from '../durable/commit/partitions.js'
 import type { Checkpoints } from '../items/checkpoints/checkpoints.js'
 import { Containers } from '../items/containers/containers.js'
@@ -346,7 +347,7 @@ export class MeshNode extends DeprecatedNodeMethods implements AsyncDisposable {
       }
       const unfinished = await this.#core.stop({ ...options, staysBecause })
       const report: StopReport = {
-        unsaved: this.saves.unsaved(),
+        unsaved: this.saves.unsaved().map(scopeOfKey),
         keptRights: this.#core.keepers.hasKeptRights,
         notLeft: options.depart ? unfinished : undefined,
       }

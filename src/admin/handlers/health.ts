@@ -2,7 +2,6 @@ import { ConfigError } from '../../base/model/errors.js'
 import { RefusedError } from '../../base/model/program-errors.js'
 import { pause } from '../../base/util/deadline.js'
 import { callHost } from '../../base/util/host-callback.js'
-import { scopeKey } from '../../durable/checkpoints/scope.js'
 import { isAway } from '../../node/health/absences.js'
 import { advise, RESTORED_SAVES } from '../../node/health/advice.js'
 import type { HealthFacts } from '../../node/health/health-facts.js'
@@ -92,7 +91,7 @@ export function healthHandlers(served: ServedNode): Handlers<typeof healthRoutes
         hand_over_unfinished: served.access.isHandOverUnfinished(),
         ...(served.access.hasKeptRights() && { kept_rights: true }),
         ...(unsaved.length > 0 && {
-          unsaved: { count: unsaved.length, scopes: unsaved.slice(0, MAX_UNSAVED_NAMED).map(scopeKey) },
+          unsaved: { count: unsaved.length, scopes: unsaved.slice(0, MAX_UNSAVED_NAMED) },
         }),
       }
     },

@@ -164,9 +164,9 @@ export class Saves {
   }
 
   /** @internal The sessions that have ended without their last save, unless another server has loaded them since. */
-  unsaved(): CheckpointScope[] {
+  unsaved(): string[] {
     const unreconciled = new Set(this.#parts.log.unreconciled())
-    return [...this.#unsaved].filter((key) => unreconciled.has(key)).map(scopeOfKey)
+    return [...this.#unsaved].filter((key) => unreconciled.has(key))
   }
 
   /** @internal Lets the server leave in spite of the unreconciled saves that have no session now. */
