@@ -98,4 +98,10 @@ export const PAST_SEEDS: readonly (readonly [seed: number, workload: string, wha
   [87866548887566, 'membership', 'one of three voters loses power just after another was removed'],
   [63479333321195, 'membership', 'a member that has not heard of a retirement takes a late write'],
   [131262540800777, 'membership', 'a server is retired again before it has listed its unsent writes'],
+  [
+    125710670621176,
+    'checkpoints',
+    'with tiers, nobody dials a configured peer that has departed and begun anew',
+  ],
+  [18209964605822, 'containers', 'the run ends while a learner is still receiving its snapshot'],
 ]

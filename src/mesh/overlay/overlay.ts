@@ -206,7 +206,9 @@ export class Overlay {
     if (this.ranking) {
       this.advertisers = new Map(peers.map((address) => [address, []]))
       for (const [server, { address }] of directory.all()) this.advertisers.get(address)?.push(server)
-      this.strangers = peers.filter((address) => this.advertisers.get(address)!.length === 0)
+      // A server that has departed may begin anew at its address, and have no peer of its own that is running.
+      const isMember = (server: string) => directory.isMember(server)
+      this.strangers = peers.filter((address) => !this.advertisers.get(address)!.some(isMember))
     }
   }
 

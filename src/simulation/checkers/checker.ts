@@ -9,6 +9,8 @@ export interface Checker {
   readonly invariants: readonly string[]
   /** Called every `OBSERVE_EVERY_MS` of virtual time while anything may fail, and after healing. */
   observe?(): void
+  /** Whether the healed mesh is still on its way to what `atEnd` requires. It gets the run's `livenessMs` for that. */
+  isUnderWay?(): boolean
   /** Called once when everything is healed and has converged. */
   atEnd?(): void
 }

@@ -76,6 +76,9 @@ export function oneGroup(run: Run): Checker {
           run.fail('RAFT-18', `groups ${pair} both lead, and are linked`, undefined)
       }
     },
+    // A learner belongs to the group once it has the snapshot, which may take a round trip for every few hundred bytes.
+    isUnderWay: () =>
+      founder !== undefined && membersOf(run).length < run.members.length && !hasLostMajority(run),
     atEnd() {
       if (run.options.founder === undefined || hasLostMajority(run)) return
       const members = membersOf(run)

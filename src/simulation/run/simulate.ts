@@ -125,6 +125,8 @@ async function phases(run: Run): Promise<void> {
     await converge(run, all, 'a mesh at rest')
   }
   await rightsAtRest(run, (ms, done) => observed(run, ms, done))
+  const hasArrived = () => !run.checkers.some((checker) => checker.isUnderWay?.())
+  if (!run.over && !hasArrived()) await observed(run, options.livenessMs, hasArrived)
   if (run.over) return
   for (const checker of run.checkers) {
     checker.observe?.()
