@@ -75,6 +75,7 @@ export const SLOW = [
   'items/saves/handover',
   'items/saves/odd-inventories',
   'items/saves/other-features',
+  'items/saves/restored-store',
   'items/saves/session',
   'items/withdrawals/core/settlement',
   'layout/bundle',

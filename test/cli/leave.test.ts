@@ -38,6 +38,10 @@ t.test('an operator retires a lost server, and takes another one out', async (t)
   t.match(await decide('settle', '--player', 'steve'), { exitCode: 0, stdout: /player steve final/ })
   t.match(await decide('settle', '--player', 'alex'), { exitCode: 77, stderr: /no save of player:alex/ })
   t.match(await decide('accept', '--player', 'steve', '--yes'), { exitCode: 0, stderr: /doubled or lost/ })
+  t.match(await decide('accept', '--restored-store', '--yes'), {
+    exitCode: 0,
+    stderr: /since then is doubled/,
+  })
   t.match(await decide('accept', '--yes'), { exitCode: 64 })
   const left = await silo(['leave', '-d', dirB, '--json'])
   t.match(left.stderr, /only this server can reconcile 1 of the game's saves \(player steve\)/)

@@ -18,6 +18,10 @@ export function saveHandlers(saves: Saves): Handlers<typeof saveRoutes> {
       await saves.acceptances.acceptBeforeRestore({ timeoutMs })
       return { accepted: true }
     },
+    saves_accept_store: async ({ timeout_ms: timeoutMs }) => {
+      await saves.acceptances.acceptRestoredStore({ timeoutMs })
+      return { accepted: true }
+    },
     save_settle: async ({ id, kind }) => ({ moves: await saves.settle(scopeOf(kind, id)) }),
   }
 }

@@ -25,6 +25,12 @@ export const saveRoutes = {
     { timeout_ms: timeoutMs },
     accepted,
   ),
+  saves_accept_store: call(
+    'POST /v1/saves/accept-store',
+    'For a week, let the saves that were made until now load as they are, outdated copies included',
+    { timeout_ms: timeoutMs },
+    accepted,
+  ),
   save_settle: call(
     'POST /v1/saves/settle',
     'Make the moves that followed a save on this server final',

@@ -11,11 +11,15 @@ interface SaveOptions extends TimedOptions {
   readonly world?: string
   readonly server?: string
   readonly beforeRestore?: boolean
+  readonly restoredStore?: boolean
   readonly yes?: boolean
 }
 
 const ACCEPTING = `An accepted save that nobody can reconcile loads as it is, on any server. Items that were moved between the time of
 the save and that of the storages may be doubled or lost. A save that can be reconciled still is.`
+
+const RESTORED_STORE = `The storages keep every move since the backup of the saves. What players have put into storages since then is doubled,
+and what they have taken out is lost. Where a ledger is kept, it has those moves.`
 
 const SETTLING = `Run it on the server where the player last played. It undoes nothing, and lets a rollback reach those moves. If the save
 is loaded after all, it gets them as corrections, unless this server has been restored or retired since.`
@@ -36,8 +40,14 @@ export function addSaveDecisions(saves: Command, context: CommandContext): void 
     .addOption(
       new Option(
         '--server <name>',
-        'all saves that this server wrote, after it was copied, restored or retired',
+        'the saves that this server wrote, after it was copied, restored or retired, except outdated copies',
       ).conflicts(['player', 'world', 'beforeRestore']),
+    )
+    .addOption(
+      new Option(
+        '--restored-store',
+        'all saves made until now, after their table or folder was restored from a backup',
+      ).conflicts(['player', 'world', 'beforeRestore', 'server']),
     )
     .option('-y, --yes', 'do not ask')
     .action((options: SaveOptions) => accept(context, options))
@@ -49,6 +59,7 @@ export function addSaveDecisions(saves: Command, context: CommandContext): void 
 async function accept(context: CommandContext, options: SaveOptions): Promise<void> {
   const { send, outcome } = acceptanceOf(context, options)
   context.stderr.write(`${ACCEPTING}\n`)
+  if (options.restoredStore) context.stderr.write(`${RESTORED_STORE}\n`)
   await confirm(context, 'Go ahead?', options.yes)
   const done = await send()
   if (options.json) printJson(context.stdout, done)
@@ -64,12 +75,18 @@ function acceptanceOf(context: CommandContext, options: SaveOptions) {
       send: () => ask(context, options, 'saves_accept_restored', limit, timeoutMs),
       outcome: 'all saves from before the restore are accepted',
     }
+  if (options.restoredStore)
+    return {
+      send: () => ask(context, options, 'saves_accept_store', limit, timeoutMs),
+      outcome:
+        'all saves made until now will be accepted for a week; copies that become outdated from now on will not',
+    }
   if (server !== undefined)
     return {
       send: () => ask(context, options, 'saves_accept_server', { ...limit, server_id: server }, timeoutMs),
-      outcome: `all saves of the server with the exact name ${server} will be accepted for a week`,
+      outcome: `all saves of the server with the exact name ${server} will be accepted for a week, except outdated copies, which need --restored-store`,
     }
-  const save = saveOf(options, '--player, --world, --server or --before-restore')
+  const save = saveOf(options, '--player, --world, --server, --restored-store or --before-restore')
   return {
     send: () => ask(context, options, 'save_accept', { ...limit, ...save }, timeoutMs),
     outcome: `one save of the ${save.kind} with the exact id ${save.id} will be accepted within a week`,

@@ -227,6 +227,14 @@ export class CheckpointLog {
     return true
   }
 
+  /** A running time that is later than every mark. */
+  afterMarksMs(): number {
+    let afterMs = 0
+    for (const { marks } of this.scopes.values())
+      afterMs = Math.max(afterMs, (marks.at(-1)?.madeMs ?? -1) + 1)
+    return afterMs
+  }
+
   /**
    * The time for a new mark. It increases strictly within a scope, so that the text of a mark shows whether it has
    * been superseded.

@@ -76,7 +76,7 @@ function saveParts(core: NodeCore, parts: CheckpointParts): SaveParts {
   const prepare: SaveParts['prepare'] = (item) => prepareItem(item, config.itemNamespace, definitions.textOf)
   const alert: SaveParts['alert'] = (fields, message) =>
     config.logger === silentLogger ? environment.warn?.(message) : config.logger.warn(fields, message)
-  const acceptances = new Acceptances(registry.parts.store, environment.clock, parts.latestRestore)
+  const acceptances = new Acceptances(registry.parts.store, environment.clock, parts)
   const { clock } = environment
   return {
     ...parts,
