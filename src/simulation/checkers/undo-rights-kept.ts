@@ -14,13 +14,13 @@ export function undoRightsKept(run: Run): Checker {
     if (cause === undefined) return
     run.coverage.count('keepers', cause)
     const node = nodes.get(server)!
+    if (node.namesOf(item).length > 1) run.coverage.count('keepers', 'renamed item')
     const { least } = neededForUndo(node, event)
     if (least === 0n) return
     const { own, table } = node.partitions.get(event.partition)!
     const { entries } = table.awakeNamespace(CellKind.counter, storage)!
     const rows = node.namesOf(item).flatMap((name) => entries.get(name) ?? [])
     const left = rows.reduce((sum, entry) => sum + BigInt(own.rights(entry)), 0n)
-    if (node.namesOf(item).length > 1) run.coverage.count('keepers', 'renamed item with an undo')
     run.checked('P3')
     if (left < least)
       run.fail('P3', `${donor} has kept ${left} ${item} in ${storage}, but an undo needs ${least}`, server)
