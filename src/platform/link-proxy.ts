@@ -23,7 +23,7 @@ export class Lane {
   heldConnections = 0
   passedBytes = 0
   private cuts = 0
-  private mostBytes = Number.POSITIVE_INFINITY
+  private heldText: string | undefined
   /** The connections that share this line, each removed when it closes. */
   private readonly users = new Set<Moving>()
 
@@ -49,14 +49,14 @@ export class Lane {
     }
   }
 
-  /** Holds back each piece of data that is longer than this, and whatever follows it on the same connection. */
-  holdAbove(bytes: number): void {
-    this.mostBytes = bytes
+  /** Holds back each piece of data that contains the text, and whatever follows it on the same connection. Undefined ends that. */
+  holdBack(text: string | undefined): void {
+    this.heldText = text
     for (const user of [...this.users]) user.move()
   }
 
-  admits(bytes: number): boolean {
-    return bytes <= this.mostBytes
+  admits(data: Buffer | undefined): boolean {
+    return this.heldText === undefined || !data?.includes(this.heldText)
   }
 
   join(user: Moving): () => void {
@@ -200,7 +200,7 @@ export class LinkProxy implements Moving {
 
 interface Piece {
   /** Undefined: the connection ends here. */
-  readonly data: Uint8Array | undefined
+  readonly data: Buffer | undefined
   readonly dueMs: number
 }
 
@@ -219,7 +219,7 @@ class Pump implements Moving {
     private readonly lane: Lane,
   ) {
     this.leave = lane.join(this)
-    source.on('data', (data) => this.take(data))
+    source.on('data', (data: Buffer) => this.take(data))
     source.once('close', () => this.take(undefined))
     sink.on('drain', () => this.move())
     sink.once('close', () => this.stop())
@@ -229,7 +229,7 @@ class Pump implements Moving {
     clearTimeout(this.timer)
     while (!this.lane.isCut && !this.sink.writableNeedDrain) {
       const [first] = this.queue
-      if (!first || !this.lane.admits(first.data?.length ?? 0)) return
+      if (!first || !this.lane.admits(first.data)) return
       const waitMs = first.dueMs - performance.now()
       if (waitMs > 0) {
         this.timer = setTimeout(() => this.move(), Math.ceil(waitMs))
@@ -252,7 +252,7 @@ class Pump implements Moving {
     this.stop()
   }
 
-  private take(data: Uint8Array | undefined): void {
+  private take(data: Buffer | undefined): void {
     if (this.sink.destroyed || this.isForgotten) return
     const { lane } = this
     const length = data?.length ?? 0

@@ -189,14 +189,14 @@ t.test('a forgotten connection stays open and silent, and a new one works', asyn
   t.strictSame(heard, [])
 })
 
-t.test('a long piece of data can be held back, and arrives even after its sender has gone', async (t) => {
+t.test('a certain piece of data can be held back, and arrives even after its sender has gone', async (t) => {
   const { open, there } = await line(t)
   const [slow, quick] = [await open(), await open()]
-  there.holdAbove(5)
+  there.holdBack('save')
   slow.near.end('a long save')
   quick.near.write('query')
   t.equal(await text(quick.far), 'query')
   t.equal(there.passedBytes, 5)
-  there.holdAbove(Number.POSITIVE_INFINITY)
+  there.holdBack(undefined)
   t.equal(await text(slow.far), 'a long save')
 })

@@ -1,3 +1,4 @@
+import { pause } from '../../../base/util/deadline.js'
 import { openMariadb, openPostgres } from '../../players/database-pools.js'
 import type { StoreCondition } from '../../players/player-store.js'
 import type { ChaosBackend } from '../chaos-backend.js'
@@ -6,8 +7,9 @@ import { DATABASE } from '../links.js'
 import type { Stage } from '../stage.js'
 import { seen, sum } from './words.js'
 
-/** A handshake or a query is shorter than this, and a statement that carries a save is longer. */
-const MOST_QUERY_BYTES = 400
+/** Every statement that carries a save has this key of the envelope, and no query does. */
+const PART_OF_A_SAVE = 'siloMeshSave'
+const HEAD_START_MS = 200
 
 type Trouble = Exclude<StoreCondition, 'good'>
 type Mend = () => unknown
@@ -31,11 +33,19 @@ export function troubleStore(stage: Stage, trouble: Trouble): Deed {
 const DATABASE_TROUBLES: Readonly<Record<Trouble, (stage: Stage, database: ChaosBackend) => Promise<Mend>>> =
   {
     /** Reads are answered, while saves wait for the end of the fault, even if their process has died by then. */
-    async slow({ network, servers }) {
-      const lanes = network.between([...servers.keys()], [DATABASE])
-      for (const lane of lanes) lane.holdAbove(MOST_QUERY_BYTES)
-      return () => {
-        for (const lane of lanes) lane.holdAbove(Number.POSITIVE_INFINITY)
+    async slow({ crashes, environment, network, servers }) {
+      const hold = (names: readonly string[], text: string | undefined) => {
+        for (const lane of network.between(names, [DATABASE])) lane.holdBack(text)
+      }
+      hold([...servers.keys()], PART_OF_A_SAVE)
+      return async () => {
+        // The saves of a dead process are the oldest, so they arrive first.
+        hold(
+          crashes.map(({ server }) => server),
+          undefined,
+        )
+        await pause(environment.scheduler, HEAD_START_MS)
+        hold([...servers.keys()], undefined)
       }
     },
 
