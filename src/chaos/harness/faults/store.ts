@@ -50,8 +50,9 @@ const DATABASE_TROUBLES: Readonly<Record<Trouble, (stage: Stage, database: Chaos
     },
 
     /** The connections that exist stay silent for good, as behind a firewall that has forgotten them. New ones wait for the end. */
-    async silent({ awake, network, servers }) {
-      await Promise.all(awake.map((server) => server.call('fillPool', undefined)))
+    async silent(stage) {
+      const { network, servers } = stage
+      await fillPools(stage)
       const heals = network.between([...servers.keys()], [DATABASE]).map((lane) => lane.cut())
       network.forget(DATABASE)
       return () => {
@@ -60,10 +61,13 @@ const DATABASE_TROUBLES: Readonly<Record<Trouble, (stage: Stage, database: Chaos
     },
 
     /** The connections that are opened meanwhile stay read-only for good, as those to the former primary do after a failover. */
-    async 'read-only'({ network, servers }, database) {
+    async 'read-only'(stage, database) {
       await setReadOnly(database, true)
-      network.reset([...servers.keys()], [DATABASE])
-      return () => setReadOnly(database, false)
+      stage.network.reset([...stage.servers.keys()], [DATABASE])
+      return async () => {
+        await fillPools(stage)
+        await setReadOnly(database, false)
+      }
     },
 
     async away(_, database) {
@@ -71,6 +75,11 @@ const DATABASE_TROUBLES: Readonly<Record<Trouble, (stage: Stage, database: Chaos
       return () => database.start()
     },
   }
+
+/** A pool with room for a new connection would get past useless ones by chance. */
+async function fillPools({ awake }: Stage): Promise<void> {
+  await Promise.all(awake.map((server) => server.call('fillPool', undefined)))
+}
 
 /** Sets the default of new connections. */
 async function setReadOnly({ settings }: ChaosBackend, isReadOnly: boolean): Promise<void> {

@@ -46,8 +46,8 @@ export function unsavedGifts(history: History): UnsavedGift[] {
     if (gift.type !== 'gift' || gift.outcome === 'failed') return []
     const [from, to] = [logins.get(gift.from)!, logins.get(gift.to)!]
     const lacks = ({ id }: Login) => (kept.get(id)?.gift ?? 0) < gift.number
-    const lacking = [from, to].filter((login) => counted.has(login.player) && lacks(login))
-    if (lacking.length === 0) return []
+    const lacking = [from, to].filter(lacks)
+    if (lacking.length === 0 || !counted.has(from.player) || !counted.has(to.player)) return []
     const surplus = gift.amount * (Number(lacks(from)) - Number(lacks(to)))
     const isRisked = lacking.every((login) => isCutShort(history, login, kept.get(login.id)))
     return [{ gift, lacking, surplus, isRisked }]
