@@ -18,7 +18,7 @@ export const EVENTS: Readonly<Record<string, WeekEvent>> = {
         await servers.stop(name)
         await servers.mesh.pass(20_000)
         await servers.start(name)
-        await servers.mesh.pass(5_000)
+        await servers.mesh.passUntil(servers.node(name).ready)
       }
     },
   },

@@ -1,4 +1,4 @@
-import { SaveCallbackError } from '../../base/model/errors.js'
+import { DiskError, SaveCallbackError } from '../../base/model/errors.js'
 import { pause } from '../../base/util/deadline.js'
 import { givesUpLastSave } from './core/last-save-rules.js'
 import type { CheckedSaveOptions } from './save-options.js'
@@ -84,21 +84,25 @@ export class LastSave {
     const { options, parts, writer } = this
     let patienceEndsMs: number | undefined
     let previousMs = this.nowMs()
+    let outageMs = Number.NEGATIVE_INFINITY
     for (;;) {
       const wasStalled = writer.isStalled
       const beganMs = this.nowMs()
       try {
         return await writer.write(save)
       } catch (error) {
-        const isOutage = error instanceof SaveCallbackError
+        const isOutage = isUnavailable(error)
+        outageMs = isOutage ? beganMs : outageMs
         if (wasStalled || writer.isStalled) session.delayed(writer.isStalled ? writer.stalledError() : error)
         else {
           patienceEndsMs ??= beganMs + options.callbackTimeoutMs
-          if (!isOutage && !(options.comparesAndSwaps && writer.isInDoubt)) throw error
+          if (!(error instanceof SaveCallbackError || (options.comparesAndSwaps && writer.isInDoubt)))
+            throw error
           if (beganMs >= patienceEndsMs) {
             this.freePlace ??= parts.heldLogouts.hold(characters)
             if (!this.freePlace) throw error
-            if (this.isGivenUp(isOutage, previousMs)) {
+            // A store that is coming back may fail a write in any way, so only a lasting rejection counts as one.
+            if (this.isGivenUp(beganMs - outageMs < options.callbackTimeoutMs, previousMs)) {
               writer.abandon()
               throw error
             }
@@ -127,4 +131,9 @@ export class LastSave {
   private nowMs(): number {
     return this.parts.host.environment.clock.monotonicMs()
   }
+}
+
+/** The package's stores report an outage as a SaveCallbackError, or as a DiskError if they keep files. */
+function isUnavailable(error: unknown): boolean {
+  return error instanceof SaveCallbackError || error instanceof DiskError
 }

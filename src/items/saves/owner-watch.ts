@@ -52,6 +52,11 @@ export class OwnerWatch {
       remember(this.savedMs, mark.owner, this.ports.clock.monotonicMs(), MAX_OWNERS)
   }
 
+  /** The store has refused a take-over too, so the owner was not to blame for the wait. It gets the time to store its last save. */
+  excuse(scope: string): void {
+    this.waits.delete(scope)
+  }
+
   /**
    * Notes that a request, sent at `askedMs`, has met an obstacle, and returns `OwnerFacts.withheldMs`. An unanswered wait lapses
    * after `lapsesAfterMs` without a login, because the owner may never have learnt of it, and the player may have played on.

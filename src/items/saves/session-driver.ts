@@ -238,6 +238,7 @@ export class SessionDriver
       })
     } catch (error) {
       if (this.state === 'loading' && mayRepeat) return false
+      this.parts.owners.excuse(this.key)
       throw error
     }
     this.parts.logger.info({ scope: this.key, serverId: this.writer.loaded?.owner }, 'a save was taken over')

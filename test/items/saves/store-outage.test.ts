@@ -2,7 +2,7 @@ import t from 'tap'
 import type { MeshNode, SaveUnverifiableError } from '../../../src/index.js'
 import { HeldLogouts, MAX_HELD_CHARACTERS, MAX_HELD_LOGOUTS } from '../../../src/items/saves/last-save.js'
 import { EMERALD } from './carrier.js'
-import { recommendedNetwork } from './database.js'
+import { type Mode, recommendedNetwork } from './database.js'
 import { DIAMOND, inVault } from './player.js'
 
 const WITHOUT_TAKE_OVER = { takeOverAfterMs: undefined, takeOverSilentAfterMs: undefined }
@@ -52,6 +52,38 @@ for (const [mode, next] of [
       t.equal(warnings.filter((text) => text.endsWith('may exist twice: 10 minecraft:diamond')).length, 1)
     },
   )
+
+t.test('one odd error at the end of an outage does not give a logout up', async (t) => {
+  await using world = await recommendedNetwork()
+  const { database, login, mesh, mine, open } = world
+  const first = await login(mine, 'steve')
+  database.mode = 'away'
+  first.bag.items = { [EMERALD]: 1 }
+  await t.rejects(mesh.passUntil(first.session.close()))
+  database.mode = 'refusing'
+  const opening = open(mine, 'steve')
+  await mesh.pass(3_000)
+  database.recover()
+  t.same((await mesh.passUntil(opening)).bag.items, { [EMERALD]: 1 })
+})
+
+t.test(
+  'a login that could not take a save over from a read-only store waits for its owner anew',
+  async (t) => {
+    await using world = await recommendedNetwork()
+    const { database, lobby, login, mesh, mine, open } = world
+    const connection: { mode?: Mode } = {}
+    const first = await login(mine, 'steve', database.of('steve', connection))
+    database.mode = connection.mode = 'read-only'
+    first.bag.items = { [EMERALD]: 1 }
+    await t.rejects(login(lobby, 'steve', { timeoutMs: 70_000 }), { code: 'SAVE_CALLBACK_FAILED' })
+    database.recover()
+    const opening = open(lobby, 'steve')
+    await mesh.pass(5_000)
+    connection.mode = 'up'
+    t.same((await mesh.passUntil(opening)).bag.items, { [EMERALD]: 1 })
+  },
+)
 
 t.test('held logouts are bounded in number and size, and free their places', async (t) => {
   const held = new HeldLogouts()
