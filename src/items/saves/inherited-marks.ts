@@ -20,6 +20,7 @@ export interface InheritingSession {
   readonly signal: AbortSignal
   /** Enters corrections into the live state, synchronously, and has it saved soon. */
   correctLate(corrections: readonly SaveCorrection[]): void
+  save(): Promise<void>
   closeUnattended(reason: Error): Promise<void>
 }
 
@@ -94,6 +95,8 @@ export class InheritedMarks {
       accept: this.options.accept,
       signal,
     })
+    // The owner gives the same answer if a later session has taken this save over and settled the mark. A save shows that.
+    if (handover && isOfOutdatedSave(handover)) await this.session.save().catch(() => undefined)
     if (!handover || signal.aborted) return
     const { accept, refuseOutdated } = this.options
     const refusal =

@@ -70,8 +70,8 @@ export class LastSave {
     }
   }
 
-  /** `characters` is the length of the save as JSON. @throws as `SaveWriter.write`, once the save is given up */
-  async write(save: CapturedSave, characters: number, session: ClosingSession): Promise<void> {
+  /** `characters` gives the length of the save as JSON. @throws as `SaveWriter.write`, once the save is given up */
+  async write(save: CapturedSave, characters: () => number, session: ClosingSession): Promise<void> {
     try {
       await this.repeat(save, characters, session)
       if (this.freePlace) this.parts.logger.info({ scope: session.key }, 'a delayed last save is stored')
@@ -80,9 +80,9 @@ export class LastSave {
     }
   }
 
-  private async repeat(save: CapturedSave, characters: number, session: ClosingSession): Promise<void> {
+  private async repeat(save: CapturedSave, characters: () => number, session: ClosingSession): Promise<void> {
     const { options, parts, writer } = this
-    let patienceEndsMs: number | undefined
+    let patienceEndsMs = Number.POSITIVE_INFINITY
     let previousMs = this.nowMs()
     let outageMs = Number.NEGATIVE_INFINITY
     for (;;) {
@@ -91,24 +91,23 @@ export class LastSave {
       try {
         return await writer.write(save)
       } catch (error) {
-        const isOutage = isUnavailable(error)
-        outageMs = isOutage ? beganMs : outageMs
-        if (wasStalled || writer.isStalled) session.delayed(writer.isStalled ? writer.stalledError() : error)
-        else {
-          patienceEndsMs ??= beganMs + options.callbackTimeoutMs
-          if (!(error instanceof SaveCallbackError || (options.comparesAndSwaps && writer.isInDoubt)))
+        const isStall = wasStalled || writer.isStalled
+        const maySwapAgain = options.comparesAndSwaps && writer.isInDoubt
+        if (isStall) session.delayed(writer.isStalled ? writer.stalledError() : error)
+        else if (!maySwapAgain && !(error instanceof SaveCallbackError)) throw error
+        if (isStall || isUnavailable(error)) outageMs = beganMs
+        // Nothing can fence a stalled write of a store that does not swap, so its session holds on whatever it costs.
+        const mayGiveUp = !isStall || maySwapAgain
+        if (mayGiveUp) patienceEndsMs = Math.min(patienceEndsMs, beganMs + options.callbackTimeoutMs)
+        if (mayGiveUp && beganMs >= patienceEndsMs) {
+          this.freePlace ??= parts.heldLogouts.hold(characters())
+          // A store that is coming back may fail a write in any way, so only a lasting rejection counts as one.
+          if (!this.freePlace || this.isGivenUp(beganMs - outageMs < options.callbackTimeoutMs, previousMs)) {
+            writer.abandon()
             throw error
-          if (beganMs >= patienceEndsMs) {
-            this.freePlace ??= parts.heldLogouts.hold(characters)
-            if (!this.freePlace) throw error
-            // A store that is coming back may fail a write in any way, so only a lasting rejection counts as one.
-            if (this.isGivenUp(beganMs - outageMs < options.callbackTimeoutMs, previousMs)) {
-              writer.abandon()
-              throw error
-            }
-            if (isOutage) this.failure = error
-            session.delayed(error)
           }
+          if (error instanceof SaveCallbackError) this.failure = error
+          session.delayed(error)
         }
       }
       previousMs = beganMs
@@ -136,4 +135,13 @@ export class LastSave {
 /** The package's stores report an outage as a SaveCallbackError, or as a DiskError if they keep files. */
 function isUnavailable(error: unknown): boolean {
   return error instanceof SaveCallbackError || error instanceof DiskError
+}
+
+/** The state of a session without an inventory need not be JSON. What cannot be measured is bounded only by number. */
+export function charactersOf(state: unknown): number {
+  try {
+    return JSON.stringify(state, (_, value) => (typeof value === 'bigint' ? String(value) : value)).length
+  } catch {
+    return 0
+  }
 }

@@ -4,8 +4,15 @@ import type { SaveParts } from './save-parts.js'
 
 /** The most replaced saves that are remembered. The one with the oldest login is forgotten first. */
 const MAX_REMEMBERED = 16_384
-/** How long the health check reports the latest outdated save. */
+/** How long the health check reports a finding. */
 const REPORTED_MS = 24 * 60 * 60 * 1000
+const MAX_REPORTS = 4_096
+const MAX_NAMED = 10
+
+interface Report {
+  readonly message: string
+  readonly untilMs: number
+}
 
 /** See `SaveBacklog`. */
 type Finding = 'outdated' | 'doubled'
@@ -24,7 +31,8 @@ interface Succession {
  */
 export class OutdatedSaves {
   private readonly successions = new Map<string, Succession>()
-  private readonly latest = new Map<Finding, { readonly message: string; readonly untilMs: number }>()
+  /** By kind and scope, the latest last. A report is removed after `REPORTED_MS`, or beyond `MAX_REPORTS`. */
+  private readonly reports = { outdated: new Map<string, Report>(), doubled: new Map<string, Report>() }
 
   constructor(
     private readonly parts: Pick<SaveParts, 'acceptances' | 'alert' | 'host' | 'log' | 'serverId'>,
@@ -32,8 +40,12 @@ export class OutdatedSaves {
 
   /** What the health check has to report, if anything. */
   problem(kind: Finding): string | undefined {
-    const found = this.latest.get(kind)
-    return found && this.nowMs() < found.untilMs ? found.message : undefined
+    const reports = this.reports[kind]
+    for (const [scope, { untilMs }] of reports) if (this.nowMs() >= untilMs) reports.delete(scope)
+    const [latest, ...earlier] = [...reports].reverse()
+    if (earlier.length === 0) return latest?.[1].message
+    const named = earlier.slice(0, MAX_NAMED).map(([scope]) => scope)
+    return `${latest![1].message}. The log has such reports for ${earlier.length} more, the latest for ${named.join(', ')}`
   }
 
   /** The first save of a session is stored in place of the one that it loaded. */
@@ -78,8 +90,11 @@ export class OutdatedSaves {
   }
 
   /** Alerts the operator to a save that is behind the storages or the game, and keeps that for the health check. */
-  report(kind: Finding, fields: object, message: string): void {
-    this.latest.set(kind, { message, untilMs: this.nowMs() + REPORTED_MS })
+  report(kind: Finding, fields: { readonly scope: string; readonly left?: unknown }, message: string): void {
+    const reports = this.reports[kind]
+    reports.delete(fields.scope)
+    reports.set(fields.scope, { message, untilMs: this.nowMs() + REPORTED_MS })
+    if (reports.size > MAX_REPORTS) reports.delete(reports.keys().next().value!)
     this.parts.alert(fields, message)
   }
 

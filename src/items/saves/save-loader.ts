@@ -162,6 +162,9 @@ export class SaveLoader {
     const { mark } = before
     if (mark.owner === this.parts.serverId) await this.awaitPeers()
     const askedMs = this.nowMs()
+    // A slow store must not use up the time that the owner has to hand the save over.
+    if (mayTakeOver && this.firstWaitMs === undefined)
+      this.untilMs = Math.max(this.untilMs, askedMs + this.options.timeoutMs)
     const waiting = this.waitFor(mark)
     const timeoutMs = mayTakeOver ? Math.max(0, waiting.decidesAtMs - askedMs) : Number.POSITIVE_INFINITY
 
@@ -238,7 +241,7 @@ export class SaveLoader {
       {
         hasEnded: owners.hasEnded(mark),
         waitedMs: this.nowMs() - sinceMs,
-        withheldMs: owners.withheld(mark, obstacle, askedMs, takeOverSilentAfterMs ?? timeoutMs),
+        withheldMs: owners.withheld(mark, obstacle, askedMs, timeoutMs),
         isLate,
       },
     )

@@ -145,6 +145,8 @@ export class SaveOwner {
     const { isCertain, journal, log, outdated, runningTime, serverId, unfinishedWithdrawals } = this.parts
     const { checkpoint } = save
     const { scope } = checkpoint
+    // An owner that is busy with a later session must still say that this save is outdated, or it would be taken over.
+    if (save.kind === 'embedded' && isCertain()) log.require(checkpoint)
     const notYet = judgeScope({
       isOwnRequest: asker === serverId,
       hasSession: this.sessionOf(scope) !== undefined,

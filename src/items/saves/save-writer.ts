@@ -55,6 +55,8 @@ export class SaveWriter {
   /** The latest mark of this session that is known to be stored. */
   saved: SaveMark | undefined
   private attempt: Attempt | undefined
+  /** When a read first showed that an attempt to write the last save had not been stored. */
+  private refutedSinceMs: number | undefined
   private hasAlerted = false
 
   constructor(
@@ -105,7 +107,7 @@ export class SaveWriter {
     }, this.game.stopped)
   }
 
-  /** Stops repeating a write that the store keeps rejecting. Should a copy still land, the next login's swap meets it. */
+  /** Stops repeating a swap. Should a copy still land, it does so before the next login has fenced the mark, or not at all. */
   abandon(): void {
     this.attempt = undefined
   }
@@ -189,8 +191,10 @@ export class SaveWriter {
     const text = stored?.mark ?? null
     // A stalled write has answered during the read, which may therefore show the save before it.
     if (this.saved !== saved) return text
-    const verdict = this.judge(stored)
-    if (verdict.kind === 'landed') this.confirm(this.attempt!.save)
+    const judged = this.judge(stored)
+    if (judged.kind === 'unchanged' && this.attempt?.save.mark.isClean) this.refutedSinceMs ??= this.nowMs()
+    const verdict = judged.kind === 'followed' && this.isLongRefuted ? ({ kind: 'unknown' } as const) : judged
+    if (verdict.kind === 'landed' || verdict.kind === 'followed') this.confirm(this.attempt!.save)
     else if (verdict.kind !== 'unchanged') {
       const inDoubt = this.attempt?.save
       this.attempt = undefined
@@ -205,6 +209,14 @@ export class SaveWriter {
       )
     }
     return text
+  }
+
+  /** A store that has been turning the last save down may well have been restored, so a foreign save then proves nothing. */
+  private get isLongRefuted(): boolean {
+    return (
+      this.refutedSinceMs !== undefined &&
+      this.nowMs() - this.refutedSinceMs >= this.options.callbackTimeoutMs
+    )
   }
 
   judge(stored: StoredSave<unknown> | undefined): StoreVerdict {

@@ -29,7 +29,7 @@ import type { Replacement } from './core/stored-save.js'
 import { GameCallbacks } from './game-callbacks.js'
 import type { HandoverChannel } from './handover-channel.js'
 import { InheritedMarks, type InheritingSession } from './inherited-marks.js'
-import { LastSave } from './last-save.js'
+import { charactersOf, LastSave } from './last-save.js'
 import { OperationGate } from './operation-gate.js'
 import { type Holdings, reportOutflow } from './outflow.js'
 import { type LoadedSave, requireNotAborted, SaveLoader } from './save-loader.js'
@@ -391,8 +391,13 @@ export class SessionDriver
   }
 
   replaced(replacement: Replacement, inDoubt?: CapturedSave): Error {
-    if (replacement.kind === 'moved') {
-      const error = this.closedError('another server has carried the save over to another store')
+    if (replacement.kind === 'moved' || replacement.kind === 'unknown') {
+      const error = this.closedError(
+        replacement.kind === 'moved'
+          ? 'another server has carried the save over to another store'
+          : 'the save has been deleted or replaced, and its last write may not have been stored before that',
+      )
+      if (replacement.kind === 'unknown') this.parts.alert({ scope: this.key }, error.message)
       this.end(error)
       return error
     }
@@ -493,7 +498,7 @@ export class SessionDriver
     }
     try {
       const session = { key, stopped: events.stopped, delayed, requireNotEnded: () => this.requireNotEnded() }
-      await this.lastSave.write(save, save.json?.length ?? 0, session)
+      await this.lastSave.write(save, () => save.json?.length ?? charactersOf(save.state), session)
     } catch (error) {
       if (isOver(this.state)) throw error
       if (isDelayed)

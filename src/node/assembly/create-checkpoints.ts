@@ -104,7 +104,9 @@ function saveParts(core: NodeCore, parts: CheckpointParts): SaveParts {
     outdated: new OutdatedSaves({ ...parts, acceptances, alert }),
     owners: new OwnerWatch({
       clock,
-      silentMs: (server) => gossip.membership.detail(server, clock.monotonicMs())?.silentMs,
+      // The failure detector allows for a stall of this server, which the time since a heartbeat includes.
+      silentMs: (server) =>
+        view.isHeard(server) ? 0 : gossip.membership.detail(server, clock.monotonicMs())?.silentMs,
       hasProcessEnded: (server, tag) => links.processes.hasEnded(server, tag),
     }),
     heldLogouts: new HeldLogouts(),

@@ -76,7 +76,7 @@ export const takeOvers: Workload = {
         stored: undefined,
         hasInventoryFromUs: 0,
         takeOverAfterMs: random.pick([100, 300, 1_000]),
-        takeOverSilentAfterMs: random.pick([0, 0, 1_000, 1_000, 5_000, 60_000]) || undefined,
+        takeOverSilentAfterMs: random.pick([0, 0, 1_000, 1_000, 15_000, 60_000]) || undefined,
         hasLeft: false,
       }
       travellersOf(run).push(traveller)

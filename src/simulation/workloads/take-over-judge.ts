@@ -2,6 +2,7 @@ import { takeOverFactsOf } from '../../items/saves/core/save-envelope.js'
 import { isFenced, parseSaveMark } from '../../items/saves/core/save-mark.js'
 import type { StoredSave } from '../../items/saves/save-options.js'
 import type { MeshNode } from '../../node/mesh-node.js'
+import type { MemberStatus } from '../../node/status/member-status.js'
 import type { Server } from '../cluster/server.js'
 import type { Run } from '../run/run.js'
 
@@ -9,6 +10,10 @@ import type { Run } from '../run/run.js'
 const SAMPLING_SLACK_MS = 1_500
 /** A server's clock may run a little slower than the judge's. */
 const CLOCK_SLACK_MS = 200
+/** Logins that are further apart than this do not add up to one wait. */
+const MOST_GAP_MS = 6_000
+/** The failure detector gives a silent server up within this time. */
+const DETECTION_MS = 10_000
 
 /** A login and its session, as the judge sees them. */
 export interface Stay {
@@ -24,8 +29,8 @@ export interface Stay {
 
 interface Provenance {
   readonly writer: Stay
-  /** When a login on each server first read this save. */
-  readonly firstReadUs: Map<Server<MeshNode>, number>
+  /** The first and the last read of the latest series of logins for this save on each server. */
+  readonly wanted: Map<Server<MeshNode>, { readonly firstUs: number; readonly lastUs: number }>
 }
 
 const provenances = new WeakMap<StoredSave<unknown>, Provenance>()
@@ -47,21 +52,24 @@ export class TakeOverJudge {
     const isNew = save !== this.latestRead
     this.latestRead = save
     if (!provenance || !server.node) return
-    if (!provenance.firstReadUs.has(server)) provenance.firstReadUs.set(server, this.run.nowUs)
+    const { nowUs } = this.run
+    const wanted = provenance.wanted.get(server)
+    const goesOn =
+      wanted !== undefined && (!provenance.writer.isPlaying || nowUs - wanted.lastUs < MOST_GAP_MS * 1_000)
+    provenance.wanted.set(server, { firstUs: goesOn ? wanted.firstUs : nowUs, lastUs: nowUs })
     const owner = server.node.members
       .list()
       .find(({ serverId }) => serverId === provenance.writer.server.name)
     if (isNew) this.reads = { firstUs: this.run.nowUs, lastUs: 0, silentMs: 0 }
     this.reads.lastUs = this.run.nowUs
-    // A server that was never heard has been silent since this one started, which the judge does not follow.
-    this.reads.silentMs = Math.max(this.reads.silentMs, owner?.silentMs ?? Number.POSITIVE_INFINITY)
+    this.reads.silentMs = Math.max(this.reads.silentMs, longestSilenceOf(owner))
   }
 
   stored(save: StoredSave<unknown>, replaced: StoredSave<unknown> | undefined): void {
     const { run, stay } = this
     const before = replaced && provenances.get(replaced)
     const isSameSave = isFenced(parseSaveMark(save.mark)!)
-    provenances.set(save, isSameSave && before ? before : { writer: stay, firstReadUs: new Map() })
+    provenances.set(save, isSameSave && before ? before : { writer: stay, wanted: new Map() })
     if (!before || before.writer === stay) return
     const owner = before.writer.server.name
     if (isSameSave && before.writer.owesLogout)
@@ -71,7 +79,7 @@ export class TakeOverJudge {
     const limitMs = stay.takeOverSilentAfterMs
     if (limitMs === undefined || !carried.some(({ text }) => text === replaced.mark)) return
     run.checked('U5')
-    const wantedMs = (run.nowUs - (before.firstReadUs.get(stay.server) ?? run.nowUs)) / 1_000
+    const wantedMs = (run.nowUs - (before.wanted.get(stay.server)?.firstUs ?? run.nowUs)) / 1_000
     if (before.writer.isPlaying && Math.max(wantedMs, this.reads.silentMs) + SAMPLING_SLACK_MS < limitMs)
       run.fail(
         'U5',
@@ -88,4 +96,13 @@ export class TakeOverJudge {
     const waitedMs = (this.reads.lastUs - this.reads.firstUs) / 1_000
     return takeOverSilentAfterMs === undefined || waitedMs > takeOverSilentAfterMs + CLOCK_SLACK_MS
   }
+}
+
+/**
+ * Goes by the failure detector's verdict, and not by the time since a heartbeat, from which the product reckons. A server that was
+ * never heard has been silent since this one started, which the judge does not follow.
+ */
+function longestSilenceOf(owner: MemberStatus | undefined): number {
+  if (!owner || owner.status === 'unknown') return Number.POSITIVE_INFINITY
+  return owner.status === 'alive' ? 0 : owner.forMs + DETECTION_MS
 }

@@ -9,8 +9,8 @@ import { TestMesh, type TestNodeOptions } from '../../../src/testing.js'
 import { Bag, type Items, warningsOf } from './carrier.js'
 import { DIAMOND } from './player.js'
 
-/** 'queueing' lets writes wait, as behind a lock, and 'refusing' rejects them with an error of the game's own. */
-export type Mode = 'up' | 'away' | 'read-only' | 'queueing' | 'refusing'
+/** 'queueing' lets writes wait, as behind a lock, 'silent' never answers, and 'refusing' rejects them with an error of the game's own. */
+export type Mode = 'up' | 'away' | 'read-only' | 'queueing' | 'refusing' | 'silent'
 
 /** A table of saves that compares and swaps. */
 export class Database {
@@ -26,12 +26,14 @@ export class Database {
       comparesAndSwaps: true,
       read: () => {
         this.calls.reads += 1
+        if (modeNow() === 'silent') return new Promise(() => undefined)
         if (modeNow() === 'away') throw new Error('connection refused')
         return this.rows.get(player) as StoredSave<never> | undefined
       },
       write: async (save, { replaces }) => {
         this.calls.writes += 1
         if (modeNow() === 'away' || modeNow() === 'refusing') throw new Error('the write has failed')
+        if (modeNow() === 'silent') await new Promise(() => undefined)
         if (modeNow() === 'read-only') throw new SaveCallbackError('the database is read-only')
         if (modeNow() === 'queueing') await new Promise<void>((resolve) => this.queue.push(resolve))
         if ((this.rows.get(player)?.mark ?? null) !== replaces) throw new Error('the save has been replaced')
@@ -47,12 +49,12 @@ export class Database {
 }
 
 /** Three servers, and players with the options that the README recommends. A new player has 64 diamonds. */
-export async function recommendedNetwork() {
+export async function recommendedNetwork(common: TestNodeOptions = {}) {
   const mesh = new TestMesh()
   const database = new Database()
   const { logger, warnings } = warningsOf()
   const start = (name: string, options: TestNodeOptions = {}) =>
-    mesh.start(name, { listen: { host: name, port: 7001 }, logger, ...options })
+    mesh.start(name, { listen: { host: name, port: 7001 }, logger, ...common, ...options })
   const [lobby, hub, mine] = [await start('lobby'), await start('hub'), await start('mine')]
   await mesh.pass(5_000)
 

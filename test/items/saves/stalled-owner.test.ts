@@ -159,6 +159,56 @@ t.test(
   },
 )
 
+t.test('with tiers, a silence counts from its beginning on every server', async (t) => {
+  await using world = await recommendedNetwork({ tiersAbove: 3 })
+  const { login, mesh, open, outcomeAfter, start } = world
+  const edges = []
+  for (const name of ['a', 'b', 'c', 'd']) edges.push(await start(name, { role: 'member' }))
+  await mesh.pass(90_000)
+  const [owner, ...askers] = edges.filter((node) => node.status().tier === 'edge')
+  await login(owner!, 'steve')
+  const stall = mesh.freeze(owner!.status().serverId, 20_000)
+  const outcomes = askers.map((node) =>
+    open(node, 'steve').then(
+      () => 'in',
+      ({ code }) => code,
+    ),
+  )
+  await stall
+  t.ok(askers.length > 0)
+  t.same(
+    await mesh.passUntil(Promise.all(outcomes)),
+    askers.map(() => UNAVAILABLE),
+  )
+  t.equal(await outcomeAfter(5_000, open(askers[0]!, 'steve')), 'in')
+})
+
+t.test('a wait in an earlier split does not shorten the next one', async (t) => {
+  await using world = await recommendedNetwork()
+  const { lobby, login, mesh, mine } = world
+  await login(mine, 'steve')
+  for (const other of ['lobby', 'hub']) mesh.cut('mine', other)
+  await mesh.pass(20_000)
+  await t.rejects(login(lobby, 'steve'), { code: UNAVAILABLE })
+  mesh.heal()
+  await mesh.pass(45_000)
+  for (const other of ['lobby', 'hub']) mesh.cut('mine', other)
+  await t.rejects(login(lobby, 'steve'), { code: UNAVAILABLE })
+})
+
+t.test('a store that has used up the time of a login does not cost a healthy owner its save', async (t) => {
+  await using world = await recommendedNetwork()
+  const { database, lobby, login, mesh, mine, open } = world
+  ;(await login(mine, 'steve', { ...RELEASED, autosaveMs: undefined })).bag.items[DIAMOND] = 0
+  let recover = () => {}
+  const recovery = new Promise<void>((resolve) => (recover = resolve))
+  const { read } = database.of('steve')
+  const opening = open(lobby, 'steve', { ...RELEASED, read: (context) => recovery.then(() => read(context)) })
+  await mesh.pass(11_000)
+  recover()
+  t.equal((await mesh.passUntil(opening)).diamonds(), 0)
+})
+
 t.test('the longer limit is checked', async (t) => {
   await using world = await recommendedNetwork()
   for (const options of [

@@ -33,6 +33,7 @@ for (const [mode, next] of [
   ['refusing', 'mine'],
   ['refusing', 'lobby'],
   ['away', 'lobby'],
+  ['silent', 'lobby'],
 ] as const)
   t.test(
     `without take-over, a last save whose store stays ${mode} gives way to a login on ${next}`,
@@ -43,10 +44,12 @@ for (const [mode, next] of [
       const first = await login(mine, 'steve', { ...database.of('steve', connection), ...WITHOUT_TAKE_OVER })
       Object.assign(connection, { mode })
       first.vault.insert(DIAMOND, 4)
+      first.session.save().catch(() => undefined)
+      await mesh.pass(300)
       first.bag.items[DIAMOND] = 50
-      await t.rejects(mesh.passUntil(first.session.close()))
+      await t.rejects(mesh.passUntil(first.session.close(), { timeoutMs: 100_000 }))
       await mesh.pass(60_000)
-      const timeoutMs = mode === 'away' ? 40_000 : 5_000
+      const timeoutMs = mode === 'refusing' ? 5_000 : 100_000
       const second = await login(world[next], 'steve', { ...WITHOUT_TAKE_OVER, timeoutMs })
       t.same([second.diamonds(), inVault(mine)], [64, 0])
       t.equal(warnings.filter((text) => text.endsWith('may exist twice: 10 minecraft:diamond')).length, 1)
@@ -84,6 +87,35 @@ t.test(
     t.same((await mesh.passUntil(opening)).bag.items, { [EMERALD]: 1 })
   },
 )
+
+for (const fate of ['deleted', 'restored'])
+  t.test(`a held logout whose save is ${fate} meanwhile is not written, and a stop reports it`, async (t) => {
+    await using world = await recommendedNetwork()
+    const { database, lobby, login, mesh, mine } = world
+    await mesh.passUntil((await login(lobby, 'steve')).session.close())
+    const backup = database.rows.get('steve')!
+    await mesh.passUntil((await login(lobby, 'steve')).session.close())
+    const { session } = await login(mine, 'steve')
+    database.mode = 'read-only'
+    await t.rejects(mesh.passUntil(session.close()))
+    await mesh.pass(10_000)
+    if (fate === 'deleted') database.rows.delete('steve')
+    else database.rows.set('steve', backup)
+    database.recover()
+    await mesh.pass(2_000)
+    t.equal(database.rows.get('steve'), fate === 'deleted' ? undefined : backup)
+    t.same((await mesh.passUntil(mine.stop())).unsaved, [{ player: 'steve' }])
+  })
+
+t.test('an owner that has the player again still says that a restored save is outdated', async (t) => {
+  await using world = await recommendedNetwork()
+  const { database, lobby, login, mine } = world
+  await login(mine, 'steve')
+  const backup = database.rows.get('steve')!
+  await login(mine, 'steve')
+  database.rows.set('steve', backup)
+  await t.rejects(login(lobby, 'steve'), { code: 'SAVE_UNVERIFIABLE' })
+})
 
 t.test('held logouts are bounded in number and size, and free their places', async (t) => {
   const held = new HeldLogouts()

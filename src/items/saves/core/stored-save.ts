@@ -16,8 +16,15 @@ export type Replacement =
   | { readonly kind: 'taken-over'; readonly by: SaveMark; readonly carried: SaveMark }
   /** The other session has loaded the save, and keeps it in another store. */
   | { readonly kind: 'moved' }
+  /** A last save is in doubt, and the store does not show its fate. It may have been stored, and then deleted. */
+  | { readonly kind: 'unknown' }
 
-export type StoreVerdict = Replacement | { readonly kind: 'landed' } | { readonly kind: 'unchanged' }
+/** 'followed': a last save is in doubt, and the store has a foreign one. Unless the store was restored, ours came before it. */
+export type StoreVerdict =
+  | Replacement
+  | { readonly kind: 'landed' }
+  | { readonly kind: 'followed' }
+  | { readonly kind: 'unchanged' }
 
 /** Tells a session from the stored mark, and from the marks which that save carries, what became of its own saves. */
 export function judgeStored(
@@ -27,12 +34,13 @@ export function judgeStored(
 ): StoreVerdict {
   if (String(storedText).startsWith(MOVED))
     return { kind: sent?.isClean && storedText === MOVED + sent.text ? 'landed' : 'moved' }
+  if (sent?.isClean && storedText === undefined) return { kind: 'unknown' }
   const stored = parseSaveMark(storedText)
   if (sent && stored?.text === sent.text) return { kind: 'landed' }
   if (!stored || isOfSession(stored, session) || stored.text === loaded?.text) return { kind: 'unchanged' }
   // A carried mark stays until its owner has answered a fence, which it does only after this session has ended.
   const own = carried.find((mark) => isOfSession(mark, session))
   if (own) return { kind: 'taken-over', by: stored, carried: own }
-  // Other servers open a clean save without asking. A save of theirs is then the proof that ours was stored.
-  return sent?.isClean ? { kind: 'landed' } : { kind: 'overwritten', by: stored }
+  // Other servers open a clean save without asking.
+  return sent?.isClean ? { kind: 'followed' } : { kind: 'overwritten', by: stored }
 }

@@ -14,7 +14,7 @@ export interface OwnerFacts {
   readonly waitedMs: number
   /** How long the owner has been silent, or has kept logins waiting, without storing another save. */
   readonly withheldMs: number
-  /** Whether the login has used up its `timeoutMs`. */
+  /** Whether the login has waited for `timeoutMs`, which is at least `takeOverAfterMs`. */
   readonly isLate: boolean
 }
 

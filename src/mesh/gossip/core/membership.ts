@@ -171,7 +171,7 @@ export class Membership {
   forgetVerdicts(nowMs: number, except?: ReadonlySet<unknown>): void {
     for (const record of this.records.values()) {
       if (record.hearsay === undefined || except?.has(record)) continue
-      record.hearsay = undefined
+      this.setHearsay(record, undefined, nowMs)
       this.judge(record, nowMs)
     }
   }
@@ -338,12 +338,17 @@ export class Membership {
     if (!isSameStart) Object.assign(record, { sign, history: undefined, via: undefined, linkEnd: undefined })
     // The feeder may not know yet that the server has left, but it does know when that server has come back.
     const isBack = !isSameStart || record.hearsay === 'left'
-    record.hearsay = status
+    this.setHearsay(record, status, nowMs)
     if (record.status === 'left') this.watched.add(record)
-    if (status === 'alive') record.heardMs = nowMs
     if (status === 'left' || (record.status === 'left' && isBack)) this.move(record, status, nowMs)
     else this.judge(record, nowMs)
     return record
+  }
+
+  /** A feeder sends a verdict only when it changes, so a server counts as heard for as long as 'alive' has stood. */
+  private setHearsay(record: ServerRecord, hearsay: ServerRecord['hearsay'], nowMs: number): void {
+    if (record.hearsay === 'alive' || hearsay === 'alive') record.heardMs = nowMs
+    record.hearsay = hearsay
   }
 
   private add(first: Heartbeat, nowMs: number): ServerRecord | undefined {
