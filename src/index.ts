@@ -198,6 +198,7 @@ export {
   WorldNotHostedError,
 } from './base/model/errors.js'
 export type { ItemHolder, LockedItems, Shortfall } from './base/model/shortfall.js'
+export type { ServerStanding } from './base/model/standing.js'
 
 // Events and shared values
 

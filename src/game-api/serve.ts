@@ -153,7 +153,7 @@ function listen(server: Server, host: string, port: number): Promise<string> {
           : new ConfigError(`game API: cannot listen on ${host}:${port}: ${cause.message}`, { cause }),
       ),
     )
-    server.listen(port, host, () => {
+    server.listen({ port, host, exclusive: true }, () => {
       const { address, family, port: bound } = server.address() as AddressInfo
       resolve(`http://${family === 'IPv6' ? `[${address}]` : address}:${bound}`)
     })

@@ -137,7 +137,14 @@ export class NodeCore implements StorageHost, DurableStateOwner {
     const names = this.itemNames
     this.startedMs = environment.clock.monotonicMs()
     this.emitter = new NodeEmitter(config.logger)
-    this.readiness = new Readiness(this.emitter, environment.clock, (server) => this.view.isHeard(server))
+    this.readiness = new Readiness(this.emitter, {
+      serverId: config.serverId,
+      clock: environment.clock,
+      isHeard: (server) => this.view.isHeard(server),
+      isLinked: () => this.links.links.size > 0,
+      isLeaving: () => this.stopping !== undefined || this.membershipError !== undefined,
+      hasGivenWay: () => this.links.hasGivenWay,
+    })
     this.directory = new MemberDirectory(shared, config.logger)
     this.events = createEvents({ config, environment, durableState, emitter: this.emitter, names }, this)
 

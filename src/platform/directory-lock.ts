@@ -35,7 +35,7 @@ export async function acquireDirectoryLock(directory: string): Promise<DiskLock>
     if (process.platform === 'linux' && !(await lockDescriptor(descriptor))) throw inUse(directory, lockFile)
     // The text is only informational. The kernel holds the lock, so stale text from a killed process is harmless.
     fs.ftruncateSync(descriptor)
-    fs.writeSync(descriptor, `process ${process.pid} on host ${hostname()}\n`, 0)
+    fs.writeSync(descriptor, `${thisProcess()}\n`, 0)
     return new HeldLock(server, descriptor, await RunFile.take(directory))
   } catch (error) {
     if (descriptor !== undefined) fs.closeSync(descriptor)
@@ -173,7 +173,15 @@ function inUse(directory: string, lockFile: string): DirectoryInUseError {
   } catch {
     // The text is a courtesy; without it the message says less.
   }
-  return new DirectoryInUseError(`${directory} is in use by ${holder}`)
+  const remedy =
+    holder === thisProcess()
+      ? ', which is this one: await stop() of the node that has it before you start another'
+      : ''
+  return new DirectoryInUseError(`${directory} is in use by ${holder}${remedy}`)
+}
+
+function thisProcess(): string {
+  return `process ${process.pid} on host ${hostname()}`
 }
 
 async function closeServer(server: Server | undefined): Promise<void> {

@@ -29,8 +29,14 @@ function facts({ status = {}, b = {}, c = {}, ...rest }: Record<string, unknown>
     nearlyFull: [],
   }
   return {
-    status: { serverId: 'a', journal: 'ok', address: 'ws://a:1', ...lists, ...(status as object) },
-    isReady: true,
+    status: {
+      serverId: 'a',
+      journal: 'ok',
+      standing: 'ready',
+      address: 'ws://a:1',
+      ...lists,
+      ...(status as object),
+    },
     servers: [server('a'), server('b', b as object), server('c', c as object)],
     raft: { leader: 'a', peers: voters('a', 'b', 'c') },
     disk: { freeBytes: 50 * GIB, totalBytes: 100 * GIB },
@@ -47,6 +53,7 @@ function facts({ status = {}, b = {}, c = {}, ...rest }: Record<string, unknown>
 }
 
 const dead = { status: 'dead' }
+const offDuty = { status: 'left', role: 'member', outOfReach: 0n }
 const wrongSecret = { serverId: '', dialled: '', by: 'local', reason: 'wrong-secret', detail: 'they differ' }
 const formerVoters = voters('a', 'b', 'c').map((voter) => ({ ...voter, replica: `${voter.serverId}@1` }))
 const away = { name: 'redis', connected: false }
@@ -67,6 +74,11 @@ const CASES: [given: Record<string, unknown>, found: string][] = [
     { b: { ...dead, forMs: 3_600_000 }, status: { freeingWaitsFor: ['b'] } },
     'warning members, warning garbage_collection',
   ],
+  [{ b: offDuty, c: offDuty, raft: { leader: 'a', peers: voters('a') } }, ''],
+  [{ b: offDuty, c: { ...offDuty, ...dead }, raft: undefined }, 'failure majority, warning members'],
+  [{ b: { ...offDuty, keeper: true } }, 'warning members'],
+  [{ b: { ...offDuty, outOfReach: 5n } }, 'warning members, warning rights'],
+  [{ status: { standing: 'loading' } }, 'warning replication'],
   [{ status: { journal: 'full' } }, 'failure journal'],
   [{ status: { crowdedOut: 'b has no link left' } }, 'failure links'],
   [{ refusals: [wrongSecret] }, ''],

@@ -154,6 +154,7 @@ t.test('the lock names its holder, and dies with it', async (t) => {
   const lock = await disk.lock(directory)
   const refused = await startHolder(t, directory)
   t.match(refused.said, `in use by process ${process.pid} on host`)
+  await t.rejects(disk.lock(directory), { message: /which is this one: await stop\(\)/ })
   await lock.release()
   t.equal((await startHolder(t, directory)).said, 'held')
 })

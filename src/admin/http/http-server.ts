@@ -66,7 +66,7 @@ export async function serveHttp(served: ServedNode, options: HttpOptions): Promi
   app.server.setTimeout(IDLE_MS)
   const { host, port } = options.address
   try {
-    await app.listen({ host, port })
+    await app.listen({ host, port, exclusive: true })
   } catch (error) {
     await app.close()
     throw new AddressInUseError(`cannot serve HTTP on ${host}:${port}: ${(error as Error).message}`, {
@@ -95,7 +95,7 @@ function addOpenRoutes(app: FastifyInstance, served: ServedNode): ReadonlySet<st
     const { findings, verdict } = judge(facts)
     const checks = [...new Set(findings.map(({ check }) => check))].join(', ')
     return reply
-      .code(facts.isReady && verdict !== 'failure' ? 200 : 503)
+      .code(facts.status.standing === 'ready' && verdict !== 'failure' ? 200 : 503)
       .type(TEXT)
       .send(checks === '' ? `${verdict}\n` : `${verdict}: ${checks}\n`)
   })

@@ -1,5 +1,6 @@
 import * as v from 'valibot'
 import { DEFAULT_AUDIT_TIMEOUT_MS } from '../../audit/mesh-auditor.js'
+import { STANDINGS } from '../../base/model/standing.js'
 import { call, stream } from '../route.js'
 import {
   flag,
@@ -64,6 +65,7 @@ const status = v.object({
   numbering_held: v.boolean(),
   strong_stopped: nullableText,
   strong_problem: nullableText,
+  standing: v.exactOptional(v.picklist(STANDINGS)),
   name_refused: nullableText,
   formers_wait_for: v.array(v.string()),
   freeing_waits_for: v.array(v.string()),

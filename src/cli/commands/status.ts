@@ -50,6 +50,8 @@ async function status(context: CommandContext, options: CommonOptions): Promise<
   const dormant = status.partitions.reduce((sum, { dormant_cells = 0 }) => sum + dormant_cells, 0)
   const cells = status.partitions.reduce((sum, partition) => sum + partition.cells, 0)
   if (dormant > 0) lines.push(['dormant', `${dormant} of ${cells} cells belong to storages that sleep`])
+  if (status.standing && status.standing !== 'ready')
+    lines.push(['standing', paint(status.standing, 'doubtful')])
   if (status.numbering_held) {
     const waiting = status.partitions.reduce((sum, { unnumbered }) => sum + unnumbered, 0)
     lines.push([

@@ -145,6 +145,7 @@ export class RemoteSessions {
         'takeOverAfterMs needs claimed, because only a new revision in the store fences an absent server',
       )
     this.parts.host.requireWritable()
+    this.parts.requireAccepted()
     if (this.neighbours.isEmbedded(key))
       throw new ConflictError(`${key} has a session in the process of the node; close that first`)
     if (this.owner.isReconciling(key)) return undefined
@@ -215,6 +216,7 @@ export class RemoteSessions {
       throw new ConflictError(
         `no save of ${checkpoint.scope} names this session yet, so a crash could not undo its moves; save, and send saves.confirm`,
       )
+    this.parts.requireAccepted()
     const scope = scopeOfKey(checkpoint.scope)
     const before = log.nextNumber
     // The fence is up at all other times, because the game would not count an operation that merely names the scope.

@@ -301,6 +301,7 @@ export class SaveLoader {
   private requireWanted(): void {
     requireNotAborted(this.options.signal, this.scope)
     this.parts.host.requireWritable()
+    this.parts.requireAccepted()
   }
 }
 

@@ -48,6 +48,8 @@ export interface SaveParts extends CheckpointParts {
   readonly linkTo: (server: string) => PeerLink | undefined
   /** Whether a server runs an earlier version, which would take a newer request for a broken one and close the link. */
   readonly predates: (server: string, version: string) => boolean
+  /** @throws LinkRefusedError while the mesh refuses this server */
+  readonly requireAccepted: () => void
   readonly standingOf: (server: string) => Standing
   /**
    * Resolves when a peer holds this server's writes so far in a partition, or the time is up. It does not wait if no other

@@ -307,6 +307,7 @@ export class Saves {
     for (;;) {
       requireNotAborted(options.signal, key)
       host.requireWritable()
+      this.#parts.requireAccepted()
       const earlier = this.#sessions.get(key)
       if (!earlier && !this.#owner.isReconciling(key)) return this.#open(key, options, untilMs)
       if (options.ifOffline && earlier?.isInUse) throw new SaveInUseError(key, serverId)

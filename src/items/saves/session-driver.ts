@@ -273,6 +273,7 @@ export class SessionDriver
         `the session of ${this.key} has takeOverAfterMs, which rules out ${what} in its scope; use session.storage()`,
       )
     }
+    this.parts.requireAccepted()
     if (this.state === 'overdue') throw this.schedule.overdueError()
   }
 

@@ -11,6 +11,8 @@ import type { Link, LinkDownReason, LinkHandler } from './link.js'
 export interface LinkManagerOptions {
   readonly environment: Environment
   readonly logger: Logger
+  /** Is told once of each refusal that lasts until an operator acts. The logger hears of every attempt. */
+  readonly alert?: ((message: string) => void) | undefined
   readonly keyPair: KeyPair
   /** The mesh secret, `MIN_SECRET_BYTES` or more. */
   readonly secret: Uint8Array

@@ -123,6 +123,11 @@ export class LinkManager {
     return this.open
   }
 
+  /** See `giveWay`. */
+  get hasGivenWay(): boolean {
+    return this.admission.hasGivenWay
+  }
+
   /** The state of this server's connections to its backends and its swarm, if it has them. */
   get relayStatus(): Readonly<Record<'backend' | 'secondBackend' | 'swarm', RelayStatus | undefined>> {
     const of = (scheme: string) => this.ways.relays.find(({ relay }) => relay.scheme === scheme)?.relay.status
@@ -243,7 +248,7 @@ export class LinkManager {
       const isLasting = error instanceof CertificateError
       logger[isLasting ? 'warn' : 'debug']({ address, error: (error as Error).message }, 'dial failed')
       if (isLasting)
-        this.refusals.note({
+        this.noteRefusal({
           serverId: '',
           dialled: address,
           by: 'local',
@@ -331,11 +336,19 @@ export class LinkManager {
     }
     const { by, reason, detail, serverId } = outcome
     const fields = { peer, serverId, reason, detail, by }
-    this.refusals.note({ serverId, dialled: isDialled ? peer : '', by, reason, detail })
+    this.noteRefusal({ serverId, dialled: isDialled ? peer : '', by, reason, detail })
     if (isExpected(reason)) logger.debug(fields, 'link refused')
     else logger.warn(fields, 'link refused')
     this.events.push(() => owner.refused(serverId === '' ? peer : serverId, reason, detail, by))
     return { kind: 'refused', reason, serverId }
+  }
+
+  private noteRefusal(refusal: Parameters<RefusalLog['note']>[0]): void {
+    const { by, detail, dialled, reason, serverId } = refusal
+    if (!this.refusals.note(refusal) || reason === 'cut') return
+    const peer = serverId || dialled || 'a server that dials it'
+    const who = by === 'remote' ? `${peer} refuses this server` : `this server refuses ${peer}`
+    this.options.alert?.(`${who} (${reason}): ${detail}`)
   }
 
   /** Opens the link after a successful hello exchange, with a final admission check. */

@@ -39,15 +39,17 @@ export class RefusalLog {
 
   constructor(private readonly clock: Clock) {}
 
-  /** Ignores a reason that passes by itself. */
-  note(given: Omit<LastingRefusal, 'reason'> & { readonly reason: RefusalReason | 'certificate' }): void {
+  /** Ignores a reason that passes by itself. Returns whether a lasting refusal has just begun. */
+  note(given: Omit<LastingRefusal, 'reason'> & { readonly reason: RefusalReason | 'certificate' }): boolean {
     const reason = LASTING_REASONS.find((lasting) => lasting === given.reason)
-    if (reason === undefined) return
+    if (reason === undefined) return false
     // Unnamed incoming connections share an entry, so strangers cannot push the servers' entries out.
     const key = given.serverId || given.dialled || reason
+    const before = this.latest.get(key)
     this.latest.delete(key)
     this.latest.set(key, { refusal: { ...given, reason }, atMs: this.clock.monotonicMs() })
     if (this.latest.size > MAX_REFUSALS) this.latest.delete(this.latest.keys().next().value!)
+    return before?.refusal.reason !== reason || before.atMs < this.clock.monotonicMs() - LASTS_MS
   }
 
   /**

@@ -124,6 +124,7 @@ function saveParts(core: NodeCore, parts: CheckpointParts): SaveParts {
         .reach(core.groupOf(partition).numbered, 'ANY', { timeoutMs })
         .catch(() => undefined)
     },
+    requireAccepted: () => core.readiness.requireAccepted(),
     standingOf: (server) => {
       if (view.hasDeparted(server)) return 'departed'
       return directory.get(server) ? 'member' : 'unknown'

@@ -41,6 +41,10 @@ const bringBack = (facts: HealthFacts, server: PeerFacts) =>
   explainAbsence(facts, server) ??
   `Start ${server.serverId}${server.status === 'left' ? '' : ' or repair the network'}. If it is gone for good, run \`silo-mesh members retire ${server.serverId}\`${lostMajorities(facts).voters ? ' once there is a majority again' : ''}.`
 
+/** A member that has stopped cleanly and holds no rights is not missed. */
+const isOffDuty = ({ keeper, outOfReach, role, status }: PeerFacts) =>
+  status === 'left' && role === 'member' && !keeper && outOfReach === 0n
+
 /** The absent voters and the absent writers, each with the size of their group if it lacks a majority without them. */
 function lostMajorities({ raft, servers }: HealthFacts) {
   const lost = (group: readonly { serverId: string }[]) => {
@@ -124,6 +128,12 @@ export const CHECKS = {
     const lost = voters ?? writers
     if (!lost) return
     const { absent, size } = lost
+    // A game that asks for QUORUM learns of this from its own calls, and the usual calls do not depend on it.
+    if (
+      !voters &&
+      !lostMajorities({ ...facts, servers: facts.servers.filter((each) => !isOffDuty(each)) }).writers
+    )
+      return
     const refused = [
       ...(voters ? ['anchors, transfers and locks cannot change'] : []),
       ...(writers ? ['no write reaches QUORUM'] : []),
@@ -196,15 +206,15 @@ export const CHECKS = {
   },
 
   *members(facts) {
-    for (const server of facts.servers.filter(isAway)) {
+    for (const server of facts.servers.filter((each) => isAway(each) && !isOffDuty(each))) {
       const { forMs, keeper, reason, serverId, silentMs = forMs } = server
       const message = `${keeper ? 'the keeper ' : ''}${serverId} has been away for ${describeSpan(silentMs)}: ${reason}`
       yield about(serverId, warning(message, bringBack(facts, server)))
     }
   },
 
-  *replication({ isReady, status }) {
-    if (status.numberingHeld || !isReady)
+  *replication({ status }) {
+    if (status.numberingHeld || status.standing !== 'ready')
       yield warning(
         'this server has not caught up with its peers since it started, so its writes are not replicated yet',
         'This takes a few seconds. If it persists, start a peer or check `peers` in the configuration.',

@@ -23,7 +23,6 @@ export interface PeerFacts extends MemberStatus {
 /** What the verdict, the metrics and the dashboard are all derived from, so that they cannot disagree. */
 export interface HealthFacts {
   readonly status: NodeStatus
-  readonly isReady: boolean
   /** Why this server refuses writes although its disk works. */
   readonly writesRefused: string | undefined
   readonly refusals: readonly LastingRefusal[]

@@ -1,4 +1,5 @@
 import { LinkRefusedError } from '../../base/model/errors.js'
+import { type ServerStanding, standingOf } from '../../base/model/standing.js'
 import type { Clock } from '../../base/ports/environment.js'
 import { Milestone } from '../../durable/commit/write-group.js'
 import { RECONNECT_MAX_MS } from '../../mesh/link/link-manager-options.js'
@@ -9,13 +10,26 @@ const REFUSAL_LASTS_MS = 3 * RECONNECT_MAX_MS
 /** In a mass start a full server has room again within seconds, so those who await `ready` are told only after this. */
 const CROWDED_OUT_PATIENCE_MS = 30_000
 
+export interface ReadinessPorts {
+  readonly serverId: string
+  readonly clock: Clock
+  isHeard(server: string): boolean
+  isLinked(): boolean
+  /** Whether the server is stopping, was retired, or has not finished leaving. */
+  isLeaving(): boolean
+  /** Whether it has yielded its links to another process of its name. */
+  hasGivenWay(): boolean
+}
+
 /**
- * Reached when the node has caught up with its first peer. If a peer refuses this server's name, or the mesh has no
+ * Knows this server's standing. It is reached when the node has caught up with its first peer. If a peer refuses this server's name, or the mesh has no
  * link left for it, the current waiters are rejected; the failure is not permanent, because a later attempt may succeed.
  */
 export class Readiness extends Milestone<undefined> {
   /** Why a peer refused this server's name. It is cleared when a link opens. */
   nameRefused: string | undefined
+  /** Whether that was the verdict of a member. A second process of the same name refuses the rightful one too. */
+  private isRefusedByMember = false
   /**
    * The peers that had no link left for this server, with the times of their first and last refusals. Each is removed
    * after `REFUSAL_LASTS_MS`, or when this server is ready.
@@ -24,20 +38,43 @@ export class Readiness extends Milestone<undefined> {
 
   constructor(
     emitter: NodeEmitter,
-    private readonly clock: Clock,
-    private readonly isHeard: (server: string) => boolean,
+    private readonly ports: ReadinessPorts,
   ) {
     super()
     emitter.on('linkUp', () => {
       this.nameRefused = undefined
+      this.isRefusedByMember = false
     })
     emitter.on('linkRefused', ({ peer, reason, detail, by }) => {
       if (by !== 'remote') return
       if (reason === 'too-many-links') this.refusedAsFull(peer)
       if (reason !== 'name-in-use') return
       this.nameRefused = `${peer}: ${detail}`
+      this.isRefusedByMember ||= !ports.isLinked() && (peer !== ports.serverId || ports.hasGivenWay())
       this.fail(new LinkRefusedError(reason, this.nameRefused), false)
     })
+  }
+
+  get standing(): ServerStanding {
+    const { isLeaving, isLinked } = this.ports
+    return standingOf({
+      isLeaving: isLeaving(),
+      isNameRefused: this.isRefusedByMember,
+      isLinked: isLinked(),
+      hasCaughtUp: this.reached,
+    })
+  }
+
+  /**
+   * Whatever players gave to a refused server would never reach the mesh, and be gone with its directory.
+   * @throws LinkRefusedError
+   */
+  requireAccepted(): void {
+    if (!this.isRefusedByMember || this.standing !== 'refused') return
+    throw new LinkRefusedError(
+      'name-in-use',
+      `${this.nameRefused}. This server takes no players and no items. Start it under a new name or with its former data directory, or run \`silo-mesh release ${this.ports.serverId}\` on another server if no other process has that name`,
+    )
   }
 
   /**
@@ -45,18 +82,18 @@ export class Readiness extends Milestone<undefined> {
    * others. The servers that it does reach may then be a mesh of their own.
    */
   get crowdedOut(): string | undefined {
-    const nowMs = this.clock.monotonicMs()
+    const nowMs = this.ports.clock.monotonicMs()
     for (const [peer, { lastMs }] of this.fullPeers)
       if (this.reached || nowMs - lastMs > REFUSAL_LASTS_MS) this.fullPeers.delete(peer)
     const peers = [...this.fullPeers.keys()]
-    if (peers.length === 0 || peers.some(this.isHeard)) return undefined
+    if (peers.length === 0 || peers.some(this.ports.isHeard)) return undefined
     const others = peers.length > 1 ? ` and ${peers.length - 1} more` : ''
     return `${peers[0]}${others} had no link left for this server. A mesh of this size needs tiers: see docs/operations/running.md`
   }
 
   private refusedAsFull(peer: string): void {
     if (this.reached) return
-    const lastMs = this.clock.monotonicMs()
+    const lastMs = this.ports.clock.monotonicMs()
     const sinceMs = this.fullPeers.get(peer)?.sinceMs ?? lastMs
     this.fullPeers.set(peer, { sinceMs, lastMs })
     const { crowdedOut } = this

@@ -71,7 +71,6 @@ export class Monitor {
     const oldestMs = open.reduce((oldest, { madeAtMs }) => Math.min(oldest, madeAtMs), nowMs)
     return {
       status: statusOf(core),
-      isReady: core.readiness.reached && !core.stopping,
       writesRefused: core.membershipError?.message,
       refusals: core.links.refusals.current(),
       settingSkews: findSettingSkews(core.directory.members()),

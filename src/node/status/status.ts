@@ -1,4 +1,5 @@
 import { type ReplicaId, serverOfReplica } from '../../base/model/identity.js'
+import type { ServerStanding } from '../../base/model/standing.js'
 import { jsonSafe } from '../../base/util/json-safe.js'
 import type { GroupGuard } from '../../consensus/group/group-guard.js'
 import type { StrongStatus } from '../../consensus/group/strong-status.js'
@@ -60,6 +61,8 @@ export interface NodeStatus {
   readonly strongStopped: string | undefined
   /** What is wrong with the strong group, as this server sees it; undefined when nothing is. */
   readonly strongProblem: string | undefined
+  /** How far this server takes part in its mesh. */
+  readonly standing: ServerStanding
   /** Which peer refuses the name of this server, and why; undefined since a link was opened. */
   readonly nameRefused: string | undefined
   /** Why this server is not ready although it reaches its peers: they have no link left for it. */
@@ -184,6 +187,7 @@ interface NodeFacts {
   readonly groups: GroupGuard
   readonly strongProblem: string | undefined
   readonly secondBackend: RelayStatus | undefined
+  readonly standing: ServerStanding
   readonly nameRefused: string | undefined
   readonly crowdedOut: string | undefined
   readonly tier: NodeStatus['tier']
@@ -246,6 +250,7 @@ export function statusOf(core: NodeCore): NodeStatus {
     durableState,
     groups,
     strongProblem: core.home.problem ?? groups.problem,
+    standing: core.readiness.standing,
     nameRefused: core.readiness.nameRefused,
     crowdedOut: core.readiness.crowdedOut,
     tier: core.gossip.place.tier,

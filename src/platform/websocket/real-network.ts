@@ -82,7 +82,8 @@ class Acceptor {
           }),
         )
       })
-      this.server.listen(port, host, () => {
+      // Workers of node:cluster would otherwise share one socket, even with port 0, and a dial would reach any of them.
+      this.server.listen({ port, host, exclusive: true }, () => {
         this.server.unref()
         this.server.removeAllListeners('error')
         // Ignore accept errors such as too many open files. The connection is lost, but the listener survives.

@@ -1,0 +1,32 @@
+/**
+ * How far a server takes part in its mesh. docs/operations/monitoring.md has a table.
+ *
+ * - 'alone': it has not caught up since its start, and has no link.
+ * - 'loading': it is linked, and has yet to catch up.
+ * - 'ready': it has caught up, or has nobody to wait for. A split does not change that.
+ * - 'refused': the mesh knows another server by its name, and no peer is linked.
+ * - 'left': it is stopping, was retired, or has not finished leaving.
+ */
+export type ServerStanding = (typeof STANDINGS)[number]
+
+export const STANDINGS = ['alone', 'loading', 'ready', 'refused', 'left'] as const
+
+export interface StandingFacts {
+  readonly isLeaving: boolean
+  /** Whether a peer has refused this server's name since a link was last open. */
+  readonly isNameRefused: boolean
+  readonly isLinked: boolean
+  readonly hasCaughtUp: boolean
+}
+
+export function standingOf({
+  hasCaughtUp,
+  isLeaving,
+  isLinked,
+  isNameRefused,
+}: StandingFacts): ServerStanding {
+  if (isLeaving) return 'left'
+  if (isNameRefused && !isLinked) return 'refused'
+  if (hasCaughtUp) return 'ready'
+  return isLinked ? 'loading' : 'alone'
+}

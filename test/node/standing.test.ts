@@ -1,0 +1,87 @@
+import cluster from 'node:cluster'
+import { once } from 'node:events'
+import { fileURLToPath } from 'node:url'
+import t from 'tap'
+import { MeshNode } from '../../src/index.js'
+import { createRealEnvironment } from '../../src/platform/real-environment.js'
+import { recommendedNetwork } from '../items/saves/database.js'
+import { DIAMOND, inVault } from '../items/saves/player.js'
+import { until } from '../until.js'
+
+const REFUSED = { code: 'LINK_REFUSED', message: /silo-mesh release mine/ }
+
+/** The server `mine` starts again with an empty directory, and reaches nobody at first. */
+async function withLostDirectory() {
+  const world = await recommendedNetwork()
+  const { mesh } = world
+  await mesh.passUntil(world.mine.stop())
+  await mesh.pass(1_000)
+  for (const other of ['lobby', 'hub']) mesh.cut('mine', other)
+  const mine = await world.start('mine', { dataDir: '/empty' })
+  return { ...world, mine }
+}
+
+t.test('a server is alone, loading, ready, and in the end has left', async (t) => {
+  await using world = await recommendedNetwork()
+  const farm = await world.start('farm')
+  const seen = new Set([farm.status().standing])
+  for (let ms = 0; ms < 200; ms++) {
+    await world.mesh.pass(1)
+    seen.add(farm.status().standing)
+  }
+  await world.mesh.passUntil(farm.stop())
+  t.same([...seen, farm.status().standing], ['alone', 'loading', 'ready', 'left'])
+})
+
+t.test(
+  'a refused server takes no logins and no moves, saves a logout, and recovers once its name is released',
+  async (t) => {
+    await using world = await withLostDirectory()
+    const { lobby, login, mesh, mine } = world
+    const steve = await login(mine, 'steve')
+    steve.vault.insert(DIAMOND, 10)
+    mesh.heal()
+    await until(() => mine.status().standing === 'refused', { mesh })
+    t.throws(() => steve.vault.insert(DIAMOND, 1), REFUSED)
+    await t.rejects(steve.vault.take(DIAMOND, 1), REFUSED)
+    await t.rejects(login(mine, 'alex'), REFUSED)
+    steve.bag.items[DIAMOND] = 50
+    await mesh.passUntil(steve.session.close())
+
+    lobby.members.releaseName('mine')
+    await until(() => mine.status().standing === 'ready', { mesh })
+    await mesh.pass(20_000)
+    t.same([(await login(mine, 'steve')).diamonds(), inVault(lobby)], [50, 10])
+  },
+)
+
+t.test('a second process of its name does not stop a server that has no peers', async (t) => {
+  const common = {
+    clusterId: 'c',
+    serverId: 'a',
+    secret: new Uint8Array(32),
+    listen: { host: '127.0.0.1', port: 0 },
+  }
+  const warnings: string[] = []
+  const environment = { ...createRealEnvironment(), warn: (text: string) => void warnings.push(text) }
+  await using copy = await MeshNode.start(common)
+  await using node = await MeshNode.start({ ...common, peers: [copy.address], environment })
+  let refusals = 0
+  node.on('linkRefused', () => refusals++)
+  await until(() => refusals >= 3)
+  t.equal(node.status().standing, 'alone')
+  t.equal(
+    warnings.filter((text) => text.includes('name-in-use')).length,
+    1,
+    'it is reported once, without a logger',
+  )
+})
+
+t.test('workers of node:cluster get ports of their own', async (t) => {
+  cluster.setupPrimary({ exec: fileURLToPath(new URL('cluster-worker.js', import.meta.url)), execArgv: [] })
+  const workers = [cluster.fork(), cluster.fork()]
+  t.teardown(() => workers.map((worker) => worker.process.kill()))
+  const [one, other] = await Promise.all(workers.map(async (worker) => (await once(worker, 'message'))[0]))
+  t.match(one, /^ws:/)
+  t.not(one, other)
+})
