@@ -129,6 +129,8 @@ export interface Scenario {
   readonly startsPrevious?: boolean
   /** Whether the mesh forms tiers however small it is. It has edges from four servers on. */
   readonly hasTiers?: boolean
+  /** The players' `callbackTimeoutMs`, so that a short fault of the store can outlast it. The default is the library's. */
+  readonly callbackTimeoutMs?: number
   /** Plays the script. When this is called, the mesh is running and its clients are working. */
   run(chaos: Chaos): Promise<void>
 }

@@ -13,6 +13,7 @@ const SHORTEST_STAY_MS = 1_000
 const LONGEST_STAY_MS = 3_000
 /** How long a player waits for a server to confirm the logout, and after a login that was refused. */
 const IMPATIENCE_MS = 500
+const FIRST_LOGINS_MS = 15_000
 const LOOK_MS = 50
 /** With so many vaults, each keeper is responsible for some. */
 const ERRAND_VAULTS = 16
@@ -57,12 +58,12 @@ export class PlayerProxy {
     return [...this.roamers, this.collector]
   }
 
-  /** Resolves when every player has logged in, so that the first fault meets open sessions. */
+  /** Gives every player time to log in, so that the first fault meets open sessions. */
   async play(): Promise<void> {
     const random = new SeededRandom(this.stage.options.seed).fork('proxy')
     this.roaming = Promise.all(this.roamers.map((each) => this.roam(each, random.fork(each.name))))
     this.roaming.catch((error: Error) => this.stage.end(error))
-    await this.stage.until('a login of every player', async () => this.stays.size === this.roamers.length)
+    await this.stage.becomes(FIRST_LOGINS_MS, async () => this.stays.size === this.roamers.length)
   }
 
   /** Resolves when every player has logged out. */

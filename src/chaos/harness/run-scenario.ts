@@ -28,6 +28,7 @@ export function runScenario(
     counted: 'operations',
     // An older package may lack what the players use.
     hasPlayers: !(scenario.startsPrevious && options.previous),
+    callbackTimeoutMs: scenario.callbackTimeoutMs,
   }
   return onStage(context, cast, options, async (stage) => {
     const { progress } = stage

@@ -41,6 +41,8 @@ export interface Cast {
   readonly counted: string
   /** Whether players roam over the servers, and some servers are keepers. */
   readonly hasPlayers: boolean
+  /** See `Scenario`. */
+  readonly callbackTimeoutMs?: number | undefined
 }
 
 export interface StageOptions {
@@ -127,6 +129,7 @@ export class Stage {
         advertise: Links.advertised(serverId),
         seed: options.seed,
         ledger: options.ledger ?? false,
+        callbackTimeoutMs: this.cast.callbackTimeoutMs,
         isClone: name !== serverId,
       },
       ways: () => {

@@ -10,8 +10,6 @@ import type { PlayerStore } from './player-store.js'
 
 const MEAN_PAUSE_MS = 400
 const GIFT_PAUSE_MS = 250
-/** A tenth of the default, so that a fault of a few seconds outlasts it as a real outage outlasts the default. */
-const CALLBACK_TIMEOUT_MS = 3_000
 const RECONCILE_TIMEOUT_MS = 30_000
 const LOOK_MS = 50
 
@@ -124,7 +122,7 @@ export class HostedPlayers {
 
   private async open(character: Character): Promise<Visit | undefined> {
     const { log } = this
-    const { node, witness } = this.context
+    const { node, params, witness } = this.context
     const { kit, name: player } = character
     let visit: Visit | undefined
     await log.attempt({ type: 'login', player }, async (login) => {
@@ -133,7 +131,7 @@ export class HostedPlayers {
         state.point = { login, gift: 0 }
         await log.add(login, { loadedAt: witness.now(), loaded })
       }
-      const tuning = { ...RECOMMENDED, callbackTimeoutMs: CALLBACK_TIMEOUT_MS }
+      const tuning = { ...RECOMMENDED, callbackTimeoutMs: params.callbackTimeoutMs }
       const opened = await logIn(node, player, { ...this.store.of(player), kit, tuning, onLoaded })
       const { isAccepted, session } = opened
       // However the session ends, a further `close` tells whether its last save is stored.

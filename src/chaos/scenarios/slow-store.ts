@@ -3,6 +3,7 @@ import type { Scenario } from '../script.js'
 export const slowStore: Scenario = {
   name: 'slow-store',
   title: 'saves take long, and a server is killed and back before its last ones arrive',
+  callbackTimeoutMs: 3_000,
   async run(chaos) {
     await chaos.play(0.3)
     const mend = await chaos.slowStore().begin()

@@ -34,6 +34,8 @@ export interface StartParams {
   readonly hasTiers?: boolean
   /** Where the players' saves are. Without it, the server has no players. */
   readonly saves?: StorePlace
+  /** See `Scenario`. */
+  readonly callbackTimeoutMs?: number | undefined
   readonly isKeeper: boolean
   readonly isClone?: boolean
   readonly ledger?: boolean
