@@ -1,3 +1,4 @@
+import { DiskError } from '../../base/model/errors.js'
 import type { Scheduler } from '../../base/ports/environment.js'
 import { pause } from '../../base/util/deadline.js'
 import { folderSaves } from '../../game-files/stores/folder-saves.js'
@@ -77,7 +78,7 @@ export class PlayerStore {
       if (condition === 'silent') await new Promise(() => undefined)
       if (condition === 'slow') await pause(this.scheduler, SLOW_CALL_MS)
       if (condition === 'away' || (condition === 'read-only' && kind === 'write'))
-        throw new Error(`the folder of saves is ${condition}`)
+        throw new DiskError(`the folder of saves is ${condition}`)
       return await work()
     } catch (error) {
       if (error instanceof Error) this.failures.add(error)
