@@ -345,7 +345,11 @@ export class MeshNode extends DeprecatedNodeMethods implements AsyncDisposable {
         staysBecause = this.saves.whyNotLeave()
         if (staysBecause === undefined) this.saves.warnOfUnreconciled()
       }
-      const unfinished = await this.#core.stop({ ...options, staysBecause })
+      const unfinished = await this.#core.stop({
+        ...options,
+        staysBecause,
+        hasLostSaves: this.saves.hasLostSaves,
+      })
       const report: StopReport = {
         unsaved: this.saves.unsaved().map(scopeOfKey),
         keptRights: this.#core.keepers.hasKeptRights,

@@ -104,4 +104,9 @@ export const PAST_SEEDS: readonly (readonly [seed: number, workload: string, wha
     'with tiers, nobody dials a configured peer that has departed and begun anew',
   ],
   [18209964605822, 'containers', 'the run ends while a learner is still receiving its snapshot'],
+  [
+    7,
+    'take-overs+keepers',
+    'each pass over the dormant storages of a quiet server meets an unconfirmed keeper',
+  ],
 ]

@@ -14,13 +14,14 @@ wrote stays locked, because it may still run. Use this only when it is gone for 
 
 const RETIRING = `The other servers take over what they know of them, with all rights and open withdrawals. Before that each server of
 the mesh has to report what it has of them. \`silo-mesh status\` names who is missing: wait for it, or retire it as well. A
-retired server that comes back has to be started again. It then begins as a new one.`
+retired server that comes back has to be started again. It then begins as a new one. If it has crashed, or has stopped without
+the last saves of its players, start it instead if you can: only it can undo their unsaved moves.`
 
 const REMOVING = `They lose their links, whether they run or not, and are retired. What they know lets them in no more: they can return
 only with a new token. All invites end. Look at \`silo-mesh members\` afterwards for names that you do not know.`
 
 const mayExistTwice = (where: string): string =>
-  `Items that players withdrew at ${where} now exist twice if no remaining server or restored backup knows of the withdrawal.\n`
+  `Items that players withdrew at ${where} now exist twice if no remaining server or restored backup knows of the withdrawal. Moves there that the players' saves lack can no longer be undone.\n`
 
 export function addMembers(program: Command, context: CommandContext): void {
   const command = program.command('members').description('List the servers of the mesh')

@@ -82,7 +82,7 @@ function describeLostSaves(
   const more = count > scopes.length ? ` and ${count - scopes.length} more` : ''
   return (
     `silo-mesh: ${server} has stopped without the last save of ${scopes.map(plain).join(', ')}${more}. Repair the store of ` +
-    'the saves, and start the server again with its data directory, so that it can undo their unsaved moves\n'
+    'the saves, and start the server again with its data directory, so that it can undo their unsaved moves. Do not retire it before that\n'
   )
 }
 

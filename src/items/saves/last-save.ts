@@ -42,7 +42,7 @@ export interface ClosingSession {
 
 /** Writes the last save of a session. No later save would make up for it, so it outlasts an outage and any stalled write. */
 export class LastSave {
-  /** The failure of the latest attempt, once the caller of `close` is no longer waiting. */
+  /** Why the latest attempt has failed, if the store was unavailable. */
   failure: Error | undefined
   private askedHereMs = Number.NEGATIVE_INFINITY
   private askedElsewhereMs = Number.NEGATIVE_INFINITY
@@ -95,6 +95,7 @@ export class LastSave {
         const maySwapAgain = options.comparesAndSwaps && writer.isInDoubt
         if (isStall) session.delayed(writer.isStalled ? writer.stalledError() : error)
         else if (!maySwapAgain && !(error instanceof SaveCallbackError)) throw error
+        this.failure = error instanceof SaveCallbackError ? error : undefined
         if (isStall || isUnavailable(error)) outageMs = beganMs
         // Nothing can fence a stalled write of a store that does not swap, so its session holds on whatever it costs.
         const mayGiveUp = !isStall || maySwapAgain
@@ -106,7 +107,6 @@ export class LastSave {
             writer.abandon()
             throw error
           }
-          if (error instanceof SaveCallbackError) this.failure = error
           session.delayed(error)
         }
       }

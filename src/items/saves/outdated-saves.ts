@@ -90,7 +90,11 @@ export class OutdatedSaves {
   }
 
   /** Alerts the operator to a save that is behind the storages or the game, and keeps that for the health check. */
-  report(kind: Finding, fields: { readonly scope: string; readonly left?: unknown }, message: string): void {
+  report(
+    kind: Finding,
+    fields: { readonly scope: string; readonly [name: string]: unknown },
+    message: string,
+  ): void {
     const reports = this.reports[kind]
     reports.delete(fields.scope)
     reports.set(fields.scope, { message, untilMs: this.nowMs() + REPORTED_MS })

@@ -10,6 +10,11 @@ import type { SavedStock } from './saved-stock.js'
 const MAX_NAMED = 10
 const MAX_NAME_LENGTH = 120
 
+interface ItemAmount {
+  readonly item: string
+  readonly amount: string
+}
+
 /** What a session's inventory had at one moment. */
 export interface Holdings {
   readonly stock: SavedStock
@@ -20,7 +25,8 @@ export interface Holdings {
 
 /**
  * Reports what has left an inventory outside storages since the save with which the player goes on, such as drops, gifts and
- * ingredients. No undo brings those items back from this server's world, so they may now exist twice.
+ * ingredients. No undo brings those items back from this server's world, so they may now exist twice. What has arrived
+ * since, such as the other half of a gift, is in no save.
  */
 export function reportOutflow(
   parts: SaveParts,
@@ -29,26 +35,40 @@ export function reportOutflow(
   now: Holdings,
   why: string,
 ): void {
-  const left = outflowSince(parts, mark, saved, now)
-  if (left.length === 0) return
+  const changes = outflowSince(parts, mark, saved, now)
+  const [left, arrived] = [withSign(changes, 1n), withSign(changes, -1n)]
   const { scope } = mark.checkpoint
-  const named = left
-    .slice(0, MAX_NAMED)
-    .map(({ amount, item }) => `${amount} ${item.slice(0, MAX_NAME_LENGTH)}`)
-  const more = left.length > MAX_NAMED ? ` and ${left.length - MAX_NAMED} more kinds` : ''
-  parts.outdated.report(
-    'doubled',
-    { scope, left },
-    `${why}, and the stored save of ${scope} still has items that had left the inventory here outside storages, so they may exist twice: ${named.join(', ')}${more}`,
+  const findings = [
+    arrived.length > 0 &&
+      `lacks items that had arrived here outside storages, so they may be lost: ${describe(arrived)}`,
+    left.length > 0 &&
+      `still has items that had left the inventory here outside storages, so they may exist twice: ${describe(left)}`,
+  ].filter(Boolean)
+  if (findings.length === 0) return
+  const message = `${why}, and the stored save of ${scope} ${findings.join('; it ')}`
+  parts.outdated.report('doubled', { scope, left, arrived }, message)
+}
+
+function withSign(changes: ReadonlyMap<string, bigint>, sign: bigint): ItemAmount[] {
+  return [...changes].flatMap(([item, amount]) =>
+    sign * amount > 0n ? [{ item, amount: String(sign * amount) }] : [],
   )
 }
 
+function describe(items: readonly ItemAmount[]): string {
+  const named = items
+    .slice(0, MAX_NAMED)
+    .map(({ amount, item }) => `${amount} ${item.slice(0, MAX_NAME_LENGTH)}`)
+  return named.join(', ') + (items.length > MAX_NAMED ? ` and ${items.length - MAX_NAMED} more kinds` : '')
+}
+
+/** By item, how many more the stored save has than the inventory and its moves through storages explain. */
 function outflowSince(
   { log, prepare, renamed }: SaveParts,
   { checkpoint }: SaveMark,
   saved: Holdings,
   now: Holdings,
-): { readonly item: string; readonly amount: string }[] {
+): Map<string, bigint> {
   const left = new Map<string, bigint>()
   const add = (item: PreparedItem, amount: bigint) => {
     const { text } = renamed(item)
@@ -65,5 +85,5 @@ function outflowSince(
   for (const { amount, item } of netChanges(moves)) add(prepare(item), amount)
   for (const outcome of now.outcomes.filter((each) => !saved.outcomes.includes(each)))
     for (const { amount, text } of correctionsOf(outcome)) add(prepare(text), amount)
-  return [...left].flatMap(([item, amount]) => (amount > 0n ? [{ item, amount: String(amount) }] : []))
+  return left
 }

@@ -27,7 +27,7 @@ export interface SaveBacklog {
   readonly worst: SaveLag | undefined
   /** Describes an outdated save that a game has presented within the last day. */
   readonly outdated?: string | undefined
-  /** Describes the latest items, within the last day, that a player has kept although they had left the inventory here. */
+  /** Describes the latest items, within the last day, that a player's stored save has or lacks although they had left or arrived here. */
   readonly doubled?: string | undefined
 }
 

@@ -201,11 +201,12 @@ export class SaveWriter {
       throw this.session.replaced(verdict, inDoubt)
     } else if (this.saved && text !== this.saved.text && !this.hasAlerted) {
       this.hasAlerted = true
-      const advice = 'write() must resolve only once the save is stored, and read() must not use a cache'
+      const advice =
+        'unless it was restored, write() must resolve only once the save is stored, and read() must not use a cache'
       const { key } = this.session
       this.parts.alert(
         { scope: key },
-        `the store does not hold the last save of ${key}, so items may be doubled or lost; ${advice}`,
+        `the store does not hold the last save of ${key}, which is written again. Had the player logged in elsewhere, items may be doubled or lost; ${advice}`,
       )
     }
     return text

@@ -169,6 +169,18 @@ export class Saves {
     return [...this.#unsaved].filter((key) => unreconciled.has(key))
   }
 
+  /** @internal Whether a stop now would leave a session without its last save. */
+  get hasLostSaves(): boolean {
+    return (
+      [...this.#sessions.values()].some((session) => this.#played.has(session)) || this.unsaved().length > 0
+    )
+  }
+
+  /** @internal A link has opened. While it was down, that server may have taken saves over without being able to say so. */
+  linkOpened(): void {
+    for (const session of this.#sessions.values()) session.suspectTakeOver()
+  }
+
   /** @internal Lets the server leave in spite of the unreconciled saves that have no session now. */
   giveUpUnreconciled(isGivenUp: boolean): void {
     const keys = isGivenUp ? this.#parts.log.unreconciled() : []

@@ -87,6 +87,7 @@ export class SessionDriver
   private readonly lastSave: LastSave
   /** The JSON of the latest snapshot once that is stored, which lets an autosave see that nothing has changed. */
   private savedJson: string | undefined
+  private isSuspect = false
   /** Settles, and never rejects, when all saves requested so far are over. */
   private tail: Promise<unknown> = Promise.resolve()
   /** A save that has not taken its snapshot yet, so that further callers can share it. */
@@ -411,8 +412,13 @@ export class SessionDriver
       return new SaveOwnerUnavailableError({ ...facts, mark: by.text }, 'busy', 'it keeps writing the save')
     }
     const error = this.closedError(
-      `${by.owner} has ${kind === 'taken-over' ? 'taken over' : 'overwritten'} the save`,
+      kind === 'taken-over'
+        ? `${by.owner} has taken over the save`
+        : `${by.owner} has overwritten the save, or the store was restored to a save of that server`,
     )
+    // Two logins that race end here too, but before either player has done anything.
+    if (kind === 'overwritten' && !this.isOpening)
+      this.parts.outdated.report('outdated', facts, `${error.message}, so items may be doubled or lost`)
     // The game reacts to the end of the session by discarding the inventory, so it is counted first.
     if (replacement.kind === 'taken-over')
       this.reportOutflow(
@@ -463,9 +469,14 @@ export class SessionDriver
     this.events.ended()
   }
 
+  /** Makes the next autosave write although nothing has changed, since only a write shows that the save has been taken over. */
+  suspectTakeOver(): void {
+    if (this.options.takeOverAfterMs !== undefined) this.isSuspect = true
+  }
+
   isSaved(): boolean {
     const { saved } = this.writer
-    if (this.savedJson === undefined || !saved || this.isInsideRun) return false
+    if (this.savedJson === undefined || !saved || this.isInsideRun || this.isSuspect) return false
     try {
       return this.parts.log.isUnchangedSince(saved.checkpoint) && this.snapshot().json === this.savedJson
     } catch {
@@ -501,6 +512,7 @@ export class SessionDriver
       const session = { key, stopped: events.stopped, delayed, requireNotEnded: () => this.requireNotEnded() }
       await this.lastSave.write(save, () => save.json?.length ?? charactersOf(save.state), session)
     } catch (error) {
+      if (events.stopped.aborted) this.reportOutflow('the node has stopped without a last save')
       if (isOver(this.state)) throw error
       if (isDelayed)
         parts.alert({ scope: key, error }, `the last save of ${key} is given up: ${String(error)}`)
@@ -528,6 +540,7 @@ export class SessionDriver
     const { log, unfinishedWithdrawals } = this.parts
     this.requireNotEnded()
     this.queued = undefined
+    this.isSuspect = false
     this.collectCompensations()
     this.inventory?.settle()
     const { json, state } = this.snapshot()

@@ -26,6 +26,7 @@ export function createCheckpoints(core: NodeCore): { checkpoints: Checkpoints; s
   const saves = new Saves(saveParts(core, parts))
   core.on('compensated', ({ scope }) => saves.compensated(scope))
   core.on('incarnation', () => saves.marksLost())
+  core.on('linkUp', () => saves.linkOpened())
   core.on('stopped', () => saves.stopped())
   watchRenames(core, parts)
   return { checkpoints: new Checkpoints(parts), saves }

@@ -282,7 +282,7 @@ export const CHECKS = {
     if (saves?.doubled)
       yield warning(
         saves.doubled,
-        "This server's log lists every such player. Take the items back from the player or from whoever got them, and find out why the server or its store was away for so long.",
+        "This server's log lists every such player. Take doubled items back, give lost ones again, and find out why the server or its store was away for so long.",
       )
     if (!saves?.worst) return
     const { problem, scope, unsavedMs } = saves.worst

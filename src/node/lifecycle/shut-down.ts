@@ -59,6 +59,8 @@ export interface ShutDownOptions {
   readonly keepRights?: boolean
   /** Why a departure has become a plain stop. */
   readonly staysBecause?: string | undefined
+  /** Whether a session has not written its last save, so that only this directory can undo its moves. */
+  readonly hasLostSaves?: boolean
 }
 
 /** What `MeshNode.stop()` resolves with. */
@@ -113,8 +115,8 @@ export async function shutDown(core: ShutDownParts, options: ShutDownOptions): P
   if (!leavesGroup) await handOver()
   if (depart && !leavesGroup) unfinished = await awaitHolder(core)
   if (unfinished) core.config.logger.warn({}, `this server stops without having left the mesh: ${unfinished}`)
-  // The others would list it as 'left', exactly as after a departure, and its directory might then be deleted.
-  if (staysBecause === undefined) gossip.announceLeave()
+  // The others would say that it has shut down cleanly, and an operator might then retire it or delete its directory.
+  if (isLeaving || (staysBecause === undefined && !options.hasLostSaves)) gossip.announceLeave()
   // Let writes become durable and replicate before the links close. `close` reports a disk that refuses them.
   await durableState.committer.whenIdle()
   if (core.config.dataDir === undefined) reportUnnumbered(core)

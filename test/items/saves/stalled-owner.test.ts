@@ -154,7 +154,10 @@ t.test(
     t.same([second.diamonds(), inVault(lobby)], [64, 0])
     const reports = warnings.filter((text) => text.includes('may exist twice'))
     t.equal(reports.length, 1)
-    t.match(reports[0], /^lobby has taken a save over, .* player:steve .*: 30 minecraft:diamond$/)
+    t.match(
+      reports[0],
+      /^lobby has taken a save over, .* player:steve .* lost: 5 minecraft:emerald; .* twice: 30 minecraft:diamond$/,
+    )
     t.equal(mine.saves.backlog().doubled, reports[0], 'doctor has it')
   },
 )
@@ -207,6 +210,17 @@ t.test('a store that has used up the time of a login does not cost a healthy own
   await mesh.pass(11_000)
   recover()
   t.equal((await mesh.passUntil(opening)).diamonds(), 0)
+})
+
+t.test('an idle session learns of a take-over although the player has logged out again', async (t) => {
+  await using world = await recommendedNetwork()
+  const { lobby, login, mesh, mine } = world
+  const first = await login(mine, 'steve')
+  for (const other of ['lobby', 'hub']) mesh.cut('mine', other)
+  await mesh.passUntil((await login(lobby, 'steve', { timeoutMs: 70_000 })).session.close())
+  mesh.heal()
+  await mesh.pass(30_000)
+  t.equal(first.session.signal.reason?.code, 'SCOPE_CLOSED')
 })
 
 t.test('the longer limit is checked', async (t) => {

@@ -117,6 +117,31 @@ t.test('an owner that has the player again still says that a restored save is ou
   await t.rejects(login(lobby, 'steve'), { code: 'SAVE_UNVERIFIABLE' })
 })
 
+t.test('a stop that loses a logout names the items, and is not taken for a clean one', async (t) => {
+  await using world = await recommendedNetwork()
+  const { database, lobby, login, mesh, mine, warnings } = world
+  const first = await login(mine, 'steve')
+  database.mode = 'away'
+  first.bag.items[DIAMOND] = 24
+  first.session.close().catch(() => undefined)
+  await t.rejects(login(mine, 'steve'), { code: 'SAVE_CALLBACK_FAILED' })
+  await mesh.passUntil(mine.stop())
+  await mesh.pass(20_000)
+  t.equal(warnings.filter((text) => text.endsWith('may exist twice: 40 minecraft:diamond')).length, 1)
+  t.equal(lobby.members.list().find(({ serverId }) => serverId === 'mine')?.status, 'dead')
+})
+
+t.test('a session whose save is restored under it ends, and doctor says so', async (t) => {
+  await using world = await recommendedNetwork()
+  const { database, lobby, login, mesh, mine } = world
+  await login(lobby, 'steve')
+  const backup = database.rows.get('steve')!
+  const { session } = await login(mine, 'steve')
+  database.rows.set('steve', backup)
+  await t.rejects(mesh.passUntil(session.save()), { code: 'SCOPE_CLOSED', message: /store was restored/ })
+  t.match(mine.saves.backlog().outdated, /player:steve .* doubled or lost$/)
+})
+
 t.test('held logouts are bounded in number and size, and free their places', async (t) => {
   const held = new HeldLogouts()
   const free = held.hold(MAX_HELD_CHARACTERS)!

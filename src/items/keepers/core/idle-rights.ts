@@ -200,8 +200,13 @@ export class IdleRights {
     const { sleepers, table } = this.partition
     this.passedAt = sleepers.cells.absorbed
     const isWanted = sleepers.cells.testFor(withOwnRights(this.partition))
-    for (let ordinal = 0; isWanted && ordinal < table.storages.count; ordinal++)
-      yield despiteDamage(() => (isWanted(ordinal) ? this.visit(ordinal) : undefined)) ?? READING_COST
+    for (let ordinal = 0; isWanted && ordinal < table.storages.count; ordinal++) {
+      const hasRights = despiteDamage(() => isWanted(ordinal))
+      // A storage that is woken in vain goes back to sleep as it is, and the next pass would find the keepers unconfirmed again.
+      while (hasRights && !this.keepers.every((keeper) => this.ports.acknowledges(keeper)))
+        yield WORK_PER_TICK
+      yield (hasRights ? despiteDamage(() => this.visit(ordinal)) : undefined) ?? READING_COST
+    }
     this.nextPassMs = this.nowMs + PASS_PAUSE_MS
   }
 
