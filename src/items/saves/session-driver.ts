@@ -1,4 +1,5 @@
 import {
+  DiskFullError,
   InvalidArgumentError,
   SaveInUseError,
   SaveOwnerUnavailableError,
@@ -95,9 +96,16 @@ export class SessionDriver
   private closing: Promise<void> | undefined
   /** Gives the capture that `close` has made at once, or throws what prevented it. */
   private last: (() => Capture) | undefined
-  /** The inventory in the latest save that is known to be stored, and in the last snapshot once that is taken. */
+  /** `mark` gives it a new mark. The scope has been fenced since the snapshot, so no operation lies between the two. */
+  private lastSnapshot:
+    | {
+        readonly json: string | undefined
+        readonly holdings: Holdings | undefined
+        readonly mark: () => Capture
+      }
+    | undefined
+  /** The inventory in the latest save that is known to be stored. */
   private storedHoldings: Holdings | undefined
-  private lastHoldings: Holdings | undefined
   /** The game's state and the content of its inventory at the previous capture. */
   private previous: { readonly state: string; readonly stock: SavedStock } | undefined
 
@@ -442,7 +450,7 @@ export class SessionDriver
         this.parts,
         mark,
         holdings,
-        this.lastHoldings ?? this.holdings(this.inventory.stock()),
+        this.lastSnapshot?.holdings ?? this.holdings(this.inventory.stock()),
         why,
       )
     } catch (error) {
@@ -502,13 +510,13 @@ export class SessionDriver
   /** `giveUp` releases the caller of `close` from waiting for a store that stalls or stays away. */
   private async writeLast(giveUp: (error: unknown) => void): Promise<void> {
     const { events, key, parts } = this
-    const save = await this.captureDurably(true)
     let isDelayed = false
     const delayed = (error: unknown) => {
       isDelayed = true
       giveUp(error)
     }
     try {
+      const save = await this.captureLastDurably(delayed)
       const session = { key, stopped: events.stopped, delayed, requireNotEnded: () => this.requireNotEnded() }
       await this.lastSave.write(save, () => save.json?.length ?? charactersOf(save.state), session)
     } catch (error) {
@@ -516,8 +524,31 @@ export class SessionDriver
       if (isOver(this.state)) throw error
       if (isDelayed)
         parts.alert({ scope: key, error }, `the last save of ${key} is given up: ${String(error)}`)
-      this.reportOutflow('a last save has failed')
+      if (this.lastSnapshot) this.reportOutflow('a last save has failed')
       throw error
+    }
+  }
+
+  /** A mark needs the journal, so a last save waits for a full disk as it does for a store that is away. */
+  private async captureLastDurably(giveUp: (error: unknown) => void): Promise<Capture> {
+    let freePlace: (() => void) | undefined
+    try {
+      for (;;) {
+        try {
+          return await this.captureDurably(true)
+        } catch (error) {
+          const { lastSnapshot } = this
+          if (!(error instanceof DiskFullError && lastSnapshot?.json)) throw error
+          freePlace ??= this.parts.heldLogouts.hold(lastSnapshot.json.length)
+          if (!freePlace) throw error
+          giveUp(error)
+          this.last = lastSnapshot.mark
+        }
+        await pause(this.parts.host.environment.scheduler, RETRY_MS, this.events.stopped)
+        this.requireNotEnded()
+      }
+    } finally {
+      freePlace?.()
     }
   }
 
@@ -551,11 +582,14 @@ export class SessionDriver
     const isSettled = unfinishedWithdrawals(this.key).length === 0
     // Every save asks about the freed ids, so that the answer is up to date for the last one.
     const isClean = this.parts.freedIds.areKnownEverywhere(this.key) && isSettled && isLast
-    const save = this.marked(json === undefined ? state : JSON.parse(json), json, isClean)
-    this.schedule.captured()
     const holdings = this.previous && this.holdings(this.previous.stock)
-    if (isLast) this.lastHoldings = holdings
-    return { ...save, holdings }
+    const mark = () => {
+      const save = this.marked(json === undefined ? state : JSON.parse(json), json, isClean)
+      this.schedule.captured()
+      return { ...save, holdings }
+    }
+    if (isLast) this.lastSnapshot = { json, holdings, mark }
+    return mark()
   }
 
   private marked(state: unknown, json: string | undefined, isClean: boolean): Capture {

@@ -16,8 +16,6 @@ export const FIRST_SEEDS: Readonly<Record<string, number>> = {
   'all-servers-get-all-worlds': 3,
   'an-anchor-goes-without-a-look-at-its-transfers': 6,
   'an-id-that-waits-is-taken-up-in-another-way': 20,
-  'an-outage-discards-a-logout': 24,
-  'an-undo-precedes-the-swap': 16,
   'any-copy-is-believed': 6,
   'confirmed-without-cover': 4,
   'entries-of-an-old-term-are-counted-for-commit': 13,

@@ -128,8 +128,10 @@ function travel(
     run.cluster.after(RETRY_MS, () => step(number + 1))
     if ((visit?.isPlaying || visit?.isOpening) && run.nowUs < leavesAtUs) return
     const draw = random.fork(number)
-    if (traveller.takeOverAfterMs && visit?.isPlaying && draw.chance(AMBUSH_SHARE))
+    if (traveller.takeOverAfterMs && visit?.isPlaying && draw.chance(AMBUSH_SHARE)) {
       ambush(run, visit, draw, untilUs)
+      if (draw.chance(0.5)) visit.loseStore(draw.integer(AWAY_MS.least, AWAY_MS.most))
+    }
     if (visit?.isOpening || draw.chance(LOGOUT_SHARE)) visit?.leave()
     // Without compare-and-swap the game has to ensure that one server at a time opens a save.
     if (visit?.isOpening && !store.isConditional) return

@@ -83,6 +83,8 @@ export class Visit implements Stay {
   private readonly judge: TakeOverJudge
   private isLogoutDelayed = false
   private playsUntilUs = 0
+  /** The store goes out of reach with the next write, which may still be stored, and stays so until this time. */
+  private storeLoss: { readonly untilUs: number; hasBegun: boolean } | undefined
   private isSettled = false
   private writesInFlight = 0
 
@@ -164,6 +166,10 @@ export class Visit implements Stay {
     })
   }
 
+  loseStore(forMs: number): void {
+    this.storeLoss = { untilUs: Math.min(this.playsUntilUs, this.run.nowUs + forMs * 1_000), hasBegun: false }
+  }
+
   private async close(session: SaveSession): Promise<void> {
     try {
       await session.close()
@@ -223,7 +229,8 @@ export class Visit implements Stay {
     const { stored } = this.traveller
     await this.delay(MOST_STORE_MS)
     this.failRarely('read')
-    if (this.outage?.isReadOnly === false) throw gameFailure('the store is away')
+    if (this.outage?.isReadOnly === false || this.presentLoss?.hasBegun)
+      throw gameFailure('the store is away')
     this.judge.read(stored)
     return stored
   }
@@ -254,7 +261,10 @@ export class Visit implements Stay {
   private commit(save: NewSave<unknown>, replaces: string | null): Error | undefined {
     const { random, store, traveller } = this
     this.writesInFlight -= 1
-    if (this.outage) return new SaveCallbackError('the store takes no writes')
+    const loss = this.presentLoss
+    const isLost = loss && (loss.hasBegun || random.chance(0.5))
+    if (loss) loss.hasBegun = true
+    if (this.outage || isLost) return new SaveCallbackError('the store takes no writes')
     const { stored } = traveller
     const isOutdated = store.isConditional && (stored?.mark ?? null) !== replaces
     const fails = isOutdated || random.chance(store.failureShare)
@@ -264,6 +274,7 @@ export class Visit implements Stay {
       const { carried } = takeOverFactsOf(save.state, `player:${this.player}`)
       if (carried.some(({ text }) => text === replaces) && random.chance(POWER_CUT.share)) this.cutPowerSoon()
     }
+    if (loss) return new SaveCallbackError('the answer of the store is lost')
     return fails ? gameFailure('the store refused the save') : undefined
   }
 
@@ -276,6 +287,10 @@ export class Visit implements Stay {
       server.losePower()
       run.cluster.after(forMs, () => server.start())
     })
+  }
+
+  private get presentLoss(): Visit['storeLoss'] {
+    return this.storeLoss && this.run.nowUs < this.storeLoss.untilUs ? this.storeLoss : undefined
   }
 
   private get outage(): NonNullable<SaveStore['outages']>[number] | undefined {

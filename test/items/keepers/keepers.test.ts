@@ -1,9 +1,7 @@
 import t, { type Test } from 'tap'
 import type { HandOverProgress, MeshNode } from '../../../src/index.js'
-import { coreOf } from '../../../src/node/internals.js'
 import { CellKind } from '../../../src/state/model/cell.js'
 import type { TestNodeOptions } from '../../../src/testing.js'
-import type { ProcessDisk } from '../../../src/virtual/disk/process-disk.js'
 import {
   GOLD,
   ORE,
@@ -15,6 +13,7 @@ import {
   vault,
 } from '../../durable/dormant/vaults.js'
 import { virtualMesh } from '../../node/virtual-mesh.js'
+import { fillDisk } from '../fill-disk.js'
 import { warningsOf } from '../saves/carrier.js'
 
 const KEEPER = { keeper: true }
@@ -28,11 +27,6 @@ function rights(node: MeshNode, storage = 'vault', item = ORE): number {
 
 const vaultsOf = (node: MeshNode) => vaults.filter((id) => rights(node, id) > 0).length
 const writesOf = (...nodes: MeshNode[]) => nodes.map((node) => sharedOf(node).ownReplica.known)
-
-function fillDisk(node: MeshNode, isFull = true): void {
-  const { store } = coreOf(node).environment.disk as ProcessDisk
-  store.full = isFull
-}
 
 async function network(t: Test, options: TestNodeOptions = {}) {
   const mesh = virtualMesh(t)

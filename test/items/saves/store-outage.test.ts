@@ -1,6 +1,7 @@
 import t from 'tap'
 import type { MeshNode, SaveUnverifiableError } from '../../../src/index.js'
 import { HeldLogouts, MAX_HELD_CHARACTERS, MAX_HELD_LOGOUTS } from '../../../src/items/saves/last-save.js'
+import { fillDisk } from '../fill-disk.js'
 import { EMERALD } from './carrier.js'
 import { type Mode, recommendedNetwork } from './database.js'
 import { DIAMOND, inVault } from './player.js'
@@ -140,6 +141,19 @@ t.test('a session whose save is restored under it ends, and doctor says so', asy
   database.rows.set('steve', backup)
   await t.rejects(mesh.passUntil(session.save()), { code: 'SCOPE_CLOSED', message: /store was restored/ })
   t.match(mine.saves.backlog().outdated, /player:steve .* doubled or lost$/)
+})
+
+t.test('a logout waits for a full disk', async (t) => {
+  await using world = await recommendedNetwork()
+  const { lobby, login, mesh, mine } = world
+  const first = await login(mine, 'steve')
+  fillDisk(mine)
+  await t.rejects(mesh.passUntil(mine.storage('shop').deposit(EMERALD, 1).durable))
+  first.bag.items = { [EMERALD]: 1 }
+  await t.rejects(mesh.passUntil(first.session.close()), { code: 'DISK_FULL' })
+  await mesh.pass(40_000)
+  fillDisk(mine, false)
+  t.same((await login(lobby, 'steve')).bag.items, { [EMERALD]: 1 })
 })
 
 t.test('held logouts are bounded in number and size, and free their places', async (t) => {
