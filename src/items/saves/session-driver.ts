@@ -425,7 +425,7 @@ export class SessionDriver
         : `${by.owner} has overwritten the save, or the store was restored to a save of that server`,
     )
     // Two logins that race end here too, but before either player has done anything.
-    if (kind === 'overwritten' && !this.isOpening)
+    if (kind === 'overwritten' && (this.isOpen || this.state === 'closing'))
       this.parts.outdated.report('outdated', facts, `${error.message}, so items may be doubled or lost`)
     // The game reacts to the end of the session by discarding the inventory, so it is counted first.
     if (replacement.kind === 'taken-over')

@@ -23,6 +23,8 @@ export interface Traveller {
   /** The option of most of the traveller's sessions. The others stand for servers with an older plugin. */
   readonly takeOverAfterMs: number | undefined
   readonly takeOverSilentAfterMs?: number | undefined
+  /** Until this time a stalled write holds the lock on the save's row. */
+  lockedUntilUs?: number
   /** The last logout of the run has been saved. */
   hasLeft: boolean
 }

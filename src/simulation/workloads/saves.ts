@@ -71,12 +71,15 @@ export const takeOvers: Workload = {
     }
     const count = random.integer(2, 5)
     for (let number = 0; number < count; number++) {
+      const takeOverAfterMs = random.pick([100, 300, 1_000])
+      // The short limits take many saves from owners that live, and the long ones must take none.
+      const silentMs = random.pick([0, takeOverAfterMs, takeOverAfterMs, takeOverAfterMs, 15_000, 60_000])
       const traveller = {
         scope: { player: `traveller-${number}` },
         stored: undefined,
         hasInventoryFromUs: 0,
-        takeOverAfterMs: random.pick([100, 300, 1_000]),
-        takeOverSilentAfterMs: random.pick([0, 0, 1_000, 1_000, 15_000, 60_000]) || undefined,
+        takeOverAfterMs,
+        takeOverSilentAfterMs: silentMs || undefined,
         hasLeft: false,
       }
       travellersOf(run).push(traveller)

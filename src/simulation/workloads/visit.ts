@@ -51,8 +51,11 @@ const WITHDRAW_TIMEOUT_MS = 1_000
 const TWO_SIDED_SHARE = 0.7
 const TAKE_BACK_SHARE = 0.6
 const OLDER_PLUGIN_SHARE = 0.1
-/** The share of take-overs after which the new server loses its power, within so long, and for so long at most. */
-const POWER_CUT = { share: 0.15, withinMs: 200, mostMs: 2_000 } as const
+/** The share of take-overs after which the new server loses its power, and of long stalls in which the writer crashes. */
+const POWER_CUT_SHARE = 0.15
+const LOCK_SHARE = 0.3
+/** Either happens within so long, and lasts for so long at most. */
+const BLOW = { withinMs: 200, mostMs: 2_000 } as const
 
 /** How the store of the saves behaves. */
 export interface SaveStore {
@@ -243,7 +246,7 @@ export class Visit implements Stay {
     const { random, run, store } = this
     this.writesInFlight += 1
     const failure = await new Promise<Error | undefined>((resolve) => {
-      const delayMs = this.drawStoreMs()
+      const delayMs = this.behindLock(this.drawStoreMs())
       if (!store.isConditional) this.later(delayMs, () => resolve(this.commit(save, replaces)))
       else
         run.cluster.after(delayMs, () => {
@@ -272,19 +275,32 @@ export class Visit implements Stay {
       traveller.stored = save
       this.judge.stored(save, stored)
       const { carried } = takeOverFactsOf(save.state, `player:${this.player}`)
-      if (carried.some(({ text }) => text === replaces) && random.chance(POWER_CUT.share)) this.cutPowerSoon()
+      if (carried.some(({ text }) => text === replaces) && random.chance(POWER_CUT_SHARE))
+        this.strikeSoon(() => this.server.losePower())
     }
     if (loss) return new SaveCallbackError('the answer of the store is lost')
     return fails ? gameFailure('the store refused the save') : undefined
   }
 
-  private cutPowerSoon(): void {
+  /** Sometimes a stalled write holds the row, so that later ones wait behind it, and its server crashes meanwhile. */
+  private behindLock(delayMs: number): number {
+    const { random, run, traveller } = this
+    const lockedMs = ((traveller.lockedUntilUs ?? 0) - run.nowUs) / 1_000
+    if (lockedMs > 0) return lockedMs + delayMs
+    if (this.usesTakeOver && this.isPlaying && delayMs > BLOW.mostMs && random.chance(LOCK_SHARE)) {
+      traveller.lockedUntilUs = run.nowUs + delayMs * 1_000
+      this.strikeSoon(() => this.server.kill())
+    }
+    return delayMs
+  }
+
+  private strikeSoon(blow: () => void): void {
     const { random, run, server } = this
-    const [afterMs, forMs] = [random.integer(0, POWER_CUT.withinMs), random.integer(1, POWER_CUT.mostMs)]
+    const [afterMs, forMs] = [random.integer(0, BLOW.withinMs), random.integer(1, BLOW.mostMs)]
     if (run.nowUs + (afterMs + forMs) * 1_000 >= this.playsUntilUs) return
     run.cluster.after(afterMs, () => {
       if (!this.isAlive) return
-      server.losePower()
+      blow()
       run.cluster.after(forMs, () => server.start())
     })
   }
