@@ -139,6 +139,7 @@ export class NodeCore implements StorageHost, DurableStateOwner {
     this.emitter = new NodeEmitter(config.logger)
     this.readiness = new Readiness(this.emitter, {
       serverId: config.serverId,
+      hasDisk: config.dataDir !== undefined,
       clock: environment.clock,
       isHeard: (server) => this.view.isHeard(server),
       isLinked: () => this.links.links.size > 0,

@@ -8,6 +8,7 @@ import { recommendedNetwork } from '../items/saves/database.js'
 import { DIAMOND, inVault } from '../items/saves/player.js'
 import { until } from '../until.js'
 
+const withoutDisk: object = { dataDir: undefined }
 const REFUSED = { code: 'LINK_REFUSED', message: /silo-mesh release mine/ }
 
 /** The server `mine` starts again with an empty directory, and reaches nobody at first. */
@@ -55,6 +56,20 @@ t.test(
   },
 )
 
+t.test(
+  'a server without a disk takes players right after a restart, before its name is free again',
+  async (t) => {
+    await using world = await recommendedNetwork()
+    const { login, mesh, start } = world
+    await start('match', withoutDisk)
+    await mesh.pass(5_000)
+    mesh.crash('match')
+    const match = await start('match', withoutDisk)
+    await until(() => match.status().nameRefused, { mesh })
+    t.equal((await login(match, 'steve')).diamonds(), 64)
+  },
+)
+
 t.test('a second process of its name does not stop a server that has no peers', async (t) => {
   const common = {
     clusterId: 'c',
@@ -65,7 +80,12 @@ t.test('a second process of its name does not stop a server that has no peers', 
   const warnings: string[] = []
   const environment = { ...createRealEnvironment(), warn: (text: string) => void warnings.push(text) }
   await using copy = await MeshNode.start(common)
-  await using node = await MeshNode.start({ ...common, peers: [copy.address], environment })
+  await using node = await MeshNode.start({
+    ...common,
+    dataDir: t.testdir(),
+    peers: [copy.address],
+    environment,
+  })
   let refusals = 0
   node.on('linkRefused', () => refusals++)
   await until(() => refusals >= 3)

@@ -44,6 +44,8 @@ export interface ClosingSession {
 export class LastSave {
   /** Why the latest attempt has failed, if the store was unavailable. */
   failure: Error | undefined
+  /** Whether it was given up while a write had stalled. */
+  hasLeftStall = false
   private askedHereMs = Number.NEGATIVE_INFINITY
   private askedElsewhereMs = Number.NEGATIVE_INFINITY
   /** When the present series of requests from other servers began. */
@@ -104,6 +106,7 @@ export class LastSave {
           this.freePlace ??= parts.heldLogouts.hold(characters())
           // A store that is coming back may fail a write in any way, so only a lasting rejection counts as one.
           if (!this.freePlace || this.isGivenUp(beganMs - outageMs < options.callbackTimeoutMs, previousMs)) {
+            this.hasLeftStall = writer.isStalled
             writer.abandon()
             throw error
           }

@@ -58,16 +58,18 @@ export class OwnerWatch {
   }
 
   /**
-   * Notes that a request, sent at `askedMs`, has met an obstacle, and returns `OwnerFacts.withheldMs`. An unanswered wait lapses
-   * after `lapsesAfterMs` without a login, because the owner may never have learnt of it, and the player may have played on.
+   * Notes that a request, sent at `askedMs`, has met an obstacle, and returns `OwnerFacts.withheldMs`. A gap of more than
+   * `mostGapMs` between two requests does not count, because the store may have been away for the owner too. It also ends an
+   * unanswered wait, since the owner may never have learnt of that, and the player may have played on.
    */
-  withheld(mark: SaveMark, { reason }: Obstacle, askedMs: number, lapsesAfterMs: number): number {
+  withheld(mark: SaveMark, { reason }: Obstacle, askedMs: number, mostGapMs: number): number {
     const { scope } = mark.checkpoint
     const nowMs = this.ports.clock.monotonicMs()
     const before = this.waits.get(scope)
-    const goesOn =
-      before?.mark.text === mark.text && (before.isClosing || askedMs - before.lastMs <= lapsesAfterMs)
-    const sinceMs = goesOn ? before.sinceMs : askedMs
+    const gapMs = askedMs - (before?.lastMs ?? askedMs)
+    const isLongGap = gapMs > mostGapMs
+    const goesOn = before?.mark.text === mark.text && (before.isClosing || !isLongGap)
+    const sinceMs = goesOn ? before.sinceMs + (isLongGap ? gapMs : 0) : askedMs
     const isClosing = reason === 'busy' || (goesOn && before.isClosing)
     remember(this.waits, scope, { mark, sinceMs, lastMs: nowMs, isClosing }, MAX_WAITS)
 

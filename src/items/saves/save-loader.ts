@@ -186,7 +186,7 @@ export class SaveLoader {
     switch (judgeWait(obstacle, { isLate, untilTakeOverMs, isAccepted })) {
       case 'give-up': {
         const outlook = mayTakeOver
-          ? `; a login can take it over in ${Math.ceil(untilTakeOverMs / 1000)} s`
+          ? `; keep trying, and a login will take it over in ${Math.ceil(untilTakeOverMs / 1000)} s`
           : ''
         throw new SaveOwnerUnavailableError(this.factsOf(mark), obstacle.reason, obstacle.detail + outlook)
       }

@@ -15,7 +15,7 @@ import { releaseIds, undoToMark } from '../checkpoints/undo-to-mark.js'
 import type { HandoverRequest } from './core/handover.js'
 import { busy, judgeMark, judgeScope, UNDOING } from './core/owner-rules.js'
 import type { SaveCorrection } from './core/save-correction.js'
-import { isClaimable, isOfSession, type SaveMark } from './core/save-mark.js'
+import { isClaimable, isFenced, isOfSession, type SaveMark } from './core/save-mark.js'
 import { type NetChange, netChanges, undoneChanges } from './corrections.js'
 import { type HandoverAnswer, MAX_PAGE_CORRECTIONS } from './handover-messages.js'
 import type { SaveParts } from './save-parts.js'
@@ -54,6 +54,8 @@ export class SaveOwner {
   private readonly fencedBy = new WeakMap<Mark, Set<string>>()
   /** The marks that sessions have found carried by another save. */
   private readonly carried = new WeakMap<Mark, SaveMark>()
+  /** The newest marks of sessions that have given up a stalled write, which may still land. */
+  private readonly stalled = new WeakSet<Mark>()
 
   constructor(
     private readonly parts: SaveParts,
@@ -62,6 +64,11 @@ export class SaveOwner {
 
   isReconciling(scope: string): boolean {
     return this.running.has(scope)
+  }
+
+  noteStalled(scope: string): void {
+    const newest = this.parts.log.newestMark(scope)
+    if (newest) this.stalled.add(newest)
   }
 
   noteCarried(mark: SaveMark): void {
@@ -154,6 +161,9 @@ export class SaveOwner {
       isCertain: isCertain(),
     })
     if (notYet) return notYet
+    // Servers up to 0.4.0 ask for the undo without having fenced the mark in the store.
+    if (!isFenced(save) && this.stalled.has(log.newestMark(scope)!))
+      return busy('a write of the save may still land; log in on an upgraded server, which can fence it')
     // A copy from just before the close lacks nothing but the flag, until a later save replaces it.
     if (save.kind === 'remote' && log.isClosedAt(checkpoint, save.position) && !outdated.has(save))
       return DONE

@@ -341,6 +341,7 @@ export class Saves {
     const driver: SessionDriver = new SessionDriver(this.#parts, this.#channel, key, options, {
       stopped: this.#stopped.signal,
       ended: () => this.#ended(driver),
+      stalled: () => this.#owner.noteStalled(key),
       overwritten: (mark) => this.#abandon(mark),
       takenOver: (mark) => {
         this.#played.delete(driver)

@@ -53,6 +53,8 @@ export interface SessionEvents {
   readonly stopped: AbortSignal
   /** The session has ended and none of its writes can take effect any more. */
   ended(): void
+  /** The session has given up a write that may still land, and no take-over will fence it. */
+  stalled(): void
   /** Another session has overwritten the save, so no save contains the operations since `lastSaved`. */
   overwritten(lastSaved: SaveMark): void
   /** Another session has taken the save over, and carries this mark. */
@@ -101,6 +103,8 @@ export class SessionDriver
     | {
         readonly json: string | undefined
         readonly holdings: Holdings | undefined
+        /** Otherwise a compensation could still be logged after it. */
+        readonly isSettled: boolean
         readonly mark: () => Capture
       }
     | undefined
@@ -368,7 +372,8 @@ export class SessionDriver
     try {
       return this.capture(true)
     } catch (error) {
-      if (!this.options.onSaveFailed) throw error
+      // Only the mark has failed then, and the game may discard the player as soon as it hears of a last failure.
+      if (!this.options.onSaveFailed || this.lastSnapshot) throw error
       this.schedule.failed(error, true)
       return this.capture(true)
     }
@@ -407,7 +412,8 @@ export class SessionDriver
           ? 'another server has carried the save over to another store'
           : 'the save has been deleted or replaced, and its last write may not have been stored before that',
       )
-      if (replacement.kind === 'unknown') this.parts.alert({ scope: this.key }, error.message)
+      if (replacement.kind === 'unknown')
+        this.parts.outdated.report('outdated', { scope: this.key }, error.message)
       this.end(error)
       return error
     }
@@ -522,6 +528,7 @@ export class SessionDriver
     } catch (error) {
       if (events.stopped.aborted) this.reportOutflow('the node has stopped without a last save')
       if (isOver(this.state)) throw error
+      if (this.lastSave.hasLeftStall && this.options.takeOverAfterMs === undefined) events.stalled()
       if (isDelayed)
         parts.alert({ scope: key, error }, `the last save of ${key} is given up: ${String(error)}`)
       if (this.lastSnapshot) this.reportOutflow('a last save has failed')
@@ -538,7 +545,7 @@ export class SessionDriver
           return await this.captureDurably(true)
         } catch (error) {
           const { lastSnapshot } = this
-          if (!(error instanceof DiskFullError && lastSnapshot?.json)) throw error
+          if (!(error instanceof DiskFullError && lastSnapshot?.json && lastSnapshot.isSettled)) throw error
           freePlace ??= this.parts.heldLogouts.hold(lastSnapshot.json.length)
           if (!freePlace) throw error
           giveUp(error)
@@ -588,7 +595,7 @@ export class SessionDriver
       this.schedule.captured()
       return { ...save, holdings }
     }
-    if (isLast) this.lastSnapshot = { json, holdings, mark }
+    if (isLast) this.lastSnapshot = { json, holdings, isSettled, mark }
     return mark()
   }
 

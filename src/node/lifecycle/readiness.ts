@@ -9,9 +9,12 @@ import type { NodeEmitter } from '../node-events.js'
 const REFUSAL_LASTS_MS = 3 * RECONNECT_MAX_MS
 /** In a mass start a full server has room again within seconds, so those who await `ready` are told only after this. */
 const CROWDED_OUT_PATIENCE_MS = 30_000
+/** The name of a server without a disk is free again once its former process counts as dead, which is within this time. */
+const NAME_FREED_MS = 15_000
 
 export interface ReadinessPorts {
   readonly serverId: string
+  readonly hasDisk: boolean
   readonly clock: Clock
   isHeard(server: string): boolean
   isLinked(): boolean
@@ -30,6 +33,7 @@ export class Readiness extends Milestone<undefined> {
   nameRefused: string | undefined
   /** Whether that was the verdict of a member. A second process of the same name refuses the rightful one too. */
   private isRefusedByMember = false
+  private refusedSinceMs: number | undefined
   /**
    * The peers that had no link left for this server, with the times of their first and last refusals. Each is removed
    * after `REFUSAL_LASTS_MS`, or when this server is ready.
@@ -44,13 +48,17 @@ export class Readiness extends Milestone<undefined> {
     emitter.on('linkUp', () => {
       this.nameRefused = undefined
       this.isRefusedByMember = false
+      this.refusedSinceMs = undefined
     })
     emitter.on('linkRefused', ({ peer, reason, detail, by }) => {
       if (by !== 'remote') return
       if (reason === 'too-many-links') this.refusedAsFull(peer)
       if (reason !== 'name-in-use') return
       this.nameRefused = `${peer}: ${detail}`
-      this.isRefusedByMember ||= !ports.isLinked() && (peer !== ports.serverId || ports.hasGivenWay())
+      this.refusedSinceMs ??= ports.clock.monotonicMs()
+      const isLasting = ports.hasDisk || ports.clock.monotonicMs() - this.refusedSinceMs >= NAME_FREED_MS
+      this.isRefusedByMember ||=
+        isLasting && !ports.isLinked() && (peer !== ports.serverId || ports.hasGivenWay())
       this.fail(new LinkRefusedError(reason, this.nameRefused), false)
     })
   }

@@ -130,6 +130,8 @@ t.test('a busy server keeps the save as long as a silent one', async (t) => {
   Object.assign(connection, { mode: 'away' })
   await t.rejects(login(lobby, 'steve'), { code: UNAVAILABLE, reason: 'busy' })
   await mesh.pass(120_000)
+  // The store may have been away for everybody meanwhile, so only the time in which logins have waited counts.
+  await t.rejects(login(lobby, 'steve', { timeoutMs: 45_000 }), { code: UNAVAILABLE })
   t.same((await login(lobby, 'steve')).session.awaitedServers, ['mine'])
   Object.assign(connection, { mode: 'up' })
 })

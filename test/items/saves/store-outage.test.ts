@@ -146,7 +146,10 @@ t.test('a session whose save is restored under it ends, and doctor says so', asy
 t.test('a logout waits for a full disk', async (t) => {
   await using world = await recommendedNetwork()
   const { lobby, login, mesh, mine } = world
-  const first = await login(mine, 'steve')
+  const discard = () => {
+    first.bag.items = {}
+  }
+  const first = await login(mine, 'steve', { onSaveFailed: discard })
   fillDisk(mine)
   await t.rejects(mesh.passUntil(mine.storage('shop').deposit(EMERALD, 1).durable))
   first.bag.items = { [EMERALD]: 1 }
@@ -154,6 +157,19 @@ t.test('a logout waits for a full disk', async (t) => {
   await mesh.pass(40_000)
   fillDisk(mine, false)
   t.same((await login(lobby, 'steve')).bag.items, { [EMERALD]: 1 })
+})
+
+t.test('a stalled write that was given up keeps a login waiting unless that can fence it', async (t) => {
+  await using world = await recommendedNetwork()
+  const { database, lobby, login, mesh, mine } = world
+  const first = await login(mine, 'steve', WITHOUT_TAKE_OVER)
+  database.mode = 'queueing'
+  first.vault.insert(DIAMOND, 64)
+  const likeEarlierRelease = { ...WITHOUT_TAKE_OVER, comparesAndSwaps: false, timeoutMs: 110_000 }
+  await t.rejects(login(lobby, 'steve', likeEarlierRelease), { message: /may still land/ })
+  database.recover()
+  await mesh.pass(1_000)
+  t.same([(await login(lobby, 'steve', WITHOUT_TAKE_OVER)).diamonds(), inVault(lobby)], [0, 64])
 })
 
 t.test('held logouts are bounded in number and size, and free their places', async (t) => {
