@@ -30,8 +30,11 @@ import { KeeperWatch } from './core/keeper-watch.js'
 const TICK_MS = 100
 /** How long `preload` waits for the rights that it has asked for. */
 const FETCH_MS = 1_000
-/** A keeper is ready once it has met one peer, so a stop waits this long for the news of it to arrive here. */
-const RETURN_MS = 1_500
+/**
+ * A keeper is ready once it has met one peer, so a stop waits this long for the news of it to arrive here. An ordinary server
+ * holds few rights, and a long wait would only draw out a shutdown of the whole network whose keepers have gone first.
+ */
+const RETURN_MS = { keeper: 1_500, other: 200 } as const
 
 /** Options of `MeshNode.handOver()`. */
 export interface NodeHandOverOptions {
@@ -90,9 +93,14 @@ export class Keepers {
 
   /** Hands over what five seconds allow. It must be called after the last withdrawal. */
   async handOverAtStop(): Promise<void> {
-    const { areKnown, canGiveRights, environment, hasOtherHosts, isLinked, partitions } = this.options
+    const { areKnown, canGiveRights, environment, hasOtherHosts, isKeeper, isLinked, partitions } =
+      this.options
     if (areKnown() && canGiveRights())
-      await holdsWithin(environment, () => this.canReceive || !isLinked(), RETURN_MS)
+      await holdsWithin(
+        environment,
+        () => this.canReceive || !isLinked(),
+        RETURN_MS[isKeeper ? 'keeper' : 'other'],
+      )
     const handOver = this.createHandOver({ isCancelled: () => !this.canReceive })
     if (this.canReceive) {
       this.beginHandOver()
