@@ -7,9 +7,9 @@
  * - 'refused': the mesh knows another server by its name, and no peer is linked.
  * - 'left': it is stopping, was retired, or has not finished leaving.
  */
-export type ServerStanding = (typeof STANDINGS)[number]
+export type ServerStanding = 'alone' | 'loading' | 'ready' | 'refused' | 'left'
 
-export const STANDINGS = ['alone', 'loading', 'ready', 'refused', 'left'] as const
+export const STANDINGS = ['alone', 'loading', 'ready', 'refused', 'left'] as const satisfies ServerStanding[]
 
 export interface StandingFacts {
   readonly isLeaving: boolean
