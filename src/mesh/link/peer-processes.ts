@@ -17,14 +17,17 @@ const CHECK_PAUSE_MS = 50
 const CHECK_EVERY_MS = 250
 
 interface PeerProcess {
-  link: Link
-  /** The instance ids of the processes that this one has succeeded. */
+  readonly instanceId: string
+  /** Undefined once it has closed. */
+  link: Link | undefined
+  /** The instance ids of the watched processes that this one has succeeded. */
   readonly former: readonly string[]
   /** Where this process has accepted a connection without a proxy or address translation in between. */
   directAddress?: string
-  /** The link over which it has last asked to be watched. A mesh without take-overs makes no connections for that. */
-  watchedOver?: Link
-  isRefused?: true | undefined
+  /** Whether it has asked to be watched. A mesh without take-overs makes no connections for that, and remembers nobody. */
+  isWatched?: true
+  isDiallingBack?: boolean
+  isRefused?: boolean
   /** The monotonic time before which its port is not checked again. */
   nextCheckMs: number
 }
@@ -44,6 +47,7 @@ export interface PeerProcessPorts {
  * while the server behind it plays on.
  */
 export class PeerProcesses {
+  /** A process is removed when its link closes, unless it or a former one was watched. Those stay, up to `MAX_SERVERS`. */
   private readonly latest = new Map<string, PeerProcess>()
   private wantsWatching = false
 
@@ -52,11 +56,16 @@ export class PeerProcesses {
   linkUp(link: Link): void {
     const { instanceId, serverId } = link.remote
     const known = this.latest.get(serverId)
-    const former = known ? [known.link.remote.instanceId, ...known.former] : []
+    const former = known ? [...(known.isWatched ? [known.instanceId] : []), ...known.former] : []
     const process =
-      known && former[0] === instanceId
-        ? Object.assign(known, { link, isRefused: undefined })
-        : { link, former: former.filter((id) => id !== instanceId).slice(0, MAX_FORMER), nextCheckMs: 0 }
+      known?.instanceId === instanceId
+        ? Object.assign(known, { link, isRefused: false })
+        : {
+            instanceId,
+            link,
+            former: former.filter((id) => id !== instanceId).slice(0, MAX_FORMER),
+            nextCheckMs: 0,
+          }
     this.latest.delete(serverId)
     this.latest.set(serverId, process)
     if (this.latest.size > MAX_SERVERS) this.latest.delete(this.latest.keys().next().value!)
@@ -67,28 +76,34 @@ export class PeerProcesses {
   askToBeWatched(): void {
     if (this.wantsWatching) return
     this.wantsWatching = true
-    for (const { link } of this.latest.values()) askToWatch(link)
+    for (const { link } of this.latest.values()) if (link) askToWatch(link)
   }
 
   /** The process at the other end has asked for that. */
   watch(link: Link): void {
     const process = this.latest.get(link.remote.serverId)
-    if (process?.link !== link || process.watchedOver === link) return
-    process.watchedOver = link
-    if (link.remote.listenAddress !== '') void this.dialBack(process, link)
+    if (process?.link !== link) return
+    process.isWatched = true
+    if (link.remote.listenAddress === '' || process.isDiallingBack) return
+    process.isDiallingBack = true
+    void this.dialBack(process, link.remote.listenAddress).finally(() => (process.isDiallingBack = false))
   }
 
   /** Checks the port at once, because the machine itself may soon be gone too. */
   linkDown(link: Link): void {
-    const process = this.latest.get(link.remote.serverId)
-    if (process?.watchedOver) void this.checkPort(process)
+    const { serverId } = link.remote
+    const process = this.latest.get(serverId)
+    if (process?.link !== link) return
+    process.link = undefined
+    if (process.isWatched) void this.checkPort(process)
+    else if (process.former.length === 0) this.latest.delete(serverId)
   }
 
   /** A dial has led to this channel, whose key tells which of the linked processes has accepted it. */
   reached({ directAddress, remotePublicKey }: Channel): void {
     if (directAddress === undefined) return
     for (const process of this.latest.values())
-      if (!process.link.closed && sameBytes(process.link.remote.publicKey, remotePublicKey))
+      if (process.link && sameBytes(process.link.remote.publicKey, remotePublicKey))
         process.directAddress = directAddress
   }
 
@@ -96,19 +111,18 @@ export class PeerProcesses {
   hasEnded(server: string, tag: string): boolean {
     const process = this.latest.get(server)
     if (!process) return false
-    if (!process.link.remote.instanceId.startsWith(tag))
-      return process.former.some((id) => id.startsWith(tag))
+    if (!process.instanceId.startsWith(tag)) return process.former.some((id) => id.startsWith(tag))
     void this.checkPort(process)
     return process.isRefused === true
   }
 
   /** A link that the other server has opened does not show that its own address can be reached from here. */
-  private async dialBack(process: PeerProcess, link: Link): Promise<void> {
+  private async dialBack(process: PeerProcess, address: string): Promise<void> {
     const { scheduler, stopping } = this.ports
     for (const afterMs of DIAL_BACK_AFTER_MS) {
       await pause(scheduler, afterMs, stopping)
-      if (link.closed || stopping.aborted || process.directAddress !== undefined) return
-      const found = await this.knock(link.remote.listenAddress)
+      if (!process.link || stopping.aborted || process.directAddress !== undefined) return
+      const found = await this.knock(address)
       if (found instanceof Error) continue
       this.reached(found)
       return
@@ -118,14 +132,13 @@ export class PeerProcesses {
   private async checkPort(process: PeerProcess): Promise<void> {
     const { clock, scheduler, stopping } = this.ports
     const { directAddress, link } = process
-    if (!directAddress || !link.closed || process.isRefused || clock.monotonicMs() < process.nextCheckMs)
-      return
+    if (!directAddress || link || process.isRefused || clock.monotonicMs() < process.nextCheckMs) return
     process.nextCheckMs = Number.POSITIVE_INFINITY
     await pause(scheduler, CHECK_PAUSE_MS, stopping)
     if (stopping.aborted) return
     const found = await this.knock(directAddress)
     process.nextCheckMs = clock.monotonicMs() + CHECK_EVERY_MS
-    if (found instanceof DialError && found.isRefused && process.link === link) process.isRefused = true
+    if (found instanceof DialError && found.isRefused && !process.link) process.isRefused = true
   }
 
   /** Connects and hangs up. A greeting would compete with the link that exists. */
