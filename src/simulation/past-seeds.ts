@@ -109,4 +109,9 @@ export const PAST_SEEDS: readonly (readonly [seed: number, workload: string, wha
     'take-overs+keepers',
     'each pass over the dormant storages of a quiet server meets an unconfirmed keeper',
   ],
+  [
+    88353940471808,
+    'mixed',
+    'the only hub that hosts a world has a full disk, and its hosts link with no other',
+  ],
 ]

@@ -69,3 +69,31 @@ t.test('a hub whose journal takes nothing feeds an edge only if its other hub is
   t.equal(plan(planner, 100, hubs, hubs.slice(0, 1)).feeder, hubs[1])
   t.equal(plan(planner, 100, hubs).feeder, hubs[0])
 })
+
+t.test('a host links with another one while the only hub of its world is stalled', async (t) => {
+  const rankingWith = (hosts: readonly string[]) => {
+    const records = Array.from({ length: 30 }, (_, number) => {
+      const [server, replica] = [`s${number}`, `s${number}@${String(number).padStart(4, '0')}`]
+      const worlds = hosts.includes(server) ? ['nether'] : []
+      return [server, { replica, address: server, worlds, memoryOnly: false, hub: 'auto' }] as const
+    })
+    return rank(new Map(records), 16, () => false)!
+  }
+  const order = rankingWith([]).seats.map(({ server }) => server)
+  const [hub, standIn, self] = [order[0]!, order.at(-2)!, order.at(-1)!]
+  const wantedWhile = (stalled: readonly string[]) => {
+    const { wanted } = new LinkPlanner(self).plan({
+      ranking: rankingWith([hub, standIn, self]),
+      worlds: ['nether'],
+      voters: [],
+      linked: new Set([hub]),
+      isAsked: false,
+      isLive: () => true,
+      isStalled: (server) => stalled.includes(server),
+      viaOf: () => undefined,
+    })
+    return [wanted.has(hub), wanted.has(standIn)]
+  }
+  t.same(wantedWhile([]), [true, false])
+  t.same(wantedWhile([hub]), [true, true])
+})

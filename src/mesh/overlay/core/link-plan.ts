@@ -172,22 +172,25 @@ export class LinkPlanner {
 
   /**
    * A world's deltas travel only between its hosts. A host therefore links with a hub that hosts the world too, or, if
-   * there is none, with the best live host of the ranking.
+   * there is none, with the best live host of the ranking. A host whose journal is stalled passes nothing on, and its link stays
+   * only because it tells when that has ended.
    */
   private worldCarriers(seen: Surroundings, hubs: readonly string[], wanted: ReadonlySet<string>): string[] {
-    const { isLive, linked, ranking, worlds } = seen
+    const { isLive, isStalled, linked, ranking, worlds } = seen
     return worlds.flatMap((world) => {
       const isCarrier = ({ record, server }: Ranking['seats'][number]) =>
         record.address !== '' && record.worlds.includes(world) && (server === this.self || isLive(server))
-      const hosts = ranking.seats.filter(isCarrier).map(({ server }) => server)
+      const liveHosts = ranking.seats.filter(isCarrier).map(({ server }) => server)
+      const stalled = liveHosts.filter((server) => isStalled(server))
+      const hosts = liveHosts.filter((server) => !isStalled(server))
       const carriers = hosts.filter((server) => hubs.includes(server))
       if (carriers.some((hub) => hub === this.self || (wanted.has(hub) && linked.has(hub)))) return []
-      if (carriers.length === 0 && hosts[0] === this.self) return []
+      if (carriers.length === 0 && hosts[0] === this.self) return stalled
       // Further hosts are dialled only while the better ones are not linked.
       const order = [...new Set([...byRendezvous(this.self, carriers), ...hosts])].filter(
         (each) => each !== this.self,
       )
-      return linked.has(order[0] ?? '') ? order.slice(0, 1) : order.slice(0, SEARCH_WIDTH)
+      return [...stalled, ...order.slice(0, linked.has(order[0] ?? '') ? 1 : SEARCH_WIDTH)]
     })
   }
 }
