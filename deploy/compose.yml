@@ -6,7 +6,8 @@ x-server: &server
   build:
     context: ..
     dockerfile: deploy/Dockerfile
-  restart: unless-stopped
+  # A server exits with 0 after `leave`. With `always` or `unless-stopped` it would join again at once.
+  restart: on-failure
   stop_grace_period: 60s
 
 services:
