@@ -3,8 +3,19 @@
 groups:
   - name: silo-mesh
     rules:
+      # A stopped server exports nothing, so this rule remembers which server each target was.
+      - record: silo_mesh:info:last
+        expr: silo_mesh_info or (silo_mesh:info:last unless on (instance) silo_mesh_info)
+
+      # The targets that a running server of the same mesh knows as members that have stopped cleanly.
+      - record: silo_mesh:off_duty
+        expr: >-
+          silo_mesh:info:last and on (mesh, server) label_replace(
+            (silo_mesh_peer_off_duty == 1) * on (instance) group_left (mesh) silo_mesh_info,
+            "server", "$1", "peer", "(.+)")
+
       - alert: SiloMeshServerDown
-        expr: up{job="silo-mesh"} == 0
+        expr: (up{job="silo-mesh"} unless on (instance) silo_mesh:off_duty) == 0
         for: 1m
         labels:
           severity: warning

@@ -76,6 +76,12 @@ const CASES: [given: Record<string, unknown>, found: string][] = [
   ],
   [{ b: offDuty, c: offDuty, raft: { leader: 'a', peers: voters('a') } }, ''],
   [{ b: offDuty, c: { ...offDuty, ...dead }, raft: undefined }, 'failure majority, warning members'],
+  [{ b: { ...offDuty, lag: { writes: 9, ms: 3_600_000 } } }, ''],
+  [{ b: { ...offDuty, forMs: 3 * 86_400_000 }, status: { freeingWaitsFor: ['b'] } }, ''],
+  [
+    { b: { ...offDuty, forMs: 7 * 86_400_000 }, status: { freeingWaitsFor: ['b'] } },
+    'warning garbage_collection',
+  ],
   [{ b: { ...offDuty, keeper: true } }, 'warning members'],
   [{ b: { ...offDuty, outOfReach: 5n } }, 'warning members, warning rights'],
   [{ status: { standing: 'loading' } }, 'warning replication'],

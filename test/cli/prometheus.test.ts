@@ -83,6 +83,44 @@ t.test(
 )
 
 t.test(
+  'a member that has stopped cleanly fires no alert, unlike its crashed successor',
+  { skip },
+  async (t) => {
+    const target = (instance: string) => `job="silo-mesh",instance="${instance}"`
+    const info = (instance: string, mesh: string, server: string) =>
+      `silo_mesh_info{${target(instance)},mesh="${mesh}",server="${server}"}`
+    const series = {
+      [info('lobby', 'sky', 'lobby')]: '1x60',
+      [`silo_mesh_peer_off_duty{${target('lobby')},peer="night"}`]: '0 0 1x58',
+      [`silo_mesh_peer_off_duty{${target('lobby')},peer="next"}`]: '0x60',
+      // Another server takes the address of the stopped member after half an hour, and crashes.
+      [`up{${target('reused')}}`]: '1 1 0x28 1 1 0x28',
+      [info('reused', 'sky', 'night')]: '1 1 stale',
+      [info('reused', 'sky', 'next')]: '_x31 1 1 stale',
+      [`up{${target('namesake')}}`]: '1 1 0x58',
+      [info('namesake', 'another', 'night')]: '1 1 stale',
+    }
+    const down = (time: string, ...instances: string[]) => ({
+      expr: 'count by (instance) (ALERTS{alertstate="firing"})',
+      eval_time: time,
+      exp_samples: instances.map((instance) => ({ labels: `{instance="${instance}"}`, value: 1 })),
+    })
+    const test = {
+      interval: '1m',
+      input_series: Object.entries(series).map(([name, values]) => ({ series: name, values })),
+      promql_expr_test: [down('25m', 'namesake'), down('55m', 'namesake', 'reused')],
+    }
+    const file = join(await temporaryDirectory(t), 'test.yml')
+    writeFileSync(
+      file,
+      JSON.stringify({ rule_files: [join(ROOT, 'deploy/prometheus-alerts.yml')], tests: [test] }),
+    )
+    const { status, stderr, stdout } = spawnSync('promtool', ['test', 'rules', file], { encoding: 'utf8' })
+    t.equal(status, 0, stdout + stderr)
+  },
+)
+
+t.test(
   'the number of series does not grow with the storages, and the manual lists every metric',
   async (t) => {
     const a = await servedAlone(t)

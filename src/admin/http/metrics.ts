@@ -1,5 +1,5 @@
 import { Counter, Gauge, Registry } from 'prom-client'
-import { isAway } from '../../node/health/absences.js'
+import { isAway, isOffDuty } from '../../node/health/absences.js'
 import { CHECKS } from '../../node/health/checks.js'
 import type { HealthFacts, PeerFacts } from '../../node/health/health-facts.js'
 import { type Health, judge, VERDICTS } from '../../node/health/verdict.js'
@@ -54,6 +54,10 @@ export const FAMILIES: Readonly<Record<string, Family>> = {
   members: single('Servers in the mesh, this one included.', ({ servers }) => servers.length),
   links: single('Open links to other servers.', ({ status }) => status.links),
   peer_up: perPeer('Whether the peer can be reached, directly or through others.', (peer) => !isAway(peer)),
+  peer_off_duty: perPeer(
+    'Whether the peer is a member that has stopped cleanly and holds no rights.',
+    isOffDuty,
+  ),
   peer_lag_writes: perPeer(
     'Writes of this server that the peer has not acknowledged.',
     ({ lag }) => lag?.writes,

@@ -9,6 +9,10 @@ export const LONG_ABSENCE_MS = 10 * 60_000
 export const isAway = ({ linked, self, status }: PeerFacts): boolean =>
   !self && status !== 'alive' && !(status === 'suspect' && linked)
 
+/** A member that has stopped cleanly and holds no rights is not missed. */
+export const isOffDuty = ({ keeper, outOfReach, role, status }: PeerFacts): boolean =>
+  status === 'left' && role === 'member' && !keeper && outOfReach === 0n
+
 const REMEDIES: Readonly<Record<LastingReason, string>> = {
   'wrong-secret':
     'Give the server that differs the mesh.key of the others, and restart it. If the address belongs to another mesh, remove it from `peers`.',

@@ -1,6 +1,13 @@
 import { describeSpan } from '../../base/util/span.js'
 import { describeSkew, type SettingSkew } from '../config/mesh-settings.js'
-import { describeRefusal, explainAbsence, isAway, LONG_ABSENCE_MS, refusalsOf } from './absences.js'
+import {
+  describeRefusal,
+  explainAbsence,
+  isAway,
+  isOffDuty,
+  LONG_ABSENCE_MS,
+  refusalsOf,
+} from './absences.js'
 import type { HealthFacts, PeerFacts } from './health-facts.js'
 
 const MIB = 1024 * 1024
@@ -19,6 +26,8 @@ export const THRESHOLDS = {
   unsavedMoveMs: 1_800_000,
   /** The effect of a shorter absence on garbage collection is of no concern. */
   longAbsenceMs: LONG_ABSENCE_MS,
+  /** A member may be off for nights and weekends. After a week it has probably been forgotten. */
+  offDutyMs: 7 * 24 * 3_600_000,
 } as const
 
 export interface Problem {
@@ -40,10 +49,6 @@ const names = (servers: readonly { serverId: string }[]) => servers.map(({ serve
 const bringBack = (facts: HealthFacts, server: PeerFacts) =>
   explainAbsence(facts, server) ??
   `Start ${server.serverId}${server.status === 'left' ? '' : ' or repair the network'}. If it is gone for good, run \`silo-mesh members retire ${server.serverId}\`${lostMajorities(facts).voters ? ' once there is a majority again' : ''}.`
-
-/** A member that has stopped cleanly and holds no rights is not missed. */
-const isOffDuty = ({ keeper, outOfReach, role, status }: PeerFacts) =>
-  status === 'left' && role === 'member' && !keeper && outOfReach === 0n
 
 /** The absent voters and the absent writers, each with the size of their group if it lacks a majority without them. */
 function lostMajorities({ raft, servers }: HealthFacts) {
@@ -224,7 +229,7 @@ export const CHECKS = {
   *lag({ servers }) {
     for (const server of servers) {
       const { lag, serverId } = server
-      if (!lag || lag.ms < THRESHOLDS.lagMs) continue
+      if (!lag || lag.ms < THRESHOLDS.lagMs || isOffDuty(server)) continue
       const message = `${serverId} lacks ${lag.writes} writes of this server, the oldest ${describeSpan(lag.ms)} old`
       const remedy = isAway(server)
         ? 'It catches up when it returns.'
@@ -316,7 +321,8 @@ export const CHECKS = {
     ])
     for (const server of servers.filter(isAway)) {
       const { forMs, serverId } = server
-      if (!awaited.has(serverId) || forMs < THRESHOLDS.longAbsenceMs) continue
+      const allowedMs = isOffDuty(server) ? THRESHOLDS.offDutyMs : THRESHOLDS.longAbsenceMs
+      if (!awaited.has(serverId) || forMs < allowedMs) continue
       const message = `${serverId} has been away for ${describeSpan(forMs)} and holds up garbage collection, so memory grows`
       yield about(serverId, warning(message, bringBack(facts, server)))
     }
