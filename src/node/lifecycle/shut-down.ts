@@ -126,7 +126,7 @@ export async function shutDown(core: ShutDownParts, options: ShutDownOptions): P
   await core.returned.recorded
   await core.events.stop()
   core.recorder?.writeSums()
-  const failure = await durableState.close(beganMs).catch((error: unknown) => error)
+  const failure = await durableState.close(beganMs, depart && !unfinished).catch((error: unknown) => error)
   consistency.stop()
   core.readiness.fail(new NotRunningError('the node stopped before it was ready'), true)
   core.emitter.emit('stopped')

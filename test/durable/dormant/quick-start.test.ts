@@ -41,6 +41,25 @@ for (const [title, limits, packs] of [
     t.same(contents(restarted), stocked())
   })
 
+t.test('a departure after a load neither packs nor snapshots, and the server can join again', async (t) => {
+  const { mesh, node } = await loaded(t)
+  const leaving = await mesh.start('b', { role: 'member' })
+  await mesh.passUntil(leaving.ready)
+  await mesh.pass(5_000)
+  const { disk } = coreOf(leaving).environment
+  const files = async () =>
+    (await mesh.passUntil(disk.list('/data'))).filter((name) => /^(pack|snapshot)/.test(name))
+  const before = await files()
+  const { notLeft } = await mesh.passUntil(leaving.stop({ depart: true }))
+  t.equal(notLeft, undefined)
+  t.same(packsOf(leaving), [])
+  t.same(await files(), before)
+  await mesh.pass(5_000)
+  const returned = await mesh.start('b')
+  await mesh.passUntil(returned.ready)
+  for (const each of [node, returned]) t.same(contents(each), stocked())
+})
+
 t.test('a stop on a slow machine packs the storages for which it has time', async (t) => {
   const { mesh, node } = await loaded(t)
   const { clock } = coreOf(node).environment
