@@ -39,6 +39,7 @@ export type {
   RaftConfigOptions,
   SwarmConfigOptions,
 } from './node/config/config.js'
+export { optionsFromVariables } from './node/config/options-from-variables.js'
 export type { FileText, TextSource, VariableText } from './node/config/text-source.js'
 export { MeshNode } from './node/mesh-node.js'
 export type { NodeEvents } from './node/node-events.js'

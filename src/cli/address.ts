@@ -1,4 +1,4 @@
-import { ADDRESS_EXAMPLES, type HostAndPort, readHostAndPort } from '../admin/http/address.js'
+import { ADDRESS_EXAMPLES, type HostAndPort, readHostAndPort } from '../base/util/host-and-port.js'
 import { UsageError } from './errors.js'
 
 /** `source` is the flag or variable that gave the text. @throws UsageError */

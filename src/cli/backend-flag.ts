@@ -1,6 +1,6 @@
 import { ConfigError } from '../base/model/errors.js'
 import { type BackendSettings, hasPasswordIn, PASSWORD_VARIABLE } from '../node/config/backend-settings.js'
-import { BACKEND_TYPE_NAMES, BACKEND_TYPES } from '../node/config/backend-types.js'
+import { BACKEND_URL_EXAMPLES, backendTypeOf } from '../node/config/backend-types.js'
 import { UsageError } from './errors.js'
 
 const HOW = `set the variable ${PASSWORD_VARIABLE}, or name a file in config.json: "password": { "file": "…" }`
@@ -9,15 +9,8 @@ const SECRET = /pass|secret|token|credential|^key$|privatekey/i
 
 /** The backend that a URL means by how it begins. @throws UsageError; its message never repeats the URL */
 export function parseBackend(url: string): BackendSettings {
-  const type = BACKEND_TYPE_NAMES.find((name) =>
-    BACKEND_TYPES[name].schemes.some((scheme) => url.startsWith(scheme)),
-  )
-  if (type === undefined || !URL.canParse(url)) {
-    const known = BACKEND_TYPE_NAMES.flatMap((name) => BACKEND_TYPES[name].schemes).map(
-      (scheme) => `${scheme}//…`,
-    )
-    throw new UsageError(`--backend: one of ${known.join(', ')} expected`)
-  }
+  const type = backendTypeOf(url)
+  if (type === undefined) throw new UsageError(`--backend: ${BACKEND_URL_EXAMPLES}`)
   if (hasPasswordIn(url))
     throw new UsageError(
       `--backend: a password in a flag shows in the process list. Leave it out, and ${HOW}`,

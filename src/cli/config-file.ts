@@ -1,20 +1,26 @@
 import { isAbsolute, join } from 'node:path'
 import * as v from 'valibot'
-import { ADDRESS_EXAMPLES, readHostAndPort } from '../admin/http/address.js'
 import { checkMetricItems, MAX_METRIC_ITEMS } from '../admin/http/metric-items.js'
 import { ConfigError } from '../base/model/errors.js'
 import type { Disk } from '../base/ports/environment.js'
 import { type DecodedText, decodeText } from '../base/util/decode-text.js'
 import { readFileBytes } from '../base/util/file-bytes.js'
+import { ADDRESS_EXAMPLES, readHostAndPort } from '../base/util/host-and-port.js'
 import { closestName } from '../base/util/similar.js'
 import { writeTextFile } from '../base/util/text-file.js'
 import type { BackendSettings } from '../node/config/backend-settings.js'
 import { checkOptions, type MeshNodeOptions } from '../node/config/config.js'
+import {
+  defaultsInFile,
+  describeKeys,
+  type FileOf,
+  fileSchema,
+  optionsInFile,
+} from '../node/config/config-keys.js'
 import { LEDGER_OPTIONS, NODE_OPTIONS } from '../node/config/node-options.js'
 import { describeIssue, snakeCase } from '../node/config/option-table.js'
 import { replaceSources } from '../node/config/text-source.js'
 import { refuseSecrets } from './backend-flag.js'
-import { defaultsInFile, describeKeys, type FileOf, fileSchema, optionsInFile } from './config-keys.js'
 import { editConfigText, readConfigText } from './config-text.js'
 
 export const CONFIG_NAME = 'config.json'

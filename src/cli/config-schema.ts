@@ -1,8 +1,8 @@
 import { toJsonSchema } from '@valibot/to-json-schema'
+import { rowsInFile } from '../node/config/config-keys.js'
 import type { Table } from '../node/config/option-table.js'
 import { snakeCase } from '../node/config/option-table.js'
 import { FILE_OPTIONS } from './config-file.js'
-import { rowsInFile } from './config-keys.js'
 
 /** The JSON schema of config.json, for editors. Checks that JSON Schema cannot express are left to the server. */
 export function configSchema(): object {

@@ -2,3 +2,7 @@
 export function variable(name: string): string | undefined {
   return process.env[name] || undefined
 }
+
+export function allVariables(): Readonly<Record<string, string | undefined>> {
+  return process.env
+}

@@ -19,6 +19,7 @@ export type TypeChecked = [
   typeof import('../../docs/examples/batches.js'),
   typeof import('../../docs/examples/checkpoints.js'),
   typeof import('../../docs/examples/chest.js'),
+  typeof import('../../docs/examples/container.js'),
   typeof import('../../docs/examples/crash.js'),
   typeof import('../../docs/examples/embed.js'),
   typeof import('../../docs/examples/events.js'),
@@ -64,6 +65,11 @@ const EXPECTED: Readonly<Record<string, readonly RegExp[]>> = {
     /^draw .*Excalibur.* 1n 1n$/m,
     /^found 1$/m,
     /^drained 2 kinds; left 0$/m,
+  ],
+  'container.ts': [
+    /^match-1 is ready$/m,
+    /^keep the data directory: .*no other server is linked/m,
+    /^unsaved: 0$/m,
   ],
   'crash.ts': [
     /^before the crash: \{ 'minecraft:diamond': 10 \} and in the vault 54n$/m,

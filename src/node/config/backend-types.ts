@@ -77,3 +77,14 @@ function withOneUrl({ url, ...place }: BackendPlace): Omit<BackendPlace, 'url'> 
   if (others.length > 0) throw new ConfigError('backend.url: a database has one URL')
   return first === undefined ? place : { ...place, url: first }
 }
+
+const SCHEMES = BACKEND_TYPE_NAMES.flatMap((name) => BACKEND_TYPES[name].schemes)
+export const BACKEND_URL_EXAMPLES = `one of ${SCHEMES.map((scheme) => `${scheme}//…`).join(', ')} expected`
+
+/** The backend that a URL means by how it begins. */
+export function backendTypeOf(url: string): BackendTypeName | undefined {
+  if (!URL.canParse(url)) return undefined
+  return BACKEND_TYPE_NAMES.find((name) =>
+    BACKEND_TYPES[name].schemes.some((scheme) => url.startsWith(scheme)),
+  )
+}

@@ -4,8 +4,13 @@ import t from 'tap'
 import ts from 'typescript'
 import * as v from 'valibot'
 import { ConfigError } from '../../../src/base/model/errors.js'
-import { defaultsInFile, describeKeys, fileSchema, optionsInFile } from '../../../src/cli/config-keys.js'
 import { checkOptions } from '../../../src/node/config/config.js'
+import {
+  defaultsInFile,
+  describeKeys,
+  fileSchema,
+  optionsInFile,
+} from '../../../src/node/config/config-keys.js'
 import { NODE_OPTIONS } from '../../../src/node/config/node-options.js'
 import {
   describeOptions,

@@ -1,5 +1,5 @@
 import * as v from 'valibot'
-import { describeOptions, snakeCase, type Table } from '../node/config/option-table.js'
+import { describeOptions, snakeCase, type Table } from './option-table.js'
 
 /** `syncIntervalMs` → `sync_interval_ms`, as a type. */
 export type SnakeCase<Name extends string> = Name extends `${infer First}${infer Rest}`

@@ -1,0 +1,83 @@
+import * as v from 'valibot'
+import { ConfigError } from '../../base/model/errors.js'
+import { ADDRESS_EXAMPLES, readHostAndPort } from '../../base/util/host-and-port.js'
+import { closestName } from '../../base/util/similar.js'
+import { hasPasswordIn, PASSWORD_VARIABLE } from './backend-settings.js'
+import { BACKEND_URL_EXAMPLES, backendTypeOf } from './backend-types.js'
+import { describeKeys, fileSchema, rowsInFile } from './config-keys.js'
+import { snakeCase, type Table } from './option-table.js'
+
+export type Variables = Readonly<Record<string, string | undefined>>
+
+const PREFIX = 'SILO_MESH_'
+const READ_ELSEWHERE = ['DATA_DIR', 'TOKEN', 'LOG_LEVEL', 'LOG_FORMAT', 'BACKEND_PASSWORD']
+const FORMS: Readonly<Record<string, string>> = {
+  boolean: 'true or false',
+  number: 'a number without a unit',
+  string: 'text',
+  Array: 'a list with commas',
+  Object: 'a JSON object',
+}
+
+/** The variable that overrides an option or a top-level key of config.json. */
+export function variableOf(name: string): string {
+  return PREFIX + snakeCase(name).toUpperCase()
+}
+
+/** What the variables say about the options of a table, in the form of config.json. @throws ConfigError */
+export function readVariables(table: Table, variables: Variables): Record<string, unknown> {
+  return Object.fromEntries(
+    rowsInFile(table).flatMap(([name, row]) => {
+      const text = variables[variableOf(name)]
+      return text ? [[snakeCase(name), readVariable(name, row, text)]] : []
+    }),
+  )
+}
+
+/** A variable holds what the flag takes, JSON, plain text or a list with commas, whichever the option accepts. */
+function readVariable(name: string, row: Table[string], text: string): unknown {
+  // The text is not repeated, because a backend's settings may contain a password.
+  const refuse = (problem: string): never => {
+    throw new ConfigError(`${variableOf(name)} holds no valid value: ${problem}`)
+  }
+  if (!text.startsWith('{')) {
+    if (name === 'listen') return readHostAndPort(text) ?? refuse(ADDRESS_EXAMPLES)
+    if (/backend$/i.test(name)) {
+      if (hasPasswordIn(text)) refuse(`the password belongs in ${PASSWORD_VARIABLE}, and not in the URL`)
+      return { type: backendTypeOf(text) ?? refuse(BACKEND_URL_EXAMPLES), url: text }
+    }
+  }
+  const schema = 'fields' in row ? fileSchema(row.fields) : row.schema
+  const readings = [...asJson(text), text, text.split(',').map((part) => part.trim())]
+  const value = readings.find((reading) => v.is(schema, reading))
+  if (value !== undefined) return value
+  const form = FORMS[schema.expects] ?? `one of ${schema.expects}`
+  const placeholder = row.flag?.match(/<.*>/)?.[0]
+  const meanings = Object.entries(describeKeys({ [name]: row })).map((entry) => entry.join(': '))
+  return refuse(`expected ${form}${placeholder ? `, as in ${placeholder}` : ''}. ${meanings.join('. ')}`)
+}
+
+function asJson(text: string): unknown[] {
+  try {
+    return [JSON.parse(/^(true|false)$/i.test(text) ? text.toLowerCase() : text)]
+  } catch {
+    return []
+  }
+}
+
+/**
+ * Warns of misspelt variables. Those that resemble no key pass, since platforms set some of their own for a service of
+ * this name. The variables of a supervised node are the settings of its game, so all of them are reported.
+ */
+export function idleVariables(table: Table, variables: Variables, isSupervised = false): string[] {
+  const known = rowsInFile(table).map(([name]) => variableOf(name).slice(PREFIX.length))
+  return Object.keys(variables).flatMap((name) => {
+    const typed = name.slice(PREFIX.length)
+    if (!name.startsWith(PREFIX) || known.includes(typed) || READ_ELSEWHERE.includes(typed)) return []
+    const meant = closestName(typed, known)
+    if (meant) return [`the variable ${name} has no effect. Did you mean ${PREFIX}${meant}?`]
+    return isSupervised
+      ? [`the variable ${name} has no effect; \`silo-mesh init --help\` lists the keys`]
+      : []
+  })
+}
