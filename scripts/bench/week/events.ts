@@ -2,9 +2,11 @@ import { type Layout, PERMANENT, type Servers } from './servers.js'
 
 const NIGHT_MS = 120_000
 const MATCHES = ['match1', 'match2', 'match3']
+const GAMELESS = ['k1', 'k2']
+const RETIRE_AFTER_MS = 10_000
 const MINORITY = ['s4', 's5']
 
-/** One row of the table. The players play throughout. Servers s1 and s2 are the keepers. */
+/** One row of the table. The players play throughout. Servers s1 and s2 are the keepers, unless some have no game. */
 export interface WeekEvent extends Partial<Layout> {
   readonly hasOldVaults?: boolean
   readonly happen: (servers: Servers) => Promise<void>
@@ -53,6 +55,16 @@ export const EVENTS: Readonly<Record<string, WeekEvent>> = {
     async happen(servers) {
       servers.crash('s1')
       await servers.mesh.pass(NIGHT_MS)
+    },
+  },
+  gameless_keeper_crash: {
+    permanent: [...PERMANENT, ...GAMELESS],
+    gameless: GAMELESS,
+    async happen(servers) {
+      servers.crash('k1', { forGood: true })
+      await servers.mesh.pass(RETIRE_AFTER_MS)
+      await servers.retireDestroyed()
+      await servers.mesh.pass(NIGHT_MS - RETIRE_AFTER_MS)
     },
   },
   split: { happen: split },

@@ -14,6 +14,8 @@ export interface Layout {
   readonly permanent: readonly string[]
   /** The servers that are expected to be off, and that a planned network therefore keeps from voting. */
   readonly members: readonly string[]
+  /** The permanent servers that have no game. If there are any, they are the keepers. */
+  readonly gameless?: readonly string[]
 }
 
 /** The game servers of one run, as their operator and the players' proxy see them. */
@@ -43,16 +45,16 @@ export class Servers {
   }
 
   async start(name: string): Promise<void> {
-    const { members, permanent } = this.layout
+    const { gameless, members, permanent } = this.layout
     const peers = permanent.filter((other) => other !== name).map((other) => `ws://${other}:${PORT}`)
     const node = await this.mesh.start(name, {
       listen: { host: name, port: PORT },
       logger: SILENT,
       ...(this.away.delete(name) && { peers }),
-      ...(this.hasOptions && KEEPERS.includes(name) && { keeper: true }),
+      ...(this.hasOptions && (gameless ?? KEEPERS).includes(name) && { keeper: true }),
       ...(this.hasOptions && members.includes(name) && { role: 'member' }),
     })
-    this.up.set(name, node)
+    if (!gameless?.includes(name)) this.up.set(name, node)
   }
 
   async stop(name: string, { depart = false } = {}): Promise<void> {
@@ -81,7 +83,11 @@ export class Servers {
     for (const name of [...this.away]) await this.start(name)
     await this.mesh.pass(15_000)
     if (this.destroyed.length === 0) return
-    await this.mesh.passUntil(this.node('s1').members.retire(this.destroyed.splice(0)))
+    await this.retireDestroyed()
     await this.mesh.pass(10_000)
+  }
+
+  retireDestroyed(): Promise<void> {
+    return this.mesh.passUntil(this.node('s1').members.retire(this.destroyed.splice(0)))
   }
 }

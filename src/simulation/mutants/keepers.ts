@@ -6,6 +6,7 @@ import { HandOver } from '../../items/withdrawals/hand-over.js'
 import { Membership } from '../../mesh/gossip/core/membership.js'
 import { NO_FAULTS } from '../faults/draw-faults.js'
 import { RESTLESS } from '../run/sleep-sooner.js'
+import { KeeperRetirement } from '../workloads/keeper-retirement.js'
 import type { Mutant } from './mutant.js'
 
 interface Internals {
@@ -16,6 +17,14 @@ interface Internals {
 const ofUpkeep = { workload: 'keeper-upkeep', withinSeeds: 12, weather: NO_FAULTS } as const
 
 export const keeperMutants: readonly Mutant[] = [
+  {
+    // This is the operator's mistake and not the product's. It shows why the recipe asks for a look at the members.
+    name: 'a-keeper-is-retired-beside-an-unknown-server',
+    invariant: 'P7',
+    withinSeeds: 8,
+    workload: 'keeper-retirement',
+    apply: (run) => run.override(KeeperRetirement.prototype, 'mayRetire', () => () => true),
+  },
   {
     name: 'a-storage-falls-asleep-with-its-rights',
     invariant: 'P1',

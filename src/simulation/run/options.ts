@@ -25,7 +25,7 @@ import { forLastHolderHunt } from './last-holder-options.js'
 import { forLongLives } from './long-lives-options.js'
 import { drawResolvers, type ResolverChoice } from './resolvers.js'
 import { drawDormancy } from './sleep-sooner.js'
-import { forKeeperUpkeep, KEEPER_VARIANTS, withKeepers } from './with-keepers.js'
+import { forKeeperRetirement, forKeeperUpkeep, KEEPER_VARIANTS, withKeepers } from './with-keepers.js'
 
 export type DurabilityChoice = 'sync' | 'group' | 'memory'
 
@@ -125,6 +125,7 @@ const MAX_SERVERS = 20 // The overlay above 16 is exercised too, but rarely, sin
 const FIXED_SERVERS: ReadonlyMap<string, number> = new Map([
   ['flood', 3],
   ['keeper-upkeep', 3],
+  ['keeper-retirement', MEMBERSHIP_SERVERS],
   ['membership', MEMBERSHIP_SERVERS],
   ['retired-ids', MEMBERSHIP_SERVERS],
 ])
@@ -220,6 +221,11 @@ function drawForWorkload(seed: number, workload: string): RunOptions {
   if (workload === 'repeated-ids' || workload === 'requests') return forIds(withoutForgetting(options))
   if (workload === 'renamed-saves') return forStrong(forSaves(options), random.fork('strong'))
   if (workload === 'keeper-upkeep') return forKeeperUpkeep(withoutForgetting(options))
+  if (workload === 'keeper-retirement')
+    return forKeeperRetirement(
+      forMembership(forStrong(options, random.fork('strong')), random),
+      random.fork('keepers'),
+    )
   if (workload === 'copy-hunt') return forCopyHunt(options, random.fork('copies'))
   const kept = KEEPING_WORKLOADS.has(workload) ? withoutForgetting(options) : options
   const ledgers = workload === 'transfers' ? drawLedgers(random.fork('ledgers'), kept.durability) : []

@@ -49,3 +49,16 @@ export function forKeeperUpkeep(options: RunOptions): RunOptions {
     batchShare: 0,
   }
 }
+
+/** The last server is a keeper without a game, and sometimes the first is a keeper too. The workload makes the faults. */
+export function forKeeperRetirement(options: RunOptions, random: SeededRandom): RunOptions {
+  const { names, node } = options
+  return {
+    ...options,
+    keepers: [...(random.chance(0.3) ? [0] : []), names.length - 1],
+    core: [...names.keys()],
+    node: { ...node, raft: { ...node.raft, maxVoters: 5 } },
+    safetyMs: 90_000,
+    faults: [],
+  }
+}

@@ -16,6 +16,7 @@ import { freeing } from './freeing.js'
 import { grantHunt } from './grant-hunt.js'
 import { inventories } from './inventories.js'
 import { items } from './items.js'
+import { keeperRetirement } from './keeper-retirement.js'
 import { keeperUpkeep } from './keeper-upkeep.js'
 import { lastHolderHunt } from './last-holder-hunt.js'
 import { leaderHunt } from './leader-hunt.js'
@@ -109,6 +110,7 @@ export const WORKLOADS: ReadonlyMap<string, Workload> = new Map(
     claimedSaves,
     renamedSaves,
     keeperUpkeep,
+    keeperRetirement,
     worlds,
     worldHunt,
     crossings,

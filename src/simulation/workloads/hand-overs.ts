@@ -6,7 +6,7 @@ import { attempt } from './attempt.js'
 export function orderHandOvers(run: Run): void {
   const { cluster, options } = run
   // After a hand-over a server is no keeper until its next start, and the upkeep needs both of its keepers.
-  if (!options.keepers || options.workload === 'keeper-upkeep') return
+  if (!options.keepers || ['keeper-upkeep', 'keeper-retirement'].includes(options.workload)) return
   const random = cluster.kernel.random.fork('hand-overs')
   for (let count = random.integer(0, 2); count > 0; count--) {
     const server = random.pick(run.members)
