@@ -36,7 +36,7 @@ async function start({
     const { DEFAULT_TUNING } = await import('../../src/base/model/tuning.js')
     const { createRealEnvironment } = await import('../../src/platform/real-environment.js')
     const dormancy = { ...DEFAULT_TUNING.dormancy }
-    for (const limit of ['worthPackingCells', 'crowdedCells', 'longTailCells'] as const)
+    for (const limit of ['worthPackingCells', 'crowdedCells', 'backlogCells'] as const)
       dormancy[limit] *= scale
     options.environment = { ...createRealEnvironment(), tuning: { dormancy } }
   }

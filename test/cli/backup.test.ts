@@ -1,9 +1,11 @@
 import { existsSync, readdirSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import t from 'tap'
-import type { MeshNode } from '../../src/index.js'
+import { MeshNode } from '../../src/index.js'
 import { haveDiverged, restoreFeatures } from '../../src/mesh/link/restores.js'
 import { flipMiddleByte } from '../../src/platform/temporary-directory.js'
+import { copyOfFixture, stacked } from '../durable/dormant/fixtures.js'
+import { contents } from '../durable/dormant/vaults.js'
 import { RAFT } from '../node/loopback-mesh.js'
 import { until } from '../until.js'
 import { silo, temporaryDirectory } from './harness.js'
@@ -63,6 +65,19 @@ t.test('a mesh whose directories are all destroyed comes back from one backup', 
   t.match(await restored.node.anchors.get(anchor.id, { linearizable: true, ...PATIENT }), PLACE)
   await takeAll(joined, 30)
   await until(async () => (await restored.run(['audit'])).exitCode, { is: 0 })
+})
+
+t.test('a backup holds every pack of a stack', async (t) => {
+  const identity = { clusterId: 'test', serverId: 'a', secret: new Uint8Array(32), onlyCopy: true }
+  const server = await serve(await MeshNode.start({ ...identity, dataDir: copyOfFixture(t, 2) }))
+  const backup = join(await temporaryDirectory(t), 'backup')
+  const created = await server.run(['backup', 'create', backup]).finally(() => server.node.stop())
+  t.equal(created.exitCode, 0)
+  t.equal(readdirSync(backup).filter((name) => name.endsWith('.pack')).length, 3)
+  t.equal((await silo(['backup', 'verify', backup])).exitCode, 0)
+  const restored = await MeshNode.start({ ...identity, dataDir: backup })
+  await restored.stop()
+  t.same(contents(restored), stacked())
 })
 
 t.test('two restores of one mesh refuse each other, unless one descends from the other', async (t) => {

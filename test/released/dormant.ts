@@ -9,6 +9,8 @@ import { LOOPBACK, PATIENT, Servers } from './servers.js'
 /** A first pack needs 250,000 cells. A tenth of a load stays awake for up to a minute, and must not be needed for that. */
 const VAULTS = 11_000
 const KINDS = 30
+/** Enough vaults for a second pack, and too few for it to take in the first. */
+const CHANGED = 1_700
 const item = (kind: number) => `minecraft:item_${kind}`
 
 const options = { found: true, listen: LOOPBACK }
@@ -51,7 +53,7 @@ export async function checkDormancy(t: Test, release: Build, today: Build): Prom
   t.equal(totalOf(await servers.start(release, 'hub', options)), BigInt(VAULTS * KINDS * 10 - 10))
 }
 
-/** A pack that the release has written opens whole, with the writes that came after it. */
+/** A pack that the release has written opens whole, with the writes that came after it. The release refuses a stack. */
 export async function checkPack(t: Test, release: Build, today: Build): Promise<void> {
   const servers = new Servers(t)
   await fill(await servers.start(release, 'hub', options))
@@ -67,4 +69,10 @@ export async function checkPack(t: Test, release: Build, today: Build): Promise<
   t.equal(totalOf(upgraded), BigInt(VAULTS * KINDS * 10 + 5))
   t.match(await upgraded.storage('vault-7').take(item(3), 64, PATIENT), { amount: 15n })
   t.match(await upgraded.storage('vault-8000').take(item(3), 64, PATIENT), { amount: 10n })
+
+  for (let vault = 0; vault < CHANGED; vault++) upgraded.storage(`vault-${vault}`).deposit(item(0), 1)
+  await servers.stop()
+  t.equal(readdirSync(join(servers.directory, 'hub')).filter((name) => name.endsWith('.pack')).length, 2)
+  await t.rejects(servers.start(release, 'hub', options), { code: 'JOURNAL_FORMAT_UNKNOWN' })
+  t.equal(totalOf(await servers.start(today, 'hub', options)), BigInt(VAULTS * KINDS * 10 - 20 + CHANGED))
 }

@@ -78,6 +78,7 @@ t.test('programs and data', async (t) => {
     await checkJava(t, fourth, current)
     await checkStamp(t, fourth, current)
   })
+  t.test(`a pack of ${THIRD} opens whole`, (t) => checkPack(t, third, current))
   t.test(`a pack of ${FOURTH} opens whole`, (t) => checkPack(t, fourth, current))
   t.test(`a save of ${FOURTH} keeps its debts`, (t) => checkDebts(t, fourth, current))
   t.test(`a rollback of ${FOURTH} stays recorded`, (t) => checkRollback(t, fourth, current))

@@ -4,16 +4,21 @@ const dormancy = Object.freeze({
   idleMs: 30_000,
   /** That period while memory is full, and the interval at which a server looks for work. */
   crowdedIdleMs: 1_000,
-  /** The first pack is worth its cost from this many idle cells on. A later one is from a fifth of that, or 1 % of its cells. */
+  /** The first pack is worth its cost from this many idle cells on. A later one is from a fifth of that. */
   worthPackingCells: 250_000,
   /**
    * A partition's share of memory is this many cells, or a sixteenth of the packed ones. It is full if that many are awake,
-   * and storages then sleep sooner. It is crowded if that many are idle and wait for a pack, which then skips its pause.
+   * and storages then sleep sooner. It is crowded if that many are idle and wait for a pack, and background work waits too.
    * The storages in use must fit, or each call would wake one.
    */
   crowdedCells: 4_000_000,
-  /** While cells pour in, packing waits until the tail has this many, or half as many as the pack. */
-  longTailCells: 4_000_000,
+  /**
+   * A start replays this many cells in a few seconds. Once so many wait for a pack, it is due even during a load or a pause.
+   * A loader that adds as many again while that pack is written is slowed down.
+   */
+  backlogCells: 1_000_000,
+  /** A new pack takes in each older one that is at most this many times as large as all above it. */
+  packGrowth: 2,
   /** The pause after packing, as a multiple of the time that it took. It keeps packing to 5 % of the time. */
   pauseFactor: 20,
   /** Packing at a stop is given up this long after the stop began. A Java host kills its node after 25 seconds. */

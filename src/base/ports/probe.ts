@@ -88,6 +88,9 @@ export interface ProbeEvents {
   storagesPacked: {
     readonly partition: string
     readonly file: string
+    /** How many packs the stack now has, and how many older ones the new one has taken in. */
+    readonly packs: number
+    readonly merged: number
     readonly cellBytes: readonly [from: number, to: number]
   }
 

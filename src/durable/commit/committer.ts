@@ -23,6 +23,8 @@ export interface CommitterPorts {
   readonly journal: () => Journal
   readonly partitions: ReadonlyMap<string, Partition>
   readonly soon: (task: () => void) => void
+  /** Runs a group commit of that many changes, at once unless a bulk load has to be slowed down. */
+  readonly paced?: (changes: number, task: () => void) => void
   /** The journal is in memory only. */
   readonly keepsNothing?: boolean
   /** Returns the id and expiry for a new set of unnumbered writes. */
@@ -229,15 +231,27 @@ export class Committer {
     if (this.scheduled || this.flight) return
     this.scheduled = true
     this.ports.soon(() => {
-      this.scheduled = false
       if (this.shouldGather()) {
         this.gatheredTurns += 1
+        this.scheduled = false
         this.schedule()
         return
       }
       this.gatheredTurns = 0
-      this.run()
+      const commit = () => {
+        this.scheduled = false
+        this.run()
+      }
+      // A loader that does not wait for its writes cannot be slowed down, and a longer queue would get them refused.
+      if (!this.ports.paced || this.groups.size > this.maxSealed / 4) commit()
+      else this.ports.paced(this.nextChanges(), commit)
     })
+  }
+
+  private nextChanges(): number {
+    let changes = 0
+    for (const { own } of this.ports.partitions.values()) changes += own.generations()[0]!.length
+    return changes
   }
 
   private shouldGather(): boolean {

@@ -108,7 +108,7 @@ async function writeState(
     const omitsPacked = partition.sleepers.isEnabled
     for (const { replica } of [...partition.replicas()])
       for (const run of cellsInRuns(partition, replica, omitsPacked)) await write(run)
-    const pruned = omitsPacked && partition.sleepers.cells.pack ? prunedRecords(partition) : []
+    const pruned = omitsPacked && partition.sleepers.cells.stack ? prunedRecords(partition) : []
     if (pruned.length > 0) await write(pruned)
   }
   await write(hostingRecords(source.partitions))

@@ -3,45 +3,44 @@ import { silentLogger } from '../../base/model/logger.js'
 import type { Environment } from '../../base/ports/environment.js'
 import { nextTurn } from '../../base/util/next-turn.js'
 import { CellKind, type CounterCell } from '../../state/model/cell.js'
-import { Pack } from '../../state/packed/pack.js'
-import { PageCursor, Vocabulary } from '../../state/packed/packed-cells.js'
+import { Layers } from '../../state/packed/layers.js'
+import { HIDDEN, MergedCursors, Vocabulary } from '../../state/packed/packed-cells.js'
 import { StorageNames } from '../../state/table/storage-names.js'
-import { PackFile, type PackName } from './pack-file.js'
-import { decodeIndex } from './pack-index.js'
+import { openStack } from './open-stack.js'
+import type { PackName } from './pack-file.js'
 
 const CELLS_A_TURN = 1_024
 
 /**
- * Yields a replica's cells from a pack that no node has open, in the order of their numbers.
+ * Yields a replica's cells from a stack that no node has open, in the order of their numbers.
  * @throws JournalDamagedError, StorageDamagedError, DiskError
  */
 export async function* readPackedCells(
   { disk, scheduler }: Pick<Environment, 'disk' | 'scheduler'>,
   directory: string,
-  name: PackName,
+  packs: readonly PackName[],
   replica: ReplicaId,
 ): AsyncIterableIterator<CounterCell> {
   const vocabulary = new Vocabulary()
   const storages = new StorageNames()
-  const nameOf = (ordinal: number) => storages.nameOf(ordinal)
-  const file = await PackFile.open(name, { disk, directory, logger: silentLogger, nameOf })
+  const options = { disk, directory, logger: silentLogger }
+  const { files, stack } = await openStack(packs, { vocabulary, storages }, options)
   try {
-    const index = await decodeIndex(file.indexFrames(), { vocabulary, storages })
-    const writer = index.writers.findIndex((each) => each?.replica === replica)
-    const pages = new Pack(index, file, vocabulary).pagesOf(writer)
-    const cell = pages && new PageCursor(vocabulary, pages)
-    for (let count = 1; cell?.next(); count++) {
+    const writer = stack.writers.findIndex((each) => each?.replica === replica)
+    const cells = new MergedCursors(new Layers(vocabulary, stack, [], () => 0).cursors(writer, 0))
+    for (let count = 1, cell = cells.next(); cell; count++, cell = cells.next()) {
+      if (count % CELLS_A_TURN === 0) await nextTurn(scheduler)
       const { number, ordinal } = cell
+      if (ordinal === HIDDEN) continue
       yield {
         kind: CellKind.counter,
         number,
-        namespace: nameOf(ordinal),
+        namespace: storages.nameOf(ordinal),
         key: cell.key(),
         value: cell.value(),
       }
-      if (count % CELLS_A_TURN === 0) await nextTurn(scheduler)
     }
   } finally {
-    await file.close()
+    for (const file of files) await file.close()
   }
 }

@@ -14,7 +14,7 @@ const REPLICATING_A_LOG = ['leaderElected', 'logTruncated', 'logCompacted', 'sna
 
 /** The phases that each workload reaches. */
 const PHASES = {
-  mixed: [...JOURNALLING, ...FOLDING],
+  mixed: [...JOURNALLING, ...FOLDING, 'storagesPacked'],
   withdrawals: [...WITHDRAWING, ...FOLDING],
   renames: WITHDRAWING,
   checkpoints: [...WITHDRAWING, ...JOURNALLING],

@@ -1,7 +1,11 @@
+import type { PackRecord } from '../../durable/dormant/pack-records.js'
+import { PackShelf } from '../../durable/dormant/pack-shelf.js'
 import { Pack } from '../../state/packed/pack.js'
+import { PackStack } from '../../state/packed/pack-stack.js'
 import { NO_BYTES } from '../../state/packed/packed-cells.js'
 import { DormantCells } from '../../state/partition/dormant/dormant-cells.js'
 import { type PackScope, Sleepers } from '../../state/partition/dormant/sleepers.js'
+import type { Partition } from '../../state/partition/partition.js'
 import type { Namespace } from '../../state/table/namespace.js'
 import type { RunOptions } from '../run/options.js'
 import { RESTLESS } from '../run/sleep-sooner.js'
@@ -9,6 +13,12 @@ import type { Mutant } from './mutant.js'
 
 /** Few operations leave the storages time to fall asleep. */
 const asleepOften = (): Partial<RunOptions> => ({ dormancy: RESTLESS, operationsPerSecond: 10 })
+
+/** A pack then stays for as long as it has the present block of any storage. */
+const stackedOften = (): Partial<RunOptions> => ({
+  ...asleepOften(),
+  dormancy: { ...RESTLESS, packGrowth: 0 },
+})
 
 /** Which checker first notices that cells are gone, or out of date, depends on what the server does next. */
 const CELLS_ARE_WRONG = { invariant: 'C1', alsoInvariants: ['A1', 'R1', 'S1', 'D3', 'W3', 'W13', 'N1'] }
@@ -76,11 +86,44 @@ export const dormancyMutants: readonly Mutant[] = [
         Pack.prototype,
         'block',
         () =>
-          function (this: Pack, ordinal: number) {
-            const { blocks } = this.index
-            const bytes =
-              blocks.has(ordinal) && this.source.read(blocks.starts[ordinal]!, blocks.starts[ordinal + 1]!)
-            return bytes || NO_BYTES
+          function (this: Pack, slot: number) {
+            const { starts } = this.index.blocks
+            return this.source.read(starts[slot]!, starts[slot + 1]!) ?? NO_BYTES
+          },
+      )
+    },
+  },
+  {
+    name: 'a-start-forgets-the-lower-packs',
+    ...CELLS_ARE_WRONG,
+    withinSeeds: 12,
+    weather: { stop: 8 },
+    replaceOptions: stackedOften,
+    apply: (run) => {
+      run.override(
+        PackShelf.prototype,
+        'attach',
+        (original) =>
+          function (this: PackShelf, partition: Partition, record: PackRecord) {
+            return original.call(this, partition, { ...record, packs: record.packs.slice(-1) })
+          },
+      )
+    },
+  },
+  {
+    // Peers and later packs get the cells of a block that a newer pack has replaced.
+    name: 'a-hidden-block-stays-in-the-pages',
+    ...CELLS_ARE_WRONG,
+    withinSeeds: 12,
+    replaceOptions: stackedOften,
+    apply: (run) => {
+      run.override(
+        PackStack.prototype,
+        'pagesOf',
+        (original) =>
+          function (this: PackStack, writer: number, level: number) {
+            const { ordinals } = this.packs[level]!.index.blocks
+            return { ...original.call(this, writer, level), ordinalOf: (slot: number) => ordinals[slot]! }
           },
       )
     },

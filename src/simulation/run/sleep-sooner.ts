@@ -12,7 +12,8 @@ export const RESTLESS: DormancyLimits = {
   crowdedIdleMs: 20,
   worthPackingCells: 1,
   crowdedCells: 1_000,
-  longTailCells: 10,
+  backlogCells: 10,
+  packGrowth: DEFAULT_TUNING.dormancy.packGrowth,
   pauseFactor: 0,
   stopMs: DEFAULT_TUNING.dormancy.stopMs,
   bulkCells: 1,
@@ -29,12 +30,14 @@ export function drawDormancy(random: SeededRandom): DormancyLimits | undefined {
     crowdedIdleMs: idleMs,
     worthPackingCells: RESTLESS.worthPackingCells,
     crowdedCells: random.pick([20, 1_000]),
-    longTailCells: random.pick([10, 1_000]),
+    backlogCells: random.pick([10, 1_000]),
     pauseFactor: random.pick([0, 20]),
     bulkCells: random.pick([1, 1, 4, 256]),
     unreportedWrites: RESTLESS.unreportedWrites,
     pageBytes: random.pick([32, 16_384]),
     stopMs: random.pick([50, RESTLESS.stopMs, RESTLESS.stopMs]),
+    // With the few storages of a run, only a rule that merges late lets packs stack.
+    packGrowth: random.pick([0, 0.5, RESTLESS.packGrowth]),
   }
 }
 
@@ -52,6 +55,13 @@ export function damageSomePacks(run: Run): void {
       random.integer(0, 7),
     )
     run.coverage.count('dormancy', 'pack damaged')
+  })
+}
+
+export function countStacks(run: Run): void {
+  run.probes.on('storagesPacked', ({ merged, packs }) => {
+    if (packs > 1) run.coverage.count('dormancy', merged > 0 ? 'upper packs merged' : 'pack stacked')
+    else if (merged > 1) run.coverage.count('dormancy', 'whole stack merged')
   })
 }
 

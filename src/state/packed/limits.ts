@@ -1,5 +1,3 @@
-/** The tail never waits for more cells than this, which take about 280 MB. */
-export const MAX_TAIL_CELLS = 12_000_000
 /** A storage with more kinds of item stays awake, because waking it would take more than about 10 ms. */
 export const MAX_DORMANT_KINDS = 8_192
 /** What waking a storage costs, in the units in which the callers of a scan count their work: cells looked at. */

@@ -21,7 +21,7 @@ interface TailPages extends Pages {
 /**
  * What has happened to dormant storages since their pack was written: the cells that arrived for them, in the format
  * of pages, and which older cells those replace. A cell takes about 23 bytes here, a fifth of what its row would.
- * The next pack takes the whole tail in, and `MAX_TAIL_CELLS` makes that pack urgent.
+ * The next pack takes the whole tail in, and is urgent once the tail has `backlogCells`.
  */
 export class Tail {
   /** The keys of the large items that the cells name, at most one for each cell. */

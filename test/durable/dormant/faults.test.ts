@@ -6,6 +6,8 @@ import {
   awakeStorages,
   contents,
   diskOf,
+  FORTUNE,
+  GOLD,
   ORE,
   packsOf,
   passUntil,
@@ -29,6 +31,22 @@ async function changedAfterPacking(t: Test): Promise<[TestMesh, MeshNode]> {
   return [mesh, node]
 }
 
+/** Like that, but the vaults lie above a larger pack, and the next pack takes in an upper one or stays above it. */
+const changedOnAStack =
+  (packGrowth: number) =>
+  async (t: Test): Promise<[TestMesh, MeshNode]> => {
+    const mesh = sleepyMesh(t, { packGrowth })
+    const node = await mesh.start('a')
+    for (let number = 0; number < 40; number++) node.storage(`bottom-${number}`).deposit(GOLD, FORTUNE)
+    await untilAsleep(mesh, node)
+    stock(node)
+    node.storage('middle').deposit(ORE, 1)
+    await untilAsleep(mesh, node)
+    for (let number = 0; number < VAULTS; number++) node.storage(vault(number)).tryWithdraw(ORE, 1)
+    await mesh.passUntil(node.flush())
+    return [mesh, node]
+  }
+
 /** Lets time pass in steps that are shorter than a call of the disk, until packing has lasted that many of them. */
 async function intoPacking(mesh: TestMesh, node: MeshNode, steps: number): Promise<boolean> {
   const { durableState } = coreOf(node)
@@ -43,14 +61,30 @@ function flipBit(node: MeshNode, position: number): void {
     .flipBit(position, 3)
 }
 
-const indexOf = (node: MeshNode) => sharedOf(node).sleepers.cells.pack!.index
+const indexOf = (node: MeshNode) => sharedOf(node).sleepers.cells.stack!.packs[0]!.index
 
-for (const fault of ['a kill', 'a loss of power', 'a full disk', 'a stop'] as const) {
-  t.test(`${fault} at any step of packing and of its snapshot loses nothing`, async (t) => {
+const ONE_PACK = { what: 'packing', prepare: changedAfterPacking, storages: VAULTS, packs: 1 }
+const STACKING = { what: 'stacking', prepare: changedOnAStack(0), storages: VAULTS + 41, packs: 3 }
+const MERGING = {
+  what: 'merging the upper packs',
+  prepare: changedOnAStack(0.5),
+  storages: VAULTS + 41,
+  packs: 2,
+}
+
+for (const [fault, { packs, prepare, storages, what }] of [
+  ['a kill', ONE_PACK],
+  ['a loss of power', ONE_PACK],
+  ['a loss of power', STACKING],
+  ['a loss of power', MERGING],
+  ['a full disk', ONE_PACK],
+  ['a stop', ONE_PACK],
+] as const) {
+  t.test(`${fault} at any step of ${what} and of its snapshot loses nothing`, async (t) => {
     const seenFiles = new Set<string>()
     for (let steps = 0, isUnderWay = true; isUnderWay; steps++) {
       await t.test(`after ${steps} steps`, async (t) => {
-        const [mesh, node] = await changedAfterPacking(t)
+        const [mesh, node] = await prepare(t)
         isUnderWay = await intoPacking(mesh, node, steps)
         const disk = diskOf(node)
         seenFiles.add(
@@ -70,7 +104,8 @@ for (const fault of ['a kill', 'a loss of power', 'a full disk', 'a stop'] as co
         const restarted = await mesh.start('a')
         t.same(contents(restarted), stocked(1))
         await untilAsleep(mesh, restarted)
-        t.equal(packsOf(restarted).length, 1, 'no unfinished or replaced pack stays')
+        t.equal(restarted.storageIds().length, storages)
+        t.equal(packsOf(restarted).length, packs, 'no unfinished or replaced pack stays')
       })
     }
     t.ok(seenFiles.size >= 5, 'the steps met the directory in all its stages')
@@ -154,7 +189,7 @@ t.test(
     b.storage('v').deposit(ORE, 100)
     await mesh.pass(1_000)
     await untilAsleep(mesh, a)
-    const { source } = sharedOf(a).sleepers.cells.pack!
+    const { source } = sharedOf(a).sleepers.cells.stack!.packs[0]!
     const { read } = source
     source.read = () => undefined
     b.storage('v').deposit(ORE, 1)

@@ -1,20 +1,11 @@
-import { cpSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
+import { readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { fileURLToPath } from 'node:url'
 import { crc32 } from 'node:zlib'
-import t, { type Test } from 'tap'
+import t from 'tap'
 import { PACK_FORMAT_VERSION } from '../../../src/durable/dormant/pack-file.js'
 import { MeshNode } from '../../../src/index.js'
+import { copyOfFixture, stacked } from './fixtures.js'
 import { awakeStorages, BOOK, contents, stocked, vault } from './vaults.js'
-
-/** Server `a` stocked the vaults, and server `b` then took 30 ore from each. */
-const PACK_1 = fileURLToPath(new URL('../../../../test/durable/dormant/pack-1', import.meta.url))
-
-function copyOfFixture(t: Test): string {
-  const dataDir = t.testdir()
-  cpSync(PACK_1, dataDir, { recursive: true })
-  return dataDir
-}
 
 const start = (dataDir: string) =>
   MeshNode.start({ clusterId: 'test', serverId: 'a', secret: new Uint8Array(32), dataDir, onlyCopy: true })
@@ -25,6 +16,16 @@ t.test('a directory with a pack of version 1 opens whole', async (t) => {
     t.same(awakeStorages(node), [])
     t.same(contents(node), stocked(30))
     t.equal(node.item([...node.storage(vault(0)).items()][2]!.item).text, node.item(BOOK).text)
+  } finally {
+    await node.stop()
+  }
+})
+
+t.test('a stack of version 2 opens whole', async (t) => {
+  const node = await start(copyOfFixture(t, 2))
+  try {
+    t.same(awakeStorages(node), [])
+    t.same(contents(node), stacked())
   } finally {
     await node.stop()
   }

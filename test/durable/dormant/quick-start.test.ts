@@ -68,7 +68,7 @@ t.test('a stop on a slow machine packs the storages for which it has time', asyn
   const virtualMs = clock.monotonicMs.bind(clock)
   t.capture(clock, 'monotonicMs', () => virtualMs() + 2_500 * captures.calls.length)
   await mesh.passUntil(node.stop())
-  t.equal(cells.pack?.cells, 9, 'three vaults of three kinds are packed')
+  t.equal(cells.stack?.cells, 9, 'three vaults of three kinds are packed')
   t.equal(packsOf(node).length, 1)
   t.same(contents(await mesh.start('a')), stocked())
 })

@@ -43,7 +43,7 @@ t.test(
     const { cells, dormantCells } = a.status().partitions[0]!
     t.equal(dormantCells, 4 * VAULTS)
     t.ok(cells > dormantCells)
-    t.equal(packsOf(a).length, 1, 'older packs are removed')
+    t.equal(packsOf(a).length, sharedOf(a).sleepers.cells.stack!.packs.length, 'merged packs are removed')
 
     mesh.crash('a', { losePower: true })
     const restarted = await mesh.start('a')
@@ -98,7 +98,7 @@ for (const [storages, kinds, packs] of [
   t.test(
     `a load of 200 cells in ${storages} storages is worth ${packs} packs to the next start`,
     async (t) => {
-      const mesh = sleepyMesh(t, { worthPackingCells: 1_000, longTailCells: 1_000 })
+      const mesh = sleepyMesh(t, { worthPackingCells: 1_000, backlogCells: 1_000 })
       const a = await mesh.start('a')
       const b = await mesh.start('b')
       stock(a)

@@ -3,7 +3,7 @@ import { isSamePass, withPassed } from '../../model/passed-items.js'
 import { addQuantities } from '../../model/quantity.js'
 import { counterContribution, type Quantity } from '../../model/rights.js'
 import type { Summary } from '../../packed/pack.js'
-import type { Dictionary, PackedCells } from '../../packed/packed-cells.js'
+import { type Dictionary, type PackedCells, SPELLED_OUT } from '../../packed/packed-cells.js'
 import { hasPassed } from '../../table/counter-cells.js'
 import { itemKeyOf } from '../../table/grant-pages.js'
 import type { ReplicaState } from '../replica-state.js'
@@ -46,6 +46,30 @@ export function itemTotals(cells: PackedCells, stateOf: StateOf): Map<string, Qu
 }
 
 export function summarize(cells: PackedCells, stateOf: StateOf, receiverNames: Dictionary): Summary {
+  return plainSummary(cells, stateOf) ?? fullSummary(cells.rewound(), stateOf, receiverNames)
+}
+
+/** Packing spends much of its time here. Returns undefined if a cell names a replica, is folded, or spells its key out. */
+function plainSummary(cells: PackedCells, stateOf: StateOf): Summary | undefined {
+  const totals = new Map<number, Quantity>()
+  let writers = 0
+  while (cells.next()) {
+    const { hasLists, keyNumber, writer } = cells
+    if (hasLists || keyNumber === SPELLED_OUT || stateOf(writer).coveredBy.length > 0) return undefined
+    writers |= bitOf(writer)
+    totals.set(keyNumber, addQuantities(totals.get(keyNumber) ?? 0, counterContribution(cells.value())))
+  }
+  let totalItems: Quantity = 0
+  let totalKinds = 0
+  for (const total of totals.values()) {
+    if (total <= 0) continue
+    totalItems = addQuantities(totalItems, total)
+    totalKinds += 1
+  }
+  return { totalItems, totalKinds, writers, receivers: 0 }
+}
+
+function fullSummary(cells: PackedCells, stateOf: StateOf, receiverNames: Dictionary): Summary {
   let totalItems: Quantity = 0
   let totalKinds = 0
   let writers = 0
