@@ -15,7 +15,7 @@ export const isStopped = ({ status }: Server): boolean => status === 'left'
 
 export function toneOf(server: Server): string {
   if (isStopped(server)) return 'warning'
-  return server.away ? 'failure' : server.status === 'suspect' ? 'warning' : 'healthy'
+  return server.away ? 'failure' : server.status === 'suspect' || server.loading ? 'warning' : 'healthy'
 }
 
 export const isTroubled = (server: Server): boolean =>
@@ -31,6 +31,7 @@ export function notesOn(server: Server, leader: string | null): string {
   const notes = [
     server_id === leader && 'leader',
     self ? 'this server' : status !== 'alive' && statusOf(server),
+    server.loading && 'loading',
     secondsBehind(server) > 0 && `${secondsBehind(server)} s behind`,
   ]
   return notes.filter(Boolean).join(', ')

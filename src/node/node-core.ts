@@ -34,10 +34,12 @@ import { LedgerRecorder } from '../items/storage/ledger-recorder.js'
 import type { StorageHost } from '../items/storage/storage-host.js'
 import type { TransferRunner } from '../items/transfers/transfer-runner.js'
 import type { WithdrawalDrivers } from '../items/withdrawals/withdrawal-drivers.js'
+import type { Admission } from '../mesh/gossip/core/quorum.js'
 import type { GossipDriver } from '../mesh/gossip/gossip-driver.js'
 import { ROUTING_PROTOCOL_VERSION } from '../mesh/link/hello.js'
 import type { LinkManager } from '../mesh/link/link-manager.js'
 import type { DepartedNames } from '../mesh/membership/departed-names.js'
+import { Joining, skipsAdmission } from '../mesh/membership/joining.js'
 import { MemberDirectory } from '../mesh/membership/members.js'
 import { MeshView, releasedNameKey } from '../mesh/membership/mesh-view.js'
 import { Presence } from '../mesh/membership/presence.js'
@@ -48,6 +50,7 @@ import { Overlay } from '../mesh/overlay/overlay.js'
 import { CellKind } from '../state/model/cell.js'
 import type { EntryRow } from '../state/model/rows.js'
 import type { Partition, ReplicaState } from '../state/partition/partition.js'
+import { alertOf } from './alert.js'
 import { createBackends, firstPeers } from './assembly/create-backend.js'
 import { createCapacityAlarm } from './assembly/create-capacity-alarm.js'
 import { createCheckpoints } from './assembly/create-checkpoints.js'
@@ -69,6 +72,7 @@ import { InterruptedLeave } from './lifecycle/interrupted-leave.js'
 import { Readiness } from './lifecycle/readiness.js'
 import { ReturnedServer } from './lifecycle/returned-server.js'
 import { type ShutDownOptions, shutDown } from './lifecycle/shut-down.js'
+import { reportUnsentItems } from './lifecycle/unsent-items.js'
 import { NodeEmitter, type NodeEvents } from './node-events.js'
 import { cutLedger } from './rollback/cut-ledger.js'
 import type { Monitor } from './status/monitor.js'
@@ -107,6 +111,7 @@ export class NodeCore implements StorageHost, DurableStateOwner {
   readonly presence: Presence
   readonly consistency: Consistency
   readonly startupCheck: StartupCheck
+  private readonly joining: Joining
   readonly garbageCollector: GarbageCollector
   readonly links: LinkManager
   readonly trust: NodeTrust
@@ -145,6 +150,8 @@ export class NodeCore implements StorageHost, DurableStateOwner {
       isLinked: () => this.links.links.size > 0,
       isLeaving: () => this.stopping !== undefined || this.membershipError !== undefined,
       hasGivenWay: () => this.links.hasGivenWay,
+      onRefused: () =>
+        reportUnsentItems(config.serverId, this.partitions(), alertOf(config.logger, environment)),
     })
     this.directory = new MemberDirectory(shared, config.logger)
     this.events = createEvents({ config, environment, durableState, emitter: this.emitter, names }, this)
@@ -171,6 +178,7 @@ export class NodeCore implements StorageHost, DurableStateOwner {
     this.links = this.buildLinks(opened)
     this.overlay = this.buildOverlay()
     this.presence = this.buildPresence(opened)
+    this.joining = this.buildJoining()
 
     // Items and shared values.
     this.recorder = durableState.ledger && new LedgerRecorder(durableState.ledger, environment)
@@ -217,17 +225,24 @@ export class NodeCore implements StorageHost, DurableStateOwner {
       serverEvents: this.events.server,
       isMember: (server) => this.directory.isMember(server),
       ownWritesLost: (replica, number, name) => this.writerIdentity.writesLost(replica, number, name),
-      digestHeard: (server, digest) => {
-        this.startupCheck.heardFrom(server, digest)
+      digestHeard: (server, digest, isReport) => {
+        if (this.presence.admission === 'loading' && skipsAdmission(digest)) this.presence.skipAdmission()
+        this.startupCheck.heardFrom(server, digest, isReport)
         this.writerIdentity.progressed()
       },
+      loadStage: () => this.startupCheck.stage,
+      linkDown: (server) => this.startupCheck.linkDown(server),
       merged: (replica) => this.merged(replica),
-      acknowledged: () => this.consistency.acknowledged(),
+      acknowledged: () => {
+        this.consistency.acknowledged()
+        this.joining.advance()
+      },
       groups: () => this.groups,
       onBorrowMessage: (server, type, tuple) => this.settlements.receive(server, type, tuple),
       onAuditMessage: (server, type, tuple) => this.auditor.receive(server, type, tuple),
       onSaveMessage: (server, type, tuple) => this.saves.receive(server, type, tuple),
       knownServers: (partition) => this.view.knownServers(partition),
+      admissionOf: (server) => this.view.admissionOf(server),
       isReady: () => this.readiness.reached,
       isObserver: (server) => this.view.isObserver(server),
       isFormer: (replica) => this.view.isFormer(replica),
@@ -286,6 +301,7 @@ export class NodeCore implements StorageHost, DurableStateOwner {
 
   private buildStartupCheck(): StartupCheck {
     const { config, durableState, environment } = this
+    const others = () => this.view.others([...firstPeers(config), ...this.swarm.firstPeers()])
     return new StartupCheck({
       partitions: durableState.partitions.byName,
       scheduler: environment.scheduler,
@@ -295,18 +311,47 @@ export class NodeCore implements StorageHost, DurableStateOwner {
       isNew: durableState.incarnation.starts === 1,
       isClockSet: this.gossip.time.isSet(),
       hasDisk: config.dataDir !== undefined,
-      others: () => this.view.others([...firstPeers(config), ...this.swarm.firstPeers()]),
+      others,
+      expected: () => {
+        const linked = [...this.links.links.keys()].filter((server) => !this.view.isObserver(server))
+        return [...linked, ...this.links.unlinked(others())]
+      },
+      hasNeverLoaded: this.storedAdmission === 'loading',
       mayBeReady: () => this.readiness.crowdedOut === undefined,
       onVerified: () => {
         this.writerIdentity.verified()
         this.presence.verified()
       },
+      onStage: (stage) => {
+        this.gossip.replicator.stageChanged()
+        if (stage === 'loaded') this.joining.loaded()
+      },
+    })
+  }
+
+  /** A new replica has no member cell yet. */
+  private get storedAdmission(): Admission {
+    return this.durableState.incarnation.starts === 1
+      ? 'loading'
+      : this.view.admissionOf(this.config.serverId)
+  }
+
+  private buildJoining(): Joining {
+    const { config, consistency, durableState, environment, gossip, presence, view } = this
+    return new Joining({
+      serverId: config.serverId,
+      partitions: durableState.partitions.byName,
+      scheduler: environment.scheduler,
+      gossip,
+      view,
+      presence,
       onReady: () => {
         for (const skew of findSettingSkews(this.directory.members()))
           config.logger.warn({}, describeSkew(skew))
         this.readiness.reach(undefined)
-        this.consistency.membersMayDiffer()
+        this.updateReachable()
       },
+      onAdmitted: () => consistency.membersMayDiffer(),
     })
   }
 
@@ -357,6 +402,7 @@ export class NodeCore implements StorageHost, DurableStateOwner {
       hub: isPlain && config.protocolVersion >= ROUTING_PROTOCOL_VERSION ? config.hub : undefined,
       secretGeneration: () => opened.ring.generation,
       settings: summarizeSettings(config),
+      admission: config.observer ? 'admitted' : this.storedAdmission,
       decidesAlone: () => this.strong.decidesAlone,
     })
   }
@@ -411,6 +457,7 @@ export class NodeCore implements StorageHost, DurableStateOwner {
       knowsRenames: () => this.groups.knowsRenames,
       recorder: this.recorder,
       canWrite: () => this.isWritable,
+      isLoading: () => this.readiness.standing === 'loading',
       succession: {
         restores: () => this.retirements.restores(),
         due: (partition: Partition) => this.retirements.due(partition),
@@ -425,6 +472,7 @@ export class NodeCore implements StorageHost, DurableStateOwner {
       view.isCurrent(replica) && gossip.linkTo(serverOfReplica(replica)) !== undefined
     this.settlements.setReachable({ has })
     this.keepers.membersChanged()
+    this.joining.advance()
     this.consistency.membersMayDiffer()
   }
 
@@ -517,6 +565,7 @@ export class NodeCore implements StorageHost, DurableStateOwner {
   }
 
   stop(options: ShutDownOptions = {}): ReturnType<typeof shutDown> {
+    this.joining.stop()
     this.stopping ??= shutDown(this, options)
     return this.stopping
   }
@@ -604,6 +653,7 @@ export class NodeCore implements StorageHost, DurableStateOwner {
   private incarnationChanged({ replica, starts }: Incarnation, before: string): void {
     this.gossip.membership.changeIncarnation(replica, starts)
     this.presence.announce()
+    this.joining.incarnationChanged()
     this.startupCheck.verify()
     this.strong.changeIncarnation(replica)
     this.settlements.changeIncarnation()

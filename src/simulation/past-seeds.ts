@@ -114,4 +114,5 @@ export const PAST_SEEDS: readonly (readonly [seed: number, workload: string, wha
     'mixed',
     'the only hub that hosts a world has a full disk, and its hosts link with no other',
   ],
+  [18879656787968, 'long-lives', 'reports of duplicate operations, which must stay, are taken for growth'],
 ]

@@ -2,6 +2,7 @@ import cluster from 'node:cluster'
 import { once } from 'node:events'
 import { fileURLToPath } from 'node:url'
 import t from 'tap'
+import { silentLogger } from '../../src/base/model/logger.js'
 import { MeshNode } from '../../src/index.js'
 import { createRealEnvironment } from '../../src/platform/real-environment.js'
 import { recommendedNetwork } from '../items/saves/database.js'
@@ -18,8 +19,10 @@ async function withLostDirectory() {
   await mesh.passUntil(world.mine.stop())
   await mesh.pass(1_000)
   for (const other of ['lobby', 'hub']) mesh.cut('mine', other)
-  const mine = await world.start('mine', { dataDir: '/empty' })
-  return { ...world, mine }
+  const warnings: string[] = []
+  const logger = { ...silentLogger, warn: (_: unknown, message: string) => void warnings.push(message) }
+  const mine = await world.start('mine', { dataDir: '/empty', logger })
+  return { ...world, mine, warnings }
 }
 
 t.test('a server is alone, loading, ready, and in the end has left', async (t) => {
@@ -43,6 +46,7 @@ t.test(
     steve.vault.insert(DIAMOND, 10)
     mesh.heal()
     await until(() => mine.status().standing === 'refused', { mesh })
+    t.equal(world.warnings.filter((text) => /had taken 10 \S*diamond in vault/.test(text)).length, 1)
     t.throws(() => steve.vault.insert(DIAMOND, 1), REFUSED)
     await t.rejects(steve.vault.take(DIAMOND, 1), REFUSED)
     await t.rejects(login(mine, 'alex'), REFUSED)
@@ -69,6 +73,15 @@ t.test(
     t.equal((await login(match, 'steve')).diamonds(), 64)
   },
 )
+
+t.test('a server without a disk is refused at once under the name of one that has a disk', async (t) => {
+  await using world = await recommendedNetwork()
+  const { login, mesh, start } = world
+  await mesh.passUntil(world.mine.stop())
+  const mine = await start('mine', withoutDisk)
+  await until(() => mine.status().nameRefused, { mesh })
+  await t.rejects(login(mine, 'steve'), REFUSED)
+})
 
 t.test('a second process of its name does not stop a server that has no peers', async (t) => {
   const common = {

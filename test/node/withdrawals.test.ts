@@ -358,6 +358,7 @@ function presentOf(former: Partition, group: WriteGroup, conditions = ALL_CERTAI
   catchUp(present, former)
   const environment = createRealEnvironment()
   const withdrawals = new WithdrawalDriver({
+    isLoading: () => false,
     partition: present,
     entries: new ItemEntries(present, new RenamedIds()),
     environment,

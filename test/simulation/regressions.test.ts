@@ -200,7 +200,9 @@ t.test(
         hasDisk: true,
         others: () => others,
         onVerified: () => done.push('verified'),
-        onReady: () => done.push('ready'),
+        expected: () => others,
+        hasNeverLoaded: false,
+        onStage: (stage) => stage === 'loaded' && done.push('ready'),
       })
     const digest = { partitions: [], received: 0, afterGap: false, wantsReply: false, more: false }
     const restarted = rejoin(['s0'])

@@ -129,6 +129,7 @@ function describeHealth(
       self,
       away: isAway(server),
       keeper: server.keeper,
+      loading: self ? facts.status.standing === 'loading' : server.loading,
       status,
       version,
       lag,

@@ -27,6 +27,7 @@ const health = {
       self: v.boolean(),
       away: v.boolean(),
       keeper: v.optional(v.boolean()),
+      loading: v.optional(v.boolean()),
       status: v.string(),
       version: v.string(),
       lag: v.nullable(v.object({ writes: v.number(), ms: v.number() })),

@@ -103,6 +103,7 @@ const member = v.object({
   flaps: v.number(),
   role: v.string(),
   keeper: v.boolean(),
+  loading: v.optional(v.boolean()),
   self: v.boolean(),
   linked: v.boolean(),
   address: v.string(),

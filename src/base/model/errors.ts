@@ -773,6 +773,8 @@ export class TradeRefusedError extends SiloMeshError {
   /** With 'rights-unreachable', how many of that item cannot be taken here, and which servers have them. */
   readonly locked: LockedItems | undefined
 
+  /** Whether this server is still loading the storages, and so cannot tell what they hold. The reason is then 'rights-unreachable'. */
+  readonly loading: boolean
   /** The id of the storage that lacks the item, its rights or space. It is undefined if the inventory is the reason. */
   readonly storage: string | undefined
   /** The session's new debts, if the inventory could not be put back as it was. A positive amount is due to the player. */
@@ -782,12 +784,17 @@ export class TradeRefusedError extends SiloMeshError {
     reason: TradeRefusedError['reason'],
     item: string,
     detail: string,
-    { locked, storage }: { readonly locked?: LockedItems; readonly storage?: string } = {},
+    {
+      loading = false,
+      locked,
+      storage,
+    }: Partial<Pick<TradeRefusedError, 'loading' | 'locked' | 'storage'>> = {},
   ) {
     super(`nothing was traded: ${detail}`)
     this.reason = reason
     this.item = item
     this.locked = locked
+    this.loading = loading
     this.storage = storage
   }
 }

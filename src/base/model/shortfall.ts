@@ -1,3 +1,5 @@
+import { jsonSafe } from '../util/json-safe.js'
+
 /** A server that has the rights to some items which cannot be taken here. */
 export interface ItemHolder {
   /** The name of the server, which may be this one. */
@@ -28,7 +30,8 @@ export interface Shortfall {
   /**
    * - 'storage-lacks': the storage has no more, as far as this server has seen.
    * - 'inventory-full': the inventory has no space for more.
-   * - 'rights-unreachable': the storage has more, and `locked` says where their rights are.
+   * - 'rights-unreachable': the storage has more, and `locked` says where their rights are. Or this server is still
+   *   `loading`, and cannot tell yet.
    * - 'session-ended': the session ended while the call waited.
    */
   readonly reason: 'storage-lacks' | 'inventory-full' | 'rights-unreachable' | 'session-ended'
@@ -36,7 +39,22 @@ export interface Shortfall {
   readonly message: string
   /** With 'rights-unreachable', the items that stay in the storage. */
   readonly locked?: LockedItems
+  /** Set if this server is still loading the mesh's storages. The same call may succeed once it is ready. */
+  readonly loading?: true
 }
+
+/** Ends the message of an error that a loading server gives in place of items. */
+export const LOADING_REMEDY = 'This server is still loading the storages; try again when it is ready'
+
+const LOADING_MESSAGE = 'this server is still loading the storages'
+
+/** It has no reason of its own, because released clients refuse one that they do not know. */
+export const STILL_LOADING: Shortfall = Object.freeze({
+  reason: 'rights-unreachable',
+  message: LOADING_MESSAGE,
+  locked: Object.freeze(jsonSafe({ amount: 0n, holders: [], message: LOADING_MESSAGE })),
+  loading: true,
+})
 
 export const STORAGE_LACKS: Shortfall = Object.freeze({
   reason: 'storage-lacks',

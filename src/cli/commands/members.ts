@@ -112,7 +112,7 @@ async function members(context: CommandContext, options: CommonOptions): Promise
     address === '' ? '(only dials)' : address,
     worlds.join(', '),
     version,
-    member.keeper ? `${role}, keeper` : role,
+    [role, member.keeper && 'keeper', member.loading && 'loading'].filter(Boolean).join(', '),
     describeSpan(member.for_ms),
     self ? '' : String(member.flaps),
   ])

@@ -38,6 +38,7 @@ export class Consistency {
       (partition) => view.knownServers(partition),
       scheduler,
       () => readiness.reached,
+      (server) => view.admissionOf(server),
     )
     this.reads = new FreshReads(gossip.reads, scheduler)
     this.pollPorts = {

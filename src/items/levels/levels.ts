@@ -9,6 +9,7 @@ import type { Scheduler } from '../../base/ports/environment.js'
 import { armLimit } from '../../base/util/deadline.js'
 import type { Milestone, WritePosition } from '../../durable/commit/write-group.js'
 import type { Acknowledgements } from '../../mesh/gossip/core/acknowledgements.js'
+import { type Admission, Quorum } from '../../mesh/gossip/core/quorum.js'
 import { type QueuedWaiter, WaiterQueue } from './waiter-queue.js'
 
 /** How long to wait for a consistency level. */
@@ -62,6 +63,7 @@ export class LevelWaiters {
     private readonly scheduler: Scheduler,
     /** Until this server has met its mesh it cannot know how many servers a majority takes. */
     private readonly isReady: () => boolean,
+    private readonly admissionOf: (server: string) => Admission = () => 'admitted',
   ) {}
 
   /** Resolves when the write reaches `level`. `numbered` yields its position once it has a sequence number. */
@@ -127,7 +129,7 @@ export class LevelWaiters {
     const { partition, replica, number } = position
     waiter.position = position
     waiter.number = number
-    if (this.isReady() && this.count(position) >= this.needed(level, partition)) {
+    if (this.isReady() && this.reachedUpTo({ level, partition, replica }) >= number) {
       waiter.resolve()
       return
     }
@@ -139,19 +141,22 @@ export class LevelWaiters {
   }
 
   /** The highest number that has reached the level. */
-  private reachedUpTo({ level, partition, replica }: Line): number {
-    const others = this.needed(level, partition) - 1
-    if (others <= 0) return Number.POSITIVE_INFINITY
-    const held = this.others(partition).map((server) => this.acknowledgements.get(server, partition, replica))
-    return held.sort((left, right) => right - left)[others - 1] ?? 0
+  private reachedUpTo({ level, partition, replica }: Omit<Line, 'queue'>): number {
+    const known = this.knownServers(partition)
+    const others = known
+      .filter((server) => server !== this.serverId)
+      .map((server) => ({ server, number: this.acknowledgements.get(server, partition, replica) }))
+    if (level === 'ANY') return Math.max(0, ...others.map(({ number }) => number))
+    if (level === 'STRONG') return Math.min(...others.map(({ number }) => number))
+    const own = { server: this.serverId, number: Number.POSITIVE_INFINITY }
+    return new Quorum(known, this.admissionOf).heldUpTo([own, ...others])
   }
 
   private needed(level: AwaitedLevel, partition?: string): number {
-    const known = this.knownServers(partition).length
-    const servers = this.isReady() ? known : Math.max(2, known)
     if (level === 'ANY') return 2
-    if (level === 'QUORUM') return Math.floor(servers / 2) + 1
-    return level === 'STRONG' ? servers : 1
+    const known = this.knownServers(partition)
+    const needed = level === 'STRONG' ? known.length : new Quorum(known, this.admissionOf).size
+    return this.isReady() ? needed : Math.max(2, needed)
   }
 
   private count(position: WritePosition | undefined): number {

@@ -144,7 +144,13 @@ export class Trade {
     for (const { amount, item, storage } of this.removals) {
       const missing = BigInt(amount) - transaction.extract(item, amount, { storage })
       if (missing === 0n) continue
-      const { locked } = this.parts.storage(storage, this.home.world).shortfall(item)
+      const { loading, locked, message } = this.parts.storage(storage, this.home.world).shortfall(item)
+      if (loading)
+        throw new TradeRefusedError('rights-unreachable', item.key, `${message}; try again`, {
+          loading,
+          locked,
+          storage,
+        })
       throw locked && locked.amount >= missing
         ? new TradeRefusedError(
             'rights-unreachable',

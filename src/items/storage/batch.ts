@@ -127,6 +127,21 @@ export function rightsNeeded(
   return needed
 }
 
+/** Whether this server lacks some of the rights that a batch spends. @throws InvalidArgumentError */
+export function lacksRights(
+  at: BatchPlace,
+  writes: readonly BatchWrite[],
+  spendable: (entry: EntryRow) => Quantity,
+): boolean {
+  try {
+    checkBatch(at, writes, spendable)
+    return false
+  } catch (error) {
+    if (error instanceof InsufficientRightsError) return true
+    throw error
+  }
+}
+
 /**
  * Returns a canonical description of a batch, by which a retry of its operation id is recognised.
  * @throws InvalidArgumentError

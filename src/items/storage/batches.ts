@@ -1,4 +1,6 @@
 import { InsufficientRightsError } from '../../base/model/errors.js'
+import { LOADING_REMEDY } from '../../base/model/shortfall.js'
+import type { Limit } from '../../base/util/deadline.js'
 import type { Quantity } from '../../state/model/rights.js'
 import type { EntryRow } from '../../state/model/rows.js'
 import type { ScopedWrites } from '../checkpoints/scoped-writes.js'
@@ -14,6 +16,7 @@ import {
   type BatchWrite,
   batchContent,
   checkBatch,
+  lacksRights,
   prepareBatch,
   rightsNeeded,
 } from './batch.js'
@@ -42,7 +45,9 @@ export class Batches implements TransactionPorts {
       return this.writeTogether(writes, options, simulate)
     } catch (error) {
       if (!simulate) this.parts.recorder?.refused(operationsOf(this.place, writes), options, error)
-      if (!simulate && error instanceof InsufficientRightsError) this.fetchRights(writes)
+      if (!(error instanceof InsufficientRightsError)) throw error
+      if (!simulate) this.fetchRights(writes)
+      if (this.parts.withdrawals.load.isLoading()) error.message += `. ${LOADING_REMEDY}`
       throw error
     }
   }
@@ -51,17 +56,34 @@ export class Batches implements TransactionPorts {
   async borrowAndWrite(writes: readonly BatchWrite[], options: BorrowOptions): Promise<Receipt> {
     const { limit, operation } = checkBorrowOptions('borrowingBatch', options)
     if (operation.scope !== undefined) this.parts.awaitedWithScope('borrowingBatch', operation.scope)
-    const { host, withdrawals } = this.parts
-    if (!host.isWritable) return this.write(writes, operation)
-    const items = rightsNeeded(this.place, writes)
+    if (!this.parts.host.isWritable) return this.write(writes, operation)
+    // Malformed writes are refused first, since a copy could disguise them.
+    rightsNeeded(this.place, writes)
+    const known = this.idempotent.receipt(this.callOf(writes, operation), 0)
+    if (known) return known
     // The caller may reuse its array and objects while this call waits.
     const copied = writes.map((write) => ({ ...write }))
-    const known = this.idempotent.receipt(this.callOf(copied, operation), 0)
-    return (
-      known ??
-      withdrawals.acquisitions.acquire({ items, acceptsFewer: false }, limit, () =>
-        this.write(copied, operation),
-      )
+    return this.withRights({ writes: copied, acceptsFewer: false }, limit, () =>
+      this.write(copied, operation),
+    )
+  }
+
+  /** Calls `write` in the very turn in which the rights that the writes need are here or out of reach. */
+  withRights<Result>(
+    { acceptsFewer, writes }: { readonly writes: readonly BatchWrite[]; readonly acceptsFewer: boolean },
+    limit: Limit,
+    write: () => Result,
+  ): Promise<Result> {
+    const { acquisitions, load } = this.parts.withdrawals
+    return load.before(
+      limit,
+      () => lacksRights(this.place, writes, this.spendable),
+      (rest) =>
+        acquisitions.acquire(
+          { items: rightsNeeded(this.place, writes, acceptsFewer), acceptsFewer },
+          rest,
+          write,
+        ),
     )
   }
 

@@ -1,4 +1,6 @@
+import { NotRunningError } from '../../base/model/errors.js'
 import { requireKnownOptions } from '../../base/model/options.js'
+import { LOADING_REMEDY } from '../../base/model/shortfall.js'
 import { jsonSafe } from '../../base/util/json-safe.js'
 import { nextTurn } from '../../base/util/next-turn.js'
 import { CellKind } from '../../state/model/cell.js'
@@ -58,10 +60,19 @@ export async function drain(
   host.requireWritable()
   const { clock, scheduler } = host.environment
   const untilMs = clock.monotonicMs() + limit.timeoutMs
+  if (withdrawals.load.isLoading())
+    await withdrawals.load.before(
+      limit,
+      () => true,
+      () => Promise.resolve(),
+    )
   const keys = [...view.items({})].map(({ item }) => item)
   const removed: DrainedItem[] = []
   let receipt = Receipt.ofNothing(host)
-  let interruptedBy: Error | undefined
+  // What a loading server does not see yet is in neither list.
+  let interruptedBy: Error | undefined = withdrawals.load.isLoading()
+    ? new NotRunningError(LOADING_REMEDY)
+    : undefined
 
   const drainSome = (some: readonly string[]) => {
     const namespace = partition.table.findNamespace(CellKind.counter, id)!

@@ -41,6 +41,8 @@ export interface ItemPage {
   readonly total: number
   /** How many of them come before this page. */
   readonly offset: number
+  /** Set while this server is still loading. The page may then lack items, or show some that have been taken. */
+  readonly incomplete?: true
 }
 
 type Freshness = { readonly [Name in keyof ReadOptions]?: ReadOptions[Name] | undefined }

@@ -85,6 +85,7 @@ export class ItemView {
     const test = this.#testOf(query)
     const { host, partition } = this.#parts
     if (read.level !== 'LOCAL') await host.read(partition, read, () => undefined)
+    const incomplete = this.#parts.withdrawals.load.isLoading()
     const pause = () => nextTurn(host.environment.scheduler)
     const { places, total, offset } = await selectPage(
       () => this.#places(query.search !== undefined),
@@ -106,7 +107,7 @@ export class ItemView {
     const first = places[0] ?? asked.after
     const previous = offset > 0 && first ? cursorOf(first) : undefined
     const next = offset + places.length < total ? cursorOf(places.at(-1)!) : undefined
-    return { entries, next, previous, total, offset }
+    return { entries, next, previous, total, offset, ...(incomplete && { incomplete }) }
   }
 
   /** The full text of an item that is in the storage. */

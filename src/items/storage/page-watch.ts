@@ -85,7 +85,8 @@ export class PageWatch implements AsyncIterableIterator<ItemPage>, Viewer {
 }
 
 function samePage(left: ItemPage, right: ItemPage): boolean {
-  if (left.total !== right.total || left.offset !== right.offset) return false
+  if (left.total !== right.total || left.offset !== right.offset || left.incomplete !== right.incomplete)
+    return false
   return (
     left.entries.length === right.entries.length &&
     left.entries.every(({ item, quantity, attainable, available, locked }, index) => {

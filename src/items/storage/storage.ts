@@ -27,7 +27,7 @@ import {
 import { Withdrawal } from '../withdrawals/withdrawal.js'
 import type { MadeWithdrawal, WithdrawalDriver } from '../withdrawals/withdrawal-driver.js'
 import { type Amount, countOf } from './amounts.js'
-import { type BatchOptions, type BatchWrite, rightsNeeded } from './batch.js'
+import type { BatchOptions, BatchWrite } from './batch.js'
 import { Batches } from './batches.js'
 import { type DrainOptions, type DrainResult, drain } from './drain.js'
 import { IdempotentCalls, type NamedCall, withdrawCall } from './idempotent-calls.js'
@@ -190,6 +190,7 @@ export class Storage {
    * Takes what there is of an item, up to `most`, and borrows the rights from other servers if necessary. The
    * withdrawal is always backed, and so final. Its `amount` may be 0. Items whose rights are on servers that are
    * unreachable, or that do not answer within `timeoutMs`, stay in the storage. `shortfall` says why a take is short.
+   * A server that is still loading waits for that within the same time.
    *
    * With an `operationId`, a repeated call takes nothing and reports the first call's amount. A call that took nothing
    * does not use up its id.
@@ -204,13 +205,16 @@ export class Storage {
     const key = this.#lookup.key(item)
     this.#requireWritable('withdraw', key, amount, operation)
     const call = this.#callOf('take', key, amount, operation)
-    const entry = this.#lookup.find(key)
-    const wanted = { items: entry === undefined ? [] : [{ entry, amount }], acceptsFewer: true }
     const takeNow = () =>
       this.#idempotent.withdrawal(call, amount) ?? this.#takeHeld(key, amount, operation, call)
+    const borrow = (rest: Limit) => {
+      const entry = this.#lookup.find(key)
+      const wanted = { items: entry === undefined ? [] : [{ entry, amount }], acceptsFewer: true }
+      return this.#withdrawals.acquisitions.acquire(wanted, rest, takeNow)
+    }
     const withdrawal =
       this.#idempotent.withdrawal(call, amount) ??
-      (await this.#withdrawals.acquisitions.acquire(wanted, limit, takeNow))
+      (await this.#withdrawals.load.before(limit, () => this.takeable(key) < amount, borrow))
     return whenDurable(this.#shared, withdrawal)
   }
 
@@ -383,7 +387,11 @@ export class Storage {
         const kind = this.#withdrawals.dryRun(place, quantity, checked.mode)
         return Withdrawal.simulated(this.#host, quantity, kind)
       }
-      withdrawal = await this.#withdrawInMode(key, quantity, { ...checked, timeoutMs, signal })
+      withdrawal = await this.#withdrawals.load.before(
+        { timeoutMs, signal },
+        () => this.takeable(key) < quantity,
+        (rest) => this.#withdrawInMode(key, quantity, { ...checked, timeoutMs: rest.timeoutMs, signal }),
+      )
     } catch (error) {
       if (!checked.simulate)
         this.#shared.recorder?.refused([this.#operation('withdraw', key, quantity)], options, error)
@@ -413,6 +421,9 @@ export class Storage {
     if (known) return known
     if (signal?.aborted)
       throw new AbortedError('the signal had fired before the withdrawal; nothing was taken')
+    this.#host.requireWritable()
+    if (this.#withdrawals.load.isLoading() && this.takeable(key) < quantity)
+      throw this.#withdrawals.stillLoading(this.#lookup.find(key), key, quantity, mode)
     if (mode === 'optimistic') return this.#withdrawAtOnce(key, quantity, call, options)
     const entry = this.#knownEntry(key, quantity)
     // Waiting for rights cannot help with a closed scope or too few items, so these are refused at once.
@@ -632,8 +643,7 @@ export class Storage {
     limit: Limit,
     write: () => Result,
   ): Promise<Result> {
-    const items = rightsNeeded(this.#batches.place, wanted.writes, wanted.acceptsFewer)
-    return this.#withdrawals.acquisitions.acquire({ ...wanted, items }, limit, write)
+    return this.#batches.withRights(wanted, limit, write)
   }
 
   /** @internal How many of an item `takeHeld` would give now. */

@@ -19,14 +19,17 @@ export interface Reach {
   readonly self: ReplicaId
   readonly reachable: Reachable
   readonly conditions: Pick<SettlementConditions, 'isCertain' | 'isSuperseded'>
+  /** A server that is still loading cannot tell who is away, since member cells arrive last. */
+  readonly isLoading?: boolean
 }
 
 /** Says what keeps a replica's rights from this server, or returns undefined if asking for them is enough. */
 export function obstacleTo(
   replica: ReplicaId,
-  { conditions, reachable, self }: Reach,
+  { conditions, isLoading, reachable, self }: Reach,
 ): ItemHolder['state'] | undefined {
   if (replica !== self) {
+    if (isLoading) return 'starting'
     if (serverOfReplica(replica) === serverOfReplica(self) || conditions.isSuperseded(replica))
       return 'stranded'
     if (!reachable.has(replica)) return 'away'

@@ -32,9 +32,9 @@ export class ReachWatch {
 
   private obstacles(): string {
     const reach = this.reach()
-    return this.partition
-      .replicas()
-      .map(({ replica }) => obstacleTo(replica, reach))
-      .join()
+    return [
+      reach.isLoading,
+      ...this.partition.replicas().map(({ replica }) => obstacleTo(replica, reach)),
+    ].join()
   }
 }

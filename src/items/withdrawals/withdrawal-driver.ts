@@ -1,8 +1,19 @@
 import { encodeMessage } from '../../base/codec/encode.js'
 import type { WireTuple } from '../../base/codec/wire-value.js'
-import { ConflictError, type InsufficientRightsError, NotRunningError } from '../../base/model/errors.js'
+import {
+  ConflictError,
+  InsufficientQuantityError,
+  InsufficientRightsError,
+  NotRunningError,
+} from '../../base/model/errors.js'
 import { type ReplicaId, serverOfReplica } from '../../base/model/identity.js'
-import { type LockedItems, type Shortfall, STORAGE_LACKS } from '../../base/model/shortfall.js'
+import {
+  LOADING_REMEDY,
+  type LockedItems,
+  type Shortfall,
+  STILL_LOADING,
+  STORAGE_LACKS,
+} from '../../base/model/shortfall.js'
 import type { Environment, Timer } from '../../base/ports/environment.js'
 import { jsonSafe } from '../../base/util/json-safe.js'
 import type { RunningTime } from '../../durable/commit/running-time.js'
@@ -34,6 +45,7 @@ import { Settlement } from './core/settlement.js'
 import type { Reachable, SettlementConditions } from './core/settlement-conditions.js'
 import type { AlsoWrite } from './core/withdraw-request.js'
 import { dryRun, notBacked, tooFew } from './dry-run.js'
+import { LoadWait } from './load-wait.js'
 import { lockedItems, type Reach } from './locked-items.js'
 import { ReachWatch } from './reach-watch.js'
 import { reportSettlement } from './report-settlement.js'
@@ -63,6 +75,7 @@ export class WithdrawalDriver {
   private readonly milestones = new Map<string, Milestone<Settled>>()
   readonly acquisitions: Acquisitions
   readonly reachWatch: ReachWatch
+  readonly load: LoadWait
   private timer: Timer | undefined
   private running = false
   private stopped = false
@@ -72,6 +85,7 @@ export class WithdrawalDriver {
 
   constructor(private readonly options: WithdrawalDriverOptions) {
     this.settlement = this.settle()
+    this.load = new LoadWait(options.environment, options)
     this.reachWatch = new ReachWatch(options.partition, () => this.reach)
     this.acquisitions = new Acquisitions({
       scheduler: options.environment.scheduler,
@@ -100,14 +114,15 @@ export class WithdrawalDriver {
   pause(): void {
     this.paused = true
     this.timer?.cancel()
-    this.acquisitions.rejectAll(new NotRunningError('this server is giving up its rights'))
+    const error = new NotRunningError('this server is giving up its rights')
+    for (const calls of [this.load, this.acquisitions]) calls.rejectAll(error)
   }
 
   stop(): void {
     this.stopped = true
     this.timer?.cancel()
     const error = new NotRunningError('the node stopped')
-    this.acquisitions.rejectAll(error)
+    for (const calls of [this.load, this.acquisitions]) calls.rejectAll(error)
     for (const milestone of this.milestones.values()) milestone.fail(error, true)
   }
 
@@ -125,6 +140,7 @@ export class WithdrawalDriver {
   setReachable(replicas: Reachable): void {
     this.reachable = replicas
     this.settlement.setReachable(replicas)
+    this.load.check()
     this.runSoon()
   }
 
@@ -165,13 +181,14 @@ export class WithdrawalDriver {
 
   /** The items that borrowing would not bring, if there are any. */
   locked(entry: EntryRow): LockedItems | undefined {
-    const mayBorrow = this.options.conditions.isCertain()
+    const mayBorrow = this.options.conditions.isCertain() && !this.load.isLoading()
     return this.lockedBeyond(entry, mayBorrow ? this.withinReach(entry) : this.takeable(entry))
   }
 
   /** Explains why a call that has finished borrowing gets no more than is takeable. */
   shortfall(entry: EntryRow | undefined): Shortfall {
     const locked = entry === undefined ? undefined : this.lockedBeyond(entry, this.takeable(entry))
+    if (this.load.isLoading()) return locked ? jsonSafe({ ...STILL_LOADING, locked }) : STILL_LOADING
     return locked
       ? jsonSafe({ reason: 'rights-unreachable', message: locked.message, locked })
       : STORAGE_LACKS
@@ -183,7 +200,8 @@ export class WithdrawalDriver {
   }
 
   private get reach(): Reach {
-    return { self: this.self, reachable: this.settlement.reachable, conditions: this.options.conditions }
+    const { conditions, isLoading } = this.options
+    return { self: this.self, reachable: this.settlement.reachable, conditions, isLoading: isLoading() }
   }
 
   /** Returns the local rights that no waiting call has claimed. */
@@ -254,6 +272,21 @@ export class WithdrawalDriver {
   notBacked(entry: EntryRow, amount: Quantity): InsufficientRightsError {
     const { partition } = this.options
     return notBacked(partition, this.settlement, entry, partition.table.keyOf(entry), amount)
+  }
+
+  /** Explains that a withdrawal has waited in vain for the load, by the error that its mode has for such a lack. */
+  stillLoading(
+    entry: EntryRow | undefined,
+    item: string,
+    amount: Quantity,
+    mode: 'optimistic' | 'backed',
+  ): Error {
+    const visible = entry === undefined ? 0n : BigInt(notNegative(this.entries.total(entry)))
+    const held = entry === undefined ? 0n : BigInt(this.takeable(entry))
+    const facts = { item, requested: BigInt(amount), visible, remedy: LOADING_REMEDY }
+    return mode === 'backed' && visible >= amount
+      ? new InsufficientRightsError({ ...facts, ownRights: held, holders: [] })
+      : new InsufficientQuantityError({ ...facts, attainable: held })
   }
 
   /** Predicts a withdrawal's kind without making it. @throws InsufficientQuantityError, InsufficientRightsError */
@@ -411,6 +444,7 @@ export class WithdrawalDriver {
       if (this.stopped) return
       this.scheduleTick()
       this.settlement.tick(this.nowMs())
+      this.load.check()
       this.reachWatch.check()
       this.carryOut()
       this.runSoon()
@@ -443,6 +477,8 @@ export interface WithdrawalDriverOptions {
   readonly runningTime: RunningTime
   readonly resolver: ConflictResolver
   readonly conditions: SettlementConditions
+  /** Whether this server is linked, and has yet to catch up with its peers. */
+  readonly isLoading: () => boolean
   readonly groupOf: (partition: Partition) => WriteGroup
   /** Sends a message to the server of a replica, if it is linked; it may get lost. */
   readonly send: (replica: ReplicaId, message: Uint8Array) => void

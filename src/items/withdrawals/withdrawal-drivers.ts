@@ -41,6 +41,7 @@ export interface WithdrawalDriversOptions extends Omit<HandOverOptions, 'openWit
   readonly canWrite: () => boolean
   /** Whether local writes are being numbered, which a grant needs in order to replicate. */
   readonly canGiveRights: () => boolean
+  readonly isLoading: () => boolean
 }
 
 /** Manages one `WithdrawalDriver` per hosted partition. */
@@ -209,6 +210,7 @@ export class WithdrawalDrivers {
       runningTime,
       resolver,
       conditions: conditions(partition),
+      isLoading: options.isLoading,
       groupOf,
       send: (replica, message) => send(serverOfReplica(replica), message),
       onCompensated: (withdrawal) => emitter.emit('compensated', this.describe(withdrawal)),

@@ -6,12 +6,16 @@ import type { Hello, Refusal } from './hello.js'
 import { PROBE_TIMEOUT_MS } from './link-manager-options.js'
 import type { OpenLink } from './open-link.js'
 
+/** Ends the refusal of a name that no timeout will free. It is text because released peers refuse an unknown reason. */
+export const OWNER_HAS_DISK = ' and a data directory'
+
 export interface AdmissionOptions {
   readonly ownServerId: string
   readonly ownInstanceId: string
   readonly maxLinks: number
   readonly crowdedOut: () => string | undefined
   readonly nameOwner: (serverId: string) => Uint8Array | undefined
+  readonly hasDisk: (serverId: string) => boolean
   /** The server that writes as this replica was retired. */
   readonly isRetired: (replica: ReplicaId) => boolean
   /** Whether the peer stems from another restore of the whole mesh. */
@@ -89,7 +93,8 @@ export class Admission {
       }
     const owner = this.options.nameOwner(hello.serverId)
     if (owner !== undefined && !sameBytes(owner, channel.remotePublicKey)) {
-      const detail = `the name '${hello.serverId}' belongs to a server with another key`
+      const ending = this.options.hasDisk(hello.serverId) ? OWNER_HAS_DISK : ''
+      const detail = `the name '${hello.serverId}' belongs to a server with another key${ending}`
       return { reason: 'name-in-use', detail }
     }
     if (this.stopping) return { reason: 'stopping', detail: 'the server is stopping' }

@@ -41,6 +41,8 @@ export interface LinkManagerOptions {
   readonly crowdedOut?: () => string | undefined
   /** The public key to which a server id belongs, as far as known; another key under that id is refused. */
   readonly nameOwner?: (serverId: string) => Uint8Array | undefined
+  /** Whether the server of that name is known to have a data directory. */
+  readonly hasDisk?: (serverId: string) => boolean
   /** Whether the server that writes as this replica was retired, as far as known. */
   readonly isRetired?: (replica: ReplicaId) => boolean
   /** The restores of the whole mesh that this server descends from, newest first. */

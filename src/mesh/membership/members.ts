@@ -13,6 +13,7 @@ import { intern } from '../../base/util/intern.js'
 import { CellKind, type ObjectValue } from '../../state/model/cell.js'
 import type { CellRow, EntryRow } from '../../state/model/rows.js'
 import type { Partition, ReplicaState } from '../../state/partition/partition.js'
+import { ADMISSIONS, type Admission } from '../gossip/core/quorum.js'
 import { HUB_WISHES, type HubWish } from '../overlay/core/ranking.js'
 
 /** A server's description of itself, stored in its member cell in the shared partition. */
@@ -43,6 +44,8 @@ export interface MemberRecord {
   readonly keeper?: KeeperState | undefined
   /** Its options have lowered its role to 'member'. */
   readonly declinesVote?: boolean
+  /** The default is 'admitted'. Earlier versions omit and ignore it. */
+  readonly admission?: Admission
   /** The start of its replica in which it began to hand over. Earlier versions omit and ignore it. */
   readonly handsOverInStart?: number
 }
@@ -65,9 +68,12 @@ export function memberToValue(record: MemberRecord): ObjectValue {
   const { declinesVote = false, hub, keeper, protocolVersion, secretGeneration = 0, settings } = record
   const later: WireValue[] =
     protocolVersion === undefined ? [] : [protocolVersion, hub ?? null, secretGeneration]
-  if (keeper || declinesVote) later.push(settings ?? DEFAULT_SETTINGS, keeper ?? null, declinesVote)
+  const { admission = 'admitted', handsOverInStart } = record
+  const last = keeper && handsOverInStart !== undefined ? [handsOverInStart] : []
+  const passing = admission !== 'admitted' || last.length > 0 ? [admission, ...last] : []
+  if (keeper || declinesVote || passing.length > 0)
+    later.push(settings ?? DEFAULT_SETTINGS, keeper ?? null, declinesVote, ...passing)
   else if (settings !== undefined) later.push(settings)
-  if (keeper && record.handsOverInStart !== undefined) later.push(record.handsOverInStart)
   return [0, replica, address, [...worlds], version, publicKey, memoryOnly, departed, startedMs, ...later]
 }
 
@@ -96,7 +102,8 @@ export function memberFromValue(value: readonly WireValue[]): MemberRecord {
       keeper: KEEPER_STATES.find((state) => state === value[13]),
       declinesVote: expectBoolean(value[14], 'member.declines_vote'),
     }),
-    ...(value.length > 15 && { handsOverInStart: expectUint(value[15], 'member.hands_over_in_start') }),
+    ...(value.length > 15 && { admission: ADMISSIONS.find((known) => known === value[15]) ?? 'admitted' }),
+    ...(value.length > 16 && { handsOverInStart: expectUint(value[16], 'member.hands_over_in_start') }),
   }
 }
 

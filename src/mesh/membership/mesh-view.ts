@@ -19,6 +19,7 @@ import { SHARED_PARTITION, worldOfPartition } from '../../durable/commit/partiti
 import { GoneServers } from '../../state/model/gone-servers.js'
 import type { Membership } from '../gossip/core/membership.js'
 import { LEAST_TIME_MS } from '../gossip/core/mesh-time.js'
+import type { Admission } from '../gossip/core/quorum.js'
 import type { GossipDriver } from '../gossip/gossip-driver.js'
 import { backendAddress } from '../link/backend-address.js'
 import { KEY_BYTES, type ServerRole } from '../trust/core/entries.js'
@@ -72,6 +73,14 @@ export class MeshView {
     return (
       this.directory.isMember(server) && !this.isKnownNotToHost(server, partition) && !this.isObserver(server)
     )
+  }
+
+  hasDisk(server: string): boolean {
+    return this.directory.get(server)?.memoryOnly === false
+  }
+
+  admissionOf(server: string): Admission {
+    return this.directory.get(server)?.admission ?? 'admitted'
   }
 
   /** A server that joined with the mesh secret instead of a token is a voter, unless its options decline that. */

@@ -3,6 +3,7 @@ import type { DurableState } from '../../durable/commit/durable-state.js'
 import type { WriteGroup } from '../../durable/commit/write-group.js'
 import { CellKind } from '../../state/model/cell.js'
 import { VERSION } from '../../version.js'
+import type { Admission } from '../gossip/core/quorum.js'
 import type { HubWish } from '../overlay/core/ranking.js'
 import { type KeeperState, type MemberDirectory, type MemberRecord, memberToValue } from './members.js'
 
@@ -20,6 +21,8 @@ export interface PresenceOptions {
   readonly secretGeneration: () => number
   readonly settings: MemberRecord['settings']
   readonly keeper: boolean
+  /** How far this server is admitted at its start. */
+  readonly admission: Admission
   readonly role: 'voter' | 'member'
   /** Whether this server votes in the strong group, and no other voter could notice that its disk is an older copy. */
   readonly decidesAlone: () => boolean
@@ -44,9 +47,11 @@ export class Presence {
   private hasAnnouncedDeparture = false
   private isCellDue = false
   private keeperState: KeeperState = 'keeping'
+  admission: Admission
 
   constructor(private readonly options: PresenceOptions) {
     this.startedMs = Math.floor(options.environment.clock.wallMs())
+    this.admission = options.admission
   }
 
   /**
@@ -100,6 +105,7 @@ export class Presence {
       settings: this.options.settings,
       keeper: this.options.keeper ? this.keeperState : undefined,
       ...(this.keeperState === 'handing-over' && { handsOverInStart: durableState.incarnation.starts }),
+      admission: this.admission,
       declinesVote: this.options.role === 'member',
     }
   }
@@ -120,6 +126,25 @@ export class Presence {
   /** Servers that are not linked with this one learn from its member cell that it has a new mesh secret. */
   secretChanged(): void {
     if (!this.departed && this.options.durableState.journalStatus === 'ok') this.announce()
+  }
+
+  /** Returns the write that tells the others, or undefined if none can be made now. */
+  setAdmission(admission: Admission): WriteGroup['numbered'] | undefined {
+    const { durableState } = this.options
+    if (this.departed || durableState.journalStatus !== 'ok') return undefined
+    this.admission = admission
+    this.announce()
+    return durableState.groupOf(durableState.partitions.shared).numbered
+  }
+
+  /**
+   * Lets this server count from its first contact. It is for a mesh so large that one more server delays no majority, and
+   * in which two more writes of each joiner's cell would be dear.
+   */
+  skipAdmission(): void {
+    if (this.admission === 'admitted') return
+    if (this.isCellDue) this.admission = 'admitted'
+    else this.setAdmission('admitted')
   }
 
   /** Tells the others whether this keeper refuses further rights. */

@@ -2,7 +2,8 @@ import type { Scheduler, Timer } from '../../base/ports/environment.js'
 import type { Probe } from '../../base/ports/probe.js'
 import { TimerScope } from '../../base/util/timer-scope.js'
 import type { Partition } from '../../state/partition/partition.js'
-import type { DigestMessage } from '../gossip/core/messages.js'
+import type { DigestMessage, LoadStage } from '../gossip/core/messages.js'
+import { LoadWatch } from './core/load-watch.js'
 import type { FormerWritesBarrier } from './former-writes-barrier.js'
 
 /** How long a new replica with a disk waits for its first peer before it numbers its writes anyway. */
@@ -21,18 +22,22 @@ export interface StartupCheckOptions {
   readonly hasDisk: boolean
   /** The other known members of the mesh and the configured peers. */
   readonly others: () => readonly string[]
+  /** See `LoadWatchPorts`. */
+  readonly expected: () => readonly string[]
+  /** Whether this server has never finished a load, in this run or an earlier one. */
+  readonly hasNeverLoaded: boolean
   /** False while the peers that this server has met may not be its mesh. */
   readonly mayBeReady?: () => boolean
   /** Called once the peers have had time to report which of this server's writes they hold. */
   readonly onVerified: () => void
-  /** Caught up with the first peer. */
-  readonly onReady: () => void
+  /** Called when `stage` has changed. Its last value is 'loaded'. */
+  readonly onStage: (stage: LoadStage) => void
 }
 
 /**
  * Guards the start of a node. The node assigns no sequence numbers until it is *verified*, which means that its
- * peers have had time to report which of its earlier writes they hold (invariant I2). It is *ready* once it has
- * caught up with the first peer.
+ * peers have had time to report which of its earlier writes they hold (invariant I2). It is *loaded* once it has
+ * caught up with its peers (core/load-watch.ts).
  *
  * A node is verified when the grace period has passed since it first heard a peer. Hearing all known peers sooner is
  * not enough: a restored backup does not know the servers that joined later, and the first peer may itself be new. A
@@ -45,16 +50,21 @@ export interface StartupCheckOptions {
  */
 export class StartupCheck {
   private verified = false
-  private ready = false
+  private isGraceOver = false
   private awaitsFirstPeer = false
   private graceTimer: Timer | undefined
-  /** What the first peer had and this server lacked. */
-  private missing: { partition: Partition; replica: string; number: number }[] | undefined
+  private readonly load: LoadWatch
+  stage: LoadStage = 'searching'
 
   private readonly timers: TimerScope
 
   constructor(private readonly options: StartupCheckOptions) {
     this.timers = new TimerScope(options.scheduler)
+    this.load = new LoadWatch({
+      partitions: options.partitions,
+      isNew: options.hasNeverLoaded,
+      expected: () => (this.isGraceOver ? [] : options.expected()),
+    })
   }
 
   start(): void {
@@ -71,7 +81,8 @@ export class StartupCheck {
     this.awaitsFirstPeer = false
     this.options.formerWrites.graceIsOver()
     this.verify()
-    this.becomeReady()
+    this.load.end()
+    this.updateStage()
   }
 
   stop(): void {
@@ -79,7 +90,7 @@ export class StartupCheck {
     this.timers.stop()
   }
 
-  heardFrom(server: string, digest: DigestMessage): void {
+  heardFrom(server: string, digest: DigestMessage, isReport = false): void {
     this.awaitsFirstPeer = false
     this.options.formerWrites.heardFrom(server, digest)
     for (const { partition: name } of digest.partitions) {
@@ -88,29 +99,27 @@ export class StartupCheck {
     }
     if (this.isTrusted) this.verify()
     this.graceTimer ??= this.timers.after(this.options.graceMs, () => this.graceIsOver())
-    if (this.ready) return
-    this.missing ??= digest.partitions.flatMap(({ partition: name, rows }) => {
-      const partition = this.options.partitions.get(name)
-      if (!partition) return []
-      const lacking = rows.filter(
-        ({ replica, first }) =>
-          replica !== partition.ownReplica.replica && isMissing(partition, replica, first),
-      )
-      return lacking.map((row) => ({ partition, replica: row.replica, number: row.first }))
-    })
+    if (!isReport) this.load.heard(server, digest)
+    this.progressed()
+  }
+
+  linkDown(server: string): void {
+    this.load.linkDown(server)
     this.progressed()
   }
 
   /** Something has been merged. */
   progressed(): void {
-    if (this.ready || !this.missing) return
-    // Check only the last missing row: merged writes stay merged, and thousands of replicas may be outstanding.
-    for (let last = this.missing.at(-1); last !== undefined; last = this.missing.at(-1)) {
-      const isAwaited = last.partition.takes !== 'nothing'
-      if (isAwaited && isMissing(last.partition, last.replica, last.number)) return
-      this.missing.pop()
-    }
-    if (this.options.mayBeReady?.() !== false) this.becomeReady()
+    if (this.stage === 'loaded' || this.timers.isStopped) return
+    if (this.load.isComplete() && this.options.mayBeReady?.() !== false) this.load.end()
+    this.updateStage()
+  }
+
+  private updateStage(): void {
+    const { stage } = this.load
+    if (stage === this.stage) return
+    this.stage = stage
+    this.options.onStage(stage)
   }
 
   /**
@@ -119,7 +128,9 @@ export class StartupCheck {
   private graceIsOver(): void {
     this.options.probe?.startupGraceOver?.({ graceMs: this.options.graceMs })
     this.options.formerWrites.graceIsOver()
+    this.isGraceOver = true
     this.verify()
+    this.progressed()
   }
 
   private get isTrusted(): boolean {
@@ -132,16 +143,4 @@ export class StartupCheck {
     this.verified = true
     this.options.onVerified()
   }
-
-  private becomeReady(): void {
-    this.ready = true
-    this.options.onReady()
-  }
-}
-
-/**
- * Writes of a replica that has been folded and released do not count as missing, even if a peer still holds them.
- */
-function isMissing(partition: Partition, replica: string, number: number): boolean {
-  return partition.known(replica) < number && !partition.folds.isReleased(replica)
 }

@@ -1,6 +1,5 @@
 import { prepareItem } from '../../base/model/items/item-key.js'
 import { idOfKey } from '../../base/model/items/item-names.js'
-import { silentLogger } from '../../base/model/logger.js'
 import { Pacer } from '../../base/util/pacer.js'
 import { RENAMES_KEY } from '../../consensus/registry/keys.js'
 import type { CheckpointParts } from '../../items/checkpoints/checkpoint-parts.js'
@@ -15,6 +14,7 @@ import type { SaveParts } from '../../items/saves/save-parts.js'
 import { Saves } from '../../items/saves/saves.js'
 import { StoreTurns } from '../../items/saves/store-turns.js'
 import { isBefore, VERSION } from '../../version.js'
+import { alertOf } from '../alert.js'
 import type { NodeCore } from '../node-core.js'
 
 /** The snapshot of a well-equipped player takes up to a millisecond. */
@@ -75,8 +75,7 @@ function saveParts(core: NodeCore, parts: CheckpointParts): SaveParts {
   const { config, directory, durableState, environment, gossip, links, registry, settlements, view } = core
   const { definitions } = durableState.partitions
   const prepare: SaveParts['prepare'] = (item) => prepareItem(item, config.itemNamespace, definitions.textOf)
-  const alert: SaveParts['alert'] = (fields, message) =>
-    config.logger === silentLogger ? environment.warn?.(message) : config.logger.warn(fields, message)
+  const alert = alertOf(config.logger, environment)
   const acceptances = new Acceptances(registry.parts.store, environment.clock, parts)
   const { clock } = environment
   return {

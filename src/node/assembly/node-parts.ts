@@ -26,4 +26,6 @@ export interface NodeParts {
   readonly gossip: GossipDriver
   /** Whether local writes can reach the journal, without which neither rights nor items may move. */
   readonly canWrite: () => boolean
+  /** Whether this server's standing is 'loading'. */
+  readonly isLoading: () => boolean
 }

@@ -2,6 +2,7 @@ import { LinkRefusedError } from '../../base/model/errors.js'
 import { type ServerStanding, standingOf } from '../../base/model/standing.js'
 import type { Clock } from '../../base/ports/environment.js'
 import { Milestone } from '../../durable/commit/write-group.js'
+import { OWNER_HAS_DISK } from '../../mesh/link/admission.js'
 import { RECONNECT_MAX_MS } from '../../mesh/link/link-manager-options.js'
 import type { NodeEmitter } from '../node-events.js'
 
@@ -22,10 +23,12 @@ export interface ReadinessPorts {
   isLeaving(): boolean
   /** Whether it has yielded its links to another process of its name. */
   hasGivenWay(): boolean
+  /** Called when the standing has become 'refused'. */
+  onRefused(): void
 }
 
 /**
- * Knows this server's standing. It is reached when the node has caught up with its first peer. If a peer refuses this server's name, or the mesh has no
+ * Knows this server's standing. It is reached when the node has loaded its mesh and counts in it. If a peer refuses this server's name, or the mesh has no
  * link left for it, the current waiters are rejected; the failure is not permanent, because a later attempt may succeed.
  */
 export class Readiness extends Milestone<undefined> {
@@ -56,9 +59,19 @@ export class Readiness extends Milestone<undefined> {
       if (reason !== 'name-in-use') return
       this.nameRefused = `${peer}: ${detail}`
       this.refusedSinceMs ??= ports.clock.monotonicMs()
-      const isLasting = ports.hasDisk || ports.clock.monotonicMs() - this.refusedSinceMs >= NAME_FREED_MS
-      this.isRefusedByMember ||=
-        isLasting && !ports.isLinked() && (peer !== ports.serverId || ports.hasGivenWay())
+      const isLasting =
+        ports.hasDisk ||
+        detail.endsWith(OWNER_HAS_DISK) ||
+        ports.clock.monotonicMs() - this.refusedSinceMs >= NAME_FREED_MS
+      if (
+        !this.isRefusedByMember &&
+        isLasting &&
+        !ports.isLinked() &&
+        (peer !== ports.serverId || ports.hasGivenWay())
+      ) {
+        this.isRefusedByMember = true
+        ports.onRefused()
+      }
       this.fail(new LinkRefusedError(reason, this.nameRefused), false)
     })
   }

@@ -22,6 +22,8 @@ export interface MemberStatus {
   readonly role: ServerRole
   /** Whether it runs with `keeper: true`, or last did if it is away. False once it has left the mesh for good. */
   readonly keeper: boolean
+  /** Whether it is a new server that has yet to load the storages. No write at `QUORUM` waits for it meanwhile. */
+  readonly loading: boolean
   /** Whether it is this server. */
   readonly self: boolean
   /** Whether this server has a link to it that is not silent. */
@@ -63,6 +65,7 @@ function describeMember(core: NodeCore, serverId: string, record: MemberRecord):
     flaps: detail?.flaps ?? 0,
     role: view.roleOf(serverId),
     keeper: record.keeper !== undefined && !departed,
+    loading: !departed && record.admission === 'loading',
     self,
     linked: links.links.has(serverId) && !isSilent,
     address,

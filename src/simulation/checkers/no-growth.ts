@@ -1,4 +1,6 @@
 import { coreOf } from '../../node/internals.js'
+import type { MeshNode } from '../../node/mesh-node.js'
+import { CellKind, type ObjectValue } from '../../state/model/cell.js'
 import { census } from '../run/census.js'
 import { guestsOf, takesNewNames } from '../run/guests.js'
 import type { Run } from '../run/run.js'
@@ -61,6 +63,16 @@ const FOR_A_NAME: Readonly<Record<string, number>> = {
 /** These have bounds in bytes. */
 const BOUNDED: ReadonlySet<string> = new Set(['RecentDeltas.deltas'])
 
+/** A report of a duplicate operation lists its attempts, and must outlast their servers until an operator resolves it. */
+function duplicateReports(node: MeshNode): ObjectValue[] {
+  return [...coreOf(node).partitions()].flatMap(({ table }) =>
+    [...table.awakeNamespaces()]
+      .filter(({ kind }) => kind === CellKind.duplicate)
+      .flatMap(({ entries }) => [...entries.values()].flatMap((entry) => table.cellsOf(entry)))
+      .map((cell) => table.objectValue(cell)),
+  )
+}
+
 /** The state of a server does not grow with the servers and incarnations that are gone (M1). */
 export function noGrowth(run: Run): Checker {
   const young = new Map<string, number>()
@@ -91,8 +103,12 @@ export function noGrowth(run: Run): Checker {
     atEnd() {
       if (youngLives === 0) return
       for (const { name, node, number } of run.members) {
+        const ofReports = census(
+          { objects: new Map((node ? duplicateReports(node) : []).entries()) },
+          'CellTable',
+        )
         for (const [place, size] of node ? census(coreOf(node)) : []) {
-          if (size <= mostOf(place)) continue
+          if (size <= mostOf(place) + (ofReports.get(place) ?? 0)) continue
           const before = `${young.get(place) ?? 0} after ${youngLives}`
           run.fail('M1', `${name} keeps ${size} in ${place} after ${lives()} lives, and ${before}`, number)
         }

@@ -10,6 +10,7 @@ import { expiryMutants } from './expiry.js'
 import { foldMutants } from './folds.js'
 import { founderMutants } from './founders.js'
 import { freeingMutants } from './freeing.js'
+import { joinMutants } from './joins.js'
 import { keeperMutants } from './keepers.js'
 import { leaseMutants } from './leases.js'
 import { ledgerMutants } from './ledger.js'
@@ -50,6 +51,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...freeingMutants,
   ...dormancyMutants,
   ...keeperMutants,
+  ...joinMutants,
   ...transferMutants,
   ...renameMutants,
   ...retryMutants,

@@ -12,10 +12,10 @@ const OUTSIDE: ReadonlySet<string> = new Set([
  * Counts what an object keeps: the sizes of all lists, maps and sets reachable from it. The counts are grouped by class
  * and field. Contents of closures and private names (#) are not seen.
  */
-export function census(root: object): ReadonlyMap<string, number> {
+export function census(root: object, rootName = ''): ReadonlyMap<string, number> {
   const sizes = new Map<string, number>()
   const seen = new Set<object>()
-  const waiting: { readonly value: object; readonly place: string }[] = [{ value: root, place: '' }]
+  const waiting: { readonly value: object; readonly place: string }[] = [{ value: root, place: rootName }]
   const add = (value: unknown, place: string) => {
     if (typeof value !== 'object' || value === null || ArrayBuffer.isView(value) || seen.has(value)) return
     seen.add(value)

@@ -19,6 +19,7 @@ export function nodeOptions(run: Run, server: number, generation: number): MeshN
     ...(options.durability[server] === 'memory' ? {} : { dataDir: '/data' }),
     dormantStorages: options.dormancy !== undefined,
     keeper: options.keepers?.includes(server) === true,
+    ...(options.nonVoters?.includes(server) && { role: 'member' }),
     ...((options.ledgers[server] || options.workload === 'rollbacks') && { ledger: {} }),
     ...options.node,
     resolver: RESOLVERS[options.resolvers[server]!],

@@ -16,6 +16,7 @@ import { forBackends, forMoves, type SharedStore } from './for-backends.js'
 import { forFounders } from './for-founders.js'
 import { forFreeing } from './for-freeing.js'
 import { forIds } from './for-ids.js'
+import { forJoins, JOINS_SERVERS } from './for-joins.js'
 import { forMembership, MEMBERSHIP_SERVERS } from './for-membership.js'
 import { forRollbacks } from './for-rollbacks.js'
 import { drawLedgers, forWithdrawals } from './for-withdrawals.js'
@@ -26,6 +27,7 @@ import { forLongLives } from './long-lives-options.js'
 import { drawResolvers, type ResolverChoice } from './resolvers.js'
 import { drawDormancy } from './sleep-sooner.js'
 import { forKeeperRetirement, forKeeperUpkeep, KEEPER_VARIANTS, withKeepers } from './with-keepers.js'
+import { withMembers } from './with-members.js'
 
 export type DurabilityChoice = 'sync' | 'group' | 'memory'
 
@@ -99,6 +101,8 @@ export interface RunOptions {
   readonly resolvers: readonly ResolverChoice[]
   /** The servers that run with `keeper: true`. */
   readonly keepers?: readonly number[]
+  /** The servers that run with `role: 'member'`. */
+  readonly nonVoters?: readonly number[]
   /** Servers that keep a ledger of what is done on them. */
   readonly ledgers: readonly boolean[]
   /** Share of runs in which nothing is withdrawn but what is backed. */
@@ -124,6 +128,7 @@ const MAX_SERVERS = 20 // The overlay above 16 is exercised too, but rarely, sin
 /** Faults name servers, so the number is fixed before they are drawn. */
 const FIXED_SERVERS: ReadonlyMap<string, number> = new Map([
   ['flood', 3],
+  ['joins', JOINS_SERVERS],
   ['keeper-upkeep', 3],
   ['keeper-retirement', MEMBERSHIP_SERVERS],
   ['membership', MEMBERSHIP_SERVERS],
@@ -136,7 +141,7 @@ const FLOOD_WEATHER = { ...NO_FAULTS, partition: 4, 'slow-link': 24 }
 export function drawRunOptions(seed: number, workload: string): RunOptions {
   const plain = KEEPER_VARIANTS.get(workload)
   if (plain) return withKeepers(drawRunOptions(seed, plain), new SeededRandom(seed).fork('keepers'))
-  const options = drawForWorkload(seed, workload)
+  const options = withMembers(drawForWorkload(seed, workload), new SeededRandom(seed).fork('members'))
   const faults = withAmbushes(options, options.names.length, new SeededRandom(seed).fork('ambushes'))
   return { ...options, faults }
 }
@@ -200,6 +205,7 @@ function drawForWorkload(seed: number, workload: string): RunOptions {
   if (workload === 'freeing') return forFreeing(options)
   if (workload === 'items' && random.fork('renames').chance(0.5))
     return forFreeing(forStrong(options, random.fork('strong')))
+  if (workload === 'joins') return forJoins(options, random.fork('joins'))
   if (workload === 'founders') return forFounders(options, random.fork('founders'))
   if (workload === 'long-lives') return forLongLives(options, random.fork('long-lives'))
   if (workload === 'altered-cells') return forAlteredCells(options, random.fork('altered-cells'))

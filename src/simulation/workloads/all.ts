@@ -16,6 +16,7 @@ import { freeing } from './freeing.js'
 import { grantHunt } from './grant-hunt.js'
 import { inventories } from './inventories.js'
 import { items } from './items.js'
+import { joins } from './joins.js'
 import { keeperRetirement } from './keeper-retirement.js'
 import { keeperUpkeep } from './keeper-upkeep.js'
 import { lastHolderHunt } from './last-holder-hunt.js'
@@ -103,6 +104,7 @@ export const WORKLOADS: ReadonlyMap<string, Workload> = new Map(
     retiredIds,
     requests,
     reads,
+    joins,
     freeing,
     checkpoints,
     saves,

@@ -124,7 +124,9 @@ export function perform(
       // Only servers that host a world hold its writes.
       const holders = node.members
         .list()
-        .filter(({ worlds }) => what.world === undefined || worlds.includes(what.world)).length
+        .filter(
+          ({ loading, worlds }) => !loading && (what.world === undefined || worlds.includes(what.world)),
+        ).length
       const servers = Math.floor(holders / 2) + 1
       entry.quorum = { atUs: run.nowUs, servers }
       entry.durableUs ??= run.nowUs

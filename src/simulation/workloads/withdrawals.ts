@@ -251,7 +251,9 @@ function done(run: Run, node: MeshNode, wish: Wish, receipt: Receipt): void {
       return
     }
     const { world } = wish.place
-    const holders = node.members.list().filter(({ worlds }) => world === undefined || worlds.includes(world))
+    const holders = node.members
+      .list()
+      .filter(({ loading, worlds }) => !loading && (world === undefined || worlds.includes(world)))
     const quorum = { atUs: run.nowUs, servers: Math.floor(holders.length / 2) + 1 }
     for (const entry of entries) {
       entry.quorum ??= quorum

@@ -102,7 +102,7 @@ t.test(
     const earlier = [0, 'a@1', '', [], '0.4.0', key, false, false, 0, 3, null, 0, '{}', 'handing-over', false]
     const read = memberFromValue(earlier)
     t.strictSame([read.keeper, read.handsOverInStart], ['handing-over', undefined])
-    t.strictSame(memberToValue({ ...read, handsOverInStart: 7 }), [...earlier, 7])
-    t.equal(memberFromValue([...earlier, 7]).handsOverInStart, 7)
+    t.strictSame(memberToValue({ ...read, handsOverInStart: 7 }), [...earlier, 'admitted', 7])
+    t.equal(memberFromValue([...earlier, 'admitted', 7]).handsOverInStart, 7)
   },
 )

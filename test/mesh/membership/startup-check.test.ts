@@ -25,8 +25,10 @@ t.test('a server that joins looks at each replica of its peer about once', async
     hasDisk: true,
     others: () => ['peer'],
     onVerified: () => undefined,
-    onReady: () => {
-      isReady = true
+    expected: () => ['peer'],
+    hasNeverLoaded: false,
+    onStage: (stage) => {
+      isReady = stage === 'loaded'
     },
   })
   check.start()

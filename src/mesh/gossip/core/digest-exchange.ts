@@ -15,6 +15,7 @@ import {
   type DigestFlags,
   type DigestMessage,
   digestToTuple,
+  type LoadStage,
   type PartitionRows,
   rowsInParts,
 } from './messages.js'
@@ -23,6 +24,7 @@ import type { Peer } from './peer.js'
 export interface DigestExchangePorts {
   readonly partitions: ReadonlyMap<string, Partition>
   hasTiers(): boolean
+  stage(): LoadStage
   /** Whether the peer must wait for this server's digest. `resume` sends it later. */
   withholds(peer: Peer): boolean
   /** The deltas that this server has taken from the peer's link. */
@@ -50,6 +52,12 @@ export class DigestExchange {
     peer.isDigestOffered = peer.takesBuckets && this.ports.hasTiers()
     if (peer.isDigestOffered) post(peer, bucketsToTuple(BucketStep.offer, []))
     else this.sendRows(peer, this.digest())
+  }
+
+  /** A peer that is not loaded may be waiting for this server's stage to change, so it does not wait for the next round. */
+  tellStage(peer: Peer): void {
+    const isOutdated = peer.toldStage !== undefined && peer.toldStage !== this.ports.stage()
+    if (peer.stage !== 'loaded' && isOutdated) this.send(peer, { afterGap: false, wantsReply: false })
   }
 
   /** Returns the whole digest once its last part has come. */
@@ -92,7 +100,8 @@ export class DigestExchange {
   }
 
   private sendRows(peer: Peer, partitions: readonly PartitionRows[]): void {
-    const flags = peer.dueDigest!
+    peer.toldStage = this.ports.stage()
+    const flags = { ...peer.dueDigest!, stage: peer.toldStage }
     peer.dueDigest = undefined
     const received = this.ports.received(peer)
     const parts = rowsInParts(partitions)

@@ -12,6 +12,7 @@ import {
   positionsRequestToTuple,
   positionsToTuple,
 } from './position-messages.js'
+import { type Admission, Quorum } from './quorum.js'
 
 /** The read levels that need more than the local state. */
 export type FreshLevel = 'QUORUM' | 'STRONG'
@@ -34,6 +35,8 @@ export interface LevelReadPorts {
   readonly acknowledgements: Acknowledgements
   /** All servers that host the partition, this one included, whether alive or not. */
   knownServers(partition: string): readonly string[]
+  /** The default is 'admitted'. */
+  admissionOf?(server: string): Admission
   /** Whether this server has met its mesh. Until then it cannot know the size of a majority. */
   isReady(): boolean
   /** Undefined for a server that is linked, or that cannot be reached. */
@@ -260,7 +263,7 @@ export class LevelReads {
   }
 
   private checkRound(round: Round): void {
-    if (!this.ports.isReady() || this.answers(round) < this.needed(round) || !hasReached(round)) return
+    if (!this.isAnswered(round) || !hasReached(round)) return
     const reads = [...round.reads]
     this.end(round)
     for (const read of reads) this.roundOf.delete(read)
@@ -282,6 +285,18 @@ export class LevelReads {
     else this.flying.delete(key)
   }
 
+  private isAnswered({ answered, from, level, partition }: Round): boolean {
+    if (from !== undefined) return answered.size > 0
+    if (!this.ports.isReady()) return false
+    const known = this.ports.knownServers(partition.name)
+    const heard = known.filter((server) => server === this.ports.serverId || answered.has(server))
+    return level === 'STRONG' ? heard.length === known.length : this.quorumOf(known).isMetBy(heard)
+  }
+
+  private quorumOf(known: readonly string[]): Quorum {
+    return new Quorum(known, (server) => this.ports.admissionOf?.(server) ?? 'admitted')
+  }
+
   private answers({ answered, from, partition }: Round): number {
     if (from !== undefined) return 1 + answered.size
     const known = this.ports.knownServers(partition.name)
@@ -290,9 +305,9 @@ export class LevelReads {
 
   private needed({ from, level, partition }: Question): number {
     if (from !== undefined) return 2
-    const known = this.ports.knownServers(partition.name).length
-    const servers = this.ports.isReady() ? known : Math.max(2, known)
-    return level === 'STRONG' ? servers : Math.floor(servers / 2) + 1
+    const known = this.ports.knownServers(partition.name)
+    const needed = level === 'STRONG' ? known.length : this.quorumOf(known).size
+    return this.ports.isReady() ? needed : Math.max(2, needed)
   }
 
   /** What this server's journal holds of a partition; of its own writes, only what is durable has a number. */

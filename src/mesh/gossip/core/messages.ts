@@ -48,6 +48,19 @@ export interface PartitionRows {
 }
 
 /**
+ * How far the sender of a digest has loaded its mesh since it started (mesh/membership/core/load-watch.ts).
+ *
+ * - 'loaded': it has. Releases that name no stage are taken to be loaded.
+ * - 'fed': it is loading from a peer that is loaded.
+ * - 'stranded': it is new, and has lost that peer halfway.
+ * - 'searching': it has no such peer yet, but may get one.
+ * - 'unaided': it has no prospect of one.
+ */
+export type LoadStage = (typeof LOAD_STAGES)[number]
+
+const LOAD_STAGES = ['loaded', 'fed', 'stranded', 'searching', 'unaided'] as const
+
+/**
  * What the sender has: `first` = known, `second` = horizon. `received` counts the deltas that it has taken from this
  * link. By it the other side distinguishes a lost delta from one that is still on its way.
  */
@@ -60,6 +73,8 @@ export interface DigestMessage {
   readonly wantsReply: boolean
   /** Further parts follow; the digest means something only when all have come. */
   readonly more: boolean
+  /** The default is 'loaded'. */
+  readonly stage?: LoadStage
 }
 
 export type DigestFlags = Pick<DigestMessage, 'afterGap' | 'wantsReply'>
@@ -102,8 +117,9 @@ export interface RepairRequest {
 }
 
 export function digestToTuple(message: DigestMessage): WireTuple {
-  const { received, afterGap, wantsReply, more, partitions } = message
+  const { received, afterGap, wantsReply, more, partitions, stage = 'loaded' } = message
   const tuple = [MessageType.digest, received, afterGap, wantsReply, rowsToTuple(partitions)]
+  if (stage !== 'loaded') return [...tuple, more, LOAD_STAGES.indexOf(stage)]
   return more ? [...tuple, true] : tuple
 }
 
@@ -115,6 +131,7 @@ export function digestFromTuple(tuple: WireTuple): DigestMessage {
     wantsReply: expectBoolean(fields[3], 'digest.wants_reply'),
     partitions: rowsFromTuple(fields[4]),
     more: fields.length > 5 && expectBoolean(fields[5], 'digest.more'),
+    ...(fields.length > 6 && { stage: LOAD_STAGES[expectUint(fields[6], 'digest.stage')] ?? 'unaided' }),
   }
 }
 

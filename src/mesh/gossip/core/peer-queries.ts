@@ -118,13 +118,8 @@ export class PeerQueries {
       const number = row ? Math.max(row.first, row.second) : 0
       if (own && number > own.known) this.ports.ownWritesLost(own.replica, number, name)
     }
-    this.ports.digestHeard(server, {
-      partitions,
-      received: 0,
-      afterGap: false,
-      wantsReply: false,
-      more: false,
-    })
+    const digest = { partitions, received: 0, afterGap: false, wantsReply: false, more: false }
+    this.ports.digestHeard(server, digest, true)
   }
 
   private ask(servers: readonly string[], request: () => WireTuple): void {

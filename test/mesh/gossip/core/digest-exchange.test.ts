@@ -20,6 +20,7 @@ function end(replicas: number, takesBuckets = true) {
   const outbox: Uint8Array[] = []
   const link = { sendControl: (bytes: Uint8Array) => void outbox.push(bytes), sendBulk: () => false }
   const digests = new DigestExchange({
+    stage: () => 'loaded',
     partitions: new Map([['', partition]]),
     hasTiers: () => true,
     withholds: () => false,

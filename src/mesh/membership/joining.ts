@@ -1,0 +1,183 @@
+import { serverOfReplica } from '../../base/model/identity.js'
+import type { Scheduler } from '../../base/ports/environment.js'
+import { TimerScope } from '../../base/util/timer-scope.js'
+import { SHARED_PARTITION } from '../../durable/commit/partitions.js'
+import type { WritePosition } from '../../durable/commit/write-group.js'
+import type { Partition } from '../../state/partition/partition.js'
+import type { LevelRead } from '../gossip/core/level-reads.js'
+import type { DigestMessage } from '../gossip/core/messages.js'
+import type { GossipDriver } from '../gossip/gossip-driver.js'
+import type { MeshView } from './mesh-view.js'
+import type { Presence } from './presence.js'
+
+/** After this time a joiner is ready without its admission, and asks again as often. */
+export const ADMISSION_PATIENCE_MS = 5_000
+
+/** In a larger mesh a joiner counts from its first contact. */
+const MOST_SERVERS_FOR_ADMISSION = 32
+
+/** Whether a peer's digest shows a mesh too large for admissions, each of which would ask half of its servers. */
+export function skipsAdmission({ partitions }: DigestMessage): boolean {
+  const rows = partitions.find(({ partition }) => partition === SHARED_PARTITION)?.rows ?? []
+  return new Set(rows.map(({ replica }) => serverOfReplica(replica))).size > MOST_SERVERS_FOR_ADMISSION
+}
+
+export interface JoiningOptions {
+  readonly serverId: string
+  readonly partitions: ReadonlyMap<string, Partition>
+  readonly scheduler: Scheduler
+  readonly gossip: Pick<GossipDriver, 'membership' | 'reads' | 'replicator'>
+  readonly view: Pick<MeshView, 'admissionOf' | 'isObserver' | 'knownServers'>
+  readonly presence: Pick<Presence, 'admission' | 'setAdmission'>
+  /** Called once this server is admitted, or has waited long enough for that. */
+  readonly onReady: () => void
+  /** Called when the majorities of this server have changed. */
+  readonly onAdmitted: () => void
+}
+
+/**
+ * Admits a new server to the majorities of `QUORUM` once it has loaded (invariant L2). The others have not waited for it so
+ * far, so it may lack writes that have reached that level. It announces that it counts, and then catches up with a majority of
+ * the former servers, each after that server has acknowledged the announcement.
+ */
+export class Joining {
+  private readonly timers: TimerScope
+  private isUnderWay = false
+  private isReady = false
+  private announcement: WritePosition | undefined
+  private isAnnouncing = false
+  /** By partition and server. A read is removed at each new attempt, unless it has ended. All go with the admission. */
+  private readonly reads = new Map<string, LevelRead | 'caught-up'>()
+
+  constructor(private readonly options: JoiningOptions) {
+    this.timers = new TimerScope(options.scheduler)
+  }
+
+  loaded(): void {
+    if (this.timers.isStopped) return
+    this.isUnderWay = this.options.presence.admission !== 'admitted'
+    if (this.isUnderWay) this.attempt()
+    else this.becomeReady()
+  }
+
+  /** The former servers will never acknowledge an announcement by a replica that has been given up. */
+  incarnationChanged(): void {
+    this.announcement = undefined
+    this.isAnnouncing = false
+    this.advance()
+  }
+
+  /** Called when acknowledgements or members have changed. */
+  advance(): void {
+    if (!this.isUnderWay) return
+    const unfinished = [...this.options.partitions.values()].filter((partition) => !this.isDone(partition))
+    if (unfinished.length === 0) this.admit()
+    else if (!this.announcement) this.announce()
+    else for (const partition of unfinished) this.catchUp(partition, this.announcement)
+  }
+
+  stop(): void {
+    this.isUnderWay = false
+    this.timers.stop()
+    this.cancelReads()
+    this.reads.clear()
+  }
+
+  /** A server may have answered with writes that it has lost since, so an attempt does not last for ever. */
+  private attempt(): void {
+    this.timers.after(ADMISSION_PATIENCE_MS, () => {
+      this.becomeReady()
+      this.cancelReads()
+      this.attempt()
+    })
+    this.advance()
+  }
+
+  private announce(): void {
+    if (this.isAnnouncing) return
+    const numbered = this.options.presence.setAdmission('announced')
+    this.isAnnouncing = numbered !== undefined
+    numbered?.waitOut().then(
+      (position) => {
+        this.announcement = position
+        this.advance()
+      },
+      // The journal has failed, or the node stops.
+      () => undefined,
+    )
+  }
+
+  private catchUp(partition: Partition, { replica, number }: WritePosition): void {
+    const { reads, replicator } = this.options.gossip
+    for (const from of this.formerServers(partition)) {
+      const key = keyOf(partition, from)
+      if (this.reads.has(key) || replicator.acknowledgements.get(from, SHARED_PARTITION, replica) < number)
+        continue
+      const ready = () => {
+        this.reads.set(key, 'caught-up')
+        this.advance()
+      }
+      const read: LevelRead = { partition, level: 'STRONG', from, ready }
+      this.reads.set(key, read)
+      reads.begin(read)
+    }
+  }
+
+  /**
+   * A majority that has not run since this server started cannot have left it out of a quorum. This server then counts at
+   * once, as it must if it is to stand in for them. One that has fallen silent may be writing beyond a split.
+   */
+  private isDone(partition: Partition): boolean {
+    const former = this.formerServers(partition)
+    const isMajority = (holds: (server: string) => boolean) => 2 * former.filter(holds).length > former.length
+    return (
+      !isMajority((server) => this.hasRun(server)) ||
+      isMajority((server) => this.reads.get(keyOf(partition, server)) === 'caught-up')
+    )
+  }
+
+  private hasRun(server: string): boolean {
+    const { membership, replicator } = this.options.gossip
+    const status = membership.status(server)
+    return replicator.peers.has(server) || (status !== 'unknown' && status !== 'left')
+  }
+
+  /** Servers that all start together have no former ones, and each admits itself with the peers that it has met. */
+  private formerServers({ name }: Partition): string[] {
+    const { gossip, serverId, view } = this.options
+    const admitted = (partition: string) =>
+      view
+        .knownServers(partition)
+        .filter((server) => server !== serverId && view.admissionOf(server) === 'admitted')
+    if (admitted(SHARED_PARTITION).length > 0) return admitted(name)
+    const peers = [...gossip.replicator.peers.values()]
+    return peers
+      .filter((peer) => peer.hosts(name) && !view.isObserver(peer.server))
+      .map(({ server }) => server)
+  }
+
+  private admit(): void {
+    // With a full disk, the next attempt writes the cell.
+    if (this.options.presence.setAdmission('admitted')) this.stop()
+    this.becomeReady()
+    this.options.onAdmitted()
+  }
+
+  private becomeReady(): void {
+    if (this.isReady) return
+    this.isReady = true
+    this.options.onReady()
+  }
+
+  private cancelReads(): void {
+    for (const [key, read] of this.reads) {
+      if (read === 'caught-up') continue
+      this.options.gossip.reads.cancel(read)
+      this.reads.delete(key)
+    }
+  }
+}
+
+function keyOf({ name }: Partition, server: string): string {
+  return `${name}\n${server}`
+}

@@ -1,0 +1,48 @@
+import { LoadWait } from '../../items/withdrawals/load-wait.js'
+import type { DigestMessage } from '../../mesh/gossip/core/messages.js'
+import { LoadWatch } from '../../mesh/membership/core/load-watch.js'
+import { Joining } from '../../mesh/membership/joining.js'
+import { MeshView } from '../../mesh/membership/mesh-view.js'
+import type { Mutant } from './mutant.js'
+
+const common = { withinSeeds: 8, workload: 'joins' } as const
+
+/** Servers that claim more, or count for more, than their standing allows. */
+export const joinMutants: readonly Mutant[] = [
+  {
+    ...common,
+    name: 'a-loading-peer-makes-a-server-ready',
+    invariant: 'N3',
+    apply(run) {
+      run.override(LoadWatch.prototype, 'heard', (original) => {
+        return function (this: LoadWatch, server: string, digest: DigestMessage) {
+          original.call(this, server, { ...digest, stage: 'loaded' })
+        }
+      })
+    },
+  },
+  {
+    ...common,
+    name: 'a-loading-server-answers-from-what-it-has',
+    invariant: 'N3',
+    apply(run) {
+      run.override(LoadWait.prototype, 'isLoading', () => () => false)
+    },
+  },
+  {
+    ...common,
+    name: 'a-loading-server-counts-for-quorum',
+    invariant: 'L2',
+    apply(run) {
+      run.override(MeshView.prototype, 'admissionOf', () => () => 'admitted')
+    },
+  },
+  {
+    ...common,
+    name: 'a-joiner-is-admitted-without-catching-up',
+    invariant: 'L2',
+    apply(run) {
+      run.override(Joining.prototype as unknown as { isDone(): boolean }, 'isDone', () => () => true)
+    },
+  },
+]
