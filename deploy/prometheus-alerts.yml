@@ -7,11 +7,11 @@ groups:
       - record: silo_mesh:info:last
         expr: silo_mesh_info or (silo_mesh:info:last unless on (instance) silo_mesh_info)
 
-      # The targets that a running server of the same mesh knows as members that have stopped cleanly.
+      # The targets that all running servers of the same mesh take for stopped members.
       - record: silo_mesh:off_duty
         expr: >-
           silo_mesh:info:last and on (mesh, server) label_replace(
-            (silo_mesh_peer_off_duty == 1) * on (instance) group_left (mesh) silo_mesh_info,
+            min by (mesh, peer) (silo_mesh_peer_off_duty * on (instance) group_left (mesh) silo_mesh_info) == 1,
             "server", "$1", "peer", "(.+)")
 
       - alert: SiloMeshServerDown

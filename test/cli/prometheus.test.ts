@@ -93,6 +93,9 @@ t.test(
       [info('lobby', 'sky', 'lobby')]: '1x60',
       [`silo_mesh_peer_off_duty{${target('lobby')},peer="night"}`]: '0 0 1x58',
       [`silo_mesh_peer_off_duty{${target('lobby')},peer="next"}`]: '0x60',
+      // A server that has restarted since a crash cannot tell it from a stop.
+      [info('restarted', 'sky', 'restarted')]: '1x60',
+      [`silo_mesh_peer_off_duty{${target('restarted')},peer="next"}`]: '1x60',
       // Another server takes the address of the stopped member after half an hour, and crashes.
       [`up{${target('reused')}}`]: '1 1 0x28 1 1 0x28',
       [info('reused', 'sky', 'night')]: '1 1 stale',

@@ -9,9 +9,13 @@ export const LONG_ABSENCE_MS = 10 * 60_000
 export const isAway = ({ linked, self, status }: PeerFacts): boolean =>
   !self && status !== 'alive' && !(status === 'suspect' && linked)
 
-/** A member that has stopped cleanly and holds no rights is not missed. */
-export const isOffDuty = ({ keeper, outOfReach, role, status }: PeerFacts): boolean =>
-  status === 'left' && role === 'member' && !keeper && outOfReach === 0n
+/** This is a guess for a server that has not been heard since this one started, which was most likely stopped too. */
+export const isStopped = (server: PeerFacts): boolean =>
+  isAway(server) && (server.status === 'left' || server.status === 'unknown')
+
+/** A stopped member that holds no rights is not missed. */
+export const isOffDuty = (server: PeerFacts): boolean =>
+  isStopped(server) && server.role === 'member' && !server.keeper && server.outOfReach === 0n
 
 const REMEDIES: Readonly<Record<LastingReason, string>> = {
   'wrong-secret':

@@ -1,4 +1,4 @@
-import { isAway } from './absences.js'
+import { isAway, isStopped } from './absences.js'
 import type { HealthFacts, PeerFacts } from './health-facts.js'
 
 /** A decision or a change of configuration that would spare trouble later. It has no part in the verdict. */
@@ -21,10 +21,6 @@ export function advise(facts: HealthFacts): Advice[] {
     (advice) => advice !== undefined,
   )
 }
-
-/** A server that has not been heard since this one started was most likely stopped too. */
-const isStopped = (server: PeerFacts) =>
-  isAway(server) && (server.status === 'left' || server.status === 'unknown')
 
 const names = (servers: readonly PeerFacts[]) => servers.map(({ serverId }) => serverId).join(', ')
 

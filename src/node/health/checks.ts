@@ -26,8 +26,8 @@ export const THRESHOLDS = {
   unsavedMoveMs: 1_800_000,
   /** The effect of a shorter absence on garbage collection is of no concern. */
   longAbsenceMs: LONG_ABSENCE_MS,
-  /** A member may be off for nights and weekends. After a week it has probably been forgotten. */
-  offDutyMs: 7 * 24 * 3_600_000,
+  /** A member may be off for the night without a finding. */
+  offDutyMs: 24 * 3_600_000,
 } as const
 
 export interface Problem {
