@@ -16,9 +16,9 @@ export interface Fault {
 
 /** A mesh of real processes, and the faults that a script can inject into it. Servers are identified by name. */
 export interface Chaos {
-  /** The names of all servers. */
+  /** The names of all servers that have not been replaced. */
   readonly servers: readonly string[]
-  /** The names of the keepers, which are the first two servers. */
+  /** The names of the keepers, which are the first two servers or their successors. */
   readonly keepers: readonly string[]
   /** Lets the clients work for a share of the run. The shares of a script should add up to 1. */
   play(share: number, options?: StepOptions): Promise<void>
@@ -51,6 +51,11 @@ export interface Chaos {
   kill(servers: readonly string[]): Fault
   /** Stops the servers cleanly, as for an update. They restart when the fault ends. */
   stop(servers: readonly string[]): Fault
+  /**
+   * Starts a server with a new name and an empty directory, which takes players while it is still loading. The old server leaves
+   * the mesh when the fault ends. The successor of a keeper is a keeper, and any other is a member that never votes.
+   */
+  replace(server: string): Fault
   /** Suspends the servers with SIGSTOP, which they cannot notice. They get SIGCONT when the fault ends. */
   freeze(servers: readonly string[]): Fault
   /**
@@ -131,6 +136,8 @@ export interface Scenario {
   readonly hasTiers?: boolean
   /** The players' `callbackTimeoutMs`, so that a short fault of the store can outlast it. The default is the library's. */
   readonly callbackTimeoutMs?: number
+  /** How many full vaults the mesh has from the beginning. Players look into them and take a coin now and then. */
+  readonly oldVaults?: number
   /** Plays the script. When this is called, the mesh is running and its clients are working. */
   run(chaos: Chaos): Promise<void>
 }

@@ -122,6 +122,16 @@ export class ChaosServer {
     await this.end()
   }
 
+  /** Has the server leave the mesh, and ends its process. Returns why it has not left, or null. */
+  async depart(): Promise<string | null> {
+    this.isPlaying = false
+    await this.call('rest', undefined)
+    await this.call('conclude', undefined)
+    const notLeft = await this.call('depart', undefined)
+    await this.end()
+    return notLeft
+  }
+
   /** Copies the data directory while the process is frozen, which is equivalent to a snapshot of a volume. */
   async copyTo(path: string): Promise<void> {
     this.freeze()

@@ -62,19 +62,21 @@ export async function collectHistory(
   { inventories, reads, ...times }: Ending,
 ): Promise<HistoryLine[]> {
   const { backend, seed, seconds } = stage.options
+  const departed = stage.departed.map(({ id }) => id)
   const facts: RunFacts = {
     type: 'run',
     scenario: name,
     title,
     seed,
-    servers: [...stage.servers.keys()],
+    servers: [...departed, ...stage.servers.keys()],
+    ...(departed.length > 0 && { departed }),
     seconds,
     ...(backend && { backend }),
     ...(stage.players && { keepers: stage.keepers, players: stage.players.facts }),
     ...times,
   }
   const logs = await Promise.all(
-    [...stage.servers.values(), ...stage.clones].map(async ({ witnessLog }) => {
+    [...stage.departed, ...stage.servers.values(), ...stage.clones].map(async ({ witnessLog }) => {
       const lines = await readWitnessFile(stage.environment.disk, witnessLog)
       if (!lines) throw new ProcessFailure(`${witnessLog} has been removed, so the run cannot be judged`)
       return lines

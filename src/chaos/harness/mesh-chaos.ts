@@ -3,22 +3,27 @@ import type { Chaos, Fault, StepOptions } from '../script.js'
 import * as disks from './faults/disks.js'
 import * as network from './faults/network.js'
 import * as processes from './faults/processes.js'
+import { replace } from './faults/replacement.js'
 import { troubleStore } from './faults/store.js'
 import { type Deed, LastingFault } from './lasting-fault.js'
 import type { Stage } from './stage.js'
 
 /** Implements the interface for scripts on the servers of a stage. */
 export class MeshChaos implements Chaos {
-  readonly servers: readonly string[]
-  readonly keepers: readonly string[]
   private readonly random: SeededRandom
   private readonly lasting = new Set<() => Promise<void>>()
   private readonly backups = new Map<string, string>()
 
   constructor(private readonly stage: Stage) {
-    this.servers = [...stage.servers.keys()]
-    this.keepers = stage.keepers
     this.random = new SeededRandom(stage.options.seed).fork('script')
+  }
+
+  get servers(): readonly string[] {
+    return [...this.stage.servers.keys()]
+  }
+
+  get keepers(): readonly string[] {
+    return this.stage.keepers.filter((name) => this.stage.servers.has(name))
   }
 
   /** Ends the faults that the script has left, the latest first. */
@@ -101,6 +106,10 @@ export class MeshChaos implements Chaos {
 
   stop(servers: readonly string[]): Fault {
     return this.fault(processes.stop(this.stage, servers))
+  }
+
+  replace(server: string): Fault {
+    return this.fault(replace(this.stage, server))
   }
 
   freeze(servers: readonly string[]): Fault {

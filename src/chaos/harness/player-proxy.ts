@@ -4,6 +4,7 @@ import { ProcessFailure } from '../../platform/forked-program.js'
 import { addItems, type Inventory, type Items, type PlayerFacts } from '../core/history/plays.js'
 import { type Character, characterOf, SHOP_STOCK, WARE } from '../players/habits.js'
 import { RECOMMENDED } from '../players/log-in.js'
+import { itemsInOldVaults, pickOldVault } from '../players/old-vaults.js'
 import type { ChaosServer } from './chaos-server.js'
 import { PATIENCE_MS, type Stage } from './stage.js'
 
@@ -47,8 +48,10 @@ export class PlayerProxy {
 
   get facts(): PlayerFacts {
     const created: Items = { [WARE]: SHOP_STOCK }
-    for (const { kit } of this.everybody)
-      for (const [item, amount] of Object.entries(kit)) addItems(created, item, amount)
+    const { oldVaults } = this.stage.cast
+    const stocks = oldVaults ? [itemsInOldVaults(oldVaults)] : []
+    for (const items of [...this.everybody.map(({ kit }) => kit), ...stocks])
+      for (const [item, amount] of Object.entries(items)) addItems(created, item, amount)
     const { saves = 'folder' } = this.stage.options
     const names = this.everybody.map(({ name }) => name)
     return { names, saves, created, silentMs: RECOMMENDED.takeOverSilentAfterMs }
@@ -97,6 +100,18 @@ export class PlayerProxy {
       })
     await run('insert')
     return () => run('take')
+  }
+
+  /** Has a player open some of the old vaults on this server, if the run has any. */
+  async openOldVaults(server: ChaosServer): Promise<void> {
+    const { cast, options } = this.stage
+    const { oldVaults } = cast
+    if (!oldVaults) return
+    const random = new SeededRandom(options.seed).fork(`old vaults on ${server.id}`)
+    const storages = Array.from({ length: ERRAND_VAULTS }, () => pickOldVault(random, oldVaults))
+    await this.stage.until(`a login on ${server.id}`, () =>
+      server.call('errand', { character: this.collector, kind: 'open', storages }),
+    )
   }
 
   /** Reads every inventory. Each server loads some, so one whose store has not recovered shows as missing players. */

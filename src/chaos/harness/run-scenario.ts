@@ -13,6 +13,8 @@ import { type Cast, Stage, type StageOptions } from './stage.js'
 
 export interface ScenarioOptions extends StageOptions {
   readonly servers: number
+  /** Replaces the scenario's own number. */
+  readonly oldVaults?: number
 }
 
 /** Plays a scenario on real processes, and returns the text of its history. @throws ProcessFailure, or AbortedError on Ctrl-C */
@@ -29,6 +31,7 @@ export function runScenario(
     // An older package may lack what the players use.
     hasPlayers: !(scenario.startsPrevious && options.previous),
     callbackTimeoutMs: scenario.callbackTimeoutMs,
+    oldVaults: options.oldVaults ?? scenario.oldVaults,
   }
   return onStage(context, cast, options, async (stage) => {
     const { progress } = stage

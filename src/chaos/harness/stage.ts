@@ -10,6 +10,7 @@ import { MIN_OPERATIONS } from '../core/judge/evidence.js'
 import type { DatabaseType } from '../players/database-pools.js'
 import type { StorePlace } from '../players/player-store.js'
 import type { ProgressReport } from '../processes/progress.js'
+import { areEqual } from '../processes/server-state.js'
 import type { StepOptions } from '../script.js'
 import { ChaosBackend } from './chaos-backend.js'
 import { ChaosServer } from './chaos-server.js'
@@ -43,6 +44,7 @@ export interface Cast {
   readonly hasPlayers: boolean
   /** See `Scenario`. */
   readonly callbackTimeoutMs?: number | undefined
+  readonly oldVaults?: number | undefined
 }
 
 export interface StageOptions {
@@ -63,10 +65,13 @@ export interface StageOptions {
 
 /** The servers of a run, the links between them, and the faults so far. */
 export class Stage {
-  readonly servers: ReadonlyMap<string, ChaosServer>
+  /** The members of the mesh. */
+  readonly servers: Map<string, ChaosServer>
+  readonly departed: ChaosServer[] = []
   readonly faults: Fault[] = []
   readonly crashes: Crash[] = []
-  readonly keepers: readonly string[]
+  /** This includes the keepers that have departed. */
+  readonly keepers: string[]
   readonly players: PlayerProxy | undefined
   readonly originMs = machineMs()
   readonly clones: ChaosServer[] = []
@@ -75,12 +80,13 @@ export class Stage {
   /** The database of saves. */
   database: ChaosBackend | undefined
   private readonly secret: string
+  private lastNumber: number
   private readonly ended = new AbortController()
 
   constructor(
     readonly environment: Environment,
     readonly directory: RunDirectory,
-    private readonly cast: Cast,
+    readonly cast: Cast,
     readonly options: StageOptions,
     readonly progress: ProgressReport,
     interrupted: AbortSignal,
@@ -88,6 +94,7 @@ export class Stage {
     onAbort(interrupted, () => this.end(new AbortedError('the run was interrupted')))
     this.secret = Buffer.from(environment.random.bytes(SECRET_BYTES)).toString('hex')
     this.servers = new Map(cast.servers.map((name) => [name, this.create(name, name)]))
+    this.lastNumber = cast.servers.length
     this.network = new Links((name) => this.portOf(name), options.seed)
     this.keepers = cast.hasPlayers ? cast.servers.slice(0, KEEPERS) : []
     this.players = cast.hasPlayers ? new PlayerProxy(this) : undefined
@@ -95,7 +102,7 @@ export class Stage {
 
   private portOf(name: string): number | undefined {
     if (name === BACKEND) return this.backend?.port
-    return name === DATABASE ? this.database?.port : this.server(name).port
+    return name === DATABASE ? this.database?.port : this.servers.get(name)?.port
   }
 
   /** @throws ProcessFailure */
@@ -114,6 +121,36 @@ export class Stage {
     return this.clones.at(-1)!
   }
 
+  /** Returns a name that no server has had. */
+  claimName(): string {
+    return `s${++this.lastNumber}`
+  }
+
+  /** Creates a server that takes the place of `old`, and tells the others how to reach it. The caller starts it. */
+  async addSuccessor(old: ChaosServer, name: string): Promise<ChaosServer> {
+    const { backend, database, network } = this
+    const others = [...this.servers.keys()]
+    // It may hear of departed servers, and dials them in vain.
+    const gone = this.departed.map(({ id }) => id)
+    await network.open(
+      [name],
+      [...(backend ? [BACKEND] : [...others, ...gone]), ...(database ? [DATABASE] : [])],
+    )
+    if (!backend) await network.open(others, [name])
+    for (const id of gone) network.setGone(id, true)
+    await Promise.all(this.awake.map((server) => server.call('routes', network.routesOf(server.id))))
+    if (this.keepers.includes(old.id)) this.keepers.push(name)
+    const server = this.create(name, name)
+    server.hasTiers = old.hasTiers
+    this.servers.set(name, server)
+    return server
+  }
+
+  noteDeparture(server: ChaosServer): void {
+    this.servers.delete(server.id)
+    this.departed.push(server)
+  }
+
   private create(serverId: string, name: string): ChaosServer {
     const { directory, environment, options, originMs, secret } = this
     return new ChaosServer({
@@ -130,6 +167,8 @@ export class Stage {
         seed: options.seed,
         ledger: options.ledger ?? false,
         callbackTimeoutMs: this.cast.callbackTimeoutMs,
+        oldVaults: this.cast.oldVaults,
+        isMember: !this.cast.servers.includes(serverId) && !this.keepers.includes(serverId),
         isClone: name !== serverId,
       },
       ways: () => {
@@ -165,7 +204,7 @@ export class Stage {
   }
 
   get operations(): number {
-    return [...this.servers.values()].reduce((sum, { operations }) => sum + operations, 0)
+    return [...this.servers.values(), ...this.departed].reduce((sum, { operations }) => sum + operations, 0)
   }
 
   /** Milliseconds since the run began. */
@@ -211,6 +250,11 @@ export class Stage {
       )
     })
     await this.orEnd(first!.call('setUp', undefined))
+    if (this.cast.oldVaults)
+      await this.until('the old vaults on all servers', async () => {
+        const states = await this.all((server) => server.call('state', undefined))
+        return areEqual(states)
+      })
     await this.all((server) => server.play())
     await this.players?.play()
   }

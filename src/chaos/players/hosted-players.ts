@@ -5,6 +5,7 @@ import { PendingWork } from '../servers/pending-work.js'
 import type { WorkloadContext } from '../servers/workload.js'
 import { buy, type Character, COIN, chooseMove, PRICE, SHOP, SHOP_STOCK, WARE, type Wish } from './habits.js'
 import { type LoggedIn, logIn, type PlayerState, RECOMMENDED } from './log-in.js'
+import { fillOldVaults, pickOldVault } from './old-vaults.js'
 import { PlayLog } from './play-log.js'
 import type { PlayerStore } from './player-store.js'
 
@@ -12,6 +13,7 @@ const MEAN_PAUSE_MS = 400
 const GIFT_PAUSE_MS = 250
 const RECONCILE_TIMEOUT_MS = 30_000
 const LOOK_MS = 50
+const OLD_VAULT_SHARE = 0.25
 
 /** A player's stay on this server. */
 interface Visit extends LoggedIn {
@@ -19,10 +21,10 @@ interface Visit extends LoggedIn {
   readonly character: Character
 }
 
-/** A player's visit to the vaults of `Chaos.putAway`. */
+/** A player's visit to the vaults of `Chaos.putAway`, or to old vaults, which are opened. */
 export interface Errand {
   readonly character: Character
-  readonly kind: 'insert' | 'take'
+  readonly kind: 'insert' | 'take' | 'open'
   readonly storages: readonly string[]
 }
 
@@ -48,7 +50,9 @@ export class HostedPlayers {
   }
 
   async setUp(): Promise<void> {
-    await this.context.node.storage(SHOP).deposit(WARE, SHOP_STOCK).reached('QUORUM')
+    const { node, params } = this.context
+    await node.storage(SHOP).deposit(WARE, SHOP_STOCK).reached('QUORUM')
+    await fillOldVaults(node, params.oldVaults ?? 0)
   }
 
   play(): void {
@@ -98,7 +102,11 @@ export class HostedPlayers {
     const visit = await this.open(character)
     if (!visit) return false
     await Promise.all(
-      storages.map((storage) => this.move(visit, { kind, storage, item: COIN, amount: 1 }, kind === 'take')),
+      storages.map((storage) =>
+        kind === 'open'
+          ? this.openOldVault(visit, storage)
+          : this.move(visit, { kind, storage, item: COIN, amount: 1 }, kind === 'take'),
+      ),
     )
     await visit.session.close().catch(() => undefined)
     return true
@@ -152,8 +160,30 @@ export class HostedPlayers {
     for (;;) {
       await pause(this.context.environment.scheduler, this.random.integer(0, 2 * MEAN_PAUSE_MS), signal)
       if (this.isResting || signal.aborted) return
-      await this.move(visit, chooseMove(this.random, visit.character))
+      const { oldVaults } = this.context.params
+      if (oldVaults && this.random.chance(OLD_VAULT_SHARE))
+        await this.openOldVault(visit, pickOldVault(this.random, oldVaults))
+      else await this.move(visit, chooseMove(this.random, visit.character))
     }
+  }
+
+  /** Looks into a vault that is known to be full, and takes a coin. */
+  private openOldVault({ login, session }: Visit, storage: string): Promise<boolean> {
+    const { standing } = this.context.node.status()
+    return this.log.attempt(
+      { type: 'take', login, storage, asked: { [COIN]: 1 }, isFull: true, standing },
+      async () => {
+        const vault = session.storage(storage)
+        const [page, { amount, shortfall }] = await Promise.all([vault.list(), vault.take(COIN, 1)])
+        const isShownEmpty = page.entries.length === 0 && !page.incomplete
+        const isSaidEmpty = shortfall?.reason === 'storage-lacks' && !shortfall.loading
+        return {
+          moved: Number(amount),
+          shortfall: shortfall?.message,
+          toldEmpty: isShownEmpty || isSaidEmpty,
+        }
+      },
+    )
   }
 
   private move({ login, session }: Visit, wish: Wish, isDue = false): Promise<boolean> {

@@ -2,6 +2,7 @@ import type { Scenario } from '../script.js'
 import { bridge } from './bridge.js'
 import { clone } from './clone.js'
 import { damagedJournal } from './damaged-journal.js'
+import { disposableServers } from './disposable-servers.js'
 import { flappingLink } from './flapping-link.js'
 import { frozenLeader } from './frozen-leader.js'
 import { fullKeeper } from './full-keeper.js'
@@ -53,6 +54,7 @@ export const SCENARIOS: readonly Scenario[] = [
   stalledGame,
   promptRestart,
   fullKeeper,
+  disposableServers,
   slowStore,
   silentStore,
   readOnlyStore,

@@ -36,7 +36,10 @@ export interface StartParams {
   readonly saves?: StorePlace
   /** See `Scenario`. */
   readonly callbackTimeoutMs?: number | undefined
+  readonly oldVaults?: number | undefined
   readonly isKeeper: boolean
+  /** Whether the server never votes. */
+  readonly isMember?: boolean
   readonly isClone?: boolean
   readonly ledger?: boolean
   readonly seed: number
@@ -85,6 +88,10 @@ export type Methods = {
   readonly retire: { params: string; result: boolean }
   readonly takeOver: { params: undefined; result: boolean }
   readonly stop: { params: undefined; result: unknown }
+  /** Leaves the mesh, and returns why that has failed, or null. */
+  readonly depart: { params: undefined; result: string | null }
+  /** Adds the routes to a new server. */
+  readonly routes: { params: StartParams['routes']; result: unknown }
   /** These five are the methods of `HostedPlayers`. */
   readonly logIn: { params: Character; result: string | null }
   readonly logOut: { params: string; result: unknown }

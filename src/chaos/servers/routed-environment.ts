@@ -4,13 +4,15 @@ export interface RoutedEnvironment extends Environment {
   /** Returns the port at which this process listens, or undefined before it does. */
   readonly port: () => number | undefined
   setClockOffset(offsetMs: number): void
+  addRoutes(routes: Readonly<Record<string, string>>): void
 }
 
 /** Wraps a real environment so that it dials through the proxies and its wall clock can be shifted. */
 export function routedEnvironment(
   real: Environment,
-  routes: Readonly<Record<string, string>>,
+  firstRoutes: Readonly<Record<string, string>>,
 ): RoutedEnvironment {
+  const routes = { ...firstRoutes }
   let listener: Listener | undefined
   let clockOffsetMs = 0
   return {
@@ -31,6 +33,7 @@ export function routedEnvironment(
     },
     clock: { ...real.clock, wallMs: () => real.clock.wallMs() + clockOffsetMs },
     port: () => (listener ? Number(new URL(listener.address).port) : undefined),
+    addRoutes: (added) => void Object.assign(routes, added),
     setClockOffset: (offsetMs) => {
       clockOffsetMs = offsetMs
     },

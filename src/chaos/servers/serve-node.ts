@@ -106,6 +106,8 @@ const handlers: Handlers<Omit<Methods, 'start'>> = {
   stop: async () => {
     await required().node.stop()
   },
+  depart: async () => (await required().node.stop({ depart: true })).notLeft ?? null,
+  routes: async (routes) => required().environment.addRoutes(routes),
   logIn: (character) => players().logIn(character),
   logOut: (login) => players().logOut(login),
   handAround: () => players().handAround(),
@@ -191,6 +193,7 @@ async function startNode(
       : { listen: { host: '127.0.0.1', port: 0 }, advertise, peers: Object.keys(routes), found }),
     ...(params.hasTiers && { tiersAbove: 2, raft: { maxVoters: 3 } }),
     ...(params.isKeeper && { keeper: true }),
+    ...(params.isMember && { role: 'member' }),
     ...(params.ledger && { ledger: {} }),
     ...(previous === '' && { protocolVersion: NODE_OPTIONS.protocolVersion.default - 1 }),
     environment,

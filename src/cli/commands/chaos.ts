@@ -12,6 +12,7 @@ interface RunCommandOptions extends CommonOptions {
   readonly servers: number
   readonly seconds: number
   readonly seed: number
+  readonly oldVaults?: number
   readonly out: string
   readonly backend?: string
   readonly saves?: 'postgres' | 'mariadb'
@@ -23,6 +24,8 @@ const MIN_SERVERS = 2
 const MAX_SERVERS = 15
 const MIN_SECONDS = 5
 const MAX_SECONDS = 24 * 60 * 60
+/** Each server's final read lists every vault, and the history has to stay readable as one string. */
+const MAX_OLD_VAULTS = 100_000
 const DEFAULT_OUT = 'chaos-runs'
 
 /** The option that the demo shares with chaos runs. */
@@ -51,6 +54,11 @@ function addRun(chaos: Command, context: CommandContext, setExitCode: (code: num
     .option('--all', 'every scenario that comes with the package')
     .option('--servers <n>', 'how many', wholeNumber(MIN_SERVERS, MAX_SERVERS), 5)
     .option('--seconds <n>', 'how long the clients work', wholeNumber(MIN_SECONDS, MAX_SECONDS), 60)
+    .option(
+      '--old-vaults <n>',
+      'full vaults at the beginning (default: as the scenario says)',
+      wholeNumber(0, MAX_OLD_VAULTS),
+    )
     .option('--seed <n>', 'seed for the workload and the faults', wholeNumber(0, 2 ** 31), 1)
     .option('--out <directory>', 'for histories and reports', DEFAULT_OUT)
     .addOption(

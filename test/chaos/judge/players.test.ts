@@ -3,9 +3,12 @@ import { type History, historyOf } from '../../../src/chaos/core/history/history
 import type { Gift, Inventory, Login, Move } from '../../../src/chaos/core/history/plays.js'
 import type { Fault, HistoryLine, Withdrawal } from '../../../src/chaos/core/history/records.js'
 import { withinRights } from '../../../src/chaos/core/judge/availability.js'
+import { convergence } from '../../../src/chaos/core/judge/convergence.js'
+import { events } from '../../../src/chaos/core/judge/events.js'
 import { judge } from '../../../src/chaos/core/judge/judge.js'
+import { locksOutlastDepartures } from '../../../src/chaos/core/judge/locks.js'
 import { playerFiguresOf } from '../../../src/chaos/core/player-figures.js'
-import { change, historyWith } from './small-history.js'
+import { ATTEMPT, change, historyWith } from './small-history.js'
 
 const GEM = 'game:gem'
 const COUNT = 'inventories, debts and storages add up'
@@ -185,6 +188,46 @@ t.test('items that a script has put away must come back', async (t) => {
   t.strictSame(take({ moved: 4 }), [VAULTS])
   t.strictSame(take({ moved: 0, outcome: 'failed' }), [VAULTS])
   t.strictSame(take({ moved: 0, isDue: false }), [], 'an ordinary take may be short')
+})
+
+t.test('a full vault may be slow to open, but must not be called empty', async (t) => {
+  const open = (toldEmpty: boolean) =>
+    judged({ lines: [move({ type: 'take', isFull: true, moved: 0, toldEmpty })] })[0]
+  t.strictSame(open(false), [])
+  t.strictSame(open(true), ['no full vault is called empty'])
+})
+
+t.test(
+  'after servers have left, each remaining one must get a lock, and only those need a final read',
+  async (t) => {
+    const lock = (server: string, start: number, outcome: 'ok' | 'failed') =>
+      ({ ...ATTEMPT, type: 'lock', lock: 'market', server, start, outcome }) as const
+    const withDeparted = (...lines: HistoryLine[]) => {
+      const history = historyWith([fault({}), ...lines], 0, 0)
+      return { ...history, run: { ...history.run, servers: ['s0', 's1', 's2'], departed: ['s0'] } }
+    }
+    const verdict = (...lines: HistoryLine[]) => locksOutlastDepartures(withDeparted(...lines)).verdict
+    const early = lock('s2', 100, 'ok')
+    t.equal(verdict(early), 'unknown')
+    t.equal(verdict(early, lock('s1', 9_500, 'ok'), lock('s2', 9_500, 'failed')), 'fail')
+    t.equal(verdict(lock('s2', 9_500, 'failed'), lock('s2', 9_600, 'ok')), 'pass')
+    const history = withDeparted()
+    t.equal(convergence(history).verdict, 'pass')
+    t.equal(convergence({ ...history, reads: history.reads.slice(1) }).verdict, 'fail')
+  },
+)
+
+t.test('a new server is owed the events of a departed one only if they were members together', async (t) => {
+  const verdict = (at: number) => {
+    const published = { ...ATTEMPT, type: 'publish', server: 's0' } as const
+    const history = historyWith(
+      [fault({ servers: ['s0'] }), published, { type: 'start', server: 's1', at }],
+      0,
+    )
+    return events({ ...history, run: { ...history.run, servers: ['s0', 's1'], departed: ['s0'] } }).verdict
+  }
+  t.equal(verdict(8_000), 'fail')
+  t.equal(verdict(9_500), 'pass')
 })
 
 t.test('a run in which no player has moved anything shows too little', async (t) => {

@@ -56,6 +56,12 @@ export interface Move extends Attempt {
   readonly shortfall?: string
   /** The script has put these items away, and expects all of them back now. */
   readonly isDue?: boolean
+  /** The storage has been full since before the first login. */
+  readonly isFull?: boolean
+  /** For such a storage, the server's standing when the player opened it. */
+  readonly standing?: string
+  /** Whether its page or the take called it empty, without saying that the server is loading. */
+  readonly toldEmpty?: boolean
 }
 
 /** Items go from hand to hand on one server. No storage is involved, so only the two saves record it. */
@@ -98,7 +104,7 @@ export interface PlayerFacts {
   readonly names: readonly string[]
   /** Where their saves are: `folder`, `postgres` or `mariadb`. */
   readonly saves: string
-  /** All items that have entered the game: the players' kits and the stock of the shop. */
+  /** All items that have entered the game: the players' kits, the stock of the shop and the old vaults. */
   readonly created: Items
   /** How long a silent server keeps a save. After that, the game has chosen to treat it as crashed. */
   readonly silentMs: number

@@ -207,6 +207,8 @@ export interface RunFacts {
   readonly title: string
   readonly seed: number
   readonly servers: readonly string[]
+  /** Those of the servers that have left the mesh during the run. Absent if none has. */
+  readonly departed?: readonly string[]
   readonly seconds: number
   /** The type of backend, or absent if the servers have links. */
   readonly backend?: string

@@ -29,7 +29,9 @@ export const convergence: Check = ({ run, reads, operations }) => {
   }
   if (run.converged === undefined && findings.length === 0 && reads.length > 0)
     findings.push({ text: 'the servers show the same, and their states have not become equal', lines: [] })
-  const missing = run.servers.filter((server) => !reads.some((read) => read.server === server))
+  const missing = run.servers.filter(
+    (server) => !run.departed?.includes(server) && !reads.some((read) => read.server === server),
+  )
   if (missing.length > 0) findings.push({ text: `no final read of ${missing.join(', ')}`, lines: [] })
   return failIfAny('all servers become equal', reads.length, findings)
 }

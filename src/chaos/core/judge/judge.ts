@@ -10,11 +10,11 @@ import { eventOrder } from './event-order.js'
 import { events } from './events.js'
 import { evidence } from './evidence.js'
 import { finalState } from './final-state.js'
-import { locks } from './locks.js'
+import { locks, locksOutlastDepartures } from './locks.js'
 import { moves } from './moves.js'
 import { playersItems } from './players/count.js'
 import { giftsAreKept } from './players/gifts.js'
-import { playersReturn, vaultsOpen } from './players/service.js'
+import { fullVaultsShow, playersReturn, vaultsOpen } from './players/service.js'
 import { checkpointsUndone, withdrawalsSettle } from './settlements.js'
 import { sharedState } from './shared-state.js'
 import { strongKeys } from './strong-keys.js'
@@ -35,6 +35,7 @@ const CHECKS: readonly Check[] = [
   giftsAreKept,
   playersReturn,
   vaultsOpen,
+  fullVaultsShow,
   backedWithdrawals,
   withdrawalsSettle,
   compensations,
@@ -42,6 +43,7 @@ const CHECKS: readonly Check[] = [
   moves,
   strongKeys,
   locks,
+  locksOutlastDepartures,
   sharedState,
   finalState,
   events,

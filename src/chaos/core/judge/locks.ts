@@ -39,3 +39,24 @@ function checkLock(uses: readonly Held[]): Finding[] {
   }
   return findings
 }
+
+/** Servers that have left do not cost the majority: after the last fault, each server that asks for locks gets one. */
+export const locksOutlastDepartures: Check = ({ faults, operations, run }) => {
+  const name = 'locks work after servers have left'
+  if (!run.departed) return failIfAny(name, 0, [])
+  const calmFrom = Math.max(...faults.map(({ end }) => end))
+  const asked = operations.filter(({ start, type }) => type === 'lock' && start > calmFrom)
+  if (asked.length === 0)
+    return {
+      name,
+      verdict: 'unknown',
+      checked: 0,
+      findings: [{ text: 'nobody asked for a lock after the last fault', lines: [] }],
+    }
+  const findings = run.servers.flatMap((server) => {
+    const own = asked.filter((each) => each.server === server)
+    if (own.length === 0 || own.some(({ outcome }) => outcome === 'ok')) return []
+    return [{ text: `${server} got no lock after the last fault: ${named(own)}`, lines: linesOf(own) }]
+  })
+  return failIfAny(name, asked.length, findings)
+}

@@ -44,3 +44,15 @@ export const vaultsOpen: Check = ({ plays }) => {
     short.length > 0 ? [{ text, lines: linesOf(short) }] : [],
   )
 }
+
+/** A server that lacks a vault's items may wait, or say that it is loading, but never that there are none. */
+export const fullVaultsShow: Check = ({ plays }) => {
+  const opened = plays.filter((play): play is Numbered<Move> => play.type === 'take' && play.isFull === true)
+  const wrong = opened.filter(({ toldEmpty }) => toldEmpty)
+  const text = `${wrong.length} of ${opened.length} full vaults were called empty, the first on a server that was ${wrong[0]?.standing}: ${named(wrong)}`
+  return failIfAny(
+    'no full vault is called empty',
+    opened.length,
+    wrong.length > 0 ? [{ text, lines: linesOf(wrong) }] : [],
+  )
+}

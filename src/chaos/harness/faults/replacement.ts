@@ -1,0 +1,30 @@
+import { ProcessFailure } from '../../../platform/forked-program.js'
+import type { Deed } from '../lasting-fault.js'
+import type { Stage } from '../stage.js'
+import { seen } from './words.js'
+
+/** A step of a rolling deployment. The new server takes players as soon as it is linked, which is sooner than it should. */
+export function replace(stage: Stage, name: string): Deed {
+  const old = stage.server(name)
+  const successor = stage.claimName()
+  const begin = async () => {
+    const startMs = stage.now()
+    const server = await stage.addSuccessor(old, successor)
+    await server.start()
+    await stage.until(
+      `a link of ${successor}`,
+      async () => (await server.call('state', undefined)).linked.length > 0,
+    )
+    await server.play()
+    await stage.players?.openOldVaults(server)
+    await server.call('ready', undefined)
+    const loadedMs = stage.now() - startMs
+    return async () => {
+      const notLeft = await old.depart()
+      if (notLeft !== null) throw new ProcessFailure(`${name} has not left: ${notLeft}`)
+      stage.noteDeparture(old)
+      return seen(loadedMs, `ms until ${successor} was ready`)
+    }
+  }
+  return { title: `${name} is replaced by ${successor}`, servers: [name], begin }
+}
