@@ -6,6 +6,7 @@ import { MAX_COORDINATE } from '../base/model/world-position.js'
 import { MAX_ITEM_PATTERNS, MAX_ITEM_PATTERNS_LENGTH } from '../consensus/registry/item-patterns.js'
 import { MAX_SCOPES_OF_OPERATION } from '../durable/checkpoints/scope.js'
 import { MAX_ACTOR_LENGTH } from '../durable/ledger/entry.js'
+import { MAX_CLIENT_NAME_LENGTH, MAX_INSTANCE_LENGTH } from '../durable/requests/request-part.js'
 
 /** The longest time for which a game may let an operation or a poll wait, in milliseconds. */
 export const MAX_GAME_WAIT_MS = 60_000
@@ -24,6 +25,19 @@ export const pageSize = v.exactOptional(integer(1, MAX_GAME_PAGE_SIZE), 100)
 export const base64 = v.pipe(v.string(), v.regex(BASE64, 'base64 expected'))
 const coordinate = integer(-MAX_COORDINATE, MAX_COORDINATE)
 export const position = v.strictObject({ x: coordinate, y: coordinate, z: coordinate })
+
+export const clientName = v.pipe(
+  v.string(),
+  v.maxLength(MAX_CLIENT_NAME_LENGTH),
+  v.regex(/^[A-Za-z0-9][A-Za-z0-9_.-]*$/, 'letters, digits and _ . - expected'),
+)
+
+export const instanceId = v.pipe(
+  v.string(),
+  v.maxLength(MAX_INSTANCE_LENGTH),
+  v.regex(/^[A-Za-z0-9_.-]+$/, 'letters, digits and _ . - expected'),
+  v.description('A random id that a client chooses anew each time it starts.'),
+)
 
 // The library checks the following fields, with better messages than a schema gives. The descriptions state its rules.
 const name = (bytes: number) =>

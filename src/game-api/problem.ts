@@ -75,3 +75,10 @@ export function statusOf({ code }: Problem): number {
   if (code === 'DEFECT') return 500
   return REFUSALS[code as keyof typeof REFUSALS] ?? 503
 }
+
+export function fencedInstance(client: string): Refusal {
+  return new Refusal(
+    'INSTANCE_FENCED',
+    `a newer instance of ${client} has connected to this node; stop this one, or give each its own name`,
+  )
+}

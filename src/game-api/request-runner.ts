@@ -10,33 +10,16 @@ import {
 import { contentHash } from '../base/util/content-hash.js'
 import { partitionOfWorld, SHARED_PARTITION } from '../durable/commit/partitions.js'
 import type { JournalledRequest } from '../durable/requests/journalled-request.js'
-import {
-  MAX_CLIENT_NAME_LENGTH,
-  MAX_INSTANCE_LENGTH,
-  MAX_REQUEST_OPERATIONS,
-} from '../durable/requests/request-part.js'
+import { MAX_REQUEST_OPERATIONS } from '../durable/requests/request-part.js'
 import type { Partition } from '../state/partition/partition.js'
-import { check, integer, level, timeoutMs } from './fields.js'
+import { check, clientName, instanceId, integer, level, timeoutMs } from './fields.js'
 import type { Operation, Services } from './operation.js'
 import { inSession } from './operations/saves.js'
 import { OPERATIONS } from './operations.js'
-import { problemOf, Refusal } from './problem.js'
+import { fencedInstance, problemOf, Refusal } from './problem.js'
 
 /** Once the answer to a request has this many characters, its remaining operations are refused. */
 export const MAX_ANSWER_LENGTH = 8 * 1024 * 1024
-
-export const clientName = v.pipe(
-  v.string(),
-  v.maxLength(MAX_CLIENT_NAME_LENGTH),
-  v.regex(/^[A-Za-z0-9][A-Za-z0-9_.-]*$/, 'letters, digits and _ . - expected'),
-)
-
-export const instanceId = v.pipe(
-  v.string(),
-  v.maxLength(MAX_INSTANCE_LENGTH),
-  v.regex(/^[A-Za-z0-9_.-]+$/, 'letters, digits and _ . - expected'),
-  v.description('A random id that a client chooses anew each time it starts.'),
-)
 
 export const requestSchema = v.strictObject({
   client: v.exactOptional(clientName),
@@ -103,11 +86,7 @@ export class RequestRunner {
     return this.inTurn(client, () => {
       const { requests } = this.services.core.durableState
       const { digest, instance: holder = instance, sequence: last = 0 } = requests.last(client) ?? {}
-      if (instance !== undefined && instance !== holder)
-        throw new Refusal(
-          'INSTANCE_FENCED',
-          `a newer instance of ${client} has connected to this node; stop this one, or give each its own name`,
-        )
+      if (instance !== undefined && instance !== holder) throw fencedInstance(client)
       const id = { client, sequence, digest: contentHash(body), instance: holder }
       const next = `the next request of ${client} is number ${last + 1}`
       if (sequence > last + 1)

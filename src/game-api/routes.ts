@@ -2,10 +2,18 @@ import * as v from 'valibot'
 import { VERSION } from '../version.js'
 import type { EventFeed } from './event-feed.js'
 import { describeEvent, eventOutput, type FeedEvent } from './event-json.js'
-import { check, integer, MAX_GAME_PAGE_SIZE, MAX_GAME_WAIT_MS, text } from './fields.js'
+import {
+  check,
+  clientName,
+  instanceId,
+  integer,
+  MAX_GAME_PAGE_SIZE,
+  MAX_GAME_WAIT_MS,
+  text,
+} from './fields.js'
 import { type Exchange, parseJson } from './http-server.js'
 import type { Services } from './operation.js'
-import { clientName, instanceId, type RequestRunner } from './request-runner.js'
+import type { RequestRunner } from './request-runner.js'
 
 /** How often a stream without events renews its cursor. */
 const HEARTBEAT_MS = 15_000

@@ -22,6 +22,9 @@ export const shortfallOutput = described(
     reason: described(v.string(), 'Either storage-lacks or rights-unreachable.'),
     message: v.string(),
     locked: v.optional(lockedOutput),
+    loading: v.optional(
+      described(v.literal(true), 'The node is still loading, and may have the items later.'),
+    ),
   }),
   'Why fewer items were taken than the amount.',
 )
@@ -35,9 +38,10 @@ export function writeLocked({ amount, holders, message }: LockedItems): v.InferO
 }
 
 export function writeShortfall({
+  loading,
   locked,
   message,
   reason,
 }: Shortfall): v.InferOutput<typeof shortfallOutput> {
-  return { reason, message, locked: locked && writeLocked(locked) }
+  return { reason, message, locked: locked && writeLocked(locked), loading }
 }

@@ -388,6 +388,16 @@ t.test('a claim, a session, a trade and a level', async (t) => {
     [{}, { position: position + 1 }, {}],
   )
   t.strictSame(await run({ op: 'saves.replicate', session }), [{}])
+  const holder = { client: 'plugin', instance: 'first' }
+  t.strictSame(
+    await run(
+      { op: 'saves.recall', session, holder, revision: '1', waitedMs: 10_000, takeOverAfterMs: 1 },
+      { op: 'saves.attend', holder },
+      { op: 'saves.outlived', session, surplus: [{ item: 'coal', amount: 2 }] },
+      { op: 'standing' },
+    ),
+    [{ claimInMs: 0 }, { recalled: [session] }, {}, { standing: 'ready' }],
+  )
   const open = { op: 'saves.open', scope: { player: 'bob' }, claimed: true }
   const [earlier, later] = await run(open, open)
   const reconcile = (mark: string) => ({ op: 'saves.reconcile', session: later.mark, mark })

@@ -388,3 +388,79 @@ for (const [style, options, isAtHome] of [
     await mesh.pass(1_000)
     await t.resolves(next.insert(await next.logIn(saved), 1))
   })
+
+const claimed = { claimed: true, takeOverAfterMs: 500, refuseOutdated: true }
+const holder = { client: 'plugin', instance: 'first' }
+
+/** A game at a has the save open, and logins at b recall it. */
+async function heldSave(mesh: TestMesh) {
+  const servers = await twoServers(mesh)
+  const { mark } = await servers.atA.logIn(claimed)
+  const limits = { takeOverAfterMs: 2_000, takeOverSilentAfterMs: 60_000 }
+  const recall = async (more: object = {}) => {
+    const login = { session: mark, holder, revision: 'r1', waitedMs: 0, ...limits, ...more }
+    const result = await servers.atB.call({ op: 'saves.recall', ...login })
+    return result.error?.code ?? Math.round(result.claimInMs / 1_000)
+  }
+  const attend = (more: object = {}) => servers.atA.call({ op: 'saves.attend', holder, ...more })
+  return { ...servers, mark, recall, attend }
+}
+
+t.test('a login on another server recalls a session from its own game only', async (t) => {
+  await using mesh = new TestMesh()
+  const { attend, mark, recall } = await heldSave(mesh)
+  t.strictSame(await attend(), { recalled: [] })
+  t.equal(await recall(), 60)
+  await mesh.pass(3_000)
+  t.strictSame(await attend(), { recalled: [mark] })
+  t.strictSame(await attend({ holder: { client: 'other', instance: 'other' } }), { recalled: [] })
+  t.equal(await recall({ waitedMs: 3_000 }), 57, 'a node that answers is no evidence')
+  t.strictSame(await attend({ ended: [mark] }), { recalled: [] })
+  await recall({ waitedMs: 3_000 })
+  await mesh.pass(500)
+  t.same([await recall(), await recall({ waitedMs: 3_000 })], [2, 0], 'but the word of its game is')
+})
+
+t.test('a game is silent while its save is unchanged, whatever became of its node', async (t) => {
+  await using mesh = new TestMesh()
+  const { recall } = await heldSave(mesh)
+  mesh.crash('a')
+  await mesh.pass(90_000)
+  t.equal(await recall(), 60)
+  await mesh.pass(40_000)
+  t.equal(await recall({ waitedMs: 10_000 }), 'SAVE_OWNER_UNAVAILABLE')
+  t.equal(await recall({ revision: 'r2' }), 60, 'another save begins the wait anew')
+  await mesh.pass(61_000)
+  t.equal(await recall({ revision: 'r2' }), 2, 'the silence counts across logins')
+  t.equal(await recall({ revision: 'r2', waitedMs: 2_000 }), 0)
+  t.equal(await recall({ takeOverAfterMs: 70_000 }), 'INVALID_ARGUMENT')
+})
+
+t.test('a restart of the game is evidence, and fences its reports', async (t) => {
+  await using mesh = new TestMesh()
+  const { a, attend, recall } = await heldSave(mesh)
+  await mesh.passUntil(gameOf(mesh, a).runner.claim(holder.client, 'second'))
+  await recall()
+  await mesh.pass(2_000)
+  t.equal(await recall({ waitedMs: 2_000 }), 0)
+  t.equal((await attend()).error.code, 'INSTANCE_FENCED')
+})
+
+t.test('the failing saves of a game count until it stops reporting them', async (t) => {
+  await using mesh = new TestMesh()
+  const { a, attend, mark } = await heldSave(mesh)
+  await attend({ failing: [{ session: mark, unsavedMs: 5, problem: 'the disk is full' }] })
+  t.strictSame(a.saves.activity(), { players: 1, failing: 1, failingScopes: ['player:ann'] })
+  t.strictSame(a.saves.backlog().worst, { scope: 'player:ann', unsavedMs: 5, problem: 'the disk is full' })
+  await mesh.pass(31_000)
+  t.equal(a.saves.backlog().failing, 0)
+})
+
+t.test('an open copy of a session that was closed later is outdated', async (t) => {
+  await using mesh = new TestMesh()
+  const { atA, atB } = await twoServers(mesh)
+  const copy = await atA.logIn(claimed)
+  await atA.confirm(await atA.insert(copy, 64), { closed: true })
+  for (const player of [atA, atB])
+    t.equal((await player.load({ ...copy, ...claimed })).error?.code, 'SAVE_UNVERIFIABLE')
+})

@@ -2,6 +2,7 @@ import t from 'tap'
 import { type MeshNode, memorySaves } from '../../src/index.js'
 import { ADMISSION_PATIENCE_MS } from '../../src/mesh/membership/joining.js'
 import { TestMesh } from '../../src/testing.js'
+import { gameOf, move } from '../game-api/virtual-game.js'
 import { until } from '../until.js'
 
 const LAST = 'item_9'
@@ -63,6 +64,20 @@ t.test('the calls of a loading server wait for what they lack', async (t) => {
   )
   t.strictSame([taken.amount, backed.amount, optimistic.amount, vault(4).quantity(LAST)], [64n, 64n, 64n, 4n])
   t.strictSame([drained.removed.length, drained.interruptedBy], [10, undefined])
+})
+
+t.test('the game API says that its node is loading', async (t) => {
+  await using world = await stocked()
+  const { begin } = gameOf(world.mesh, await loading(world.mesh))
+  const take = move('take', 'absent', 1, { timeoutMs: 0 })
+  const operations = [{ op: 'standing' }, { op: 'list', storage: 'vault' }, take]
+  const [{ standing }, { incomplete }, { shortfall }] = await world.mesh.passUntil(
+    begin({ client: 'game', sequence: 1, operations }),
+  )
+  t.strictSame(
+    [standing, incomplete, shortfall.reason, shortfall.loading],
+    ['loading', true, 'rights-unreachable', true],
+  )
 })
 
 t.test('when their time is up they say that the server is loading', async (t) => {

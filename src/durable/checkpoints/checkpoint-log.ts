@@ -291,12 +291,17 @@ export class CheckpointLog {
     return marks?.length === 1 && marks[0]!.text === text && marks[0]!.isKept && operations?.size === 0
   }
 
-  /** Whether a game in another process closed its session at this position, and has confirmed no later one here. */
-  isClosedAt({ scope, text }: MarkFacts, position: number): boolean {
-    const [first, ...later] = this.scopes.get(scope)?.marks ?? []
+  /** Whether a game in another process has closed the session of this mark. */
+  isClosed({ scope, text }: MarkFacts): boolean {
+    const first = this.scopes.get(scope)?.marks[0]
     // A mark that was given up for lack of room still has the stage of its session.
-    const isClosed = first?.text === text && first.kind === 'managed' && !first.isKept && !first.stage
-    return isClosed && first.at === position && later.every(({ stage }) => stage === 'opening')
+    return first?.text === text && first.kind === 'managed' && !first.isKept && !first.stage
+  }
+
+  /** Whether it closed that session at this position, and has confirmed no later one here. */
+  isClosedAt(facts: MarkFacts, position: number): boolean {
+    const [first, ...later] = this.scopes.get(facts.scope)?.marks ?? []
+    return this.isClosed(facts) && first!.at === position && later.every(({ stage }) => stage === 'opening')
   }
 
   /** Whether this is the scope's oldest mark, and all operations from exactly this position on are retained. */

@@ -2,6 +2,7 @@ import * as v from 'valibot'
 import { checkKey, MAX_KEY_UNITS } from '../../base/model/checks.js'
 import { MAX_EVENT_TYPE_LENGTH, type SyncEventType } from '../../base/model/event.js'
 import { checkWorldId } from '../../base/model/names.js'
+import { STANDINGS } from '../../base/model/standing.js'
 import { SharedCounters } from '../../items/counters/shared-counters.js'
 import { DEFAULT_BATCH_SIZE } from '../../node/provider/mesh-sync-provider.js'
 import { MAX_KEY_LENGTH, MAX_OBJECT_BYTES } from '../../state/model/limits.js'
@@ -48,6 +49,14 @@ const shared = () => undefined
 
 /** The operations of the `SyncProvider` contract. */
 export const providerOperations = {
+  standing: repeatable({
+    summary:
+      'Says how far the node takes part in its mesh. A loading one may lack items, and a refused one takes no players.',
+    input: {},
+    output: { standing: v.picklist(STANDINGS) },
+    run: (_input, { core }) => ({ standing: core.readiness.standing }),
+  }),
+
   'events.publish': write({
     summary:
       'Publishes events in order, to all servers or to the hosts of a world. If one is refused, none is.',

@@ -1,15 +1,35 @@
 import * as v from 'valibot'
 import { InvalidArgumentError } from '../../base/model/errors.js'
-import { correctionsOf, type FinishedHandover } from '../../items/saves/core/handover.js'
+import { correctionsOf, type FinishedHandover, isOfOutdatedSave } from '../../items/saves/core/handover.js'
 import type { SaveCorrection } from '../../items/saves/core/save-correction.js'
 import { MAX_CARRIED_MARKS } from '../../items/saves/core/save-envelope.js'
 import type { MeshNode } from '../../node/mesh-node.js'
-import { described, flag, integer, MAX_GAME_WAIT_MS, quantity, scope } from '../fields.js'
+import {
+  clientName,
+  described,
+  flag,
+  instanceId,
+  integer,
+  MAX_GAME_WAIT_MS,
+  quantity,
+  scope,
+  whole,
+  wholeOf,
+} from '../fields.js'
 import { itemOutput, writeItem } from '../item-json.js'
 import { marking, type Operation, repeatable, type Services } from '../operation.js'
+import { fencedInstance } from '../problem.js'
 
 /** A mark has twelve hexadecimal digits for a position. */
 const position = integer(0, 2 ** 48 - 1)
+
+const duration = integer(0, Number.MAX_SAFE_INTEGER)
+const holder = v.strictObject({ client: clientName, instance: instanceId })
+/** The most entries of a list in a game's report. */
+const MAX_REPORTED = 4_096
+const MAX_PROBLEM_LENGTH = 512
+const reported = <Entry extends v.GenericSchema>(entry: Entry, description: string) =>
+  v.exactOptional(described(v.pipe(v.array(entry), v.maxLength(MAX_REPORTED)), description))
 
 export const correctionOutput = v.object({
   by: v.optional(v.string()),
@@ -31,6 +51,9 @@ const reconciliationOutput = v.object({
     'What was undone in the storages, only for telling the player.',
   ),
   corrections: v.array(correctionOutput),
+  outdated: v.optional(
+    described(v.literal(true), 'Its server has stored a later save than that of the mark.'),
+  ),
 })
 
 /** The operations of save sessions, which follow a player or a world from server to server. */
@@ -65,7 +88,7 @@ export const saveOperations = {
         ),
       ),
       refuseOutdated: v.exactOptional(
-        described(v.boolean(), 'Refuses a closed save that the node knows to be an older copy.'),
+        described(v.boolean(), 'Refuses a save that the node knows to be an older copy.'),
       ),
       accept: v.exactOptional(
         described(
@@ -114,11 +137,89 @@ export const saveOperations = {
   'saves.reconcile': repeatable({
     summary:
       'Asks for the outcome of a carried mark. Apply its corrections and drop the mark in one step, and then save.',
-    input: { session: v.string(), mark: v.string() },
+    input: {
+      session: v.string(),
+      mark: v.string(),
+      refuseOutdated: v.exactOptional(
+        described(v.boolean(), 'Fails for an outdated mark, unless an operator has accepted the save.'),
+      ),
+    },
     output: { pending, reconciliation: v.optional(reconciliationOutput) },
-    run({ mark, session }, { node }) {
-      const found = node.saves.remote.reconcile(session, mark)
+    run({ mark, refuseOutdated, session }, { node }) {
+      const found = node.saves.remote.reconcile(session, mark, refuseOutdated)
       return found ? { reconciliation: writeReconciliation(found, node) } : { pending: true as const }
+    },
+  }),
+
+  'saves.recall': repeatable({
+    summary:
+      'Asks the game that has a save open to close it, and says when a login may claim the save instead. ' +
+      'Read the save and repeat this until it is closed or may be claimed.',
+    input: {
+      session: described(v.string(), 'The mark in the stored save.'),
+      holder: described(holder, 'The game that the stored save names.'),
+      revision: described(v.pipe(v.string(), v.maxLength(256)), 'The revision of the stored save.'),
+      waitedMs: described(duration, 'How long this login has waited for that session.'),
+      takeOverAfterMs: described(duration, 'The wait for a session that is known to be over.'),
+      takeOverSilentAfterMs: v.exactOptional(
+        described(
+          duration,
+          'The wait for any other. Without it, a login may claim the save after timeoutMs.',
+        ),
+      ),
+      timeoutMs: v.exactOptional(duration, 10_000),
+    },
+    output: { claimInMs: described(v.number(), 'At 0, the login may claim that revision.') },
+    run({ session, ...login }, { node }) {
+      if (login.takeOverAfterMs > Math.min(login.timeoutMs, login.takeOverSilentAfterMs ?? login.timeoutMs))
+        throw new InvalidArgumentError(
+          'takeOverAfterMs: at most timeoutMs and takeOverSilentAfterMs expected',
+        )
+      return { claimInMs: node.saves.remote.recall(session, login) }
+    },
+  }),
+
+  'saves.attend': repeatable({
+    summary:
+      'Reports on the sessions of a game, and returns those that it has to close. Send it several times a second.',
+    input: {
+      holder,
+      ended: reported(
+        v.string(),
+        'The sessions that have ended without a last save, and will write nothing more.',
+      ),
+      failing: reported(
+        v.strictObject({
+          session: v.string(),
+          unsavedMs: duration,
+          problem: v.pipe(v.string(), v.maxLength(MAX_PROBLEM_LENGTH)),
+        }),
+        'All sessions whose saves fail, with the age of the oldest unsaved move and a clause that gives the cause.',
+      ),
+    },
+    output: { recalled: described(v.array(v.string()), 'Close these sessions, or list them as ended.') },
+    run({ ended = [], failing = [], holder }, { node }) {
+      const recalled = node.saves.remote.attend(holder, ended, failing)
+      if (!recalled) throw fencedInstance(holder.client)
+      return { recalled }
+    },
+  }),
+
+  'saves.outlived': repeatable({
+    summary:
+      'Tells the operator that a session was taken over with changes that are neither in its stored save nor in a storage.',
+    input: {
+      session: v.string(),
+      surplus: reported(
+        v.strictObject({ item: v.string(), amount: whole }),
+        'By the name of an item, how many more the stored save has than it should, or fewer if negative.',
+      ),
+    },
+    output: {},
+    run({ session, surplus = [] }, { node }) {
+      const amounts = surplus.map(({ amount, item }) => [item, BigInt(wholeOf(amount, 'amount'))] as const)
+      node.saves.remote.outlived(session, new Map(amounts))
+      return {}
     },
   }),
 
@@ -178,6 +279,7 @@ function writeReconciliation(
     outcome: handover.state,
     undone: writeCorrections(handover.state === 'reconciled' ? handover.undone : [], node),
     corrections: writeCorrections(correctionsOf(handover), node),
+    outdated: isOfOutdatedSave(handover) || undefined,
   }
 }
 

@@ -278,6 +278,9 @@ export const storageOperations = {
       offset: v.number(),
       next: v.optional(v.string()),
       previous: v.optional(v.string()),
+      incomplete: v.optional(
+        described(v.literal(true), 'The node is still loading, so the page may be wrong.'),
+      ),
     },
     async run(input, { node, storage }) {
       const { storage: _storage, world: _world, ...query } = input

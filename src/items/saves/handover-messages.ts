@@ -15,6 +15,7 @@ import { MAX_ITEM_TEXT_LENGTH } from '../../base/model/items/item-printer.js'
 import { jsonSafe } from '../../base/util/json-safe.js'
 import type { WritePosition } from '../../durable/commit/write-group.js'
 import { MAX_ACTOR_LENGTH } from '../../durable/ledger/entry.js'
+import { MAX_CLIENT_NAME_LENGTH, MAX_INSTANCE_LENGTH } from '../../durable/requests/request-part.js'
 import { expectReplica } from '../../mesh/gossip/core/messages.js'
 import { MAX_KEY_LENGTH, MAX_NAMESPACE_LENGTH, MAX_PARTITION_LENGTH } from '../../state/model/limits.js'
 import type { Done, HandoverRequest, NotDone } from './core/handover.js'
@@ -35,8 +36,10 @@ const UNFENCED_DETAIL = 'the save has been opened there since this login began'
 /** `awaited` are the writes that the asker must hold before the player acts; see `FreedIds`. */
 export type HandoverAnswer = (Done & { readonly awaited: readonly WritePosition[] }) | NotDone
 
-export function encodeRequest({ mark, offset, step }: HandoverRequest): Uint8Array {
-  return encodeMessage([MessageType.saveRequest, STEPS.indexOf(step), mark.text, offset])
+export function encodeRequest({ holder, mark, offset, step }: HandoverRequest): Uint8Array {
+  // Earlier versions skip the holder, and answer as to any fence.
+  const recall = holder ? [holder.client, holder.instance] : []
+  return encodeMessage([MessageType.saveRequest, STEPS.indexOf(step), mark.text, offset, ...recall])
 }
 
 /** An answer repeats its request in place of an id, since an answer to an earlier copy of the request is just as good. */
@@ -54,6 +57,7 @@ function answerToWire(answer: HandoverAnswer): WireValue[] {
   }
   const { awaited, corrections, hasMore, undone } = answer
   const fields = [status, corrections.map(correctionToWire), hasMore, awaited.map(positionToWire)]
+  if (answer.hasEnded) return [...fields, [], true]
   return undone.length > 0 ? [...fields, undone.map(correctionToWire)] : fields
 }
 
@@ -63,7 +67,11 @@ export function requestFromTuple(tuple: WireTuple): HandoverRequest {
   const mark = parseSaveMark(expectString(fields[2], MAX_SAVE_MARK_LENGTH, 'save.mark'))
   if (!mark) throw new FrameError('save.mark: not the mark of a save')
   const step = STEPS[expectUint(fields[1], 'save.step', STEPS.length - 1)]!
-  return { step, mark, offset: expectUint(fields[3], 'save.offset') }
+  const request = { step, mark, offset: expectUint(fields[3], 'save.offset') }
+  if (fields[0] !== MessageType.saveRequest || fields[4] === undefined) return request
+  const client = expectString(fields[4], MAX_CLIENT_NAME_LENGTH, 'save.client')
+  const instance = expectString(fields[5], MAX_INSTANCE_LENGTH, 'save.instance')
+  return { ...request, holder: { client, instance } }
 }
 
 /** @throws FrameError */
@@ -88,7 +96,7 @@ export function answerFromTuple(tuple: WireTuple): HandoverAnswer {
   const undone = expectArray(fields[8] ?? [], MAX_PAGE_CORRECTIONS, 'save_answer.undone').map(
     correctionFromWire,
   )
-  return { status, corrections, hasMore, awaited, undone }
+  return { status, corrections, hasMore, awaited, undone, ...(fields[9] === true && { hasEnded: true }) }
 }
 
 function positionToWire({ number, partition, replica }: WritePosition): WireValue {

@@ -35,9 +35,17 @@ export function reportOutflow(
   now: Holdings,
   why: string,
 ): void {
-  const changes = outflowSince(parts, mark, saved, now)
+  reportSurplus(parts, mark.checkpoint.scope, outflowSince(parts, mark, saved, now), why)
+}
+
+/** `changes` has, by item, how many more the stored save has than it should. */
+export function reportSurplus(
+  parts: SaveParts,
+  scope: string,
+  changes: ReadonlyMap<string, bigint>,
+  why: string,
+): void {
   const [left, arrived] = [withSign(changes, 1n), withSign(changes, -1n)]
-  const { scope } = mark.checkpoint
   const findings = [
     arrived.length > 0 &&
       `lacks items that had arrived here outside storages, so they may be lost: ${describe(arrived)}`,

@@ -1,4 +1,5 @@
 import type { Clock } from '../../base/ports/environment.js'
+import { remember } from '../../base/util/remember.js'
 import type { Obstacle } from './core/handover.js'
 import { isFenced, processTagOf, type SaveMark } from './core/save-mark.js'
 
@@ -77,10 +78,4 @@ export class OwnerWatch {
     const silentSinceMs = Math.max(heardMs, this.savedMs.get(mark.owner) ?? heardMs)
     return nowMs - Math.min(sinceMs, silentSinceMs)
   }
-}
-
-function remember<Value>(latest: Map<string, Value>, key: string, value: Value, most: number): void {
-  latest.delete(key)
-  latest.set(key, value)
-  if (latest.size > most) latest.delete(latest.keys().next().value!)
 }

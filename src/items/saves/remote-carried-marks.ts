@@ -2,7 +2,7 @@ import { OverloadedError } from '../../base/model/errors.js'
 import { eitherSignal } from '../../base/util/abort.js'
 import { pause } from '../../base/util/deadline.js'
 import { alertOfDropped, handOverCarried } from './carried-handover.js'
-import type { FinishedHandover } from './core/handover.js'
+import { type FinishedHandover, isOfOutdatedSave } from './core/handover.js'
 import type { SaveMark } from './core/save-mark.js'
 import type { HandoverChannel } from './handover-channel.js'
 import type { SaveParts } from './save-parts.js'
@@ -42,7 +42,9 @@ export class RemoteCarriedMarks {
   /** A save that has the outcome in place of the mark is stored. */
   stored(mark: SaveMark, outcome: FinishedHandover['state']): void {
     void this.channel.ask({ step: 'release', mark, offset: 0 })
-    if (outcome !== 'reconciled')
+    const known = this.handovers.get(mark.text)?.outcome
+    if (known && isOfOutdatedSave(known)) this.parts.outdated.loaded(mark)
+    else if (outcome !== 'reconciled')
       alertOfDropped(
         this.parts,
         mark,

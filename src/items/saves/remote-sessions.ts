@@ -17,14 +17,16 @@ import type { Mark, RemoteStage } from '../../durable/checkpoints/scope-marks.js
 import { beginMark } from '../checkpoints/marking.js'
 import { awaitStartupCheck } from '../checkpoints/startup-wait.js'
 import type { Storage } from '../storage/storage.js'
-import { correctionsOf, type FinishedHandover } from './core/handover.js'
+import { correctionsOf, type FinishedHandover, type Holder, isOfOutdatedSave } from './core/handover.js'
 import { type RemoteSave, readCarried, readSave } from './core/remote-save.js'
 import type { SaveCorrection } from './core/save-correction.js'
 import { wrapState } from './core/save-envelope.js'
 import { isClaimable, makeSaveMark, parseSaveMark, type SaveMark } from './core/save-mark.js'
 import { nextState, type SessionEvent, type SessionState } from './core/session-machine.js'
 import type { HandoverChannel } from './handover-channel.js'
+import { reportSurplus } from './outflow.js'
 import { RemoteCarriedMarks } from './remote-carried-marks.js'
+import { RemoteRecalls, type WaitingLogin } from './remote-recalls.js'
 import { SaveLoader } from './save-loader.js'
 import type { SaveOwner } from './save-owner.js'
 import { movesReplicated, type SaveParts } from './save-parts.js'
@@ -65,6 +67,12 @@ export interface RemoteSession {
   readonly carried?: readonly string[]
   readonly isTakeOver?: boolean
   readonly isOutdated?: boolean
+}
+
+interface FailingSession {
+  readonly session: string
+  readonly unsavedMs: number
+  readonly problem: string
 }
 
 /** A mark that a stored save no longer carries. */
@@ -115,6 +123,7 @@ export class RemoteSessions {
    */
   private readonly replaced = new WeakMap<Mark, { readonly save: SaveMark; readonly isUnchanged: boolean }>()
   private readonly carried: RemoteCarriedMarks
+  private readonly recalls: RemoteRecalls
   /** Most operations name the same session as the one before. */
   private lastParsed: SaveMark | undefined
 
@@ -125,6 +134,37 @@ export class RemoteSessions {
     private readonly neighbours: Neighbours,
   ) {
     this.carried = new RemoteCarriedMarks(parts, channel, neighbours.stopped)
+    this.recalls = new RemoteRecalls(parts, channel)
+  }
+
+  /** See `RemoteRecalls.recall`. @throws InvalidArgumentError too */
+  recall(session: string, login: WaitingLogin): number {
+    return this.recalls.recall(this.parse(session), login)
+  }
+
+  /**
+   * Takes a game's report, and returns the sessions that it has to close, or undefined if a later instance has replaced it.
+   * @throws InvalidArgumentError
+   */
+  attend(holder: Holder, ended: readonly string[], failing: readonly FailingSession[]): string[] | undefined {
+    const { games } = this.parts
+    if (games.isReplaced(holder)) return undefined
+    return games.attend(holder, {
+      ended: ended.map((session) => this.parse(session)),
+      failing: failing.map(({ session, ...lag }) => ({
+        ...lag,
+        scope: this.parse(session).checkpoint.scope,
+      })),
+    })
+  }
+
+  /** Reports what the stored save of a session that was taken over has or lacks. @throws InvalidArgumentError */
+  outlived(session: string, surplus: ReadonlyMap<string, bigint>): void {
+    const { scope } = this.parse(session).checkpoint
+    const why = 'another session has taken a save over while its game was still running here'
+    const ofUnknownItems = `${why}, so what has left the inventory of ${scope} outside storages since its last save may exist twice`
+    if (surplus.size > 0) reportSurplus(this.parts, scope, surplus, why)
+    else this.parts.outdated.report('doubled', { scope }, ofUnknownItems)
   }
 
   /**
@@ -189,12 +229,14 @@ export class RemoteSessions {
 
   /**
    * Returns the outcome for a mark that the session's save carries, or undefined while its owner has not answered.
-   * @throws InvalidArgumentError, SaveDamagedError, ScopeClosedError, OverloadedError
+   * @throws InvalidArgumentError, SaveDamagedError, ScopeClosedError, OverloadedError, SaveUnverifiableError
    */
-  reconcile(session: string, mark: string): FinishedHandover | undefined {
+  reconcile(session: string, mark: string, refuseOutdated = false): FinishedHandover | undefined {
     const { checkpoint } = this.parse(session)
     this.requireLive(checkpoint)
-    return this.carried.poll(readCarried(checkpoint.scope, mark))
+    const outcome = this.carried.poll(readCarried(checkpoint.scope, mark))
+    if (refuseOutdated && outcome && isOfOutdatedSave(outcome)) this.parts.outdated.refuse(outcome.mark)
+    return outcome
   }
 
   /** See `movesReplicated`. @throws InvalidArgumentError */

@@ -25,7 +25,7 @@ export const BORROW_TIMEOUT_MS = 3_000
 const POLL_MS = 10
 /** A page of corrections ends once its item texts have this many characters. */
 const PAGE_CHARACTERS = 32_768
-const DONE: HandoverAnswer = { status: 'done', corrections: [], hasMore: false, awaited: [], undone: [] }
+const DONE = { status: 'done', corrections: [], hasMore: false, awaited: [], undone: [] } as const
 
 /** A session as the owner's side of a handover sees it. It counts from the start of `open` until its last write ends. */
 export interface HeldScope {
@@ -95,6 +95,7 @@ export class SaveOwner {
   /** Handles a request of `asker`, which is this server itself when a save returns to it. */
   answer(request: HandoverRequest, asker: string): HandoverAnswer {
     try {
+      if (request.holder) return { ...DONE, hasEnded: this.parts.games.recall(request.mark, request.holder) }
       if (request.step === 'probe' && this.isInUse(request.mark.checkpoint.scope, asker))
         return { status: 'in-use', detail: 'it has a session of the save' }
       if (request.step === 'fence' || request.step === 'probe') return this.fence(request.mark, asker)
@@ -103,7 +104,7 @@ export class SaveOwner {
       return this.reconcile(request, asker)
     } catch (error) {
       if (!(error instanceof SiloMeshError)) throw error
-      if (error instanceof CheckpointTooOldError && !this.parts.log.isGivenUp(request.mark.checkpoint))
+      if (error instanceof CheckpointTooOldError && this.isReplaced(request.mark))
         return { status: 'unverifiable', detail: error.message, isOutdated: true }
       const isFinal = error instanceof CheckpointUnknownError || error instanceof CheckpointTooOldError
       return { status: isFinal ? 'unverifiable' : 'busy', detail: error.message }
@@ -128,6 +129,13 @@ export class SaveOwner {
     } finally {
       this.running.delete(scope)
     }
+  }
+
+  /** Whether a later save, and not a lack of room, has freed the operations after this one. */
+  private isReplaced({ checkpoint, kind }: SaveMark): boolean {
+    const { log } = this.parts
+    // All saves of a session in another process share one mark, which its close frees.
+    return !log.isGivenUp(checkpoint) || (kind === 'remote' && log.isClosed(checkpoint))
   }
 
   /** When this server asks itself, the embedded session of the scope is the one that asks. */

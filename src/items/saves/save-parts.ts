@@ -11,6 +11,7 @@ import type { FreedIds } from './freed-ids.js'
 import type { HeldLogouts } from './last-save.js'
 import type { OutdatedSaves } from './outdated-saves.js'
 import type { OwnerWatch } from './owner-watch.js'
+import type { RemoteGames } from './remote-games.js'
 import type { StoreTurns } from './store-turns.js'
 
 /** The parts of a node that save sessions depend on. */
@@ -36,6 +37,7 @@ export interface SaveParts extends CheckpointParts {
   readonly acceptances: Acceptances
   readonly outdated: OutdatedSaves
   readonly owners: OwnerWatch
+  readonly games: RemoteGames
   readonly heldLogouts: HeldLogouts
   /** The random id by which peers know this process. */
   readonly instanceId: string

@@ -35,7 +35,7 @@ export interface UnreconciledSave {
 export interface SaveActivity {
   /** The players with an open session, including those of games in other processes. */
   readonly players: number
-  /** The number of sessions in this process whose saves fail. */
+  /** The number of sessions whose saves fail. */
   readonly failing: number
   /** The first few of their scopes. */
   readonly failingScopes: readonly string[]
@@ -131,16 +131,14 @@ export class Saves {
       .map((key) => ({ scope: scopeOfKey(key), isOpen: this.#sessions.get(key)?.isOpen === true }))
   }
 
-  /** @internal How far the stored saves lag behind the sessions of this process. */
+  /** @internal How far the stored saves lag behind the sessions of this server. */
   backlog(): SaveBacklog {
-    const lags = [...this.#sessions.values()]
-      .filter((session) => !session.isOpening)
-      .map((session) => session.lag)
+    const lags = this.#lags()
     const failing = lags.filter(({ problem }) => problem !== undefined)
     const oldestOf = (some: readonly SaveLag[]) =>
       some.reduce((oldest, lag) => (lag.unsavedMs > oldest!.unsavedMs ? lag : oldest), some[0])
     return {
-      sessions: lags.length,
+      sessions: new Set([...lags.map(({ scope }) => scope), ...this.#openRemotely()]).size,
       failing: failing.length,
       oldestUnsavedMs: oldestOf(lags)?.unsavedMs ?? 0,
       worst: oldestOf(failing) ?? oldestOf(lags),
@@ -151,15 +149,12 @@ export class Saves {
 
   /** @internal */
   activity(): SaveActivity {
-    const { log } = this.#parts
-    const sessions = [...this.#sessions.values()]
-    const embedded = sessions.flatMap(({ isOpen, key }) => (isOpen ? [key] : []))
-    const remote = log.unreconciled().filter((key) => log.remoteMark(key)?.stage === 'open')
-    const failing = sessions.filter(({ isOpening, lag }) => !isOpening && lag.problem !== undefined)
+    const embedded = [...this.#sessions.values()].flatMap(({ isOpen, key }) => (isOpen ? [key] : []))
+    const failing = this.#lags().filter(({ problem }) => problem !== undefined)
     return {
-      players: [...embedded, ...remote].filter((key) => 'player' in scopeOfKey(key)).length,
+      players: [...embedded, ...this.#openRemotely()].filter((key) => 'player' in scopeOfKey(key)).length,
       failing: failing.length,
-      failingScopes: failing.slice(0, MAX_NAMED).map(({ key }) => key),
+      failingScopes: failing.slice(0, MAX_NAMED).map(({ scope }) => scope),
     }
   }
 
@@ -273,6 +268,19 @@ export class Saves {
       if (this.#played.delete(session)) this.#unsaved.add(session.key)
       session.end(reason)
     }
+  }
+
+  /** A game in another process reports only the sessions whose saves fail. */
+  #lags(): SaveLag[] {
+    const embedded = [...this.#sessions.values()].flatMap((session) =>
+      session.isOpening ? [] : [session.lag],
+    )
+    return [...embedded, ...this.#parts.games.failing()]
+  }
+
+  #openRemotely(): string[] {
+    const { log } = this.#parts
+    return log.unreconciled().filter((key) => log.remoteMark(key)?.stage === 'open')
   }
 
   #ended(session: SessionDriver): void {

@@ -10,6 +10,7 @@ import { FreedIds } from '../../items/saves/freed-ids.js'
 import { HeldLogouts } from '../../items/saves/last-save.js'
 import { OutdatedSaves } from '../../items/saves/outdated-saves.js'
 import { OwnerWatch } from '../../items/saves/owner-watch.js'
+import { RemoteGames } from '../../items/saves/remote-games.js'
 import type { SaveParts } from '../../items/saves/save-parts.js'
 import { Saves } from '../../items/saves/saves.js'
 import { StoreTurns } from '../../items/saves/store-turns.js'
@@ -109,6 +110,7 @@ function saveParts(core: NodeCore, parts: CheckpointParts): SaveParts {
         view.isHeard(server) ? 0 : gossip.membership.detail(server, clock.monotonicMs())?.silentMs,
       hasProcessEnded: (server, tag) => links.processes.hasEnded(server, tag),
     }),
+    games: new RemoteGames(parts, (client) => durableState.requests.last(client)?.instance),
     heldLogouts: new HeldLogouts(),
     instanceId: links.instanceId,
     askToBeWatched: () => links.processes.askToBeWatched(),

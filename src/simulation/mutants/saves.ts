@@ -5,6 +5,7 @@ import { HeldLogouts } from '../../items/saves/last-save.js'
 import { OperationGate } from '../../items/saves/operation-gate.js'
 import { OwnerWatch } from '../../items/saves/owner-watch.js'
 import { RemoteCarriedMarks } from '../../items/saves/remote-carried-marks.js'
+import { RemoteGames } from '../../items/saves/remote-games.js'
 import { RemoteSessions } from '../../items/saves/remote-sessions.js'
 import { SaveLoader } from '../../items/saves/save-loader.js'
 import { SaveOwner } from '../../items/saves/save-owner.js'
@@ -17,7 +18,7 @@ import type { Mutant } from './mutant.js'
 
 const shared = { workload: 'saves', invariant: 'U2' } as const
 const ofTakeOvers = { workload: 'take-overs', invariant: 'U2', withinSeeds: 60 } as const
-const ofClaims = { workload: 'claimed-saves', invariant: 'U2', withinSeeds: 30 } as const
+const ofClaims = { workload: 'claimed-saves', invariant: 'U2', withinSeeds: 60 } as const
 
 /** Save sessions that skip one of the steps on which conservation depends. */
 export const saveMutants: readonly Mutant[] = [
@@ -229,6 +230,38 @@ export const saveMutants: readonly Mutant[] = [
           return original.call(this, scope, save, { ...options, takeOverAfterMs: undefined })
         }
       })
+    },
+  },
+  {
+    ...ofClaims,
+    name: 'a-node-that-answers-speaks-for-its-game',
+    invariant: 'U5',
+    apply(run) {
+      run.override(RemoteGames.prototype, 'recall', (original) => {
+        return function (this: RemoteGames, mark, holder) {
+          original.call(this, mark, holder)
+          return true
+        }
+      })
+    },
+  },
+  {
+    ...ofClaims,
+    name: 'a-game-is-silent-although-it-saves',
+    invariant: 'U5',
+    apply(run) {
+      run.override(RemoteSessions.prototype, 'recall', (original) => {
+        return function (this: RemoteSessions, session, login) {
+          return original.call(this, session, { ...login, revision: session })
+        }
+      })
+    },
+  },
+  {
+    ...ofClaims,
+    name: 'a-game-is-never-asked-to-close',
+    apply(run) {
+      run.override(RemoteGames.prototype, 'attend', () => () => [])
     },
   },
 ]

@@ -10,6 +10,7 @@ import type { Workload } from './workload.js'
 const STAY_MS = { least: 100, most: 2_500 } as const
 const AMBUSH_SHARE = 0.3
 const LOOK_MS = 200
+const MOST_STALL_MS = 5_000
 
 /** Take-overs through the game API, by games that crash apart from their nodes and keep players in a store with revisions. */
 export const claimedSaves: Workload = {
@@ -52,12 +53,15 @@ function travel(run: Run, traveller: Traveller, lanes: readonly GameLane[], rand
 
   const moveOn = (): void => {
     if (run.nowUs >= untilUs) {
+      logIn()
       comeToRest()
       return
     }
     const visit = visits.at(-1)
     if (visit?.phase === 'open' && random.chance(AMBUSH_SHARE)) ambush(run, visit.lane, random, untilUs)
-    const leaving = random.pick(['logout', 'crash', 'unnoticed'])
+    const leaving = random.pick(['logout', 'logout', 'crash', 'restart', 'stall', 'unnoticed', 'unnoticed'])
+    if (leaving === 'restart') visit?.lane.restart()
+    if (leaving === 'stall') visit?.stall(random.integer(1, MOST_STALL_MS))
     if (leaving === 'logout') visit?.logOut()
     if (leaving === 'crash') visit?.crash()
     run.cluster.after(random.integer(0, STAY_MS.least - 1), logIn)
@@ -69,8 +73,10 @@ function travel(run: Run, traveller: Traveller, lanes: readonly GameLane[], rand
     const last = visits.at(-1)!
     const { carried, closed, held } = store.row
     store.troubleShare = 0
-    for (const visit of visits.slice(0, -1)) visit.crash()
+    // A game that closes on request plays on and keeps saving, so only a recall lets the last login in.
+    for (const visit of visits.slice(0, -1)) if (!visit.closesOnRequest || !visit.live) visit.crash()
     if (last.phase === 'ended' && store.row === last.live && closed && carried.length === 0) {
+      for (const visit of visits) visit.crash()
       traveller.stored = { state: held, mark: null }
       traveller.hasLeft = true
       for (const lane of lanes) lane.isClosed = travellersOf(run).every(({ hasLeft }) => hasLeft)

@@ -1,6 +1,7 @@
 import type { SeededRandom } from '../../base/util/seeded-random.js'
 import { RequestRunner } from '../../game-api/request-runner.js'
 import { createServices } from '../../game-api/serve.js'
+import type { Holder } from '../../items/saves/core/handover.js'
 import type { MeshNode } from '../../node/mesh-node.js'
 import type { Server } from '../cluster/server.js'
 import type { Run } from '../run/run.js'
@@ -10,6 +11,15 @@ import { REPEATED_AFTER } from './travelling-player.js'
 
 const MOST_PAUSE_MS = 40
 const LOST_SHARE = 0.1
+const ATTENDING_SHARE = 0.2
+
+/** A session as its game's background thread sees it. */
+export interface AttendedSession {
+  /** Undefined unless the session may still write its save. */
+  readonly mark: string | undefined
+  recall(): void
+  crash(): void
+}
 
 interface Call {
   readonly operation: object
@@ -19,9 +29,14 @@ interface Call {
 /** The calls of a game that outlives its node. They go out as numbered requests, each repeated until it is answered. */
 export class GameLane {
   isClosed = false
+  /** Those of the present instance. */
+  readonly sessions: AttendedSession[] = []
   private readonly waiting: Call[] = []
   private unanswered: readonly Call[] = []
-  private sequence = 1
+  /** Undefined until the present instance has claimed its name. */
+  private sequence: number | undefined
+  private restarts = 0
+  private ended: string[] = []
 
   constructor(
     run: Run,
@@ -33,6 +48,19 @@ export class GameLane {
     })
   }
 
+  get holder(): Holder {
+    return { client: 'game', instance: `instance-${this.restarts}` }
+  }
+
+  /** The game crashes with all its sessions, and starts again. */
+  restart(): void {
+    for (const session of this.sessions.splice(0)) session.crash()
+    this.restarts++
+    this.sequence = undefined
+    this.waiting.length = 0
+    this.unanswered = []
+  }
+
   call<Result>(operation: object, receive: (result: Result) => void): void {
     this.waiting.push({ operation, receive })
   }
@@ -42,24 +70,38 @@ export class GameLane {
     const runner = new RequestRunner(createServices(node))
     const { generation } = server
     const isRunning = () => server.generation === generation && server.node === node
-    for (; isRunning() && !this.isClosed; await pauseOf(node, random.uniform() * MOST_PAUSE_MS)) {
-      if (this.unanswered.length === 0) this.unanswered = this.waiting.splice(0)
-      const calls = this.unanswered
-      if (calls.length === 0) continue
-      const request = {
-        client: 'game',
-        sequence: this.sequence,
-        operations: calls.map(({ operation }) => operation),
-      }
-      const body = JSON.stringify(request)
-      const text = await runner.answer(Buffer.from(body), JSON.parse(body)).catch((error: unknown) => {
-        if (!hasCode(error, REPEATED_AFTER)) throw error
-      })
-      if (text === undefined || !isRunning() || random.chance(LOST_SHARE)) continue
-      this.sequence++
-      this.unanswered = []
-      const results: never[] = JSON.parse(text).results
-      for (const [index, { receive }] of calls.entries()) receive(results[index]!)
+    const ignoreAway = (error: unknown): undefined => {
+      if (!hasCode(error, REPEATED_AFTER)) throw error
     }
+    for (; isRunning() && !this.isClosed; await pauseOf(node, random.uniform() * MOST_PAUSE_MS)) {
+      const { holder, restarts } = this
+      const isHeard = () => isRunning() && restarts === this.restarts && !random.chance(LOST_SHARE)
+      const send = async (request: object): Promise<never[] | undefined> => {
+        const body = JSON.stringify(request)
+        const text = await runner.answer(Buffer.from(body), JSON.parse(body)).catch(ignoreAway)
+        return text !== undefined && isHeard() ? JSON.parse(text).results : undefined
+      }
+      if (this.sequence === undefined) {
+        const last = await runner.claim(holder.client, holder.instance).catch(ignoreAway)
+        if (last !== undefined && isHeard()) this.sequence = last + 1
+      } else if (random.chance(ATTENDING_SHARE)) {
+        const results = await send({ operations: [{ op: 'saves.attend', holder, ended: this.ended }] })
+        if (results) this.close(results[0]!)
+      } else {
+        if (this.unanswered.length === 0) this.unanswered = this.waiting.splice(0)
+        const { sequence, unanswered: calls } = this
+        const operations = calls.map(({ operation }) => operation)
+        const results = calls.length > 0 && (await send({ ...holder, sequence, operations }))
+        if (!results) continue
+        this.sequence = sequence + 1
+        this.unanswered = []
+        for (const [index, { receive }] of calls.entries()) receive(results[index]!)
+      }
+    }
+  }
+
+  private close({ recalled }: { readonly recalled: readonly string[] }): void {
+    this.ended = recalled.filter((mark) => !this.sessions.some((session) => session.mark === mark))
+    for (const session of this.sessions) if (recalled.includes(session.mark!)) session.recall()
   }
 }

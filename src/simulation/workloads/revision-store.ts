@@ -1,4 +1,5 @@
 import type { SeededRandom } from '../../base/util/seeded-random.js'
+import type { Holder } from '../../items/saves/core/handover.js'
 import type { Run } from '../run/run.js'
 
 const USUAL_MS = 30
@@ -11,12 +12,17 @@ export interface PlayerRow {
   readonly position?: number
   readonly closed?: boolean
   readonly carried: readonly string[]
+  /** The game that has the save open, if it closes sessions on request. */
+  readonly holder?: Holder | undefined
 }
 
 /** One player's row in a database. Requests and answers are slow or lost, and a write compares a revision. */
 export class RevisionStore {
   /** The share of messages that stall, and of answers that the caller gives up on. */
   troubleShare: number
+  /** How many rows have been stored, and when the last one was. */
+  revision = 0
+  storedUs = 0
 
   constructor(
     private readonly run: Run,
@@ -31,19 +37,24 @@ export class RevisionStore {
     return this.row === row
   }
 
-  read(then: (row: PlayerRow) => void): void {
+  read(then: (row: PlayerRow, revision: number) => void): void {
     this.later(() => {
-      const { row } = this
-      this.later(() => then(row))
+      const { revision, row } = this
+      this.later(() => then(row, revision))
     })
   }
 
   /** Repeats the write until an answer arrives. The attempts that were given up may reach the store at any time. */
-  write(row: PlayerRow, replaces: PlayerRow, then: (isStored: boolean) => void): void {
+  write(row: PlayerRow, replaces: PlayerRow, then: (isStored: boolean) => void, onStore?: () => void): void {
     const isGivenUp = this.random.chance(this.troubleShare)
-    if (isGivenUp) this.later(() => this.write(row, replaces, then))
+    if (isGivenUp) this.later(() => this.write(row, replaces, then, onStore))
     this.later(() => {
-      if (this.hasRevisionOf(replaces)) this.row = row
+      if (this.hasRevisionOf(replaces)) {
+        onStore?.()
+        this.row = row
+        this.revision++
+        this.storedUs = this.run.nowUs
+      }
       const isStored = this.row === row
       if (!isGivenUp) this.later(() => then(isStored))
     })

@@ -2,6 +2,12 @@ import { assertInvariant } from '../../../base/model/errors.js'
 import type { SaveCorrection } from './save-correction.js'
 import type { SaveMark } from './save-mark.js'
 
+/** A running game in another process, by the name and the instance under which it sends its requests. */
+export interface Holder {
+  readonly client: string
+  readonly instance: string
+}
+
 /**
  * A request to the owner of a save. Every step is idempotent, so the asker simply repeats it until it is done.
  *
@@ -14,6 +20,8 @@ export interface HandoverRequest {
   readonly step: 'fence' | 'probe' | 'reconcile' | 'release'
   readonly mark: SaveMark
   readonly offset: number
+  /** Makes a fence a *recall*, which asks this game to close the session and does not wait for that. */
+  readonly holder?: Holder
 }
 
 export interface Done {
@@ -22,6 +30,8 @@ export interface Done {
   readonly hasMore: boolean
   /** What the owner has undone, for the game's information. It comes with the last page. */
   readonly undone: readonly SaveCorrection[]
+  /** In the answer to a recall: there is evidence that the session is over. */
+  readonly hasEnded?: boolean
 }
 
 export type NotDone =
