@@ -1,16 +1,22 @@
 /**
  * The node of the Java client's tests. It prints its URL, and runs until its standard input ends. The line `start <directory>`
- * starts a second server and is answered with that one's URL, and `stop` stops it.
+ * starts a second server and is answered with that one's URL, and `stop` stops it. `saves` is answered with the facts from which
+ * `doctor` judges the saves, and `loading` and `ready` set the standing that the client is told.
  */
 import { createInterface } from 'node:readline'
 import { serveGameApi } from '../src/game-api.js'
 import { MeshNode } from '../src/index.js'
 import { startLossyNode, TEST_MESH } from './play/lossy-node.js'
 
-const { node, stop, tokenFile, url } = await startLossyNode(process.argv[2]!)
+const { node, pretend, stop, tokenFile, url } = await startLossyNode(process.argv[2]!)
 console.log(url)
 let second: MeshNode | undefined
 for await (const line of createInterface(process.stdin)) {
+  if (line === 'loading' || line === 'ready') pretend(line)
+  if (['saves', 'loading', 'ready'].includes(line)) {
+    console.log(JSON.stringify(node.saves.backlog()))
+    continue
+  }
   await second?.stop()
   const dataDir = /^start (.+)/.exec(line)?.[1]
   second = dataDir

@@ -3,7 +3,8 @@ import { rm } from 'node:fs/promises'
 import { createServer, request as forward } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { join } from 'node:path'
-import { buffer } from 'node:stream/consumers'
+import { buffer, text } from 'node:stream/consumers'
+import type { ServerStanding } from '../../src/base/model/standing.js'
 import { serveGameApi } from '../../src/game-api.js'
 import { MeshNode } from '../../src/index.js'
 
@@ -25,6 +26,7 @@ export async function startLossyNode(directory: string) {
   const tokenFile = join(directory, 'game-api.token')
   let api = await serveGameApi(node, { port: 0, tokenFile })
   const seen = new Set<string>()
+  let standing: ServerStanding = 'ready'
   const proxy = createServer(async (request, response) => {
     const body = await buffer(request)
     const id = `${request.url} ${body}`
@@ -32,6 +34,8 @@ export async function startLossyNode(directory: string) {
     seen.add(id)
     forward(api.url + request.url, { method: request.method, headers: request.headers }, (answer) => {
       if (isLost) answer.resume().on('end', () => response.destroy())
+      else if (standing !== 'ready' && id.includes('"standing"'))
+        void text(answer).then((json) => response.end(json.replaceAll('"ready"', `"${standing}"`)))
       else answer.pipe(response.writeHead(answer.statusCode!, answer.headers))
     })
       .on('error', () => response.destroy())
@@ -41,6 +45,10 @@ export async function startLossyNode(directory: string) {
   return {
     node,
     tokenFile,
+    /** Makes the proxy report this standing, since a real node loads too briefly for a game to be tested against it. */
+    pretend(next: ServerStanding) {
+      standing = next
+    },
     async changeToken() {
       await api.close()
       await rm(tokenFile)

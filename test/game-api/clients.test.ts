@@ -31,7 +31,7 @@ async function linesOf(
 
 t.test('the Luanti mod', async (t) => {
   const directory = t.testdir()
-  const { changeToken, node, stop, url } = await startLossyNode(directory)
+  const { changeToken, node, pretend, stop, url } = await startLossyNode(directory)
   t.teardown(stop)
   const game = ifInstalled(t, () => luanti('test'))
   if (!game) return
@@ -55,7 +55,10 @@ t.test('the Luanti mod', async (t) => {
     new URL('../../../integrations/debt-cases.json', import.meta.url),
     join(directory, 'debt-cases.json'),
   )
+  pretend('loading')
   const lines = await linesOf(await game.install({ directory, url }, true), (line) => {
+    if (line.includes('"a loading node"')) pretend('refused')
+    if (line.includes('"a refused node"')) pretend('ready')
     if (line.includes('"new token"')) void changeToken().then(() => own.deposit('former:ticket', 5))
   })
   t.match(lines.at(-1), /a chest refills/, lines.join(' '))

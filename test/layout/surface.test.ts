@@ -211,4 +211,12 @@ t.test('what a user can import is a list that somebody has agreed to', async (t)
 t.test('the version is that of the package', async (t) => {
   const { version } = JSON.parse(readFileSync(join(ROOT, 'package.json'), 'utf8')) as { version: string }
   t.equal(VERSION, version)
+  const ofMaven = VERSION.replace(/^\d+/, (major) => String(Number(major) + 1))
+  for (const file of ['integrations/java/pom.xml', 'integrations/minestom/pom.xml', 'docs/guide/jar.md']) {
+    const text = readFileSync(new URL(`../../../${file}`, import.meta.url), 'utf8')
+    const named = [...text.matchAll(/silo-mesh-client(?::|<[\s\S]*?<version>)([\d.]+)/g)].map(
+      ([, found]) => found,
+    )
+    t.strictSame([...new Set(named)], [ofMaven], `the Maven version in ${file}`)
+  }
 })

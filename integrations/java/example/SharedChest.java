@@ -14,6 +14,12 @@ public final class SharedChest implements Inventory {
     public static class Player {
         public final Map<String, Long> items = new HashMap<>();
         public String stamp;
+        private final Thread thread = Thread.currentThread();
+
+        /** Stands for the engine's own test, such as {@code Bukkit.isPrimaryThread()}. */
+        public boolean isOnGameThread() {
+            return Thread.currentThread() == thread;
+        }
 
         /** Stands for making the engine's stack from the item's id, components and bytes. */
         public String kindOf(Item item) {
@@ -31,7 +37,10 @@ public final class SharedChest implements Inventory {
     /** Call it when the player logs in, and {@code session.close()} when he logs out. */
     public SharedChest(SiloMeshClient mesh, String id, Player player) {
         this.player = player;
-        session = InventorySession.builder(mesh, Scope.player(id)).refuseOutdated().open(player.stamp, this);
+        session = InventorySession.builder(mesh, Scope.player(id))
+                .refuseOutdated()
+                .requireThread(player::isOnGameThread)
+                .open(player.stamp, this);
         vault = session.storage("vault");
     }
 

@@ -8,10 +8,15 @@ local FORM = "silo_mesh:chest"
 local COLUMNS, ROWS = 8, 4
 local REACH = 12
 local LONGEST_SEARCH = 64
+local ASK_STANDING_S = 1
+-- An empty or locked chest would otherwise look like a loss.
+local STANDINGS = { loading = "Loading...", refused = "Server refused" }
 
 -- The open windows, by the name of their player.
 local viewers = {}
 local is_watching = false
+local standing
+local is_asking = false
 
 local function shorten(quantity)
 	local count = tonumber(quantity)
@@ -55,7 +60,7 @@ local function draw(viewer)
 		"formspec_version[4]size[10.75,13.3]",
 		("field[0.5,0.35;4,0.8;search;;%s]field_close_on_enter[search;false]"):format(escape(viewer.search)),
 		"button[4.6,0.35;1.5,0.8;find;Search]",
-		("label[6.3,0.75;%s]"):format(exchange.is_ready(pos) and shown or "Connecting..."),
+		("label[6.3,0.75;%s]"):format(STANDINGS[standing] or exchange.is_ready(pos) and shown or "Connecting..."),
 		page.previous and "button[8.55,0.35;0.8,0.8;previous;<]" or "",
 		page.next and "button[9.45,0.35;0.8,0.8;next;>]" or "",
 		("label[0.5,6.4;Put in]list[%s;main;0.5,6.7;4,1]"):format(inventory),
@@ -109,6 +114,30 @@ local function load_page(viewer)
 	end)
 end
 
+-- No event tells of a change, so a node that is not ready is asked for as long as a window is open.
+local function ask_standing()
+	if is_asking or not next(viewers) then
+		return
+	end
+	is_asking = true
+	client.call({ op = "standing" }, function(result)
+		is_asking = false
+		if result.standing ~= standing then
+			standing = result.standing
+			for _, viewer in pairs(viewers) do
+				load_page(viewer)
+			end
+		end
+		if standing and standing ~= "ready" then
+			is_asking = true
+			minetest.after(ASK_STANDING_S, function()
+				is_asking = false
+				ask_standing()
+			end)
+		end
+	end)
+end
+
 local function watch(cursor)
 	is_watching = next(viewers) ~= nil
 	if is_watching then
@@ -130,6 +159,7 @@ function window.open(pos, player)
 	}
 	viewers[name] = viewer
 	show(viewer)
+	ask_standing()
 	if is_watching then
 		load_page(viewer)
 	else

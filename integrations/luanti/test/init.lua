@@ -161,6 +161,8 @@ local function scenario()
 	await("a chest of version 0.2 gets its unsaved deposit back", function() return held(former) == 3 end)
 
 	chest.on_rightclick(CHEST, nil, player)
+	await("a loading node", shows("Loading..."))
+	await("a refused node", shows("Server refused"))
 	await("first page", shows("1-32 of 41"))
 	submit({ next = ">" })
 	await("second page", shows("33-41 of 41"))

@@ -29,6 +29,11 @@ final class EngineSaver extends Saver {
     }
 
     @Override
+    boolean ownsSave() {
+        return false;
+    }
+
+    @Override
     void load(BiConsumer<Stamp, Map<String, Object>> open) {
         open.accept(Stamp.parse(loaded), Map.of());
     }

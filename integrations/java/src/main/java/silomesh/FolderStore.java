@@ -6,6 +6,7 @@ import java.nio.channels.FileChannel;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.AccessDeniedException;
 import java.nio.file.DirectoryStream;
+import java.nio.file.FileAlreadyExistsException;
 import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
@@ -35,17 +36,22 @@ final class FolderStore implements SaveStore {
     private static final long LONGEST_PAUSE_MS = 250;
 
     private final Path folder;
+    /** A folder that was there once is never created again, because every player would be taken for a new one. */
+    private volatile boolean mayCreate;
 
-    FolderStore(Path folder) {
+    FolderStore(Path folder, boolean create) {
         this.folder = folder;
+        this.mayCreate = create;
     }
 
     @Override
     public Optional<Save> read(Scope scope) throws IOException {
         Path file = fileOf(scope);
+        requireFolder();
         try {
             return Optional.of(decode(ByteBuffer.wrap(Files.readAllBytes(file)), file));
         } catch (NoSuchFileException firstLogin) {
+            requireFolder();
             return Optional.empty();
         }
     }
@@ -54,7 +60,13 @@ final class FolderStore implements SaveStore {
     public boolean write(Scope scope, Save save, String replaces) throws IOException, InterruptedException {
         Path attempts = folder.resolve(nameOf(scope) + ".attempts");
         for (long pauseMs = FIRST_PAUSE_MS; ; pauseMs = Math.min(2 * pauseMs, LONGEST_PAUSE_MS)) {
-            Path attempt = Files.createDirectories(attempts).resolve(UUID.randomUUID().toString());
+            requireFolder();
+            try {
+                Files.createDirectory(attempts);
+            } catch (FileAlreadyExistsException usual) {
+                // It stays from one write to the next.
+            }
+            Path attempt = attempts.resolve(UUID.randomUUID().toString());
             try {
                 Files.write(attempt, encode(save), StandardOpenOption.CREATE_NEW);
                 return swap(scope, attempt, replaces);
@@ -82,6 +94,15 @@ final class FolderStore implements SaveStore {
         // A refused write may be the repeat of one whose rename has yet to be synced.
         syncFolder();
         return isExpected;
+    }
+
+    private void requireFolder() throws IOException {
+        if (mayCreate) {
+            Files.createDirectories(folder);
+            mayCreate = false;
+        } else if (!Files.isDirectory(folder)) {
+            throw new IOException("the folder of the saves is missing; restore or create " + folder);
+        }
     }
 
     private Path fileOf(Scope scope) {

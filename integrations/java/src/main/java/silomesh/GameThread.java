@@ -56,6 +56,15 @@ final class GameThread implements Executor {
         return other == executor ? this : new GameThread(other);
     }
 
+    /** Whether this is the thread on which the executor has last run a task. */
+    boolean isCurrent() {
+        return Thread.currentThread() == lastRunner || running.isHeldByCurrentThread();
+    }
+
+    boolean hasRun() {
+        return lastRunner != null;
+    }
+
     boolean hasExecutorOf(GameThread other) {
         return executor == other.executor;
     }

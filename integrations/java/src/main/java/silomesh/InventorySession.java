@@ -9,9 +9,11 @@ import java.util.Objects;
 import java.util.UUID;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
+import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Consumer;
 import java.util.function.Function;
 import java.util.function.Supplier;
+import silomesh.SessionPhase.Step;
 
 /**
  * A player or a chest that is loaded on this server. It moves items between an {@link Inventory} and storages, and
@@ -25,25 +27,14 @@ import java.util.function.Supplier;
  * session.close(); // at logout, before the engine's last save
  * }</pre>
  *
- * <p>{@link #builder} has further options, and loads players from a {@link SaveStore}. Use a session only on the
- * thread of its executor.
+ * <p>{@link #builder} has further options, and loads players from a {@link SaveStore}. A move or a save that
+ * is called on another thread than that of the session's executor is queued for it. {@link #close} and {@link #debts} cannot
+ * be queued; see {@link SessionBuilder#requireThread}.
  */
 public final class InventorySession implements AutoCloseable {
     private static final long ASK_AGAIN_MS = 20;
     private static final long SETTLE_EVERY_MS = 1_000;
     private static final long RECONCILE_EVERY_MS = 500;
-
-    /** A session passes through these in order, and may skip any but the last. */
-    private enum Phase {
-        /** No stored save leads to this session yet, so a crash could not undo a move. */
-        OPENING,
-        OPEN,
-        /** The inventory is gone, and the moves in flight are ending. */
-        RELEASING,
-        /** The outcome of a move is unknown. A later position would include it, so nothing more is booked. */
-        IN_DOUBT,
-        ENDED
-    }
 
     /**
      * What a move has done.
@@ -57,6 +48,7 @@ public final class InventorySession implements AutoCloseable {
     private final Scope scope;
     private final SessionThread thread;
     private final SessionContext context;
+    private final ThreadGuard guard;
     private final Saver saver;
     private final Account account;
     private final CompletableFuture<Void> ready = new CompletableFuture<>();
@@ -64,9 +56,8 @@ public final class InventorySession implements AutoCloseable {
     /** Completes when a session that is being released has no move in flight. */
     private final CompletableFuture<Void> idle = new CompletableFuture<>();
 
-    private volatile Phase phase = Phase.OPENING;
-    /** Set once a later session has loaded the engine's save, which may be before this one's thread can end it. */
-    private volatile boolean isReplaced;
+    /** Only {@link #take} changes it. */
+    private final AtomicReference<SessionPhase> phase = new AtomicReference<>(SessionPhase.OPENING);
     /** Null until the node has opened the session. The stored stamp is left alone until then. */
     private String mark;
     private long position;
@@ -87,7 +78,8 @@ public final class InventorySession implements AutoCloseable {
         this.client = client;
         this.scope = scope;
         this.thread = new SessionThread(client, options.executor());
-        this.context = new SessionContext(client, scope, options, thread, () -> !hasEnded(), this::fail);
+        this.context = new SessionContext(client, scope, options, thread, () -> !hasEnded(), this::fail, this::close);
+        this.guard = new ThreadGuard(context);
         this.saver = saverOf.apply(context);
         this.account = new Account(scope, inventory, this::keep);
     }
@@ -122,7 +114,7 @@ public final class InventorySession implements AutoCloseable {
 
     /** Whether moves are possible now. */
     public boolean isReady() {
-        return phase == Phase.OPEN && !isReplaced;
+        return phase.get() == SessionPhase.OPEN;
     }
 
     /** Whether this login took the save from a server that was away. It is known once the session is ready. */
@@ -146,14 +138,14 @@ public final class InventorySession implements AutoCloseable {
 
     /** Saves now, and completes once the node knows of that. */
     public CompletableFuture<Void> save() {
-        return isReady() && !account.isMoving()
+        return guard.run(() -> isReady() && !account.isMoving()
                 ? saver.save().thenApply(confirmed -> null)
-                : CompletableFuture.failedFuture(refusal());
+                : CompletableFuture.failedFuture(refusal()));
     }
 
     /**
      * Completes after {@link #close}, which with a {@link SaveStore} includes the last save. It fails if the session ends
-     * in any other way. The stamp stays valid.
+     * in any other way, as when the player logs in elsewhere. The stamp stays valid.
      */
     public CompletableFuture<Void> ended() {
         return ended.copy();
@@ -176,6 +168,7 @@ public final class InventorySession implements AutoCloseable {
 
     /** Items that did not fit, or with a negative amount were not there. The session tries again every second. */
     public Map<Item, Long> debts() {
+        guard.check("debts()");
         return account.debts();
     }
 
@@ -185,7 +178,8 @@ public final class InventorySession implements AutoCloseable {
      */
     @Override
     public void close() {
-        if (isReplaced) {
+        guard.check("close()");
+        if (phase.get() == SessionPhase.REPLACED) {
             fail(reopenedError());
         } else {
             close(null);
@@ -201,18 +195,19 @@ public final class InventorySession implements AutoCloseable {
      * @return completes when the node has released the scope
      */
     public CompletableFuture<Void> release(Consumer<Map<Item, Long>> drop) {
-        if (phase.compareTo(Phase.OPEN) > 0) {
+        guard.check("release()");
+        if (phase.get().compareTo(SessionPhase.OPEN) > 0) {
             return CompletableFuture.failedFuture(closedError());
         }
         account.freeze();
-        phase = Phase.RELEASING;
+        take(Step.RELEASE);
         thread.execute(this::noteIdle);
         CompletableFuture<Void> released = CompletableFuture.allOf(ready, idle).thenCompose(done -> {
             if (hasEnded()) {
                 throw closedError();
             }
-            drop.accept(debts());
-            debts().forEach((item, amount) -> account.owe(item, -amount));
+            drop.accept(account.debts());
+            account.debts().forEach((item, amount) -> account.owe(item, -amount));
             keep(true);
             CompletableFuture<?> saved = saver.save();
             end(null, () -> CompletableFuture.completedFuture(null));
@@ -229,11 +224,15 @@ public final class InventorySession implements AutoCloseable {
     /** The future completes once a last save that only this session would write has begun. */
     CompletableFuture<?> closeFromAnyThread() {
         CompletableFuture<Void> closed = CompletableFuture.runAsync(this::close, thread);
-        return saver instanceof StoreSaver ? closed : CompletableFuture.completedFuture(null);
+        return saver.ownsSave() ? closed : CompletableFuture.completedFuture(null);
+    }
+
+    private void take(Step step) {
+        phase.updateAndGet(before -> before.after(step));
     }
 
     private boolean hasEnded() {
-        return phase == Phase.ENDED;
+        return phase.get() == SessionPhase.ENDED;
     }
 
     private void noteIdle() {
@@ -262,12 +261,13 @@ public final class InventorySession implements AutoCloseable {
         if (hasEnded()) {
             return;
         }
-        phase = Phase.ENDED;
+        take(Step.END);
         account.freeze();
         // The last snapshot precedes all callbacks, because a game reacts to them by discarding the player.
         CompletableFuture<?> saved = CompletableFuture.completedFuture(null);
         if (mark != null) {
             saved = account.isMoving() ? saver.finishWithinMove() : saveLast.get();
+            saver.ended();
         }
         client.sessions().remove(scope, this);
         ready.completeExceptionally(reason == null ? closedError() : reason);
@@ -292,6 +292,10 @@ public final class InventorySession implements AutoCloseable {
 
     /** Runs the first half of a move of these items, and turns whatever it throws into a failed future. */
     <T> CompletableFuture<T> attempt(Collection<Item> items, Supplier<CompletableFuture<T>> move) {
+        return guard.run(() -> attemptHere(items, move));
+    }
+
+    private <T> CompletableFuture<T> attemptHere(Collection<Item> items, Supplier<CompletableFuture<T>> move) {
         if (!isReady() || account.isMoving()) {
             return CompletableFuture.failedFuture(refusal());
         }
@@ -373,25 +377,27 @@ public final class InventorySession implements AutoCloseable {
 
         @Override
         public void book(Map<String, Object> result, SiloMeshException failure) {
-            if (hasEnded() || phase == Phase.IN_DOUBT) {
+            if (!phase.get().booksMoves()) {
                 return;
             }
-            // The doubt stays if the outcome is unknown or unreadable.
-            Phase before = phase;
-            phase = Phase.IN_DOUBT;
             if (failure != null && failure.isIndeterminate()) {
+                take(Step.DOUBT);
                 return;
             }
-            moved = failure == null ? read.apply(result) : null;
-            account.takeBack(offered);
-            account.expect(expected, -1);
-            if (moved != null) {
-                moved.gains().forEach(account::owe);
-                position = Math.max(position, (Long) result.getOrDefault("position", 0L));
+            try {
+                moved = failure == null ? read.apply(result) : null;
+                account.takeBack(offered);
+                account.expect(expected, -1);
+                if (moved != null) {
+                    moved.gains().forEach(InventorySession.this::gain);
+                    position = Math.max(position, (Long) result.getOrDefault("position", 0L));
+                }
+            } catch (RuntimeException | Error unreadable) {
+                take(Step.DOUBT);
+                throw unreadable;
             }
             inFlight--;
             booking = ++bookings;
-            phase = before;
         }
 
         @Override
@@ -401,12 +407,12 @@ public final class InventorySession implements AutoCloseable {
                     keep();
                     settle();
                 }
-                if (phase == Phase.OPEN && result.containsKey("position")) {
+                if (isReady() && result.containsKey("position")) {
                     saver.moved();
                 }
             } finally {
                 boolean isFenced = failure != null && failure.code().matches("SCOPE_CLOSED|INSTANCE_FENCED");
-                if (phase == Phase.IN_DOUBT || isFenced) {
+                if (phase.get() == SessionPhase.IN_DOUBT || isFenced) {
                     fail(failure != null ? failure : SiloMeshException.unknownOutcome("a move has no known outcome"));
                 }
                 if (booking <= keptBookings && failure == null) {
@@ -415,7 +421,7 @@ public final class InventorySession implements AutoCloseable {
                     future.completeExceptionally(failure != null ? failure : closedError());
                 }
             }
-            if (phase == Phase.RELEASING) {
+            if (phase.get() == SessionPhase.RELEASING) {
                 // The other results of this request have been booked, and complete first.
                 thread.execute(InventorySession.this::noteIdle);
             }
@@ -423,6 +429,9 @@ public final class InventorySession implements AutoCloseable {
     }
 
     InventorySession begin() {
+        if (!saver.ownsSave() && context.options().isGameThread() != null) {
+            guard.check("open()");
+        }
         InventorySession earlier = client.sessions().put(scope, this);
         if (earlier != null) {
             earlier.yieldTo(this);
@@ -438,13 +447,13 @@ public final class InventorySession implements AutoCloseable {
     /** An engine has loaded its save already, whereas a login from a store waits for this session's last one. */
     private void yieldTo(InventorySession later) {
         SiloMeshException reason = reopenedError();
-        if (later.saver instanceof StoreSaver) {
+        if (later.saver.ownsSave()) {
             thread.execute(() -> close(reason));
         } else if (thread().hasExecutorOf(later.thread())) {
             fail(reason);
         } else {
             // A result that is already waiting must not reach the inventory, because the later session undoes its move.
-            isReplaced = true;
+            take(Step.REPLACE);
             thread.executeFirst(() -> fail(reason));
         }
     }
@@ -485,7 +494,7 @@ public final class InventorySession implements AutoCloseable {
         if (result.containsKey("outdated")) {
             saver.report(new Reconciliation(null, Reconciliation.Outcome.OUTDATED, Map.of(), Map.of()));
         }
-        carried.forEach(this::reconcile);
+        carried.forEach(each -> reconcile(each, false));
         if (Boolean.TRUE.equals(result.get("ready"))) {
             becomeReady();
         } else {
@@ -494,22 +503,33 @@ public final class InventorySession implements AutoCloseable {
     }
 
     private void becomeReady() {
-        if (phase == Phase.OPENING) {
-            phase = Phase.OPEN;
-        }
+        take(Step.SAVED);
         ready.complete(null);
     }
 
     /** The corrections enter the stamp as the mark leaves it, so that every save has exactly one of the two. */
-    private void reconcile(String carriedMark) {
-        context.poll("saves.reconcile", Map.of("session", mark, "mark", carriedMark), RECONCILE_EVERY_MS, result -> {
+    private void reconcile(String carriedMark, boolean refusesOutdated) {
+        Map<String, Object> fields =
+                Json.fields("session", mark, "mark", carriedMark, "refuseOutdated", refusesOutdated ? true : null);
+        context.poll("saves.reconcile", fields, RECONCILE_EVERY_MS, result -> {
             Map<String, Object> reconciliation = Json.object(result.get("reconciliation"));
-            Reconciliation.sumsOf(reconciliation.get("corrections")).forEach(account::owe);
+            SessionBuilder.Options options = context.options();
+            if (reconciliation.containsKey("outdated") && options.refusesOutdated() && !options.accepts() && !refusesOutdated) {
+                // The answer is the same if a later session has claimed this save and settled the mark. A save shows that.
+                context.endIfFailed(saver.save().thenRun(() -> reconcile(carriedMark, true)));
+                return;
+            }
+            Reconciliation.sumsOf(reconciliation.get("corrections")).forEach(this::gain);
             carried = carried.stream().filter(other -> !other.equals(carriedMark)).toList();
             keep();
             saver.reconciled(reconciliation);
             settleAndSave();
         });
+    }
+
+    private void gain(Item item, long amount) {
+        account.owe(item, amount);
+        saver.gained(item, amount);
     }
 
     /** A listener of the inventory may end the session and discard the player, whose remains must not be saved. */
@@ -525,7 +545,7 @@ public final class InventorySession implements AutoCloseable {
     /** A stamp that was not kept leaves the previous one, which is right only while nothing more happens. */
     private void keep(boolean isClosed) {
         try {
-            saver.keep(new Stamp(mark, position, isClosed, account.isChanging(), account.forStamp(), carried));
+            saver.keep(new Stamp(mark, position, isClosed, account.isChanging(), account.forStamp(), carried, null));
             keptBookings = bookings;
         } catch (RuntimeException | Error failure) {
             fail(failure);
@@ -548,7 +568,7 @@ public final class InventorySession implements AutoCloseable {
     }
 
     private SiloMeshException refusal() {
-        return switch (isReplaced ? Phase.ENDED : phase) {
+        return switch (phase.get()) {
             case OPENING -> new SiloMeshException("CONFLICT", "the session is not ready", true, false);
             case OPEN -> SiloMeshException.refused("CONFLICT", "an inventory must not move items itself");
             default -> closedError();

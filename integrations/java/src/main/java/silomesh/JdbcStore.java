@@ -2,13 +2,13 @@ package silomesh;
 
 import java.lang.System.Logger.Level;
 import java.sql.Connection;
-import java.sql.DriverManager;
 import java.sql.PreparedStatement;
 import java.sql.ResultSet;
 import java.sql.SQLException;
+import java.time.Duration;
 import java.util.Deque;
 import java.util.Optional;
-import java.util.Properties;
+import java.util.Set;
 import java.util.concurrent.Callable;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentLinkedDeque;
@@ -18,10 +18,14 @@ import java.util.regex.Pattern;
 /** Saves as rows. Each write is one statement, whose condition or primary key compares the revision. */
 final class JdbcStore implements SaveStore {
     private static final Pattern TABLE = Pattern.compile("([A-Za-z_]\\w*\\.)?[A-Za-z_]\\w{0,62}");
-    private static final int TIMEOUT_MS = 10_000;
+    private static final Duration TIMEOUT = Duration.ofSeconds(10);
     private static final long IDLE_MS = 5_000;
     /** The class of SQL states for a violated constraint. */
     private static final String CONSTRAINT = "23";
+
+    private static final String READ_ONLY_STATE = "25006";
+    /** The errors of a read-only MariaDB or MySQL. */
+    private static final Set<Integer> READ_ONLY_CODES = Set.of(1290, 1792, 1836);
 
     private interface Query<T> {
         T run(PreparedStatement statement) throws SQLException;
@@ -32,34 +36,36 @@ final class JdbcStore implements SaveStore {
     private final Callable<Connection> connector;
     private final boolean reusesConnections;
     private final String table;
+    private final boolean creates;
+    private final LimitedCalls connecting = new LimitedCalls("the database");
     /** At most one for each thread that has used the store within {@code IDLE_MS}. */
     private final Deque<Idle> idle = new ConcurrentLinkedDeque<>();
+    /** A table that was there once is never created again, because that would spoil its restore. */
     private volatile boolean hasTable;
+    private volatile boolean isPostgres;
 
-    JdbcStore(Callable<Connection> connector, boolean reusesConnections, String table) {
+    JdbcStore(Callable<Connection> connector, boolean reusesConnections, String table, boolean creates) {
         if (!TABLE.matcher(table).matches()) {
             throw new IllegalArgumentException("table: a name of letters, digits and _ expected, not " + table);
         }
         this.connector = connector;
         this.reusesConnections = reusesConnections;
         this.table = table;
-    }
-
-    /** Some failures quote the URL, which may hold a password, and they end up in the log. */
-    static Connection connect(String url, Properties properties) throws SQLException {
-        try {
-            return DriverManager.getConnection(url, properties);
-        } catch (SQLException failure) {
-            String message = String.valueOf(failure.getMessage());
-            throw message.contains(url)
-                    ? new SQLException(message.replace(url, "the store's URL"), failure.getSQLState())
-                    : failure;
-        }
+        this.creates = creates;
     }
 
     @Override
     public Optional<Save> read(Scope scope) throws Exception {
         requireTable();
+        Optional<Save> found = select(scope);
+        if (found.isPresent()) {
+            return found;
+        }
+        requireKey();
+        return select(scope);
+    }
+
+    private Optional<Save> select(Scope scope) throws Exception {
         return run("SELECT state, stamp, revision FROM " + table + " WHERE scope = ?", statement -> {
             statement.setString(1, keyOf(scope));
             try (ResultSet row = statement.executeQuery()) {
@@ -73,6 +79,9 @@ final class JdbcStore implements SaveStore {
     @Override
     public boolean write(Scope scope, Save save, String replaces) throws Exception {
         requireTable();
+        if (replaces == null) {
+            requireKey();
+        }
         String sql = replaces == null
                 ? "INSERT INTO " + table + " (state, stamp, revision, scope) VALUES (?, ?, ?, ?)"
                 : "UPDATE " + table + " SET state = ?, stamp = ?, revision = ? WHERE scope = ? AND revision = ?";
@@ -96,6 +105,16 @@ final class JdbcStore implements SaveStore {
         }
     }
 
+    /** A restore of PostgreSQL adds the key after the rows, and until then any player would be taken for a new one. */
+    private void requireKey() throws Exception {
+        String sql = isPostgres
+                ? "SELECT 1 FROM pg_index WHERE indrelid = '" + table + "'::regclass AND indisunique"
+                : "SHOW KEYS FROM " + table + " WHERE Non_unique = 0 AND Column_name = 'scope'";
+        if (!run(sql, statement -> statement.executeQuery().next())) {
+            throw new SQLException(table + " has no primary key; wait for its restore to end, or add the key on scope");
+        }
+    }
+
     private void requireTable() throws Exception {
         if (hasTable) {
             return;
@@ -109,6 +128,14 @@ final class JdbcStore implements SaveStore {
             default -> throw SiloMeshException.refused(
                     "CONFIG_INVALID", "SaveStore.jdbc needs PostgreSQL or MariaDB; implement SaveStore for " + product);
         };
+        isPostgres = product.equals("PostgreSQL");
+        if (creates) {
+            create(columns);
+        }
+        hasTable = true;
+    }
+
+    private void create(String columns) throws Exception {
         try {
             String create = "CREATE TABLE IF NOT EXISTS " + table + " (" + columns + ", revision VARCHAR(36) NOT NULL)";
             run(create, PreparedStatement::execute);
@@ -120,21 +147,25 @@ final class JdbcStore implements SaveStore {
                 throw refusal;
             }
         }
-        hasTable = true;
     }
 
     private <T> T run(String sql, Query<T> query) throws Exception {
         Idle reused = idle.pollFirst();
-        Connection connection = reused == null ? connector.call() : reused.connection();
+        Connection connection = reused == null ? connecting.call(TIMEOUT, connector, JdbcStore::close) : reused.connection();
         boolean isReusable = false;
         try {
             connection.setAutoCommit(true);
-            connection.setNetworkTimeout(Runnable::run, TIMEOUT_MS);
+            connection.setNetworkTimeout(Runnable::run, (int) TIMEOUT.toMillis());
             try (PreparedStatement statement = connection.prepareStatement(sql)) {
                 T result = query.run(statement);
                 isReusable = reusesConnections;
                 return result;
             }
+        } catch (SQLException failure) {
+            if (isOfFormerPrimary(failure)) {
+                abort(connection);
+            }
+            throw failure;
         } finally {
             if (isReusable) {
                 keep(new Idle(connection, System.nanoTime()));
@@ -151,6 +182,21 @@ final class JdbcStore implements SaveStore {
                 Workers.startDaemon("jdbc", () -> close(kept.connection()));
             }
         });
+    }
+
+    private boolean isOfFormerPrimary(SQLException failure) {
+        return READ_ONLY_STATE.equals(failure.getSQLState()) || !isPostgres && READ_ONLY_CODES.contains(failure.getErrorCode());
+    }
+
+    /** A pool would lend a connection again that is merely closed. */
+    private static void abort(Connection connection) {
+        try {
+            connection.abort(Runnable::run);
+            // A pool discards a connection once it has seen a call on it fail.
+            connection.createStatement().execute("SELECT 1");
+        } catch (SQLException expected) {
+            Workers.LOG.log(Level.DEBUG, "a connection to a read-only database was given up");
+        }
     }
 
     private static void close(Connection connection) {

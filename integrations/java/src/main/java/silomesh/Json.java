@@ -53,6 +53,11 @@ final class Json {
         return ((List<?>) value).stream().map(Json::object).toList();
     }
 
+    /** The beginning of a text, without half a character at its end. */
+    static String shortened(String text, int longest) {
+        return text.length() <= longest ? text : text.substring(0, text.offsetByCodePoints(longest, -1));
+    }
+
     /** The constant for a word like {@code storage-lacks}. */
     static <E extends Enum<E>> E constant(Class<E> type, Object word) {
         return Enum.valueOf(type, word.toString().toUpperCase(Locale.ROOT).replace('-', '_'));

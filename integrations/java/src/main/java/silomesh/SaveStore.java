@@ -9,7 +9,7 @@ import javax.sql.DataSource;
 
 /**
  * Where a plugin keeps its players, in a place that all servers share. Its methods may block, as they run on background
- * threads, but should give up within some seconds. Nothing else may change a save without changing its revision.
+ * threads, and a call is repeated after 30 seconds. Nothing else may change a save without changing its revision.
  */
 public interface SaveStore {
     /**
@@ -42,22 +42,41 @@ public interface SaveStore {
 
     /**
      * Stores a save durably if the stored one has the revision {@code replaces}, or if that is null and there is none.
-     * Otherwise it changes nothing and returns false. A write that throws may still take effect, and is repeated.
+     * Otherwise it changes nothing and returns false. A write that throws may still take effect, and is followed by
+     * the same or a later one.
      */
     boolean write(Scope scope, Save save, String replaces) throws Exception;
 
     /** One file for each save, for servers on one machine. The folder is created, and must be on a local disk. */
     static SaveStore folder(Path folder) {
-        return new FolderStore(Objects.requireNonNull(folder));
+        return folder(folder, true);
     }
 
-    /** A table in PostgreSQL or MariaDB, which is created if it is missing. */
+    /** The same, but unless {@code create} is true, calls fail while the folder is missing, as during a restore. */
+    static SaveStore folder(Path folder, boolean create) {
+        return new FolderStore(Objects.requireNonNull(folder), create);
+    }
+
+    /** A table in PostgreSQL or MariaDB, which is created if it is missing at the first use. */
     static SaveStore jdbc(DataSource database, String table) {
-        return new JdbcStore(database::getConnection, false, table);
+        return jdbc(database, table, true);
     }
 
-    /** The same for a plugin without a connection pool. The properties are the driver's, such as user and password. */
+    /** The same, but unless {@code create} is true, calls fail while the table is missing, as during a restore. */
+    static SaveStore jdbc(DataSource database, String table, boolean create) {
+        return new JdbcStore(database::getConnection, false, table, create);
+    }
+
+    /**
+     * A table for a plugin without a connection pool. The driver may be in the plugin's own jar. The properties are the
+     * driver's, such as user and password.
+     */
     static SaveStore jdbc(String url, Properties properties, String table) {
-        return new JdbcStore(() -> JdbcStore.connect(url, properties), true, table);
+        return jdbc(url, properties, table, true);
+    }
+
+    /** The same, but unless {@code create} is true, calls fail while the table is missing, as during a restore. */
+    static SaveStore jdbc(String url, Properties properties, String table, boolean create) {
+        return new JdbcStore(new JdbcUrl(url, properties), true, table, create);
     }
 }

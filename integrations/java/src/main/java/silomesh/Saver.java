@@ -1,24 +1,42 @@
 package silomesh;
 
 import java.lang.System.Logger.Level;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeUnit;
 import java.util.function.BiConsumer;
 
 /** Decides when and how a session's save is written, and tells the node afterwards. It runs on the session's thread. */
 abstract class Saver {
+    static final long REPORT_EVERY_MS = 500;
+    private static final int LONGEST_PROBLEM = 400;
+
+    /** Why saves fail, and when the oldest unsaved move was made, or null. */
+    private record Lag(String problem, Long sinceNanos) {}
+
     final SessionContext session;
     /** The stamp that matches the inventory, or null until the node has opened the session. */
     Stamp kept;
     int savesInFlight;
     /** The reconciliations that the inventory contains and the stored save lacks. */
     private final List<Map<String, Object>> unsaved = new ArrayList<>();
+    /** Null unless it watches over this session. */
+    private Attendant attendant;
+    private volatile Lag lag;
+    private boolean isRecalled;
+    private int failures;
+    private long toldNanos;
 
     Saver(SessionContext session) {
         this.session = session;
     }
+
+    /** Whether the session reads and writes the save itself, so that a login has to wait for the last one. */
+    abstract boolean ownsSave();
 
     /** Passes the stored stamp to {@code open} on the session's thread, with further fields for {@code saves.open}. */
     abstract void load(BiConsumer<Stamp, Map<String, Object>> open);
@@ -38,6 +56,14 @@ abstract class Saver {
     /** Throws if no further move may begin for now. */
     void admitMove() {}
 
+    /** A storage or a correction has given items, or taken them if negative. */
+    void gained(Item item, long amount) {}
+
+    /** When the oldest move was made that the stored save is known to lack, or null. */
+    Long unsavedNanos() {
+        return null;
+    }
+
     /** The stamp includes one more move. */
     abstract void moved();
 
@@ -50,6 +76,11 @@ abstract class Saver {
     /** Takes the place of {@link #finish} while a method of the inventory runs, when no snapshot would match the stamp. */
     CompletableFuture<?> finishWithinMove() {
         return CompletableFuture.completedFuture(null);
+    }
+
+    /** The session has ended, and any last save has begun. */
+    void ended() {
+        leave(false);
     }
 
     /** Completes, on any thread, once the inventory and the stamp as they are now are durable. */
@@ -68,11 +99,74 @@ abstract class Saver {
                 .thenCompose(same -> write().thenApply(done -> same))
                 .whenCompleteAsync((done, failure) -> {
                     savesInFlight--;
-                    if (failure != null) {
-                        Workers.LOG.log(Level.WARNING, "the save of " + session.scope() + " has failed", failure);
+                    if (failure == null) {
+                        failures = 0;
+                        lag = null;
+                    } else {
+                        failed(SiloMeshException.unwrap(failure));
                     }
                 }, session.thread())
                 .thenCompose(stored -> confirm(stamp, contained));
+    }
+
+    /** Tells the node, and at intervals the game, which could otherwise spin by saving again from its listener. */
+    final void failed(Throwable cause) {
+        lag = new Lag(Json.shortened("saving fails with " + cause, LONGEST_PROBLEM), unsavedNanos());
+        if (session.isLive().getAsBoolean()) {
+            attend();
+        }
+        if (failures == 0 || System.nanoTime() - toldNanos >= TimeUnit.MILLISECONDS.toNanos(REPORT_EVERY_MS)) {
+            tell(cause);
+        }
+    }
+
+    final void tell(Throwable cause) {
+        toldNanos = System.nanoTime();
+        if (++failures == 1) {
+            Workers.LOG.log(Level.WARNING, "the save of " + session.scope() + " has failed", cause);
+        }
+        Duration unsaved = Duration.ofMillis(msSince(unsavedNanos()));
+        SaveFailure failure = new SaveFailure(cause, failures, unsaved, !session.isLive().getAsBoolean());
+        GameThread.run(() -> session.options().onSaveFailed().accept(failure));
+    }
+
+    /** This session's entry in {@code saves.attend}, if its saves fail. Any thread may ask. */
+    final Optional<Map<String, Object>> describeFailure(String mark) {
+        return Optional.ofNullable(lag)
+                .map(now -> Json.fields("session", mark, "unsavedMs", msSince(now.sinceNanos()), "problem", now.problem()));
+    }
+
+    /** Has the session's thread close it with a last save. Only the attendant's thread calls it. */
+    final void recall(SiloMeshException reason) {
+        if (!isRecalled && ownsSave()) {
+            isRecalled = true;
+            session.thread().execute(() -> session.close().accept(reason));
+        }
+    }
+
+    final void attend() {
+        if (attendant == null) {
+            attendant = session.client().attendant();
+            if (attendant != null) {
+                attendant.add(kept.mark(), this);
+            }
+        }
+    }
+
+    /** How a stamp names this game, or null if no login can reach it. */
+    final Map<String, Object> holder() {
+        return attendant == null ? null : attendant.holder();
+    }
+
+    /** The session will write nothing more. */
+    final void leave(boolean isLeftOpen) {
+        if (attendant != null) {
+            attendant.remove(kept.mark(), isLeftOpen);
+        }
+    }
+
+    private static long msSince(Long nanos) {
+        return nanos == null ? 0 : TimeUnit.NANOSECONDS.toMillis(System.nanoTime() - nanos);
     }
 
     final void report(Reconciliation reconciliation) {

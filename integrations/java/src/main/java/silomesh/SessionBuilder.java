@@ -4,6 +4,7 @@ import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.util.Objects;
 import java.util.concurrent.Executor;
+import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
 import java.util.function.Function;
 
@@ -14,8 +15,11 @@ public final class SessionBuilder {
             boolean accepts,
             boolean refusesOutdated,
             Duration takeOverAfter,
+            Duration takeOverSilentAfter,
             Duration autosaveEvery,
-            Consumer<Reconciliation> onReconciled) {}
+            BooleanSupplier isGameThread,
+            Consumer<Reconciliation> onReconciled,
+            Consumer<SaveFailure> onSaveFailed) {}
 
     private final SiloMeshClient client;
     private final Scope scope;
@@ -23,7 +27,10 @@ public final class SessionBuilder {
     private boolean accepts;
     private boolean refusesOutdated;
     private Duration takeOverAfter;
+    private Duration takeOverSilentAfter;
     private Duration autosaveEvery;
+    private BooleanSupplier isGameThread;
+    private Consumer<SaveFailure> onSaveFailed = failure -> {};
     private Consumer<Reconciliation> onReconciled = reconciliation -> {};
 
     SessionBuilder(SiloMeshClient client, Scope scope) {
@@ -37,6 +44,17 @@ public final class SessionBuilder {
      */
     public SessionBuilder executor(Executor executor) {
         this.executor = Objects.requireNonNull(executor);
+        return this;
+    }
+
+    /**
+     * Makes {@link #open}, {@code close}, {@code release} and {@code debts} throw an {@link IllegalStateException} on another
+     * thread than the session's. They cannot be queued as moves are, and by default they only warn.
+     *
+     * @param isGameThread whether the calling thread may touch the inventory, such as {@code Bukkit::isPrimaryThread}
+     */
+    public SessionBuilder requireThread(BooleanSupplier isGameThread) {
+        this.isGameThread = Objects.requireNonNull(isGameThread);
         return this;
     }
 
@@ -56,12 +74,33 @@ public final class SessionBuilder {
     }
 
     /**
-     * Lets a player log in while the server that last had the save is away. The login waits so long for that server's
-     * last save, and the session reconciles the save when the server is back. Two seconds suit players. Moves fail with
-     * {@code SAVE_OVERDUE} while an earlier one has been unsaved for so long. It needs {@link #load}.
+     * Lets a player log in while the server that last had the save is away. The login waits so long for the last save
+     * of a game that is known to have ended, and the session reconciles the save when the server is back. Two seconds suit
+     * players. Moves fail with {@code SAVE_OVERDUE} while an earlier one has been unsaved for so long. It
+     * needs {@link #load}.
      */
     public SessionBuilder takeOverAfter(Duration patience) {
         takeOverAfter = requirePositive("takeOverAfter", patience);
+        return this;
+    }
+
+    /**
+     * How long a game that neither closes its session nor saves it keeps the save. It may only lag, and what the player has
+     * dropped there would exist twice, so a minute suits players. Logins meanwhile fail after ten seconds with
+     * {@code SAVE_OWNER_UNAVAILABLE}. Without this option they take the save over then. It needs {@link #takeOverAfter}, and
+     * makes the session save at least twice within this time.
+     */
+    public SessionBuilder takeOverSilentAfter(Duration patience) {
+        takeOverSilentAfter = requirePositive("takeOverSilentAfter", patience);
+        return this;
+    }
+
+    /**
+     * Tells the game, up to twice a second, that its saves fail. A last snapshot that throws is taken again when the listener
+     * returns, so a repair there still rescues the logout.
+     */
+    public SessionBuilder onSaveFailed(Consumer<SaveFailure> listener) {
+        onSaveFailed = Objects.requireNonNull(listener);
         return this;
     }
 
@@ -91,9 +130,9 @@ public final class SessionBuilder {
     }
 
     /**
-     * Begins a session that loads the player from a store and saves there, and fences any earlier one on any server. It
-     * may be called on any thread. The player must not play before the session is {@linkplain InventorySession#ready()
-     * ready}, nor after it has {@linkplain InventorySession#ended() ended}.
+     * Begins a session that loads the player from a store and saves there. An earlier one on any server is asked to
+     * close first, and is fenced. It may be called on any thread. The player must not play before the session is
+     * {@linkplain InventorySession#ready() ready}, nor after it has {@linkplain InventorySession#ended() ended}.
      */
     public InventorySession load(SaveStore store, StoredInventory inventory) {
         Objects.requireNonNull(store);
@@ -101,7 +140,11 @@ public final class SessionBuilder {
     }
 
     private InventorySession begin(ItemContainer inventory, Function<SessionContext, Saver> saver) {
-        Options options = new Options(executor, accepts, refusesOutdated, takeOverAfter, autosaveEvery, onReconciled);
+        if (takeOverSilentAfter != null && (takeOverAfter == null || takeOverSilentAfter.compareTo(takeOverAfter) < 0)) {
+            throw new IllegalStateException("takeOverSilentAfter needs takeOverAfter, and must not be shorter than that");
+        }
+        Options options = new Options(executor, accepts, refusesOutdated, takeOverAfter, takeOverSilentAfter, autosaveEvery,
+                isGameThread, onReconciled, onSaveFailed);
         return new InventorySession(client, scope, options, Objects.requireNonNull(inventory), saver).begin();
     }
 

@@ -5,14 +5,18 @@ import java.util.concurrent.CompletableFuture;
 import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
 
-/** What the parts of an {@link InventorySession} share. {@code end} ends the session with a failure. */
+/**
+ * What the parts of an {@link InventorySession} share. {@code end} ends the session with a failure, and {@code close} does
+ * so with a closed save.
+ */
 record SessionContext(
         SiloMeshClient client,
         Scope scope,
         SessionBuilder.Options options,
         SessionThread thread,
         BooleanSupplier isLive,
-        Consumer<Throwable> end) {
+        Consumer<Throwable> end,
+        Consumer<Throwable> close) {
 
     /** Runs a task on the session's thread after a delay, unless the session has ended by then. */
     void later(long delayMs, Runnable task) {

@@ -67,6 +67,11 @@ public final class SessionStorage {
      * lacks the items or the space.
      */
     public CompletableFuture<Void> trade(Map<Item, Long> inserts, Map<Item, Long> takes) {
+        // The move may begin later, when the caller has reused its maps.
+        return tradeCopies(new LinkedHashMap<>(inserts), new LinkedHashMap<>(takes));
+    }
+
+    private CompletableFuture<Void> tradeCopies(Map<Item, Long> inserts, Map<Item, Long> takes) {
         List<Item> items = Stream.concat(inserts.keySet().stream(), takes.keySet().stream()).toList();
         return session.attempt(items, () -> {
             Map<Item, Long> gains = new LinkedHashMap<>();

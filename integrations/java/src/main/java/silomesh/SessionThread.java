@@ -57,6 +57,10 @@ final class SessionThread implements Executor {
         return target;
     }
 
+    boolean isInTask() {
+        return Thread.holdsLock(running);
+    }
+
     void moveTo(Executor executor) {
         move(client.game().on(executor), false);
     }

@@ -21,9 +21,11 @@ public final class SessionTransfer {
 
     /** Offers the container's contents to an input, and returns how many items moved. The others return. */
     public CompletableFuture<Long> offer(Map<Item, Long> contents) {
-        return session.attempt(contents.keySet(), () -> {
-            contents.values().forEach(SessionStorage::requireLimit);
-            Map<Item, Long> offered = session.offer(new LinkedHashMap<>(contents));
+        // The move may begin later, when the caller has reused its map.
+        Map<Item, Long> held = new LinkedHashMap<>(contents);
+        return session.attempt(held.keySet(), () -> {
+            held.values().forEach(SessionStorage::requireLimit);
+            Map<Item, Long> offered = session.offer(held);
             if (offered.isEmpty()) {
                 return CompletableFuture.completedFuture(0L);
             }
@@ -45,9 +47,10 @@ public final class SessionTransfer {
      * @param freeSpace how many of any kind fit, or 0 if only the kinds in the container do
      */
     public CompletableFuture<Long> fetch(Map<Item, Long> contents, long freeSpace) {
-        return session.attempt(contents.keySet(), () -> {
+        Map<Item, Long> held = new LinkedHashMap<>(contents);
+        return session.attempt(held.keySet(), () -> {
             Map<Item, Long> space = new LinkedHashMap<>();
-            contents.keySet().forEach(item -> Stamp.book(space, item, session.spaceFor(item, Map.of())));
+            held.keySet().forEach(item -> Stamp.book(space, item, session.spaceFor(item, Map.of())));
             boolean isAnyKind = SessionStorage.requireLimit(freeSpace) > 0;
             long most = isAnyKind ? freeSpace : space.values().stream().reduce(0L, Math::max);
             // An earlier delivery that did not fit must not be followed by more.
@@ -59,7 +62,7 @@ public final class SessionTransfer {
                     "id", id,
                     "amount", Long.toString(most),
                     "items", isAnyKind ? null : stacksOf(space),
-                    "contents", stacksOf(contents));
+                    "contents", stacksOf(held));
             return session.send(operation, Map.of(), Map.of(), result -> {
                 long moved = Json.quantity(result, "amount");
                 return new Moved<>(moved == 0 ? Map.of() : Map.of(Item.fromJson(result.get("item")), moved), moved);

@@ -9,10 +9,16 @@ import java.util.Map;
  * @param reason the cause, for programs
  * @param message the cause in English, such as "40 are with server mine, which is away"
  * @param holders with {@code RIGHTS_UNREACHABLE}, the five servers that have the most of the items
+ * @param isLoading whether the node is still loading the storages, so that the same take may succeed in a moment
  */
-public record Shortfall(Reason reason, String message, List<Holder> holders) {
+public record Shortfall(Reason reason, String message, List<Holder> holders, boolean isLoading) {
     static final Shortfall NO_SPACE =
             new Shortfall(Reason.INVENTORY_FULL, "the inventory has no space for more", List.of());
+
+    /** A shortfall of a node that is not loading. */
+    public Shortfall(Reason reason, String message, List<Holder> holders) {
+        this(reason, message, holders, false);
+    }
 
     /** The causes of a short take. */
     public enum Reason {
@@ -39,6 +45,7 @@ public record Shortfall(Reason reason, String message, List<Holder> holders) {
                 .map(each -> new Holder(
                         (String) each.get("serverId"), Json.quantity(each, "amount"), (String) each.get("state")))
                 .toList();
-        return new Shortfall(Json.constant(Reason.class, json.get("reason")), (String) json.get("message"), holders);
+        Reason reason = Json.constant(Reason.class, json.get("reason"));
+        return new Shortfall(reason, (String) json.get("message"), holders, json.containsKey("loading"));
     }
 }

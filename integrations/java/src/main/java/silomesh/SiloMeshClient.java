@@ -57,7 +57,7 @@ public final class SiloMeshClient implements SyncProvider, AutoCloseable {
             "flush|saves\\.replicate|ledger\\.search|strongCounters\\..*"
                     + "|(anchors|transfers|containerTransfers|storages)\\.(create|update|delete|get|list)");
 
-    private record Connection(ServerIdentity node, Lane main, Lane strong) {
+    private record Connection(ServerIdentity node, Lane main, Lane strong, Attendant attendant) {
         boolean isFenced() {
             return main.isFenced() || strong.isFenced();
         }
@@ -69,6 +69,9 @@ public final class SiloMeshClient implements SyncProvider, AutoCloseable {
     private final Workers workers;
     private final Map<Scope, InventorySession> sessions = new ConcurrentHashMap<>();
     private final StoreThreads storeThreads = new StoreThreads();
+    private final LastSaves lastSaves = new LastSaves();
+    /** The few calls of sessions whose use on a wrong thread has been logged. */
+    private final Set<String> warnedCalls = ConcurrentHashMap.newKeySet();
     private final Views views = new Views(this);
     private final ManualSaves manualSaves = new ManualSaves();
     private final Semaphore lockSlots = new Semaphore(MOST_LOCKS, true);
@@ -173,6 +176,19 @@ public final class SiloMeshClient implements SyncProvider, AutoCloseable {
     public boolean isConnected() {
         Connection current = connection;
         return current != null && !current.isFenced();
+    }
+
+    /** Asks the node how far it takes part in its mesh. A {@link StorageView} follows this by itself. */
+    public CompletableFuture<Standing> standing() {
+        return call("standing", Map.of()).thenApply(result -> Json.constant(Standing.class, result.get("standing")));
+    }
+
+    /**
+     * The players and worlds whose session has ended here, and whose last save a {@link SaveStore} lacks so far. After
+     * {@link #close}, tell the owner about them: each goes on from an earlier save.
+     */
+    public List<Scope> unsaved() {
+        return lastSaves.unsaved();
     }
 
     /** Sends the calls so far as one request. Call it at the end of each tick; otherwise calls go out after 50 ms. */
@@ -374,6 +390,20 @@ public final class SiloMeshClient implements SyncProvider, AutoCloseable {
         return storeThreads;
     }
 
+    LastSaves lastSaves() {
+        return lastSaves;
+    }
+
+    Set<String> warnedCalls() {
+        return warnedCalls;
+    }
+
+    /** Null while the client is closed. */
+    Attendant attendant() {
+        Connection current = connection;
+        return current == null ? null : current.attendant();
+    }
+
     Views views() {
         return views;
     }
@@ -470,7 +500,8 @@ public final class SiloMeshClient implements SyncProvider, AutoCloseable {
             connection = new Connection(
                     node,
                     new Lane(name, instance, main, transport, game, workers),
-                    new Lane(name + ".strong", instance, strong, transport, game, workers));
+                    new Lane(name + ".strong", instance, strong, transport, game, workers),
+                    new Attendant(name, instance, transport, workers));
         }
     }
 
@@ -542,7 +573,7 @@ public final class SiloMeshClient implements SyncProvider, AutoCloseable {
             game.execute(() -> shown.forEach(StorageView::close));
             game.setClosed(connection == null);
             runCallbacks.run();
-            storeThreads.awaitLastSaves(snapshots, timeout);
+            lastSaves.await(snapshots, timeout);
             runCallbacks.run();
             List<String> unknown = new ArrayList<>();
             List<String> unsent = new ArrayList<>();

@@ -14,9 +14,16 @@ import java.util.Map;
  * @param isTorn whether the inventory was being changed, so that the two may not match
  * @param account the items that the inventory is owed, or owes if negative; it includes those offered in flight
  * @param carried the marks of sessions that were taken over, and that their servers have yet to reconcile
+ * @param holder the client that has the save open and closes it on request, or null; earlier clients ignore it
  */
 record Stamp(
-        String mark, Long position, boolean isClosed, boolean isTorn, Map<Item, Long> account, List<String> carried) {
+        String mark,
+        Long position,
+        boolean isClosed,
+        boolean isTorn,
+        Map<Item, Long> account,
+        List<String> carried,
+        Map<String, Object> holder) {
     private static final long VERSION = 1;
     /** Earlier clients would drop the carried marks, so a stamp that has any is in a format that they refuse. */
     private static final long CARRYING_VERSION = 2;
@@ -28,7 +35,7 @@ record Stamp(
     /** Reads a stamp, the mark of a {@link SaveSession}, or null. */
     static Stamp parse(String text) {
         if (text == null || text.isEmpty() || text.startsWith("mark1:")) {
-            return new Stamp(text == null || text.isEmpty() ? null : text, null, false, false, Map.of(), List.of());
+            return new Stamp(text == null || text.isEmpty() ? null : text, null, false, false, Map.of(), List.of(), null);
         }
         long version;
         try {
@@ -48,6 +55,14 @@ record Stamp(
         return mark != null && !isClosed;
     }
 
+    Stamp heldBy(Map<String, Object> client) {
+        return new Stamp(mark, position, isClosed, isTorn, account, carried, client);
+    }
+
+    byte[] bytes() {
+        return text().getBytes(StandardCharsets.UTF_8);
+    }
+
     String text() {
         List<List<Object>> entries = account.entrySet().stream()
                 .map(entry -> List.<Object>of(entry.getKey(), entry.getValue()))
@@ -59,6 +74,7 @@ record Stamp(
                 "closed", isClosed ? true : null,
                 "torn", isTorn ? true : null,
                 "carried", carried.isEmpty() ? null : carried,
+                "holder", holder,
                 "account", entries.isEmpty() ? null : entries));
     }
 
@@ -80,6 +96,8 @@ record Stamp(
         boolean isClosed = Boolean.TRUE.equals(fields.get("closed"));
         boolean isCarrying = fields.get("siloMesh").equals(CARRYING_VERSION);
         List<String> carried = isCarrying ? Json.strings(fields.get("carried")) : List.of();
-        return new Stamp(mark, (long) fields.get("position"), isClosed, fields.containsKey("torn"), account, carried);
+        long position = (long) fields.get("position");
+        Map<String, Object> holder = Json.object(fields.get("holder"));
+        return new Stamp(mark, position, isClosed, fields.containsKey("torn"), account, carried, holder);
     }
 }

@@ -35,8 +35,14 @@ public final class Storage {
      * @param entries the kinds on this page
      * @param total how many kinds match on all pages
      * @param next the cursor of the following page, or null on the last
+     * @param isIncomplete whether the node is still loading, so that the page may lack items or show some that are gone
      */
-    public record Page(List<Entry> entries, long total, String next) {}
+    public record Page(List<Entry> entries, long total, String next, boolean isIncomplete) {
+        /** A page of a node that is not loading. */
+        public Page(List<Entry> entries, long total, String next) {
+            this(entries, total, next, false);
+        }
+    }
 
     /**
      * What a storage holds.
@@ -234,7 +240,7 @@ public final class Storage {
                         Json.quantity(entry, "quantity"),
                         Json.quantity(entry, "available")))
                 .toList();
-        return new Page(entries, (Long) result.get("total"), (String) result.get("next"));
+        return new Page(entries, (Long) result.get("total"), (String) result.get("next"), result.containsKey("incomplete"));
     }
 
     private CompletableFuture<Long> move(String name, String options, Item item, long amount) {

@@ -18,6 +18,8 @@ import java.util.function.Consumer;
 public final class StorageView implements AutoCloseable {
     /** A rename and a change of the capacity raise no event. */
     private static final long READ_ALL_EVERY_MS = 60_000;
+    /** Nor does a change of the node's standing, so one that is not ready is asked again. */
+    private static final long ASK_STANDING_EVERY_MS = 1_000;
     private static final int MOST_SPELLINGS = 1_024;
     private static final Comparator<Entry> LARGEST_FIRST =
             Comparator.comparingLong(Entry::quantity).reversed().thenComparing(entry -> entry.item().key());
@@ -53,6 +55,8 @@ public final class StorageView implements AutoCloseable {
     private Storage.Totals totals = new Storage.Totals(0, 0, 0);
     private List<Entry> sorted;
     private boolean hasChanged;
+    private volatile Standing standing = Standing.LOADING;
+    private boolean isWatchingStanding;
 
     StorageView(SiloMeshClient client, Storage storage, Consumer<StorageView> onClosed) {
         this.client = client;
@@ -90,6 +94,11 @@ public final class StorageView implements AutoCloseable {
             follower.changed(item);
         }
         return entry == null ? 0 : entry.quantity();
+    }
+
+    /** The standing of the node when the view was read. Unless it is ready, say so in place of showing an empty storage. */
+    public Standing standing() {
+        return standing;
     }
 
     /** What the storage holds, and its free space. */
@@ -150,10 +159,39 @@ public final class StorageView implements AutoCloseable {
         }
         Map<String, Entry> found = new HashMap<>();
         CompletableFuture<?> described = describe(asked);
-        return readPages(null, found)
-                .thenCombine(described, (pages, keys) -> null)
+        // It is read first, so that the pages of a loading node never count as those of a ready one.
+        CompletableFuture<Standing> before = askStanding();
+        return CompletableFuture.allOf(readPages(null, found), described, before)
                 .thenCompose(read -> storage.totals())
-                .thenAccept(sums -> apply(found, true, sums));
+                .thenAccept(sums -> {
+                    note(before.join());
+                    apply(found, true, sums);
+                });
+    }
+
+    /** A node of 0.4.0 has no standing. */
+    private CompletableFuture<Standing> askStanding() {
+        return client.standing().exceptionally(refusal -> Standing.READY);
+    }
+
+    private synchronized void note(Standing present) {
+        hasChanged |= present != standing;
+        standing = present;
+        if (present != Standing.READY && !isWatchingStanding) {
+            watchStanding();
+        }
+    }
+
+    private synchronized void watchStanding() {
+        isWatchingStanding = standing != Standing.READY && !follower.isClosed();
+        if (isWatchingStanding) {
+            client.game().executeAfter(ASK_STANDING_EVERY_MS, () -> askStanding().thenAccept(present -> {
+                if (present != standing) {
+                    follower.changedAll();
+                }
+                watchStanding();
+            }));
+        }
     }
 
     private CompletableFuture<Void> readPages(String after, Map<String, Entry> found) {

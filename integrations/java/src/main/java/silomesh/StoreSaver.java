@@ -1,6 +1,5 @@
 package silomesh;
 
-import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.util.LinkedHashMap;
 import java.util.Map;
@@ -11,46 +10,66 @@ import java.util.function.BiConsumer;
 
 /** A save in a {@link SaveStore}. Another server may claim it at any time, so it is written after every move. */
 final class StoreSaver extends Saver {
-    private static final Duration PATIENCE = Duration.ofSeconds(2);
     private static final Duration AUTOSAVE = Duration.ofSeconds(30);
     /** The login has already waited in the store, so an owner that is there gets only the time to answer. */
     private static final long OWNER_SILENT_MS = 500;
     private static final long REPLICATION_WAIT_MS = 250;
-    private static final long SAVE_AGAIN_MS = 1_000;
 
     private final StoredInventory inventory;
+    private final ScopeStore store;
     private final StoreWriter writer;
+    private final Outflow outflow;
     private final Duration takeOverAfter;
     private byte[] loadedState;
     /** When the oldest move was made that no snapshot has, or null. */
     private Long uncapturedNanos;
     /** The same for the new moves of each unfinished write, in order. The writer runs one write and queues one. */
     private final Map<CompletableFuture<?>, Long> capturedNanos = new LinkedHashMap<>();
-    /** The latest write. */
+    /** The latest write, which has failed at once if its snapshot has. */
     private CompletableFuture<?> written = CompletableFuture.completedFuture(null);
+    /** Whether the writer has a snapshot from the end of the session. */
+    private boolean hasLastSnapshot;
+    private boolean isWatching;
+    /** Completes once the session has ended, and the client knows what has become of its last save. */
+    private final CompletableFuture<Void> over = new CompletableFuture<>();
 
     StoreSaver(SessionContext session, StoredInventory inventory, SaveStore store) {
         super(session);
         this.inventory = inventory;
-        this.writer = new StoreWriter(store, session.scope(), session.client().storeThreads(), session.isLive());
+        this.store = new ScopeStore(store, session.scope(), session.client().storeThreads());
+        this.writer = new StoreWriter(this.store, session);
+        this.outflow = new Outflow(inventory);
         this.takeOverAfter = session.options().takeOverAfter();
+    }
+
+    @Override
+    boolean ownsSave() {
+        return true;
     }
 
     @Override
     void load(BiConsumer<Stamp, Map<String, Object>> open) {
         Long silentMs = takeOverAfter == null ? null : OWNER_SILENT_MS;
-        CompletableFuture<SaveStore.Save> claim = writer.claim(Objects.requireNonNullElse(takeOverAfter, PATIENCE));
+        CompletableFuture<SaveStore.Save> claim = new StoreClaim(session, store).run();
         claim.whenCompleteAsync((done, failure) -> session.endIfFailed(claim.thenAccept(save -> {
             loadedState = save.state();
+            writer.claimed(save.revision());
             open.accept(Stamp.parse(save.stamp()), Json.fields("claimed", true, "takeOverAfterMs", silentMs));
         })), session.thread());
     }
 
     @Override
     void opened() {
+        session.client().lastSaves().reopened(session.scope());
         inventory.apply(loadedState);
         loadedState = null;
         autosaveLater();
+    }
+
+    @Override
+    void keep(Stamp stamp) {
+        super.keep(stamp);
+        attend();
     }
 
     @Override
@@ -60,6 +79,11 @@ final class StoreSaver extends Saver {
             String message = "an earlier move of " + session.scope() + " is not saved yet; the store is slow or away";
             throw new SiloMeshException("SAVE_OVERDUE", message, true, false);
         }
+    }
+
+    @Override
+    void gained(Item item, long amount) {
+        outflow.gained(item, amount);
     }
 
     @Override
@@ -78,10 +102,18 @@ final class StoreSaver extends Saver {
     /** A session that has failed saves too, since nobody else keeps what the player has done. */
     @Override
     CompletableFuture<?> finish(boolean isClosedByGame) {
-        if (!writer.hasFailed()) {
+        if (writer.tail().isCompletedExceptionally()) {
+            GameThread.run(() -> outflow.capture(inventory.snapshot(), kept));
+            return written;
+        }
+        GameThread.run(inventory::beforeLastSave);
+        save();
+        if (!hasLastSnapshot) {
+            // The game may repair the state from its listener, and has discarded the player by any later time.
+            written.whenComplete((done, failure) -> tell(failure));
             save();
         }
-        return written;
+        return CompletableFuture.anyOf(written.thenCompose(done -> over), writer.delayed());
     }
 
     @Override
@@ -92,23 +124,51 @@ final class StoreSaver extends Saver {
     }
 
     @Override
+    void ended() {
+        LastSaves lastSaves = session.client().lastSaves();
+        Object logout = new Object();
+        boolean isComplete = hasLastSnapshot || kept.isClosed() && !written.isCompletedExceptionally();
+        if (writer.hasSaved()) {
+            lastSaves.lacks(session.scope(), logout);
+        }
+        lastSaves.awaitAtClose(over);
+        writer.tail().whenComplete((done, failure) -> {
+            boolean isStored = failure == null && isComplete;
+            if (isStored || isClaimed(failure)) {
+                lastSaves.settled(session.scope(), logout);
+            }
+            if (isClaimed(failure)) {
+                session.thread().execute(this::reportOutflow);
+            }
+            leave(!isStored);
+            over.complete(null);
+        });
+    }
+
+    @Override
     CompletableFuture<?> write() {
+        boolean isLive = session.isLive().getAsBoolean();
+        watchLater();
         byte[] state;
+        Outflow.Balance balance;
         try {
             state = inventory.snapshot().clone();
+            balance = outflow.capture(state, kept);
         } catch (RuntimeException | Error failure) {
-            session.later(SAVE_AGAIN_MS, this::saveMoves);
             written = CompletableFuture.failedFuture(failure);
             return written;
         }
-        CompletableFuture<?> write = writer.write(state, kept.text().getBytes(StandardCharsets.UTF_8), replicated());
-        session.client().storeThreads().awaitAtClose(write);
+        CompletableFuture<?> write = writer.write(state, stamp(), replicated());
+        hasLastSnapshot = !isLive;
         if (uncapturedNanos != null) {
             capturedNanos.putIfAbsent(write, uncapturedNanos);
         }
         uncapturedNanos = null;
         written = write;
         write.whenCompleteAsync((done, failure) -> {
+            if (failure == null) {
+                outflow.stored(balance);
+            }
             session.endIfFailed(write);
             capturedNanos.remove(write);
             saveMoves();
@@ -116,9 +176,25 @@ final class StoreSaver extends Saver {
         return write;
     }
 
-    /** When the oldest move was made that the store lacks, or null. */
-    private Long unsavedNanos() {
+    @Override
+    Long unsavedNanos() {
         return capturedNanos.values().stream().findFirst().orElse(uncapturedNanos);
+    }
+
+    /** A stamp names its holder only while the player plays, which tells a login to ask this game and to wait for it. */
+    private byte[] stamp() {
+        return kept.heldBy(session.isLive().getAsBoolean() ? holder() : null).bytes();
+    }
+
+    private static boolean isClaimed(Throwable failure) {
+        return SiloMeshException.unwrap(failure) instanceof SiloMeshException known && known.code().equals("SCOPE_CLOSED");
+    }
+
+    private void reportOutflow() {
+        Map<String, Object> report = outflow.report(kept.mark());
+        if (report != null) {
+            session.client().call("saves.outlived", report);
+        }
     }
 
     /** If this server never returns, the storages' side of the saved moves survives only on its peers. */
@@ -133,14 +209,48 @@ final class StoreSaver extends Saver {
     }
 
     private void saveMoves() {
-        if (uncapturedNanos != null && written.isDone() && session.isLive().getAsBoolean()) {
+        if (uncapturedNanos != null && writer.tail().isDone() && session.isLive().getAsBoolean()) {
             save();
         }
     }
 
+    private void watchLater() {
+        if (!isWatching) {
+            isWatching = true;
+            session.thread().executeAfter(REPORT_EVERY_MS, this::watch);
+        }
+    }
+
+    /** Reports a write that fails, and takes the snapshot again, since the store may have refused only that one. */
+    private void watch() {
+        isWatching = false;
+        if (writer.tail().isDone()) {
+            if (written.isCompletedExceptionally() && session.isLive().getAsBoolean()) {
+                save();
+            }
+            return;
+        }
+        watchLater();
+        SiloMeshException problem = writer.problem();
+        if (problem == null) {
+            return;
+        }
+        failed(problem);
+        if (session.isLive().getAsBoolean()) {
+            try {
+                writer.refresh(inventory.snapshot().clone(), stamp());
+            } catch (RuntimeException | Error failure) {
+                // The writer goes on with the previous snapshot, and the next save reports this failure.
+            }
+        }
+    }
+
+    /** A login that cannot reach this game sees by these saves that it is not silent. */
     private void autosaveLater() {
-        session.later(Objects.requireNonNullElse(session.options().autosaveEvery(), AUTOSAVE).toMillis(), () -> {
-            if (written.isDone()) {
+        long everyMs = Objects.requireNonNullElse(session.options().autosaveEvery(), AUTOSAVE).toMillis();
+        Duration silence = session.options().takeOverSilentAfter();
+        session.later(silence == null ? everyMs : Math.min(everyMs, Math.max(1, silence.toMillis() / 2)), () -> {
+            if (writer.tail().isDone()) {
                 save();
             }
             autosaveLater();

@@ -1,13 +1,9 @@
 package silomesh;
 
-import java.lang.System.Logger.Level;
 import java.time.Duration;
-import java.util.List;
 import java.util.Optional;
-import java.util.Set;
 import java.util.concurrent.Callable;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.Executor;
 import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.ThreadPoolExecutor;
@@ -21,7 +17,8 @@ final class StoreThreads {
     private final ThreadPoolExecutor pool = new ThreadPoolExecutor(
             MOST_THREADS, MOST_THREADS, 1, TimeUnit.SECONDS, new LinkedBlockingQueue<>(),
             task -> Workers.daemon("store", task));
-    private final Set<CompletableFuture<?>> lastSaves = ConcurrentHashMap.newKeySet();
+    private final LimitedCalls calls = new LimitedCalls("the store");
+    private volatile Duration patience = Duration.ofSeconds(30);
 
     StoreThreads() {
         pool.allowCoreThreadTimeOut(true);
@@ -44,20 +41,16 @@ final class StoreThreads {
         return future;
     }
 
-    void awaitAtClose(CompletableFuture<?> lastSave) {
-        lastSaves.add(lastSave);
-        lastSave.whenComplete((done, failure) -> lastSaves.remove(lastSave));
+    <T> T limited(Callable<T> call) throws Exception {
+        return calls.call(patience, call, late -> {});
     }
 
-    /** Waits until these sessions have taken their last snapshots, and all last saves are over. */
-    void awaitLastSaves(List<CompletableFuture<?>> closings, Duration timeout) {
-        boolean isOver = CompletableFuture.allOf(closings.toArray(CompletableFuture<?>[]::new))
-                .thenCompose(closed -> CompletableFuture.allOf(lastSaves.toArray(CompletableFuture<?>[]::new)))
-                .handle((done, failure) -> true)
-                .completeOnTimeout(false, timeout.toMillis(), TimeUnit.MILLISECONDS)
-                .join();
-        if (!isOver) {
-            Workers.LOG.log(Level.WARNING, "the client has closed before the last save of some sessions was stored");
-        }
+    /** How long one call of a store may take, and how long a login or a logout waits for a store that fails. */
+    Duration patience() {
+        return patience;
+    }
+
+    void setPatience(Duration limit) {
+        patience = limit;
     }
 }

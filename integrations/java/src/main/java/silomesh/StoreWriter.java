@@ -1,168 +1,180 @@
 package silomesh;
 
-import java.lang.System.Logger.Level;
-import java.text.Normalizer;
-import java.time.Duration;
+import java.util.Arrays;
+import java.util.HexFormat;
+import java.util.Objects;
 import java.util.Optional;
 import java.util.UUID;
 import java.util.concurrent.Callable;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
-import java.util.function.BooleanSupplier;
+import java.util.concurrent.TimeoutException;
 import silomesh.SaveStore.Save;
 
 /**
- * One session's calls of a {@link SaveStore}, which run in the background and one at a time. Each write requires the
- * revision of the one before, so a claim by another session fences all of them, even one that is already on its way.
+ * One session's writes to a {@link SaveStore}, which run in the background and one at a time. Each requires the revision
+ * that was stored last, so a claim by another session fences all of them, even one that is already on its way.
+ *
+ * <p>Every attempt sends the newest snapshot, so one that the store never accepts holds up no later one. A failed attempt
+ * may still take effect, but only one of those that replace the same revision can. A revision therefore has a random prefix
+ * and the number of its snapshot, by which the writer recognises that one.
  */
 final class StoreWriter {
-    private static final long READ_AGAIN_MS = 50;
     private static final long WRITE_AGAIN_MS = 250;
-    /** How long a login or a logout goes on trying. In between, a session outlasts any absence of its store. */
-    private static final long GIVE_UP_NANOS = TimeUnit.SECONDS.toNanos(30);
+    /** A write that has had no answer for so long counts as failing. */
+    private static final long STALL_NANOS = TimeUnit.SECONDS.toNanos(5);
 
-    private final SaveStore store;
-    private final Scope scope;
-    private final StoreThreads threads;
-    private final BooleanSupplier isLive;
+    private final ScopeStore store;
+    private final SessionContext session;
+    private final String prefix = UUID.randomUUID().toString().replace("-", "").substring(12);
+    /** Fails once the last save of an ended session is overdue, while the attempts go on. */
+    private final CompletableFuture<Void> delayed = new CompletableFuture<>();
     private volatile String revision;
-    private volatile boolean hasSaved;
+    private volatile SiloMeshException failure;
+    private volatile long progressNanos;
     /** The newest write. Once one has failed, all later ones do. */
     private CompletableFuture<Void> tail = CompletableFuture.completedFuture(null);
-    /** What the newest write will store, until it begins. A later snapshot takes its place. */
-    private Save waiting;
+    private boolean isTailWaiting;
+    private Save newest;
+    private long snapshots;
 
-    StoreWriter(SaveStore store, Scope scope, StoreThreads threads, BooleanSupplier isLive) {
+    StoreWriter(ScopeStore store, SessionContext session) {
         this.store = store;
-        // The node takes both spellings of an accented letter for one player, who must therefore have one save.
-        this.scope = new Scope(scope.kind(), Normalizer.normalize(scope.id(), Normalizer.Form.NFC));
-        this.threads = threads;
-        this.isLive = isLive;
+        this.session = session;
     }
 
-    /**
-     * Writes the save back with a new revision, and returns it. A session that has it open first gets some time for its
-     * last save, because a proxy connects a player to the next server before the previous one sees the logout.
-     */
-    CompletableFuture<Save> claim(Duration patience) {
-        long claimAtNanos = System.nanoTime() + patience.toNanos();
-        return threads.repeat(READ_AGAIN_MS, () -> {
-            try {
-                return tryClaim(System.nanoTime() - claimAtNanos);
-            } catch (Exception failure) {
-                throw explained(failure);
-            }
-        });
+    void claimed(String claimedRevision) {
+        revision = claimedRevision;
     }
 
     /** Stores this snapshot or a later one, once the earlier writes and {@code after} have ended. */
     synchronized CompletableFuture<Void> write(byte[] state, byte[] stamp, CompletableFuture<?> after) {
-        boolean isQueued = waiting != null;
-        waiting = revised(state, stamp);
-        if (!isQueued) {
-            tail = CompletableFuture.allOf(tail, after.exceptionally(failure -> null))
-                    .thenCompose(turn -> threads.repeat(WRITE_AGAIN_MS, new Write(takeWaiting())))
-                    .thenApply(stored -> null);
+        newest = numbered(state, stamp);
+        if (tail.isDone()) {
+            progressNanos = System.nanoTime();
+        }
+        if (!isTailWaiting) {
+            isTailWaiting = true;
+            tail = CompletableFuture.allOf(tail, after.exceptionally(late -> null)).thenCompose(turn -> begin());
         }
         return tail;
     }
 
-    synchronized boolean hasFailed() {
-        return tail.isCompletedExceptionally();
+    /** Lets the writes that are under way send a later snapshot. */
+    synchronized void refresh(byte[] state, byte[] stamp) {
+        if (!Arrays.equals(state, newest.state()) || !Arrays.equals(stamp, newest.stamp())) {
+            newest = numbered(state, stamp);
+        }
     }
 
-    private synchronized Save takeWaiting() {
-        Save save = waiting;
-        waiting = null;
-        return save;
+    /** Ends with the newest write. */
+    synchronized CompletableFuture<Void> tail() {
+        return tail;
     }
 
-    private Optional<Save> tryClaim(long overdueNanos) throws Exception {
-        Save stored = store.read(scope).orElse(null);
-        if (!isLive.getAsBoolean()) {
-            throw SiloMeshException.refused("SCOPE_CLOSED", "the login of " + scope + " was given up");
-        }
-        if (stored == null) {
-            revision = null;
-            return Optional.of(new Save(null, new byte[0], null));
-        }
-        if (revision != null && revision.equals(stored.revision())) {
-            // The answer to the previous attempt was lost.
-            return Optional.of(stored);
-        }
-        if (Stamp.parse(stored.stamp()).isInUse() && overdueNanos < 0) {
-            return Optional.empty();
-        }
-        Save claimed = revised(stored.state(), stored.stamp());
-        revision = claimed.revision();
-        try {
-            if (store.write(scope, claimed, stored.revision())) {
-                return Optional.of(claimed);
-            }
-        } catch (Exception failure) {
-            if (overdueNanos > GIVE_UP_NANOS) {
-                throw failure;
-            }
-        }
-        if (overdueNanos > GIVE_UP_NANOS) {
-            throw new SiloMeshException("SAVE_IN_USE", "another server keeps writing the save of " + scope, true, false);
-        }
-        return Optional.empty();
+    CompletableFuture<Void> delayed() {
+        return delayed;
     }
 
-    /** The attempts to store one save. A failed one may still take effect, so no other save is written meanwhile. */
-    private final class Write implements Callable<Optional<Save>> {
-        private final Save save;
-        private long giveUpAtNanos = System.nanoTime() + GIVE_UP_NANOS;
-        private boolean hasWarned;
+    boolean hasSaved() {
+        return numberOf(revision) > 0;
+    }
 
-        Write(Save save) {
-            this.save = save;
+    /** Why the write that is under way has not been stored, or null if it is too early to say. */
+    SiloMeshException problem() {
+        SiloMeshException known = failure;
+        return known == null && System.nanoTime() - progressNanos > STALL_NANOS
+                ? store.explained(new TimeoutException("it has not answered"))
+                : known;
+    }
+
+    private synchronized CompletableFuture<Void> begin() {
+        isTailWaiting = false;
+        Write write = new Write(snapshots);
+        return store.threads().repeat(WRITE_AGAIN_MS, write).whenComplete((done, cause) -> write.end()).thenApply(done -> null);
+    }
+
+    private synchronized Save newest() {
+        return newest;
+    }
+
+    private Save numbered(byte[] state, byte[] stamp) {
+        return new Save(state, stamp, prefix + HexFormat.of().toHexDigits(++snapshots));
+    }
+
+    /** Returns 0 for a revision that is not this writer's. */
+    private long numberOf(String any) {
+        return any != null && any.startsWith(prefix) ? HexFormat.fromHexDigitsToLong(any, prefix.length(), any.length()) : 0;
+    }
+
+    /** The attempts to store the snapshot with this number, or a later one. */
+    private final class Write implements Callable<Optional<Long>> {
+        private final long number;
+        private long liveNanos = System.nanoTime();
+        private Runnable freePlace;
+
+        Write(long number) {
+            this.number = number;
         }
 
         @Override
-        public Optional<Save> call() {
-            boolean isStored;
-            try {
-                isStored = store.write(scope, save, revision)
-                        || store.read(scope).map(Save::revision).equals(Optional.of(save.revision()));
-            } catch (Exception failure) {
-                tolerate(failure);
+        public Optional<Long> call() {
+            if (numberOf(revision) < number) {
+                attempt(newest());
+            }
+            if (numberOf(revision) < number) {
                 return Optional.empty();
             }
-            if (!isStored) {
-                throw SiloMeshException.refused("SCOPE_CLOSED", "another session has claimed the save of " + scope);
-            }
-            revision = save.revision();
-            hasSaved = true;
-            return Optional.of(save);
+            failure = null;
+            progressNanos = System.nanoTime();
+            return Optional.of(number);
         }
 
-        private void tolerate(Exception failure) {
-            if (hasSaved && isLive.getAsBoolean()) {
-                giveUpAtNanos = System.nanoTime() + GIVE_UP_NANOS;
-            } else if (System.nanoTime() - giveUpAtNanos > 0) {
-                throw explained(failure);
-            }
-            if (!hasWarned) {
-                hasWarned = true;
-                Workers.LOG.log(Level.WARNING, "the save of {0} waits for its store: {1}", scope, failure);
+        void end() {
+            if (freePlace != null) {
+                freePlace.run();
             }
         }
-    }
 
-    /** A random revision, unlike a counter, tells a writer whether the stored save is its own. */
-    private static Save revised(byte[] state, byte[] stamp) {
-        return new Save(state, stamp, UUID.randomUUID().toString());
-    }
-
-    private SiloMeshException explained(Exception failure) {
-        if (failure instanceof SiloMeshException known) {
-            return known;
+        private void attempt(Save save) {
+            // A logout that the store rejects would otherwise never learn that the player has moved on.
+            boolean isHeld = freePlace != null;
+            String found;
+            try {
+                found = isHeld ? storedRevision() : revision;
+                if (Objects.equals(found, revision)) {
+                    found = store.write(save, revision) ? save.revision() : storedRevision();
+                }
+            } catch (Exception cause) {
+                tolerate(store.explained(cause), save);
+                return;
+            }
+            if (numberOf(found) <= numberOf(revision)) {
+                String message = "the save of " + session.scope() + " was claimed by another session, restored or deleted";
+                throw SiloMeshException.refused("SCOPE_CLOSED", message);
+            }
+            revision = found;
         }
-        String message = "the store of " + scope + " has failed: " + failure;
-        SiloMeshException wrapped = new SiloMeshException("SAVE_CALLBACK_FAILED", message, true, false);
-        wrapped.initCause(failure);
-        return wrapped;
+
+        private String storedRevision() throws Exception {
+            Save stored = store.read();
+            return stored == null ? null : stored.revision();
+        }
+
+        /** A login gives up in the end, whereas a session and its logout outlast any absence of the store. */
+        private void tolerate(SiloMeshException cause, Save save) {
+            failure = cause;
+            if (hasSaved() && session.isLive().getAsBoolean()) {
+                liveNanos = System.nanoTime();
+            } else if (System.nanoTime() - liveNanos > store.threads().patience().toNanos()) {
+                if (freePlace == null && hasSaved()) {
+                    freePlace = session.client().lastSaves().hold((long) save.state().length + save.stamp().length);
+                }
+                if (freePlace == null || session.client().attendant() == null) {
+                    throw cause;
+                }
+                delayed.completeExceptionally(cause);
+            }
+        }
     }
 }

@@ -1,5 +1,7 @@
 package silomesh;
 
+import java.util.Map;
+
 /** A player whom the session loads from a {@link SaveStore} and saves there. The engine must not load these items. */
 public interface StoredInventory extends ItemContainer {
     /** Replaces the live state with the stored one. It is called once, with null at a first login. */
@@ -7,4 +9,18 @@ public interface StoredInventory extends ItemContainer {
 
     /** Returns the live state, which has to include all items that {@link #count} reports. */
     byte[] snapshot();
+
+    /**
+     * Is called once before the last snapshot, also when a login elsewhere closes the session. Close the player's windows
+     * here, so that the items in them come back in time.
+     */
+    default void beforeLastSave() {}
+
+    /**
+     * All items by kind, or null. With them, a game that outlives a take-over tells the operator which items may exist
+     * twice, and otherwise only whose. It is called with every snapshot.
+     */
+    default Map<Item, Long> itemCounts() {
+        return null;
+    }
 }

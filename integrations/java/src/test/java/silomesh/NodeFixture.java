@@ -5,6 +5,7 @@ import static org.junit.jupiter.api.Assertions.assertNotNull;
 import java.net.URI;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.concurrent.Callable;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
@@ -58,7 +59,7 @@ abstract class NodeFixture {
         mesh.close();
     }
 
-    /** Starts or stops a second server; see scripts/java-test-node.ts. */
+    /** Starts or stops a second server, or describes the saves; see scripts/java-test-node.ts. */
     static String command(String line) throws Exception {
         node.outputWriter().append(line).append('\n').flush();
         return node.inputReader().readLine();
@@ -67,6 +68,14 @@ abstract class NodeFixture {
     <T> T await(CompletableFuture<T> future) throws Exception {
         mesh.flush();
         return GAME.await(future, PATIENCE);
+    }
+
+    /** Ticks until the condition holds. The timeout of the test ends a wait in vain. */
+    void until(Callable<Boolean> isSo) throws Exception {
+        while (!isSo.call()) {
+            GAME.runPending();
+            Thread.sleep(20);
+        }
     }
 
     String codeOf(CompletableFuture<?> future) throws Exception {

@@ -6,12 +6,20 @@ import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
+import java.io.IOException;
+import java.lang.reflect.InvocationTargetException;
+import java.lang.reflect.Proxy;
+import java.net.InetAddress;
+import java.net.ServerSocket;
 import java.net.URI;
+import java.net.URL;
+import java.net.URLClassLoader;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.sql.Connection;
 import java.sql.DriverManager;
 import java.sql.SQLException;
+import java.sql.Statement;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.Collections;
@@ -24,24 +32,95 @@ import java.util.concurrent.Callable;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
+import java.util.concurrent.TimeoutException;
+import java.util.logging.Handler;
+import java.util.logging.Level;
+import java.util.logging.LogRecord;
+import java.util.logging.Logger;
+import java.util.logging.SimpleFormatter;
+import java.util.logging.StreamHandler;
+import javax.tools.ToolProvider;
 import org.junit.jupiter.api.Assumptions;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.postgresql.ds.PGSimpleDataSource;
 import silomesh.SaveStore.Save;
 
 final class SaveStoreTest {
     private static final byte[] STATE = {0, -1, '\'', '\\'};
     private static final int RIVALS = 4;
+    private static final Scope ANN = Scope.player("ann");
 
     @Test
-    void noFailureRepeatsThePasswordInAUrl() {
-        for (String start : List.of("jdbc:missing://127.0.0.1/game", "jdbc:mariadb:game")) {
-            SaveStore store = SaveStore.jdbc(start + "?password=sesame", new Properties(), "players");
-            Throwable failure = assertThrows(Exception.class, () -> store.read(Scope.player("ann")));
+    void noPasswordReachesAFailureOrADriversLog() {
+        List<String> said = new ArrayList<>();
+        Logger ofDriver = Logger.getLogger("org.postgresql");
+        Handler collector = new StreamHandler() {
+            @Override
+            public void publish(LogRecord entry) {
+                said.add(new SimpleFormatter().format(entry));
+            }
+        };
+        ofDriver.setLevel(Level.ALL);
+        ofDriver.addHandler(collector);
+        for (String url : List.of(
+                "jdbc:missing://127.0.0.1/game?password=sesame",
+                "jdbc:mariadb:game?password=sesame",
+                "jdbc:mariadb://ann:sesame@127.0.0.1/game",
+                "jdbc:postgresql://127.0.0.1?user=ann&password=sesame&ssl=false",
+                "jdbc:postgresql://127.0.0.1/game?password=sesame%",
+                "jdbc:postgresql://ann:sesame@127.0.0.1/game")) {
+            SaveStore store = SaveStore.jdbc(url, new Properties(), "players");
+            Throwable failure = assertThrows(SQLException.class, () -> store.read(ANN));
             for (; failure != null; failure = failure.getCause()) {
-                assertFalse(failure.toString().contains("sesame"), failure.toString());
+                said.add(failure.toString());
             }
         }
+        ofDriver.removeHandler(collector);
+        ofDriver.setLevel(null);
+        assertTrue(said.stream().anyMatch(line -> line.contains("JDBC URL")), "the driver has logged a URL");
+        assertEquals(List.of(), said.stream().filter(line -> line.contains("sesame")).toList());
+    }
+
+    @Test
+    void aConnectionAttemptHasATimeLimit() throws Exception {
+        try (ServerSocket silent = new ServerSocket(0, 1, InetAddress.getLoopbackAddress())) {
+            // A DataSource has no limit of its own.
+            PGSimpleDataSource database = new PGSimpleDataSource();
+            database.setUrl("jdbc:postgresql://127.0.0.1:" + silent.getLocalPort() + "/game?sslmode=disable");
+            assertThrows(TimeoutException.class, () -> SaveStore.jdbc(database, "players").read(ANN));
+        }
+    }
+
+    @Test
+    void aDriverInThePluginsJarIsFound(@TempDir Path plugin) throws Exception {
+        Path source = Files.writeString(plugin.resolve("Plugin.java"), """
+                public class Plugin extends org.postgresql.Driver implements java.util.concurrent.Callable<Object> {
+                    public boolean acceptsURL(String url) { return url.startsWith("jdbc:plugin:"); }
+                    public java.sql.Connection connect(String url, java.util.Properties given) throws java.sql.SQLException {
+                        throw new java.sql.SQLException(url + " " + given.get("password").equals("a&b"));
+                    }
+                    public Object call() { return silomesh.SaveStore.jdbc("jdbc:plugin:x?password=a%26b", null, "players"); }
+                }""");
+        assertEquals(0, ToolProvider.getSystemJavaCompiler().run(null, null, null, source.toString()));
+        Files.writeString(Files.createDirectories(plugin.resolve("META-INF/services")).resolve("java.sql.Driver"), "Plugin");
+        try (URLClassLoader loader = new URLClassLoader(new URL[] {plugin.toUri().toURL()}, getClass().getClassLoader())) {
+            SaveStore store = (SaveStore) ((Callable<?>) loader.loadClass("Plugin").getConstructor().newInstance()).call();
+            assertTrue(assertThrows(SQLException.class, () -> store.read(ANN)).getMessage().endsWith(" true"));
+        }
+    }
+
+    @Test
+    void aMissingFolderIsNotTakenForNewPlayers(@TempDir Path parent) throws Exception {
+        Path folder = parent.resolve("players");
+        assertThrows(IOException.class, () -> SaveStore.folder(folder, false).read(ANN));
+        SaveStore store = SaveStore.folder(folder);
+        assertTrue(store.write(ANN, new Save(STATE, null, "first"), null));
+        Files.move(folder, parent.resolve("away"));
+        assertThrows(IOException.class, () -> store.read(ANN));
+        assertThrows(IOException.class, () -> store.write(ANN, new Save(STATE, null, "second"), "first"));
+        Files.move(parent.resolve("away"), folder);
+        assertEquals("first", store.read(ANN).orElseThrow().revision());
     }
 
     @Test
@@ -83,12 +162,55 @@ final class SaveStoreTest {
         try (Connection admin = connect(url, properties)) {
             admin.createStatement().execute("CREATE SCHEMA " + schema);
             try {
-                check(SaveStore.jdbc(url, properties, schema + ".players"));
+                String table = schema + ".players";
+                assertThrows(SQLException.class, () -> SaveStore.jdbc(url, properties, table, false).read(ANN));
+                SaveStore store = SaveStore.jdbc(url, properties, table);
+                check(store);
+                checkFailover(url, properties, table);
+                checkRestore(store, admin.createStatement(), table);
             } finally {
                 admin.createStatement().execute("DROP TABLE IF EXISTS " + schema + ".players");
                 admin.createStatement().execute("DROP SCHEMA " + schema);
             }
         }
+    }
+
+    /** The pool lends its one connection for as long as that is open, and the first one is read-only. */
+    private static void checkFailover(String url, Properties properties, String table) throws Exception {
+        Connection[] pooled = {DriverManager.getConnection(url, properties)};
+        pooled[0].createStatement()
+                .execute("SET SESSION " + (url.contains("postgres") ? "CHARACTERISTICS AS " : "") + "TRANSACTION READ ONLY");
+        SaveStore store = new JdbcStore(() -> {
+            if (pooled[0].isClosed()) {
+                pooled[0] = DriverManager.getConnection(url, properties);
+            }
+            Connection lent = pooled[0];
+            return (Connection) Proxy.newProxyInstance(
+                    ClassLoader.getSystemClassLoader(), new Class<?>[] {Connection.class}, (proxy, method, arguments) -> {
+                try {
+                    return method.getName().equals("close") ? null : method.invoke(lent, arguments);
+                } catch (InvocationTargetException failure) {
+                    throw failure.getCause();
+                }
+            });
+        }, false, table, false);
+        String revision = store.read(ANN).orElseThrow().revision();
+        assertThrows(SQLException.class, () -> store.write(ANN, new Save(STATE, null, "moved"), revision));
+        assertTrue(store.write(ANN, new Save(STATE, null, "moved"), revision));
+        pooled[0].close();
+    }
+
+    /** These are the steps of {@code pg_restore --clean}. */
+    private static void checkRestore(SaveStore store, Statement admin, String table) throws Exception {
+        admin.execute("CREATE TABLE " + table + "_copy AS SELECT * FROM " + table + " WHERE 1 = 0");
+        admin.execute("DROP TABLE " + table);
+        assertThrows(SQLException.class, () -> store.read(ANN));
+        admin.execute("CREATE TABLE " + table + " AS SELECT * FROM " + table + "_copy");
+        admin.execute("DROP TABLE " + table + "_copy");
+        assertThrows(SQLException.class, () -> store.read(ANN));
+        assertThrows(SQLException.class, () -> store.write(ANN, new Save(STATE, null, "new"), null));
+        admin.execute("ALTER TABLE " + table + " ADD PRIMARY KEY (scope)");
+        assertEquals(Optional.empty(), store.read(ANN));
     }
 
     private static Connection connect(String url, Properties properties) {

@@ -2,11 +2,18 @@ package silomesh;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
+import static org.junit.jupiter.api.Assertions.assertThrows;
+import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import java.lang.ref.WeakReference;
+import java.util.List;
 import java.util.Map;
+import java.util.Set;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
+import java.util.stream.LongStream;
 import org.junit.jupiter.api.Test;
 
 final class SessionThreadTest extends NodeFixture {
@@ -29,6 +36,51 @@ final class SessionThreadTest extends NodeFixture {
         world.await(second.ready(), PATIENCE);
         assertEquals(64, pocket.count(GEM) + await(mesh.storage("vault").quantity(GEM)));
         assertFalse(admitsMoves);
+    }
+
+    @Test
+    void movesFromAnotherThreadRunInOrderOnTheSessions() throws Exception {
+        Purse purse = new Purse();
+        Set<Thread> threads = ConcurrentHashMap.newKeySet();
+        purse.beforeChange = () -> threads.add(Thread.currentThread());
+        InventorySession session = InventorySession.builder(mesh, Scope.player("bob")).load(new FaultyStore(), purse);
+        await(session.ready());
+        // The game does not tick meanwhile, so a call that blocked would never return.
+        List<CompletableFuture<Long>> moves = CompletableFuture.supplyAsync(() -> LongStream.of(30, 20, 40, 5)
+                .mapToObj(amount -> session.storage("bank").insert(GEM, amount))
+                .toList()).get();
+        assertEquals(64, purse.gems);
+        await(CompletableFuture.allOf(moves.toArray(CompletableFuture<?>[]::new)));
+        assertEquals(List.of(30L, 20L, 14L, 0L), moves.stream().map(CompletableFuture::join).toList());
+        assertEquals(Set.of(Thread.currentThread()), threads);
+    }
+
+    @Test
+    void aCallThatCannotBeQueuedIsRefusedOnlyWithTheOption() throws Exception {
+        Thread game = Thread.currentThread();
+        SessionBuilder builder = InventorySession.builder(mesh, Scope.player("cid"));
+        InventorySession lenient = builder.open(null, new Pocket(Map.of()));
+        await(lenient.ready());
+        CompletableFuture.runAsync(lenient::close).get();
+        await(lenient.ended());
+        assertEquals(Set.of("close()"), mesh.warnedCalls());
+
+        InventorySession strict = builder.requireThread(() -> Thread.currentThread() == game).open(null, new Pocket(Map.of()));
+        await(strict.ready());
+        List<Runnable> calls = List.of(
+                strict::close, strict::debts, () -> strict.release(debts -> {}), () -> builder.open(null, new Pocket(Map.of())));
+        for (Runnable call : calls) {
+            CompletableFuture.runAsync(() -> assertThrows(IllegalStateException.class, call::run)).get();
+        }
+        assertTrue(strict.isReady());
+    }
+
+    @Test
+    void aSessionTakesNoStepThatItsPhaseForbids() {
+        assertThrows(IllegalStateException.class, () -> SessionPhase.ENDED.after(SessionPhase.Step.END));
+        assertThrows(IllegalStateException.class, () -> SessionPhase.OPENING.after(SessionPhase.Step.DOUBT));
+        assertThrows(IllegalStateException.class, () -> SessionPhase.IN_DOUBT.after(SessionPhase.Step.RELEASE));
+        assertEquals(SessionPhase.ENDED, SessionPhase.ENDED.after(SessionPhase.Step.SAVED));
     }
 
     @Test

@@ -3,6 +3,7 @@ package silomesh;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertTrue;
+import static silomesh.Purse.GEM;
 
 import java.io.IOException;
 import java.net.URI;
@@ -17,41 +18,6 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 final class StoredSessionTest extends NodeFixture {
-    private static final Item GEM = Item.of("gem");
-
-    private static final class Purse implements StoredInventory {
-        long gems;
-        Runnable afterInsert = () -> {};
-
-        @Override
-        public void apply(byte[] state) {
-            gems = state == null ? 64 : state[0];
-        }
-
-        @Override
-        public byte[] snapshot() {
-            return new byte[] {(byte) gems};
-        }
-
-        @Override
-        public long count(Item item) {
-            return gems;
-        }
-
-        @Override
-        public long extract(Item item, long most) {
-            gems -= most;
-            return most;
-        }
-
-        @Override
-        public long insert(Item item, long most) {
-            gems += most;
-            afterInsert.run();
-            return most;
-        }
-    }
-
     /** One game's connection to the folder. */
     private final class Link implements SaveStore {
         volatile boolean isDown;

@@ -47,6 +47,18 @@ final class ViewTest extends NodeFixture {
         second.close();
     }
 
+    @Test
+    void saysThatItsNodeIsLoadingUntilThatIsReady() throws Exception {
+        command("loading");
+        StorageView view = mesh.storage("loading").view();
+        await(view.ready());
+        assertEquals(List.of(Standing.LOADING, Standing.LOADING), List.of(view.standing(), await(mesh.standing())));
+        command("ready");
+        until(view, () -> view.standing() == Standing.READY);
+        Map<String, Object> ofLoadingNode = Map.of("reason", "rights-unreachable", "message", "", "loading", true);
+        assertEquals(new Shortfall(Shortfall.Reason.RIGHTS_UNREACHABLE, "", List.of(), true), Shortfall.fromJson(ofLoadingNode));
+    }
+
     private List<String> idsOf(StorageView.Page page) {
         return page.entries().stream().map(entry -> entry.item().shortId()).toList();
     }

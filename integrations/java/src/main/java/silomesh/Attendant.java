@@ -1,0 +1,130 @@
+package silomesh;
+
+import java.io.IOException;
+import java.lang.System.Logger.Level;
+import java.nio.charset.StandardCharsets;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.LinkedHashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+
+/**
+ * Asks the node which sessions a login elsewhere is waiting for, and tells it whose saves fail. Its thread runs only while
+ * there are sessions to attend to, and its requests have no number, so they neither wait for moves nor reach the journal.
+ */
+final class Attendant {
+    private static final long ASK_EVERY_MS = 250;
+    /** A node of 0.4.0 refuses the request until it is upgraded. */
+    private static final long AFTER_REFUSAL_MS = 5_000;
+    /** The node's limit on a list, and few enough for its limit on a request. */
+    private static final int MOST_ENDED = 4_096;
+    private static final int MOST_FAILING = 2_048;
+
+    private final Map<String, Object> holder;
+    private final Transport transport;
+    private final Workers workers;
+    /** By their marks, the sessions that may still write a save. */
+    private final Map<String, Saver> savers = new HashMap<>();
+    /** The marks of sessions that have ended with their save still open, until the node knows that. */
+    private final Set<String> ended = new LinkedHashSet<>();
+    private boolean isRunning;
+    /** Whether the node holds a report of failures, which only a later one withdraws. */
+    private boolean hasReportedFailures;
+
+    Attendant(String client, String instance, Transport transport, Workers workers) {
+        this.holder = Json.fields("client", client, "instance", instance);
+        this.transport = transport;
+        this.workers = workers;
+    }
+
+    /** How a stamp names this game. */
+    Map<String, Object> holder() {
+        return holder;
+    }
+
+    synchronized void add(String mark, Saver saver) {
+        savers.put(mark, saver);
+        if (!isRunning) {
+            isRunning = true;
+            workers.start("attendant", this::run);
+        }
+    }
+
+    synchronized void remove(String mark, boolean isLeftOpen) {
+        savers.remove(mark);
+        if (isLeftOpen && ended.size() < MOST_ENDED) {
+            ended.add(mark);
+        }
+    }
+
+    private void run() {
+        try {
+            do {
+                Thread.sleep(ASK_EVERY_MS);
+            } while (!stopsIfIdle() && attend());
+        } catch (InterruptedException closed) {
+            // The client closes the sessions itself.
+        }
+    }
+
+    private synchronized boolean stopsIfIdle() {
+        isRunning = !savers.isEmpty() || !ended.isEmpty() || hasReportedFailures;
+        return !isRunning;
+    }
+
+    /** Returns false if a later instance has replaced this one. */
+    private boolean attend() throws InterruptedException {
+        List<String> over;
+        List<Map<String, Object>> failing = new ArrayList<>();
+        synchronized (this) {
+            over = List.copyOf(ended);
+            savers.forEach((mark, saver) -> saver.describeFailure(mark).ifPresent(failing::add));
+        }
+        Map<String, Object> operation = Json.fields(
+                "op", "saves.attend",
+                "holder", holder,
+                "ended", over,
+                "failing", failing.subList(0, Math.min(failing.size(), MOST_FAILING)));
+        try {
+            byte[] body = Json.write(Map.of("operations", List.of(operation))).getBytes(StandardCharsets.UTF_8);
+            Map<String, Object> result = Json.objects(transport.post("/v1/operations", body).get("results")).get(0);
+            synchronized (this) {
+                over.forEach(ended::remove);
+                hasReportedFailures = !failing.isEmpty();
+            }
+            if (result.containsKey("error")) {
+                throw SiloMeshException.fromJson(result.get("error"));
+            }
+            Json.strings(result.get("recalled")).forEach(this::recall);
+        } catch (IOException away) {
+            Workers.LOG.log(Level.DEBUG, "the node cannot be asked for recalled sessions", away);
+        } catch (RuntimeException failure) {
+            if (failure instanceof SiloMeshException refusal && refusal.code().equals("INSTANCE_FENCED")) {
+                // The node takes the later instance as evidence that these sessions are over.
+                all().forEach(saver -> saver.recall(refusal));
+                return false;
+            }
+            Workers.LOG.log(Level.DEBUG, "the node does not say which sessions are recalled", failure);
+            Thread.sleep(AFTER_REFUSAL_MS);
+        }
+        return true;
+    }
+
+    private synchronized List<Saver> all() {
+        return List.copyOf(savers.values());
+    }
+
+    private void recall(String mark) {
+        Saver saver;
+        synchronized (this) {
+            saver = savers.get(mark);
+        }
+        if (saver == null) {
+            remove(mark, true);
+        } else {
+            saver.recall(SiloMeshException.refused("SCOPE_CLOSED", saver.session.scope() + " has logged in elsewhere"));
+        }
+    }
+}

@@ -1,0 +1,31 @@
+package silomesh;
+
+import java.text.Normalizer;
+import silomesh.SaveStore.Save;
+
+/** One save in a {@link SaveStore}. Each call has a time limit, which is safe because a late write compares its revision. */
+record ScopeStore(SaveStore store, Scope scope, StoreThreads threads) {
+    ScopeStore {
+        // The node takes both spellings of an accented letter for one player, who must therefore have one save.
+        scope = new Scope(scope.kind(), Normalizer.normalize(scope.id(), Normalizer.Form.NFC));
+    }
+
+    /** Returns null if there is no save. */
+    Save read() throws Exception {
+        return threads.limited(() -> store.read(scope)).orElse(null);
+    }
+
+    boolean write(Save save, String replaces) throws Exception {
+        return threads.limited(() -> store.write(scope, save, replaces));
+    }
+
+    SiloMeshException explained(Exception failure) {
+        if (failure instanceof SiloMeshException known) {
+            return known;
+        }
+        String message = "the store of " + scope + " has failed: " + failure;
+        SiloMeshException wrapped = new SiloMeshException("SAVE_CALLBACK_FAILED", message, true, false);
+        wrapped.initCause(failure);
+        return wrapped;
+    }
+}

@@ -1,0 +1,149 @@
+package silomesh;
+
+import java.time.Duration;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Optional;
+import java.util.UUID;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionException;
+import java.util.concurrent.TimeUnit;
+import silomesh.SaveStore.Save;
+
+/**
+ * A login's wait for its save, which it then writes back with a new revision to fence every earlier session. A session
+ * whose stamp names its holder is asked to close, and the node says how long it may take. Any other gets a fixed time,
+ * because a proxy connects a player to the next server before the previous one sees the logout.
+ */
+final class StoreClaim {
+    private static final long READ_AGAIN_MS = 50;
+    private static final long AFTER_FAILURE_NANOS = TimeUnit.MILLISECONDS.toNanos(250);
+    private static final Duration PATIENCE = Duration.ofSeconds(2);
+    /** How long a login waits for a game that does not close its session. */
+    private static final long TIMEOUT_MS = 10_000;
+
+    private final SessionContext session;
+    private final ScopeStore store;
+    private final Duration patience;
+    private final long claimAtNanos;
+    /** The revision of the latest attempt to claim. */
+    private String revision;
+    /** The session that the login is waiting for, and since when. */
+    private String awaitedMark;
+    private long awaitedSinceNanos;
+    /** The latest question to the node, and the revision that it is about. */
+    private CompletableFuture<Map<String, Object>> recall = CompletableFuture.completedFuture(null);
+    private String recalledRevision;
+    private Long firstFailureNanos;
+    private long notBeforeNanos = System.nanoTime();
+
+    StoreClaim(SessionContext session, ScopeStore store) {
+        this.session = session;
+        this.store = store;
+        this.patience = Objects.requireNonNullElse(session.options().takeOverAfter(), PATIENCE);
+        this.claimAtNanos = System.nanoTime() + patience.toNanos();
+    }
+
+    /** Completes with the claimed save, whose state and revision are null at a first login. */
+    CompletableFuture<Save> run() {
+        return store.threads().repeat(READ_AGAIN_MS, () -> {
+            requireWanted();
+            try {
+                return recall.isDone() && System.nanoTime() - notBeforeNanos >= 0 ? attempt() : Optional.empty();
+            } catch (SiloMeshException refusal) {
+                throw refusal;
+            } catch (Exception failure) {
+                tolerate(failure);
+                return Optional.empty();
+            }
+        });
+    }
+
+    private Optional<Save> attempt() throws Exception {
+        Save stored = store.read();
+        requireWanted();
+        if (stored == null) {
+            return Optional.of(new Save(null, null, null));
+        }
+        if (revision != null && revision.equals(stored.revision())) {
+            // The answer to the previous attempt was lost.
+            return Optional.of(stored);
+        }
+        Stamp stamp = Stamp.parse(stored.stamp());
+        if (stamp.isInUse() && !mayClaim(stamp, stored.revision())) {
+            return Optional.empty();
+        }
+        revision = UUID.randomUUID().toString();
+        // The holder can no longer save, so a later login must not wait for it again.
+        byte[] unheld = stamp.holder() == null ? stored.stamp() : stamp.heldBy(null).bytes();
+        Save claimed = new Save(stored.state(), unheld, revision);
+        if (store.write(claimed, stored.revision())) {
+            return Optional.of(claimed);
+        }
+        if (System.nanoTime() - claimAtNanos > store.threads().patience().toNanos()) {
+            String message = "another server keeps writing the save of " + session.scope();
+            throw new SiloMeshException("SAVE_IN_USE", message, true, false);
+        }
+        return Optional.empty();
+    }
+
+    private boolean mayClaim(Stamp stamp, String storedRevision) {
+        long nowNanos = System.nanoTime();
+        if (stamp.holder() == null) {
+            return nowNanos - claimAtNanos >= 0;
+        }
+        if (!stamp.mark().equals(awaitedMark)) {
+            awaitedMark = stamp.mark();
+            awaitedSinceNanos = nowNanos;
+        } else {
+            try {
+                boolean isDue = recall.join().get("claimInMs").equals(0L);
+                if (isDue && storedRevision.equals(recalledRevision)) {
+                    return true;
+                }
+            } catch (CompletionException failure) {
+                requireUnable((SiloMeshException) failure.getCause());
+                return nowNanos - claimAtNanos >= 0;
+            }
+        }
+        Duration silence = session.options().takeOverSilentAfter();
+        recalledRevision = storedRevision;
+        recall = session.client().call("saves.recall", Json.fields(
+                "session", stamp.mark(),
+                "holder", stamp.holder(),
+                "revision", storedRevision,
+                "waitedMs", TimeUnit.NANOSECONDS.toMillis(nowNanos - awaitedSinceNanos),
+                "takeOverAfterMs", patience.toMillis(),
+                "takeOverSilentAfterMs", silence == null ? null : silence.toMillis(),
+                "timeoutMs", Math.max(TIMEOUT_MS, patience.toMillis())));
+        return false;
+    }
+
+    /** Passes if nobody can be asked: the node is of 0.4.0, or the mark is damaged, which opening it then reports. */
+    private void requireUnable(SiloMeshException refusal) {
+        if (!refusal.code().equals("INVALID_ARGUMENT")) {
+            throw refusal;
+        }
+        if (session.options().takeOverSilentAfter() != null && refusal.getMessage().contains("no operation")) {
+            throw SiloMeshException.refused("CONFIG_INVALID", "takeOverSilentAfter needs a later node than 0.4.0; upgrade it");
+        }
+    }
+
+    private void tolerate(Exception failure) {
+        long nowNanos = System.nanoTime();
+        if (firstFailureNanos == null) {
+            firstFailureNanos = nowNanos;
+        } else if (nowNanos - firstFailureNanos > store.threads().patience().toNanos()) {
+            throw store.explained(failure);
+        }
+        notBeforeNanos = nowNanos + AFTER_FAILURE_NANOS;
+        // The store may have been away for the holder too, which gets the time to store its last save.
+        awaitedMark = null;
+    }
+
+    private void requireWanted() {
+        if (!session.isLive().getAsBoolean()) {
+            throw SiloMeshException.refused("SCOPE_CLOSED", "the login of " + session.scope() + " was given up");
+        }
+    }
+}

@@ -1,0 +1,103 @@
+package silomesh;
+
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertThrows;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+import static silomesh.Purse.GEM;
+
+import java.time.Duration;
+import java.util.UUID;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+
+/** Two games share the node. The first one stalls when nobody runs its world. */
+final class SecondLoginTest extends NodeFixture {
+    private final String id = UUID.randomUUID().toString();
+    private final FaultyStore store = new FaultyStore();
+    private final TickExecutor world = new TickExecutor();
+    private final Purse first = new Purse();
+    private final Purse second = new Purse();
+    private SiloMeshClient lobby;
+
+    @BeforeEach
+    void connectLobby() throws Exception {
+        lobby = new SiloMeshClient(url, tokenFile, "lobby", GAME);
+        await(lobby.connect());
+    }
+
+    @AfterEach
+    void closeLobby() {
+        lobby.close();
+    }
+
+    @Test
+    void aHealthyGameClosesWithALastSave() throws Exception {
+        InventorySession earlier = player(lobby).load(store, first);
+        await(earlier.ready());
+        first.gems -= 60;
+        await(player(mesh).load(store, second).ready());
+        assertEquals(4, second.gems);
+        assertEquals("SCOPE_CLOSED", codeOf(earlier.ended()));
+    }
+
+    @Test
+    void aStalledGameKeepsTheSaveAlthoughItsNodeAnswers() throws Exception {
+        InventorySession earlier = stalled();
+        first.gems -= 60;
+        assertEquals("SAVE_OWNER_UNAVAILABLE", codeOf(player(mesh).load(store, second).ready()));
+        world.await(earlier.ended().exceptionally(recalled -> null), PATIENCE);
+        await(player(mesh).load(store, second).ready());
+        assertEquals(4, second.gems);
+    }
+
+    @Test
+    void aGameThatOutlivesATakeOverSaysWhatMayExistTwice() throws Exception {
+        InventorySession earlier = stalled();
+        world.await(earlier.storage(id).insert(GEM, 3), PATIENCE);
+        first.gems -= 50;
+        await(player(mesh).takeOverSilentAfter(Duration.ofMillis(300)).load(store, second).ready());
+        assertEquals(64, second.gems + await(mesh.storage(id).quantity(GEM)));
+        world.await(earlier.ended().exceptionally(recalled -> null), PATIENCE);
+        until(() -> command("saves").contains(id));
+        assertTrue(command("saves").matches(".*may exist twice: 50 \\S*gem.*"), command("saves"));
+    }
+
+    @Test
+    void aGameThatHasRestartedIsNotWaitedFor() throws Exception {
+        stalled();
+        try (SiloMeshClient restarted = new SiloMeshClient(url, tokenFile, "lobby", GAME)) {
+            await(restarted.connect());
+            await(player(mesh).load(store, second).ready());
+        }
+        assertEquals(64, second.gems);
+    }
+
+    @Test
+    void aSaveOfAnEarlierClientIsClaimedWithoutAsking() throws Exception {
+        stalled();
+        SaveStore.Save held = store.row;
+        store.row = new SaveStore.Save(held.state(), Stamp.parse(held.stamp()).heldBy(null).bytes(), held.revision());
+        await(player(mesh).load(store, second).ready());
+        assertEquals(64, second.gems);
+    }
+
+    @Test
+    void theLongerLimitNeedsTheShorterOne() {
+        SessionBuilder builder = InventorySession.builder(mesh, Scope.player(id)).takeOverSilentAfter(Duration.ofSeconds(1));
+        assertThrows(IllegalStateException.class, () -> builder.load(store, first));
+        assertThrows(IllegalStateException.class, () -> builder.takeOverAfter(Duration.ofSeconds(2)).load(store, first));
+    }
+
+    private InventorySession stalled() throws Exception {
+        InventorySession session = player(lobby).executor(world).load(store, first);
+        world.await(session.ready(), PATIENCE);
+        return session;
+    }
+
+    private SessionBuilder player(SiloMeshClient client) {
+        return InventorySession.builder(client, Scope.player(id))
+                .takeOverAfter(Duration.ofMillis(200))
+                .takeOverSilentAfter(Duration.ofHours(1));
+    }
+}
