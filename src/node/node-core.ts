@@ -329,11 +329,11 @@ export class NodeCore implements StorageHost, DurableStateOwner {
     })
   }
 
-  /** A new replica has no member cell yet. */
+  /** A new replica has no member cell yet, and neither has one whose first run ended before it heard a peer. */
   private get storedAdmission(): Admission {
-    return this.durableState.incarnation.starts === 1
-      ? 'loading'
-      : this.view.admissionOf(this.config.serverId)
+    const { serverId } = this.config
+    const isNew = this.durableState.incarnation.starts === 1 || this.directory.get(serverId) === undefined
+    return isNew ? 'loading' : this.view.admissionOf(serverId)
   }
 
   private buildJoining(): Joining {
