@@ -104,11 +104,12 @@ export class OperatorOfKeys {
     const wasBound = run.cluster.servers.some(
       (other) => other.node && coreOf(other.node).trust.parts.entries.binding(server.name),
     )
-    const wasInGroup = Boolean(node.raft.view()?.groupId)
+    const isInGroup = () => Boolean(node.raft.view()?.groupId)
+    const wasInGroup = isInGroup()
     await spend(server.name, '/data')
     run.invited.add(server.number)
-    // A server whose key is bound already spends nothing, and one in the group binds it by itself.
-    if (!wasBound && !wasInGroup) {
+    // A server whose key is bound already spends nothing, and one in the group binds it by itself, also while it waits.
+    if (!wasBound && !wasInGroup && !isInGroup()) {
       run.checked('Y2')
       const second = await spend('second', '/second').catch(() => undefined)
       if (second) run.fail('Y2', 'two servers have joined with a token for one', server.number)
