@@ -29,6 +29,7 @@ import { drawRunOptions } from '../src/simulation/run/options.js'
 import { type RunResult, simulate } from '../src/simulation/run/simulate.js'
 import type { Violation } from '../src/simulation/run/violation.js'
 import { KEEPER_VARIANTS } from '../src/simulation/run/with-keepers.js'
+import { PACK_VARIANTS } from '../src/simulation/run/with-packs.js'
 import { noWithdrawals } from '../src/simulation/run/withdrawal-book.js'
 import { WORKLOADS } from '../src/simulation/workloads/all.js'
 import type { CostedOutcome, MutantOutcome } from './sim/worker.js'
@@ -50,7 +51,7 @@ const EXPLAIN_MS = 20_000
 
 const { positionals, values } = parse()
 const json = values.json ?? false
-const known = [...WORKLOADS.keys(), ...KEEPER_VARIANTS.keys()]
+const known = [...WORKLOADS.keys(), ...KEEPER_VARIANTS.keys(), ...PACK_VARIANTS.keys()]
 const workload = values.workload ?? 'mixed'
 requireKnown(workload)
 

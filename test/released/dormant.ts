@@ -18,6 +18,9 @@ const options = { found: true, listen: LOOPBACK }
 const hasFile = ({ directory }: Servers, ending: string) =>
   readdirSync(join(directory, 'hub')).some((name) => name.endsWith(ending))
 
+const packsIn = ({ directory }: Servers, server: string) =>
+  readdirSync(join(directory, server)).filter((name) => name.endsWith('.pack'))
+
 async function fill(node: MeshNode): Promise<void> {
   for (let vault = 0; vault < VAULTS; vault++) {
     for (let kind = 0; kind < KINDS; kind++) node.storage(`vault-${vault}`).deposit(item(kind), 10)
@@ -70,9 +73,14 @@ export async function checkPack(t: Test, release: Build, today: Build): Promise<
   t.match(await upgraded.storage('vault-7').take(item(3), 64, PATIENT), { amount: 15n })
   t.match(await upgraded.storage('vault-8000').take(item(3), 64, PATIENT), { amount: 10n })
 
+  const joiner = await servers.start(today, 'joiner', { peers: [upgraded.address] })
+  await joiner.ready
+  t.same(packsIn(servers, 'joiner'), packsIn(servers, 'hub'), 'a new server copies that pack')
+  t.equal(totalOf(joiner), BigInt(VAULTS * KINDS * 10 - 20))
+
   for (let vault = 0; vault < CHANGED; vault++) upgraded.storage(`vault-${vault}`).deposit(item(0), 1)
   await servers.stop()
-  t.equal(readdirSync(join(servers.directory, 'hub')).filter((name) => name.endsWith('.pack')).length, 2)
+  t.equal(packsIn(servers, 'hub').length, 2)
   await t.rejects(servers.start(release, 'hub', options), { code: 'JOURNAL_FORMAT_UNKNOWN' })
   t.equal(totalOf(await servers.start(today, 'hub', options)), BigInt(VAULTS * KINDS * 10 - 20 + CHANGED))
 }

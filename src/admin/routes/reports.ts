@@ -66,6 +66,16 @@ const status = v.object({
   strong_stopped: nullableText,
   strong_problem: nullableText,
   standing: v.exactOptional(v.picklist(STANDINGS)),
+  copying: v.exactOptional(
+    v.nullable(
+      v.object({
+        source: v.string(),
+        phase: v.picklist(['receiving', 'checking', 'installing']),
+        bytes: v.number(),
+        total_bytes: v.number(),
+      }),
+    ),
+  ),
   name_refused: nullableText,
   formers_wait_for: v.array(v.string()),
   freeing_waits_for: v.array(v.string()),

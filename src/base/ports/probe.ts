@@ -82,6 +82,18 @@ export interface ProbeEvents {
   foldReleased: { readonly partition: string; readonly last: string }
   /** The journal was replaced by a snapshot of that size and what follows it. */
   journalSnapshotWritten: { readonly bytes: number }
+  /** A new server begins to copy the packs of a peer. */
+  copyBegun: { readonly peer: string }
+  /** It has checked them, and begins to install them. */
+  copyInstalling: { readonly peer: string }
+  /** A new server's attempt to copy the packs of a peer has ended. */
+  packsCopied: {
+    readonly peer: string
+    readonly outcome: 'installed' | 'interrupted' | 'refused'
+    readonly problem?: string
+  }
+  /** It has given copying up because of an error of its own, such as that of a disk. */
+  copyFailed: { readonly error: unknown }
   /** A server that stops has begun to pack its storages. */
   packingAtStop: { readonly partition: string }
   /** A partition reads a new pack of dormant storages, which no snapshot names yet. Its cells lie within `cellBytes`. */

@@ -52,6 +52,14 @@ async function status(context: CommandContext, options: CommonOptions): Promise<
   if (dormant > 0) lines.push(['dormant', `${dormant} of ${cells} cells belong to storages that sleep`])
   if (status.standing && status.standing !== 'ready')
     lines.push(['standing', paint(status.standing, 'doubtful')])
+  if (status.copying) {
+    const { bytes, phase, source, total_bytes } = status.copying
+    const megabytes = (count: number) => (count / 1e6).toFixed(1)
+    lines.push([
+      'copying',
+      `${phase} the packs of ${source}: ${megabytes(bytes)} of ${megabytes(total_bytes)} MB`,
+    ])
+  }
   if (status.numbering_held) {
     const waiting = status.partitions.reduce((sum, { unnumbered }) => sum + unnumbered, 0)
     lines.push([

@@ -99,9 +99,9 @@ export async function readUnsent(
     for (const record of records) {
       if (messageTypeOf(record) !== MessageType.pack) take(record)
       else {
-        const { packs, partition } = packRecordFromTuple(decodeTuple(record))
+        const packs = packRecordFromTuple(decodeTuple(record))
         for await (const cell of readPackedCells({ disk, scheduler }, directory, packs, replica))
-          takeNumbered(partition, cell)
+          takeNumbered(packs.partition, cell)
       }
     }
   })

@@ -12,7 +12,7 @@ export interface OpenStack {
 
 /**
  * Opens the packs of a partition, and reads their names into `names`, whose vocabulary must be empty.
- * @throws JournalDamagedError, JournalFormatError, DiskError
+ * @throws JournalDamagedError, JournalFormatError, FrameError, DiskError
  */
 export async function openStack(
   packNames: readonly PackName[],
@@ -26,7 +26,7 @@ export async function openStack(
     for (const name of packNames) files.push(await PackFile.open(name, { ...options, nameOf }))
     for (const file of files) {
       const names = { storages, vocabulary: file === files.at(-1) ? vocabulary : new Vocabulary() }
-      packs.push(new Pack(await decodeIndex(file.indexFrames(), names), file, vocabulary))
+      packs.push(new Pack(await decodeIndex(file, names), file, vocabulary))
     }
   } catch (error) {
     for (const file of files) await file.close()

@@ -7,7 +7,7 @@ import { Layers } from '../../state/packed/layers.js'
 import { HIDDEN, MergedCursors, Vocabulary } from '../../state/packed/packed-cells.js'
 import { StorageNames } from '../../state/table/storage-names.js'
 import { openStack } from './open-stack.js'
-import type { PackName } from './pack-file.js'
+import type { PackRecord } from './pack-records.js'
 
 const CELLS_A_TURN = 1_024
 
@@ -18,7 +18,7 @@ const CELLS_A_TURN = 1_024
 export async function* readPackedCells(
   { disk, scheduler }: Pick<Environment, 'disk' | 'scheduler'>,
   directory: string,
-  packs: readonly PackName[],
+  { dropped, packs }: PackRecord,
   replica: ReplicaId,
 ): AsyncIterableIterator<CounterCell> {
   const vocabulary = new Vocabulary()
@@ -26,7 +26,9 @@ export async function* readPackedCells(
   const options = { disk, directory, logger: silentLogger }
   const { files, stack } = await openStack(packs, { vocabulary, storages }, options)
   try {
-    const writer = stack.writers.findIndex((each) => each?.replica === replica)
+    const writer = stack.writers.findIndex(
+      (each, number) => each?.replica === replica && !dropped.includes(number),
+    )
     const cells = new MergedCursors(new Layers(vocabulary, stack, [], () => 0).cursors(writer, 0))
     for (let count = 1, cell = cells.next(); cell; count++, cell = cells.next()) {
       if (count % CELLS_A_TURN === 0) await nextTurn(scheduler)

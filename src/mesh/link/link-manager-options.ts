@@ -28,6 +28,8 @@ export interface LinkManagerOptions {
   readonly checksAdvertised?: boolean
   /** Further feature names for the hello; the link adds its own. */
   readonly features?: readonly string[]
+  /** Those that hold only at times. */
+  readonly passingFeatures?: () => readonly string[]
   /** Compress large frames when the peer can too. Default true. */
   readonly compression?: boolean
   /** The highest one that it offers. Default `MAX_PROTOCOL_VERSION`. */

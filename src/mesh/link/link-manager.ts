@@ -309,7 +309,8 @@ export class LinkManager {
   }
 
   private presentFeatures(): string[] {
-    return [...this.features, ...restoreFeatures(this.options.restores?.() ?? [])]
+    const { passingFeatures, restores } = this.options
+    return [...this.features, ...(passingFeatures?.() ?? []), ...restoreFeatures(restores?.() ?? [])]
   }
 
   private hello(replica: ReplicaId): Hello {

@@ -302,6 +302,7 @@ export class Retirements implements Succession {
     const { durable, mesh, partitions } = this.options
     const shares: Holding['shares'][number][] = []
     for (const partition of partitions.byName.values()) {
+      if (partition.isInstalling) return undefined
       const rows = partition.replicas().flatMap(({ known, replica }) => {
         return known > 0 && isUpTo(replica, last) ? [{ replica, number: known }] : []
       })

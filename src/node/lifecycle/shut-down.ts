@@ -96,7 +96,7 @@ export async function shutDown(core: ShutDownParts, options: ShutDownOptions): P
   for (const part of [core.trust.upkeep, core.departedNames, core.writerIdentity, core.keepers]) part.stop()
   consistency.stopReads()
   core.home.stop()
-  await core.registry.stop()
+  await Promise.all([core.registry.stop(), gossip.copier.stop()])
   const isLeaving = depart || core.config.dataDir === undefined
   const handOver = async () => {
     // Announce the departure, or servers that leave together would keep handing their rights to each other.

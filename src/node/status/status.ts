@@ -63,6 +63,19 @@ export interface NodeStatus {
   readonly strongProblem: string | undefined
   /** How far this server takes part in its mesh. */
   readonly standing: ServerStanding
+  /** How far this new server has copied the packs of a peer; undefined unless it is doing so. */
+  readonly copying:
+    | {
+        /** The server whose packs are copied. */
+        readonly source: string
+        /** The packs count once they have been checked and installed. */
+        readonly phase: 'receiving' | 'checking' | 'installing'
+        /** The bytes of packs that have arrived. */
+        readonly bytes: number
+        /** The bytes of all packs that the source has named so far. */
+        readonly totalBytes: number
+      }
+    | undefined
   /** Which peer refuses the name of this server, and why; undefined since a link was opened. */
   readonly nameRefused: string | undefined
   /** Why this server is not ready although it reaches its peers: they have no link left for it. */
@@ -188,6 +201,7 @@ interface NodeFacts {
   readonly strongProblem: string | undefined
   readonly secondBackend: RelayStatus | undefined
   readonly standing: ServerStanding
+  readonly copying: NodeStatus['copying']
   readonly nameRefused: string | undefined
   readonly crowdedOut: string | undefined
   readonly tier: NodeStatus['tier']
@@ -251,6 +265,7 @@ export function statusOf(core: NodeCore): NodeStatus {
     groups,
     strongProblem: core.home.problem ?? groups.problem,
     standing: core.readiness.standing,
+    copying: core.gossip.copier.progress,
     nameRefused: core.readiness.nameRefused,
     crowdedOut: core.readiness.crowdedOut,
     tier: core.gossip.place.tier,

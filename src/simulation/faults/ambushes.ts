@@ -11,6 +11,8 @@ const WITHDRAWING = ['rightsRequested', 'rightsAnswered', 'withdrawalDecided'] a
 const JOURNALLING = ['journalSnapshotWritten', 'horizonReached', 'startupGraceOver'] as const
 const FOLDING = ['foldBegun', 'foldReleased'] as const
 const REPLICATING_A_LOG = ['leaderElected', 'logTruncated', 'logCompacted', 'snapshotInstalled'] as const
+/** Only the variants of run/with-packs.ts reach these often. */
+export const COPYING = ['copyBegun', 'copyInstalling'] as const
 
 /** The phases that each workload reaches. */
 const PHASES = {
@@ -29,8 +31,8 @@ const PHASES = {
   strong: [...REPLICATING_A_LOG, 'leasesExpired'],
 } as const satisfies Record<string, readonly ProbeEventName[]>
 
-export type Phase = (typeof PHASES)[keyof typeof PHASES][number]
-export const ALL_PHASES: readonly Phase[] = [...new Set(Object.values(PHASES).flat())]
+export type Phase = (typeof PHASES)[keyof typeof PHASES][number] | (typeof COPYING)[number]
+export const ALL_PHASES: readonly Phase[] = [...new Set(Object.values(PHASES).flat()), ...COPYING]
 
 /** Phases that a drawn ambush seldom meets, each with a workload that is sure to reach it. */
 const AIMED: Readonly<Record<string, Phase>> = {

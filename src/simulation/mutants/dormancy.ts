@@ -1,5 +1,10 @@
+import { decodeTuple } from '../../base/codec/safe-cbor.js'
+import { Image } from '../../durable/dormant/image.js'
 import type { PackRecord } from '../../durable/dormant/pack-records.js'
 import { PackShelf } from '../../durable/dormant/pack-shelf.js'
+import { deltaFromTuple } from '../../state/codec/delta-codec.js'
+import { encodeDelta } from '../../state/codec/delta-encoder.js'
+import { isCounterCell } from '../../state/model/cell.js'
 import { Pack } from '../../state/packed/pack.js'
 import { PackStack } from '../../state/packed/pack-stack.js'
 import { NO_BYTES } from '../../state/packed/packed-cells.js'
@@ -22,6 +27,13 @@ const stackedOften = (): Partial<RunOptions> => ({
 
 /** Which checker first notices that cells are gone, or out of date, depends on what the server does next. */
 const CELLS_ARE_WRONG = { invariant: 'C1', alsoInvariants: ['A1', 'R1', 'S1', 'D3', 'W3', 'W13', 'N1'] }
+
+const IN_COPIES = {
+  ...CELLS_ARE_WRONG,
+  workload: 'mixed+packs',
+  withinSeeds: 12,
+  replaceOptions: asleepOften,
+}
 
 type Blocks = Map<number, Buffer>
 
@@ -126,6 +138,40 @@ export const dormancyMutants: readonly Mutant[] = [
             return { ...original.call(this, writer, level), ordinalOf: (slot: number) => ordinals[slot]! }
           },
       )
+    },
+  },
+  {
+    // The deltas of an image leave out all counter cells, and not only those that its packs hold.
+    name: 'an-image-lacks-the-unpacked-cells',
+    ...IN_COPIES,
+    apply: (run) => {
+      run.override(
+        Image.prototype,
+        'addDelta',
+        (original) =>
+          function (this: Image, bytes: Uint8Array) {
+            const { batches: _, ...delta } = deltaFromTuple(decodeTuple(bytes))
+            original.call(
+              this,
+              encodeDelta({ ...delta, cells: delta.cells.filter((cell) => !isCounterCell(cell)) }),
+            )
+          },
+      )
+    },
+  },
+  {
+    name: 'an-image-brings-back-own-writes',
+    ...IN_COPIES,
+    apply: (run) => {
+      run.override(Image.prototype, 'leaveOutKnown', () => () => undefined)
+    },
+  },
+  {
+    // A storage that a player has opened on the new server never gets the cells of the copied packs.
+    name: 'copied-packs-miss-awake-storages',
+    ...IN_COPIES,
+    apply: (run) => {
+      run.override(Sleepers.prototype, 'packsArrived', () => () => undefined)
     },
   },
   {

@@ -51,7 +51,8 @@ export function pageOf(result: RunResult): string {
       seed: String(options.seed),
       workload:
         options.workload +
-        (options.keepers && KEEPER_VARIANTS.has(`${options.workload}+keepers`) ? '+keepers' : ''),
+        (options.keepers && KEEPER_VARIANTS.has(`${options.workload}+keepers`) ? '+keepers' : '') +
+        (options.variant ? `+${options.variant}` : ''),
       'trace hash': traceHash,
       servers: String(options.names.length),
       operations: String(result.operations),

@@ -28,6 +28,7 @@ import { drawResolvers, type ResolverChoice } from './resolvers.js'
 import { drawDormancy } from './sleep-sooner.js'
 import { forKeeperRetirement, forKeeperUpkeep, KEEPER_VARIANTS, withKeepers } from './with-keepers.js'
 import { withMembers } from './with-members.js'
+import { PACK_VARIANTS, withPacks } from './with-packs.js'
 
 export type DurabilityChoice = 'sync' | 'group' | 'memory'
 
@@ -56,6 +57,8 @@ export interface NodeTimings {
 export interface RunOptions {
   readonly seed: number
   readonly workload: string
+  /** Set if the run was drawn under the workload's name followed by `+packs`. */
+  readonly variant?: 'packs'
   readonly names: readonly string[]
   readonly durability: readonly DurabilityChoice[]
   /** Servers each one dials: indices into `names`. */
@@ -141,6 +144,8 @@ const FLOOD_WEATHER = { ...NO_FAULTS, partition: 4, 'slow-link': 24 }
 export function drawRunOptions(seed: number, workload: string): RunOptions {
   const plain = KEEPER_VARIANTS.get(workload)
   if (plain) return withKeepers(drawRunOptions(seed, plain), new SeededRandom(seed).fork('keepers'))
+  const unpacked = PACK_VARIANTS.get(workload)
+  if (unpacked) return withPacks(drawRunOptions(seed, unpacked), new SeededRandom(seed).fork('packs'))
   const options = withMembers(drawForWorkload(seed, workload), new SeededRandom(seed).fork('members'))
   const faults = withAmbushes(options, options.names.length, new SeededRandom(seed).fork('ambushes'))
   return { ...options, faults }

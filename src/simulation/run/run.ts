@@ -30,7 +30,7 @@ import type { Place, RunOptions } from './options.js'
 import { Probes } from './probes.js'
 import type { Heard, OpenQuestion, PublishedEvent, Repeated, TimedValue } from './records.js'
 import { type ServerStatus, statusOf } from './server-status.js'
-import { countStacks, crashSomeStops, damageSomePacks } from './sleep-sooner.js'
+import { crashSomeStops, damageSomePacks, watchStacks } from './sleep-sooner.js'
 import { TransferAccount } from './transfer-account.js'
 import { tuningOf } from './tuning.js'
 import type { Violation } from './violation.js'
@@ -117,7 +117,7 @@ export class Run {
     this.cluster.store = this.store
     damageSomePacks(this)
     crashSomeStops(this)
-    countStacks(this)
+    watchStacks(this)
     useRaftSizes(this)
     useLogSizes(this)
     countEvents(this)

@@ -139,6 +139,7 @@ function springAmbushes({ coverage, options, probes }: Run, injector: FaultInjec
     probes.on(phase, (event, server) => {
       const sides = 'donor' in event ? [event.donor, event.receiver] : []
       const opposite = sides.map((replica) => options.names.indexOf(serverOfReplica(replica)))
+      if (phase.startsWith('copy') && 'peer' in event) opposite.push(options.names.indexOf(event.peer))
       if (injector.phaseReached(phase, server, opposite)) coverage.count('ambush', phase)
     })
   }

@@ -1,3 +1,4 @@
+import { InvariantViolation, SiloMeshError } from '../../base/model/errors.js'
 import { DEFAULT_TUNING, type DormancyLimits } from '../../base/model/tuning.js'
 import type { SeededRandom } from '../../base/util/seeded-random.js'
 import { inspect } from '../../node/inspect.js'
@@ -58,7 +59,18 @@ export function damageSomePacks(run: Run): void {
   })
 }
 
-export function countStacks(run: Run): void {
+/** Counts what happens to stacks. A new server survives any error in its copy, so a defect there would go unnoticed. */
+export function watchStacks(run: Run): void {
+  run.probes.on('copyFailed', ({ error }, server) => {
+    if (error instanceof SiloMeshError && !(error instanceof InvariantViolation)) return
+    run.fail('N1', `a copy of packs has thrown ${error instanceof Error ? error.stack : error}`, server)
+  })
+  run.probes.on('packsCopied', ({ outcome, problem }, server) => {
+    run.coverage.count('dormancy', `copy ${outcome}`)
+    // Disks damage packs, but no server writes one that is wrong.
+    if (problem?.endsWith('fails its checksum') === false)
+      run.fail('N1', `sound packs are refused: ${problem}`, server)
+  })
   run.probes.on('storagesPacked', ({ merged, packs }) => {
     if (packs > 1) run.coverage.count('dormancy', merged > 0 ? 'upper packs merged' : 'pack stacked')
     else if (merged > 1) run.coverage.count('dormancy', 'whole stack merged')

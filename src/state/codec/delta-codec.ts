@@ -87,6 +87,16 @@ export function deltaFromTuple(tuple: WireTuple): Delta {
   }
 }
 
+/** Applies the checks of a delta to a counter cell that has arrived in another form. @throws FrameError */
+export function checkCounterCell(cell: CounterCell, replica: ReplicaId): void {
+  const { compensated, deposited, granted, passed = [], withdrawn } = cell.value
+  // The encoder takes only what the decoder could have produced.
+  for (const amount of [deposited, withdrawn, compensated, ...passed.map((each) => each.amount)])
+    if (amount < 0) throw new FrameError('a total is negative')
+  for (const [, amount] of granted) if (amount < 0) expectInteger(amount, 'cell.granted.amount')
+  requireOwnClaims(cellFromTuple(cellToTuple(cell)) as CounterCell, replica)
+}
+
 /** Rejects claims (negative grants) on anything but an earlier replica of the same server. */
 function requireOwnClaims({ value: { granted } }: CounterCell, replica: ReplicaId): void {
   for (const [former, amount] of granted) {

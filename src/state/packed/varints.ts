@@ -1,8 +1,11 @@
+import { FrameError } from '../../base/model/errors.js'
 import { narrowQuantity } from '../model/quantity.js'
 import type { Quantity } from '../model/rights.js'
 
 /** A safe integer takes at most this many bytes as a varint. */
 const MAX_VARINT_BYTES = 8
+/** Far more digits than a quantity has, and few enough to be parsed at once. */
+const DECIMAL = /^-?\d{1,1000}$/
 /** Below this length, a loop copies faster than a call into the runtime. */
 const SHORT_COPY_BYTES = 48
 
@@ -69,7 +72,10 @@ export class ByteWriter {
   }
 }
 
-/** Reads what a `ByteWriter` wrote. It checks nothing, so the bytes must have passed their checksum. */
+/**
+ * Reads what a `ByteWriter` wrote. Malformed bytes make it neither hang nor take much memory, but `uint` may return any number
+ * or move beyond the end. Bytes from another server must therefore pass a `StackCheck`. @throws FrameError
+ */
 export class ByteReader {
   at = 0
 
@@ -87,19 +93,29 @@ export class ByteReader {
   }
 
   text(): string {
-    const size = this.uint()
+    const size = this.length()
     this.at += size
     return this.bytes.toString('utf8', this.at - size, this.at)
   }
 
   quantity(): Quantity {
     const value = this.uint()
-    return value > 0 ? value - 1 : narrowQuantity(BigInt(this.text()))
+    if (value !== 0) return value - 1
+    const digits = this.text()
+    if (!DECIMAL.test(digits)) throw new FrameError('a quantity is not a number')
+    return narrowQuantity(BigInt(digits))
   }
 
   list<Item>(read: () => Item): Item[] {
     const items: Item[] = []
-    for (let left = this.uint(); left > 0; left--) items.push(read())
+    for (let left = this.length(); left > 0; left--) items.push(read())
     return items
+  }
+
+  /** Reads the length of something that follows, whose parts take at least a byte each. */
+  private length(): number {
+    const length = this.uint()
+    if (this.at + length <= this.bytes.length) return length
+    throw new FrameError('a text or a list is cut short')
   }
 }

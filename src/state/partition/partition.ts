@@ -104,6 +104,11 @@ export class Partition {
   isHeld: ((entry: EntryRow) => boolean) | undefined
   private flying: Generation | undefined
   takes: 'everything' | 'merges' | 'nothing' = 'everything' // Restricted while the partition is being dropped.
+  /**
+   * True while a peer's image is being installed. The packs may then hold cells above `known`, so the partition neither sends
+   * nor takes other servers' writes, and does not count as loaded.
+   */
+  isInstalling = false
   divergences = 0 // Counts merges that saw one dot with two values, which always indicates a fault.
 
   constructor(

@@ -37,7 +37,8 @@ export class FirstLoad {
   }
 
   linkUp(peer: Peer): void {
-    if (!this.isOver) this.source ??= peer
+    // A server with packs is not new, and a peer that copies them sends no digest that would end the wait.
+    if (!this.isOver && !this.partitions.get('')?.sleepers.cells.stack) this.source ??= peer
   }
 
   linkDown(peer: Peer): void {

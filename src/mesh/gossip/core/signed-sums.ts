@@ -1,9 +1,8 @@
 import { type ReplicaId, serverOfReplica } from '../../../base/model/identity.js'
-import type { Delta } from '../../../state/model/cell.js'
 import type { Partition } from '../../../state/partition/partition.js'
 import { topicKey } from './acknowledgements.js'
 import type { ChecksumExchange } from './checksum-exchange.js'
-import type { Peer, Topic } from './peer.js'
+import type { MergedSpan, Peer, Topic } from './peer.js'
 import {
   encodeSignedSum,
   type ForgeryFinding,
@@ -107,7 +106,7 @@ export class SignedSums {
   }
 
   /** A delta has been merged. `peer` is a linked server or a backend. */
-  merged(peer: Peer, delta: Delta): void {
+  merged(peer: Peer, delta: MergedSpan): void {
     if (this.tier === 'edge') return
     const { aliveAs, peers } = this.ports
     const writer = serverOfReplica(delta.replica)

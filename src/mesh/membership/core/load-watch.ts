@@ -68,6 +68,7 @@ export class LoadWatch {
 
   /** Whether nothing is left to load. */
   isComplete(): boolean {
+    for (const { isInstalling } of this.ports.partitions.values()) if (isInstalling) return false
     const loaded = this.first('loaded')
     if (loaded) return isHere(loaded)
     if (this.lost && isHere(this.lost)) return true

@@ -18,14 +18,14 @@ export function bitOf(number: number): number {
 
 interface SummedCell {
   readonly writer: number
-  readonly state: ReplicaState
+  readonly state: ReturnType<StateOf>
   readonly number: number
   readonly value: CounterValue
   /** False for a page of grants. */
   readonly isMain: boolean
 }
 
-type StateOf = (writer: number) => ReplicaState
+type StateOf = (writer: number) => Pick<ReplicaState, 'coveredBy'>
 
 /** Spares `itemTotals` its grouping. Returns undefined if a fold or a pass makes one cell depend on another. */
 export function plainItemTotals(cells: PackedCells, stateOf: StateOf): Map<string, Quantity> | undefined {
