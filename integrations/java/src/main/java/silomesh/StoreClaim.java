@@ -18,6 +18,8 @@ import silomesh.SaveStore.Save;
 final class StoreClaim {
     private static final long READ_AGAIN_MS = 50;
     private static final long AFTER_FAILURE_NANOS = TimeUnit.MILLISECONDS.toNanos(250);
+    /** A longer pause is this server's fault, and the holder may not have been asked meanwhile. */
+    private static final long LONGEST_ROUND_NANOS = TimeUnit.SECONDS.toNanos(1);
     private static final Duration PATIENCE = Duration.ofSeconds(2);
     /** How long a login waits for a game that does not close its session. */
     private static final long TIMEOUT_MS = 10_000;
@@ -28,9 +30,10 @@ final class StoreClaim {
     private final long claimAtNanos;
     /** The revision of the latest attempt to claim. */
     private String revision;
-    /** The session that the login is waiting for, and since when. */
+    /** The session that the login is waiting for, how long it has asked for it, and when it last did. */
     private String awaitedMark;
-    private long awaitedSinceNanos;
+    private long waitedNanos;
+    private long askedNanos;
     /** The latest question to the node, and the revision that it is about. */
     private CompletableFuture<Map<String, Object>> recall = CompletableFuture.completedFuture(null);
     private String recalledRevision;
@@ -94,8 +97,9 @@ final class StoreClaim {
         }
         if (!stamp.mark().equals(awaitedMark)) {
             awaitedMark = stamp.mark();
-            awaitedSinceNanos = nowNanos;
+            waitedNanos = 0;
         } else {
+            waitedNanos += Math.min(nowNanos - askedNanos, LONGEST_ROUND_NANOS);
             try {
                 boolean isDue = recall.join().get("claimInMs").equals(0L);
                 if (isDue && storedRevision.equals(recalledRevision)) {
@@ -108,11 +112,12 @@ final class StoreClaim {
         }
         Duration silence = session.options().takeOverSilentAfter();
         recalledRevision = storedRevision;
+        askedNanos = nowNanos;
         recall = session.client().call("saves.recall", Json.fields(
                 "session", stamp.mark(),
                 "holder", stamp.holder(),
                 "revision", storedRevision,
-                "waitedMs", TimeUnit.NANOSECONDS.toMillis(nowNanos - awaitedSinceNanos),
+                "waitedMs", TimeUnit.NANOSECONDS.toMillis(waitedNanos),
                 "takeOverAfterMs", patience.toMillis(),
                 "takeOverSilentAfterMs", silence == null ? null : silence.toMillis(),
                 "timeoutMs", Math.max(TIMEOUT_MS, patience.toMillis())));
