@@ -8,6 +8,9 @@ import type { CHEST, GameStack } from './stage.js'
 const PATIENCE_MS = 60_000
 const CLICK_PAUSE_MS = 120
 const CLICKS_PER_VISIT = 25
+/** The modes of a click. */
+const PICK_UP = 0
+const DROP = 4
 const SEARCHES = ['EXCALIBUR', 'long way', 'diamond', 'ticket 4', 'raw iron', 'oak']
 
 /** What the bots have done and seen, all together. */
@@ -28,6 +31,10 @@ export class Tally {
   takes = 0
   /** Visits to another server than the player's previous one. */
   switches = 0
+  /** Stacks that a bot had on its cursor when it opened the chest or left. */
+  cursors = 0
+  /** Logins of a player who was still on the other server. */
+  secondLogins = 0
 }
 
 /** The connection ended, which the play causes all the time. */
@@ -37,6 +44,8 @@ class Disconnected extends Error {}
 export class Player {
   /** The server on which the player has moved items during the present visit. */
   activeOn: GameServer | undefined
+  /** If set, the next visit ends with a second login, and this is called just before that with the first server. */
+  beforeSecondLogin: ((first: GameServer) => void) | undefined
   private previous: GameServer | undefined
 
   constructor(
@@ -49,7 +58,7 @@ export class Player {
     for (let visit = firstServer; !isOver(); visit++) {
       const server = servers[visit % servers.length]!
       try {
-        if (server.isUp) await this.visit(server, isOver)
+        if (server.isUp) await this.visit(server, servers[(visit + 1) % servers.length]!, isOver)
       } catch (error) {
         if (!(error instanceof Disconnected)) throw error
       }
@@ -81,7 +90,7 @@ export class Player {
     await server.ask('reconciled-debts')
   }
 
-  private async visit(server: GameServer, isOver: () => boolean): Promise<void> {
+  private async visit(server: GameServer, other: GameServer, isOver: () => boolean): Promise<void> {
     const { game, tally } = this
     using connection = await this.logIn(server)
     if (this.previous && this.previous !== server) tally.switches += 1
@@ -90,6 +99,10 @@ export class Player {
     const drawn = (action: () => unknown) =>
       connection.after(action, bot, `setWindowItems:${bot.currentWindow?.id}`)
     const opened = (action: () => unknown) => connection.after(action, bot, 'windowOpen')
+    if (game.allowsDrops) {
+      await connection.handleOwnStack(DROP)
+      await connection.handleOwnStack(PICK_UP)
+    }
     await opened(() => (game.chest ? connection.useBlock(game.chest) : bot.chat(game.command)))
     let before = carried(bot)
     for (let click = 0; click < CLICKS_PER_VISIT && !isOver(); click++) {
@@ -109,9 +122,28 @@ export class Player {
         this.activeOn = server
       }
     }
+    const leaving = game.allowsDrops ? pick(['clicking', 'holding', 'twice']) : 'clicking'
+    if ((leaving === 'twice' || this.beforeSecondLogin) && other.isUp)
+      return await this.logInTwice(connection, server, other)
+    if (leaving === 'holding') {
+      await opened(() => bot.chat('/chest'))
+      return await connection.handleOwnStack(PICK_UP)
+    }
     // Leaving in the same instant as a take, which may have to wait for rights.
     connection.click(0)
     tally.dropouts += 1
+  }
+
+  /** What the player drops on the first server exists twice if the second one loads a save from before that. */
+  private async logInTwice(first: Connection, server: GameServer, other: GameServer): Promise<void> {
+    first.bot.closeWindow(first.bot.currentWindow!)
+    await first.handleOwnStack(DROP)
+    const announce = this.beforeSecondLogin
+    this.beforeSecondLogin = undefined
+    announce?.(server)
+    using _second = await this.logIn(other)
+    this.tally.secondLogins += 1
+    await first.handleOwnStack(DROP)
   }
 
   private async logIn(server: GameServer): Promise<Connection> {
@@ -120,6 +152,9 @@ export class Player {
       if (text.includes('Please wait')) this.tally.waits += 1
       if (text.includes('continue from your last save')) this.tally.takeOvers += 1
       if (text.includes('inventory is loaded')) connection.events.emit('loaded')
+    })
+    connection.bot._client.on('set_cursor_item', ({ contents }) => {
+      if (contents?.itemCount > 0) this.tally.cursors += 1
     })
     await connection.after(() => undefined, connection.events, 'loaded')
     this.tally.logins += 1
@@ -172,18 +207,27 @@ class Connection implements Disposable {
   }
 
   /** Sends the packet itself, because `clickWindow` would change the bot's slots by its own prediction. */
-  click(slot: number): void {
-    const mode = Math.random() < 0.6 ? 1 : 0
+  click(slot: number, mode = Math.random() < 0.6 ? 1 : 0): void {
     const hashesStacks = this.bot.registry.version['>=']('1.21.5')
     const claims = { changedSlots: [], cursorItem: hashesStacks ? undefined : { present: false } }
     this.bot._client.write('window_click', {
-      windowId: this.bot.currentWindow?.id,
+      windowId: this.bot.currentWindow?.id ?? 0,
       stateId: this.stateId,
       slot,
       mouseButton: 0,
       mode,
       ...claims,
     })
+  }
+
+  /** Lifts one of the player's stacks, or drops an item of it. */
+  async handleOwnStack(mode: typeof PICK_UP | typeof DROP): Promise<void> {
+    const { inventoryEnd, inventoryStart, slots } = this.bot.currentWindow ?? this.bot.inventory
+    const slot = pick(
+      slots.flatMap((stack, at) => (stack && at >= inventoryStart && at < inventoryEnd ? [at] : [])),
+    )
+    if (slot !== undefined && !this.ended.signal.aborted) this.click(slot, mode)
+    await sleep(CLICK_PAUSE_MS)
   }
 
   /** Does something, and waits for the server's reaction. @throws Disconnected */

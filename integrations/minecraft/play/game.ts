@@ -9,6 +9,10 @@ export interface GameServer {
   start(): Promise<void>
   ask(request: ServerRequest): Promise<GameStack[]>
   kill(): Promise<void>
+  /** With `allowsDrops`: ends the dropping until the next start, and returns what lies on the ground. */
+  sweep?(): Promise<GameStack[]>
+  /** With `allowsDrops`: freezes the game for so long, while its node runs on. */
+  stall?(ms: number): Promise<void>
 }
 
 /** What distinguishes the plays on flying-squid and on Minestom. */
@@ -20,6 +24,8 @@ export interface Game {
   readonly command: string
   /** The block that opens the window. Without one, the command does. */
   readonly chest?: { readonly x: number; readonly y: number; readonly z: number }
+  /** Whether the bots also drop items, hold stacks on the cursor and log in twice. */
+  readonly allowsDrops?: true
   /** What the machines hold at first. */
   readonly stock: readonly GameStack[]
   servers(lobby: ServerSetup, mine: ServerSetup): readonly [GameServer, GameServer]

@@ -4,6 +4,7 @@ import { closeSync, mkdirSync, openSync, writeFileSync } from 'node:fs'
 import { createRequire } from 'node:module'
 import { join } from 'node:path'
 import { createInterface } from 'node:readline'
+import { setTimeout as sleep } from 'node:timers/promises'
 import type { Game, GameServer } from './game.js'
 import type { GameStack, ServerRequest, ServerSetup } from './stage.js'
 
@@ -25,6 +26,7 @@ export function minestom(command: readonly string[]): Game {
     title: 'Minestom',
     version: VERSION,
     command: '/vault',
+    allowsDrops: true,
     stock: [],
     servers(lobby, mine) {
       const founder = new MinestomServer(lobby, command)
@@ -59,7 +61,7 @@ class MinestomServer implements GameServer {
     const [program, ...words] = this.command
     this.child = spawn(program!, [...words, String(checkpoints)], {
       cwd,
-      env: { ...process.env, INVITE: this.invite, PORT: String(gamePort) },
+      env: { ...process.env, INVITE: this.invite, PORT: String(gamePort), DROPS: 'true' },
       stdio: ['pipe', 'pipe', log],
       detached: true,
     })
@@ -72,7 +74,7 @@ class MinestomServer implements GameServer {
   }
 
   /** The bots' own parser reads the stacks, so the verdict compares what a client would see. */
-  async ask(request: ServerRequest): Promise<GameStack[]> {
+  async ask(request: ServerRequest | 'sweep'): Promise<GameStack[]> {
     const { proto } = ofBots('minecraft-protocol').createDeserializer({ state: 'play', version: VERSION })
     const { items } = ofBots('minecraft-data')(VERSION)
     return (await this.request<{ slot: string; count: number }[]>(request)).map(({ count, slot }) => {
@@ -80,6 +82,17 @@ class MinestomServer implements GameServer {
       const { components = [], itemId = 0, removeComponents: removedComponents = [] } = data
       return stackOf(items[itemId].name, count, { components, removedComponents })
     })
+  }
+
+  sweep(): Promise<GameStack[]> {
+    return this.ask('sweep')
+  }
+
+  async stall(ms: number): Promise<void> {
+    const { child } = this
+    child!.kill('SIGSTOP')
+    await sleep(ms)
+    child!.kill('SIGCONT')
   }
 
   /** Kills the whole process group, since the node would otherwise stop in an orderly way. */

@@ -29,6 +29,7 @@ const PLAYERS = ['Alex', 'Steve', 'Kai']
 const LEAST_SWITCHES = 10
 /** Long enough for logins and takes to run into their timeouts. */
 const CUT_MS = 6_000
+const STALL_MS = 10_000
 /** The play fails when nobody could click for this long. */
 const STALLED_MS = 120_000
 
@@ -56,7 +57,8 @@ export async function play(options: PlayOptions): Promise<boolean> {
   const [lobby, mine] = servers
   const tally = new Tally()
   const players = PLAYERS.map((name) => new Player(name, tally, game))
-  const faults = { kills: 0, cuts: 0 }
+  const faults = { kills: 0, cuts: 0, stalls: 0 }
+  const ground: GameStack[] = []
   let isOver = false
 
   const environment = createRealEnvironment()
@@ -74,6 +76,7 @@ export async function play(options: PlayOptions): Promise<boolean> {
   const killAndPlayOn = async (server: GameServer, other: GameServer) => {
     const { name } = server.setup
     const guests = () => players.filter(({ activeOn }) => activeOn === server)
+    ground.push(...((await server.sweep?.()) ?? []))
     await until(`somebody plays on ${name}`, () => guests().length > 0)
     const stranded = guests()
     await server.kill()
@@ -91,7 +94,23 @@ export async function play(options: PlayOptions): Promise<boolean> {
     say(`${name} runs again`)
   }
 
+  /** The stall begins when a player has just dropped an item that the stored save still has, and goes to the other server. */
+  const stall = async () => {
+    let stalled: Promise<void> | undefined
+    players[0]!.beforeSecondLogin = (server) => {
+      say(
+        `${server.setup.name} is frozen for ${STALL_MS / 1_000} s, and ${PLAYERS[0]} logs in on the other server`,
+      )
+      stalled = server.stall!(STALL_MS)
+    }
+    await until('a player logs in twice', () => stalled !== undefined)
+    await stalled
+    faults.stalls += 1
+  }
+
   const direct = async () => {
+    // Windows has no signal that freezes a process.
+    if (game.allowsDrops && process.platform !== 'win32') await stall()
     await clicks(0.2)
     say('the link between the servers is cut')
     const heal = link.cut()
@@ -105,6 +124,7 @@ export async function play(options: PlayOptions): Promise<boolean> {
     await killAndPlayOn(lobby, mine)
     await clicks(0.15)
     await until('the players have changed servers often enough', () => tally.switches >= LEAST_SWITCHES)
+    if (game.allowsDrops) await until('a player has logged in twice', () => tally.secondLogins > 0)
   }
 
   try {
@@ -120,18 +140,25 @@ export async function play(options: PlayOptions): Promise<boolean> {
     await Promise.all([direct().finally(() => (isOver = true)), ...playing])
 
     say('counting the inventories, the machines and the storage')
+    for (const server of servers) ground.push(...((await server.sweep?.()) ?? []))
     const carried: GameStack[] = []
     for (const player of players) carried.push(...(await player.inventory(lobby)))
     for (const server of servers) await server.ask('close-saves')
     const inMachines = [...(await lobby.ask('machines')), ...(await mine.ask('machines'))]
     const stored = await lobby.ask('storage')
     const converged = compare(stored, await mine.ask('storage')).differences.length === 0
-    const { lost, duplicated, differences } = compare(expected, [...carried, ...inMachines, ...stored])
+    const { lost, duplicated, differences } = compare(expected, [
+      ...carried,
+      ...inMachines,
+      ...stored,
+      ...ground,
+    ])
     const fed = countItems(stock) - countItems(await mine.ask('machines'))
     const hasPlayed =
       (tally.takeOvers > 0 || !options.checkpoints) &&
       tally.takes > 0 &&
       tally.moves > tally.takes &&
+      (!game.allowsDrops || (ground.length > 0 && tally.cursors > 0)) &&
       (fed > 0 || stock.length === 0)
     const passed = lost === 0 && duplicated === 0 && converged && hasPlayed
     const items = {
@@ -139,12 +166,13 @@ export async function play(options: PlayOptions): Promise<boolean> {
       players: countItems(carried),
       machines: countItems(inMachines),
       storage: countItems(stored),
+      ground: countItems(ground),
     }
 
     for (const { item, expected, found } of differences.slice(0, 10))
       say(`  ${found} instead of ${expected}: ${item}`)
     say(
-      `${items.players} items with the players, ${items.machines} in the machines and ${items.storage} in the storage, of ${items.expected}`,
+      `${items.players} items with the players, ${items.machines} in the machines, ${items.ground} on the ground and ${items.storage} in the storage, of ${items.expected}`,
     )
     say(
       `${tally.clicks} clicks, ${tally.moves} of which moved items; ${tally.logins} logins, ${tally.takeOvers} with a save taken over`,
@@ -164,6 +192,7 @@ export async function play(options: PlayOptions): Promise<boolean> {
           ...faults,
           ...tally,
           take_overs: tally.takeOvers,
+          second_logins: tally.secondLogins,
           fed,
           items,
           seconds: seconds(),

@@ -5,11 +5,14 @@ import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import java.util.Properties;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.Supplier;
-import net.minestom.server.Auth;
 import net.minestom.server.MinecraftServer;
 import net.minestom.server.coordinate.Pos;
+import net.minestom.server.entity.ItemEntity;
+import net.minestom.server.entity.Player;
 import net.minestom.server.event.item.ItemDropEvent;
+import net.minestom.server.event.item.PickupItemEvent;
 import net.minestom.server.event.player.AsyncPlayerConfigurationEvent;
 import net.minestom.server.instance.InstanceContainer;
 import net.minestom.server.instance.LightingChunk;
@@ -25,19 +28,22 @@ import silomesh.SiloMeshException;
 import silomesh.TickExecutor;
 
 /**
- * The least server that has a vault: a flat world on loopback, without authentication. It reads the variables INVITE,
- * PORT and PLAYERS, and runs each line of its console as a command of silo-mesh.
+ * The least server that has a vault: a flat world. It reads the variables INVITE and PLAYERS and its {@link Settings},
+ * and runs each line of its console as a command of silo-mesh.
  */
 public record VaultServer(EmbeddedNode node, SiloMeshClient mesh, Vault vault) {
+    private static final AtomicBoolean HAS_SAVED = new AtomicBoolean();
+
     public static void main(String[] arguments) throws Exception {
-        EmbeddedNode node = start(playerStore(), () -> List.of(ItemStack.of(Material.DIAMOND, 64))).node();
+        VaultServer server =
+                start(playerStore(), () -> List.of(ItemStack.of(Material.DIAMOND, 64)), Vault.TAKE_OVER_SILENT_AFTER);
         for (String line = IO.readln(); line != null; line = IO.readln()) {
             if (line.strip().equals("stop")) {
                 // As a command of silo-mesh, it would leave the game running without its node.
-                System.exit(0);
+                System.exit(server.savePlayers() ? 0 : 1);
             }
             try {
-                IO.println(node.command(line.strip().split("\\s+")));
+                IO.println(server.node().command(line.strip().split("\\s+")));
             } catch (SiloMeshException refused) {
                 IO.println(refused.getMessage());
             }
@@ -58,7 +64,9 @@ public record VaultServer(EmbeddedNode node, SiloMeshClient mesh, Vault vault) {
         return store;
     }
 
-    static VaultServer start(SaveStore store, Supplier<List<ItemStack>> starterKit) throws Exception {
+    static VaultServer start(SaveStore store, Supplier<List<ItemStack>> starterKit, Duration takeOverSilentAfter)
+            throws Exception {
+        Settings settings = Settings.of(System.getenv());
         EmbeddedNode node =
                 EmbeddedNode.start(Path.of("silo-mesh"), System.getenv("INVITE"), Map.of("confirm_moves", "true"));
         TickExecutor game = new TickExecutor();
@@ -67,20 +75,29 @@ public record VaultServer(EmbeddedNode node, SiloMeshClient mesh, Vault vault) {
 
         // Minestom's own shutdown hook would end the ticks before the players are saved.
         System.setProperty("minestom.shutdown-on-signal", "false");
-        MinecraftServer server = MinecraftServer.init(new Auth.Offline());
+        MinecraftServer server = MinecraftServer.init(settings.auth());
         MinecraftServer.getSchedulerManager().buildTask(game::runPending).repeat(TaskSchedule.nextTick()).schedule();
-        createWorld();
-        Vault vault = new Vault(mesh, store, starterKit.get());
+        VaultServer started = new VaultServer(node, mesh, new Vault(mesh, store, starterKit.get(), takeOverSilentAfter));
+        createWorld(settings.allowsDrops());
         Runtime.getRuntime().addShutdownHook(new Thread(() -> {
-            vault.close();
+            started.savePlayers();
             MinecraftServer.stopCleanly();
             node.close();
         }));
-        server.start("127.0.0.1", Integer.parseInt(System.getenv().getOrDefault("PORT", "25565")));
-        return new VaultServer(node, mesh, vault);
+        server.start(settings.address());
+        return started;
     }
 
-    private static void createWorld() {
+    /** Returns false if a save is missing. It prints that, because the log may be closed during a shutdown. */
+    private boolean savePlayers() {
+        List<String> unsaved = HAS_SAVED.getAndSet(true) ? List.of() : vault.stop();
+        if (!unsaved.isEmpty()) {
+            System.err.println("These players were not saved, and will go on from an earlier save: " + String.join(", ", unsaved));
+        }
+        return unsaved.isEmpty();
+    }
+
+    private static void createWorld(boolean allowsDrops) {
         InstanceContainer world = MinecraftServer.getInstanceManager().createInstanceContainer();
         world.setChunkSupplier(LightingChunk::new);
         world.setGenerator(unit -> unit.modifier().fillHeight(0, 4, Block.GRASS_BLOCK));
@@ -89,7 +106,19 @@ public record VaultServer(EmbeddedNode node, SiloMeshClient mesh, Vault vault) {
                     event.setSpawningInstance(world);
                     event.getPlayer().setRespawnPoint(new Pos(8, 4, 8));
                 })
-                // This world is not saved, so an item that is dropped in it would be lost.
-                .addListener(ItemDropEvent.class, event -> event.setCancelled(true));
+                .addListener(ItemDropEvent.class, event -> {
+                    // This world is not saved, so what lies in it is lost at a stop.
+                    event.setCancelled(event.isCancelled() || !allowsDrops);
+                    if (!event.isCancelled()) {
+                        ItemEntity dropped = new ItemEntity(event.getItemStack());
+                        dropped.setPickupDelay(Duration.ofSeconds(2));
+                        dropped.setInstance(world, event.getPlayer().getPosition());
+                    }
+                })
+                .addListener(PickupItemEvent.class, event -> {
+                    if (!event.isCancelled() && event.getLivingEntity() instanceof Player player) {
+                        event.setCancelled(!player.getInventory().addItemStack(event.getItemStack()));
+                    }
+                });
     }
 }

@@ -77,7 +77,7 @@ final class VaultWindow extends Inventory {
             setItemStack(slot, slot < shown.size() ? pictureOf(shown.get(slot)) : ItemStack.AIR);
         }
         setItemStack(PREVIOUS, offset > 0 ? button(Material.ARROW, "Previous page") : ItemStack.AIR);
-        setItemStack(STATUS, button(Material.COMPASS, page.total() + " kinds. Search with /vault <text>"));
+        setItemStack(STATUS, button(Material.COMPASS, Messages.ofWindow(view.standing(), page.total())));
         setItemStack(NEXT, offset + PAGE_SIZE < page.total() ? button(Material.ARROW, "Next page") : ItemStack.AIR);
     }
 
@@ -87,7 +87,7 @@ final class VaultWindow extends Inventory {
     }
 
     private Void tell(Throwable failure) {
-        player.sendMessage("That has not worked: " + failure.getCause().getMessage());
+        player.sendMessage(Messages.ofFailedMove(failure));
         return null;
     }
 

@@ -11,13 +11,21 @@ import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.IntStream;
+import java.util.stream.Stream;
 import net.kyori.adventure.nbt.CompoundBinaryTag;
 import net.kyori.adventure.text.Component;
 import net.kyori.adventure.text.format.NamedTextColor;
 import net.kyori.adventure.text.format.TextDecoration;
 import net.minestom.server.MinecraftServer;
+import net.minestom.server.command.builder.Command;
 import net.minestom.server.component.DataComponents;
+import net.minestom.server.entity.ItemEntity;
 import net.minestom.server.entity.Player;
+import net.minestom.server.event.inventory.InventoryPreClickEvent;
+import net.minestom.server.event.player.PlayerSpawnEvent;
+import net.minestom.server.inventory.Inventory;
+import net.minestom.server.inventory.InventoryType;
+import net.minestom.server.inventory.click.Click;
 import net.minestom.server.item.ItemStack;
 import net.minestom.server.item.Material;
 import net.minestom.server.item.component.CustomData;
@@ -33,6 +41,10 @@ import silomesh.Storage;
 
 /** The server of the play. It answers each line of its input with a line of JSON, in which stacks are network bytes. */
 public record PlayServer(VaultServer server) {
+    /** Twice the play's stall, and shorter than an owner's minute because each kill waits it out. */
+    private static final Duration TAKE_OVER_SILENT_AFTER = Duration.ofSeconds(20);
+    private static volatile boolean isSwept;
+
     /** A slow store makes sure that a kill meets moves which no save has. */
     private record SlowStore(SaveStore store, boolean keepsStamps) implements SaveStore {
         @Override
@@ -50,7 +62,17 @@ public record PlayServer(VaultServer server) {
     /** The argument says whether a login sees the stamp of its save. */
     public static void main(String[] arguments) throws Exception {
         SaveStore store = new SlowStore(VaultServer.playerStore(), Boolean.parseBoolean(arguments[0]));
-        PlayServer play = new PlayServer(VaultServer.start(store, PlayServer::starterKit));
+        PlayServer play = new PlayServer(VaultServer.start(store, PlayServer::starterKit, TAKE_OVER_SILENT_AFTER));
+        Command chest = new Command("chest");
+        chest.setDefaultExecutor((sender, _) -> ((Player) sender).openInventory(new Inventory(InventoryType.CHEST_6_ROW, "Chest")));
+        MinecraftServer.getCommandManager().register(chest);
+        MinecraftServer.getGlobalEventHandler()
+                .addListener(PlayerSpawnEvent.class, event -> event.getPlayer().setCanPickupItem(false))
+                .addListener(InventoryPreClickEvent.class, event -> {
+                    if (event.getClick() instanceof Click.DropSlot && isSwept) {
+                        event.setCancelled(true);
+                    }
+                });
         Gson json = new Gson();
         for (String line = IO.readln(); line != null; line = IO.readln()) {
             try {
@@ -77,6 +99,7 @@ public record PlayServer(VaultServer server) {
                 yield describe(tickets);
             }
             case "reconciled-debts" -> reconciledDebts();
+            case "sweep" -> sweep();
             case "close-saves" -> {
                 server.vault().close();
                 server.mesh().reached(ConsistencyLevel.STRONG, Duration.ofMinutes(1)).get();
@@ -89,20 +112,42 @@ public record PlayServer(VaultServer server) {
         };
     }
 
-    /** The debts of the player who has logged in last, once no server has anything to undo. */
+    /**
+     * Ends the dropping, and returns what lies on the ground once every save knows that. The world is not saved, so a kill
+     * would lose these items, and double those whose drop is unsaved.
+     */
+    private List<?> sweep() throws Exception {
+        isSwept = true;
+        for (InventorySession session : List.copyOf(server.vault().sessions.values())) {
+            session.save().exceptionally(_ -> null).get();
+        }
+        while (!server.mesh().unsaved().isEmpty()) {
+            Thread.sleep(20);
+        }
+        // Between two ticks, no stack is merging with another.
+        CompletableFuture<List<ItemStack>> ground = new CompletableFuture<>();
+        MinecraftServer.getSchedulerManager().scheduleNextTick(() -> ground.complete(
+                MinecraftServer.getInstanceManager().getInstances().stream()
+                        .flatMap(world -> world.getEntities().stream())
+                        .flatMap(entity -> entity instanceof ItemEntity item ? Stream.of(item.getItemStack()) : Stream.empty())
+                        .toList()));
+        return describe(ground.get());
+    }
+
+    /** The debts of the player who has logged in last, once no server has anything to undo, and the stacks that wait for space. */
     private List<?> reconciledDebts() throws Exception {
         Player player = Collections.max(server.vault().sessions.keySet(), Comparator.comparing(Player::getEntityId));
         InventorySession session = server.vault().sessions.get(player);
         CompletableFuture<List<?>> debts = new CompletableFuture<>();
-        player.scheduler().submitTask(() -> {
+        // The first run of a task is on the thread that submits it.
+        player.scheduler().execute(() -> player.scheduler().submitTask(() -> {
             if (session.awaitsCorrections()) {
                 return TaskSchedule.nextTick();
             }
-            debts.complete(session.debts().entrySet().stream()
-                    .map(debt -> describe(Stacks.stackOf(debt.getKey()), debt.getValue()))
-                    .toList());
+            var owed = session.debts().entrySet().stream().map(debt -> describe(Stacks.stackOf(debt.getKey()), debt.getValue()));
+            debts.complete(Stream.concat(owed, describe(server.vault().items.get(player).waiting()).stream()).toList());
             return TaskSchedule.stop();
-        });
+        }));
         return debts.get(1, TimeUnit.MINUTES);
     }
 

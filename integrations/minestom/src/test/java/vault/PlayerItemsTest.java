@@ -8,12 +8,14 @@ import net.minestom.server.MinecraftServer;
 import net.minestom.server.inventory.PlayerInventory;
 import net.minestom.server.item.ItemStack;
 import net.minestom.server.item.Material;
+import net.minestom.server.utils.inventory.PlayerInventoryUtils;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Test;
 import silomesh.Item;
 
 final class PlayerItemsTest {
-    private final PlayerItems items = new PlayerItems(new PlayerInventory(), List.of());
+    private final PlayerInventory inventory = new PlayerInventory();
+    private final PlayerItems items = new PlayerItems(inventory, List.of(), () -> {});
 
     @BeforeAll
     static void loadRegistries() {
@@ -33,10 +35,18 @@ final class PlayerItemsTest {
 
     @Test
     void aSaveHasTheStackOnTheCursor() {
-        items.inventory().setCursorItem(ItemStack.of(Material.COAL, 5));
+        inventory.setCursorItem(ItemStack.of(Material.COAL, 5));
         items.apply(items.snapshot());
         assertEquals(5, items.count(Item.of("minecraft:coal")));
-        assertEquals(ItemStack.AIR, items.inventory().getCursorItem());
+        assertEquals(ItemStack.AIR, inventory.getCursorItem());
+    }
+
+    @Test
+    void aCorrectionReachesTheCursorButNotTheCraftingResult() {
+        inventory.setCursorItem(ItemStack.of(Material.COAL, 5));
+        inventory.setItemStack(PlayerInventoryUtils.CRAFT_RESULT, ItemStack.of(Material.COAL, 9));
+        assertEquals(Map.of(Item.of("minecraft:coal", Map.of()), 5L), items.itemCounts());
+        assertEquals(5, items.extract(Item.of("minecraft:coal"), 14));
     }
 
     @Test
