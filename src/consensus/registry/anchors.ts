@@ -5,7 +5,7 @@ import { checkPosition, type Position, type WorldPosition } from '../../base/mod
 import type { Environment } from '../../base/ports/environment.js'
 import { uuidV7 } from '../../base/util/uuid.js'
 import type { StrongOptions, StrongStore } from '../group/strong-store.js'
-import type { Operation } from '../kv/commands.js'
+import type { Comparison, Operation } from '../kv/commands.js'
 import {
   type Anchor,
   type AnchorContent,
@@ -17,7 +17,8 @@ import { prepareDeletion } from './anchor-deletion.js'
 import type { AnchorPlaces } from './anchor-places.js'
 import { AnchorSearch, type NearestOptions, type WorldBox } from './anchor-search.js'
 import { change, readBarrier, type StrongReadOptions } from './attempts.js'
-import { checkEntityId, checkExpectedVersion, encodeEntity, requireVersion } from './entity.js'
+import { checkEntityId, checkExpectedVersion, encodeEntity } from './entity.js'
+import { EntityCalls, STRONG_OPTIONS } from './entity-calls.js'
 import type { EntityChange, RegistryFeed } from './feed.js'
 import {
   ANCHOR_PREFIX,
@@ -92,8 +93,6 @@ export interface RegistryParts {
   readonly places: AnchorPlaces
 }
 
-const OPTIONS = { timeoutMs: true, signal: true } as const
-
 /**
  * The anchors of the mesh. A change is a strong operation: it happens on all servers or on none. Every change can
  * throw:
@@ -104,11 +103,19 @@ const OPTIONS = { timeoutMs: true, signal: true } as const
  */
 export class Anchors {
   readonly #parts: RegistryParts
+  readonly #calls: EntityCalls<Anchor>
   readonly #search: AnchorSearch
 
   /** @internal */
   constructor(parts: RegistryParts) {
     this.#parts = parts
+    this.#calls = new EntityCalls(parts, {
+      api: 'anchors',
+      noun: 'anchor',
+      checkId: (id) => checkEntityId(id, 'id'),
+      find: (id) => this.find(id),
+      keyOf: anchorKey,
+    })
     this.#search = new AnchorSearch(parts.places)
   }
 
@@ -122,33 +129,19 @@ export class Anchors {
       position: true,
       metadata: true,
     })
-    requireKnownOptions('anchors.create', options, OPTIONS)
     const content = checkAnchorContent(input)
-    const { environment, serverId } = this.#parts
-    const id = input.id === undefined ? uuidV7(environment) : checkEntityId(input.id, 'id')
-    const nowMs = Math.floor(environment.clock.wallMs())
-    const author = { createdBy: serverId, createdAtMs: nowMs, updatedBy: serverId, updatedAtMs: nowMs }
+    const id = input.id === undefined ? uuidV7(this.#parts.environment) : checkEntityId(input.id, 'id')
     const key = anchorKey(id)
     const wire = anchorContentToWire(content)
-    const value = encodeEntity(author, wire)
-    let existing: Anchor | undefined
-    const committed = await change(this.#parts, `create of anchor ${id}`, options, () => {
-      existing = this.find(id)
-      if (existing !== undefined) {
-        if (sameWire(anchorContentToWire(existing), wire)) return undefined
-        throw new ConflictError(`anchor ${id} exists with other content`)
-      }
-      this.requireFree(content)
+    const isSame = (existing: Anchor) => sameWire(anchorContentToWire(existing), wire)
+    return this.#calls.create(id, options, isSame, (author) => {
+      const value = encodeEntity(author, wire)
       return {
-        comparisons: [
-          { key, target: 'exists', exists: false },
-          { key: positionKey(content.world, content.position), target: 'exists', exists: false },
-        ],
+        comparisons: [{ key, target: 'exists', exists: false }, this.requireFree(content)],
         operations: [put(key, value), ...putIndex(id, content)],
+        result: (modRevision) => anchorOf({ key, value, modRevision }),
       }
     })
-    if (committed === undefined) return existing!
-    return anchorOf({ key, value, modRevision: committed.revision })
   }
 
   /**
@@ -157,7 +150,6 @@ export class Anchors {
    * @throws NotFoundError, or ConflictError for another version or a taken position
    */
   async update(id: string, changes: AnchorChanges, options: VersionOptions = {}): Promise<Anchor> {
-    checkEntityId(id, 'id')
     requireKnownOptions('anchors.update', changes, {
       storage: true,
       ownWorld: true,
@@ -165,34 +157,22 @@ export class Anchors {
       position: true,
       metadata: true,
     })
-    requireKnownOptions('anchors.update', options, { ...OPTIONS, expectedVersion: true })
-    checkExpectedVersion(options.expectedVersion)
-    const key = anchorKey(id)
-    const { environment, serverId } = this.#parts
-    let value: Uint8Array = NO_VALUE
-    const committed = await change(this.#parts, `update of anchor ${id}`, options, () => {
-      const before = this.require(id, options.expectedVersion)
+    return this.#calls.change('update', id, options, (before, { author, key }) => {
       const content = checkAnchorContent({ ...before, ...changes })
-      const updatedAtMs = Math.floor(environment.clock.wallMs())
-      value = encodeEntity({ ...before, updatedBy: serverId, updatedAtMs }, anchorContentToWire(content))
+      const value = encodeEntity(author, anchorContentToWire(content))
       const moved =
         positionKey(before.world, before.position) !== positionKey(content.world, content.position)
-      if (moved) this.requireFree(content)
-      const to = positionKey(content.world, content.position)
       return {
-        comparisons: [
-          { key, target: 'mod-revision', operator: '=', operand: before.version },
-          ...(moved ? [{ key: to, target: 'exists', exists: false } as const] : []),
-        ],
+        comparisons: moved ? [this.requireFree(content)] : [],
         operations: [
           put(key, value),
           ...(moved ? [remove(positionKey(before.world, before.position))] : []),
           ...(before.storage === content.storage ? [] : [remove(storageKey(before.storage, id))]),
           ...(moved || before.storage !== content.storage ? putIndex(id, content) : []),
         ],
+        result: (modRevision) => anchorOf({ key, value, modRevision }),
       }
     })
-    return anchorOf({ key, value, modRevision: committed!.revision })
   }
 
   /**
@@ -202,12 +182,16 @@ export class Anchors {
    */
   async delete(id: string, options: AnchorDeletionOptions = {}): Promise<void> {
     checkEntityId(id, 'id')
-    requireKnownOptions('anchors.delete', options, { ...OPTIONS, expectedVersion: true, cascade: true })
+    requireKnownOptions('anchors.delete', options, {
+      ...STRONG_OPTIONS,
+      expectedVersion: true,
+      cascade: true,
+    })
     checkExpectedVersion(options.expectedVersion)
     let finished = false
     while (!finished) {
       await change(this.#parts, `delete of anchor ${id}`, options, () => {
-        const anchor = this.require(id, options.expectedVersion)
+        const anchor = this.#calls.require(id, options)
         const deletion = prepareDeletion(this.#parts, anchor, options.cascade ?? false)
         finished = deletion.last
         return deletion
@@ -220,10 +204,7 @@ export class Anchors {
    * `revision`.
    */
   async get(id: string, options: StrongReadOptions = {}): Promise<Anchor | undefined> {
-    checkEntityId(id, 'id')
-    requireKnownOptions('anchors.get', options, { ...OPTIONS, linearizable: true })
-    await readBarrier(this.#parts.store, options)
-    return this.find(id)
+    return this.#calls.get(id, options)
   }
 
   /**
@@ -260,9 +241,9 @@ export class Anchors {
 
   /** Lists the anchors that match all conditions, page by page. */
   async list(filter: AnchorFilter = {}): Promise<Page<Anchor>> {
-    const { position, limit, after, ...options } = filter
+    const { position, limit: _limit, after: _after, ...options } = filter
     requireKnownOptions('anchors.list', options, {
-      ...OPTIONS,
+      ...STRONG_OPTIONS,
       linearizable: true,
       world: true,
       storage: true,
@@ -275,18 +256,17 @@ export class Anchors {
     const at = position && checkPosition(position)
     await readBarrier(this.#parts.store, options)
     if (at !== undefined) return this.listAt({ world: world!, position: at, storage })
-    const page = { ...(limit !== undefined && { limit }), ...(after !== undefined && { after }) }
     const { store } = this.#parts
     if (storage !== undefined) {
-      return readPage(store, storagePrefix(storage), page, ({ key }) => {
+      return readPage(store, storagePrefix(storage), filter, ({ key }) => {
         const anchor = this.find(lastSegment(key))
         return world === undefined || anchor?.world === world ? anchor : undefined
       })
     }
     if (world !== undefined) {
-      return readPage(store, worldPrefix(world), page, ({ value }) => this.find(text(value)))
+      return readPage(store, worldPrefix(world), filter, ({ value }) => this.find(text(value)))
     }
-    return readPage(store, ANCHOR_PREFIX, page, anchorOf)
+    return readPage(store, ANCHOR_PREFIX, filter, anchorOf)
   }
 
   /**
@@ -303,13 +283,11 @@ export class Anchors {
     return found && anchorOf(found)
   }
 
-  private require(id: string, expectedVersion: number | undefined): Anchor {
-    return requireVersion(this.find(id), `anchor ${id}`, expectedVersion)
-  }
-
-  private requireFree({ world, position }: AnchorContent): void {
-    const taken = this.#parts.store.get(positionKey(world, position))
-    if (taken === undefined) return
+  /** Returns the comparison that keeps the position free until the commit. */
+  private requireFree({ world, position }: AnchorContent): Comparison {
+    const key = positionKey(world, position)
+    const taken = this.#parts.store.get(key)
+    if (taken === undefined) return { key, target: 'exists', exists: false }
     const { x, y, z } = position
     throw new ConflictError(`${world} ${x},${y},${z} is taken by anchor ${text(taken.value)}`)
   }

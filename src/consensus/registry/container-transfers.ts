@@ -1,4 +1,3 @@
-import { ConflictError, NotFoundError } from '../../base/model/errors.js'
 import { checkWorldId } from '../../base/model/names.js'
 import { type OptionNames, requireKnownOptions } from '../../base/model/options.js'
 import { checkPosition, type Position } from '../../base/model/world-position.js'
@@ -6,7 +5,7 @@ import { uuidV7 } from '../../base/util/uuid.js'
 import type { StrongOptions } from '../group/strong-store.js'
 import type { KeyValue } from '../kv/key-value-store.js'
 import type { RegistryParts, VersionOptions } from './anchors.js'
-import { change, readBarrier, type StrongReadOptions } from './attempts.js'
+import { readBarrier, type StrongReadOptions } from './attempts.js'
 import {
   type ContainerTransfer,
   checkContainerContent,
@@ -15,12 +14,14 @@ import {
   hasStockLevel,
   removeContainerTransfer,
 } from './container-transfer.js'
-import { checkEntityId, checkExpectedVersion, requireVersion } from './entity.js'
+import { checkEntityId } from './entity.js'
+import { EntityCalls, STRONG_OPTIONS } from './entity-calls.js'
 import type { ItemPattern } from './item-patterns.js'
-import { anchorKey, containerAtKey, containerOfAnchorKey, lastSegment, linksKey } from './keys.js'
+import { containerAtKey, containerOfAnchorKey, lastSegment, linksKey } from './keys.js'
 import type { Metadata } from './metadata.js'
 import { checkPageOptions, type Page, type PageOptions, readPage } from './pages.js'
-import { CONTAINER_TRANSFERS, type TransferWrite } from './transfer-records.js'
+import { CONTAINER_TRANSFERS } from './transfer-records.js'
+import { requireAnchor } from './transfers.js'
 import { NO_VALUE, put, sameWire } from './values.js'
 
 /** Where a container stands. */
@@ -70,7 +71,6 @@ export interface ContainerTransferFilter extends PageOptions, StrongReadOptions 
   readonly anchor?: string
 }
 
-const OPTIONS = { timeoutMs: true, signal: true } as const
 const CHANGES: OptionNames<ContainerTransferChanges> = {
   direction: true,
   filter: true,
@@ -89,6 +89,7 @@ const CHANGES: OptionNames<ContainerTransferChanges> = {
  */
 export class ContainerTransfers {
   readonly #parts: RegistryParts
+  readonly #calls: EntityCalls<ContainerTransfer>
   /**
    * Every attached container asks for its transfers several times a second. A decoded transfer goes with its stored entry.
    */
@@ -97,44 +98,39 @@ export class ContainerTransfers {
   /** @internal */
   constructor(parts: RegistryParts) {
     this.#parts = parts
+    this.#calls = new EntityCalls(parts, {
+      api: 'containerTransfers',
+      noun: 'container transfer',
+      checkId: (id) => checkEntityId(id, 'id'),
+      find: (id) => this.peek(id),
+      keyOf: (id) => CONTAINER_TRANSFERS.keyIn(parts.store, id),
+    })
   }
 
   /** Creates a transfer. @throws NotFoundError if the anchor does not exist, ConflictError if the id has other content */
   async create(input: NewContainerTransfer, options: StrongOptions = {}): Promise<ContainerTransfer> {
     const fields = { ...CHANGES, id: true, anchor: true, world: true, position: true } as const
     requireKnownOptions('containerTransfers.create', input, fields)
-    requireKnownOptions('containerTransfers.create', options, OPTIONS)
-    const { environment, itemNamespace, serverId, store } = this.#parts
+    const { environment, itemNamespace, store } = this.#parts
     const content = checkContainerContent(input, itemNamespace)
     const { anchor, position, world } = content
     const id = input.id === undefined ? uuidV7(environment) : checkEntityId(input.id, 'id')
-    const nowMs = Math.floor(environment.clock.wallMs())
     const wire = containerContentToWire(content)
-    const author = { createdBy: serverId, createdAtMs: nowMs, updatedBy: serverId, updatedAtMs: nowMs }
-    let written!: TransferWrite
-    let existing: ContainerTransfer | undefined
-    const committed = await change(this.#parts, `creation of container transfer ${id}`, options, () => {
-      existing = this.peek(id)
-      if (existing) {
-        if (sameWire(containerContentToWire(existing), wire)) return undefined
-        throw new ConflictError(`container transfer ${id} exists with other content`)
-      }
-      if (store.get(anchorKey(anchor)) === undefined) throw new NotFoundError(`no anchor ${anchor}`)
+    const isSame = (existing: ContainerTransfer) => sameWire(containerContentToWire(existing), wire)
+    return this.#calls.create(id, options, isSame, (author) => {
+      const comparisons = [...CONTAINER_TRANSFERS.absent(id), requireAnchor(store, anchor)]
       const indexes = [
         containerAtKey(world, position, id),
         containerOfAnchorKey(anchor, id),
         linksKey(anchor),
       ]
-      written = CONTAINER_TRANSFERS.write(store, id, author, wire, hasStockLevel(content))
+      const written = CONTAINER_TRANSFERS.write(store, id, author, wire, hasStockLevel(content))
       return {
-        comparisons: [
-          ...CONTAINER_TRANSFERS.absent(id),
-          { key: anchorKey(anchor), target: 'exists', exists: true },
-        ],
+        comparisons,
         operations: [...written.operations, ...indexes.map((index) => put(index, NO_VALUE))],
+        result: (modRevision) => containerTransferOf({ ...written, modRevision }),
       }
     })
-    return committed ? containerTransferOf({ ...written, modRevision: committed.revision }) : existing!
   }
 
   /** Changes the given fields. @throws NotFoundError, or ConflictError if `expectedVersion` is outdated */
@@ -144,29 +140,28 @@ export class ContainerTransfers {
     options: VersionOptions = {},
   ): Promise<ContainerTransfer> {
     requireKnownOptions('containerTransfers.update', changes, CHANGES)
-    const { environment, itemNamespace, serverId, store } = this.#parts
-    let written!: TransferWrite
-    const revision = await this.#changeExisting('update', id, options, (before) => {
+    const { itemNamespace, store } = this.#parts
+    return this.#calls.change('update', id, options, (before, { author }) => {
       const content = checkContainerContent({ ...before, ...changes }, itemNamespace)
-      const updatedAtMs = Math.floor(environment.clock.wallMs())
-      const author = { ...before, updatedBy: serverId, updatedAtMs }
       const wire = containerContentToWire(content)
-      written = CONTAINER_TRANSFERS.write(store, id, author, wire, hasStockLevel(content))
-      return [...written.operations]
+      const written = CONTAINER_TRANSFERS.write(store, id, author, wire, hasStockLevel(content))
+      return {
+        operations: written.operations,
+        result: (modRevision) => containerTransferOf({ ...written, modRevision }),
+      }
     })
-    return containerTransferOf({ ...written, modRevision: revision })
   }
 
   /** Deletes a transfer. @throws NotFoundError, or ConflictError if `expectedVersion` is outdated */
   async delete(id: string, options: VersionOptions = {}): Promise<void> {
-    await this.#changeExisting('delete', id, options, removeContainerTransfer)
+    await this.#calls.change('delete', id, options, (transfer, { key }) => ({
+      operations: removeContainerTransfer(transfer, key),
+    }))
   }
 
   /** Reads one transfer, or undefined if there is none. */
   async get(id: string, options: StrongReadOptions = {}): Promise<ContainerTransfer | undefined> {
-    requireKnownOptions('containerTransfers.get', options, { ...OPTIONS, linearizable: true })
-    await readBarrier(this.#parts.store, options)
-    return this.peek(id)
+    return this.#calls.get(id, options)
   }
 
   /** Reads one transfer from this server's copy, synchronously. @throws InvalidArgumentError */
@@ -186,7 +181,7 @@ export class ContainerTransfers {
 
   /** Lists transfers page by page, in the order of their ids. */
   async list(filter: ContainerTransferFilter = {}): Promise<Page<ContainerTransfer>> {
-    const known = { ...OPTIONS, linearizable: true, anchor: true, limit: true, after: true } as const
+    const known = { ...STRONG_OPTIONS, linearizable: true, anchor: true, limit: true, after: true } as const
     requireKnownOptions('containerTransfers.list', filter, known)
     checkPageOptions(filter)
     const { anchor, limit: _limit, after: _after, ...read } = filter
@@ -196,26 +191,5 @@ export class ContainerTransfers {
         : containerOfAnchorKey(checkEntityId(anchor, 'anchor'), '')
     await readBarrier(this.#parts.store, read)
     return readPage(this.#parts.store, prefix, filter, ({ key }) => this.peek(lastSegment(key)))
-  }
-
-  async #changeExisting(
-    call: string,
-    id: string,
-    options: VersionOptions,
-    operationsOf: typeof removeContainerTransfer,
-  ): Promise<number> {
-    checkEntityId(id, 'id')
-    requireKnownOptions(`containerTransfers.${call}`, options, { ...OPTIONS, expectedVersion: true })
-    checkExpectedVersion(options.expectedVersion)
-    const what = `container transfer ${id}`
-    const committed = await change(this.#parts, `${call} of ${what}`, options, () => {
-      const before = requireVersion(this.peek(id), what, options.expectedVersion)
-      const key = CONTAINER_TRANSFERS.keyIn(this.#parts.store, id)
-      return {
-        comparisons: [{ key, target: 'mod-revision', operator: '=', operand: before.version }],
-        operations: operationsOf(before, key),
-      }
-    })
-    return committed!.revision
   }
 }

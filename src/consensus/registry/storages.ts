@@ -1,6 +1,5 @@
 import { expectString, expectTuple } from '../../base/codec/expect.js'
 import type { WireValue } from '../../base/codec/wire-value.js'
-import { ConflictError } from '../../base/model/errors.js'
 import {
   checkStorageId,
   checkWorldId,
@@ -14,7 +13,7 @@ import type { StrongOptions, StrongStore } from '../group/strong-store.js'
 import type { Operation } from '../kv/commands.js'
 import type { KeyValue } from '../kv/key-value-store.js'
 import type { RegistryParts, VersionOptions } from './anchors.js'
-import { change, readBarrier, type StrongReadOptions } from './attempts.js'
+import type { StrongReadOptions } from './attempts.js'
 import {
   checkCapacity,
   decodeCapacity,
@@ -24,14 +23,8 @@ import {
   sameCapacity,
 } from './capacity.js'
 import type { Authorship } from './entity.js'
-import {
-  checkExpectedVersion,
-  decodeEntity,
-  type Entity,
-  encodeEntity,
-  requireVersion,
-  type StoredEntity,
-} from './entity.js'
+import { decodeEntity, type Entity, encodeEntity, type StoredEntity } from './entity.js'
+import { EntityCalls } from './entity-calls.js'
 import { CAPACITY_PREFIX, STORAGE_PREFIX } from './keys.js'
 import { checkMetadata, type Metadata, metadataFromWire, metadataToWire } from './metadata.js'
 import { checkPageOptions, type Page, type PageOptions, readPage } from './pages.js'
@@ -67,14 +60,13 @@ export interface StorageChanges {
   readonly capacity?: NewStorageCapacity | null
 }
 
-const OPTIONS = { timeoutMs: true, signal: true } as const
-
 /**
  * Definitions of storages. A storage needs none to hold items: a definition is for what an application wants all servers to know
  * about it. Changes are strong operations with the same errors as those of `Anchors`.
  */
 export class StorageDefinitions {
   readonly #parts: RegistryParts
+  readonly #calls: EntityCalls<StorageDefinition>
   /**
    * Decoded definitions by their stored entry. Every change of a capacity also rewrites that entry. The decoded form goes
    * with the entry.
@@ -85,6 +77,13 @@ export class StorageDefinitions {
   /** @internal */
   constructor(parts: RegistryParts) {
     this.#parts = parts
+    this.#calls = new EntityCalls(parts, {
+      api: 'storages',
+      noun: 'definition of storage',
+      checkId: checkStorageId,
+      find: (id) => this.peek(id),
+      keyOf: definitionKey,
+    })
   }
 
   /**
@@ -93,7 +92,6 @@ export class StorageDefinitions {
    */
   async create(input: NewStorageDefinition, options: StrongOptions = {}): Promise<StorageDefinition> {
     requireKnownOptions('storages.create', input, { id: true, world: true, metadata: true, capacity: true })
-    requireKnownOptions('storages.create', options, OPTIONS)
     const id = checkStorageId(input.id)
     const key = definitionKey(id)
     const wire = contentToWire({
@@ -102,22 +100,16 @@ export class StorageDefinitions {
       metadata: checkMetadata(input.metadata),
     })
     const capacity = checkCapacity(input.capacity)
-    const author = this.#author()
-    const value = encodeEntity(author, wire)
-    let existing: StorageDefinition | undefined
-    const committed = await change(this.#parts, `definition of storage ${id}`, options, () => {
-      existing = this.peek(id)
-      if (existing === undefined)
-        return {
-          comparisons: [{ key, target: 'exists', exists: false }],
-          operations: [put(key, value), writeCapacity(id, capacity, author)],
-        }
-      if (sameWire(contentToWire(existing), wire) && sameCapacity(existing.capacity, capacity))
-        return undefined
-      throw new ConflictError(`storage ${id} is defined with other content`)
+    const isSame = (existing: StorageDefinition) =>
+      sameWire(contentToWire(existing), wire) && sameCapacity(existing.capacity, capacity)
+    return this.#calls.create(id, options, isSame, (author) => {
+      const value = encodeEntity(author, wire)
+      return {
+        comparisons: [{ key, target: 'exists', exists: false }],
+        operations: [put(key, value), writeCapacity(id, capacity, author)],
+        result: (modRevision) => withCapacity(definitionOf({ key, value, modRevision }), capacity),
+      }
     })
-    if (committed === undefined) return existing!
-    return withCapacity(definitionOf({ key, value, modRevision: committed.revision }), capacity)
   }
 
   /** Changes the metadata or the capacity. @throws NotFoundError, or ConflictError if `expectedVersion` is outdated */
@@ -127,45 +119,31 @@ export class StorageDefinitions {
     options: VersionOptions = {},
   ): Promise<StorageDefinition> {
     requireKnownOptions('storages.update', changes, { metadata: true, capacity: true })
-    requireKnownOptions('storages.update', options, { ...OPTIONS, expectedVersion: true })
-    checkExpectedVersion(options.expectedVersion)
-    const key = definitionKey(checkStorageId(id))
     const changesCapacity = changes.capacity !== undefined
     // Without a capacity the call replaces the metadata, and absent metadata is empty.
     const metadata =
       changesCapacity && changes.metadata === undefined ? undefined : checkMetadata(changes.metadata)
-    let capacity = checkCapacity(changes.capacity)
-    let value: Uint8Array = new Uint8Array(0)
-    const committed = await change(this.#parts, `change of storage ${id}`, options, () => {
-      const before = requireVersion(this.peek(id), `definition of storage ${id}`, options.expectedVersion)
-      const { createdBy, createdAtMs } = before
-      value = encodeEntity(
-        { ...this.#author(), createdBy, createdAtMs },
-        contentToWire({ ...before, metadata: metadata ?? before.metadata }),
-      )
-      if (!changesCapacity) capacity = before.capacity
-      const limits = changesCapacity ? [writeCapacity(id, capacity, before)] : []
-      return { comparisons: [unchanged(key, before)], operations: [put(key, value), ...limits] }
+    const given = checkCapacity(changes.capacity)
+    return this.#calls.change('update', id, options, (before, { author, key }) => {
+      const value = encodeEntity(author, contentToWire({ ...before, metadata: metadata ?? before.metadata }))
+      const capacity = changesCapacity ? given : before.capacity
+      return {
+        operations: [put(key, value), ...(changesCapacity ? [writeCapacity(id, capacity, before)] : [])],
+        result: (modRevision) => withCapacity(definitionOf({ key, value, modRevision }), capacity),
+      }
     })
-    return withCapacity(definitionOf({ key, value, modRevision: committed!.revision }), capacity)
   }
 
   /** Removes a definition. The storage and its items stay. @throws NotFoundError, or ConflictError for another version */
   async delete(id: string, options: VersionOptions = {}): Promise<void> {
-    requireKnownOptions('storages.delete', options, { ...OPTIONS, expectedVersion: true })
-    checkExpectedVersion(options.expectedVersion)
-    const key = definitionKey(checkStorageId(id))
-    await change(this.#parts, `deletion of the definition of storage ${id}`, options, () => {
-      const before = requireVersion(this.peek(id), `definition of storage ${id}`, options.expectedVersion)
-      return { comparisons: [unchanged(key, before)], operations: [remove(key), remove(capacityKey(id))] }
-    })
+    await this.#calls.change('delete', id, options, (_, { key }) => ({
+      operations: [remove(key), remove(capacityKey(id))],
+    }))
   }
 
   /** Reads one definition; undefined when there is none. */
   async get(id: string, options: StrongReadOptions = {}): Promise<StorageDefinition | undefined> {
-    requireKnownOptions('storages.get', options, { ...OPTIONS, linearizable: true })
-    await readBarrier(this.#parts.store, options)
-    return this.peek(id)
+    return this.#calls.get(id, options)
   }
 
   /** Reads one definition from this server's copy, synchronously. @throws InvalidArgumentError */
@@ -197,19 +175,11 @@ export class StorageDefinitions {
 
   /** Lists all definitions, page by page. */
   async list(options: PageOptions & StrongReadOptions = {}): Promise<Page<StorageDefinition>> {
-    const { limit, after, ...rest } = options
-    requireKnownOptions('storages.list', rest, { ...OPTIONS, linearizable: true })
+    const { limit: _limit, after: _after, ...rest } = options
     checkPageOptions(options)
-    await readBarrier(this.#parts.store, rest)
-    const page = { ...(limit !== undefined && { limit }), ...(after !== undefined && { after }) }
+    await this.#calls.catchUp('list', rest)
     const { store } = this.#parts
-    return readPage(store, STORAGE_PREFIX, page, (entry) => readDefinition(store, entry))
-  }
-
-  #author() {
-    const { environment, serverId } = this.#parts
-    const nowMs = Math.floor(environment.clock.wallMs())
-    return { createdBy: serverId, createdAtMs: nowMs, updatedBy: serverId, updatedAtMs: nowMs }
+    return readPage(store, STORAGE_PREFIX, options, (entry) => readDefinition(store, entry))
   }
 }
 
@@ -237,10 +207,6 @@ export function readDefinition(store: Pick<StrongStore, 'get'>, entry: StoredEnt
   const definition = definitionOf(entry)
   const limits = store.get(capacityKey(definition.id))
   return withCapacity(definition, limits && decodeCapacity(limits.value, definition))
-}
-
-function unchanged(key: string, { version }: StorageDefinition) {
-  return { key, target: 'mod-revision', operator: '=', operand: version } as const
 }
 
 function contentToWire({

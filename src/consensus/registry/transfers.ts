@@ -1,18 +1,20 @@
-import { ConflictError, NotFoundError } from '../../base/model/errors.js'
+import { NotFoundError } from '../../base/model/errors.js'
 import { requireKnownOptions } from '../../base/model/options.js'
 import { uuidV7 } from '../../base/util/uuid.js'
 import type { StrongOptions } from '../group/strong-store.js'
+import type { Comparison } from '../kv/commands.js'
 import { putDeletion, removeTransfer } from './anchor-deletion.js'
 import type { RegistryParts, VersionOptions } from './anchors.js'
-import { change, readBarrier, type StrongReadOptions } from './attempts.js'
-import { checkEntityId, checkExpectedVersion, requireVersion } from './entity.js'
+import type { StrongReadOptions } from './attempts.js'
+import { checkEntityId } from './entity.js'
+import { EntityCalls } from './entity-calls.js'
 import type { EntityChange } from './feed.js'
 import type { ItemPattern } from './item-patterns.js'
 import { anchorKey, lastSegment, linksKey, ownerKey, transferAtKey, transfersAtPrefix } from './keys.js'
 import type { Metadata } from './metadata.js'
 import { checkPageOptions, type Page, type PageOptions, readPage } from './pages.js'
 import { checkTransferContent, type Transfer, transferContentToWire, transferOf } from './transfer.js'
-import { TRANSFERS, type TransferWrite } from './transfer-records.js'
+import { TRANSFERS } from './transfer-records.js'
 import { NO_VALUE, put, remove, sameWire } from './values.js'
 
 /** A transfer to create. */
@@ -55,15 +57,21 @@ export interface TransferFilter extends PageOptions, StrongReadOptions {
   readonly anchor?: string
 }
 
-const OPTIONS = { timeoutMs: true, signal: true } as const
-
 /** The transfers of the mesh. Their changes are strong operations with the same errors as those of `Anchors`. */
 export class Transfers {
   readonly #parts: RegistryParts
+  readonly #calls: EntityCalls<Transfer>
 
   /** @internal */
   constructor(parts: RegistryParts) {
     this.#parts = parts
+    this.#calls = new EntityCalls(parts, {
+      api: 'transfers',
+      noun: 'transfer',
+      checkId: (id) => checkEntityId(id, 'id'),
+      find: (id) => this.find(id),
+      keyOf: (id) => TRANSFERS.keyIn(parts.store, id),
+    })
   }
 
   /**
@@ -81,43 +89,22 @@ export class Transfers {
       enabled: true,
       metadata: true,
     })
-    requireKnownOptions('transfers.create', options, OPTIONS)
-    const content = checkTransferContent(input, this.#parts.itemNamespace)
-    const { environment, serverId, store } = this.#parts
+    const { environment, itemNamespace, store } = this.#parts
+    const content = checkTransferContent(input, itemNamespace)
     const id = input.id === undefined ? uuidV7(environment) : checkEntityId(input.id, 'id')
-    const nowMs = Math.floor(environment.clock.wallMs())
-    const author = { createdBy: serverId, createdAtMs: nowMs, updatedBy: serverId, updatedAtMs: nowMs }
-    const { from, to } = content
+    const anchors = [content.from, content.to]
     const wire = transferContentToWire(content)
-    let written!: TransferWrite
-    let existing: Transfer | undefined
-    const committed = await change(this.#parts, `create of transfer ${id}`, options, () => {
-      existing = this.find(id)
-      if (existing !== undefined) {
-        if (sameWire(transferContentToWire(existing), wire)) return undefined
-        throw new ConflictError(`transfer ${id} exists with other content`)
-      }
-      for (const anchor of [from, to]) {
-        if (store.get(anchorKey(anchor)) === undefined) throw new NotFoundError(`no anchor ${anchor}`)
-      }
-      written = TRANSFERS.write(store, id, author, wire, content.leaveInStorage !== undefined)
+    const isSame = (existing: Transfer) => sameWire(transferContentToWire(existing), wire)
+    return this.#calls.create(id, options, isSame, (author) => {
+      const comparisons = [...TRANSFERS.absent(id), ...anchors.map((anchor) => requireAnchor(store, anchor))]
+      const written = TRANSFERS.write(store, id, author, wire, content.leaveInStorage !== undefined)
+      const indexes = anchors.flatMap((anchor) => [transferAtKey(anchor, id), linksKey(anchor)])
       return {
-        comparisons: [
-          ...TRANSFERS.absent(id),
-          { key: anchorKey(from), target: 'exists', exists: true },
-          { key: anchorKey(to), target: 'exists', exists: true },
-        ],
-        operations: [
-          ...written.operations,
-          ...[from, to].flatMap((anchor) => [
-            put(transferAtKey(anchor, id), NO_VALUE),
-            put(linksKey(anchor), NO_VALUE),
-          ]),
-        ],
+        comparisons,
+        operations: [...written.operations, ...indexes.map((index) => put(index, NO_VALUE))],
+        result: (modRevision) => transferOf({ ...written, modRevision }),
       }
     })
-    if (committed === undefined) return existing!
-    return transferOf({ ...written, modRevision: committed.revision })
   }
 
   /**
@@ -125,7 +112,6 @@ export class Transfers {
    * for another version
    */
   async update(id: string, changes: TransferChanges, options: VersionOptions = {}): Promise<Transfer> {
-    checkEntityId(id, 'id')
     requireKnownOptions('transfers.update', changes, {
       items: true,
       rate: true,
@@ -133,27 +119,18 @@ export class Transfers {
       enabled: true,
       metadata: true,
     })
-    requireKnownOptions('transfers.update', options, { ...OPTIONS, expectedVersion: true })
-    checkExpectedVersion(options.expectedVersion)
-    const { environment, serverId, store } = this.#parts
-    let written!: TransferWrite
-    const committed = await change(this.#parts, `update of transfer ${id}`, options, () => {
-      const before = this.require(id, options.expectedVersion)
+    return this.#calls.change('update', id, options, (before, { author, key }) => {
       const checked = checkTransferContent({ ...before, ...changes }, this.#parts.itemNamespace)
       // Checking stored patterns again would give a namespace to those that were stored without one.
       const content = changes.items === undefined ? { ...checked, items: before.items } : checked
-      const updatedAtMs = Math.floor(environment.clock.wallMs())
-      const author = { ...before, updatedBy: serverId, updatedAtMs }
-      const key = TRANSFERS.keyIn(store, id)
       const hasStock = content.leaveInStorage !== undefined
-      written = TRANSFERS.write(store, id, author, transferContentToWire(content), hasStock)
+      const written = TRANSFERS.write(this.#parts.store, id, author, transferContentToWire(content), hasStock)
       return {
-        comparisons: [{ key, target: 'mod-revision', operator: '=', operand: before.version }],
         // The owner may be an older server, which loses sight of a record that moves.
         operations: [...written.operations, ...(written.key === key ? [] : [remove(ownerKey(id))])],
+        result: (modRevision) => transferOf({ ...written, modRevision }),
       }
     })
-    return transferOf({ ...written, modRevision: committed!.revision })
   }
 
   /**
@@ -161,17 +138,9 @@ export class Transfers {
    * return to the source. @throws NotFoundError, or ConflictError for another version
    */
   async delete(id: string, options: VersionOptions = {}): Promise<void> {
-    checkEntityId(id, 'id')
-    requireKnownOptions('transfers.delete', options, { ...OPTIONS, expectedVersion: true })
-    checkExpectedVersion(options.expectedVersion)
-    await change(this.#parts, `delete of transfer ${id}`, options, () => {
-      const transfer = this.require(id, options.expectedVersion)
-      const key = TRANSFERS.keyIn(this.#parts.store, id)
-      return {
-        comparisons: [{ key, target: 'mod-revision', operator: '=', operand: transfer.version }],
-        operations: [putDeletion(this.#parts), ...removeTransfer(transfer, key)],
-      }
-    })
+    await this.#calls.change('delete', id, options, (transfer, { key }) => ({
+      operations: [putDeletion(this.#parts), ...removeTransfer(transfer, key)],
+    }))
   }
 
   /**
@@ -179,10 +148,7 @@ export class Transfers {
    * `revision`.
    */
   async get(id: string, options: StrongReadOptions = {}): Promise<Transfer | undefined> {
-    checkEntityId(id, 'id')
-    requireKnownOptions('transfers.get', options, { ...OPTIONS, linearizable: true })
-    await readBarrier(this.#parts.store, options)
-    return this.find(id)
+    return this.#calls.get(id, options)
   }
 
   /** Revision of this server's copy of the strong store. */
@@ -192,15 +158,13 @@ export class Transfers {
 
   /** Lists all transfers, or those at one anchor, by id and page by page. */
   async list(filter: TransferFilter = {}): Promise<Page<Transfer>> {
-    const { anchor, limit, after, ...options } = filter
-    requireKnownOptions('transfers.list', options, { ...OPTIONS, linearizable: true })
+    const { anchor, limit: _limit, after: _after, ...options } = filter
     checkPageOptions(filter)
     if (anchor !== undefined) checkEntityId(anchor, 'anchor')
-    await readBarrier(this.#parts.store, options)
-    const page = { ...(limit !== undefined && { limit }), ...(after !== undefined && { after }) }
+    await this.#calls.catchUp('list', options)
     const { store } = this.#parts
-    if (anchor === undefined) return readPage(store, TRANSFERS.prefixes, page, transferOf)
-    return readPage(store, transfersAtPrefix(anchor), page, ({ key }) => this.find(lastSegment(key)))
+    if (anchor === undefined) return readPage(store, TRANSFERS.prefixes, filter, transferOf)
+    return readPage(store, transfersAtPrefix(anchor), filter, ({ key }) => this.find(lastSegment(key)))
   }
 
   /** Reports changes from now on, as `Anchors.watch` does. */
@@ -213,8 +177,11 @@ export class Transfers {
     const found = TRANSFERS.find(this.#parts.store, id)
     return found && transferOf(found)
   }
+}
 
-  private require(id: string, expectedVersion: number | undefined): Transfer {
-    return requireVersion(this.find(id), `transfer ${id}`, expectedVersion)
-  }
+/** Returns the comparison that keeps the anchor there until the commit. @throws NotFoundError */
+export function requireAnchor(store: RegistryParts['store'], anchor: string): Comparison {
+  const key = anchorKey(anchor)
+  if (store.get(key) === undefined) throw new NotFoundError(`no anchor ${anchor}`)
+  return { key, target: 'exists', exists: true }
 }
