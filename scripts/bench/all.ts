@@ -1,4 +1,3 @@
-import { backends } from './backends.js'
 import type { Benchmark } from './benchmark.js'
 import { core } from './core.js'
 import { crowd } from './crowd.js'
@@ -18,7 +17,6 @@ import { withdraw } from './withdraw.js'
 
 /** By the name given on the command line. A new benchmark is a file of its own and a line here. */
 export const BENCHMARKS: ReadonlyMap<string, Benchmark> = new Map([
-  ['backends', backends],
   ['core', core],
   ['crowd', crowd],
   ['game-api', gameApi],
