@@ -39,6 +39,7 @@ const PROGRESS_S = 3
 /** Many tests wait for real processes and timers, so four more run than there are cores. */
 const JOBS = availableParallelism() + 4
 const CPU_TIME_FLAG = `--import=${new URL('./test-cpu-time.mjs', import.meta.url)}`
+const EXACT_MATCH_FLAG = `--import=${new URL('../dist/test/exact-match.js', import.meta.url)}`
 
 const given = process.argv.slice(2)
 const flags = given.filter((word) => word.startsWith('--'))
@@ -149,14 +150,24 @@ function programOf(names) {
 }
 
 function underTap(files) {
-  const words = ['node_modules/tap/dist/esm/run.mjs', '--node-arg=--enable-source-maps', ...files]
+  const words = [
+    'node_modules/tap/dist/esm/run.mjs',
+    '--node-arg=--enable-source-maps',
+    `--node-arg=${EXACT_MATCH_FLAG}`,
+    ...files,
+  ]
   return spawnSync(process.execPath, words, { stdio: 'inherit' }).status ?? 1
 }
 
 async function runAll(files) {
   // This module is compiled with the tests, so it exists only after the build.
   const { SHORT_RUN_FLAGS } = await import('../dist/scripts/short-run-flags.js')
-  const nodeFlags = [...(asked.length > 0 ? ['--enable-source-maps'] : []), ...SHORT_RUN_FLAGS, CPU_TIME_FLAG]
+  const nodeFlags = [
+    ...(asked.length > 0 ? ['--enable-source-maps'] : []),
+    ...SHORT_RUN_FLAGS,
+    CPU_TIME_FLAG,
+    EXACT_MATCH_FLAG,
+  ]
   const sum = { pass: 0, fail: 0, skip: 0, todo: 0 }
   const failed = []
   const waiting = [...files]

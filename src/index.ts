@@ -4,7 +4,7 @@
  * inventory and a storage so that no crash doubles or loses one.
  *
  * ```ts
- * import { folderSaves, MeshNode } from 'silo-mesh'
+ * import { folderSaves, MeshNode, PLAYER_OPTIONS, plainInventory } from 'silo-mesh'
  *
  * await using node = await MeshNode.start({
  *   clusterId: 'skyblock',
@@ -15,10 +15,10 @@
  *   ledger: {},
  * })
  *
- * // `inventory` is the player's Container, and `snapshot` and `apply` save and load the player's state.
+ * const items = { diamond: 64 } // A new player keeps these, and a save replaces them.
  * await using session = await node.saves.open(
  *   { player: id },
- *   { ...folderSaves('./players').of(id), autosaveMs: 5_000, inventory, snapshot, apply },
+ *   { ...folderSaves('./players').of(id), ...PLAYER_OPTIONS, ...plainInventory(items) },
  * )
  * const vault = session.storage('vault')
  * vault.insert('diamond', 64)
@@ -319,6 +319,13 @@ export type {
 export type { ScopeOption } from './items/checkpoints/scoped-writes.js'
 export type { SaveCorrection, SaveReconciliation } from './items/saves/core/save-correction.js'
 export type { SaveDebt, SaveEnvelope } from './items/saves/core/save-envelope.js'
+export {
+  type ItemCounts,
+  type ItemMap,
+  type PlainInventory,
+  type PlainInventoryOptions,
+  plainInventory,
+} from './items/saves/plain-inventory.js'
 export type {
   NewSave,
   SaveApplyContext,
@@ -330,6 +337,7 @@ export type {
   SessionOptions,
   StoredSave,
 } from './items/saves/save-options.js'
+export { PLAYER_OPTIONS } from './items/saves/save-options.js'
 export type { SaveSession } from './items/saves/save-session.js'
 export type { Saves, UnreconciledSave } from './items/saves/saves.js'
 export type { SessionStorage, SessionStorageOptions, WaitOptions } from './items/saves/session-storage.js'

@@ -1,9 +1,14 @@
 // A server crashes while it saves a player. The player plays on elsewhere, and no diamond is doubled or lost.
 import { log } from 'node:console'
-import { type MeshNode, memorySaves, type SaveStore } from 'silo-mesh'
+import {
+  type ItemCounts,
+  type MeshNode,
+  memorySaves,
+  PLAYER_OPTIONS,
+  plainInventory,
+  type SaveStore,
+} from 'silo-mesh'
 import { TestMesh } from 'silo-mesh/testing'
-
-type Items = Record<string, number>
 
 await using mesh = new TestMesh()
 const lobby = await mesh.start('lobby')
@@ -32,27 +37,11 @@ await mesh.start('lobby')
 await mesh.pass(10_000)
 after.show('lobby has undone the unsaved move:')
 
-async function logIn(node: MeshNode, store: SaveStore<Items>) {
-  const items: Items = {}
-  const add = (item: string, amount: number) => {
-    items[item] = (items[item] ?? 0) + amount
-    return Math.abs(amount)
-  }
+async function logIn(node: MeshNode, store: SaveStore<ItemCounts>) {
+  const items = { 'minecraft:diamond': 64 }
   const opening = node.saves.open(
     { player: 'steve' },
-    {
-      ...store,
-      takeOverAfterMs: 2_000,
-      takeOverSilentAfterMs: 60_000,
-      refuseOutdated: true,
-      snapshot: () => items,
-      apply: (saved) => Object.assign(items, saved ?? { 'minecraft:diamond': 64 }),
-      inventory: {
-        contents: () => Object.entries(items).map(([item, amount]) => ({ item, amount })),
-        insert: (item, most) => add(item.text, most),
-        extract: (item, most) => add(item.text, -most),
-      },
-    },
+    { ...store, ...PLAYER_OPTIONS, ...plainInventory(items) },
   )
   const vault = (await mesh.passUntil(opening)).storage('vault')
   return { vault, show: (when: string) => log(when, items, 'and in the vault', vault.quantity('diamond')) }

@@ -1,5 +1,5 @@
 import { log } from 'node:console'
-import { folderSaves, MeshNode, type SessionOptions } from 'silo-mesh'
+import { folderSaves, MeshNode, PLAYER_OPTIONS, plainInventory } from 'silo-mesh'
 
 // Start two servers. In a real network, each has a process of its own.
 const mesh = { clusterId: 'skyblock', secret: Buffer.from('in production, use secretFile'), keeper: true }
@@ -9,28 +9,10 @@ await using lobby = await MeshNode.start({ ...server('lobby'), found: true })
 await using mine = await MeshNode.start({ ...server('mine'), peers: [lobby.address] })
 await mine.ready
 
-// Say where a player is saved, and how to count, add and remove the player's items.
-function logIn(node: MeshNode, player: string, items: Record<string, number> = {}) {
-  const add = (item: string, amount: number) => {
-    items[item] = (items[item] ?? 0) + amount
-    return Math.abs(amount)
-  }
-  const options: SessionOptions<typeof items> = {
-    ...folderSaves('data/players').of(player), // Or postgresSaves, or mariadbSaves.
-    takeOverAfterMs: 2_000, // If a server crashes, its players can log in elsewhere.
-    takeOverSilentAfterMs: 60_000, // A server that may only be lagging gets longer.
-    refuseOutdated: true,
-    autosaveMs: 5_000,
-    snapshot: () => items,
-    apply: (saved) => Object.assign(items, saved ?? { 'minecraft:diamond': 64 }),
-    inventory: {
-      contents: () => Object.entries(items).map(([item, amount]) => ({ item, amount })),
-      insert: (item, most) => add(item.text, most),
-      extract: (item, most) => add(item.text, -most),
-    },
-  }
-  return node.saves.open({ player }, options)
-}
+// A login loads the player's save into `items`. A new player keeps the 64 diamonds.
+const players = folderSaves('data/players') // Or postgresSaves, or mariadbSaves.
+const logIn = (node: MeshNode, player: string, items = { 'minecraft:diamond': 64 }) =>
+  node.saves.open({ player }, { ...players.of(player), ...PLAYER_OPTIONS, ...plainInventory(items) })
 
 // Steve fills a vault on one server, and empties it on the other.
 const onLobby = await logIn(lobby, 'steve')

@@ -5,39 +5,14 @@ import { join } from 'node:path'
 import {
   type Container,
   folderSaves,
+  type ItemCounts,
   MeshNode,
+  PLAYER_OPTIONS,
   type Position,
-  type PreparedItem,
+  plainInventory,
   SaveOwnerUnavailableError,
   TradeRefusedError,
 } from 'silo-mesh'
-
-type Items = Record<string, number>
-
-/** An inventory for 256 items. It counts each kind under its canonical text, such as `minecraft:diamond`. */
-class Bag implements Container {
-  items: Items = {}
-
-  contents() {
-    return Object.entries(this.items).map(([item, amount]) => ({ item, amount }))
-  }
-
-  spaceFor() {
-    return Math.max(0, 256 - this.contents().reduce((sum, { amount }) => sum + amount, 0))
-  }
-
-  insert(item: PreparedItem, most: number) {
-    const added = Math.min(most, this.spaceFor())
-    this.items[item.text] = (this.items[item.text] ?? 0) + added
-    return added
-  }
-
-  extract(item: PreparedItem, most: number) {
-    const held = this.items[item.text] ?? 0
-    this.items[item.text] = Math.max(0, held - most)
-    return Math.min(most, held)
-  }
-}
 
 const directory = mkdtempSync(join(tmpdir(), 'recipes-'))
 const node = await MeshNode.start({
@@ -47,45 +22,35 @@ const node = await MeshNode.start({
   dataDir: join(directory, 'lobby'),
   listen: { host: '127.0.0.1', port: 0 },
   found: true, // On exactly one server. The others name it in `peers`.
+  keeper: true,
   ledger: {}, // Records who moved what.
 })
 // Awaiting this would keep the game from starting while its peers are down.
 node.ready.catch((error) => log('cannot join the mesh:', error.message))
 
-const players = folderSaves(join(directory, 'players'))
+const players = folderSaves(join(directory, 'players')) // In production, postgresSaves.
 
-async function logIn(id: string, connection?: { closed: AbortSignal; kick(reason: string): void }) {
-  const bag = new Bag()
-  const session = await node.saves.open<Items>(
-    { player: id },
-    {
-      ...players.of(id),
-      takeOverAfterMs: 2_000,
-      takeOverSilentAfterMs: 60_000,
-      refuseOutdated: true,
-      autosaveMs: 5_000,
-      inventory: bag,
-      snapshot: () => bag.items,
-      apply: (saved, { give }) => {
-        if (saved) bag.items = saved
-        else give('emerald', 100) // The first login.
-      },
-      signal: connection?.closed,
-    },
-  )
-  // The signal fires when the player logs in again, when the node stops, and also at an ordinary logout.
-  session.signal.addEventListener('abort', () => {
-    if (connection && !connection.closed.aborted) connection.kick(session.signal.reason.message)
-  })
-  return { bag, session }
+async function logIn(
+  id: string,
+  items: ItemCounts,
+  options: { signal?: AbortSignal; ifOffline?: true } = {},
+) {
+  const saving = { ...players.of(id), ...PLAYER_OPTIONS, ...plainInventory(items), ...options }
+  return await node.saves.open({ player: id }, saving)
 }
 
 const id = 'steve'
 const connection = { closed: new AbortController().signal, kick: (reason: string) => log('kicked:', reason) }
-const { bag, session } = await logIn(id, connection).catch((error) => {
+
+const items: ItemCounts = { 'minecraft:emerald': 100 } // The starter kit. A save replaces it.
+const session = await logIn(id, items, { signal: connection.closed }).catch((error) => {
   if (error instanceof SaveOwnerUnavailableError) connection.kick(`Please wait for server ${error.serverId}.`)
   else connection.kick('Your inventory cannot be loaded. Please try again.')
   throw error
+})
+// The signal fires when the player logs in again, when the node stops, and also at an ordinary logout.
+session.signal.addEventListener('abort', () => {
+  if (!connection.closed.aborted) connection.kick(session.signal.reason.message)
 })
 
 const vault = session.storage(`vault:${id}`)
@@ -119,7 +84,7 @@ const buy = () =>
 for (const _click of [1, 2]) {
   try {
     await buy()
-    log('bought', bag.items)
+    log('bought', items)
   } catch (error) {
     if (!(error instanceof TradeRefusedError)) throw error
     log('refused:', error.reason)
@@ -128,25 +93,27 @@ for (const _click of [1, 2]) {
 
 async function loadChunk(world: string, name: string, hoppers: readonly Position[]) {
   const nameOf = ({ x, y, z }: Position) => `hopper:${x},${y},${z}`
-  const bags = new Map(hoppers.map((position) => [nameOf(position), new Bag()]))
-  const session = await node.saves.open<Record<string, Items>>(
+  const slots: Record<string, ItemCounts> = Object.fromEntries(hoppers.map((at) => [nameOf(at), {}]))
+  const inventory = new Map<string, Container>()
+  const session = await node.saves.open<typeof slots>(
     { world: `${world}/${name}` },
     {
       ...folderSaves(join(directory, world)).of(name),
       refuseOutdated: true,
       autosaveMs: 30_000,
-      inventory: bags,
-      snapshot: () => Object.fromEntries([...bags].map(([by, bag]) => [by, bag.items])),
-      apply: (saved = {}) => {
+      inventory,
+      snapshot: () => slots,
+      apply: (saved) => {
         // A hopper whose block the engine has forgotten keeps its items until it is placed again.
-        for (const [by, items] of Object.entries(saved)) bags.set(by, Object.assign(new Bag(), { items }))
+        for (const [by, counts] of Object.entries(Object.assign(slots, saved)))
+          inventory.set(by, plainInventory(counts).inventory)
       },
     },
   )
   const attached = hoppers.map((position) =>
-    node.containers.attach(bags.get(nameOf(position))!, { world, position, session }),
+    node.containers.attach(inventory.get(nameOf(position))!, { world, position, session }),
   )
-  return { bags, attached, unload: () => session.close() }
+  return { slots, attached, unload: () => session.close() }
 }
 
 // When a player builds it. An `output` would fill the hopper from the storage instead.
@@ -156,23 +123,40 @@ const anchor = await node.anchors.create({ storage: 'guild', world, position: { 
 await node.containerTransfers.create({ anchor: anchor.id, world, position, direction: 'input' })
 
 const chunk = await loadChunk(world, '0,0', [position])
-chunk.bags.get('hopper:0,65,0')!.insert(node.item('coal'), 8)
+chunk.slots['hopper:0,65,0']!.coal = 8
 for await (const { entries } of chest.watch()) if (entries[0]?.quantity === 8n) break
 await chunk.unload()
 log('the hopper has fed', chest.quantity('coal'))
 
 async function changeId(formerId: string, id: string) {
-  const former = await logIn(formerId)
-  for (const { item } of former.bag.contents()) former.session.storage(`parcel:${id}`).insert(item, Infinity)
-  await former.session.close()
-
-  const player = await logIn(id)
-  const parcel = player.session.storage(`parcel:${id}`)
-  for (const { item } of [...node.storage(parcel.id).items()]) await parcel.take(item, Infinity)
-  return player
+  const carried: ItemCounts = {} // Neither login has a starter kit.
+  await using former = await logIn(formerId, carried)
+  const vault = former.storage(`vault:${id}`)
+  for (const item of Object.keys(carried)) vault.insert(item, Infinity)
+  for (const { item, quantity } of [...node.storage(`vault:${formerId}`).items()])
+    await vault.trade([{ item, insert: quantity, from: `vault:${formerId}` }])
+  await (await logIn(id, {})).close()
 }
 
-log('alex has', (await changeId('steve', 'alex')).bag.items)
+await changeId('steve', 'alex')
+log('the vault of alex has', node.storage('vault:alex').totals().items)
+
+async function empty(id: string) {
+  const { interruptedBy, remaining } = await node.storage(id).drain()
+  if (interruptedBy || remaining.length > 0) throw new Error(`${id} is not empty yet; try again later`)
+}
+
+async function deletePlayer(id: string) {
+  // This refuses a player who is online, and reconciles the save after a crash.
+  await (await logIn(id, {}, { ifOffline: true })).close()
+  await empty(`vault:${id}`)
+  await players.delete(id)
+}
+
+for await (const id of players.list()) await deletePlayer(id)
+for (const id of ['guild', 'shop', 'till']) await empty(id)
+
+log('after the wipe:', await players.of('alex').read(), node.storage('vault:alex').totals().items)
 
 await node.stop() // Saves everybody who is still logged in.
 rmSync(directory, { recursive: true })

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { type MeshNode, memorySaves, type SaveStores } from 'silo-mesh'
+import { type MeshNode, memorySaves, PLAYER_OPTIONS, plainInventory, type SaveStores } from 'silo-mesh'
 import { TestMesh } from 'silo-mesh/testing'
 
 // The code to test: a shop that sells diamonds on every server.
@@ -39,26 +39,10 @@ test('two servers sell the same diamonds while the network is cut', async () => 
 
 // More code to test: a login that is given its stores, so that a test can choose them.
 async function logIn(node: MeshNode, players: SaveStores, player: string) {
-  const items: Record<string, number> = {}
-  const add = (item: string, amount: number) => {
-    items[item] = (items[item] ?? 0) + amount
-    return Math.abs(amount)
-  }
+  const items = { 'minecraft:diamond': 64 }
   const session = await node.saves.open(
     { player },
-    {
-      ...players.of(player),
-      takeOverAfterMs: 2_000,
-      takeOverSilentAfterMs: 60_000,
-      refuseOutdated: true,
-      snapshot: () => items,
-      apply: (saved) => Object.assign(items, saved ?? { 'minecraft:diamond': 64 }),
-      inventory: {
-        contents: () => Object.entries(items).map(([item, amount]) => ({ item, amount })),
-        insert: (item, most) => add(item.text, most),
-        extract: (item, most) => add(item.text, -most),
-      },
-    },
+    { ...players.of(player), ...PLAYER_OPTIONS, ...plainInventory(items) },
   )
   return { items, session }
 }

@@ -1,5 +1,12 @@
 import { log } from 'node:console'
-import { type Container, formatDecimal, memorySaves, SaveInUseError, type SaveSession } from 'silo-mesh'
+import {
+  type Container,
+  formatDecimal,
+  memorySaves,
+  PLAYER_OPTIONS,
+  SaveInUseError,
+  type SaveSession,
+} from 'silo-mesh'
 import { TestMesh } from 'silo-mesh/testing'
 
 await using mesh = new TestMesh()
@@ -22,10 +29,8 @@ async function logIn(player: string, options: { ifOffline?: boolean } = {}) {
     { player },
     {
       ...players.of(player),
+      ...PLAYER_OPTIONS,
       ...options,
-      takeOverAfterMs: 2_000,
-      takeOverSilentAfterMs: 60_000,
-      refuseOutdated: true,
       inventory,
       snapshot: () => [...balances].map(([item, amount]) => ({ item, amount: String(amount) })),
       apply: (saved = [{ item: 'shop:coins', amount: '10000' }]) => {

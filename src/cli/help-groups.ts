@@ -4,7 +4,7 @@ const GROUPS = {
   'Every day:': ['status', 'doctor', 'dashboard', 'storage', 'ledger', 'rollback', 'backup', 'watch'],
   'Servers:': ['init', 'invite', 'join', 'up', 'stop', 'hand-over', 'leave', 'members', 'config', 'key'],
   'Worlds and machines:': ['world', 'anchor', 'transfer'],
-  'Repairs:': ['saves', 'audit', 'conflict', 'compensation', 'duplicate', 'take-over', 'release', 'raft'],
+  'Repairs:': ['saves', 'audit', 'conflict', 'compensation', 'duplicate', 'reclaim', 'release', 'raft'],
 }
 
 /** Lists the commands in groups, with the daily ones first. Those that no group names come last. */

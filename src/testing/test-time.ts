@@ -1,10 +1,14 @@
 import { AbortedError } from '../base/model/errors.js'
 import { createRealEnvironment } from '../platform/real-environment.js'
+import { hintWhileStalled } from '../platform/stall-hint.js'
 import { EventKind } from '../virtual/kernel/event.js'
 import { Kernel } from '../virtual/kernel/kernel.js'
 
 /** The interval between readings of the real clock. */
 const REAL_STEP_MS = 1
+
+const HINT =
+  "silo-mesh: no time is passing in a TestMesh, so no call of its nodes can finish. If the test waits for one, write `await mesh.passUntil(call)`, or use `new TestMesh({ time: 'real' })`. If the test is over, call `mesh.stop()`."
 
 /** Moves the time of a test: on demand, or as the real clock does. */
 export class TestTime {
@@ -14,6 +18,7 @@ export class TestTime {
   readonly #waits = new Set<(error: unknown) => void>()
   #isRunning = false
   #hasEnded = false
+  #endStall: (() => void) | undefined
 
   constructor(seed: number | string, isReal: boolean) {
     // An error that no code of the node has caught would end a real process: here it ends the test.
@@ -54,16 +59,19 @@ export class TestTime {
 
   end(): void {
     this.#hasEnded = true
+    this.#endStall?.()
   }
 
   /** Runs the kernel while any wait is pending. Each wait's timeout is an event, so the queue is never empty. */
   async #runWhileNeeded(): Promise<void> {
     if (this.#isRunning) return
     this.#isRunning = true
+    this.#endStall?.()
     try {
       while (this.#waits.size > 0) await this.kernel.run(Number.MAX_SAFE_INTEGER)
     } finally {
       this.#isRunning = false
+      if (!this.#hasEnded) this.#endStall = hintWhileStalled(HINT)
     }
   }
 

@@ -55,7 +55,7 @@ async function lostMesh(t: Test, oldestFirst: readonly Name[]) {
 async function takeOver(servers: readonly Served[]): Promise<void> {
   for (const server of servers) {
     await until(() => !server.node.status().numberingHeld)
-    await until(async () => (await server.run(['take-over'])).exitCode, { is: 0 })
+    await until(async () => (await server.run(['reclaim'])).exitCode, { is: 0 })
   }
 }
 

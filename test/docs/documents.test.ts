@@ -193,10 +193,18 @@ t.test('every package that a user installs is explained', async (t) => {
   t.same(shown.sort(), Object.keys({ ...dependencies, ...optionalDependencies }).sort())
 })
 
-t.test('the README lists every page', async (t) => {
-  const readme = read('README.md')
-  for (const document of DOCUMENTS.filter((name) => name.startsWith('docs/')))
-    t.ok(readme.includes(`](${document})`), document)
+t.test('the index of the manual lists every page', async (t) => {
+  const index = read('docs/README.md')
+  for (const document of DOCUMENTS.filter((name) => /^docs\/\w+\//.test(name)))
+    t.ok(index.includes(`](${document.slice('docs/'.length)})`), document)
+})
+
+t.test('what a plugin author must read stays short', async (t) => {
+  const pages = ['README', 'guide/concepts', 'guide/embedding', 'guide/recipes', 'guide/checklist']
+  const words = pages.flatMap((page) => read(`docs/${page}.md`).split(/\s+/)).length
+  t.ok(words <= 6_000, `${words} words`)
+  const lines = read('docs/examples/quickstart.ts').trimEnd().split('\n').length
+  t.ok(lines <= 25, `the README's example has ${lines} lines`)
 })
 
 t.test('the command line is described as it is', async (t) => {

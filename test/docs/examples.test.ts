@@ -61,7 +61,7 @@ const EXPECTED: Readonly<Record<string, readonly RegExp[]>> = {
   ],
   'chest.ts': [
     /^inserted 64n free 36n$/m,
-    /^taken 64n backed$/m,
+    /^taken 64n storage-lacks$/m,
     /^draw .*Excalibur.* 1n 1n$/m,
     /^found 1$/m,
     /^drained 2 kinds; left 0$/m,
@@ -112,7 +112,8 @@ const EXPECTED: Readonly<Record<string, readonly RegExp[]>> = {
     /^refused: storage-lacks$/m,
     /^the hopper has fed 8n$/m,
     /^kicked: .*player:steve/m,
-    /^alex has \{ 'minecraft:emerald': 135, 'minecraft:diamond': 1 \}$/m,
+    /^the vault of alex has 96n$/m,
+    /^after the wipe: undefined 0n$/m,
   ],
   'registries.ts': [
     /^lobby-1 draws a block at 1,64,1$/m,

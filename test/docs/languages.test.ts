@@ -77,7 +77,7 @@ const ROWS: readonly Row[] = [
     'set marks by hand',
     ['node.checkpoints'],
     ['checkpoints.begin', 'checkpoints.commit', 'checkpoints.reconcile'],
-    ['SaveSession.open'],
+    'its sessions set them',
     NO_INVENTORY,
   ],
   [

@@ -344,7 +344,7 @@ t.test('the refusals of a copy name the remedy, and onlyCopy unlocks its items l
   const copy = await servers.start('b', options)
   const vault = copy.storage('vault')
   await vault.deposit(DIAMOND, 1).reached('STRONG', PATIENT)
-  const locked = { message: /13 are locked.*silo-mesh take-over.*onlyCopy/ }
+  const locked = { message: /13 are locked.*silo-mesh reclaim.*onlyCopy/ }
   await t.rejects(vault.withdraw(DIAMOND, 5, { mode: 'backed', timeoutMs: 0 }), locked)
   t.throws(() => vault.withdrawNow(DIAMOND, 5), locked)
   t.throws(() => vault.batch([{ item: DIAMOND, withdraw: 5 }]), locked)

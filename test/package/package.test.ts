@@ -2,6 +2,7 @@ import { execFileSync, spawnSync } from 'node:child_process'
 import { existsSync, readFileSync, writeFileSync } from 'node:fs'
 import { join, posix } from 'node:path'
 import { fileURLToPath } from 'node:url'
+import { build } from 'rolldown'
 import t, { type Test } from 'tap'
 import { temporaryDirectory } from '../cli/harness.js'
 import { ROOT } from '../project.js'
@@ -59,6 +60,19 @@ await mesh.start('lobby-1')
 await mesh.stop()
 `
 
+/** CommonJS has no top-level await. */
+const BUNDLED = `
+import { MeshNode, memorySaves, PLAYER_OPTIONS, plainInventory } from 'silo-mesh'
+async function play() {
+  const listen = { host: '127.0.0.1', port: 0 }
+  const node = await MeshNode.start({ clusterId: 'c', serverId: 's', secret: new Uint8Array(32), listen, dataDir: process.argv[1] + '.data' })
+  const session = await node.saves.open({ player: 'p' }, { ...memorySaves().of('p'), ...PLAYER_OPTIONS, ...plainInventory({ dirt: 64 }) })
+  console.log(String(session.storage('vault').insert('dirt', 24).amount))
+  await node.stop()
+}
+play()
+`
+
 const packedIn = await temporaryDirectory(t)
 const { filename, files } = pack(packedIn)
 const archive = join(packedIn, filename)
@@ -86,7 +100,7 @@ t.test('a game server embeds the library without the packages of the command lin
     )
   t.same(deadLinks, [], 'the pages link only to packaged files')
   if (!install(t, folder, '--omit=optional', archive)) {
-    t.comment('npm can reach neither its cache nor a registry')
+    t.pass('the installed package', { skip: 'service missing: an npm registry' })
     return
   }
   const optional = Object.keys(
@@ -95,6 +109,19 @@ t.test('a game server embeds the library without the packages of the command lin
   for (const name of optional) t.notOk(existsSync(join(folder, 'node_modules', name)), `${name} is not there`)
   writeFileSync(join(folder, 'server.js'), EMBED)
   t.equal(execFileSync(process.execPath, ['server.js'], { cwd: folder, encoding: 'utf8' }), '3\n')
+  writeFileSync(join(folder, 'game.js'), BUNDLED)
+  for (const [format, file] of [
+    ['esm', 'bundle.mjs'],
+    ['cjs', 'bundle.cjs'],
+  ] as const) {
+    const output = { format, file: join(folder, file) }
+    await build({ input: join(folder, 'game.js'), platform: 'node', external: ['silo-mesh'], output })
+    t.equal(
+      execFileSync(process.execPath, [file], { cwd: folder, encoding: 'utf8' }),
+      '24\n',
+      `bundled as ${format}`,
+    )
+  }
   const inner = spawnSync(process.execPath, ['--eval', "import('silo-mesh/dist/bundle/cli/main.js')"], {
     cwd: folder,
     encoding: 'utf8',

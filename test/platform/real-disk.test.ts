@@ -123,7 +123,7 @@ t.test('errors have a class by what can be done about them', async (t) => {
 t.test('a full disk: truncate, and go on when there is space', async (t) => {
   const directory = mountSmallDisk(t, 1)
   if (directory === undefined) {
-    t.pass('this user may not mount; the fake disk of the journal tests covers it')
+    t.pass('a small file system', { skip: 'this user may not mount' })
     return
   }
   const file = await disk.openAppend(`${directory}/a`)
@@ -162,7 +162,7 @@ t.test('the lock names its holder, and dies with it', async (t) => {
 t.test('the lock also holds against another network namespace, as containers have', async (t) => {
   const unshare = spawnSync('unshare', ['--net', 'true'])
   if (unshare.status !== 0 || !fs.existsSync('/usr/bin/flock')) {
-    t.pass('this user may not create a namespace')
+    t.pass('a second namespace', { skip: 'this user may not create one' })
     return
   }
   const directory = t.testdir()

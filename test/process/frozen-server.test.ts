@@ -10,7 +10,8 @@ import type { Handlers } from './named-process.js'
 const PROGRAM = programIn(import.meta.url, 'named-process')
 
 t.test('a frozen server wakes up next to its replacement: deposits of both survive', async (t) => {
-  if (process.platform === 'win32') return t.comment('no process can be stopped here')
+  if (process.platform === 'win32')
+    return void t.pass('a frozen process', { skip: 'Windows cannot stop one' })
   const mesh = new LoopbackMesh(t)
   const a = await mesh.start('a')
   const quantity = () => a.storage('vault').quantity('minecraft:diamond')

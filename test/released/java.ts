@@ -34,13 +34,12 @@ async function signaturesIn(classes: string): Promise<string[]> {
   })
 }
 
-/** A release's Java program, compiled once, runs against today's node with its own client and with today's. */
-export async function checkJava(t: Test, release: Build, today: Build): Promise<void> {
+/** Compiles the release's client and today's, which must have all its signatures, and compile its programs. */
+async function compileClients(t: Test, release: Build, today: Build, ...programs: string[]) {
   const scratch = `${release.folder}-java`
   const released = await compile(join(scratch, 'released'), sourcesOf(release, 'src/main/java'))
   const current = await compile(join(scratch, 'today'), sourcesOf(today, 'src/main/java'))
-  const program = await compile(join(scratch, 'program'), sourcesOf(release, 'test', 'example'), released)
-  await compile(join(scratch, 'recompiled'), sourcesOf(release, 'test', 'example', 'play'), current)
+  await compile(join(scratch, 'recompiled'), sourcesOf(release, ...programs), current)
 
   const [before, now] = [await signaturesIn(released), await signaturesIn(current)]
   t.ok(before.length > 100, `${before.length} public members`)
@@ -49,7 +48,13 @@ export async function checkJava(t: Test, release: Build, today: Build): Promise<
     [],
     'none of them is missing',
   )
+  return { scratch, released, current }
+}
 
+/** A release's Java program, compiled once, runs against today's node with its own client and with today's. */
+export async function checkJava(t: Test, release: Build, today: Build): Promise<void> {
+  const { current, released, scratch } = await compileClients(t, release, today, 'test', 'example', 'play')
+  const program = await compile(join(scratch, 'program'), sourcesOf(release, 'test', 'example'), released)
   for (const client of [released, current]) {
     const api = await startLossyNode(client)
     t.teardown(api.stop)
@@ -87,4 +92,31 @@ export async function checkStamp(t: Test, release: Build, today: Build): Promise
   await upgraded.ready
   t.equal(await play(today, upgraded, stamp), '10', 'the debt is paid')
   t.equal(upgraded.storage('vault').quantity('gold'), 40n, 'the move is undone')
+}
+
+/** A game dies with an unsaved move. Its node is then upgraded, with and without its client. */
+export async function checkJavaSave(t: Test, release: Build, today: Build): Promise<void> {
+  const { current, released, scratch } = await compileClients(t, release, today, 'example', 'play')
+  const source = join(today.folder, 'test/released/StoredPlayer.java')
+  const program = await compile(join(scratch, 'program'), [source], released)
+  for (const client of [released, current]) {
+    const servers = new Servers(t)
+    const play = async (build: Build, classes: string, ...moves: string[]) => {
+      const node = await servers.start(build, 'hub', { found: true })
+      await node.ready
+      const served = await importFrom<{ serveGameApi: typeof serveGameApi }>(build.folder, 'game-api.js')
+      const { tokenFile, url } = await served.serveGameApi(node, { port: 0 })
+      const words = [url, tokenFile, join(servers.directory, 'players'), ...moves]
+      const gold = await run(
+        'java',
+        ['-cp', [program, classes].join(delimiter), 'StoredPlayer', ...words],
+        '.',
+      )
+      const inVault = node.storage('vault').quantity('gold')
+      await node.stop()
+      return [gold.trim(), inVault]
+    }
+    t.strictSame(await play(release, released, 'moves'), ['30', 34n])
+    t.strictSame(await play(today, client), ['60', 4n])
+  }
 }

@@ -10,26 +10,28 @@ import { checkBackend, SERVICES } from './backends.js'
 import { checkDirectories } from './directories.js'
 import { checkDormancy, checkPack } from './dormant.js'
 import { checkExamples } from './examples.js'
-import { checkJava, checkStamp } from './java.js'
+import { checkJava, checkJavaSave, checkStamp } from './java.js'
 import { checkMixedMesh, checkNewerKeys, checkSaves } from './mixed-mesh.js'
 import { checkDebts, checkRollback } from './records.js'
-import { buildRelease, FIRST, FOURTH, SECOND, THIRD, today } from './releases.js'
+import { buildRelease, FIFTH, FIRST, FOURTH, SECOND, THIRD, today } from './releases.js'
+import { checkStoredSaves, STORE_KINDS } from './stored-saves.js'
 import { surfaceOf } from './surface.js'
 import { checkTakeOver } from './take-over.js'
 
 const scratch = mkdtempSync(join(tmpdir(), 'silo-mesh-releases-'))
 process.once('exit', () => rmSync(scratch, { recursive: true, force: true }))
-const [first, second, third, fourth, current] = await Promise.all([
+const [first, second, third, fourth, fifth, current] = await Promise.all([
   buildRelease(FIRST, scratch),
   buildRelease(SECOND, scratch),
   buildRelease(THIRD, scratch),
   buildRelease(FOURTH, scratch),
+  buildRelease(FIFTH, scratch),
   today(),
 ])
 
 t.test("today's surface contains that of each release", async (t) => {
   const names = await surfaceOf(current)
-  for (const release of [first, second, third, fourth]) {
+  for (const release of [first, second, third, fourth, fifth]) {
     const released = await surfaceOf(release)
     for (const kind of ['export', 'member', 'choice', 'code', 'command', 'flag', 'config'])
       t.ok(
@@ -47,7 +49,7 @@ t.test("today's surface contains that of each release", async (t) => {
 // The remaining checks mostly wait for their servers.
 t.test('programs and data', async (t) => {
   t.jobs = 3
-  for (const release of [fourth, third, second, first]) {
+  for (const release of [fifth, fourth, third, second, first]) {
     t.test(`the examples of ${release.name} run unchanged`, (t) => checkExamples(t, release))
     t.test(`the data directories of ${release.name} open whole`, (t) => checkDirectories(t, release, current))
   }
@@ -78,8 +80,20 @@ t.test('programs and data', async (t) => {
     await checkJava(t, fourth, current)
     await checkStamp(t, fourth, current)
   })
+  t.test(`a save that the Java client of ${FIFTH} has stored is reconciled`, (t) =>
+    checkJavaSave(t, fifth, current),
+  )
+  for (const founder of ['old', 'new'] as const)
+    t.test(`a server of ${FIFTH} works in one mesh with today's, led by the ${founder} one`, (t) =>
+      checkMixedMesh(t, fifth, current, founder),
+    )
+  for (const kind of STORE_KINDS)
+    t.test(`a keeper of ${FIFTH} and its saves in ${kind.name} open whole`, { skip: kind.skip }, (t) =>
+      checkStoredSaves(t, kind, fifth, current),
+    )
   t.test(`a pack of ${THIRD} opens whole`, (t) => checkPack(t, third, current))
   t.test(`a pack of ${FOURTH} opens whole`, (t) => checkPack(t, fourth, current))
+  t.test(`a pack of ${FIFTH} opens whole`, (t) => checkPack(t, fifth, current))
   t.test(`a save of ${FOURTH} keeps its debts`, (t) => checkDebts(t, fourth, current))
   t.test(`a rollback of ${FOURTH} stays recorded`, (t) => checkRollback(t, fourth, current))
   t.test(`a server of ${SECOND} neither misreads nor erases newer strong keys`, (t) =>

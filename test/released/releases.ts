@@ -11,6 +11,7 @@ export const FIRST = 'd6d64cb'
 export const SECOND = '1eb3c35'
 export const THIRD = '1b639c13'
 export const FOURTH = 'a0ff3de7'
+export const FIFTH = 'd6dca699'
 
 /** A built package. An earlier release is typed as today's, so a test must use only what that release has. */
 export interface Build {

@@ -1,3 +1,4 @@
+import { spawnSync } from 'node:child_process'
 import t from 'tap'
 import { AbortedError, InvalidArgumentError, NotRunningError } from '../../src/base/model/errors.js'
 import { TestMesh } from '../../src/testing.js'
@@ -75,4 +76,18 @@ t.test('in real time any code may await', async (t) => {
   await one.storage('vault').deposit(ITEM, 5).durable
   for await (const { quantity } of two.storage('vault').changes()) if (quantity === 5n) break
   t.equal(two.storage('vault').quantity(ITEM), 5n)
+})
+
+t.test('a call that waits while no time passes gets a hint', async (t) => {
+  const run = (end: string) => {
+    const program = `
+      const { TestMesh } = await import(${JSON.stringify(new URL('../../src/testing.js', import.meta.url).href)})
+      const mesh = new TestMesh()
+      const receipt = (await mesh.start('lobby')).storage('vault').deposit('coal', 1)
+      ${end}`
+    return spawnSync(process.execPath, ['--input-type=module', '--eval', program], { encoding: 'utf8' })
+      .stderr
+  }
+  t.match(run('await receipt.durable'), /await mesh\.passUntil/)
+  t.equal(run('await mesh.passUntil(receipt.durable); await mesh.stop()'), '')
 })

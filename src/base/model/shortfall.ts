@@ -33,8 +33,9 @@ export interface Shortfall {
    * - 'rights-unreachable': the storage has more, and `locked` says where their rights are. Or this server is still
    *   `loading`, and cannot tell yet.
    * - 'session-ended': the session ended while the call waited.
+   * - 'move-limit': one move of a session carries at most 2^53 - 1 units. An `insert` says so too.
    */
-  readonly reason: 'storage-lacks' | 'inventory-full' | 'rights-unreachable' | 'session-ended'
+  readonly reason: 'storage-lacks' | 'inventory-full' | 'rights-unreachable' | 'session-ended' | 'move-limit'
   /** The reason in English, for a player. Programs should use the other fields. */
   readonly message: string
   /** With 'rights-unreachable', the items that stay in the storage. */
@@ -64,6 +65,11 @@ export const STORAGE_LACKS: Shortfall = Object.freeze({
 export const INVENTORY_FULL: Shortfall = Object.freeze({
   reason: 'inventory-full',
   message: 'the inventory has no space for more',
+})
+
+export const MOVE_LIMIT: Shortfall = Object.freeze({
+  reason: 'move-limit',
+  message: 'one move carries no more; repeat it for the rest',
 })
 
 export const SESSION_ENDED: Shortfall = Object.freeze({

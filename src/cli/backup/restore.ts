@@ -22,7 +22,7 @@ const RECOVERY_MS = 300_000
 const PROBE_MS = 2_000
 
 export const WITHOUT_GROUP =
-  'Restore it without --whole-mesh, start it, and run `silo-mesh take-over` and `silo-mesh members retire`'
+  'Restore it without --whole-mesh, start it, and run `silo-mesh reclaim` and `silo-mesh members retire`'
 
 export interface RestoreOptions {
   readonly dataDir?: string

@@ -98,11 +98,11 @@ function describeRestored(
   describe(context, options, `restored ${dataDir}`, manifest, { data_dir: dataDir, retired: [...retired] })
   if (!hasGroup)
     context.stderr.write(
-      `After take-over, items that players withdrew at ${plain(manifest.server_id)} since ${manifest.made_at} exist twice, unless another server knows of the withdrawal.\n`,
+      `After \`reclaim\`, items that players withdrew at ${plain(manifest.server_id)} since ${manifest.made_at} exist twice, unless another server knows of the withdrawal.\n`,
     )
   const then = hasGroup
     ? `silo-mesh invite --data-dir ${dataDir}       a token for each server that joins again, with an empty directory`
-    : `silo-mesh take-over --data-dir ${dataDir}    once it is linked, if the original directory is gone for good`
+    : `silo-mesh reclaim --data-dir ${dataDir}    once it is linked, if the original directory is gone for good`
   context.stderr.write(
     `Next:\n  silo-mesh up --data-dir ${dataDir}           or start the game that embeds it\n  ${then}\n`,
   )

@@ -55,8 +55,9 @@ export function addMembers(program: Command, context: CommandContext): void {
       printKey(context, options, key)
     })
   const takingOver = program
-    .command('take-over')
-    .description('Take over the items of a lost copy of this server')
+    .command('reclaim')
+    .alias('take-over')
+    .description('Reclaim the items of a lost copy of this server')
   addClientOptions(takingOver)
     .addHelpText('after', `\n${TAKING_OVER}`)
     .action((options: CommonOptions) => takeOver(context, options))

@@ -91,7 +91,7 @@ async function status(context: CommandContext, options: CommonOptions): Promise<
     const others = status.written_elsewhere.join(', ')
     lines.push([
       'rights',
-      `held by ${others} stay locked, because another process may still use them: see \`silo-mesh take-over\``,
+      `held by ${others} stay locked, because another process may still use them: see \`silo-mesh reclaim\``,
     ])
   }
   for (const [name, value] of lines) stdout.write(`${name.padEnd(11)}${value}\n`)

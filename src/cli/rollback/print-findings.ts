@@ -62,7 +62,7 @@ export function printDraft(sink: TextSink, findings: Findings, display: ItemDisp
   ])
   if (findings.has_more)
     sink.write(
-      'This is one piece of a larger rollback. The other storages follow without a further question, and each piece has its own id.\n',
+      'This is one part of a larger rollback. The other storages follow without a further question, and each part has its own id.\n',
     )
   for (const { id, progress } of earlier) {
     const rest =

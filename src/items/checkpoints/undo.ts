@@ -1,4 +1,4 @@
-import { DefinitionMissingError, InsufficientRightsError } from '../../base/model/errors.js'
+import { assertInvariant, DefinitionMissingError, InsufficientRightsError } from '../../base/model/errors.js'
 import { amountOf, type ScopedOperation } from '../../durable/checkpoints/scoped-operation.js'
 import { worldOfPartition } from '../../durable/commit/partitions.js'
 import type { WriteGroup } from '../../durable/commit/write-group.js'
@@ -99,9 +99,12 @@ export class Undo {
     const prepared = this.prepare(place, writes)
     if (!prepared) return false
     const undone = addQuantities(operation.undone, amount)
+    const isWhole = undone >= amountOf(operation)
+    assertInvariant(undone <= amountOf(operation), 'U1', 'an operation would be undone more than once')
+    assertInvariant(isWhole || canPart(operation), 'U1', 'only a deposit can be undone in parts')
     const note = log.undo(operation, undone)
     const reversal = prepared.map((write, index) => (index === 0 ? { ...write, note } : write))
-    if (undone >= amountOf(operation)) operations(partition).release(operation, reversal)
+    if (isWhole) operations(partition).release(operation, reversal)
     else partition.own.batch(reversal)
     for (const { entry } of prepared) host.changedHere(partition, entry)
     const group = host.groupOf(partition)

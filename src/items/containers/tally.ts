@@ -49,6 +49,15 @@ export class Tally {
     return held
   }
 
+  /** The item, and after it the other names under which the container holds it since a rename. */
+  namesOf(item: PreparedItem, renamed: (item: PreparedItem) => PreparedItem): PreparedItem[] {
+    const { key } = renamed(item)
+    const names = [item]
+    for (const kind of this.kinds.values())
+      if (kind.item.key !== item.key && renamed(kind.item).key === key) names.push(kind.item)
+    return names
+  }
+
   /** @throws TypeError */
   requireExact(key: string): void {
     const flaw = this.kinds.get(key)?.flaw

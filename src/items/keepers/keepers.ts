@@ -4,7 +4,13 @@
  * disagree about a storage's keeper cost writes and never items. docs/internals/withdrawals.md describes the rules.
  */
 
-import { AbortedError, HandOverFailedError, NotRunningError, SiloMeshError } from '../../base/model/errors.js'
+import {
+  AbortedError,
+  assertInvariant,
+  HandOverFailedError,
+  NotRunningError,
+  SiloMeshError,
+} from '../../base/model/errors.js'
 import { serverOfReplica } from '../../base/model/identity.js'
 import type { Timer } from '../../base/ports/environment.js'
 import { holdsWithin } from '../../base/util/deadline.js'
@@ -241,6 +247,11 @@ export class Keepers {
       inDemand: (entry) => withdrawals(partition).inDemand(entry),
       activeItems: () => withdrawals(partition).activeItems,
       grant: (entry, receiver, amount) => {
+        assertInvariant(
+          amount <= this.spare(partition, entry),
+          'P3',
+          'a keeper would get rights that an undo needs',
+        )
         grantUnasked(partition, { entry, receiver, amount }, environment.probe, 'idle')
         groupOf(partition)
       },

@@ -1,5 +1,5 @@
 import { pause } from '../../base/util/deadline.js'
-import { beginHandover, type FinishedHandover, type Handover, isPending } from './core/handover.js'
+import { beginHandover, type FinishedHandover, type Handover, isPending, judgeWait } from './core/handover.js'
 import { isAcceptedBy, type SaveMark } from './core/save-mark.js'
 import type { HandoverChannel } from './handover-channel.js'
 import type { SaveParts } from './save-parts.js'
@@ -15,18 +15,25 @@ export async function handOverCarried(
   mark: SaveMark,
   { accept, signal }: { readonly accept?: string | undefined; readonly signal: AbortSignal },
 ): Promise<FinishedHandover | undefined> {
-  const isAccepted = () => isAcceptedBy(accept, mark) || acceptances.use(mark.checkpoint)
   let handover: Handover = beginHandover(mark)
   let pauseMs = FIRST_PAUSE_MS
   while (isPending(handover)) {
     const before: string | undefined = handover.obstacle?.reason
     handover = await channel.advance(handover, { signal })
-    // The save may come from a mesh that no longer exists, where there is no server to retire.
-    if (isPending(handover) && handover.obstacle?.reason === 'unknown' && isAccepted())
-      handover = { state: 'unverifiable', mark, detail: handover.obstacle.detail }
     if (isPending(handover) && handover.obstacle) {
-      pauseMs = handover.obstacle.reason === before ? Math.min(2 * pauseMs, MAX_PAUSE_MS) : FIRST_PAUSE_MS
-      await pause(host.environment.scheduler, pauseMs, signal)
+      const { obstacle } = handover
+      const isAccepted = isAcceptedBy(accept, mark) || acceptances.covers(mark.checkpoint)
+      // The player is playing already, so there is neither a deadline to wait for nor a save to take over.
+      if (
+        judgeWait(obstacle, { isLate: true, untilTakeOverMs: Number.POSITIVE_INFINITY, isAccepted }) ===
+        'accept'
+      ) {
+        acceptances.use(mark.checkpoint)
+        handover = { state: 'unverifiable', mark, detail: obstacle.detail }
+      } else {
+        pauseMs = obstacle.reason === before ? Math.min(2 * pauseMs, MAX_PAUSE_MS) : FIRST_PAUSE_MS
+        await pause(host.environment.scheduler, pauseMs, signal)
+      }
     }
     if (signal.aborted) return undefined
   }

@@ -18,7 +18,13 @@ import { beginMark } from '../checkpoints/marking.js'
 import { awaitStartupCheck } from '../checkpoints/startup-wait.js'
 import type { Storage } from '../storage/storage.js'
 import { correctionsOf, type FinishedHandover, type Holder, isOfOutdatedSave } from './core/handover.js'
-import { type RemoteSave, readCarried, readSave } from './core/remote-save.js'
+import {
+  type OpeningFacts,
+  type RemoteSave,
+  readCarried,
+  readSave,
+  routeOfOpening,
+} from './core/remote-save.js'
 import type { SaveCorrection } from './core/save-correction.js'
 import { wrapState } from './core/save-envelope.js'
 import { isClaimable, makeSaveMark, parseSaveMark, type SaveMark } from './core/save-mark.js'
@@ -38,7 +44,7 @@ export const MAX_REMOTE_OPENINGS = 65_536
 const OUTCOME_KEPT_MS = 60_000
 /**
  * The requests of a game that show that it still wants a save. The first to arrive may have been on its way already, and
- * the second may carry calls that were queued behind the first.
+ * the second may carry calls that were queued behind the first. docs/internals/saves.md has the argument.
  */
 const CONFIRMING_REQUESTS = 3
 
@@ -188,24 +194,20 @@ export class RemoteSessions {
     this.parts.requireAccepted()
     if (this.neighbours.isEmbedded(key))
       throw new ConflictError(`${key} has a session in the process of the node; close that first`)
-    if (this.owner.isReconciling(key)) return undefined
-    if (mark === undefined) return this.begin(key, { how: 'loaded', corrections: [] }, options)
-    if (mark.kind === 'manual')
-      return this.poll(key, mark.text, options, (opening) => this.loadManual(mark, options, opening))
-
     const { outdated } = this.parts
-    if (!outdated.has(mark)) return this.openSave(mark, carried, options)
-    if ((options.refuseOutdated || !mark.isClean) && !options.accept) outdated.refuse(mark)
-    // A login that has lost its claim also presents an outdated save, and must not undo the moves of the winner.
-    const equivalent = options.claimed ? undefined : outdated.equivalentOf(mark)
-    const session = equivalent
-      ? this.poll(key, mark.text, options, async (opening) => ({
-          ...(await this.handOver(equivalent, carried, options, opening)),
-          handedOver: mark,
-        }))
-      : this.openSave(mark, carried, options)
-    if (session) outdated.loaded(mark)
-    return session && { ...session, isOutdated: true }
+    const isOutdated = mark !== undefined && mark.kind !== 'manual' && outdated.has(mark)
+    const facts: OpeningFacts = {
+      ...options,
+      mark,
+      carriesMarks: carried.length > 0,
+      isReconciling: this.owner.isReconciling(key),
+      isOutdated,
+      equivalent: isOutdated ? outdated.equivalentOf(mark) : undefined,
+    }
+    const session = this.follow(key, facts, carried, options)
+    if (!session || !isOutdated) return session
+    outdated.loaded(mark)
+    return { ...session, isOutdated }
   }
 
   /**
@@ -271,15 +273,38 @@ export class RemoteSessions {
     return new Trade(this.parts, home, steps)
   }
 
-  private openSave(
-    mark: SaveMark,
+  private follow(
+    scope: string,
+    facts: OpeningFacts,
     carried: readonly SaveMark[],
     options: RemoteOpenOptions,
   ): RemoteSession | undefined {
-    const { scope } = mark.checkpoint
-    return mark.isClean && carried.length === 0
-      ? this.begin(scope, { how: 'loaded', corrections: [], handedOver: mark }, options)
-      : this.poll(scope, mark.text, options, (opening) => this.load(mark, carried, options, opening))
+    const route = routeOfOpening(facts)
+    switch (route.to) {
+      case 'wait':
+        return undefined
+      case 'first-login':
+        return this.begin(scope, { how: 'loaded', corrections: [] }, options)
+      case 'load-closed':
+        return this.begin(scope, { how: 'loaded', corrections: [], handedOver: route.mark }, options)
+      case 'refuse-outdated':
+        // This throws unless an operator has accepted the save.
+        this.parts.outdated.refuse(route.mark)
+        return this.follow(scope, { ...facts, accept: true }, carried, options)
+      case 'resume-manual':
+        return this.poll(scope, route.mark.text, options, (opening) =>
+          this.loadManual(route.mark, options, opening),
+        )
+      case 'reconcile':
+        return this.poll(scope, route.mark.text, options, (opening) =>
+          this.load(route.mark, carried, options, opening),
+        )
+      case 'reconcile-equivalent':
+        return this.poll(scope, route.mark.text, options, async (opening) => ({
+          ...(await this.handOver(route.equivalent, carried, options, opening)),
+          handedOver: route.mark,
+        }))
+    }
   }
 
   /** Starts to load the save with this mark, or begins its session if that has finished. */

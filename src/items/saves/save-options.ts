@@ -1,5 +1,5 @@
 import { InvalidArgumentError } from '../../base/model/errors.js'
-import type { ItemKey } from '../../base/model/items/item-key.js'
+import type { ItemKey, PreparedItem } from '../../base/model/items/item-key.js'
 import { type OptionNames, requireKnownOptions } from '../../base/model/options.js'
 import { type Container, checkContainer } from '../containers/container.js'
 import type { Amount } from '../storage/amounts.js'
@@ -7,6 +7,23 @@ import type { SaveCorrection, SaveReconciliation } from './core/save-correction.
 
 const DEFAULT_TIMEOUT_MS = 10_000
 const DEFAULT_CALLBACK_TIMEOUT_MS = 30_000
+
+/**
+ * The options that a player's session should have. Spread them into the options of `Saves.open()`. A player can then log in
+ * two seconds after a server's crash, a server that only lags keeps its saves for a minute, an older copy of a save is refused,
+ * and a crash undoes at most five seconds of other play.
+ */
+export const PLAYER_OPTIONS: Readonly<{
+  takeOverAfterMs: number
+  takeOverSilentAfterMs: number
+  refuseOutdated: boolean
+  autosaveMs: number
+}> = Object.freeze({
+  takeOverAfterMs: 2_000,
+  takeOverSilentAfterMs: 60_000,
+  refuseOutdated: true,
+  autosaveMs: 5_000,
+})
 
 /** A save as the game stores it. The state and the mark must be written and read together, atomically. */
 export interface StoredSave<State> {
@@ -38,6 +55,8 @@ export interface SaveApplyContext extends SaveCallContext {
    * possible yet becomes a debt. It suits a starter kit. With several containers, `by` names one of them.
    */
   readonly give: (item: string | ItemKey, amount: number | bigint, by?: string) => void
+  /** @internal Reads an item as this node does, with its `itemNamespace`. */
+  readonly prepare?: (item: string) => PreparedItem
 }
 
 /** The context of `write`. */

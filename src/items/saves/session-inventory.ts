@@ -180,11 +180,9 @@ export class SessionInventory {
       if (error !== undefined) throw error
     }
     if (debt.amount > 0n) move('insert', item, container.space(item, left))
-    // The inventory may hold a renamed item under any of its names.
     else
-      for (const [key, held] of contents.kinds)
-        if (renamed(held.item).key === item.key)
-          move('extract', held.item, Math.min(left, contents.requireHeld(key, 0)))
+      for (const name of contents.namesOf(item, renamed))
+        move('extract', name, Math.min(left, contents.requireHeld(name.key, 0)))
   }
 
   private settleLater(delayMs: number): void {

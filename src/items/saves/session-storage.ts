@@ -1,7 +1,7 @@
 import { AbortedError } from '../../base/model/errors.js'
 import type { ItemKey, PreparedItem } from '../../base/model/items/item-key.js'
 import { requireKnownOptions } from '../../base/model/options.js'
-import { INVENTORY_FULL, SESSION_ENDED } from '../../base/model/shortfall.js'
+import { INVENTORY_FULL, MOVE_LIMIT, SESSION_ENDED } from '../../base/model/shortfall.js'
 import { eitherSignal } from '../../base/util/abort.js'
 import type { GuardedContainer, Move } from '../containers/guarded-container.js'
 import type { Tally } from '../containers/tally.js'
@@ -95,17 +95,27 @@ export class SessionStorage {
   insert(item: string | ItemKey, most: Amount): Receipt {
     const offered = this.#parts.prepare(item)
     const limit = this.#count(offered, most)
-    return this.#moving((container, storage) => {
-      const before = container.count()
-      const due = Math.min(limit, before.requireHeld(offered.key, 1))
-      const fitting = due === 0 ? 0 : Number(storage.transaction().insert(offered, due))
-      return this.#exchange(
-        container,
-        { method: 'extract', item: offered, most: fitting },
-        before,
-        (amount) => storage.deposit(offered, amount, this.#operation),
-      )
+    const receipt = this.#moving((container, storage) => {
+      let contents = container.count()
+      const names = contents.namesOf(offered, this.#parts.renamed)
+      const held = names.map(({ key }) => contents.requireHeld(key, names.length === 1 ? 1 : 0))
+      let sum: Receipt | undefined
+      for (const [index, name] of names.entries()) {
+        const due = Math.min(limit - Number(sum?.amount ?? 0), held[index]!)
+        if (due === 0) continue
+        if (sum) contents = container.count()
+        const fitting = Number(storage.transaction().insert(name, due))
+        const part = this.#exchange(
+          container,
+          { method: 'extract', item: name, most: fitting },
+          contents,
+          (amount) => storage.deposit(name, amount, this.#operation),
+        )
+        sum = sum ? part.after(sum) : part
+      }
+      return sum ?? Receipt.ofNothing(this.#parts.host)
     })
+    return this.#namingLimit(receipt, offered, most)
   }
 
   /**
@@ -127,7 +137,16 @@ export class SessionStorage {
       options,
       (container, storage) => this.#takeHeld(container, storage, wanted, limit),
     )
-    return receipt ?? Receipt.ofNothing(this.#parts.host).withShortfall(SESSION_ENDED)
+    if (!receipt) return Receipt.ofNothing(this.#parts.host).withShortfall(SESSION_ENDED)
+    return this.#namingLimit(receipt, wanted, most)
+  }
+
+  /** `#count` lowers a limit to what a container can be asked for, and the caller must learn if that has cut the move. */
+  #namingLimit(receipt: Receipt, item: PreparedItem, most: Amount): Receipt {
+    if (receipt.amount < Number.MAX_SAFE_INTEGER) return receipt
+    const isCut =
+      most === Number.POSITIVE_INFINITY || countOf(this.#parts.settings, item, most) > receipt.amount
+    return isCut ? receipt.withShortfall(MOVE_LIMIT) : receipt
   }
 
   #takeHeld(container: GuardedContainer, storage: Storage, item: PreparedItem, limit: number): Receipt {

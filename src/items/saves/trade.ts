@@ -46,7 +46,7 @@ export class Trade {
 
   /** @throws InvalidArgumentError */
   constructor(
-    private readonly parts: Pick<SaveParts, 'prepare' | 'settings' | 'storage'>,
+    private readonly parts: Pick<SaveParts, 'prepare' | 'renamed' | 'settings' | 'storage'>,
     private readonly home: Storage,
     steps: readonly TradeStep[],
   ) {
@@ -85,16 +85,32 @@ export class Trade {
     return this.removals.map(({ amount, item, storage }) => ({ item, storage, withdraw: amount }))
   }
 
-  /** @throws TradeRefusedError; TypeError if the container's amount of any of the items cannot be counted exactly */
-  requirePayment(contents: Tally): void {
+  /**
+   * Returns what has to leave the container, under the names by which it holds renamed items.
+   * @throws TradeRefusedError; TypeError if the container's amount of any of the items cannot be counted exactly
+   */
+  requirePayment(contents: Tally): Step[] {
     for (const { item } of this.takes) contents.requireExact(item.key)
-    const due = new Map<string, number>()
-    for (const { amount, item } of this.inserts) due.set(item.key, (due.get(item.key) ?? 0) + amount)
-    for (const [key, amount] of due) {
-      const held = contents.requireHeld(key, amount)
-      if (held < amount)
-        throw new TradeRefusedError('inventory-lacks', key, `the inventory has ${held} of ${amount} ${key}`)
-    }
+    const { renamed } = this.parts
+    const promised = new Map<string, number>()
+    return this.inserts.flatMap((step) => {
+      let left = step.amount
+      const parts = contents.namesOf(step.item, renamed).flatMap((item) => {
+        const before = promised.get(item.key) ?? 0
+        const amount = Math.min(left, contents.requireHeld(item.key, 0) - before)
+        promised.set(item.key, before + amount)
+        left -= amount
+        return amount > 0 ? [{ ...step, item, amount }] : []
+      })
+      if (left === 0) return parts
+      const { key } = step.item
+      const ofKind = this.inserts.filter(({ item }) => renamed(item).key === renamed(step.item).key)
+      const due = ofKind.reduce((sum, { amount }) => sum + amount, 0)
+      const held = contents
+        .namesOf(step.item, renamed)
+        .reduce((sum, name) => sum + contents.requireHeld(name.key, due), 0)
+      throw new TradeRefusedError('inventory-lacks', key, `the inventory has ${held} of ${due} ${key}`)
+    })
   }
 
   /**
@@ -105,7 +121,7 @@ export class Trade {
   execute(container: GuardedContainer, options: OperationOptions): Receipt {
     this.home.requireWritable(options)
     const before = container.count()
-    this.requirePayment(before)
+    const payment = this.requirePayment(before)
     const transaction = this.plan()
     let now = before
     const moved: PreparedItem[] = []
@@ -119,7 +135,7 @@ export class Trade {
       requireWhole(method, step, amount)
     }
     try {
-      for (const step of this.inserts) move('extract', step)
+      for (const step of payment) move('extract', step)
       for (const step of this.takes) move('insert', step)
       return transaction.commit(options)
     } catch (error) {

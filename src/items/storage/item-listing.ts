@@ -55,6 +55,11 @@ export interface ItemPlace {
   readonly text?: string
 }
 
+/** A position in the order. It lies between the place and the next page, unless that page `includes` the place. */
+export interface Cursor extends ItemPlace {
+  readonly includes?: boolean
+}
+
 /** Negative when the left one comes first. */
 type Order = (left: ItemPlace, right: ItemPlace) => number
 
@@ -141,7 +146,7 @@ export async function firstPlaces(
     order,
     after,
     count,
-  }: { readonly order: Order; readonly after: ItemPlace | undefined; readonly count: number },
+  }: { readonly order: Order; readonly after: Cursor | undefined; readonly count: number },
   test: ItemTest | undefined,
   pause: () => Promise<void>,
 ): Promise<Selection> {
@@ -162,7 +167,7 @@ export async function firstPlaces(
     if (++looked % aTurn === 0) await pause()
     if (test?.matches(place.key, place.text) === false) continue
     total += 1
-    if (after && order(place, after) <= 0) {
+    if (after && order(place, after) <= (after.includes ? -1 : 0)) {
       offset += 1
       continue
     }
@@ -194,14 +199,17 @@ function orderOf(sort: 'key' | 'quantity', reverse: boolean): Order {
 }
 
 /** Encodes a keyset cursor, which marks the start of the next page even if the storage changes in between. */
-export function cursorOf({ key, quantity }: ItemPlace): string {
-  return Buffer.from(JSON.stringify([String(quantity), key])).toString('base64url')
+export function cursorOf({ includes, key, quantity }: Cursor): string {
+  return Buffer.from(JSON.stringify([String(quantity), key, ...(includes ? [true] : [])])).toString(
+    'base64url',
+  )
 }
 
-function readCursor(text: string, expected: string): ItemPlace {
+function readCursor(text: string, expected: string): Cursor {
   try {
-    const [quantity, key] = JSON.parse(Buffer.from(text, 'base64url').toString())
-    if (typeof key === 'string') return { key, quantity: narrowQuantity(BigInt(quantity)) }
+    const [quantity, key, includes] = JSON.parse(Buffer.from(text, 'base64url').toString())
+    if (typeof key === 'string')
+      return { key, quantity: narrowQuantity(BigInt(quantity)), includes: includes === true }
   } catch {
     // Fall through to the error below.
   }

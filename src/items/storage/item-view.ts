@@ -103,8 +103,8 @@ export class ItemView {
       const text = this.textOf(key)
       entries.push(Object.assign(this.#describe(key, entry), { available, text }, locked ? { locked } : {}))
     }
-    // A page whose items have all gone has no first item, so the way back starts at its cursor.
-    const first = places[0] ?? asked.after
+    // A page whose items have all gone has no first item, so the way back starts with the last item of the page before.
+    const first = places[0] ?? (asked.after && { ...asked.after, includes: true })
     const previous = offset > 0 && first ? cursorOf(first) : undefined
     const next = offset + places.length < total ? cursorOf(places.at(-1)!) : undefined
     return { entries, next, previous, total, offset, ...(incomplete && { incomplete }) }

@@ -38,7 +38,7 @@ export class Receipt {
 
   /**
    * Why a `take` moved fewer items than its limit. It is undefined if the take moved them all or repeats an operation
-   * id, and for every other call.
+   * id, and for every other call but a session's `insert` that has met the 'move-limit'.
    */
   get shortfall(): Shortfall | undefined {
     return this.#shortfall
@@ -48,6 +48,11 @@ export class Receipt {
   withShortfall(shortfall: Shortfall): this {
     this.#shortfall = shortfall
     return this
+  }
+
+  /** @internal A receipt for this write and an earlier one together. Writes become durable in their order. */
+  after(earlier: Receipt): Receipt {
+    return this.#quantity === 0 ? earlier : new Receipt(this.#host, this.#group, this.amount + earlier.amount)
   }
 
   /** 'durable' when the journal holds the write. */

@@ -2,6 +2,7 @@ import { ConfigError } from '../../base/model/errors.js'
 import type { Disk, Environment, KeyPair } from '../../base/ports/environment.js'
 import { decodeText } from '../../base/util/decode-text.js'
 import { readFileBytes } from '../../base/util/file-bytes.js'
+import { pathForMessage } from '../../base/util/secret-text.js'
 import { writeTextFile } from '../../base/util/text-file.js'
 import { MIN_SECRET_BYTES } from '../link/link-manager-options.js'
 import { KEY_BYTES } from './core/entries.js'
@@ -64,7 +65,9 @@ export async function findSecrets(disk: Disk, path: string): Promise<MeshSecrets
 export async function readSecrets(disk: Disk, path: string): Promise<MeshSecrets> {
   const secrets = await findSecrets(disk, path)
   if (!secrets)
-    throw new ConfigError(`secret file ${path} does not exist: copy it from any server of the mesh`)
+    throw new ConfigError(
+      `secret file ${pathForMessage(path)} does not exist: copy it from any server of the mesh`,
+    )
   return secrets
 }
 

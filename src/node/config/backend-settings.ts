@@ -3,6 +3,7 @@ import { parseBackendUrl } from '../../backends/backend-url.js'
 import { ConfigError } from '../../base/model/errors.js'
 import type { Backend } from '../../base/ports/backend.js'
 import type { Disk } from '../../base/ports/environment.js'
+import { pathForMessage } from '../../base/util/secret-text.js'
 import { readTextFile } from '../../base/util/text-file.js'
 import { MESH_PLACE, PLACE_NAME } from '../../consensus/home/core/home.js'
 import { variable } from '../../platform/variables.js'
@@ -167,10 +168,13 @@ export function hasPasswordIn(url: string): boolean {
 async function textOf(source: FileText | VariableText, disk: Disk): Promise<string> {
   if ('variable' in source) {
     const text = variable(source.variable)
-    if (text === undefined) throw new ConfigError(`backend: the variable ${source.variable} is not set`)
+    // A program may have passed the variable's value in place of its name.
+    const name = /^[A-Z][A-Z\d_]*$/.test(source.variable) ? source.variable : 'of that name'
+    if (text === undefined) throw new ConfigError(`backend: the variable ${name} is not set`)
     return text
   }
   const text = await readTextFile(disk, source.file, MAX_TEXT_FILE_BYTES)
-  if (text === undefined) throw new ConfigError(`backend: the file ${source.file} does not exist`)
+  if (text === undefined)
+    throw new ConfigError(`backend: the file ${pathForMessage(source.file)} does not exist`)
   return text.replace(/\r?\n$/, '')
 }

@@ -172,7 +172,7 @@ export const NODE_OPTIONS = {
     meaning: 'lasting name of this server, unique in the mesh',
   },
   secret: {
-    schema: v.instance(Uint8Array),
+    schema: v.instance(Uint8Array, 'bytes expected, such as Buffer.from(text)'),
     meaning: 'the mesh secret, at least 16 bytes; either this or secretFile',
   },
   secretFile: {

@@ -78,9 +78,17 @@ export function readOptions<const T>(table: T, given: unknown): Config<T> {
   throw new ConfigError(describeIssue(result.issues[0], 'options'))
 }
 
-/** Formats an issue as `path.to.option: message`. `whole` is used when the issue concerns the object itself. */
+/**
+ * Formats an issue as `path.to.option: message`. `whole` is used when the issue concerns the object itself. Valibot's
+ * messages repeat what was given, which may be a secret or a URL with a password, so only a short word stays.
+ */
 export function describeIssue(issue: v.BaseIssue<unknown>, whole: string): string {
-  return `${issue.path?.map(({ key }) => String(key)).join('.') ?? whole}: ${issue.message}`
+  const { input, message, path, received } = issue
+  const where = path?.map(({ key }) => String(key)).join('.') ?? whole
+  const isPrimitive = ['string', 'number', 'bigint'].includes(typeof input)
+  const isHarmless = /^[\w.+-]{0,15}$/.test(String(isPrimitive && input)) && !/secret|password/i.test(where)
+  const mustHide = isPrimitive && !isHarmless && issue.expected !== 'never'
+  return `${where}: ${mustHide ? message.replace(`received ${received}`, () => `received a ${typeof input}`) : message}`
 }
 
 /** Schemas are cached per table, because tests and the simulator start thousands of nodes in one process. */

@@ -259,7 +259,7 @@ export const CHECKS = {
     if (status.writtenElsewhere.length > 0)
       yield warning(
         'this data directory is a copy, and the items of the original are locked',
-        'If the original is gone for good, run `silo-mesh take-over`.',
+        'If the original is gone for good, run `silo-mesh reclaim`.',
       )
   },
 

@@ -59,7 +59,7 @@ t.test('a process killed with SIGKILL has lost nothing that it had called durabl
 t.test('a file system without space: refused, kept, written when there is space', async (t) => {
   const directory = mountSmallDisk(t, 4)
   if (directory === undefined) {
-    t.pass('this user may not mount; the fake disk covers it')
+    t.pass('a small file system', { skip: 'this user may not mount' })
     return
   }
   const statuses: JournalStatus[] = []

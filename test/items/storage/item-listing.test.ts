@@ -11,6 +11,7 @@ import {
 } from '../../../src/items/storage/item-listing.js'
 import type { CellRow } from '../../../src/state/model/rows.js'
 import { CellTable } from '../../../src/state/table/cell-table.js'
+import { TestMesh } from '../../../src/testing.js'
 
 const KEYS = [
   'minecraft:bow{damage:5}',
@@ -145,4 +146,18 @@ t.test('bad queries are refused', async (t) => {
   ]
   for (const [query, message] of bad)
     t.throws(() => checkItemQuery(query as ItemQuery), { code: 'INVALID_ARGUMENT', message })
+})
+
+t.test('turning back from a page that has been emptied skips no item', async (t) => {
+  await using mesh = new TestMesh()
+  const node = await mesh.start('lobby')
+  for (const order of [{}, { reverse: true }, { sort: 'quantity' }] as const) {
+    const vault = node.storage(JSON.stringify(order))
+    for (const item of 'abcdefgh') vault.deposit(item, 1)
+    const list = (query: object) => mesh.passUntil(vault.list({ limit: 3, ...order, ...query }))
+    const second = await list({ after: (await list({})).next })
+    for (const { item } of (await list({ after: second.next })).entries) vault.withdrawNow(item, 1)
+    const { previous } = await list({ after: second.next })
+    t.strictSame((await list({ before: previous })).entries, second.entries)
+  }
 })

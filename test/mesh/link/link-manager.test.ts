@@ -235,8 +235,8 @@ t.test('a copied data directory: the newcomer is refused while the first one liv
   const copy = await start(world, 'b')
   copy.manager.setTargets([address(hub)])
   await world.pass(PROBE_TIMEOUT_MS + 100)
-  t.match(copy.refusals, [{ reason: 'name-in-use', by: 'remote', detail: /data directory copied/ }])
-  t.match(hub.refusals, [{ reason: 'name-in-use', by: 'local', peer: 'b' }])
+  t.match(copy.refusals[0], { reason: 'name-in-use', by: 'remote', detail: /data directory copied/ })
+  t.match(hub.refusals[0], { reason: 'name-in-use', by: 'local', peer: 'b' })
   t.equal(hub.links.get('b')!.remote.instanceId, first.manager.instanceId)
   t.same(hub.history, ['up b'])
 

@@ -1,9 +1,11 @@
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
+import { inspect } from 'node:util'
 import t from 'tap'
 import ts from 'typescript'
 import * as v from 'valibot'
 import { ConfigError } from '../../../src/base/model/errors.js'
+import { MeshNode } from '../../../src/index.js'
 import { checkOptions } from '../../../src/node/config/config.js'
 import {
   defaultsInFile,
@@ -162,5 +164,31 @@ t.test('options that contradict each other are refused', async (t) => {
   for (const [changes, message] of refused) {
     const options = { ...given, ...changes } as Parameters<typeof checkOptions>[0]
     t.throws(() => checkOptions(options), Object.assign(new ConfigError(''), { message }))
+  }
+})
+
+t.test('no error about an option repeats a secret', async (t) => {
+  const text = 'do-not-log-0123456789'
+  const base64 = 'DoNot/Log+0123456789abcdefghijk='
+  const secret = new Uint8Array(32)
+  for (const [options, hidden] of [
+    [{ secret: text }, text],
+    [{ secret: 'short' }, 'short'],
+    [{ secret: 1234567890123 }, '1234567890123'],
+    [{ secretFile: text }, text],
+    [{ secretFile: base64 }, 'Log+0123'],
+    [{ secret, backend: 'redis://:pw7@h' }, 'pw7'],
+    [{ secret, swarm: text }, text],
+    [{ secret, backend: { type: 'redis', password: { file: text } } }, text],
+    [{ secret, backend: { type: 'redis', password: { variable: text } } }, text],
+  ] as const) {
+    const error = await MeshNode.start({ clusterId: 'c', serverId: 's', ...options } as never).catch(
+      (thrown) => thrown,
+    )
+    t.strictSame(
+      [error.code, inspect(error, { depth: 9 }).includes(hidden)],
+      ['CONFIG_INVALID', false],
+      error.message,
+    )
   }
 })

@@ -36,6 +36,39 @@ export function readSave(
   return makeSaveMark({ ...mark, isClean: closed, position })
 }
 
+/** What a node knows when a game in another process asks to open a save. */
+export interface OpeningFacts {
+  readonly mark: SaveMark | ManualSave | undefined
+  readonly carriesMarks: boolean
+  readonly isReconciling: boolean
+  /** Whether this server knows of a later save. */
+  readonly isOutdated: boolean
+  /** The mark of that later save, while reconciling it would make this one right again. */
+  readonly equivalent: SaveMark | undefined
+  readonly accept?: boolean | undefined
+  readonly claimed?: boolean | undefined
+  readonly refuseOutdated?: boolean | undefined
+}
+
+export type OpeningRoute =
+  /** With 'wait', the game asks again. */
+  | { readonly to: 'wait' | 'first-login' }
+  | { readonly to: 'resume-manual'; readonly mark: ManualSave }
+  | { readonly to: 'refuse-outdated' | 'load-closed' | 'reconcile'; readonly mark: SaveMark }
+  | { readonly to: 'reconcile-equivalent'; readonly mark: SaveMark; readonly equivalent: SaveMark }
+
+export function routeOfOpening(facts: OpeningFacts): OpeningRoute {
+  const { equivalent, isOutdated, mark } = facts
+  if (facts.isReconciling) return { to: 'wait' }
+  if (mark === undefined) return { to: 'first-login' }
+  if (mark.kind === 'manual') return { to: 'resume-manual', mark }
+  if (isOutdated && (facts.refuseOutdated || !mark.isClean) && !facts.accept)
+    return { to: 'refuse-outdated', mark }
+  // A login that has lost its claim also presents an outdated save, and must not undo the moves of the winner.
+  if (isOutdated && equivalent && !facts.claimed) return { to: 'reconcile-equivalent', mark, equivalent }
+  return { to: mark.isClean && !facts.carriesMarks ? 'load-closed' : 'reconcile', mark }
+}
+
 /** @throws SaveDamagedError */
 export function readCarried(scope: string, text: string): SaveMark {
   const mark = parseSaveMark(text)

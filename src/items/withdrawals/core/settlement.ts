@@ -12,6 +12,7 @@
  * overdrawn. docs/internals/withdrawals.md describes the protocol.
  */
 
+import { assertInvariant } from '../../../base/model/errors.js'
 import type { ReplicaId } from '../../../base/model/identity.js'
 import { RenamedIds } from '../../../base/model/items/item-names.js'
 import { CellKind } from '../../../state/model/cell.js'
@@ -22,6 +23,7 @@ import { despiteDamage } from '../../../state/packed/damage.js'
 import type { OwnWrite } from '../../../state/partition/own-writes.js'
 import type { Partition } from '../../../state/partition/partition.js'
 import {
+  isUndecided,
   outcomeOf,
   type ProvisionalState,
   type ProvisionalWithdrawal,
@@ -546,6 +548,12 @@ export class Settlement {
     counter: OwnWrite | undefined,
     nowMs: number,
   ): void {
+    assertInvariant(isUndecided(withdrawal.state), 'W10', 'a withdrawal would be settled a second time')
+    assertInvariant(
+      state !== 'compensated' || counter !== undefined,
+      'W3',
+      'a compensation would return no items',
+    )
     this.reports.decided?.(withdrawal, state)
     const closed = { ...withdrawal, state }
     const write = this.index.write(closed, nowMs)

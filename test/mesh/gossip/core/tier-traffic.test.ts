@@ -130,7 +130,10 @@ t.test('a hash of the checksums is answered only if it differs', async (t) => {
   t.same(sent, [])
   server.partition().ownReplica.checksum += 1
   checksums.onHash(peer, hash)
-  t.match(sent, { length: 1, 0: [MessageType.checksums] })
+  t.strictSame(
+    sent.map(([type]) => type),
+    [MessageType.checksums],
+  )
 })
 
 t.test('the first load of a large mesh', async (t) => {

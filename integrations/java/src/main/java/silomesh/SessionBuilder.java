@@ -58,6 +58,15 @@ public final class SessionBuilder {
         return this;
     }
 
+    /**
+     * Sets the options that a player's session should have: {@link #takeOverAfter} two seconds, {@link #takeOverSilentAfter} a
+     * minute, {@link #refuseOutdated}, and {@link #autosaveEvery} five seconds. A later call overrides one. It needs {@link #load}.
+     */
+    public SessionBuilder playerOptions() {
+        return takeOverAfter(Duration.ofSeconds(2)).takeOverSilentAfter(Duration.ofMinutes(1)).refuseOutdated()
+                .autosaveEvery(Duration.ofSeconds(5));
+    }
+
     /** Takes a save as it is if it can never be reconciled. See {@link InventorySession#accept}. */
     public SessionBuilder accept() {
         accepts = true;

@@ -1,0 +1,127 @@
+import { InvalidArgumentError } from '../../base/model/errors.js'
+import { type PreparedItem, prepareItem } from '../../base/model/items/item-key.js'
+import { requireKnownOptions } from '../../base/model/options.js'
+import type { Container } from '../containers/container.js'
+import type { SaveApplyContext } from './save-options.js'
+
+/** How many of each item a player has. It is also the form in which `plainInventory` saves them. */
+export type ItemCounts = Record<string, number>
+
+/** The part of a `Map` that `plainInventory` uses, which the maps of game frameworks have too. */
+export interface ItemMap {
+  /** As `Map.get`. */
+  get(item: string): number | undefined
+  /** As `Map.set`. */
+  set(item: string, amount: number): unknown
+  /** As `Map.delete`. */
+  delete(item: string): unknown
+  /** As `Map.keys`. */
+  keys(): Iterable<string>
+}
+
+/** The options of `plainInventory()`. */
+export interface PlainInventoryOptions {
+  /** How many more of an item fit. By default there is no limit. */
+  readonly spaceFor?: ((item: PreparedItem) => number) | undefined
+}
+
+/** The three options of `Saves.open()` that `plainInventory()` provides. */
+export interface PlainInventory {
+  /** As `SessionOptions.inventory`. */
+  readonly inventory: Container
+  /** Returns a copy of the counts. */
+  readonly snapshot: () => ItemCounts
+  /** Replaces the counts with saved ones. At a first login it leaves them as they are. */
+  readonly apply: (saved: ItemCounts | undefined, context?: SaveApplyContext) => void
+}
+
+/**
+ * Makes a player's inventory of a record or a `Map` of counts. Spread the result into the options of `Saves.open()`. The
+ * session changes the counts in place, and the game may do so too. Whatever they hold before a first login is the starter kit.
+ *
+ * An item that arrives gets its canonical text, such as `minecraft:diamond`, unless the game already counts it under
+ * another spelling. Give each login counts of its own.
+ * @throws InvalidArgumentError
+ */
+export function plainInventory(
+  items: ItemCounts | ItemMap,
+  options: PlainInventoryOptions = {},
+): PlainInventory {
+  requireKnownOptions('plainInventory', options, { spaceFor: true })
+  const counts = mapOf(items)
+  let prepare = (text: string) => prepareItem(text)
+  const held = (name: string) => counts.get(name) ?? 0
+  const add = (name: string, change: number) => {
+    const amount = held(name) + change
+    if (amount === 0) counts.delete(name)
+    else counts.set(name, amount)
+  }
+  const means = (name: string, { key, text }: PreparedItem) => {
+    try {
+      return name === text || prepare(name).key === key
+    } catch {
+      // The session leaves an entry alone that names no item.
+      return false
+    }
+  }
+  const namesOf = (item: PreparedItem) => [...counts.keys()].filter((name) => means(name, item))
+  const nameFor = (item: PreparedItem) =>
+    (counts.get(item.text) === undefined && namesOf(item)[0]) || item.text
+  const spaceFor = (item: PreparedItem) => {
+    const countable = Number.MAX_SAFE_INTEGER - Math.max(0, held(nameFor(item)))
+    return Math.max(0, Math.floor(Math.min(countable, options.spaceFor?.(item) ?? countable)))
+  }
+  const entries = () => [...counts.keys()].map((item) => [item, held(item)] as const)
+
+  return {
+    inventory: {
+      contents: () => entries().map(([item, amount]) => ({ item, amount })),
+      spaceFor,
+      insert(item, most) {
+        const added = Math.min(most, spaceFor(item))
+        if (added > 0) add(nameFor(item), added)
+        return added
+      },
+      extract(item, most) {
+        let left = most
+        for (const name of held(item.text) >= most ? [item.text] : namesOf(item)) {
+          const part = Math.min(left, held(name))
+          if (part <= 0) continue
+          add(name, -part)
+          left -= part
+        }
+        return most - left
+      },
+    },
+    snapshot: () => Object.fromEntries(entries()),
+    apply(saved, context) {
+      prepare = context?.prepare ?? prepare
+      if (saved === undefined) return
+      if (!isRecord(saved) || Object.values(saved).some((amount) => typeof amount !== 'number'))
+        throw new InvalidArgumentError(
+          'plainInventory: the save is no record of item counts; if the game saves more, pass only that part to apply()',
+        )
+      for (const [name] of entries()) counts.delete(name)
+      for (const [name, amount] of Object.entries(saved)) counts.set(name, amount)
+    },
+  }
+}
+
+function mapOf(items: ItemCounts | ItemMap): ItemMap {
+  if (!isRecord(items) || Object.isFrozen(items))
+    throw new InvalidArgumentError(
+      'plainInventory: a record or a Map of counts that can be changed expected, such as { diamond: 64 }',
+    )
+  if (typeof items.get === 'function') return items as ItemMap
+  const record = items as ItemCounts
+  return {
+    get: (name) => (Object.hasOwn(record, name) ? record[name] : undefined),
+    set: (name, amount) => Reflect.set(record, name, amount),
+    delete: (name) => Reflect.deleteProperty(record, name),
+    keys: () => Object.keys(record),
+  }
+}
+
+function isRecord(value: unknown): boolean {
+  return typeof value === 'object' && value !== null && !Array.isArray(value)
+}
