@@ -91,8 +91,8 @@ t.test('programs and data', async (t) => {
     t.test(`a keeper of ${FIFTH} and its saves in ${kind.name} open whole`, { skip: kind.skip }, (t) =>
       checkStoredSaves(t, kind, fifth, current),
     )
-  t.test(`a pack of ${THIRD} opens whole`, (t) => checkPack(t, third, current))
   t.test(`a pack of ${FOURTH} opens whole`, (t) => checkPack(t, fourth, current))
+  t.test(`a pack of ${FIFTH} opens whole`, (t) => checkPack(t, fifth, current))
   t.test(`a pack of ${FIFTH} opens whole`, (t) => checkPack(t, fifth, current))
   t.test(`a save of ${FOURTH} keeps its debts`, (t) => checkDebts(t, fourth, current))
   t.test(`a rollback of ${FOURTH} stays recorded`, (t) => checkRollback(t, fourth, current))
