@@ -9,11 +9,11 @@ const POLL_MS = 20
 
 export const REDIS_SETTINGS = 'one hash for each storage, restarted from an RDB file, default encodings'
 
-/** Measures a Redis that restarts with the same quantities. Returns undefined if there is no redis-server here. */
+/** Measures a Redis that restarts with the same quantities, and then feeds a replica. Returns undefined if there is no redis-server here. */
 export async function restartRedis(
   workplace: Workplace,
   storages: number,
-): Promise<{ cpuSeconds: number; residentMb: number } | undefined> {
+): Promise<{ cpuSeconds: number; residentMb: number; syncSeconds: number } | undefined> {
   const first = await startRedis(workplace, 'none')
   if (!first) return undefined
   const writer = await RedisClient.connect(first.port)
@@ -42,6 +42,16 @@ export async function restartRedis(
   // Redis samples its resident memory ten times a second.
   await delay(10 * POLL_MS)
   const residentMb = (await figure('used_memory_rss')) / 1e6
+
+  // Redis otherwise waits five seconds for further replicas.
+  await reader.command('CONFIG', 'SET', 'repl-diskless-sync-delay', 0)
   reader.close()
-  return { cpuSeconds, residentMb }
+  const replica = await RedisClient.connect((await startRedis(workplace, 'none'))!.port)
+  const beganMs = performance.now()
+  await replica.command('REPLICAOF', '127.0.0.1', second.port)
+  while (!String(await replica.command('INFO', 'replication')).includes('master_link_status:up'))
+    await delay(POLL_MS)
+  const syncSeconds = (performance.now() - beganMs) / 1_000
+  replica.close()
+  return { cpuSeconds, residentMb, syncSeconds }
 }

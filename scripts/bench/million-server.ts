@@ -3,6 +3,7 @@ import { fileURLToPath } from 'node:url'
 import type { MeshNode, MeshNodeOptions } from '../../src/index.js'
 import { serveParent } from './child.js'
 import { itemName, KINDS, storageName } from './million-storages.js'
+import { threadCpuMs } from './thread-time.js'
 import { type Turns, TurnWatch } from './turn-watch.js'
 
 const POLL_MS = 50
@@ -30,8 +31,12 @@ const cpuSeconds = (): number => (process.cpuUsage().user + process.cpuUsage().s
  */
 async function start({
   scale,
+  watchesTurns,
   ...options
-}: MeshNodeOptions & { readonly scale: number | undefined }): Promise<string> {
+}: MeshNodeOptions & {
+  readonly scale: number | undefined
+  readonly watchesTurns?: number
+}): Promise<string> {
   if (scale !== undefined) {
     const { DEFAULT_TUNING } = await import('../../src/base/model/tuning.js')
     const { createRealEnvironment } = await import('../../src/platform/real-environment.js')
@@ -44,6 +49,7 @@ async function start({
     `../../${scale === undefined ? 'bundle' : 'src'}/index.js`
   )
   node = await library.MeshNode.start({ listen: { host: '127.0.0.1', port: 0 }, ...options })
+  if (watchesTurns !== undefined) watch = new TurnWatch(watchesTurns)
   await node.ready
   return node.address
 }
@@ -128,6 +134,7 @@ const handlers = {
   caughtUp,
   supply,
   cpuSeconds,
+  threadCpuSeconds: (): number => threadCpuMs() / 1_000,
   stop,
   residentMb: (): number => process.memoryUsage.rss() / 1e6,
   peakMb: (): number => (process.resourceUsage().maxRSS * 1024) / 1e6,

@@ -1,4 +1,6 @@
 import { randomBytes } from 'node:crypto'
+import { readdirSync, statSync } from 'node:fs'
+import { join } from 'node:path'
 import type { Benchmark, BenchmarkContext } from './benchmark.js'
 import { Child } from './child.js'
 import { importCpuMs } from './import-cost.js'
@@ -12,6 +14,8 @@ const STORAGES = Number(process.env.SILO_BENCH_STORAGES ?? 100_000)
 /** Below this size, the limits at which storages are packed shrink with the state, so that a short run does every step. */
 const FULL_SCALE_STORAGES = 100_000
 const OPERATIONS_BEFORE_A_RESTART = 200_000
+/** Just enough changed storages for a packing to be due. */
+const FEW_STORAGES = 2_000
 /** A longer turn takes a noticeable part of a game's tick. */
 const TURN_LIMIT_MS = 20
 const SERVER = new URL(import.meta.resolve('./million-server.js'))
@@ -54,7 +58,7 @@ async function run({ report, workplace }: BenchmarkContext): Promise<Figures> {
   figures.cells = await writeFormerDirectory(holder, STORAGES)
   report.line(
     `${STORAGES.toLocaleString('en')} storages of ${KINDS} kinds, a third of them written by two servers: ` +
-      `${figures.cells.toLocaleString('en')} cells. All times but those of stops and a first touch are CPU time.`,
+      `${figures.cells.toLocaleString('en')} cells. All times but those of stops, joins and a first touch are CPU time.`,
   )
 
   let { server } = await start(holder)
@@ -107,18 +111,50 @@ async function run({ report, workplace }: BenchmarkContext): Promise<Figures> {
   )
   note('packing_cpu_s', '  the whole packing', (await server.ask('cpuSeconds')) - beforePacking)
 
+  const few = share((100 * FEW_STORAGES * scale) / STORAGES, 4)
+  const packsOfHolder = () => readdirSync(holder.dataDir).filter((name) => name.endsWith('.pack'))
+  const olderPacks = packsOfHolder()
+  await server.ask('play', { players: few, operations: few.count })
+  const beforeFew = await server.ask('cpuSeconds')
+  await server.ask('untilPacked')
+  note(
+    'small_packing_cpu_s',
+    `packing ${few.count} changed storages`,
+    (await server.ask('cpuSeconds')) - beforeFew,
+  )
+  const written = packsOfHolder().filter((name) => !olderPacks.includes(name))
+  note(
+    'small_packing_mb',
+    '  what it writes',
+    written.reduce((sum, name) => sum + statSync(join(holder.dataDir, name)).size / 1e6, 0),
+  )
+
   const goal = await server.ask('contents')
   const dataDir = await workplace.directory('fresh')
   await server.ask('watchTurns', TURN_LIMIT_MS)
-  const { server: fresh } = await start({ ...mesh, serverId: 'fresh', dataDir, peers: [restarted.address] })
-  await fresh.ask('watchTurns', TURN_LIMIT_MS)
+  const [beforeFeeding, joinBeganMs] = [await server.ask('threadCpuSeconds'), performance.now()]
+  const fresh = Child.start<MillionServerChild>(workplace, SERVER)
+  await fresh.ask('start', {
+    ...mesh,
+    serverId: 'fresh',
+    dataDir,
+    peers: [restarted.address],
+    scale,
+    watchesTurns: TURN_LIMIT_MS,
+  })
+  note(
+    'join_s',
+    'a new peer, from its process start until it is ready',
+    (performance.now() - joinBeganMs) / 1_000,
+  )
+  note(
+    'feeding_cpu_s',
+    '  the main thread of the server that feeds it',
+    (await server.ask('threadCpuSeconds')) - beforeFeeding,
+  )
   await fresh.ask('caughtUp', goal.versionVector)
   await fresh.ask('untilPacked')
-  note(
-    'new_peer_cpu_s',
-    'a new peer, until it has loaded and packed everything',
-    await fresh.ask('cpuSeconds'),
-  )
+  note('new_peer_cpu_s', '  until it has loaded and packed everything', await fresh.ask('cpuSeconds'))
   note('new_peer_peak_mb', '  its peak memory', await fresh.ask('peakMb'))
   note('new_peer_turn_ms', '  its longest turn', (await fresh.ask('turns')).longestMs)
   note(
@@ -128,7 +164,7 @@ async function run({ report, workplace }: BenchmarkContext): Promise<Figures> {
   )
 
   const held = await fresh.ask('supply')
-  let expected = 2 * online.operations + changed.count - 2
+  let expected = 2 * online.operations + changed.count + few.count - 2
   for (let storage = 0; storage < STORAGES; storage++)
     for (let kind = 0; kind < KINDS; kind++) expected += quantityOf(storage, kind)
   if (held !== expected) throw new Error(`the new peer holds ${held} items instead of ${expected}`)
@@ -137,6 +173,7 @@ async function run({ report, workplace }: BenchmarkContext): Promise<Figures> {
   const redis = await restartRedis(workplace, STORAGES)
   report.line(`Redis with the same quantities: ${REDIS_SETTINGS}`)
   note('redis_start_cpu_s', 'start until the first withdrawal', redis?.cpuSeconds)
+  note('redis_sync_s', 'a new replica, until its full sync is done', redis?.syncSeconds)
   note('redis_resident_mb', 'resident memory', redis?.residentMb)
   note(
     'start_to_redis_x',
