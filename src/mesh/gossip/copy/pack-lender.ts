@@ -59,7 +59,10 @@ export class PackLender {
       if (expectBoolean(values[2], 'packs.first'))
         loan.cut = { partition, writesBefore: countWrites(partition), positions: new Map() }
       const { cut } = loan
-      answer(...((cut?.partition === partition && despiteDamage(() => this.cutMore(cut, maxBytes))) || []))
+      const fields = (cut?.partition === partition && despiteDamage(() => this.cutMore(cut, maxBytes))) || []
+      // The cut has ended or failed, and the requests that the peer has sent ahead need no deltas.
+      if (fields.length !== 1) loan.cut = undefined
+      answer(...fields)
     } else if (partition && step === CopyStep.texts) answer(textsOf(partition, values[2], maxBytes))
     else if (partition && step === CopyStep.read) {
       const offset = expectUint(values[3], 'packs.offset')
