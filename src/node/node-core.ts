@@ -149,9 +149,14 @@ export class NodeCore implements StorageHost, DurableStateOwner {
       isHeard: (server) => this.view.isHeard(server),
       isLinked: () => this.links.links.size > 0,
       isLeaving: () => this.stopping !== undefined || this.membershipError !== undefined,
+      isAcceptedDespite: (refuser) => {
+        const peers = [...this.gossip.replicator.peers.values()]
+        const isBound = this.trust.parts.entries.binding(config.serverId) !== undefined
+        return peers.some((peer) => isBound || peer.knows(refuser))
+      },
       hasGivenWay: () => this.links.hasGivenWay,
-      onRefused: () =>
-        reportUnsentItems(config.serverId, this.partitions(), alertOf(config.logger, environment)),
+      onRefused: (refuser) =>
+        reportUnsentItems(config.serverId, refuser, this.partitions(), alertOf(config.logger, environment)),
     })
     this.directory = new MemberDirectory(shared, config.logger)
     this.events = createEvents({ config, environment, durableState, emitter: this.emitter, names }, this)
@@ -227,6 +232,7 @@ export class NodeCore implements StorageHost, DurableStateOwner {
       ownWritesLost: (replica, number, name) => this.writerIdentity.writesLost(replica, number, name),
       digestHeard: (server, digest, isReport) => {
         if (this.presence.admission === 'loading' && skipsAdmission(digest)) this.presence.skipAdmission()
+        this.readiness.digestHeard()
         this.startupCheck.heardFrom(server, digest, isReport)
         this.writerIdentity.progressed()
       },
@@ -317,6 +323,8 @@ export class NodeCore implements StorageHost, DurableStateOwner {
         return [...linked, ...this.links.unlinked(others())]
       },
       hasNeverLoaded: this.storedAdmission === 'loading',
+      isNonVoter: config.role === 'member',
+      isRefused: () => this.readiness.standing === 'refused',
       mayBeReady: () => this.readiness.crowdedOut === undefined,
       onVerified: () => {
         this.writerIdentity.verified()
@@ -331,9 +339,10 @@ export class NodeCore implements StorageHost, DurableStateOwner {
 
   /** A new replica has no member cell yet, and neither has one whose first run ended before it heard a peer. */
   private get storedAdmission(): Admission {
-    const { serverId } = this.config
-    const isNew = this.durableState.incarnation.starts === 1 || this.directory.get(serverId) === undefined
-    return isNew ? 'loading' : this.view.admissionOf(serverId)
+    const record = this.directory.get(this.config.serverId)
+    return this.durableState.incarnation.starts === 1 || !record
+      ? 'loading'
+      : (record.admission ?? 'admitted')
   }
 
   private buildJoining(): Joining {
@@ -345,6 +354,7 @@ export class NodeCore implements StorageHost, DurableStateOwner {
       gossip,
       view,
       presence,
+      isFirstRun: durableState.incarnation.starts === 1 || !this.directory.get(config.serverId),
       onReady: () => {
         for (const skew of findSettingSkews(this.directory.members()))
           config.logger.warn({}, describeSkew(skew))

@@ -9,10 +9,10 @@ const LAST = 'item_9'
 const LOADING = /still loading/
 
 /** A lobby with so many vaults that a load takes many turns. */
-async function stocked() {
+async function stocked(kinds = 10) {
   const mesh = new TestMesh()
   const lobby = await mesh.start('lobby')
-  for (let kind = 0; kind < 10; kind++) {
+  for (let kind = 0; kind < kinds; kind++) {
     for (let player = 0; player < 300; player++) lobby.storage(`vault:${player}`).deposit(`item_${kind}`, 64)
     await mesh.passUntil(lobby.flush())
   }
@@ -170,4 +170,67 @@ t.test('without a majority of the former servers, a joiner is ready and stands i
     for (const node of [lobby, match])
       await mesh.passUntil(node.storage('shop').deposit('coin', 1).reached('QUORUM'))
   }
+})
+
+/** Two servers that the lobby knows to be loading. */
+async function joiners(mesh: TestMesh, known: MeshNode) {
+  const both = [await mesh.start('j1', { role: 'member' }), await mesh.start('j2', { role: 'member' })]
+  await until(() => known.members.list().filter(({ loading }) => loading).length, { is: 2, mesh, stepMs: 1 })
+  return both as [MeshNode, MeshNode]
+}
+
+t.test(
+  'joiners make no quorum without a server that may have left them out, not even after a restart',
+  async (t) => {
+    await using world = await stocked(70)
+    const { lobby, mesh } = world
+    await joiners(mesh, lobby)
+    for (const name of ['j1', 'j2']) mesh.cut('lobby', name)
+    await mesh.passUntil(lobby.storage('shop').deposit('coin', 1).reached('QUORUM'))
+    await mesh.passUntil(lobby.stop())
+    for (const name of ['j1', 'j2']) mesh.crash(name)
+    const options = { role: 'member', listen: { host: 'j1', port: 7001 }, peers: [lobby.address] } as const
+    const first = await mesh.start('j1', options)
+    await mesh.start('j2', { role: 'member', peers: [lobby.address, first.address] })
+    await mesh.pass(20_000)
+    const read = first.storage('shop').read('coin', { level: 'QUORUM' })
+    await t.rejects(mesh.passUntil(read), { code: 'READ_LEVEL_NOT_REACHED' })
+  },
+)
+
+t.test('a server that still takes the joiners for loading confirms nothing that a read misses', async (t) => {
+  await using world = await stocked(70)
+  const { lobby, mesh } = world
+  const [, stale] = [await mesh.start('hub'), await mesh.start('stale')]
+  await mesh.pass(10_000)
+  const both = await joiners(mesh, stale)
+  const others = ['lobby', 'j1', 'j2']
+  for (const name of others) mesh.cut('stale', name)
+  await mesh.passUntil(Promise.all(both.map(({ ready }) => ready)))
+  await mesh.pass(20)
+  for (const name of others) mesh.cut('hub', name)
+  const outcome = (call: Promise<unknown>) => mesh.passUntil(call).then(String, () => 'refused')
+  const write = await outcome(stale.storage('shop').deposit('coin', 1).reached('QUORUM'))
+  const read = await outcome(lobby.storage('shop').read('coin', { level: 'QUORUM' }))
+  t.ok(write === 'refused' || read !== '0', `the write is ${write}, and the read ${read}`)
+})
+
+t.test('new non-voters wait for a lobby that stalls', async (t) => {
+  await using world = await stocked()
+  const { lobby, mesh } = world
+  const frozen = mesh.freeze('lobby', 8_000)
+  const first = await mesh.start('j1', { role: 'member' })
+  await mesh.start('j2', { role: 'member' })
+  t.equal(await mesh.passUntil(first.ready.then(() => first.storage('vault:7').totals().kinds)), 10)
+  await frozen
+  t.equal(lobby.status().standing, 'ready')
+})
+
+t.test('a repeated withdrawal does not wait for the load', async (t) => {
+  await using world = await stocked()
+  const vault = (await loading(world.mesh)).storage('own')
+  vault.deposit('bread', 5)
+  const withdraw = (options = {}) => vault.withdraw('bread', 5, { operationId: 'once', ...options })
+  await withdraw()
+  t.equal((await withdraw({ signal: AbortSignal.abort() })).amount, 5n)
 })

@@ -83,6 +83,19 @@ t.test('a server without a disk is refused at once under the name of one that ha
   await t.rejects(login(mine, 'steve'), REFUSED)
 })
 
+t.test('two servers that have lost their directories do not vouch for each other', async (t) => {
+  await using world = await recommendedNetwork()
+  const { hub, login, mesh, mine, start } = world
+  await mesh.passUntil(Promise.all([hub.stop(), mine.stop()]))
+  const both = [await start('hub', { dataDir: '/empty' }), await start('mine', { dataDir: '/empty' })]
+  await mesh.pass(60_000)
+  t.strictSame(
+    both.map((node) => node.status().standing),
+    ['refused', 'refused'],
+  )
+  await t.rejects(login(both[1]!, 'steve'), REFUSED)
+})
+
 t.test('a second process of its name does not stop a server that has no peers', async (t) => {
   const common = {
     clusterId: 'c',

@@ -4,7 +4,7 @@
  * - 'alone': it has not caught up since its start, and has no link.
  * - 'loading': it is linked, and has yet to catch up.
  * - 'ready': it has caught up, or has nobody to wait for. A split does not change that.
- * - 'refused': the mesh knows another server by its name, and no peer is linked.
+ * - 'refused': the mesh knows another server by its name, and no member accepts this one.
  * - 'left': it is stopping, was retired, or has not finished leaving.
  */
 export type ServerStanding = 'alone' | 'loading' | 'ready' | 'refused' | 'left'
@@ -13,7 +13,7 @@ export const STANDINGS = ['alone', 'loading', 'ready', 'refused', 'left'] as con
 
 export interface StandingFacts {
   readonly isLeaving: boolean
-  /** Whether a peer has refused this server's name since a link was last open. */
+  /** Whether a member has refused this server's name, and none has accepted it since. */
   readonly isNameRefused: boolean
   readonly isLinked: boolean
   readonly hasCaughtUp: boolean
@@ -26,7 +26,7 @@ export function standingOf({
   isNameRefused,
 }: StandingFacts): ServerStanding {
   if (isLeaving) return 'left'
-  if (isNameRefused && !isLinked) return 'refused'
+  if (isNameRefused) return 'refused'
   if (hasCaughtUp) return 'ready'
   return isLinked ? 'loading' : 'alone'
 }

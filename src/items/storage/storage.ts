@@ -389,7 +389,7 @@ export class Storage {
       }
       withdrawal = await this.#withdrawals.load.before(
         { timeoutMs, signal },
-        () => this.takeable(key) < quantity,
+        () => this.takeable(key) < quantity && !this.#batches.isRepeat(options),
         (rest) => this.#withdrawInMode(key, quantity, { ...checked, timeoutMs: rest.timeoutMs, signal }),
       )
     } catch (error) {

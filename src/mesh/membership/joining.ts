@@ -29,7 +29,9 @@ export interface JoiningOptions {
   readonly gossip: Pick<GossipDriver, 'membership' | 'reads' | 'replicator'>
   readonly view: Pick<MeshView, 'admissionOf' | 'isObserver' | 'knownServers'>
   readonly presence: Pick<Presence, 'admission' | 'setAdmission'>
-  /** Called once this server is admitted, or has waited long enough for that. */
+  /** Whether this is the replica's first run, so that only servers that run now can have heard of it. */
+  readonly isFirstRun: boolean
+  /** Called once this server has caught up, or has waited long enough for that. */
   readonly onReady: () => void
   /** Called when the majorities of this server have changed. */
   readonly onAdmitted: () => void
@@ -38,7 +40,8 @@ export interface JoiningOptions {
 /**
  * Admits a new server to the majorities of `QUORUM` once it has loaded (invariant L2). The others have not waited for it so
  * far, so it may lack writes that have reached that level. It announces that it counts, and then catches up with a majority of
- * the former servers, each after that server has acknowledged the announcement.
+ * the former servers, each after that server has acknowledged the announcement. It is then ready. It is admitted once no server
+ * can still take it for loading, since that one would go on using the former majorities.
  */
 export class Joining {
   private readonly timers: TimerScope
@@ -46,6 +49,8 @@ export class Joining {
   private isReady = false
   private announcement: WritePosition | undefined
   private isAnnouncing = false
+  /** The servers that have run since this one started. The admission removes them. */
+  private readonly haveRun = new Set<string>()
   /** By partition and server. A read is removed at each new attempt, unless it has ended. All go with the admission. */
   private readonly reads = new Map<string, LevelRead | 'caught-up'>()
 
@@ -69,11 +74,17 @@ export class Joining {
 
   /** Called when acknowledgements or members have changed. */
   advance(): void {
+    const { gossip, partitions, presence } = this.options
+    if (presence.admission === 'admitted') return
+    for (const server of gossip.replicator.peers.keys()) this.haveRun.add(server)
+    for (const server of gossip.membership.servers())
+      if (gossip.membership.isHeard(server)) this.haveRun.add(server)
     if (!this.isUnderWay) return
-    const unfinished = [...this.options.partitions.values()].filter((partition) => !this.isDone(partition))
-    if (unfinished.length === 0) this.admit()
+    const unfinished = [...partitions.values()].filter((partition) => !this.hasCaughtUp(partition))
+    if (unfinished.length === 0 && this.isKnownToCount()) this.admit()
     else if (!this.announcement) this.announce()
-    else for (const partition of unfinished) this.catchUp(partition, this.announcement)
+    else if (unfinished.length === 0) this.becomeReady()
+    else for (const partition of unfinished) this.catchUp(partition)
   }
 
   stop(): void {
@@ -81,6 +92,7 @@ export class Joining {
     this.timers.stop()
     this.cancelReads()
     this.reads.clear()
+    this.haveRun.clear()
   }
 
   /** A server may have answered with writes that it has lost since, so an attempt does not last for ever. */
@@ -107,12 +119,11 @@ export class Joining {
     )
   }
 
-  private catchUp(partition: Partition, { replica, number }: WritePosition): void {
-    const { reads, replicator } = this.options.gossip
+  private catchUp(partition: Partition): void {
+    const { reads } = this.options.gossip
     for (const from of this.formerServers(partition)) {
       const key = keyOf(partition, from)
-      if (this.reads.has(key) || replicator.acknowledgements.get(from, SHARED_PARTITION, replica) < number)
-        continue
+      if (this.reads.has(key) || !this.hasAcknowledged(from)) continue
       const ready = () => {
         this.reads.set(key, 'caught-up')
         this.advance()
@@ -123,23 +134,32 @@ export class Joining {
     }
   }
 
-  /**
-   * A majority that has not run since this server started cannot have left it out of a quorum. This server then counts at
-   * once, as it must if it is to stand in for them. One that has fallen silent may be writing beyond a split.
-   */
-  private isDone(partition: Partition): boolean {
+  /** Servers that have not run cannot have left this one out of a quorum, and it must be able to stand in for them. */
+  private hasCaughtUp(partition: Partition): boolean {
     const former = this.formerServers(partition)
-    const isMajority = (holds: (server: string) => boolean) => 2 * former.filter(holds).length > former.length
-    return (
-      !isMajority((server) => this.hasRun(server)) ||
-      isMajority((server) => this.reads.get(keyOf(partition, server)) === 'caught-up')
-    )
+    const behind = former.filter((server) => this.reads.get(keyOf(partition, server)) !== 'caught-up')
+    return 2 * behind.length < former.length || !behind.some((server) => this.mayHaveRun(server))
   }
 
-  private hasRun(server: string): boolean {
-    const { membership, replicator } = this.options.gossip
-    const status = membership.status(server)
-    return replicator.peers.has(server) || (status !== 'unknown' && status !== 'left')
+  /** A server that is loading uses no quorum, and learns of the announcement when it catches up itself. */
+  private isKnownToCount(): boolean {
+    const { serverId, view } = this.options
+    const mayUseQuorum = (server: string) =>
+      server !== serverId && view.admissionOf(server) !== 'loading' && this.mayHaveRun(server)
+    return view.knownServers().every((server) => !mayUseQuorum(server) || this.hasAcknowledged(server))
+  }
+
+  private mayHaveRun(server: string): boolean {
+    return !this.options.isFirstRun || this.haveRun.has(server)
+  }
+
+  private hasAcknowledged(server: string): boolean {
+    const { acknowledgements } = this.options.gossip.replicator
+    const { announcement } = this
+    return (
+      announcement !== undefined &&
+      acknowledgements.get(server, SHARED_PARTITION, announcement.replica) >= announcement.number
+    )
   }
 
   /** Servers that all start together have no former ones, and each admits itself with the peers that it has met. */

@@ -17,6 +17,7 @@ import type { ServerView } from '../../consensus/group/membership-manager.js'
 import type { RaftLinks } from '../../consensus/group/raft-transport.js'
 import { SHARED_PARTITION, worldOfPartition } from '../../durable/commit/partitions.js'
 import { GoneServers } from '../../state/model/gone-servers.js'
+import { isBefore } from '../../version.js'
 import type { Membership } from '../gossip/core/membership.js'
 import { LEAST_TIME_MS } from '../gossip/core/mesh-time.js'
 import type { Admission } from '../gossip/core/quorum.js'
@@ -79,8 +80,13 @@ export class MeshView {
     return this.directory.get(server)?.memoryOnly === false
   }
 
+  /** Earlier versions count every joiner. Their quorums would not meet ours, so all do that while one of them is a member. */
   admissionOf(server: string): Admission {
-    return this.directory.get(server)?.admission ?? 'admitted'
+    const { admission = 'admitted' } = this.directory.get(server) ?? {}
+    if (admission === 'admitted') return admission
+    for (const { version } of this.directory.members().values())
+      if (isBefore(version, '0.5.0')) return 'admitted'
+    return admission
   }
 
   /** A server that joined with the mesh secret instead of a token is a voter, unless its options decline that. */
@@ -270,7 +276,10 @@ export class MeshView {
         record && server !== this.self && hosts.has(server) && this.isAliveAs(server, record.replica)
       return isThere ? [record] : []
     })
-    heirs.sort((left, right) => Number(left.memoryOnly) - Number(right.memoryOnly))
+    // A server that is loading acknowledges a grant only after the whole load.
+    const rank = ({ admission, memoryOnly }: MemberRecord) =>
+      2 * Number(admission === 'loading') + Number(memoryOnly)
+    heirs.sort((left, right) => rank(left) - rank(right))
     return heirs.map(({ replica }) => replica)
   }
 

@@ -26,6 +26,9 @@ export interface StartupCheckOptions {
   readonly expected: () => readonly string[]
   /** Whether this server has never finished a load, in this run or an earlier one. */
   readonly hasNeverLoaded: boolean
+  readonly isNonVoter?: boolean
+  /** Whether the mesh refuses this server's name, so that the peers which accept it are not the mesh. */
+  readonly isRefused?: () => boolean
   /** False while the peers that this server has met may not be its mesh. */
   readonly mayBeReady?: () => boolean
   /** Called once the peers have had time to report which of this server's writes they hold. */
@@ -63,7 +66,11 @@ export class StartupCheck {
     this.load = new LoadWatch({
       partitions: options.partitions,
       isNew: options.hasNeverLoaded,
-      expected: () => (this.isGraceOver ? [] : options.expected()),
+      expected: () => (this.isGraceOver && !options.isRefused?.() ? [] : options.expected()),
+      // A non-voter is never the origin of a mesh, so a server that it cannot reach is far more likely to have the data.
+      mayGuess: () =>
+        !(options.hasNeverLoaded && options.isNonVoter) ||
+        (this.isGraceOver && options.expected().every((server) => this.load.hasHeard(server))),
     })
   }
 
@@ -111,7 +118,8 @@ export class StartupCheck {
   /** Something has been merged. */
   progressed(): void {
     if (this.stage === 'loaded' || this.timers.isStopped) return
-    if (this.load.isComplete() && this.options.mayBeReady?.() !== false) this.load.end()
+    if (this.load.isComplete() && this.options.mayBeReady?.() !== false && !this.options.isRefused?.())
+      this.load.end()
     this.updateStage()
   }
 

@@ -21,10 +21,15 @@ export interface ReadinessPorts {
   isLinked(): boolean
   /** Whether the server is stopping, was retired, or has not finished leaving. */
   isLeaving(): boolean
+  /**
+   * Whether a member of the refuser's mesh has a link with this server. Just any link is not enough, because two servers that have
+   * both lost their directories accept each other.
+   */
+  isAcceptedDespite(refuser: string): boolean
   /** Whether it has yielded its links to another process of its name. */
   hasGivenWay(): boolean
   /** Called when the standing has become 'refused'. */
-  onRefused(): void
+  onRefused(refuser: string): void
 }
 
 /**
@@ -32,8 +37,9 @@ export interface ReadinessPorts {
  * link left for it, the current waiters are rejected; the failure is not permanent, because a later attempt may succeed.
  */
 export class Readiness extends Milestone<undefined> {
-  /** Why a peer refused this server's name. It is cleared when a link opens. */
+  /** Why a peer refused this server's name. It is cleared when a member accepts the server. */
   nameRefused: string | undefined
+  private refuser: string | undefined
   /** Whether that was the verdict of a member. A second process of the same name refuses the rightful one too. */
   private isRefusedByMember = false
   private refusedSinceMs: number | undefined
@@ -48,16 +54,15 @@ export class Readiness extends Milestone<undefined> {
     private readonly ports: ReadinessPorts,
   ) {
     super()
-    emitter.on('linkUp', () => {
-      this.nameRefused = undefined
-      this.isRefusedByMember = false
-      this.refusedSinceMs = undefined
+    emitter.on('linkUp', ({ serverId }) => {
+      if (!this.isRefusedByMember || serverId === this.refuser) this.forgetRefusal()
     })
     emitter.on('linkRefused', ({ peer, reason, detail, by }) => {
       if (by !== 'remote') return
       if (reason === 'too-many-links') this.refusedAsFull(peer)
       if (reason !== 'name-in-use') return
       this.nameRefused = `${peer}: ${detail}`
+      this.refuser = peer
       this.refusedSinceMs ??= ports.clock.monotonicMs()
       const isLasting =
         ports.hasDisk ||
@@ -66,14 +71,25 @@ export class Readiness extends Milestone<undefined> {
       if (
         !this.isRefusedByMember &&
         isLasting &&
-        !ports.isLinked() &&
+        !ports.isAcceptedDespite(peer) &&
         (peer !== ports.serverId || ports.hasGivenWay())
       ) {
         this.isRefusedByMember = true
-        ports.onRefused()
+        ports.onRefused(peer)
       }
       this.fail(new LinkRefusedError(reason, this.nameRefused), false)
     })
+  }
+
+  /** A digest shows which servers its sender knows. */
+  digestHeard(): void {
+    if (this.isRefusedByMember && this.ports.isAcceptedDespite(this.refuser!)) this.forgetRefusal()
+  }
+
+  private forgetRefusal(): void {
+    this.nameRefused = undefined
+    this.isRefusedByMember = false
+    this.refusedSinceMs = undefined
   }
 
   get standing(): ServerStanding {

@@ -1,3 +1,4 @@
+import { serverOfReplica } from '../../base/model/identity.js'
 import { worldOfPartition } from '../../durable/commit/partitions.js'
 import { CellKind } from '../../state/model/cell.js'
 import type { Partition } from '../../state/partition/partition.js'
@@ -7,18 +8,23 @@ import type { Alert } from '../alert.js'
 const MOST_NAMED = 20
 
 /**
- * Reports what players had put into the storages of a server before its name was refused. In a partition without any other
- * replica, nothing can have reached the mesh.
+ * Reports what players had put into the storages of a server before its name was refused. If a partition has no write
+ * of the refuser, this server has never met that mesh, and none of its items can have reached it.
  */
-export function reportUnsentItems(serverId: string, partitions: Iterable<Partition>, alert: Alert): void {
+export function reportUnsentItems(
+  serverId: string,
+  refuser: string,
+  partitions: Iterable<Partition>,
+  alert: Alert,
+): void {
   const named: string[] = []
   let kinds = 0
   for (const partition of partitions) {
-    if (partition.replicas().length > 1) continue
+    if (partition.replicas().some(({ replica }) => serverOfReplica(replica) === refuser)) continue
     const world = worldOfPartition(partition.name)
     for (const { entries, kind, name } of partition.table.awakeNamespaces()) {
       for (const [item, entry] of kind === CellKind.counter ? entries : []) {
-        const amount = partition.table.total(entry)
+        const amount = partition.own.rights(entry)
         if (amount > 0 && ++kinds <= MOST_NAMED)
           named.push(`${amount} ${item} in ${name}${world === undefined ? '' : ` of world ${world}`}`)
       }

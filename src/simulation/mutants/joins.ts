@@ -42,7 +42,11 @@ export const joinMutants: readonly Mutant[] = [
     name: 'a-joiner-is-admitted-without-catching-up',
     invariant: 'L2',
     apply(run) {
-      run.override(Joining.prototype as unknown as { isDone(): boolean }, 'isDone', () => () => true)
+      run.override(
+        Joining.prototype as unknown as { hasCaughtUp(): boolean },
+        'hasCaughtUp',
+        () => () => true,
+      )
     },
   },
 ]

@@ -11,6 +11,8 @@ export interface LoadWatchPorts {
    * lead to neither. There are none once the grace period is over.
    */
   expected(): readonly string[]
+  /** Whether this server may take peers that are not loaded for the whole mesh. */
+  mayGuess(): boolean
 }
 
 interface Source {
@@ -39,8 +41,12 @@ export class LoadWatch {
     if (this.isLoaded) return 'loaded'
     if (this.first('loaded')) return 'fed'
     if (this.lost && this.ports.isNew) return 'stranded'
-    const isAwaited = (server: string) => !this.sources.has(server)
+    const isAwaited = (server: string) => !this.hasHeard(server)
     return this.first('fed') || this.ports.expected().some(isAwaited) ? 'searching' : 'unaided'
+  }
+
+  hasHeard(server: string): boolean {
+    return this.sources.has(server)
   }
 
   heard(server: string, { partitions, stage = 'loaded' }: DigestMessage): void {
@@ -72,7 +78,7 @@ export class LoadWatch {
     const loaded = this.first('loaded')
     if (loaded) return isHere(loaded)
     if (this.lost && isHere(this.lost)) return true
-    if (this.sources.size === 0 || this.stage !== 'unaided') return false
+    if (this.sources.size === 0 || this.stage !== 'unaided' || !this.ports.mayGuess()) return false
     // A server with the data of an earlier run is better off than a stranded peer, and becomes that peer's source.
     const hasNoProspect = ({ stage }: Source) =>
       stage === 'unaided' || (stage === 'stranded' && !this.ports.isNew)

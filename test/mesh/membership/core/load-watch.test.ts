@@ -6,7 +6,12 @@ import { Partition } from '../../../../src/state/partition/partition.js'
 function starting(isNew: boolean, expected: string[] = []) {
   const partition = new Partition('')
   partition.writeAs('self@01')
-  const watch = new LoadWatch({ partitions: new Map([['', partition]]), isNew, expected: () => expected })
+  const watch = new LoadWatch({
+    partitions: new Map([['', partition]]),
+    isNew,
+    expected: () => expected,
+    mayGuess: () => true,
+  })
   return {
     expected,
     watch,
