@@ -153,7 +153,7 @@ t.test('one server comes back from a backup that was taken under load', async (t
   await c.node.stop()
   rmSync(c.dataDir, { recursive: true })
 
-  t.match(await c.run(['backup', 'restore', backup]), { exitCode: 0, stderr: /take-over/ })
+  t.match(await c.run(['backup', 'restore', backup]), { exitCode: 0, stderr: /silo-mesh reclaim/ })
   const restored = await serve(await mesh.start('c', { raft: RAFT }))
   await until(() => !restored.node.status().numberingHeld)
   await until(async () => (await restored.run(['take-over'])).exitCode, { is: 0 })
