@@ -9,15 +9,14 @@ import java.util.Map;
  * @param reason the cause, for programs
  * @param message the cause in English, such as "40 are with server mine, which is away"
  * @param holders with {@code RIGHTS_UNREACHABLE}, the five servers that have the most of the items
- * @param isLoading whether the node is still loading the storages, so that the same take may succeed in a moment
  */
-public record Shortfall(Reason reason, String message, List<Holder> holders, boolean isLoading) {
+public record Shortfall(Reason reason, String message, List<Holder> holders) {
     static final Shortfall NO_SPACE =
             new Shortfall(Reason.INVENTORY_FULL, "the inventory has no space for more", List.of());
 
-    /** A shortfall of a node that is not loading. */
-    public Shortfall(Reason reason, String message, List<Holder> holders) {
-        this(reason, message, holders, false);
+    /** Whether the node is still loading the storages, so that the same take may succeed in a moment. */
+    public boolean isLoading() {
+        return holders instanceof ListWhileLoading;
     }
 
     /** The causes of a short take. */
@@ -46,6 +45,7 @@ public record Shortfall(Reason reason, String message, List<Holder> holders, boo
                         (String) each.get("serverId"), Json.quantity(each, "amount"), (String) each.get("state")))
                 .toList();
         Reason reason = Json.constant(Reason.class, json.get("reason"));
-        return new Shortfall(reason, (String) json.get("message"), holders, json.containsKey("loading"));
+        String message = (String) json.get("message");
+        return new Shortfall(reason, message, json.containsKey("loading") ? new ListWhileLoading<>(holders) : holders);
     }
 }

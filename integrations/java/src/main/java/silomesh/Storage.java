@@ -35,12 +35,11 @@ public final class Storage {
      * @param entries the kinds on this page
      * @param total how many kinds match on all pages
      * @param next the cursor of the following page, or null on the last
-     * @param isIncomplete whether the node is still loading, so that the page may lack items or show some that are gone
      */
-    public record Page(List<Entry> entries, long total, String next, boolean isIncomplete) {
-        /** A page of a node that is not loading. */
-        public Page(List<Entry> entries, long total, String next) {
-            this(entries, total, next, false);
+    public record Page(List<Entry> entries, long total, String next) {
+        /** Whether the node is still loading, so that the page may lack items or show some that are gone. */
+        public boolean isIncomplete() {
+            return entries instanceof ListWhileLoading;
         }
     }
 
@@ -233,14 +232,15 @@ public final class Storage {
                 line.containsKey("undoes") || line.get("type").equals("settlement"));
     }
 
-    private static Page pageOf(Map<String, Object> result) {
+    static Page pageOf(Map<String, Object> result) {
         List<Entry> entries = Json.objects(result.get("entries")).stream()
                 .map(entry -> new Entry(
                         Item.fromJson(entry.get("item")),
                         Json.quantity(entry, "quantity"),
                         Json.quantity(entry, "available")))
                 .toList();
-        return new Page(entries, (Long) result.get("total"), (String) result.get("next"), result.containsKey("incomplete"));
+        List<Entry> listed = result.containsKey("incomplete") ? new ListWhileLoading<>(entries) : entries;
+        return new Page(listed, (Long) result.get("total"), (String) result.get("next"));
     }
 
     private CompletableFuture<Long> move(String name, String options, Item item, long amount) {

@@ -56,7 +56,18 @@ final class ViewTest extends NodeFixture {
         command("ready");
         until(view, () -> view.standing() == Standing.READY);
         Map<String, Object> ofLoadingNode = Map.of("reason", "rights-unreachable", "message", "", "loading", true);
-        assertEquals(new Shortfall(Shortfall.Reason.RIGHTS_UNREACHABLE, "", List.of(), true), Shortfall.fromJson(ofLoadingNode));
+        Shortfall plain = new Shortfall(Shortfall.Reason.RIGHTS_UNREACHABLE, "", List.of());
+        assertEquals(List.of(true, false), List.of(Shortfall.fromJson(ofLoadingNode).isLoading(), plain.isLoading()));
+        Storage.Page partial = Storage.pageOf(Map.of("entries", List.of(), "total", 0L, "incomplete", true));
+        Storage.Page whole = await(mesh.storage("loading").list(null, 1, null));
+        assertEquals(List.of(true, false), List.of(partial.isIncomplete(), whole.isIncomplete()));
+    }
+
+    /** A record pattern names every component, so a further one breaks a game's source. */
+    @Test
+    void releasedRecordsKeepTheirComponents() {
+        assertEquals(3, Shortfall.class.getRecordComponents().length);
+        assertEquals(3, Storage.Page.class.getRecordComponents().length);
     }
 
     private List<String> idsOf(StorageView.Page page) {
