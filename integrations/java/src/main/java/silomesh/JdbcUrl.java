@@ -20,8 +20,9 @@ import java.util.stream.Stream;
 /** Connects by a URL. Drivers log and quote a URL that they cannot parse, so they get its passwords as properties. */
 final class JdbcUrl implements Callable<Connection> {
     private static final Pattern PASSWORD = Pattern.compile("(?i)(?<=[?&;])(\\w*password\\d?)=([^&]*)&?");
-    /** Neither of these drivers knows the form {@code user:password@host}. */
-    private static final Pattern USER_INFO = Pattern.compile("jdbc:(postgresql|mariadb):[^?]*//[^/?:]*:(?!\\d+[/,])[^?]*@");
+    /** Neither of these drivers knows the form {@code user:password@host}. Whatever is no port may be such a password. */
+    private static final Pattern USER_INFO =
+            Pattern.compile("(?s)jdbc:(postgresql|mariadb):[^?]*//[^/?:\\[(]*:(?!\\d+([/,]|\\?\\w+=)).*@");
     /** Shading often loses the files by which a driver announces itself. */
     private static final List<String> DRIVERS =
             List.of("org.postgresql.Driver", "org.mariadb.jdbc.Driver", "com.mysql.cj.jdbc.Driver");
@@ -49,7 +50,7 @@ final class JdbcUrl implements Callable<Connection> {
 
     @Override
     public Connection call() throws SQLException {
-        if (USER_INFO.matcher(given).lookingAt()) {
+        if (hasUserInfo(given)) {
             throw invalid("has a password before its host; write it as ?user=...&password=...");
         }
         Properties properties = new Properties();
@@ -73,6 +74,10 @@ final class JdbcUrl implements Callable<Connection> {
         } catch (SQLException failure) {
             throw withoutSecrets(failure, url, properties);
         }
+    }
+
+    static boolean hasUserInfo(String url) {
+        return USER_INFO.matcher(url).lookingAt();
     }
 
     private Driver driverFor(String url) throws SQLException {

@@ -1,0 +1,24 @@
+package silomesh;
+
+import static org.junit.jupiter.api.Assertions.assertFalse;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+
+import java.util.List;
+import org.junit.jupiter.api.Test;
+
+final class JdbcUrlTest {
+    @Test
+    void findsAPasswordBeforeTheHostWhateverItContains() {
+        for (String password : List.of("secret", "sec?ret", "?", "12?34", "a?b=c", "a/b?c", "a@b", "a:b", "1234")) {
+            assertTrue(JdbcUrl.hasUserInfo("jdbc:postgresql://game:" + password + "@host/g"), password);
+            assertTrue(JdbcUrl.hasUserInfo("jdbc:mariadb://game:" + password + "@host:3306/g"), password);
+        }
+    }
+
+    @Test
+    void allowsAnAtSignInAParameter() {
+        for (String place : List.of("h/g", "h:1/g", "h:1", "h:1,i:2/g", "h,i:2/g", "[::1]:1/g", "address=(host=::1)/g")) {
+            assertFalse(JdbcUrl.hasUserInfo("jdbc:mariadb://" + place + "?user=a@b&password=c:d@e"), place);
+        }
+    }
+}
