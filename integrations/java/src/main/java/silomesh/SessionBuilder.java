@@ -10,6 +10,9 @@ import java.util.function.Function;
 
 /** The options of an {@link InventorySession}. Finish with {@link #open} for an engine's save, or with {@link #load}. */
 public final class SessionBuilder {
+    /** It stands for any longer time, which would fit neither a number in JSON nor a long of nanoseconds. */
+    private static final Duration LONGEST = Duration.ofDays(36_500);
+
     record Options(
             Executor executor,
             boolean accepts,
@@ -158,6 +161,9 @@ public final class SessionBuilder {
     }
 
     private static Duration requirePositive(String name, Duration duration) {
+        if (duration.compareTo(LONGEST) > 0) {
+            return LONGEST;
+        }
         if (duration.toMillis() < 1) {
             throw new IllegalArgumentException(name + ": a millisecond or more expected, not " + duration);
         }

@@ -126,10 +126,12 @@ final class StoreClaim {
 
     /** Passes if nobody can be asked: the node is of 0.4.0, or the mark is damaged, which opening it then reports. */
     private void requireUnable(SiloMeshException refusal) {
-        if (!refusal.code().equals("INVALID_ARGUMENT")) {
+        boolean isOldNode = refusal.getMessage().contains("no operation");
+        boolean isMarkDamaged = refusal.getMessage().contains("session: ");
+        if (!refusal.code().equals("INVALID_ARGUMENT") || !isOldNode && !isMarkDamaged) {
             throw refusal;
         }
-        if (session.options().takeOverSilentAfter() != null && refusal.getMessage().contains("no operation")) {
+        if (session.options().takeOverSilentAfter() != null && isOldNode) {
             throw SiloMeshException.refused("CONFIG_INVALID", "takeOverSilentAfter needs a later node than 0.4.0; upgrade it");
         }
     }

@@ -83,6 +83,24 @@ final class SecondLoginTest extends NodeFixture {
     }
 
     @Test
+    void anEndlessLimitStillAsksTheGame() throws Exception {
+        Duration endless = Duration.ofSeconds(Long.MAX_VALUE);
+        await(player(lobby).takeOverSilentAfter(endless).load(store, first).ready());
+        first.gems -= 60;
+        await(player(mesh).takeOverAfter(endless).takeOverSilentAfter(endless).load(store, second).ready());
+        assertEquals(4, second.gems);
+    }
+
+    @Test
+    void aQuestionThatTheNodeRefusesAllowsNoClaim() throws Exception {
+        stalled();
+        SaveStore.Save held = new SaveStore.Save(store.row.state(), store.row.stamp(), "r".repeat(257));
+        store.row = held;
+        assertEquals("INVALID_ARGUMENT", codeOf(player(mesh).load(store, second).ready()));
+        assertEquals(held.revision(), store.row.revision());
+    }
+
+    @Test
     void theLongerLimitNeedsTheShorterOne() {
         SessionBuilder builder = InventorySession.builder(mesh, Scope.player(id)).takeOverSilentAfter(Duration.ofSeconds(1));
         assertThrows(IllegalStateException.class, () -> builder.load(store, first));
