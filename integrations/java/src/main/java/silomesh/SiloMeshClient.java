@@ -70,6 +70,7 @@ public final class SiloMeshClient implements SyncProvider, AutoCloseable {
     private final Map<Scope, InventorySession> sessions = new ConcurrentHashMap<>();
     private final StoreThreads storeThreads = new StoreThreads();
     private final LastSaves lastSaves = new LastSaves();
+    private final FailedScopes failedScopes = new FailedScopes();
     /** The few calls of sessions whose use on a wrong thread has been logged. */
     private final Set<String> warnedCalls = ConcurrentHashMap.newKeySet();
     private final Views views = new Views(this);
@@ -392,6 +393,10 @@ public final class SiloMeshClient implements SyncProvider, AutoCloseable {
 
     LastSaves lastSaves() {
         return lastSaves;
+    }
+
+    FailedScopes failedScopes() {
+        return failedScopes;
     }
 
     Set<String> warnedCalls() {

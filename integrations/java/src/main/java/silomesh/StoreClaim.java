@@ -37,7 +37,9 @@ final class StoreClaim {
     /** The latest question to the node, and the revision that it is about. */
     private CompletableFuture<Map<String, Object>> recall = CompletableFuture.completedFuture(null);
     private String recalledRevision;
+    /** When the present outage began. After a failed write, a read that succeeds does not end it. */
     private Long firstFailureNanos;
+    private boolean isWriteFailing;
     private long notBeforeNanos = System.nanoTime();
 
     StoreClaim(SessionContext session, ScopeStore store) {
@@ -65,6 +67,10 @@ final class StoreClaim {
     private Optional<Save> attempt() throws Exception {
         Save stored = store.read();
         requireWanted();
+        boolean wasAway = session.client().failedScopes().remove(store.scope());
+        if (!isWriteFailing) {
+            firstFailureNanos = null;
+        }
         if (stored == null) {
             return Optional.of(new Save(null, null, null));
         }
@@ -73,14 +79,22 @@ final class StoreClaim {
             return Optional.of(stored);
         }
         Stamp stamp = Stamp.parse(stored.stamp());
-        if (stamp.isInUse() && !mayClaim(stamp, stored.revision())) {
+        // The store may have been away for the holder too, which gets the time to store its last save. The node counts
+        // the silence per revision and across logins, so a question about another revision starts it anew.
+        if (wasAway) {
+            awaitedMark = null;
+        }
+        if (stamp.isInUse() && !mayClaim(stamp, wasAway ? UUID.randomUUID().toString() : stored.revision())) {
             return Optional.empty();
         }
         revision = UUID.randomUUID().toString();
         // The holder can no longer save, so a later login must not wait for it again.
         byte[] unheld = stamp.holder() == null ? stored.stamp() : stamp.heldBy(null).bytes();
         Save claimed = new Save(stored.state(), unheld, revision);
-        if (store.write(claimed, stored.revision())) {
+        isWriteFailing = true;
+        boolean isClaimed = store.write(claimed, stored.revision());
+        isWriteFailing = false;
+        if (isClaimed) {
             return Optional.of(claimed);
         }
         if (System.nanoTime() - claimAtNanos > store.threads().patience().toNanos()) {
@@ -137,6 +151,7 @@ final class StoreClaim {
     }
 
     private void tolerate(Exception failure) {
+        session.client().failedScopes().add(store.scope());
         long nowNanos = System.nanoTime();
         if (firstFailureNanos == null) {
             firstFailureNanos = nowNanos;
@@ -144,8 +159,6 @@ final class StoreClaim {
             throw store.explained(failure);
         }
         notBeforeNanos = nowNanos + AFTER_FAILURE_NANOS;
-        // The store may have been away for the holder too, which gets the time to store its last save.
-        awaitedMark = null;
     }
 
     private void requireWanted() {

@@ -83,6 +83,30 @@ final class SecondLoginTest extends NodeFixture {
     }
 
     @Test
+    void anOutageOfTheStoreIsNotTheSilenceOfTheGame() throws Exception {
+        stalled();
+        first.gems -= 60;
+        Duration silence = Duration.ofSeconds(3);
+        store.failingReads = 0;
+        InventorySession givenUp = player(mesh).takeOverSilentAfter(silence).load(store, new Purse());
+        until(() -> store.failingReads <= -2);
+        store.mode = "down";
+        mesh.storeThreads().setPatience(silence);
+        assertEquals("SAVE_CALLBACK_FAILED", codeOf(givenUp.ready()));
+        mesh.storeThreads().setPatience(PATIENCE);
+        store.failingReads = 0;
+        store.mode = "up";
+        InventorySession later = player(mesh).takeOverSilentAfter(silence).load(store, second);
+        // Each read counts down. The second one would be followed by the claim if the silence had run on.
+        until(() -> store.failingReads <= -4 || later.isReady());
+        until(() -> {
+            world.runPending();
+            return later.isReady();
+        });
+        assertEquals(4, second.gems);
+    }
+
+    @Test
     void anEndlessLimitStillAsksTheGame() throws Exception {
         Duration endless = Duration.ofSeconds(Long.MAX_VALUE);
         await(player(lobby).takeOverSilentAfter(endless).load(store, first).ready());
