@@ -53,7 +53,7 @@ final class StoreSaver extends Saver {
         CompletableFuture<SaveStore.Save> claim = new StoreClaim(session, store).run();
         claim.whenCompleteAsync((done, failure) -> session.endIfFailed(claim.thenAccept(save -> {
             loadedState = save.state();
-            writer.claimed(save.revision());
+            writer.claimed(save);
             open.accept(Stamp.parse(save.stamp()), Json.fields("claimed", true, "takeOverAfterMs", silentMs));
         })), session.thread());
     }
@@ -134,10 +134,10 @@ final class StoreSaver extends Saver {
         lastSaves.awaitAtClose(over);
         writer.tail().whenComplete((done, failure) -> {
             boolean isStored = failure == null && isComplete;
-            if (isStored || isClaimed(failure)) {
+            if (isStored || isFenced(failure) && !writer.isReverted()) {
                 lastSaves.settled(session.scope(), logout);
             }
-            if (isClaimed(failure)) {
+            if (isFenced(failure)) {
                 session.thread().execute(this::reportOutflow);
             }
             leave(!isStored);
@@ -186,7 +186,7 @@ final class StoreSaver extends Saver {
         return kept.heldBy(session.isLive().getAsBoolean() ? holder() : null).bytes();
     }
 
-    private static boolean isClaimed(Throwable failure) {
+    private static boolean isFenced(Throwable failure) {
         return SiloMeshException.unwrap(failure) instanceof SiloMeshException known && known.code().equals("SCOPE_CLOSED");
     }
 

@@ -30,6 +30,8 @@ final class StoreWriter {
     /** Fails once the last save of an ended session is overdue, while the attempts go on. */
     private final CompletableFuture<Void> delayed = new CompletableFuture<>();
     private volatile String revision;
+    private volatile byte[] loadedStamp;
+    private volatile boolean isReverted;
     private volatile SiloMeshException failure;
     private volatile long progressNanos;
     /** The newest write. Once one has failed, all later ones do. */
@@ -43,8 +45,17 @@ final class StoreWriter {
         this.session = session;
     }
 
-    void claimed(String claimedRevision) {
-        revision = claimedRevision;
+    void claimed(Save save) {
+        revision = save.revision();
+        loadedStamp = save.stamp();
+    }
+
+    /**
+     * Whether the last read found no save, one of this session, or the one that it loaded. No claim leaves any of these,
+     * whereas a still older copy looks like the save of a later session.
+     */
+    boolean isReverted() {
+        return isReverted;
     }
 
     /** Stores this snapshot or a later one, once the earlier writes and {@code after} have ended. */
@@ -158,6 +169,7 @@ final class StoreWriter {
 
         private String storedRevision() throws Exception {
             Save stored = store.read();
+            isReverted = stored == null || numberOf(stored.revision()) > 0 || Arrays.equals(stored.stamp(), loadedStamp);
             return stored == null ? null : stored.revision();
         }
 

@@ -115,6 +115,21 @@ final class StoreFailureTest extends NodeFixture {
     }
 
     @Test
+    void aLogoutThatAnEmptiedOrRestoredStoreRefusesIsUnsaved() throws Exception {
+        List<Scope> lost = new ArrayList<>();
+        for (String before : List.of("log-in 64", "log-in 64,back-up", "log-in 64,log-out,logout-succeeds,back-up,log-in 64")) {
+            Player player = new Player();
+            player.run(before.split(","));
+            player.purse.gems = 4;
+            await(player.session.save());
+            player.run("restore", "log-out");
+            assertEquals("SCOPE_CLOSED", codeOf(player.session.ended()));
+            lost.add(Scope.player(player.id));
+        }
+        assertEquals(lost, mesh.unsaved());
+    }
+
+    @Test
     void aWriteThatNeverReturnsIsRepeated() throws Exception {
         Semaphore never = new Semaphore(0);
         AtomicBoolean hangs = new AtomicBoolean();
