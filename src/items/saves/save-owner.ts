@@ -173,8 +173,9 @@ export class SaveOwner {
     if (!isFenced(save) && this.stalled.has(log.newestMark(scope)!))
       return busy('a write of the save may still land; log in on an upgraded server, which can fence it')
     // A copy from just before the close lacks nothing but the flag, until a later save replaces it.
-    if (save.kind === 'remote' && log.isClosedAt(checkpoint, save.position) && !outdated.has(save))
-      return DONE
+    // A store with revisions has taken the close before this server hears of it, so its open copy was restored.
+    const mayLackOnlyFlag = save.kind === 'remote' && !save.hasRevision
+    if (mayLackOnlyFlag && log.isClosedAt(checkpoint, save.position) && !outdated.has(save)) return DONE
 
     const mark = log.requireKept(checkpoint, runningTime.nowMs())
     const advance = save.kind === 'remote' ? log.advancing(checkpoint, save.position) : undefined
