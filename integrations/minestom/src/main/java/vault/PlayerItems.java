@@ -12,6 +12,7 @@ import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
+import java.util.PrimitiveIterator;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
@@ -125,7 +126,11 @@ final class PlayerItems implements StoredInventory {
     @Override
     public byte[] snapshot() {
         CompoundBinaryTag.Builder saved = CompoundBinaryTag.builder();
-        places().forEach(place -> saved.put(place == CURSOR ? "cursor" : Integer.toString(place), get(place).toItemNBT()));
+        PrimitiveIterator.OfInt free = freePlaces().iterator();
+        places().forEach(place -> {
+            int savedAt = place < FIRST_WAITING ? place : free.nextInt();
+            saved.put(savedAt == CURSOR ? "cursor" : Integer.toString(savedAt), get(place).toItemNBT());
+        });
         ByteArrayOutputStream bytes = new ByteArrayOutputStream();
         try {
             BinaryTagIO.writer().write(saved.build(), bytes);
@@ -164,6 +169,13 @@ final class PlayerItems implements StoredInventory {
     /** The places that have a stack. */
     private IntStream places() {
         return IntStream.range(0, FIRST_WAITING + waiting.size()).filter(place -> place != CRAFT_RESULT && !get(place).isAir());
+    }
+
+    /** Where a save has the waiting stacks. The vault of 0.4.0 refuses places from {@link #FIRST_WAITING} on, so they are last. */
+    private IntStream freePlaces() {
+        IntStream aside = IntStream.concat(IntStream.of(CURSOR), IntStream.rangeClosed(CRAFT_SLOT_1, CRAFT_SLOT_4));
+        IntStream empty = IntStream.concat(IntStream.range(0, inventory.getInnerSize()), aside).filter(place -> get(place).isAir());
+        return IntStream.concat(empty, IntStream.range(FIRST_WAITING, FIRST_WAITING + waiting.size()));
     }
 
     private Stream<ItemStack> stacks() {

@@ -2,8 +2,10 @@ package vault;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
 
+import java.io.ByteArrayInputStream;
 import java.util.List;
 import java.util.Map;
+import net.kyori.adventure.nbt.BinaryTagIO;
 import net.minestom.server.MinecraftServer;
 import net.minestom.server.inventory.PlayerInventory;
 import net.minestom.server.item.ItemStack;
@@ -39,6 +41,22 @@ final class PlayerItemsTest {
         items.apply(items.snapshot());
         assertEquals(5, items.count(Item.of("minecraft:coal")));
         assertEquals(ItemStack.AIR, inventory.getCursorItem());
+    }
+
+    @Test
+    void waitingStacksAreSavedWhereTheReleasedVaultReadsThemWhileThereIsRoom() throws Exception {
+        items.insert(Item.of("minecraft:ender_pearl"), Long.MAX_VALUE);
+        for (int stacks = 1; stacks <= 6; stacks++) {
+            inventory.setCursorItem(ItemStack.of(Material.COAL, 64));
+            items.putAway();
+            byte[] state = items.snapshot();
+            List<String> refused = BinaryTagIO.unlimitedReader().read(new ByteArrayInputStream(state)).keySet().stream()
+                    .filter(name -> !name.equals("cursor") && Integer.parseInt(name) >= PlayerInventory.INVENTORY_SIZE)
+                    .toList();
+            assertEquals(stacks <= 5 ? List.of() : List.of("47"), refused);
+            items.apply(state);
+            assertEquals(64 * stacks, items.count(Item.of("minecraft:coal")));
+        }
     }
 
     @Test
