@@ -136,9 +136,9 @@ public final class Vault implements AutoCloseable {
         InventorySession session = InventorySession.builder(mesh, scopeOf(player))
                 .executor(player.scheduler())
                 .requireThread(() -> isOnThreadOf(player))
+                .playerOptions()
                 .takeOverAfter(TAKE_OVER_AFTER)
                 .takeOverSilentAfter(takeOverSilentAfter)
-                .refuseOutdated()
                 .onSaveFailed(failure -> {
                     if (failure.failures() == 1 && !failure.isLast()) {
                         player.sendMessage("Your inventory cannot be saved at the moment.");
