@@ -81,7 +81,9 @@ final class StoreClaim {
         Stamp stamp = Stamp.parse(stored.stamp());
         // The store may have been away for the holder too, which gets the time to store its last save. The node counts
         // the silence per revision and across logins, so a question about another revision starts it anew.
-        if (wasAway) {
+        if (wasAway && stamp.holder() != null) {
+            // The outage lasts until the store takes writes. This one changes nothing, and so fences nobody.
+            write(stored, stored.revision());
             awaitedMark = null;
         }
         if (stamp.isInUse() && !mayClaim(stamp, wasAway ? UUID.randomUUID().toString() : stored.revision())) {
@@ -91,10 +93,7 @@ final class StoreClaim {
         // The holder can no longer save, so a later login must not wait for it again.
         byte[] unheld = stamp.holder() == null ? stored.stamp() : stamp.heldBy(null).bytes();
         Save claimed = new Save(stored.state(), unheld, revision);
-        isWriteFailing = true;
-        boolean isClaimed = store.write(claimed, stored.revision());
-        isWriteFailing = false;
-        if (isClaimed) {
+        if (write(claimed, stored.revision())) {
             return Optional.of(claimed);
         }
         if (System.nanoTime() - claimAtNanos > store.threads().patience().toNanos()) {
@@ -102,6 +101,13 @@ final class StoreClaim {
             throw new SiloMeshException("SAVE_IN_USE", message, true, false);
         }
         return Optional.empty();
+    }
+
+    private boolean write(Save save, String replaces) throws Exception {
+        isWriteFailing = true;
+        boolean isStored = store.write(save, replaces);
+        isWriteFailing = false;
+        return isStored;
     }
 
     private boolean mayClaim(Stamp stamp, String storedRevision) {

@@ -5,8 +5,12 @@ import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 import static silomesh.Purse.GEM;
 
+import java.io.IOException;
 import java.time.Duration;
+import java.util.List;
+import java.util.Optional;
 import java.util.UUID;
+import java.util.concurrent.CopyOnWriteArrayList;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
@@ -104,6 +108,30 @@ final class SecondLoginTest extends NodeFixture {
             return later.isReady();
         });
         assertEquals(4, second.gems);
+    }
+
+    @Test
+    void theSilenceBeginsOnlyOnceTheStoreTakesWritesAgain() throws Exception {
+        stalled();
+        String held = store.row.revision();
+        List<Boolean> claims = new CopyOnWriteArrayList<>();
+        SaveStore readOnlyAtFirst = new SaveStore() {
+            @Override
+            public Optional<Save> read(Scope scope) throws IOException {
+                return store.read(scope);
+            }
+
+            @Override
+            public boolean write(Scope scope, Save save, String replaces) throws IOException {
+                claims.add(!save.revision().equals(held));
+                if (claims.size() <= 2) {
+                    throw new IOException("the store is read-only on purpose");
+                }
+                return store.write(scope, save, replaces);
+            }
+        };
+        await(player(mesh).takeOverSilentAfter(Duration.ofMillis(300)).load(readOnlyAtFirst, second).ready());
+        assertEquals(List.of(true, false, false, true), List.copyOf(claims).subList(0, 4));
     }
 
     @Test
