@@ -84,7 +84,7 @@ export const PAST_SEEDS: readonly (readonly [seed: number, workload: string, wha
   [136033292212536, 'expiry', 'a restored server folds an operation id before it has a clock cell'],
   [30630013764319, 'overdraw-hunt', 'a cell is written in the flush that sweeps it'],
   [98060778229647, 'strong', 'a group of three has one lost disk and one stall'],
-  [115006686865952, 'strong', 'found by an attack with fresh seeds'],
+  [115006686865952, 'strong', 'found by a search with fresh seeds'],
   [11671698905866, 'partial-view-hunt', 'a withdrawal stays open'],
   [126513460629823, 'partial-view-hunt', 'the ledger lacks a durable deposit'],
   [13514052544329, 'membership-hunt', 'writes never get a number'],

@@ -5,30 +5,18 @@ import type { RaftConfigOptions } from '../../node/config/config.js'
 import type { DiskProfile } from '../../virtual/disk/store.js'
 import type { NetworkProfile } from '../../virtual/network/conditions.js'
 import { withAmbushes } from '../faults/ambushes.js'
-import { drawFaultRates, drawFaults, type FaultRates, NO_FAULTS } from '../faults/draw-faults.js'
-import type { Fault, FaultKind } from '../faults/fault.js'
-import { drawRaftSizes } from '../strong/raft-sizes.js'
+import { drawFaultRates, drawFaults } from '../faults/draw-faults.js'
+import type { Fault } from '../faults/fault.js'
 import { drawDisk, drawNetwork } from './draw-hardware.js'
-import { drawStrangeOffsets, forExpiry } from './expiry-options.js'
-import { forAlone } from './for-alone.js'
-import { forAlteredCells, HARMLESS_FAULTS } from './for-altered-cells.js'
-import { forBackends, forMoves, type SharedStore } from './for-backends.js'
-import { forFounders } from './for-founders.js'
-import { forFreeing } from './for-freeing.js'
-import { forIds } from './for-ids.js'
-import { forJoins, JOINS_SERVERS } from './for-joins.js'
-import { forMembership, MEMBERSHIP_SERVERS } from './for-membership.js'
-import { forRollbacks } from './for-rollbacks.js'
-import { drawLedgers, forWithdrawals } from './for-withdrawals.js'
-import { forCrossings, forWorldHunt, forWorlds } from './for-worlds.js'
+import { drawStrangeOffsets } from './expiry-options.js'
+import type { SharedStore } from './for-backends.js'
 import { HUNTS } from './hunts.js'
-import { forLastHolderHunt } from './last-holder-options.js'
-import { forLongLives } from './long-lives-options.js'
 import { drawResolvers, type ResolverChoice } from './resolvers.js'
 import { drawDormancy } from './sleep-sooner.js'
-import { forKeeperRetirement, forKeeperUpkeep, KEEPER_VARIANTS, withKeepers } from './with-keepers.js'
+import { KEEPER_VARIANTS, withKeepers } from './with-keepers.js'
 import { withMembers } from './with-members.js'
 import { PACK_VARIANTS, withPacks } from './with-packs.js'
+import { drawCore, WORKLOAD_SHAPES } from './workload-shapes.js'
 
 export type DurabilityChoice = 'sync' | 'group' | 'memory'
 
@@ -128,19 +116,6 @@ export interface RunOptions {
 
 const MAX_SERVERS = 20 // The overlay above 16 is exercised too, but rarely, since it costs.
 
-/** Faults name servers, so the number is fixed before they are drawn. */
-const FIXED_SERVERS: ReadonlyMap<string, number> = new Map([
-  ['flood', 3],
-  ['joins', JOINS_SERVERS],
-  ['keeper-upkeep', 3],
-  ['keeper-retirement', MEMBERSHIP_SERVERS],
-  ['membership', MEMBERSHIP_SERVERS],
-  ['retired-ids', MEMBERSHIP_SERVERS],
-])
-
-/** Under a flood of writes only links that stall are of interest: other faults would break them too soon. */
-const FLOOD_WEATHER = { ...NO_FAULTS, partition: 4, 'slow-link': 24 }
-
 export function drawRunOptions(seed: number, workload: string): RunOptions {
   const plain = KEEPER_VARIANTS.get(workload)
   if (plain) return withKeepers(drawRunOptions(seed, plain), new SeededRandom(seed).fork('keepers'))
@@ -154,8 +129,8 @@ export function drawRunOptions(seed: number, workload: string): RunOptions {
 function drawForWorkload(seed: number, workload: string): RunOptions {
   const random = new SeededRandom(seed).fork('options')
   const flood = workload === 'flood'
-  const servers =
-    FIXED_SERVERS.get(workload) ?? HUNTS.get(workload)?.servers ?? drawServerCount(random.fork('servers'))
+  const shape = WORKLOAD_SHAPES[workload] ?? {}
+  const servers = shape.servers ?? HUNTS.get(workload)?.servers ?? drawServerCount(random.fork('servers'))
   const times = random.fork('times')
   const safetyMs = flood ? 10_000 : times.integer(5_000, 30_000)
   const load = random.fork('load')
@@ -196,213 +171,10 @@ function drawForWorkload(seed: number, workload: string): RunOptions {
           random.fork('faults'),
           servers,
           safetyMs,
-          flood ? FLOOD_WEATHER : weatherOf(workload, drawFaultRates(random.fork('rates'))),
+          (shape.weather ?? ((rates) => rates))(drawFaultRates(random.fork('rates'))),
         ),
   }
-  if (workload === 'expiry') return forExpiry(options, random.fork('expiry'))
-  if (workload === 'withdrawals') return forWithdrawals(options, random.fork('withdrawals'))
-  if (workload === 'partial-view-hunt' || workload === 'overdraw-hunt')
-    return forPartialViewHunt(options, random.fork('withdrawals'))
-  if (workload === 'grant-hunt') return forGrantHunt(options, random.fork('withdrawals'))
-  if (workload === 'alone' || workload === 'former-hunt') return forAlone(options, random.fork('alone'))
-  if (workload === 'membership' || workload === 'retired-ids')
-    return forMembership(forStrong(options, random.fork('strong')), random.fork('membership'))
-  if (workload === 'freeing') return forFreeing(options)
-  if (workload === 'items' && random.fork('renames').chance(0.5))
-    return forFreeing(forStrong(options, random.fork('strong')))
-  if (workload === 'joins') return forJoins(options, random.fork('joins'))
-  if (workload === 'founders') return forFounders(options, random.fork('founders'))
-  if (workload === 'long-lives') return forLongLives(options, random.fork('long-lives'))
-  if (workload === 'altered-cells') return forAlteredCells(options, random.fork('altered-cells'))
-  if (workload === 'last-holder-hunt')
-    return forLastHolderHunt(forWithdrawals(options, random.fork('withdrawals')))
-  if (workload === 'worlds') return forWorlds(forStrong(withoutForgetting(options), random.fork('strong')))
-  if (workload === 'world-hunt') return forWorldHunt(forStrong(options, random.fork('strong')))
-  if (workload === 'crossings') {
-    const strong = forStrong(withoutForgetting(options), random.fork('strong'))
-    return forCrossings(strong, random.fork('crossings'))
-  }
-  if (workload === 'chests' || workload === 'containers')
-    return forStrong(withoutForgetting(options), random.fork('strong'))
-  if (workload === 'rollbacks')
-    return forRollbacks(forStrong(withoutForgetting(options), random.fork('strong')))
-  if (workload === 'moves') return forMoves(withoutForgetting(options), random.fork('backends'))
-  if (workload === 'backends') return forBackends(withoutForgetting(options), random.fork('backends'))
-  if (['saves', 'take-overs', 'claimed-saves'].includes(workload)) return forSaves(options)
-  if (workload === 'repeated-ids' || workload === 'requests') return forIds(withoutForgetting(options))
-  if (workload === 'renamed-saves') return forStrong(forSaves(options), random.fork('strong'))
-  if (workload === 'keeper-upkeep') return forKeeperUpkeep(withoutForgetting(options))
-  if (workload === 'keeper-retirement')
-    return forKeeperRetirement(
-      forMembership(forStrong(options, random.fork('strong')), random),
-      random.fork('keepers'),
-    )
-  if (workload === 'copy-hunt') return forCopyHunt(options, random.fork('copies'))
-  const kept = KEEPING_WORKLOADS.has(workload) ? withoutForgetting(options) : options
-  const ledgers = workload === 'transfers' ? drawLedgers(random.fork('ledgers'), kept.durability) : []
-  const drawn =
-    workload === 'renames' || workload === 'upper-case'
-      ? forWithdrawals(kept, random.fork('withdrawals'))
-      : kept
-  return STRONG_WORKLOADS.has(workload) ? forStrong({ ...drawn, ledgers }, random.fork('strong')) : kept
-}
-
-/** Withdrawals meet each other where servers are cut off from each other. */
-function weatherOf(workload: string, rates: FaultRates): FaultRates {
-  if (
-    [
-      'saves',
-      'take-overs',
-      'claimed-saves',
-      'renamed-saves',
-      'containers',
-      'repeated-ids',
-      'requests',
-    ].includes(workload)
-  )
-    return { ...rates, crash: Math.max(rates.crash, 4), partition: Math.max(rates.partition, 4) }
-  return workload === 'withdrawals' || workload === 'renames'
-    ? { ...rates, partition: Math.max(rates.partition, 4) }
-    : rates
-}
-
-/** Disks that keep what they had, yet take long for it, and messages that are faster than they are. */
-function forGrantHunt(options: RunOptions, random: SeededRandom): RunOptions {
-  const { disk, network, ...drawn } = forWithdrawals(withoutForgetting(options), random)
-  const syncUs = random.pick([20_000, 100_000])
-  return {
-    ...drawn,
-    disk: { ...disk, syncUs, maxSyncUs: 10 * syncUs },
-    network: { ...network, minLatencyUs: 500, maxLatencyUs: 2_000 },
-  }
-}
-
-/** Few links are cut except by the hunt itself, and messages are fast: the spender has seen more than the observer. */
-function forPartialViewHunt(options: RunOptions, random: SeededRandom): RunOptions {
-  const { disk, network, ...drawn } = forWithdrawals(options, random)
-  return {
-    ...drawn,
-    operationsPerSecond: 2,
-    backedOnly: false,
-    durability: options.durability.map(() => 'group'),
-    disk: { ...disk, syncUs: 200, maxSyncUs: 10_000 },
-    network: { ...network, minLatencyUs: 500, maxLatencyUs: 2_500, maxJitterUs: 5_000 },
-  }
-}
-
-/** Durable servers, one of which will have a second process that runs on a copy of its disk. */
-function forCopyHunt(options: RunOptions, random: SeededRandom): RunOptions {
-  const servers = random.integer(3, 5)
-  const copyOf = random.integer(0, servers - 1)
-  const names = [...Array.from({ length: servers }, (_, number) => `s${number}`), 'copy']
-  const peers = names.map((_, number) =>
-    Array.from({ length: servers }, (_, other) => other).filter((other) => other !== number),
-  )
-  const safetyMs = random.integer(15_000, 30_000)
-  const faults = drawFaults(random.fork('faults'), servers, safetyMs, drawFaultRates(random.fork('rates')))
-  const { founder: _, ...drawn } = random.chance(0.5) ? forStrong(options, random.fork('strong')) : options
-  return {
-    ...drawn,
-    ...(drawn.node.raft && { founder: 0 }),
-    node: { ...drawn.node, formerGraceMs: 3_600_000 }, // As in production: the copy returns before it is folded.
-    names,
-    peers,
-    copyOf,
-    safetyMs,
-    faults: faults.filter(({ kind }) => HARMLESS_FAULTS.has(kind)),
-    core: drawCore(random.fork('core'), servers),
-    startSpreadMs: 0,
-    durability: names.map(() => 'group'),
-    worlds: names.map(() => []),
-    places: [{ storage: 'vault', world: undefined }],
-    resolvers: drawResolvers(random.fork('resolvers'), names.length),
-    depositShare: random.pick([1, 1, 0.7]),
-    batchShare: 0,
-  }
-}
-
-/** Items are conserved exactly only if no disk loses writes and no operator writes off a conflict. */
-function forSaves(options: RunOptions): RunOptions {
-  const resolvers = options.resolvers.map((choice) => (choice === 'manual' ? 'lower-id' : choice))
-  return { ...withoutForgetting(options), resolvers }
-}
-
-/** Workloads that need a strong group. */
-const STRONG_WORKLOADS: ReadonlySet<string> = new Set([
-  'strong',
-  ...HUNTS.keys(),
-  'transfers',
-  'renames',
-  'upper-case',
-])
-/** Workloads whose promises end with what a disk has forgotten. */
-const KEEPING_WORKLOADS: ReadonlySet<string> = new Set(['transfers', 'retries', 'reads'])
-
-/**
- * Faults that remove acknowledged entries from a disk at any moment: if a majority of voters lost them, the group would
- * be gone.
- */
-const FORGETTING: ReadonlySet<FaultKind> = new Set(['wipe', 'flip-bit'])
-
-/** Without faults that forget: rights lost with a disk would never move again, and no read would find lost writes. */
-function withoutForgetting(options: RunOptions): RunOptions {
-  const faults = options.faults.filter(({ kind }) => kind !== 'restore' && !FORGETTING.has(kind))
-  return { ...options, durability: options.durability.map(() => 'group'), faults }
-}
-
-/** All are voters early, short elections and slow messages: many terms, and candidates that meet. */
-function forHunt(options: RunOptions, random: SeededRandom): RunOptions {
-  const raft = {
-    heartbeatMs: 50,
-    electionMs: random.pick([200, 400]),
-    maxVoters: HUNTS.get(options.workload)!.voters,
-    voterGraceMs: options.workload === 'snapshot-hunt' ? 500 : random.pick([500, 30_000]),
-  }
-  const minLatencyUs = random.pick([500, 10_000, 30_000])
-  const isTermHunt = options.workload === 'term-hunt'
-  const isDiskHunt = ['lost-disk-hunt', 'older-copy-hunt'].includes(options.workload)
-  const isSnapshotHunt = options.workload === 'snapshot-hunt'
-  return {
-    ...options,
-    durability: options.durability.map(() => 'group'),
-    peers: options.names.map((_, server) =>
-      options.names.map((_, other) => other).filter((other) => other !== server),
-    ),
-    startSpreadMs: 0,
-    safetyMs: isTermHunt || isDiskHunt || options.workload === 'lock-hunt' ? 30_000 : 20_000,
-    // Few, so that followers keep up with entries that come one by one.
-    operationsPerSecond: isTermHunt ? 6 : 20,
-    network: { ...options.network, minLatencyUs, maxLatencyUs: 2 * minLatencyUs, maxJitterUs: 100_000 },
-    disk: { ...options.disk, syncUs: random.pick([2_000, 60_000]), maxSyncUs: 300_000 },
-    snapshotEveryBytes: 1_000_000,
-    batchShare: 0,
-    node: { ...options.node, ...(isDiskHunt && { rejoinGraceMs: 500 }), raft },
-    ...(isSnapshotHunt && {
-      raftSizes: { ...options.raftSizes, compactLogBytes: 1_000, retainedEntries: 1 },
-    }),
-  }
-}
-
-/** Server 0 founds the group, on a disk; disks forget only while the group outlives it (`GroupSurvival`). */
-function forStrong(options: RunOptions, random: SeededRandom): RunOptions {
-  // A read takes two round trips within twice the election time, as in production.
-  const isFar = options.network.maxLatencyUs > 20_000
-  const heartbeatMs = isFar ? 150 : random.pick([50, 150, 150])
-  const durability = options.durability.map((choice, server) =>
-    server === 0 && choice === 'memory' ? 'group' : choice,
-  )
-  const raft = {
-    heartbeatMs,
-    electionMs: heartbeatMs * (isFar ? 20 : random.pick([4, 7, 20])),
-    maxVoters: random.pick([3, 5]),
-    voterGraceMs: random.pick([1_000, 5_000, 30_000]),
-  }
-  const faults = options.faults.filter(({ kind }) => !FORGETTING.has(kind))
-  const raftSizes = drawRaftSizes(random.fork('sizes'))
-  const drawn = { ...options, founder: 0, durability, faults, raftSizes }
-  if (HUNTS.has(options.workload)) return forHunt({ ...drawn, faults: [] }, random)
-  const founderAsks = random.fork('founding').chance(0.3)
-  return { ...drawn, founderAsks, node: { ...options.node, raft } }
+  return shape.adjust?.(options, random) ?? options
 }
 
 function drawServerCount(random: SeededRandom): number {
@@ -427,16 +199,6 @@ function drawPeers(random: SeededRandom, servers: number): number[][] {
     if (shape === 'first') return others.filter((other) => other < 2)
     return others.filter((other) => other === (number + servers - 1) % servers)
   })
-}
-
-/** A majority or more, sometimes everyone. */
-function drawCore(random: SeededRandom, servers: number): number[] {
-  const size = random.integer(Math.min(servers, Math.floor(servers / 2) + 1), servers)
-  const numbers = Array.from({ length: servers }, (_, number) => number)
-  return random
-    .shuffle(numbers)
-    .slice(0, size)
-    .sort((left, right) => left - right)
 }
 
 /** One or two shared storages; sometimes a world that only some servers host. */
