@@ -28,6 +28,7 @@ export const FIRST_SEEDS: Readonly<Record<string, number>> = {
   'the-membership-of-a-snapshot-is-ignored': 7,
   'two-groups-go-on-side-by-side': 3,
   'unbounded-bulk-queue': 5,
+  'unnumbered-withdrawals-stay-with-the-former-replica': 57,
   'vector-follows-the-last-delta-even-backwards': 26,
   'vote-for-a-log-that-is-behind': 6,
   'what-comes-back-in-a-cycle-stays': 4,

@@ -16,6 +16,7 @@ import { CellKind } from '../../state/model/cell.js'
 import { addQuantities } from '../../state/model/quantity.js'
 import { notNegative, type Quantity } from '../../state/model/rights.js'
 import type { EntryRow } from '../../state/model/rows.js'
+import type { OwnWrite } from '../../state/partition/own-writes.js'
 import { type Generation, OwnWrites } from '../../state/partition/own-writes.js'
 import type { Partition } from '../../state/partition/partition.js'
 import type { ProvisionalWithdrawal } from '../../state/partition/provisional.js'
@@ -200,7 +201,18 @@ const settlementMutants: readonly Mutant[] = [
         replace(run, Settlement.prototype, 'close', (original) => {
           return function (withdrawal, state, counter, nowMs) {
             if (state !== 'compensated') return original.call(this, withdrawal, state, counter, nowMs)
-            original.call(this, withdrawal, state, undefined, nowMs)
+            const { own } = this.partition
+            const { batch } = own
+            own.batch = (writes: readonly OwnWrite[]) =>
+              batch.call(
+                own,
+                writes.filter((write) => write !== counter),
+              )
+            try {
+              original.call(this, withdrawal, state, counter, nowMs)
+            } finally {
+              own.batch = batch
+            }
             const server = run.cluster.servers[run.cluster.kernel.owner?.server ?? 0]!
             const { generation } = server
             run.cluster.after(GIVEN_BACK_LATER_MS, () => {
