@@ -110,7 +110,7 @@ t.test('the jar brings its node', { skip }, async (t) => {
     // Without a line for it, the server keeps its name.
     write('cluster=other', 'listen=banana')
     const refused = host(t, 'mine', 'found')
-    t.match(await refused.next(), /^CONFIG_INVALID: .*listen in silo-mesh.properties "banana"/)
+    t.match(await refused.next(), /^CONFIG_INVALID: .*listen in silo-mesh.properties holds no valid value/)
     await until(() => /cluster in silo-mesh.properties has no effect/.test(refused.log))
     await until(() => /"found" has no effect/.test(refused.log))
     write('advertise=127.0.0.1:7001')

@@ -1,13 +1,18 @@
-/** The shortest mesh secret. */
-const LEAST_LENGTH = 16
-
 /**
- * Guesses whether a text that should be a path is a secret in the wrong place. A message must then not repeat it. The guess
- * errs on the side of hiding.
+ * Returns a path for a message, unless it may be a secret that was given in the place of its file. That is a guess, which errs on
+ * the side of hiding: a text counts as a path only if it begins or ends like one.
  */
 export function pathForMessage(path: string): string {
   const name = path.slice(Math.max(path.lastIndexOf('/'), path.lastIndexOf('\\')) + 1)
-  const isBase64 = /^[A-Za-z0-9+/]{22,}={0,2}$/.test(path) && /[A-Z]/.test(path) && /[\d+=]/.test(path)
-  const mayBeSecret = isBase64 || (name.length >= LEAST_LENGTH && !/\.[a-z]{2,6}$/.test(name))
-  return mayBeSecret ? '(not shown, because its name looks like the secret itself)' : path
+  const hasExtension = /\.[a-z]{2,6}$/.test(name)
+  const isAnchored = /^(\.{0,2}\/|[A-Za-z]:\\)/.test(path)
+  const isBase64 = /^[A-Za-z0-9+/]{22,}={0,2}$/.test(path.trim()) && /[A-Z]/.test(path)
+  const isOddName = name.length >= 16 && /\d/.test(name)
+  const isPath = !path.includes('@') && (hasExtension || (isAnchored && !isBase64 && !isOddName))
+  return isPath ? path : '(not shown, because it may be the secret itself)'
+}
+
+/** Takes the user and the password out of a URL, which need not be well-formed. */
+export function urlForMessage(url: string): string {
+  return url.replace(/^(\w+:\/\/)?.*@/s, '$1')
 }

@@ -99,7 +99,7 @@ export async function warningsAboutKeys(
   const warnings = doubt ? [doubt] : []
   const inDataDir = (name: string) => dataDir && `${dataDir}/${name}`
   for (const path of [secretFile, keyFile ?? inDataDir(SERVER_KEY_NAME), inDataDir(ROTATED_NAME)])
-    if (path && disk.isOpenToOthers?.(path))
+    if (path && canBeFile(path) && disk.isOpenToOthers?.(path))
       warnings.push(`other users of this machine may read the key in ${path}. Change that: chmod 600 ${path}`)
   return warnings
 }
@@ -110,7 +110,13 @@ export function writeSecrets(disk: Disk, path: string, { first, rotated }: MeshS
   return writePrivate(disk, path, [hexOf(first), ...lines])
 }
 
+/** An impossible name may be the secret itself, which the disk's error would repeat. */
+function canBeFile(path: string): boolean {
+  return !/[^/\\]{256}|\0/.test(path)
+}
+
 async function readPrivate(disk: Disk, path: string): Promise<string | undefined> {
+  if (!canBeFile(path)) return undefined
   const tooLarge = (size: number) => new ConfigError(`${path} has ${size} bytes, which is too many for a key`)
   const bytes = await readFileBytes(disk, path, MAX_KEY_FILE_BYTES, tooLarge)
   const text = bytes && decodeText(bytes).text

@@ -4,6 +4,7 @@ import { DEFAULT_NAMESPACE } from '../../base/model/items/item-id.js'
 import { type Logger, silentLogger } from '../../base/model/logger.js'
 import type { Backend } from '../../base/ports/backend.js'
 import type { Environment } from '../../base/ports/environment.js'
+import { urlForMessage } from '../../base/util/secret-text.js'
 import { type ConflictResolver, lowerIdResolver } from '../../items/withdrawals/core/resolver.js'
 import { MAX_PROTOCOL_VERSION, MIN_PROTOCOL_VERSION } from '../../mesh/link/hello.js'
 import { MAX_LINKS } from '../../mesh/link/link-manager-options.js'
@@ -34,7 +35,7 @@ const address = v.pipe(
   v.check(
     isAddress,
     ({ input }) =>
-      `${JSON.stringify(input)} must look like ws://host:port or wss://host/path, with an IPv6 host in brackets`,
+      `${JSON.stringify(urlForMessage(input))} must look like ws://host:port or wss://host/path, with an IPv6 host in brackets`,
   ),
 )
 

@@ -179,6 +179,11 @@ t.test('no error about an option repeats a secret', async (t) => {
     [{ secretFile: base64 }, 'Log+0123'],
     [{ secret, backend: 'redis://:pw7@h' }, 'pw7'],
     [{ secret, swarm: text }, text],
+    [{ secretFile: 'do-not/log' }, 'do-not'],
+    [{ secretFile: `/${base64}\n` }, 'Log+0123'],
+    [{ secretFile: text.repeat(14) }, text],
+    [{ secret, peers: ['http://game:pw7@host'] }, 'pw7'],
+    [{ secret, backend: { type: 'redis', url: { file: 'redis://game:pw7@host/saves' } } }, 'pw7'],
     [{ secret, backend: { type: 'redis', password: { file: text } } }, text],
     [{ secret, backend: { type: 'redis', password: { variable: text } } }, text],
   ] as const) {
