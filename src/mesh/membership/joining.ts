@@ -141,11 +141,14 @@ export class Joining {
     return 2 * behind.length < former.length || !behind.some((server) => this.mayHaveRun(server))
   }
 
-  /** A server that is loading uses no quorum, and learns of the announcement when it catches up itself. */
+  /** A server that is loading or has stopped uses no quorum before it has caught up, and learns of the announcement then. */
   private isKnownToCount(): boolean {
-    const { serverId, view } = this.options
+    const { gossip, serverId, view } = this.options
     const mayUseQuorum = (server: string) =>
-      server !== serverId && view.admissionOf(server) !== 'loading' && this.mayHaveRun(server)
+      server !== serverId &&
+      view.admissionOf(server) !== 'loading' &&
+      gossip.membership.status(server) !== 'left' &&
+      this.mayHaveRun(server)
     return view.knownServers().every((server) => !mayUseQuorum(server) || this.hasAcknowledged(server))
   }
 

@@ -9,6 +9,9 @@ import type { FormerWritesBarrier } from './former-writes-barrier.js'
 /** How long a new replica with a disk waits for its first peer before it numbers its writes anyway. */
 const ALONE_MS = 60_000
 
+/** How long a new non-voter that has met only loading peers waits for one that it cannot reach. */
+const NON_VOTER_PATIENCE_MS = 60_000
+
 export interface StartupCheckOptions {
   readonly partitions: ReadonlyMap<string, Partition>
   readonly scheduler: Scheduler
@@ -54,6 +57,7 @@ export interface StartupCheckOptions {
 export class StartupCheck {
   private verified = false
   private isGraceOver = false
+  private isPatient: boolean
   private awaitsFirstPeer = false
   private graceTimer: Timer | undefined
   private readonly load: LoadWatch
@@ -63,13 +67,14 @@ export class StartupCheck {
 
   constructor(private readonly options: StartupCheckOptions) {
     this.timers = new TimerScope(options.scheduler)
+    this.isPatient = options.hasNeverLoaded && options.isNonVoter === true
     this.load = new LoadWatch({
       partitions: options.partitions,
       isNew: options.hasNeverLoaded,
       expected: () => (this.isGraceOver && !options.isRefused?.() ? [] : options.expected()),
       // A non-voter is never the origin of a mesh, so a server that it cannot reach is far more likely to have the data.
       mayGuess: () =>
-        !(options.hasNeverLoaded && options.isNonVoter) ||
+        !this.isPatient ||
         (this.isGraceOver && options.expected().every((server) => this.load.hasHeard(server))),
     })
   }
@@ -137,6 +142,11 @@ export class StartupCheck {
     this.options.probe?.startupGraceOver?.({ graceMs: this.options.graceMs })
     this.options.formerWrites.graceIsOver()
     this.isGraceOver = true
+    if (this.isPatient && this.stage !== 'loaded')
+      this.timers.after(NON_VOTER_PATIENCE_MS, () => {
+        this.isPatient = false
+        this.progressed()
+      })
     this.verify()
     this.progressed()
   }
