@@ -129,19 +129,23 @@ await chunk.unload()
 log('the hopper has fed', chest.quantity('coal'))
 
 async function changeId(formerId: string, id: string) {
-  const carried: ItemCounts = {} // Neither login has a starter kit.
-  await using former = await logIn(formerId, carried)
+  await (await logIn(id, {}, { ifOffline: true })).close() // With a save, the new id gets no starter kit.
+  const carried: ItemCounts = {}
+  await using former = await logIn(formerId, carried, { ifOffline: true })
+  if (former.awaitedServers.length > 0) throw new Error(`wait for ${former.awaitedServers}, and try again`)
   const vault = former.storage(`vault:${id}`)
   for (const item of Object.keys(carried)) vault.insert(item, Infinity)
-  for (const { item, quantity } of [...node.storage(`vault:${formerId}`).items()])
-    await vault.trade([{ item, insert: quantity, from: `vault:${formerId}` }])
-  await (await logIn(id, {})).close()
+  const from = `vault:${formerId}`
+  for (const { item, quantity } of await node.storage(from).readItems({ level: 'STRONG' }))
+    await vault.trade([{ item, insert: quantity, from }])
 }
 
+await session.close()
 await changeId('steve', 'alex')
 log('the vault of alex has', node.storage('vault:alex').totals().items)
 
 async function empty(id: string) {
+  await node.storage(id).readItems({ level: 'STRONG' }) // This fails unless every server has been heard.
   const { interruptedBy, remaining } = await node.storage(id).drain()
   if (interruptedBy || remaining.length > 0) throw new Error(`${id} is not empty yet; try again later`)
 }

@@ -2,7 +2,11 @@ import { InvalidArgumentError } from '../../base/model/errors.js'
 import { type PreparedItem, prepareItem } from '../../base/model/items/item-key.js'
 import { requireKnownOptions } from '../../base/model/options.js'
 import type { Container } from '../containers/container.js'
-import type { SaveApplyContext } from './save-options.js'
+
+/** How the node of its session reads an item's name, for each container. An entry goes with its container. */
+export const itemReaders = new WeakMap<object, (name: string) => PreparedItem>()
+/** How many more parsed names than counts an inventory remembers. */
+const SPARE_NAMES = 16
 
 /** How many of each item a player has. It is also the form in which `plainInventory` saves them. */
 export type ItemCounts = Record<string, number>
@@ -32,7 +36,7 @@ export interface PlainInventory {
   /** Returns a copy of the counts. */
   readonly snapshot: () => ItemCounts
   /** Replaces the counts with saved ones. At a first login it leaves them as they are. */
-  readonly apply: (saved: ItemCounts | undefined, context?: SaveApplyContext) => void
+  readonly apply: (saved: ItemCounts | undefined) => void
 }
 
 /**
@@ -40,7 +44,7 @@ export interface PlainInventory {
  * session changes the counts in place, and the game may do so too. Whatever they hold before a first login is the starter kit.
  *
  * An item that arrives gets its canonical text, such as `minecraft:diamond`, unless the game already counts it under
- * another spelling. Give each login counts of its own.
+ * another spelling. An item whose count reaches 0 loses its key. Give each login counts of its own.
  * @throws InvalidArgumentError
  */
 export function plainInventory(
@@ -49,22 +53,29 @@ export function plainInventory(
 ): PlainInventory {
   requireKnownOptions('plainInventory', options, { spaceFor: true })
   const counts = mapOf(items)
-  let prepare = (text: string) => prepareItem(text)
+  /** Parsing a filled box costs far more than a move. Names that are no longer counted are removed in `namesOf`. */
+  const keys = new Map<string, string | undefined>()
   const held = (name: string) => counts.get(name) ?? 0
   const add = (name: string, change: number) => {
     const amount = held(name) + change
     if (amount === 0) counts.delete(name)
     else counts.set(name, amount)
   }
-  const means = (name: string, { key, text }: PreparedItem) => {
+  const keyOf = (name: string) => {
     try {
-      return name === text || prepare(name).key === key
+      return (itemReaders.get(plain.inventory) ?? prepareItem)(name).key
     } catch {
       // The session leaves an entry alone that names no item.
-      return false
+      return undefined
     }
   }
-  const namesOf = (item: PreparedItem) => [...counts.keys()].filter((name) => means(name, item))
+  const namesOf = ({ key, text }: PreparedItem) => {
+    const names = [...counts.keys()]
+    if (keys.size > names.length + SPARE_NAMES)
+      for (const name of keys.keys()) if (counts.get(name) === undefined) keys.delete(name)
+    for (const name of names) if (!keys.has(name)) keys.set(name, keyOf(name))
+    return names.filter((name) => name === text || keys.get(name) === key)
+  }
   const nameFor = (item: PreparedItem) =>
     (counts.get(item.text) === undefined && namesOf(item)[0]) || item.text
   const spaceFor = (item: PreparedItem) => {
@@ -73,7 +84,7 @@ export function plainInventory(
   }
   const entries = () => [...counts.keys()].map((item) => [item, held(item)] as const)
 
-  return {
+  const plain: PlainInventory = {
     inventory: {
       contents: () => entries().map(([item, amount]) => ({ item, amount })),
       spaceFor,
@@ -94,8 +105,7 @@ export function plainInventory(
       },
     },
     snapshot: () => Object.fromEntries(entries()),
-    apply(saved, context) {
-      prepare = context?.prepare ?? prepare
+    apply(saved) {
       if (saved === undefined) return
       if (!isRecord(saved) || Object.values(saved).some((amount) => typeof amount !== 'number'))
         throw new InvalidArgumentError(
@@ -105,10 +115,11 @@ export function plainInventory(
       for (const [name, amount] of Object.entries(saved)) counts.set(name, amount)
     },
   }
+  return plain
 }
 
 function mapOf(items: ItemCounts | ItemMap): ItemMap {
-  if (!isRecord(items) || Object.isFrozen(items))
+  if (!isRecord(items) || !Object.isExtensible(items))
     throw new InvalidArgumentError(
       'plainInventory: a record or a Map of counts that can be changed expected, such as { diamond: 64 }',
     )

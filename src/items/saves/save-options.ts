@@ -1,5 +1,5 @@
 import { InvalidArgumentError } from '../../base/model/errors.js'
-import type { ItemKey, PreparedItem } from '../../base/model/items/item-key.js'
+import type { ItemKey } from '../../base/model/items/item-key.js'
 import { type OptionNames, requireKnownOptions } from '../../base/model/options.js'
 import { type Container, checkContainer } from '../containers/container.js'
 import type { Amount } from '../storage/amounts.js'
@@ -55,8 +55,6 @@ export interface SaveApplyContext extends SaveCallContext {
    * possible yet becomes a debt. It suits a starter kit. With several containers, `by` names one of them.
    */
   readonly give: (item: string | ItemKey, amount: number | bigint, by?: string) => void
-  /** @internal Reads an item as this node does, with its `itemNamespace`. */
-  readonly prepare?: (item: string) => PreparedItem
 }
 
 /** The context of `write`. */

@@ -265,9 +265,7 @@ export class SessionDriver
         throw new InvalidArgumentError('give() works only during apply(), in a session with an inventory')
       inventory.give(item, amount, by)
     }
-    await game.call('apply', (context) =>
-      options.apply(state, { ...context, give, prepare: this.parts.prepare }),
-    )
+    await game.call('apply', (context) => options.apply(state, { ...context, give }))
     for (const debt of debts) inventory?.owe(debt)
     if (!options.correct) for (const correction of corrections) inventory?.owe(correction)
     else if (corrections.length > 0)
