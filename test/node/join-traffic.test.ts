@@ -20,8 +20,15 @@ t.test('the traffic of a mesh with tiers', async (t) => {
   const idle = await trafficOf(async () => undefined)
 
   const join = await trafficOf(() => fleet.start())
-  t.equal(inspect(fleet.servers.at(-1)!.node).partitions.get('')!.replicas().length, SIZE + 1)
-  t.ok(join('delta').count < 2.5 * SIZE, `each member cell travels about once: ${join('delta').count} deltas`)
+  const replicas = inspect(fleet.servers.at(-1)!.node).partitions.get('')!.replicas()
+  t.equal(replicas.length, SIZE + 1)
+  // A server writes its member cell again at each step of its admission, and a source forwards recent deltas as they came.
+  const writes = replicas.reduce((sum, { known }) => sum + known, 0)
+  t.ok(writes <= 3 * replicas.length, `a join takes at most three writes: ${writes}`)
+  t.ok(
+    join('delta').count < writes + 1.5 * SIZE,
+    `each write of a member cell travels about once: ${join('delta').count} deltas`,
+  )
   t.ok(
     join('digest').bytes < 4 * 50 * SIZE,
     `only the seeds send whole digests: ${join('digest').bytes} bytes`,

@@ -93,7 +93,6 @@ t.test('programs and data', async (t) => {
     )
   t.test(`a pack of ${FOURTH} opens whole`, (t) => checkPack(t, fourth, current))
   t.test(`a pack of ${FIFTH} opens whole`, (t) => checkPack(t, fifth, current))
-  t.test(`a pack of ${FIFTH} opens whole`, (t) => checkPack(t, fifth, current))
   t.test(`a save of ${FOURTH} keeps its debts`, (t) => checkDebts(t, fourth, current))
   t.test(`a rollback of ${FOURTH} stays recorded`, (t) => checkRollback(t, fourth, current))
   t.test(`a server of ${SECOND} neither misreads nor erases newer strong keys`, (t) =>

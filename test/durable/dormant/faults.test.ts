@@ -169,6 +169,8 @@ t.test('with both copies damaged, calls on that storage fail and the others go o
   t.not((await mesh.passUntil(restarted.audit.mesh())).outcome, 'balanced')
   t.equal(restarted.storageIds().length, VAULTS)
 
+  // The peer's copy is sound, so it must not be the one that runs the transfer.
+  await mesh.passUntil(peer.stop())
   const anchor = (number: number) =>
     mesh.passUntil(
       restarted.anchors.create({ storage: vault(number), world: 'w', position: { x: number, y: 0, z: 0 } }),
@@ -177,6 +179,7 @@ t.test('with both copies damaged, calls on that storage fail and the others go o
   await mesh.passUntil(restarted.transfers.create({ ...ends, items: ['*'], rate: 1_000 }))
   await mesh.pass(3_000)
   t.equal(restarted.storage(vault(3)).quantity(ORE), 102n, 'a transfer into it moves nothing')
+  await mesh.passUntil((await mesh.start('b')).ready)
   await t.resolves(mesh.passUntil(restarted.stop({ depart: true })))
 })
 
