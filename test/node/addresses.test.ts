@@ -21,8 +21,9 @@ t.test('an address that nobody can dial is refused by name', async (t) => {
     'https://h',
   ]
   for (const address of bad) {
+    const shown = address.replace('a@', '***@')
     const message = new RegExp(
-      `${JSON.stringify(address).replace(/[[\]?]/g, '\\$&')} must look like ws://host:port`,
+      `${JSON.stringify(shown).replace(/[[\]?*]/g, '\\$&')} must look like ws://host:port`,
     )
     t.throws(() => checkOptions({ ...good, advertise: address }), { code: 'CONFIG_INVALID', message })
     t.throws(() => checkOptions({ ...good, peers: ['ws://h:1', address] }), {
