@@ -22,7 +22,7 @@ final class JdbcUrl implements Callable<Connection> {
     private static final Pattern PASSWORD = Pattern.compile("(?i)(?<=[?&;])(\\w*password\\d?)=([^&]*)&?");
     /** Neither of these drivers knows the form {@code user:password@host}. Whatever is no port may be such a password. */
     private static final Pattern USER_INFO =
-            Pattern.compile("(?s)jdbc:(postgresql|mariadb):[^?]*//[^/?:\\[(]*:(?!\\d+([/,]|\\?\\w+=)).*@");
+            Pattern.compile("(?s)jdbc:(postgresql|mariadb):[^?]*//[^/?:\\[(]*:((?!\\d+([/,]|\\?\\w+=)).*@|[^?]*@[^?]*/)");
     /** Shading often loses the files by which a driver announces itself. */
     private static final List<String> DRIVERS =
             List.of("org.postgresql.Driver", "org.mariadb.jdbc.Driver", "com.mysql.cj.jdbc.Driver");

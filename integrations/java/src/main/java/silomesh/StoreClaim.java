@@ -82,8 +82,8 @@ final class StoreClaim {
         // The store may have been away for the holder too, which gets the time to store its last save. The node counts
         // the silence per revision and across logins, so a question about another revision starts it anew.
         if (wasAway && stamp.holder() != null) {
-            // The outage lasts until the store takes writes. This one changes nothing, and so fences nobody.
-            write(stored, stored.revision());
+            // The outage lasts until the store takes writes. This one replaces no revision, and so fences nobody.
+            write(new Save(stored.state(), stored.stamp(), UUID.randomUUID().toString()), UUID.randomUUID().toString());
             awaitedMark = null;
         }
         if (stamp.isInUse() && !mayClaim(stamp, wasAway ? UUID.randomUUID().toString() : stored.revision())) {
@@ -159,9 +159,12 @@ final class StoreClaim {
     private void tolerate(Exception failure) {
         session.client().failedScopes().add(store.scope());
         long nowNanos = System.nanoTime();
+        long limitNanos = store.threads().patience().toNanos();
         if (firstFailureNanos == null) {
             firstFailureNanos = nowNanos;
-        } else if (nowNanos - firstFailureNanos > store.threads().patience().toNanos()) {
+        }
+        // Each failure restarts the silence, so a store that fails now and then would keep a login waiting for ever.
+        if (nowNanos - firstFailureNanos > limitNanos || nowNanos - claimAtNanos > 2 * limitNanos) {
             throw store.explained(failure);
         }
         notBeforeNanos = nowNanos + AFTER_FAILURE_NANOS;

@@ -9,7 +9,7 @@ import org.junit.jupiter.api.Test;
 final class JdbcUrlTest {
     @Test
     void findsAPasswordBeforeTheHostWhateverItContains() {
-        for (String password : List.of("secret", "sec?ret", "?", "12?34", "a?b=c", "a/b?c", "a@b", "a:b", "1234")) {
+        for (String password : List.of("secret", "sec?ret", "?", "12?34", "a?b=c", "a/b?c", "a@b", "a:b", "1234", "12/34")) {
             assertTrue(JdbcUrl.hasUserInfo("jdbc:postgresql://game:" + password + "@host/g"), password);
             assertTrue(JdbcUrl.hasUserInfo("jdbc:mariadb://game:" + password + "@host:3306/g"), password);
         }

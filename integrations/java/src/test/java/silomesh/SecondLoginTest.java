@@ -123,7 +123,7 @@ final class SecondLoginTest extends NodeFixture {
 
             @Override
             public boolean write(Scope scope, Save save, String replaces) throws IOException {
-                claims.add(!save.revision().equals(held));
+                claims.add(replaces.equals(held));
                 if (claims.size() <= 2) {
                     throw new IOException("the store is read-only on purpose");
                 }
