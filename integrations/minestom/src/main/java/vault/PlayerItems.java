@@ -173,7 +173,8 @@ final class PlayerItems implements StoredInventory {
 
     /** Where a save has the waiting stacks. The vault of 0.4.0 refuses places from {@link #FIRST_WAITING} on, so they are last. */
     private IntStream freePlaces() {
-        IntStream aside = IntStream.concat(IntStream.of(CURSOR), IntStream.rangeClosed(CRAFT_SLOT_1, CRAFT_SLOT_4));
+        // The cursor is no such place, because the vault of 0.4.0 leaves a stack there, and closing a window destroys it.
+        IntStream aside = IntStream.rangeClosed(CRAFT_SLOT_1, CRAFT_SLOT_4);
         IntStream empty = IntStream.concat(IntStream.range(0, inventory.getInnerSize()), aside).filter(place -> get(place).isAir());
         return IntStream.concat(empty, IntStream.range(FIRST_WAITING, FIRST_WAITING + waiting.size()));
     }

@@ -46,14 +46,14 @@ final class PlayerItemsTest {
     @Test
     void waitingStacksAreSavedWhereTheReleasedVaultReadsThemWhileThereIsRoom() throws Exception {
         items.insert(Item.of("minecraft:ender_pearl"), Long.MAX_VALUE);
-        for (int stacks = 1; stacks <= 6; stacks++) {
+        for (int stacks = 1; stacks <= 5; stacks++) {
             inventory.setCursorItem(ItemStack.of(Material.COAL, 64));
             items.putAway();
             byte[] state = items.snapshot();
             List<String> refused = BinaryTagIO.unlimitedReader().read(new ByteArrayInputStream(state)).keySet().stream()
                     .filter(name -> !name.equals("cursor") && Integer.parseInt(name) >= PlayerInventory.INVENTORY_SIZE)
                     .toList();
-            assertEquals(stacks <= 5 ? List.of() : List.of("47"), refused);
+            assertEquals(stacks <= 4 ? List.of() : List.of("47"), refused);
             items.apply(state);
             assertEquals(64 * stacks, items.count(Item.of("minecraft:coal")));
         }
