@@ -3,10 +3,18 @@ import { type PreparedItem, prepareItem } from '../../base/model/items/item-key.
 import { requireKnownOptions } from '../../base/model/options.js'
 import type { Container } from '../containers/container.js'
 
-/** How the node of its session reads an item's name, for each container. An entry goes with its container. */
-export const itemReaders = new WeakMap<object, (name: string) => PreparedItem>()
+type ItemReader = (name: string) => PreparedItem
+
+/** A property, unlike an entry in a `WeakMap`, survives a game's `{ ...inventory }`. */
+const USE_READER = Symbol('useReader')
 /** How many more parsed names than counts an inventory remembers. */
 const SPARE_NAMES = 16
+
+/** Tells a plain inventory how the node of its session reads an item's name. Other containers ignore it. */
+export function shareItemReader(container: object, read: ItemReader): void {
+  const { [USE_READER]: useReader } = container as { [USE_READER]?: (read: ItemReader) => void }
+  useReader?.(read)
+}
 
 /** How many of each item a player has. It is also the form in which `plainInventory` saves them. */
 export type ItemCounts = Record<string, number>
@@ -54,7 +62,12 @@ export function plainInventory(
   requireKnownOptions('plainInventory', options, { spaceFor: true })
   const counts = mapOf(items)
   /** Parsing a filled box costs far more than a move. Names that are no longer counted are removed in `namesOf`. */
-  const keys = new Map<string, string | undefined>()
+  const keys = new Map<string, string>()
+  let read: ItemReader = prepareItem
+  const useReader = (reader: ItemReader) => {
+    read = reader
+    keys.clear()
+  }
   const held = (name: string) => counts.get(name) ?? 0
   const add = (name: string, change: number) => {
     const amount = held(name) + change
@@ -63,7 +76,8 @@ export function plainInventory(
   }
   const keyOf = (name: string) => {
     try {
-      return (itemReaders.get(plain.inventory) ?? prepareItem)(name).key
+      if (!keys.has(name)) keys.set(name, read(name).key)
+      return keys.get(name)
     } catch {
       // The session leaves an entry alone that names no item.
       return undefined
@@ -73,8 +87,7 @@ export function plainInventory(
     const names = [...counts.keys()]
     if (keys.size > names.length + SPARE_NAMES)
       for (const name of keys.keys()) if (counts.get(name) === undefined) keys.delete(name)
-    for (const name of names) if (!keys.has(name)) keys.set(name, keyOf(name))
-    return names.filter((name) => name === text || keys.get(name) === key)
+    return names.filter((name) => name === text || keyOf(name) === key)
   }
   const nameFor = (item: PreparedItem) =>
     (counts.get(item.text) === undefined && namesOf(item)[0]) || item.text
@@ -84,8 +97,9 @@ export function plainInventory(
   }
   const entries = () => [...counts.keys()].map((item) => [item, held(item)] as const)
 
-  const plain: PlainInventory = {
+  return {
     inventory: {
+      ...{ [USE_READER]: useReader },
       contents: () => entries().map(([item, amount]) => ({ item, amount })),
       spaceFor,
       insert(item, most) {
@@ -115,7 +129,6 @@ export function plainInventory(
       for (const [name, amount] of Object.entries(saved)) counts.set(name, amount)
     },
   }
-  return plain
 }
 
 function mapOf(items: ItemCounts | ItemMap): ItemMap {

@@ -9,7 +9,7 @@ import { type ContainerAudit, GuardedContainer, type Method } from '../container
 import { ContainerCounter, forOneMove } from '../containers/tally.js'
 import type { Amount } from '../storage/amounts.js'
 import type { SaveDebt } from './core/save-envelope.js'
-import { itemReaders } from './plain-inventory.js'
+import { shareItemReader } from './plain-inventory.js'
 import type { SaveParts } from './save-parts.js'
 import { SavedStock } from './saved-stock.js'
 
@@ -209,7 +209,7 @@ export class SessionInventory {
     checkContainer('inventory', container)
     requireSynchronous(container)
     const reader = { prepare: this.parts.prepare, itemScales: this.parts.settings.itemScales }
-    if (!this.counters.has(container)) itemReaders.set(container, reader.prepare)
+    if (!this.counters.has(container)) shareItemReader(container, reader.prepare)
     const counter = this.counters.get(container) ?? new ContainerCounter(container, reader)
     this.counters.set(container, counter)
     const stranded: ContainerAudit['stranded'] = ({ text }, amount) => {

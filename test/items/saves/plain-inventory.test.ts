@@ -51,6 +51,20 @@ t.test("the game's own spellings work, in the node's namespace", async (t) => {
   t.strictSame(items, { 'minecraft:sword': 7, gem: 3, 'no item!{': 3, 'rpg:sword': 2 })
 })
 
+t.test(
+  "a copied container, and one that was used before the login, read the node's namespace too",
+  async (t) => {
+    await using world = await game({ itemNamespace: 'rpg' })
+    const items = { sword: 2 }
+    const plain = plainInventory(items)
+    plain.inventory.insert(world.node.item('bread'), 1)
+    const options = { ...memorySaves().of('ann'), ...plain, inventory: { ...plain.inventory } }
+    const session = await world.mesh.passUntil(world.node.saves.open({ player: 'ann' }, options))
+    t.equal(session.storage('vault').insert('sword', 2).amount, 2n)
+    t.strictSame(items, { 'rpg:bread': 1 })
+  },
+)
+
 t.test('spaceFor limits what arrives', async (t) => {
   await using world = await game()
   const items: ItemCounts = {}
