@@ -21,7 +21,7 @@ t.test('an address that nobody can dial is refused by name', async (t) => {
     'https://h',
   ]
   for (const address of bad) {
-    const shown = address.replace('a@', '***@')
+    const shown = address.replace('a@', '***@').replace('key=1', '***')
     const message = new RegExp(
       `${JSON.stringify(shown).replace(/[[\]?*]/g, '\\$&')} must look like ws://host:port`,
     )

@@ -12,7 +12,7 @@ export function pathForMessage(path: string): string {
   return isPath ? path : '(not shown, because it may be the secret itself)'
 }
 
-/** Masks the user and the password of a URL, which need not be well-formed. */
+/** Masks the user, the password and the query of a URL, which need not be well-formed. */
 export function urlForMessage(url: string): string {
-  return url.replace(/^(\w+:\/\/)?.*@/s, '$1***@')
+  return url.replace(/^(\w+:\/\/)?.*@/s, '$1***@').replace(/([?#]).*/s, '$1***')
 }

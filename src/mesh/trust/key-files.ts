@@ -1,7 +1,7 @@
 import { ConfigError } from '../../base/model/errors.js'
 import type { Disk, Environment, KeyPair } from '../../base/ports/environment.js'
 import { decodeText } from '../../base/util/decode-text.js'
-import { readFileBytes } from '../../base/util/file-bytes.js'
+import { canBeFile, readFileBytes } from '../../base/util/file-bytes.js'
 import { pathForMessage } from '../../base/util/secret-text.js'
 import { writeTextFile } from '../../base/util/text-file.js'
 import { MIN_SECRET_BYTES } from '../link/link-manager-options.js'
@@ -110,13 +110,7 @@ export function writeSecrets(disk: Disk, path: string, { first, rotated }: MeshS
   return writePrivate(disk, path, [hexOf(first), ...lines])
 }
 
-/** An impossible name may be the secret itself, which the disk's error would repeat. */
-function canBeFile(path: string): boolean {
-  return !/[^/\\]{256}|\0/.test(path)
-}
-
 async function readPrivate(disk: Disk, path: string): Promise<string | undefined> {
-  if (!canBeFile(path)) return undefined
   const tooLarge = (size: number) => new ConfigError(`${path} has ${size} bytes, which is too many for a key`)
   const bytes = await readFileBytes(disk, path, MAX_KEY_FILE_BYTES, tooLarge)
   const text = bytes && decodeText(bytes).text

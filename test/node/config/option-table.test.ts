@@ -182,6 +182,8 @@ t.test('no error about an option repeats a secret', async (t) => {
     [{ secretFile: 'do-not/log' }, 'do-not'],
     [{ secretFile: `/${base64}\n` }, 'Log+0123'],
     [{ secretFile: text.repeat(14) }, text],
+    [{ secret, peers: ['ws://host:1?token=pw7'] }, 'pw7'],
+    [{ secret, backend: { type: 'redis', password: { file: text.repeat(14) } } }, text],
     [{ secret, peers: ['http://game:pw7@host'] }, 'pw7'],
     [{ secret, backend: { type: 'redis', url: { file: 'redis://game:pw7@host/saves' } } }, 'pw7'],
     [{ secret, backend: { type: 'redis', password: { file: text } } }, text],
