@@ -18,6 +18,7 @@ async function mesh(t: Test) {
   const servers = new LoopbackMesh(t)
   const a = await servers.start('a')
   const b = await servers.start('b', { peers: [a.address] })
+  await b.ready
   await b.storage('vault').deposit(DIAMOND, 10).reached('STRONG', PATIENT)
   const data = join(servers.directory, 'b')
   return { servers, a, b, data, peers: [a.address] }
@@ -173,6 +174,8 @@ t.test(
     environment.disk.placeOf = async () => place
     const { a, c } = await servers.linked({ a: {}, c: {} })
     const b = await servers.start('b', { peers: [a.address], environment })
+    // A copy from before the last write of the admission would merely be an older one.
+    await b.ready
     await b.storage('vault').deposit(DIAMOND, 10).reached('STRONG', PATIENT)
     const { replica } = b.status()
     const data = join(servers.directory, 'b')
