@@ -25,8 +25,8 @@ export async function checkExamples(t: Test, release: Build): Promise<void> {
   const application = `${release.folder}-application`
   await mkdir(join(application, 'node_modules'), { recursive: true })
   await symlink(ROOT, join(application, 'node_modules/silo-mesh'))
-  for (const driver of ['pg', 'mysql2'])
-    await symlink(join(ROOT, 'node_modules', driver), join(application, 'node_modules', driver))
+  for (const name of ['pg', 'mysql2', '@types'])
+    await symlink(join(ROOT, 'node_modules', name), join(application, 'node_modules', name))
   await writeFile(join(application, 'package.json'), '{ "type": "module" }')
   await cp(join(release.folder, 'docs/examples'), join(application, 'examples'), { recursive: true })
   await compile(application, ['examples'], { declaration: false })
