@@ -84,6 +84,8 @@ export interface Link {
    * is called when it is time to try again. @throws InvalidArgumentError above `MAX_PARTED_BYTES`.
    */
   sendBulk(message: Uint8Array): boolean
+  /** As `sendBulk`, for bytes that shrink too little to be worth the time that their compression takes. */
+  sendDense(message: Uint8Array): boolean
   /** Pings the peer: resolves true when it answers in time. Never rejects. */
   probe(timeoutMs: number): Promise<boolean>
   /** Sends the peer what is queued and the reason, if it can within a moment, and closes. Idempotent. */

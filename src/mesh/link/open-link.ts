@@ -128,6 +128,10 @@ export class OpenLink implements Link {
     return this.outbound.sendBulk(message)
   }
 
+  sendDense(message: Uint8Array): boolean {
+    return this.outbound.sendDense(message)
+  }
+
   probe(timeoutMs: number): Promise<boolean> {
     if (this.closed || this.pings.size >= MAX_PINGS_OPEN) return Promise.resolve(!this.closed)
     const number = this.nextPing++

@@ -39,6 +39,8 @@ interface BulkFrame {
 export class Outbound {
   private readonly control = new MessageQueue()
   private readonly bulk = new MessageQueue()
+  /** A frame with one of these bulk messages is not compressed. */
+  private readonly dense = new WeakSet<Uint8Array>()
   private framesAhead: BulkFrame[] = []
   private aheadBytes = 0
   private flushQueued = false
@@ -84,6 +86,11 @@ export class Outbound {
     this.bulk.push(message)
     this.queueFlush()
     return true
+  }
+
+  sendDense(message: Uint8Array): boolean {
+    this.dense.add(message)
+    return this.sendBulk(message)
   }
 
   /** The channel has space again. */
@@ -157,9 +164,8 @@ export class Outbound {
     const frame: BulkFrame = { plain, messages: messages.length, queuedBytes, ready: plain }
     this.framesAhead.push(frame)
     this.aheadBytes += queuedBytes
-    if (this.compressor !== undefined && plain.length > COMPRESS_ABOVE_BYTES) {
-      this.compress(this.compressor, frame)
-    }
+    const isWorthIt = plain.length > COMPRESS_ABOVE_BYTES && !messages.some((each) => this.dense.has(each))
+    if (this.compressor !== undefined && isWorthIt) this.compress(this.compressor, frame)
   }
 
   private compress(compressor: Compressor, frame: BulkFrame): void {

@@ -83,12 +83,19 @@ export class ByteReader {
 
   uint(): number {
     const { bytes } = this
-    let byte = bytes[this.at++]!
+    let { at } = this
+    let byte = bytes[at++]!
     let value = byte & 0x7f
-    for (let factor = 0x80; byte >= 0x80; factor *= 0x80) {
-      byte = bytes[this.at++]!
+    // A shift is much cheaper than a multiplication, but works only for the first four bytes.
+    for (let shift = 7; byte >= 0x80 && shift < 28; shift += 7) {
+      byte = bytes[at++]!
+      value |= (byte & 0x7f) << shift
+    }
+    for (let factor = 2 ** 28; byte >= 0x80; factor *= 0x80) {
+      byte = bytes[at++]!
       value += (byte & 0x7f) * factor
     }
+    this.at = at
     return value
   }
 

@@ -110,6 +110,19 @@ t.test('control overtakes bulk, also while bulk is compressed, and each keeps it
   t.equal(near.channel.sent.filter((frame) => frame[0] === 1).length, near.link.counters.framesOut - 1)
 })
 
+t.test('a dense message keeps its place among the bulk, and is not compressed', async (t) => {
+  const { near, far, world } = ends(new FakeWorld(), true)
+  near.link.sendBulk(numbered(1, 50_000))
+  near.link.sendDense(numbered(2, 50_000))
+  near.link.sendBulk(numbered(3, 50_000))
+  await world.pass(100)
+  t.same(numbers(far), [1, 2, 3])
+  t.same(
+    near.channel.sent.map(([flags]) => flags),
+    [1, 0, 1],
+  )
+})
+
 t.test('without the feature, or for small or incompressible frames, nothing is compressed', async (t) => {
   const plain = ends()
   plain.near.link.sendBulk(numbered(1, 50_000))

@@ -28,7 +28,7 @@ interface Loan {
   cut: Cut | undefined
   /** The requests that are not answered yet, and the answers that wait for room in the link. */
   open: number
-  readonly unsent: Uint8Array[]
+  readonly unsent: { readonly message: Uint8Array; readonly isOfPack: boolean }[]
 }
 
 /** Serves a new server an image of a partition (durable/dormant/image.ts). It keeps no data for it, only positions. */
@@ -48,7 +48,10 @@ export class PackLender {
     this.loans.set(peer, loan)
     if (++loan.open > MAX_OPEN_REQUESTS) throw new FrameError('packs: too many open requests')
     const answer = (...fields: WireValue[]) => {
-      loan.unsent.push(encodeCopyStep(CopyStep.answer, id, fields))
+      loan.unsent.push({
+        message: encodeCopyStep(CopyStep.answer, id, fields),
+        isOfPack: step === CopyStep.read,
+      })
       this.drained(peer)
     }
     const name = expectString(values[0], MAX_PARTITION_LENGTH, 'packs.partition')
@@ -75,7 +78,11 @@ export class PackLender {
   /** The peer's link has room again. */
   drained(peer: Peer): void {
     const loan = this.loans.get(peer)
-    while (loan?.unsent[0] && peer.link.sendBulk(loan.unsent[0])) {
+    const { link } = peer
+    while (loan?.unsent[0]) {
+      const { isOfPack, message } = loan.unsent[0]
+      // Deflate would halve a pack, but at about 30 MB a second, which is slower than a data centre's network.
+      if (!(isOfPack && link.sendDense ? link.sendDense(message) : link.sendBulk(message))) return
       loan.unsent.shift()
       loan.open -= 1
     }
