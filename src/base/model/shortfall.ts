@@ -25,7 +25,7 @@ export interface LockedItems {
   readonly message: string
 }
 
-/** Why a take moved fewer items than it was asked for. */
+/** Why a take, or a session's insertion, moved fewer items than it was asked for. */
 export interface Shortfall {
   /**
    * - 'storage-lacks': the storage has no more, as far as this server has seen.
@@ -34,8 +34,15 @@ export interface Shortfall {
    *   `loading`, and cannot tell yet.
    * - 'session-ended': the session ended while the call waited.
    * - 'move-limit': one move of a session carries at most 2^53 - 1 units. An `insert` says so too.
+   * - 'storage-full': the storage's capacity has cut a session's `insert`.
    */
-  readonly reason: 'storage-lacks' | 'inventory-full' | 'rights-unreachable' | 'session-ended' | 'move-limit'
+  readonly reason:
+    | 'storage-lacks'
+    | 'inventory-full'
+    | 'storage-full'
+    | 'rights-unreachable'
+    | 'session-ended'
+    | 'move-limit'
   /** The reason in English, for a player. Programs should use the other fields. */
   readonly message: string
   /** With 'rights-unreachable', the items that stay in the storage. */
@@ -65,6 +72,11 @@ export const STORAGE_LACKS: Shortfall = Object.freeze({
 export const INVENTORY_FULL: Shortfall = Object.freeze({
   reason: 'inventory-full',
   message: 'the inventory has no space for more',
+})
+
+export const STORAGE_FULL: Shortfall = Object.freeze({
+  reason: 'storage-full',
+  message: 'the storage has no space for more',
 })
 
 export const MOVE_LIMIT: Shortfall = Object.freeze({

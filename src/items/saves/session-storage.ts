@@ -1,7 +1,7 @@
 import { AbortedError } from '../../base/model/errors.js'
 import type { ItemKey, PreparedItem } from '../../base/model/items/item-key.js'
 import { requireKnownOptions } from '../../base/model/options.js'
-import { INVENTORY_FULL, MOVE_LIMIT, SESSION_ENDED } from '../../base/model/shortfall.js'
+import { INVENTORY_FULL, MOVE_LIMIT, SESSION_ENDED, STORAGE_FULL } from '../../base/model/shortfall.js'
 import { eitherSignal } from '../../base/util/abort.js'
 import type { GuardedContainer, Move } from '../containers/guarded-container.js'
 import type { Tally } from '../containers/tally.js'
@@ -86,7 +86,8 @@ export class SessionStorage {
 
   /**
    * Moves up to `most` items from the inventory into the storage, at once: what the inventory has, and what the storage's
-   * capacity admits. The receipt's `amount` says how many moved, and may be 0. `Infinity` moves all.
+   * capacity admits. The receipt's `amount` says how many moved, and may be 0. `Infinity` moves all. If the capacity has
+   * cut the move, the receipt has a `shortfall`.
    * @throws InvalidArgumentError, ScopeClosedError, NotRunningError, DiskFullError, JournalFailedError, OverloadedError:
    * nothing has moved.
    * @throws TypeError if the inventory's amount of the item cannot be counted exactly: nothing has moved.
@@ -100,11 +101,13 @@ export class SessionStorage {
       const names = contents.namesOf(offered, this.#parts.renamed)
       const held = names.map(({ key }) => contents.requireHeld(key, names.length === 1 ? 1 : 0))
       let sum: Receipt | undefined
+      let isFull = false
       for (const [index, name] of names.entries()) {
         const due = Math.min(limit - Number(sum?.amount ?? 0), held[index]!)
         if (due === 0) continue
         if (sum) contents = container.count()
         const fitting = Number(storage.transaction().insert(name, due))
+        isFull ||= fitting < due
         const part = this.#exchange(
           container,
           { method: 'extract', item: name, most: fitting },
@@ -113,7 +116,8 @@ export class SessionStorage {
         )
         sum = sum ? part.after(sum) : part
       }
-      return sum ?? Receipt.ofNothing(this.#parts.host)
+      sum ??= Receipt.ofNothing(this.#parts.host)
+      return isFull ? sum.withShortfall(STORAGE_FULL) : sum
     })
     return this.#namingLimit(receipt, offered, most)
   }

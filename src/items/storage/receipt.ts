@@ -38,7 +38,7 @@ export class Receipt {
 
   /**
    * Why a `take` moved fewer items than its limit. It is undefined if the take moved them all or repeats an operation
-   * id, and for every other call but a session's `insert` that has met the 'move-limit'.
+   * id, and for every other call but a session's `insert` that a limit has cut: 'storage-full' or 'move-limit'.
    */
   get shortfall(): Shortfall | undefined {
     return this.#shortfall

@@ -97,6 +97,21 @@ t.test('a renamed item leaves the inventory under any of its ids', async (t) => 
   t.strictSame([items, vault.quantity('iron_chain')], [{ 'minecraft:chain': 1 }, 22n])
 })
 
+t.test('an insertion that the capacity cuts says so', async (t) => {
+  await using world = await game()
+  await world.mesh.passUntil(world.node.storages.create({ id: 'box', capacity: { items: 10 } }))
+  const box = (await world.logIn({ 'minecraft:diamond': 64, 'minecraft:bread': 2 })).storage('box')
+  const receipts = [box.insert('bread', 5), box.insert('diamond', 20), box.insert('diamond', 1)]
+  t.strictSame(
+    receipts.map(({ amount, shortfall }) => [amount, shortfall?.reason]),
+    [
+      [2n, undefined],
+      [8n, 'storage-full'],
+      [0n, 'storage-full'],
+    ],
+  )
+})
+
 t.test('a move that meets the limit of one move says so', async (t) => {
   await using world = await game()
   const { mesh, node } = world
