@@ -57,13 +57,13 @@ export class RecordedWrites {
       storage: storage.id,
     }
     const changes =
-      writes.length > 0 ? prepareBatch(place, writes, (entry) => withdrawals.spendable(entry)) : []
+      writes.length > 0 ? prepareBatch(place, writes, (entry) => withdrawals.escrow.spendable(entry)) : []
     const cells = records.map(([operationId, content]) =>
       this.records.write({ storage: storage.id, operationId, content }, ''),
     )
     partition.own.batch([...changes, ...cells])
     for (const { entry, withdrawn } of changes) {
-      if (withdrawn) withdrawals.took(entry, withdrawn)
+      if (withdrawn) withdrawals.escrow.took(entry, withdrawn)
       core.changedHere(partition, entry)
     }
     const group = core.groupOf(partition)

@@ -428,7 +428,7 @@ t.test(
       source.own.withdraw(itemOf(source), 5)
       flush(source)
       catchUp(present, source)
-      await until(() => withdrawals.unacknowledged().length > 0 || !present.own.isEmpty)
+      await until(() => withdrawals.escrow.unacknowledged().length > 0 || !present.own.isEmpty)
       await new Promise(setImmediate)
       const impatient = t.rejects(group.durable.wait(), DiskFullError)
       group.fail(new DiskFullError('the disk is full'), isFinal)

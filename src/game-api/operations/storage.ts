@@ -311,7 +311,7 @@ export const storageOperations = {
     output: { acknowledged: v.boolean() },
     world({ id }, { core }) {
       for (const partition of core.partitions()) {
-        const open = core.settlements.of(partition).unacknowledged()
+        const open = core.settlements.of(partition).escrow.unacknowledged()
         if (open.some((each) => each.id === id)) return worldOfPartition(partition.name)
       }
       return undefined

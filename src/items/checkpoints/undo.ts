@@ -116,7 +116,9 @@ export class Undo {
 
   private prepare(place: BatchPlace, writes: readonly BatchWrite[]) {
     try {
-      return prepareBatch(place, writes, (entry) => this.parts.withdrawals(place.partition).spendable(entry))
+      return prepareBatch(place, writes, (entry) =>
+        this.parts.withdrawals(place.partition).escrow.spendable(entry),
+      )
     } catch (error) {
       if (error instanceof InsufficientRightsError || error instanceof DefinitionMissingError)
         return undefined
@@ -140,7 +142,7 @@ export class Undo {
   private async borrowOne({ amount, entry, partition }: Need, timeoutMs: number): Promise<boolean> {
     const driver = this.parts.withdrawals(partition)
     const wanted = lesser(amount, narrowQuantity(driver.attainable(entry)))
-    const isHeld = () => driver.spendable(driver.entries.current(entry)) >= wanted
+    const isHeld = () => driver.escrow.spendable(driver.entries.current(entry)) >= wanted
     if (isHeld()) return false
     // An undo usually follows a restart, when the links to the holders of the rights are not up yet.
     const rights = { items: [{ entry, amount: wanted }], acceptsFewer: true, waitsForUnreachable: true }
@@ -169,7 +171,7 @@ export class Undo {
   private spendableOf({ operation, partition }: Undoable): Quantity {
     const { item, storage } = operation.changes[0]!
     const entry = this.entryOf(partition, storage, item)
-    return entry === undefined ? 0 : this.parts.withdrawals(partition).spendable(entry)
+    return entry === undefined ? 0 : this.parts.withdrawals(partition).escrow.spendable(entry)
   }
 
   private entryOf(partition: Partition, storage: string, item: string): EntryRow | undefined {

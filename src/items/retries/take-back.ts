@@ -94,7 +94,7 @@ export class TakeBack {
       partition.own.batch([note])
       return host.groupOf(partition)
     }
-    if (!driver.tryWithdraw(entry, amount, () => note)) return undefined
+    if (!driver.escrow.tryWithdraw(entry, amount, () => note)) return undefined
     host.changedHere(partition, entry)
     const group = host.groupOf(partition)
     const taken = {

@@ -36,7 +36,7 @@ export class Batches implements TransactionPorts {
     private readonly scoped: ScopedWrites,
   ) {}
 
-  readonly spendable = (entry: EntryRow) => this.parts.withdrawals.spendable(entry)
+  readonly spendable = (entry: EntryRow) => this.parts.withdrawals.escrow.spendable(entry)
 
   write(writes: readonly BatchWrite[], { simulate = false, ...options }: BatchOptions): Receipt {
     checkOperationOptions('batch', options)
@@ -109,7 +109,7 @@ export class Batches implements TransactionPorts {
     const { withdrawals } = this.parts
     const items = rightsNeeded(this.place, writes)
     // A batch that lacks one ingredient for good has no use for the others.
-    if (items.some(({ amount, entry }) => withdrawals.withinReach(entry) < amount)) return
+    if (items.some(({ amount, entry }) => withdrawals.escrow.withinReach(entry) < amount)) return
     for (const { amount, entry } of items)
       withdrawals.polled(entry, { amount, acceptsFewer: false, keepsWhenMet: items.length === 1 })
   }
@@ -140,10 +140,10 @@ export class Batches implements TransactionPorts {
     const noted = this.scoped.noted(prepared, options)
     const batch = call ? [...noted, this.idempotent.record(call)] : noted
     // The deposits are noted first, because the batch's own withdrawals may spend them.
-    for (const { deposited, entry } of prepared) if (deposited) withdrawals.deposited(entry, deposited)
+    for (const { deposited, entry } of prepared) if (deposited) withdrawals.escrow.deposited(entry, deposited)
     partition.own.batch(batch)
     for (const { entry, withdrawn } of prepared) {
-      if (withdrawn) withdrawals.took(entry, withdrawn)
+      if (withdrawn) withdrawals.escrow.took(entry, withdrawn)
       host.changedHere(partition, entry)
     }
     const group = host.groupOf(partition)

@@ -238,7 +238,7 @@ export class Storage {
     record: AlsoWrite | undefined,
   ): Withdrawal | undefined {
     const alsoWrite = this.#scoped.alsoWrite(entry, quantity, who, record)
-    if (!this.#withdrawals.tryWithdraw(entry, quantity, alsoWrite)) return undefined
+    if (!this.#withdrawals.escrow.tryWithdraw(entry, quantity, alsoWrite)) return undefined
     return this.#withdrawn(entry, quantity, this.#host.groupOf(this.#partition), undefined, who)
   }
 
@@ -325,7 +325,7 @@ export class Storage {
     if (known === undefined || typeof amount !== 'number')
       return this.#tryWithdrawWith(item, amount, options, true)
     const quantity = checkAmount(amount)
-    if (!this.#withdrawals.tryWithdraw(known, quantity)) return this.#refusePoll(known, quantity)
+    if (!this.#withdrawals.escrow.tryWithdraw(known, quantity)) return this.#refusePoll(known, quantity)
     return this.#withdrawn(known, quantity, this.#host.groupOf(this.#partition), undefined, undefined)
   }
 
@@ -674,7 +674,7 @@ export class Storage {
   }
 
   #deposited(entry: EntryRow, quantity: number | bigint, who: Attribution | undefined): Receipt {
-    this.#withdrawals.deposited(entry, quantity)
+    this.#withdrawals.escrow.deposited(entry, quantity)
     if (this.#madeView?.isWatched) this.changed(entry)
     const group = this.#host.groupOf(this.#partition)
     this.#shared.recorder?.made(this.#operationOn('deposit', entry, quantity), who, group)

@@ -205,13 +205,13 @@ export class TransferRunner {
     const { changed, registry, withdrawals } = this.options
     return {
       partition,
-      available: (entry) => withdrawals(partition).available(entry),
+      available: (entry) => withdrawals(partition).escrow.available(entry),
       wanted: (entry, amount) => withdrawals(partition).wanted(entry, amount),
       leads: (item, from, to) => registry.cycles.leads(item, from, to),
       moved: (move, from, to) => {
         this.moved += BigInt(move.amount)
         // Circling items do not count as demand, because a transfer elsewhere may need the rights to lead them out.
-        if (!move.circles) withdrawals(partition).took(from, move.amount)
+        if (!move.circles) withdrawals(partition).escrow.took(from, move.amount)
         this.report(partition, move)
         if (to === undefined) return
         changed(partition, from)

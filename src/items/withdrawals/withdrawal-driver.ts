@@ -63,6 +63,19 @@ export interface MadeWithdrawal {
   readonly settled: Milestone<Settled>
 }
 
+type Escrow = Pick<
+  Settlement,
+  | 'activeItems'
+  | 'available'
+  | 'deposited'
+  | 'parked'
+  | 'spendable'
+  | 'took'
+  | 'tryWithdraw'
+  | 'unacknowledged'
+  | 'withinReach'
+>
+
 /** The interval at which claims, retries and reserves are checked. */
 const TICK_MS = 100
 /** Items settled in one turn of the event loop. */
@@ -92,6 +105,11 @@ export class WithdrawalDriver {
       settlement: () => this.settlement,
       claimsChanged: () => this.runSoon(),
     })
+  }
+
+  /** The calls of the core that have no effects to carry out. A new incarnation replaces it, so do not keep it. */
+  get escrow(): Escrow {
+    return this.settlement
   }
 
   /** Groups the entries that belong to one item. */
@@ -150,23 +168,9 @@ export class WithdrawalDriver {
     this.runSoon()
   }
 
-  tryWithdraw(entry: EntryRow, amount: Quantity, alsoWrite?: AlsoWrite): boolean {
-    return this.settlement.tryWithdraw(entry, amount, alsoWrite)
-  }
-
-  /** Notes a caller's deposit, which may be withdrawn again even while numbering is held. */
-  deposited(entry: EntryRow, amount: Quantity): void {
-    this.settlement.deposited(entry, amount)
-  }
-
   /** A synchronous call was refused rights. Fetches them, and a reserve, so that the caller's next polls succeed. */
   polled(entry: EntryRow, wanted: Poll): void {
     if (this.settlement.poll(entry, wanted, POLLS_AHEAD, this.nowMs())) this.runSoon()
-  }
-
-  /** How many items this server could take after borrowing from every server that it can reach. */
-  withinReach(entry: EntryRow): Quantity {
-    return this.settlement.withinReach(entry)
   }
 
   /** Fetches the rights to at most `amount` items ahead of a withdrawal. */
@@ -176,13 +180,13 @@ export class WithdrawalDriver {
 
   /** How many items a backed withdrawal can take now without undercutting a provisional one that is already visible. */
   takeable(entry: EntryRow): Quantity {
-    return notNegative(lesser(this.spendable(entry), this.entries.total(entry)))
+    return notNegative(lesser(this.settlement.spendable(entry), this.entries.total(entry)))
   }
 
   /** The items that borrowing would not bring, if there are any. */
   locked(entry: EntryRow): LockedItems | undefined {
     const mayBorrow = this.options.conditions.isCertain() && !this.load.isLoading()
-    return this.lockedBeyond(entry, mayBorrow ? this.withinReach(entry) : this.takeable(entry))
+    return this.lockedBeyond(entry, mayBorrow ? this.settlement.withinReach(entry) : this.takeable(entry))
   }
 
   /** Explains why a call that has finished borrowing gets no more than is takeable. */
@@ -204,29 +208,14 @@ export class WithdrawalDriver {
     return { self: this.self, reachable: this.settlement.reachable, conditions, isLoading: isLoading() }
   }
 
-  /** Returns the local rights that no waiting call has claimed. */
-  available(entry: EntryRow): Quantity {
-    return this.settlement.available(entry)
-  }
-
   /** Declares a standing, non-urgent demand, for which rights are borrowed in the background. */
   wanted(entry: EntryRow, amount: Quantity): void {
     this.settlement.wanted(entry, amount, this.nowMs())
   }
 
-  /** How many items this server has recently taken or asked for. */
-  get activeItems(): number {
-    return this.settlement.activeItems
-  }
-
   /** The rights that this server wants at hand for its coming withdrawals. */
   inDemand(entry: EntryRow): Quantity {
     return this.settlement.inDemand(entry, this.nowMs())
-  }
-
-  /** Counts a backed withdrawal that was written elsewhere as demand. */
-  took(entry: EntryRow, amount: Quantity): void {
-    this.settlement.took(entry, amount)
   }
 
   /** Returns the current state of an earlier withdrawal. One that has no provisional cell is reported as backed. */
@@ -299,11 +288,6 @@ export class WithdrawalDriver {
     return entry === undefined ? 0n : BigInt(this.settlement.attainable(entry))
   }
 
-  /** Rights that a withdrawal here may use now; negative is a debt. */
-  spendable(entry: EntryRow): Quantity {
-    return this.settlement.spendable(entry)
-  }
-
   receiveAsks(from: ReplicaId, tuple: WireTuple): void {
     if (askedReplica(tuple) !== this.self) return
     for (const ask of asksFromTuple(tuple)) this.settlement.borrowAsked(from, ask, this.nowMs())
@@ -329,14 +313,6 @@ export class WithdrawalDriver {
   unfinished(): ProvisionalWithdrawal[] {
     const { index } = this.settlement
     return [...index.unfinished()].filter(({ id }) => index.find(id) !== undefined)
-  }
-
-  parked(): ProvisionalWithdrawal[] {
-    return this.settlement.parked()
-  }
-
-  unacknowledged(): ProvisionalWithdrawal[] {
-    return this.settlement.unacknowledged()
   }
 
   acknowledge(id: string): boolean {

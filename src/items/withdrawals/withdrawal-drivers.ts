@@ -149,7 +149,7 @@ export class WithdrawalDrivers {
   }
 
   compensations(): WithdrawalCase[] {
-    return this.all().flatMap((withdrawals) => withdrawals.unacknowledged().map(this.describe))
+    return this.all().flatMap((withdrawals) => withdrawals.escrow.unacknowledged().map(this.describe))
   }
 
   /** Replays the unacknowledged compensations to a newly registered listener. */
@@ -184,7 +184,7 @@ export class WithdrawalDrivers {
   }
 
   conflicts(): WithdrawalCase[] {
-    return this.all().flatMap((withdrawals) => withdrawals.parked().map(this.describe))
+    return this.all().flatMap((withdrawals) => withdrawals.escrow.parked().map(this.describe))
   }
 
   decide(id: string, decision: 'compensate' | 'keep'): boolean {

@@ -166,7 +166,7 @@ export class HostedWorlds {
       )
     await durableState.groupOf(partition).numbered.wait()
     const withdrawals = settlements.of(partition)
-    if (!force && (withdrawals.open().length > 0 || withdrawals.unacknowledged().length > 0))
+    if (!force && (withdrawals.open().length > 0 || withdrawals.escrow.unacknowledged().length > 0))
       throw new ConflictError('withdrawals of this server are not settled, or compensations not acknowledged')
     const rows = heldRows(partition)
     if (!force) await this.hosts.handOver(world, rows, untilMs)

@@ -3,7 +3,7 @@ import { MoveSums, type SummedMove } from '../../items/storage/move-sums.js'
 import { CycleBackoff } from '../../items/transfers/core/cycle-backoff.js'
 import { Mover } from '../../items/transfers/core/mover.js'
 import { TransferRun } from '../../items/transfers/core/transfer-run.js'
-import { WithdrawalDriver } from '../../items/withdrawals/withdrawal-driver.js'
+import { Settlement } from '../../items/withdrawals/core/settlement.js'
 import { LevelReads } from '../../mesh/gossip/core/level-reads.js'
 import type { Partition } from '../../state/partition/partition.js'
 import type { Mutant } from './mutant.js'
@@ -54,10 +54,9 @@ const withoutRights: Mutant = {
   withinSeeds: 20,
   workload,
   apply(run) {
-    run.override(WithdrawalDriver.prototype, 'available', () => {
-      return function (this: WithdrawalDriver, entry) {
-        const { options } = this as unknown as { options: { partition: Partition } }
-        return options.partition.table.total(entry)
+    run.override(Settlement.prototype, 'available', () => {
+      return function (this: Settlement, entry) {
+        return (this as unknown as { partition: Partition }).partition.table.total(entry)
       }
     })
   },
