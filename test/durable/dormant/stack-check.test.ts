@@ -173,6 +173,8 @@ t.test(
       }
     }
     t.same(wrong, [])
+    for (const problem of ['a storage has a cell twice', 'the summary of  does not match its cells'])
+      t.ok(problems.has(problem), problem)
     t.ok(problems.size >= 12, `the mutations met ${problems.size} different checks`)
   },
 )

@@ -9,10 +9,12 @@ import { isReplicaId, type ReplicaId } from '../../../base/model/identity.js'
 import { definitionHash } from '../../../base/model/items/large-item.js'
 import { mix } from '../../../base/util/text-hash.js'
 import { checkCounterCell } from '../../codec/delta-codec.js'
-import { CellKind } from '../../model/cell.js'
+import { CellKind, type CounterValue } from '../../model/cell.js'
 import { MAX_CELL_KEY_LENGTH, MAX_SPAN_CELLS } from '../../model/limits.js'
+import { addQuantities } from '../../model/quantity.js'
+import { counterContribution, type Quantity } from '../../model/rights.js'
 import { Layers } from '../../packed/layers.js'
-import type { Pack } from '../../packed/pack.js'
+import type { Pack, Summary } from '../../packed/pack.js'
 import type { PackStack } from '../../packed/pack-stack.js'
 import {
   HIDDEN,
@@ -25,18 +27,28 @@ import {
   type Vocabulary,
 } from '../../packed/packed-cells.js'
 import { ByteReader } from '../../packed/varints.js'
-import type { StorageNames } from '../../table/storage-names.js'
-import { IS_ZEROING, summarize } from './summary.js'
+import { hasPassed } from '../../table/counter-cells.js'
+import { type StorageNames, storageHash } from '../../table/storage-names.js'
+import { bitOf, IS_ZEROING } from './summary.js'
 import { WriterTotals } from './writer-totals.js'
 
 /** Each takes two or three milliseconds. */
 const BLOCK_BYTES_A_SLICE = 32 * 1024
 const PAGE_BYTES_A_SLICE = 256 * 1024
 const MERGED_CELLS_A_SLICE = 16_384
-const UNFOLDED = { coveredBy: [] }
 
 /** At each pause, the check may name the place from which it will read next. */
 type Slices<Result = void> = Generator<{ readonly level: number; readonly start: number } | undefined, Result>
+
+/** What the cells of a block say about its summary. */
+interface Found {
+  writers: number
+  receivers: number
+  totalItems: Quantity
+  totalKinds: number
+  /** Whether they have one writer and no passes. */
+  isPlain: boolean
+}
 
 function check(holds: boolean, problem: string): asserts holds {
   if (!holds) throw new FrameError(problem)
@@ -46,8 +58,10 @@ export class StackCheck {
   private readonly totals: WriterTotals
   /** By writer, the highest number that one of its cells, or the batch of one, has. */
   private readonly lastNumbers: number[] = []
-  /** The writers and keys of the block that is being checked. */
-  private readonly seen = new Set<number | string>()
+  /** By the number of a key: the last block that had it, and the bits of its writers there. */
+  private readonly keyBlocks = new Uint32Array(MAX_NUMBERED_KEYS + 1)
+  private readonly keyWriters = new Int32Array(MAX_NUMBERED_KEYS + 1)
+  private blockCount = 0
   /** Of the pack that is being checked: its large items, and the hashes of its blocks' cells less those of its pages'. */
   private largeKeys = new Set<string>()
   private balance = 0
@@ -119,34 +133,22 @@ export class StackCheck {
       const block = frameOf(pack, blocks.starts, slot)
       const ordinal = blocks.ordinals[slot]!
       const name = this.storages.nameOf(ordinal)
-      const hasOneWriter = this.checkCells(name, slot, block)
-      const claimed = blocks.summaryOf(slot)
-      const found = summarize(
-        new PackedCells(this.vocabulary, block),
-        () => UNFOLDED,
-        this.vocabulary.receivers,
-      )
-      // Other totals depend on the folds that the sender knew when it packed. They serve only listings.
-      const hasOtherTotals =
-        claimed.totalItems !== found.totalItems || claimed.totalKinds !== found.totalKinds
-      const isTrue =
-        claimed.writers === found.writers &&
-        (claimed.receivers | IS_ZEROING) === (found.receivers | IS_ZEROING) &&
-        !(hasOtherTotals && hasOneWriter && found.receivers === 0)
-      if (!isTrue) throw new FrameError(`the summary of ${name} does not match its cells`)
       const place = this.stack.placeOf(ordinal)!
-      if (place.level === level && place.slot === slot) this.totals.replace(name, NO_BYTES, block)
+      const found = this.checkCells(name, slot, block, place.level === level && place.slot === slot)
+      if (!agrees(blocks.summaryOf(slot), found))
+        throw new FrameError(`the summary of ${name} does not match its cells`)
     }
   }
 
-  /** Returns whether all cells have the same writer. */
-  private checkCells(namespace: string, slot: number, block: Buffer): boolean {
-    const { keys } = this.vocabulary
-    const { lastNumbers, seen } = this
+  /** A join spends most of its time here, so one reading of each cell serves its check, its checksum and the summary. */
+  private checkCells(namespace: string, slot: number, block: Buffer, isPresent: boolean): Found {
+    const { lastNumbers, vocabulary } = this
+    const seed = storageHash(namespace)
+    const found: Found = { writers: 0, receivers: 0, totalItems: 0, totalKinds: 0, isPlain: true }
     let first: number | undefined
-    let hasOneWriter = true
-    seen.clear()
-    for (const cell = new PackedCells(this.vocabulary, block); cell.next(); ) {
+    let mayRepeat = false
+    this.blockCount += 1
+    for (const cell = new PackedCells(vocabulary, block); cell.next(); ) {
       const { batchRest, end, keyNumber, number, writer } = cell
       const replica = this.stack.writers[writer]?.replica
       check(end <= block.length && replica !== undefined, 'a cell is cut short, or has no writer')
@@ -159,19 +161,52 @@ export class StackCheck {
       const isLarge = isSpelled && definitionHash(key) !== undefined
       const hasTrueFlags = cell.isEmpty === isEmptyValue(value) && cell.isLargeItem === isLarge
       check(cell.isRead && hasTrueFlags, 'a cell does not match its length or its flags')
-      const isPlain = !isSpelled && !cell.hasLists && isCount(value.deposited) && isCount(value.withdrawn)
-      if (!isPlain) checkCounterCell({ kind: CellKind.counter, number, namespace, key, value }, replica)
+      const decoded = { kind: CellKind.counter, number, namespace, key, value }
+      const isUsual = !isSpelled && !cell.hasLists && isCount(value.deposited) && isCount(value.withdrawn)
+      if (!isUsual) checkCounterCell(decoded, replica)
       if (isLarge) this.largeKeys.add(cell.itemKey())
-      const keyId = isSpelled ? keys.find(key) : keyNumber
-      const count = seen.size
-      seen.add(keyId === undefined ? `${writer} ${key}` : writer * (MAX_NUMBERED_KEYS + 1) + keyId)
-      check(seen.size > count, 'a storage has a cell twice')
+      if (isSpelled || this.markKey(keyNumber, writer)) mayRepeat = true
       lastNumbers[writer] = Math.max(lastNumbers[writer] ?? 0, number + batchRest)
       this.balance = (this.balance + this.hashOf(slot, block, cell)) | 0
+      if (isPresent) this.totals.countDecoded(seed, cell, decoded, 1)
       first ??= writer
-      hasOneWriter &&= writer === first
+      found.isPlain &&= writer === first
+      found.writers |= bitOf(writer)
+      this.addValue(found, value)
     }
-    return hasOneWriter
+    if (mayRepeat) this.checkKeys(block)
+    return found
+  }
+
+  private addValue(found: Found, value: CounterValue): void {
+    const { receivers } = this.vocabulary
+    for (const [receiver] of value.granted) found.receivers |= bitOf(receivers.numberOf(receiver))
+    if (hasPassed(value)) {
+      for (const { receiver } of value.passed ?? []) found.receivers |= bitOf(receivers.numberOf(receiver))
+      found.isPlain = false
+    }
+    const total = counterContribution(value)
+    if (total <= 0) return
+    found.totalItems = addQuantities(found.totalItems, total)
+    found.totalKinds += 1
+  }
+
+  /** Returns whether this writer, or one that shares its bit, has had this key in the present block. */
+  private markKey(keyNumber: number, writer: number): boolean {
+    const { blockCount, keyBlocks, keyWriters } = this
+    const before = keyBlocks[keyNumber] === blockCount ? keyWriters[keyNumber]! : 0
+    keyBlocks[keyNumber] = blockCount
+    keyWriters[keyNumber] = before | bitOf(writer)
+    return (before & bitOf(writer)) !== 0
+  }
+
+  private checkKeys(block: Buffer): void {
+    const seen = new Set<string>()
+    for (const cell = new PackedCells(this.vocabulary, block); cell.next(); ) {
+      const name = `${cell.writer} ${cell.key()}`
+      check(!seen.has(name), 'a storage has a cell twice')
+      seen.add(name)
+    }
   }
 
   /** The cells themselves need no second look if they hash like those of the blocks. */
@@ -219,6 +254,16 @@ export class StackCheck {
     }
     return mix(hash)
   }
+}
+
+function agrees(claimed: Summary, found: Found): boolean {
+  // Other totals depend on the folds that the sender knew when it packed. They serve only listings.
+  const hasKnownTotals = found.isPlain && found.receivers === 0
+  return (
+    claimed.writers === found.writers &&
+    (claimed.receivers | IS_ZEROING) === (found.receivers | IS_ZEROING) &&
+    (!hasKnownTotals || (claimed.totalItems === found.totalItems && claimed.totalKinds === found.totalKinds))
+  )
 }
 
 /** A copy must be whole, so a frame is not rebuilt from the other copy of its cells. */

@@ -1,5 +1,5 @@
 import { hashString } from '../../../base/util/text-hash.js'
-import { CellKind } from '../../model/cell.js'
+import { CellKind, type CounterCell } from '../../model/cell.js'
 import type { PackedWriter } from '../../packed/pack.js'
 import { PackedCells, type Vocabulary } from '../../packed/packed-cells.js'
 import { itemKeyOf } from '../../table/grant-pages.js'
@@ -44,11 +44,16 @@ export class WriterTotals {
   }
 
   private count(seed: number, cell: PackedCells, sign: 1 | -1): void {
+    const decoded = { kind: CellKind.counter, number: cell.number, key: cell.key(), value: cell.value() }
+    this.countDecoded(seed, cell, decoded, sign)
+  }
+
+  /** Adds or removes one cell. `seed` is the `storageHash` of its storage. */
+  countDecoded(seed: number, cell: PackedCells, decoded: Omit<CounterCell, 'namespace'>, sign: 1 | -1): void {
     const totals = this.byWriter[cell.writer] ?? { cells: 0, emptyCells: 0, sums: emptySums() }
     this.byWriter[cell.writer] = totals
-    const named = { kind: CellKind.counter, number: cell.number, key: cell.key(), value: cell.value() }
-    const entryHash = hashString(seed, itemKeyOf(named))
-    addToSums(totals.sums, entryHash, sign * hashCounterCell(entryHash, named))
+    const entryHash = hashString(seed, itemKeyOf(decoded))
+    addToSums(totals.sums, entryHash, sign * hashCounterCell(entryHash, decoded))
     totals.cells += sign
     if (cell.isEmpty) totals.emptyCells += sign
   }
