@@ -43,9 +43,11 @@ export async function installImages(images: readonly Image[], ports: InstallPort
     for (const image of images) await merge(image, ports)
     return !ports.isStopped()
   } finally {
-    // A partition whose merge was cut short stays unfit for a snapshot. The one just written has all of it.
+    // A partition whose merge was cut short stays unfit for a snapshot. The one just written has all of it, and a stop
+    // would otherwise replace it with one that lacks the images which were still to be merged.
     for (const { isMerged, partition } of images)
-      partition.isInstalling = !isMerged && partition.sleepers.cells.stack !== undefined
+      partition.isInstalling =
+        !isMerged && (ports.isStopped() || partition.sleepers.cells.stack !== undefined)
   }
 }
 
