@@ -132,11 +132,15 @@ for (const fault of ['a loss of power', 'a stop', 'a full disk', 'the loss of th
         for (let step = 0; step < steps; step++) await mesh.pass(0.25)
         isUnderWay = b.status().copying !== undefined
         if (fault === 'a full disk') {
+          Object.assign(mesh.tuning.dormancy!, { idleMs: 100 })
           diskOf(b).full = true
           await mesh.pass(500)
           diskOf(b).full = false
           await mesh.passUntil(b.ready)
           t.same(contents(b), stocked(1))
+          await untilAsleep(mesh, b)
+          const { shelf } = coreOf(b).durableState.dormancy!
+          t.equal(packsOf(b).length, shelf.filesOf(sharedOf(b)).length, 'it packs, and keeps no unused copy')
           return
         }
         mesh.crash('a')
@@ -234,3 +238,86 @@ t.test('items that were spent and collected after the last packing do not return
   t.same(packsOf(b), packsOf(a))
   t.same([b.storage('spent').quantity(GOLD), b.storage('kept').quantity(GOLD)], [0n, 1n])
 })
+
+/** Holds a new server back between the snapshot of its installation and the attaching of its packs. */
+async function beforeAttaching(mesh: TestMesh, node: MeshNode): Promise<() => void> {
+  const { shelf } = coreOf(node).durableState.dormancy!
+  const attach = shelf.attach.bind(shelf)
+  let goOn: (() => void) | undefined
+  shelf.attach = async (...args) => {
+    shelf.attach = attach
+    await new Promise<void>((resolve) => {
+      goOn = resolve
+    })
+    return attach(...args)
+  }
+  await passUntil(mesh, () => goOn !== undefined)
+  return goOn!
+}
+
+t.test('a stop keeps the images that are durable but not merged yet', async (t) => {
+  const { mesh } = await source(t)
+  let b = await mesh.start('b', { worlds: ['w'] })
+  const goOn = await beforeAttaching(mesh, b)
+  mesh.crash('a')
+  const stopped = b.stop()
+  await mesh.pass(10_000)
+  goOn()
+  await mesh.passUntil(stopped)
+  b = await mesh.start('b', { worlds: ['w'] })
+  t.same([contents(b), b.storage('chest', { world: 'w' }).quantity(BOOK)], [stocked(1), 2n])
+})
+
+t.test(
+  'the packed cells of a server whose retirement ends during an installation do not count',
+  async (t) => {
+    const mesh = sleepyMesh(t)
+    const [, b] = [await mesh.start('a'), await mesh.start('b'), await mesh.start('c')]
+    const [d, stale] = [await mesh.start('d'), await mesh.start('stale')]
+    const retiredAt = (node: MeshNode) => coreOf(node).durableState.partitions.gone.retired.size
+    d.storage('left').deposit(ORE, 3)
+    await mesh.pass(15_000)
+    const disk = diskOf(stale)
+    const backup = disk.image()
+    // With `a`, the successor of `d`, goes the only cell that says that `d` may be dropped.
+    for (const [before, server] of ['d', 'a'].entries()) {
+      mesh.crash(server)
+      await mesh.pass(15_000)
+      await mesh.passUntil(b.members.retire([server], { timeoutMs: 60_000 }))
+      await passUntil(mesh, () => retiredAt(b) > before)
+    }
+    mesh.crash('stale')
+    disk.restore(backup)
+    for (const server of ['b', 'c']) mesh.cut(server, 'stale')
+    await mesh.start('stale')
+    const e = await mesh.start('e')
+    for (const server of ['b', 'c']) mesh.cut(server, 'e')
+    const goOn = await beforeAttaching(mesh, e)
+    mesh.heal()
+    await passUntil(mesh, () => retiredAt(e) === 2)
+    goOn()
+    await mesh.passUntil(e.ready)
+    t.equal(e.storage('left').quantity(ORE), 3n)
+  },
+)
+
+for (const isLost of [false, true])
+  t.test(
+    `a new server waits for a first peer that is copying, ${isLost ? 'unless it gives up' : 'and copies from it'}`,
+    async (t) => {
+      const { mesh, a } = await source(t)
+      const b = await mesh.start('b')
+      const { lender } = coreOf(a).gossip
+      const { receive } = lender
+      lender.receive = () => undefined
+      await passWhile(mesh, () => !b.status().copying)
+      const { lines, logger } = recordLog()
+      const c = await mesh.start('c', { logger, peers: [b.address] })
+      mesh.cut('a', 'c')
+      await mesh.pass(1_000)
+      if (!isLost) lender.receive = receive
+      await mesh.passUntil(c.ready, { timeoutMs: 120_000 })
+      t.equal(lines.includes('the packs of a peer were copied'), !isLost)
+      t.same(contents(c), stocked(1))
+    },
+  )

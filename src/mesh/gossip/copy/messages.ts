@@ -4,6 +4,8 @@ import { MAX_PARTED_BYTES, type WireValue } from '../../../base/codec/wire-value
 
 /** A server lists this feature in its hello while it has packs to lend. */
 export const PACKS_FEATURE = 'packs'
+/** It lists this one while it copies packs itself. Its first digest then shows that the copy has ended. */
+export const COPYING_FEATURE = 'copying'
 
 /** The steps of a copy. Each request gets one answer, which is empty if the lender cannot serve it. */
 export const CopyStep = { answer: 0, deltas: 1, read: 2, texts: 3 } as const

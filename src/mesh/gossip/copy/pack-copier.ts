@@ -29,7 +29,8 @@ export interface PackCopierOptions {
 
 /**
  * Loads a new server from the packs of one peer. Every peer that got its digest would send it all cells, so the digests wait
- * until the copy has ended. It ends at once if the first peer has no packs. Deltas then bring whatever is missing.
+ * until the copy has ended. It ends at once if the first peer neither has packs nor is copying some. Deltas then bring whatever
+ * is missing.
  */
 export class PackCopier {
   private isOver: boolean
@@ -54,18 +55,30 @@ export class PackCopier {
     return this.attempt && { ...this.attempt.progress }
   }
 
-  /** Call it after a link has opened or closed. */
-  linksChanged(): void {
+  /** Call it after a link has opened or closed, and after a digest. */
+  peersChanged(): void {
     const { isLoaded, isObserver, peers } = this.options
     const { attempt } = this
     attempt?.checkLink()
     if (this.isOver || this.isStopped || attempt || peers.size === 0) return
     const failuresOf = ({ server }: Peer) => this.failures.get(server) ?? 0
+    const mayLend = ({ lendsPacks, ready, wasCopying }: Peer) => lendsPacks || (wasCopying && ready)
     const [source] = [...peers.values()]
-      .filter((peer) => peer.lendsPacks && !isObserver(peer.server) && Number.isFinite(failuresOf(peer)))
+      .filter((peer) => mayLend(peer) && !isObserver(peer.server) && Number.isFinite(failuresOf(peer)))
       .sort((left, right) => failuresOf(left) - failuresOf(right))
     if (source && !isLoaded() && this.attempts++ < MAX_ATTEMPTS) this.running = this.copyFrom(source)
-    else this.end()
+    else if (isLoaded() || !this.awaitsCopiers()) this.end()
+  }
+
+  /**
+   * Of several new servers, one may well link with another first. Only a server that has never tried a copy waits for such a
+   * peer, so none waits in a circle.
+   */
+  private awaitsCopiers(): boolean {
+    const peers = [...this.options.peers.values()]
+    return (
+      this.attempts === 0 && peers.some(({ wasCopying }) => wasCopying) && !peers.some(({ ready }) => ready)
+    )
   }
 
   answered(peer: Peer, id: number, values: WireTuple): void {
@@ -109,7 +122,8 @@ export class PackCopier {
       if (images.length > 0 && (await state.install(images, mayInstall))) {
         logger.info({ ...facts, bytes: attempt.progress.bytes }, 'the packs of a peer were copied')
         environment.probe?.packsCopied?.({ peer: source.server, outcome: 'installed' })
-      }
+      } else if (images.length > 0 && !this.isStopped)
+        logger.warn(facts, 'the copied packs could not be installed; this server loads by deltas')
       this.end(source, images)
     } catch (error) {
       await this.failed(attempt, images, error)
@@ -117,7 +131,7 @@ export class PackCopier {
       attempt.end('the attempt is over')
       this.attempt = undefined
     }
-    this.linksChanged()
+    this.peersChanged()
   }
 
   private async failed(
