@@ -207,7 +207,7 @@ export const saveOperations = {
 
   'saves.outlived': repeatable({
     summary:
-      'Tells the operator that a session was taken over with changes that are neither in its stored save nor in a storage.',
+      'Tells the operator that a session was taken over, or could not take its last snapshot, with changes that are neither in its stored save nor in a storage.',
     input: {
       session: v.string(),
       surplus: reported(

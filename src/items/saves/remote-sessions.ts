@@ -167,7 +167,8 @@ export class RemoteSessions {
   /** Reports what the stored save of a session that was taken over has or lacks. @throws InvalidArgumentError */
   outlived(session: string, surplus: ReadonlyMap<string, bigint>): void {
     const { scope } = this.parse(session).checkpoint
-    const why = 'another session has taken a save over while its game was still running here'
+    const why =
+      "a game here could not store a session's last save, because it was taken over or its snapshot failed"
     const ofUnknownItems = `${why}, so what has left the inventory of ${scope} outside storages since its last save may exist twice`
     if (surplus.size > 0) reportSurplus(this.parts, scope, surplus, why)
     else this.parts.outdated.report('doubled', { scope }, ofUnknownItems)

@@ -117,7 +117,7 @@ public final class InventorySession implements AutoCloseable {
         return phase.get() == SessionPhase.OPEN;
     }
 
-    /** Whether this login took the save from a server that was away. It is known once the session is ready. */
+    /** Whether this login took the save from a server or a game that was away. It is known once the session is ready. */
     public boolean wasTakenOver() {
         return wasTakenOver;
     }
@@ -488,7 +488,7 @@ public final class InventorySession implements AutoCloseable {
         mark = (String) result.get("mark");
         position = (Long) result.get("position");
         carried = Json.strings(result.getOrDefault("carried", List.of()));
-        wasTakenOver = result.containsKey("takenOver");
+        wasTakenOver = result.containsKey("takenOver") || saver.hasOustedGame();
         keep();
         CompletableFuture<?> saved = settleAndSave();
         if (result.containsKey("outdated")) {

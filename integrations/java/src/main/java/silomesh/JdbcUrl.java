@@ -20,6 +20,10 @@ import java.util.stream.Stream;
 /** Connects by a URL. Drivers log and quote a URL that they cannot parse, so they get its passwords as properties. */
 final class JdbcUrl implements Callable<Connection> {
     private static final Pattern PASSWORD = Pattern.compile("(?i)(?<=[?&;])(\\w*password\\d?)=([^&]*)&?");
+    /** A password under another name, or behind a wrong separator, which a database may quote as a part of the user's name. */
+    private static final Pattern STRAY_PASSWORD = Pattern.compile("(?i)(?:pass\\w*|pwd)\\s*=\\s*([^&;,\\s]+)");
+    /** A driver can tell its URLs without this part, and logs those that it finds malformed. */
+    private static final Pattern PARAMETERS = Pattern.compile("(?is)(\\?|(pass\\w*|pwd)\\s*=).*");
     /** Neither of these drivers knows the form {@code user:password@host}. Whatever is no port may be such a password. */
     private static final Pattern USER_INFO =
             Pattern.compile("(?s)jdbc:(postgresql|mariadb):[^?]*//[^/?:\\[(]*:((?!\\d+([/,]|\\?\\w+=)).*@|[^?]*@[^?]*/)");
@@ -68,7 +72,7 @@ final class JdbcUrl implements Callable<Connection> {
         properties.putIfAbsent("socketTimeout", isPostgres ? "10" : "10000");
         try {
             if (driver == null) {
-                driver = driverFor(url);
+                driver = driverFor(PARAMETERS.matcher(url).replaceFirst(""));
             }
             return driver.connect(url, properties);
         } catch (SQLException failure) {
@@ -118,6 +122,7 @@ final class JdbcUrl implements Callable<Connection> {
 
     private static SQLException withoutSecrets(SQLException failure, String url, Properties properties) {
         List<String> secrets = new ArrayList<>(List.of(url));
+        STRAY_PASSWORD.matcher(url).results().forEach(stray -> secrets.add(stray.group(1)));
         properties.forEach((name, value) -> {
             if (PASSWORD.matcher("?" + name + "=").find() && !value.toString().isEmpty()) {
                 secrets.add(value.toString());

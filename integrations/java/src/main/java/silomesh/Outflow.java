@@ -31,6 +31,7 @@ final class Outflow {
         Stamp.book(gains, item, amount);
     }
 
+    /** The state is null if the game cannot give one. */
     Balance capture(byte[] state, Stamp stamp) {
         Map<Item, Long> items = counts();
         if (items != null) {

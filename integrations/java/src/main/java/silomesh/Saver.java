@@ -41,6 +41,11 @@ abstract class Saver {
     /** Passes the stored stamp to {@code open} on the session's thread, with further fields for {@code saves.open}. */
     abstract void load(BiConsumer<Stamp, Map<String, Object>> open);
 
+    /** Whether loading took the save from another game that still had it open. */
+    boolean hasOustedGame() {
+        return false;
+    }
+
     /** The node has opened the session, which is about to use the inventory. */
     void opened() {}
 

@@ -387,6 +387,10 @@ public final class SiloMeshClient implements SyncProvider, AutoCloseable {
         return sessions;
     }
 
+    String name() {
+        return name;
+    }
+
     StoreThreads storeThreads() {
         return storeThreads;
     }

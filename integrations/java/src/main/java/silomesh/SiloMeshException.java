@@ -30,7 +30,7 @@ public final class SiloMeshException extends RuntimeException {
         Map<String, Object> error = Json.object(json);
         return new SiloMeshException(
                 (String) error.get("code"),
-                (String) error.get("message"),
+                String.valueOf(error.get("message")).replace("\"accept\": true", "the builder's accept()"),
                 Boolean.TRUE.equals(error.get("retryable")),
                 Boolean.TRUE.equals(error.get("indeterminate")));
     }

@@ -40,6 +40,7 @@ final class StoreClaim {
     /** When the present outage began. After a failed write, a read that succeeds does not end it. */
     private Long firstFailureNanos;
     private boolean isWriteFailing;
+    private volatile boolean hasOustedGame;
     private long notBeforeNanos = System.nanoTime();
 
     StoreClaim(SessionContext session, ScopeStore store) {
@@ -51,7 +52,7 @@ final class StoreClaim {
 
     /** Completes with the claimed save, whose state and revision are null at a first login. */
     CompletableFuture<Save> run() {
-        return store.threads().repeat(READ_AGAIN_MS, () -> {
+        CompletableFuture<Save> claim = store.threads().repeat(READ_AGAIN_MS, () -> {
             requireWanted();
             try {
                 return recall.isDone() && System.nanoTime() - notBeforeNanos >= 0 ? attempt() : Optional.empty();
@@ -62,6 +63,16 @@ final class StoreClaim {
                 return Optional.empty();
             }
         });
+        store.threads().watchForOutage(claim, cause -> {
+            session.client().failedScopes().add(store.scope());
+            claim.completeExceptionally(store.explained(cause));
+        });
+        return claim;
+    }
+
+    /** Whether the claimed save was still open in another game, which had not stored its last one. */
+    boolean hasOustedGame() {
+        return hasOustedGame;
     }
 
     private Optional<Save> attempt() throws Exception {
@@ -72,6 +83,7 @@ final class StoreClaim {
             firstFailureNanos = null;
         }
         if (stored == null) {
+            hasOustedGame = false;
             return Optional.of(new Save(null, null, null));
         }
         if (revision != null && revision.equals(stored.revision())) {
@@ -90,6 +102,7 @@ final class StoreClaim {
             return Optional.empty();
         }
         revision = UUID.randomUUID().toString();
+        hasOustedGame = stamp.holder() != null && !session.client().name().equals(stamp.holder().get("client"));
         // The holder can no longer save, so a later login must not wait for it again.
         byte[] unheld = stamp.holder() == null ? stored.stamp() : stamp.heldBy(null).bytes();
         Save claimed = new Save(stored.state(), unheld, revision);

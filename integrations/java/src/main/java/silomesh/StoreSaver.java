@@ -21,6 +21,9 @@ final class StoreSaver extends Saver {
     private final Outflow outflow;
     private final Duration takeOverAfter;
     private byte[] loadedState;
+    private boolean hasOustedGame;
+    /** The balance of the newest snapshot that the writer was given. */
+    private Outflow.Balance sent;
     /** When the oldest move was made that no snapshot has, or null. */
     private Long uncapturedNanos;
     /** The same for the new moves of each unfinished write, in order. The writer runs one write and queues one. */
@@ -29,6 +32,8 @@ final class StoreSaver extends Saver {
     private CompletableFuture<?> written = CompletableFuture.completedFuture(null);
     /** Whether the writer has a snapshot from the end of the session. */
     private boolean hasLastSnapshot;
+    /** Whether the game has thrown in place of that snapshot. */
+    private boolean lacksLastSnapshot;
     private boolean isWatching;
     /** Completes once the session has ended, and the client knows what has become of its last save. */
     private final CompletableFuture<Void> over = new CompletableFuture<>();
@@ -50,12 +55,19 @@ final class StoreSaver extends Saver {
     @Override
     void load(BiConsumer<Stamp, Map<String, Object>> open) {
         Long silentMs = takeOverAfter == null ? null : OWNER_SILENT_MS;
-        CompletableFuture<SaveStore.Save> claim = new StoreClaim(session, store).run();
+        StoreClaim claiming = new StoreClaim(session, store);
+        CompletableFuture<SaveStore.Save> claim = claiming.run();
         claim.whenCompleteAsync((done, failure) -> session.endIfFailed(claim.thenAccept(save -> {
             loadedState = save.state();
+            hasOustedGame = claiming.hasOustedGame();
             writer.claimed(save);
             open.accept(Stamp.parse(save.stamp()), Json.fields("claimed", true, "takeOverAfterMs", silentMs));
         })), session.thread());
+    }
+
+    @Override
+    boolean hasOustedGame() {
+        return hasOustedGame;
     }
 
     @Override
@@ -103,6 +115,7 @@ final class StoreSaver extends Saver {
     @Override
     CompletableFuture<?> finish(boolean isClosedByGame) {
         if (writer.tail().isCompletedExceptionally()) {
+            outflow.capture(null, kept);
             GameThread.run(() -> outflow.capture(inventory.snapshot(), kept));
             return written;
         }
@@ -113,6 +126,11 @@ final class StoreSaver extends Saver {
             written.whenComplete((done, failure) -> tell(failure));
             save();
         }
+        if (!hasLastSnapshot) {
+            lacksLastSnapshot = true;
+            outflow.capture(null, kept);
+        }
+        store.threads().watchForOutage(written, cause -> writer.delayed().completeExceptionally(store.explained(cause)));
         return CompletableFuture.anyOf(written.thenCompose(done -> over), writer.delayed());
     }
 
@@ -139,6 +157,11 @@ final class StoreSaver extends Saver {
             }
             if (isFenced(failure)) {
                 session.thread().execute(this::reportOutflow);
+            } else if (failure == null && lacksLastSnapshot && sent != null) {
+                session.thread().execute(() -> {
+                    outflow.stored(sent);
+                    reportOutflow();
+                });
             }
             leave(!isStored);
             over.complete(null);
@@ -159,6 +182,7 @@ final class StoreSaver extends Saver {
             return written;
         }
         CompletableFuture<?> write = writer.write(state, stamp(), replicated());
+        sent = balance;
         hasLastSnapshot = !isLive;
         if (uncapturedNanos != null) {
             capturedNanos.putIfAbsent(write, uncapturedNanos);

@@ -31,6 +31,7 @@ final class StoreWriter {
     private final CompletableFuture<Void> delayed = new CompletableFuture<>();
     private volatile String revision;
     private volatile byte[] loadedStamp;
+    private volatile boolean hasSaved;
     private volatile boolean isReverted;
     private volatile SiloMeshException failure;
     private volatile long progressNanos;
@@ -88,7 +89,7 @@ final class StoreWriter {
     }
 
     boolean hasSaved() {
-        return numberOf(revision) > 0;
+        return hasSaved;
     }
 
     /** Why the write that is under way has not been stored, or null if it is too early to say. */
@@ -160,11 +161,22 @@ final class StoreWriter {
                 tolerate(store.explained(cause), save);
                 return;
             }
-            if (numberOf(found) <= numberOf(revision)) {
+            if (numberOf(found) > numberOf(revision)) {
+                hasSaved = true;
+            } else if (!mayReplace(found)) {
                 String message = "the save of " + session.scope() + " was claimed by another session, restored or deleted";
                 throw SiloMeshException.refused("SCOPE_CLOSED", message);
             }
             revision = found;
+        }
+
+        /**
+         * Whether the store was restored to a time at which it had no save, or one of this session. A logout of which an
+         * attempt has failed may have been stored, and then followed by other sessions or a deletion, so it does not go on.
+         */
+        private boolean mayReplace(String found) {
+            boolean isRestored = hasSaved && (found == null || numberOf(found) > 0) && !Objects.equals(found, revision);
+            return isRestored && (session.isLive().getAsBoolean() || failure == null);
         }
 
         private String storedRevision() throws Exception {

@@ -40,7 +40,8 @@ final class FaultyStore implements SaveStore {
     }
 
     long gems() {
-        return row.state()[0];
+        Save stored = row;
+        return stored == null ? -1 : stored.state()[0];
     }
 
     private boolean swap(Save save, String replaces) {

@@ -69,6 +69,9 @@ final class SaveStoreTest {
                 "jdbc:mariadb://ann:sesame@127.0.0.1/game",
                 "jdbc:postgresql://127.0.0.1?user=ann&password=sesame&ssl=false",
                 "jdbc:postgresql://127.0.0.1/game?password=sesame%",
+                "jdbc:postgresql://127.0.0.1/game/?user=ann&pwd=sesame",
+                "jdbc:postgresql://127.0.0.1/game/?password=open&sesame",
+                "jdbc:postgresql://127.0.0.1/game/password=sesame",
                 "jdbc:postgresql://ann:sesame@127.0.0.1/game")) {
             SaveStore store = SaveStore.jdbc(url, new Properties(), "players");
             Throwable failure = assertThrows(SQLException.class, () -> store.read(ANN));

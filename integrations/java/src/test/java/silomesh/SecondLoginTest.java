@@ -1,6 +1,7 @@
 package silomesh;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 import static silomesh.Purse.GEM;
@@ -40,7 +41,9 @@ final class SecondLoginTest extends NodeFixture {
         InventorySession earlier = player(lobby).load(store, first);
         await(earlier.ready());
         first.gems -= 60;
-        await(player(mesh).load(store, second).ready());
+        InventorySession later = player(mesh).load(store, second);
+        await(later.ready());
+        assertFalse(later.wasTakenOver());
         assertEquals(4, second.gems);
         assertEquals("SCOPE_CLOSED", codeOf(earlier.ended()));
     }
@@ -60,7 +63,9 @@ final class SecondLoginTest extends NodeFixture {
         InventorySession earlier = stalled();
         world.await(earlier.storage(id).insert(GEM, 3), PATIENCE);
         first.gems -= 50;
-        await(player(mesh).takeOverSilentAfter(Duration.ofMillis(300)).load(store, second).ready());
+        InventorySession later = player(mesh).takeOverSilentAfter(Duration.ofMillis(300)).load(store, second);
+        await(later.ready());
+        assertTrue(later.wasTakenOver());
         assertEquals(64, second.gems + await(mesh.storage(id).quantity(GEM)));
         world.await(earlier.ended().exceptionally(recalled -> null), PATIENCE);
         until(() -> command("saves").contains(id));

@@ -2,6 +2,7 @@ package silomesh;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
+import static org.junit.jupiter.api.Assertions.assertNull;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 import static silomesh.Purse.GEM;
 
@@ -14,6 +15,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 import java.util.UUID;
+import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.Semaphore;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.stream.Stream;
@@ -115,18 +117,46 @@ final class StoreFailureTest extends NodeFixture {
     }
 
     @Test
-    void aLogoutThatAnEmptiedOrRestoredStoreRefusesIsUnsaved() throws Exception {
-        List<Scope> lost = new ArrayList<>();
-        for (String before : List.of("log-in 64", "log-in 64,back-up", "log-in 64,log-out,logout-succeeds,back-up,log-in 64")) {
-            Player player = new Player();
-            player.run(before.split(","));
-            player.purse.gems = 4;
-            await(player.session.save());
-            player.run("restore", "log-out");
-            assertEquals("SCOPE_CLOSED", codeOf(player.session.ended()));
-            lost.add(Scope.player(player.id));
+    void aLogoutThatARestoredStoreRefusesIsUnsaved() throws Exception {
+        ann.run("log-in 64", "log-out", "logout-succeeds", "back-up", "log-in 64", "hold 4", "save", "stored 4", "restore", "log-out");
+        assertEquals("SCOPE_CLOSED", codeOf(ann.session.ended()));
+        assertEquals(List.of(Scope.player(ann.id)), mesh.unsaved());
+    }
+
+    @Test
+    void aLogoutInDoubtDoesNotBringBackADeletedSave() throws Exception {
+        ann.run("log-in 64", "store down", "log-out", "told", "restore", "store up");
+        assertEquals("SCOPE_CLOSED", codeOf(ann.session.ended()));
+        assertNull(ann.store.row);
+    }
+
+    @Test
+    void aLoginAndALogoutFailWhileTheyQueueBehindOtherSessions() throws Exception {
+        ann.run("log-in 64", "store down", "save", "told");
+        Semaphore never = new Semaphore(0);
+        CountDownLatch busy = new CountDownLatch(8);
+        for (int thread = 0; thread < 8; thread++) {
+            mesh.storeThreads().repeat(0, () -> {
+                busy.countDown();
+                never.acquire();
+                return Optional.of(true);
+            });
         }
-        assertEquals(lost, mesh.unsaved());
+        busy.await();
+        mesh.storeThreads().setPatience(SHORT);
+        new Player().run("refused SAVE_CALLBACK_FAILED");
+        ann.run("hold 4", "log-out", "logout-fails", "store up");
+        never.release(8);
+        ann.run("stored 4");
+    }
+
+    @Test
+    void theOperatorSeesWhatALastSnapshotThatFailsHasLeftOut() throws Exception {
+        ann.run("log-in 64", "insert 4", "stored 60");
+        // A purse cannot write that into its snapshot.
+        ann.purse.gems = -1000;
+        ann.run("log-out");
+        until(() -> command("saves").matches(".*" + ann.id + ".*may exist twice: 1060 .*"));
     }
 
     @Test

@@ -12,7 +12,7 @@ final class Messages {
 
     static String ofEndedSession(Throwable failure) {
         return switch (codeOf(failure)) {
-            case "SCOPE_CLOSED" -> "You have logged in elsewhere.";
+            case "SCOPE_CLOSED" -> "You have logged in elsewhere, or your save was replaced.";
             case "SAVE_OWNER_UNAVAILABLE" -> "Your previous server still has your inventory. Please try again in a minute.";
             case "SAVE_UNVERIFIABLE", "SAVE_OWNER_RETIRED", "SAVE_DAMAGED" ->
                 "Your inventory cannot be loaded. Please tell the owner of this server.";
