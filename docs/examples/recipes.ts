@@ -63,14 +63,20 @@ if (!(await node.storages.get('guild')))
   await node.storages.create({ id: 'guild', capacity: { items: 3_456, kinds: 54 } })
 
 const chest = session.storage('guild')
-const onClickInInventory = (item: string) => chest.insert(item, 64).amount
-const onClickInChest = async (item: string) => (await chest.take(item, 64, { timeoutMs: 500 })).amount
-log('in', onClickInInventory('emerald'))
+async function onClick(side: 'inventory' | 'chest', item: string) {
+  try {
+    const moved = side === 'chest' ? await chest.take(item, 64, { timeoutMs: 500 }) : chest.insert(item, 64)
+    log('moved', moved.amount, moved.shortfall?.message ?? 'as asked')
+  } catch (error) {
+    log('the chest cannot be used now:', error) // For example, the database is away.
+  }
+}
+await onClick('inventory', 'emerald')
 for await (const page of chest.watch({ limit: 54 })) {
   for (const { text, quantity } of page.entries) log('draw', text, quantity)
   break // The player closes the window.
 }
-log('out', await onClickInChest('emerald'))
+await onClick('chest', 'emerald')
 
 // New stock comes out of no save, so a one-sided deposit is right for it.
 node.storage('shop').deposit('diamond', 1)
@@ -153,7 +159,7 @@ async function empty(id: string) {
 async function deletePlayer(id: string) {
   // This refuses a player who is online, and reconciles the save after a crash.
   await (await logIn(id, {}, { ifOffline: true })).close()
-  await empty(`vault:${id}`)
+  for (const kind of ['vault', 'bank', 'stall', 'mailbox']) await empty(`${kind}:${id}`)
   await players.delete(id)
 }
 

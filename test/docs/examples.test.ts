@@ -105,9 +105,9 @@ const EXPECTED: Readonly<Record<string, readonly RegExp[]>> = {
   'quickstart.ts': [/^inserted on lobby: 24n$/m, /^taken on mine: 24n$/m],
   'recipes.ts': [
     /^stored 64n taken 4n$/m,
-    /^in 40n$/m,
+    /^moved 40n as asked$/m,
     /^draw minecraft:emerald 40n$/m,
-    /^out 40n$/m,
+    /^moved 40n the storage has no more$/m,
     /^bought \{ 'minecraft:emerald': 35, 'minecraft:diamond': 1 \}$/m,
     /^refused: storage-lacks$/m,
     /^the hopper has fed 8n$/m,

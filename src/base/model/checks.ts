@@ -68,6 +68,9 @@ export function checkKey(value: unknown, what: string): string {
   return value
 }
 
+/** A longer text may be the mesh's secret in the wrong option, and is not repeated. */
+const SHORTEST_SECRET = 16
+
 function checkName(value: unknown, maxLength: number, what: string): string {
   if (typeof value !== 'string')
     throw new InvalidArgumentError(`${what}: text expected, got ${describe(value)}`)
@@ -76,9 +79,8 @@ function checkName(value: unknown, maxLength: number, what: string): string {
     throw new InvalidArgumentError(`${what} has ${value.length} characters, at most ${maxLength}`)
   }
   if (!NAME.test(value)) {
-    throw new InvalidArgumentError(
-      `${what} ${JSON.stringify(value)}: only letters, digits and _ . - after a first letter or digit`,
-    )
+    const named = value.length < SHORTEST_SECRET ? `${what} ${JSON.stringify(value)}` : what
+    throw new InvalidArgumentError(`${named}: only letters, digits and _ . - after a first letter or digit`)
   }
   return value
 }

@@ -68,7 +68,7 @@ export function plainInventory(
     read = reader
     keys.clear()
   }
-  const held = (name: string) => counts.get(name) ?? 0
+  const held = (name: string) => requireCount(name, counts.get(name) ?? 0)
   const add = (name: string, change: number) => {
     const amount = held(name) + change
     if (amount === 0) counts.delete(name)
@@ -125,10 +125,18 @@ export function plainInventory(
         throw new InvalidArgumentError(
           'plainInventory: the save is no record of item counts; if the game saves more, pass only that part to apply()',
         )
-      for (const [name] of entries()) counts.delete(name)
+      for (const name of [...counts.keys()]) counts.delete(name)
       for (const [name, amount] of Object.entries(saved)) counts.set(name, amount)
     },
   }
+}
+
+/** A save with such a count would be refused by every later login. */
+function requireCount(name: string, amount: unknown): number {
+  if (typeof amount === 'number') return amount
+  throw new InvalidArgumentError(
+    `plainInventory: the count of ${JSON.stringify(name)} is of the type ${typeof amount}; make it a number`,
+  )
 }
 
 function mapOf(items: ItemCounts | ItemMap): ItemMap {

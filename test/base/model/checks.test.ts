@@ -70,3 +70,10 @@ t.test('ids', async (t) => {
     }),
   )
 })
+
+t.test('an id that may be a secret is not repeated', async (t) => {
+  for (const check of [checkServerId, checkClusterId]) {
+    t.throws(() => check('c2VjcmV0IG9mIHRoZSBtZXNo+w=='), { message: /^\w+ id: only letters/ })
+    t.throws(() => check('my lobby'), { message: /"my lobby": only letters/ })
+  }
+})

@@ -97,6 +97,18 @@ t.test('a renamed item leaves the inventory under any of its ids', async (t) => 
   t.strictSame([items, vault.quantity('iron_chain')], [{ 'minecraft:chain': 1 }, 22n])
 })
 
+t.test('a count that is no number is never saved, so the player can log in again', async (t) => {
+  await using world = await game()
+  const items: ItemCounts = { 'minecraft:gold': 5 }
+  const session = await world.logIn(items)
+  Object.assign(items, { 'minecraft:gold': '7' })
+  await t.rejects(world.mesh.passUntil(session.save()), { message: /"minecraft:gold" is of the type string/ })
+  await world.mesh.passUntil(session.close().catch(() => undefined))
+  const loaded = {}
+  await world.logIn(loaded)
+  t.strictSame(loaded, { 'minecraft:gold': 5 })
+})
+
 t.test('an insertion that the capacity cuts says so', async (t) => {
   await using world = await game()
   await world.mesh.passUntil(world.node.storages.create({ id: 'box', capacity: { items: 10 } }))
