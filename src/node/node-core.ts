@@ -176,6 +176,7 @@ export class NodeCore implements StorageHost, DurableStateOwner {
     this.returned = new ReturnedServer({
       ...base,
       readiness: this.readiness,
+      isStopping: () => this.stopping !== undefined,
       onRetired: () => this.writerIdentity.retired(),
     })
     this.leave = opened.isLeaving ? new InterruptedLeave(this) : undefined

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict'
 import t from 'tap'
-import { NoQuorumError } from '../../src/base/model/errors.js'
+import { NoQuorumError, OutcomeUnknownError } from '../../src/base/model/errors.js'
+import { holdsWithin } from '../../src/base/util/deadline.js'
 import { readTextFile } from '../../src/base/util/text-file.js'
 import { inspect } from '../../src/node/inspect.js'
 import { coreOf } from '../../src/node/internals.js'
@@ -393,4 +394,62 @@ t.test('a compensation that another server has taken over is acknowledged there'
   await finish()
   t.same(b.withdrawals.compensations(), [])
   t.same([b.withdrawals.acknowledge(id), a.withdrawals.acknowledge(id)], [false, true])
+})
+
+t.test('a keeper succeeds a retired server, or else a voter', async (t) => {
+  for (const keeper of [true, false]) {
+    await using mesh = new TestMesh()
+    const voter = await mesh.start('b')
+    const nodes = [
+      voter,
+      await mesh.start('a', { role: 'member' }),
+      await mesh.start('c', { keeper }),
+      await mesh.start('d'),
+    ]
+    await mesh.passUntil(Promise.all(nodes.map((node) => node.ready)))
+    nodes[3]!.storage('vault').deposit(DIRT, 10)
+    await mesh.pass(3_000)
+    mesh.crash('d')
+    await mesh.pass(20_000)
+    await mesh.passUntil(voter.members.retire(['d']))
+    for (let waited = 0; voter.status().retiring[0]?.phase === 'fenced' && waited < 2_000; waited++)
+      await mesh.pass(5)
+    t.strictSame(voter.status().retiring[0]?.waitsFor, [keeper ? 'c' : 'b'])
+  }
+})
+
+t.test('a retired server that still runs does not refuse the name of a new one', async (t) => {
+  await using mesh = new TestMesh()
+  const nodes = [await mesh.start('a'), await mesh.start('b'), await mesh.start('c')]
+  const match = await mesh.start('match', { role: 'member' })
+  await mesh.passUntil(Promise.all([...nodes, match].map((node) => node.ready)))
+  await mesh.pass(3_000)
+  mesh.crash('c')
+  await mesh.pass(20_000)
+  await mesh.passUntil(nodes[0]!.members.retire(['c']))
+  await mesh.pass(10_000)
+  await mesh.passUntil(match.stop({ depart: true }))
+  const retired = await mesh.start('c')
+  await t.rejects(mesh.passUntil(retired.ready), { code: 'SERVER_RETIRED' })
+  await mesh.pass(10_000)
+  const next = await mesh.start('match', { role: 'member', dataDir: '/empty' })
+  await mesh.passUntil(next.ready)
+  await mesh.pass(30_000)
+  t.equal(next.status().nameRefused, undefined)
+})
+
+t.test('a departure whose answer is lost has succeeded once the peers refuse the server', async (t) => {
+  await using mesh = new TestMesh()
+  const nodes = [await mesh.start('a'), await mesh.start('b'), await mesh.start('c', { role: 'member' })]
+  await mesh.passUntil(Promise.all(nodes.map((node) => node.ready)))
+  await mesh.pass(3_000)
+  const { environment, registry, returned } = coreOf(nodes[2]!)
+  const { store } = registry.parts
+  const transact = store.transact.bind(store)
+  t.capture(store, 'transact', async (...request: Parameters<typeof transact>) => {
+    await transact(...request)
+    await holdsWithin(environment, () => returned.error !== undefined, 5_000)
+    throw new OutcomeUnknownError('no outcome came back in time')
+  })
+  t.equal((await mesh.passUntil(nodes[2]!.stop({ depart: true }))).notLeft, undefined)
 })

@@ -36,6 +36,8 @@ export class Admission {
   stopping = false
   /** This server has yielded its links to another process with the same name. */
   hasGivenWay = false
+  /** A peer has refused this server as retired, so what it knows of other servers' keys may be outdated. */
+  wasRetired = false
   /**
    * Greetings that were admitted and are not links yet, by server id. Each is removed when its greeting is over, and
    * `MAX_GREETINGS` bounds them.
@@ -93,6 +95,7 @@ export class Admission {
       }
     const owner = this.options.nameOwner(hello.serverId)
     if (owner !== undefined && !sameBytes(owner, channel.remotePublicKey)) {
+      if (this.wasRetired) return { reason: 'stopping', detail: 'the server was retired' }
       const ending = this.options.hasDisk(hello.serverId) ? OWNER_HAS_DISK : ''
       const detail = `the name '${hello.serverId}' belongs to a server with another key${ending}`
       return { reason: 'name-in-use', detail }

@@ -339,6 +339,7 @@ export class LinkManager {
     const { by, reason, detail, serverId } = outcome
     const fields = { peer, serverId, reason, detail, by }
     this.noteRefusal({ serverId, dialled: isDialled ? peer : '', by, reason, detail })
+    if (by === 'remote' && reason === 'retired') this.admission.wasRetired = true
     if (isExpected(reason)) logger.debug(fields, 'link refused')
     else logger.warn(fields, 'link refused')
     this.events.push(() => owner.refused(serverId === '' ? peer : serverId, reason, detail, by))

@@ -141,13 +141,16 @@ export class MeshView {
   /** The view of the membership that retirement decisions use. */
   seen(replica: ReplicaId): SeenMesh {
     const members = new Map<string, SeenMember>()
+    const traitsOf = (server: string) => {
+      const { keeper, memoryOnly = true } = this.directory.get(server) ?? {}
+      return { memoryOnly, isKeeper: keeper === 'keeping', mayVote: this.roleOf(server) === 'voter' }
+    }
     for (const [server, record] of this.directory.members()) {
       if (this.isObserver(server)) continue
       const isAlive = this.isAliveAs(server, record.replica)
-      members.set(server, { replica: record.replica, isAlive, memoryOnly: record.memoryOnly })
+      members.set(server, { replica: record.replica, isAlive, ...traitsOf(server) })
     }
-    const memoryOnly = this.directory.get(this.self)?.memoryOnly ?? true
-    members.set(this.self, { replica, isAlive: true, memoryOnly })
+    members.set(this.self, { replica, isAlive: true, ...traitsOf(this.self) })
     return {
       self: this.self,
       members,

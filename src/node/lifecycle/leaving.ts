@@ -16,6 +16,7 @@ import type { Retirements } from '../../mesh/membership/retirements.js'
 import { putEntry } from '../../mesh/membership/retirements.js'
 import type { NodeConfig } from '../config/config.js'
 import { forgetLeaving, noteLeaving } from './interrupted-leave.js'
+import type { ReturnedServer } from './returned-server.js'
 
 /** How long a leaving server waits for a majority, and for a peer to acknowledge all of its writes. */
 const QUORUM_MS = 5_000
@@ -36,6 +37,7 @@ export interface LeavingParts {
   readonly strong: StrongGroup
   readonly registry: Registry
   readonly retirements: Retirements
+  readonly returned: ReturnedServer
 }
 
 /** Checks that the server may leave, before anything is changed. @throws DepartureRefusedError */
@@ -151,6 +153,8 @@ export async function leaveMesh(core: LeavingParts): Promise<string | undefined>
     return succeeded ? undefined : unrecorded
   } catch (error) {
     if (!(error instanceof SiloMeshError)) throw error
+    // Peers that have applied the request refuse this server, which may be why no answer has come.
+    if (core.returned.error) return undefined
     // The request certainly failed, so remove the marker. Otherwise the next start would need a majority before it
     // accepted writes.
     if (directory !== undefined && error instanceof NoQuorumError)

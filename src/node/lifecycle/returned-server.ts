@@ -22,6 +22,7 @@ export interface ReturnedServerOptions {
   readonly durableState: DurableState
   readonly emitter: NodeEmitter
   readonly readiness: Readiness
+  readonly isStopping: () => boolean
   readonly onRetired: () => void
 }
 
@@ -68,7 +69,8 @@ export class ReturnedServer {
     this.error = new ServerRetiredError(
       'this server was retired while it was away: start it again, and it begins as a new one',
     )
-    logger.error({ replica }, this.error.message)
+    // A server that is leaving has asked for this.
+    if (!this.options.isStopping()) logger.error({ replica }, this.error.message)
     this.options.onRetired()
     readiness.fail(this.error, true)
     if (directory === undefined) return

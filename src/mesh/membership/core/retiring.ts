@@ -8,6 +8,9 @@ export interface SeenMember {
   readonly replica: ReplicaId
   readonly isAlive: boolean
   readonly memoryOnly: boolean
+  /** Keepers, and after them voters, are the servers that stay up and that have the fewest players to disturb. */
+  readonly isKeeper?: boolean
+  readonly mayVote?: boolean
 }
 
 export interface SeenMesh {
@@ -104,8 +107,8 @@ export class Retiring {
   }
 
   /**
-   * Picks a successor, preferring a member that is alive, has a disk, and holds the most writes of the retired
-   * server.
+   * Picks a successor, preferring a member that is alive, has a disk, is a keeper, may vote, and holds the most
+   * writes of the retired server, in that order.
    */
   private successor(partition: string, present: readonly [string, Holding][], mesh: SeenMesh): string {
     const worth = ([member, { shares }]: readonly [string, Holding]) => {
@@ -113,7 +116,8 @@ export class Retiring {
       const known = rowsIn(shares, partition).reduce((sum, { number }) => sum + number, 0)
       // A retired server that has returned is still waiting for the takeover of its own former replicas.
       const isFree = !this.isOpen(member)
-      return [Number(isFree), Number(seen?.isAlive === true), Number(seen?.memoryOnly !== true), known]
+      const merits = [isFree, seen?.isAlive, !seen?.memoryOnly, seen?.isKeeper, seen?.mayVote]
+      return [...merits.map((merit) => Number(merit === true)), known]
     }
     const hosts = present.filter(([, { shares }]) => shares.some((share) => share.partition === partition))
     const ranked = (hosts.length > 0 ? hosts : present).toSorted((left, right) => {
