@@ -22,7 +22,7 @@ final class JdbcUrl implements Callable<Connection> {
     private static final Pattern PASSWORD = Pattern.compile("(?i)(?<=[?&;])(\\w*password\\d?)=([^&]*)&?");
     /** A password under another name, or behind a wrong separator, which a database may quote as a part of the user's name. */
     private static final Pattern STRAY_PASSWORD = Pattern.compile("(?i)(?:pass\\w*|pwd)\\s*=\\s*([^&;,\\s]+)");
-    /** A driver can tell its URLs without this part, and logs those that it finds malformed. */
+    /** The driver of PostgreSQL can tell its URLs without this part, and logs those that it finds malformed. */
     private static final Pattern PARAMETERS = Pattern.compile("(?is)(\\?|(pass\\w*|pwd)\\s*=).*");
     /** Neither of these drivers knows the form {@code user:password@host}. Whatever is no port may be such a password. */
     private static final Pattern USER_INFO =
@@ -72,7 +72,7 @@ final class JdbcUrl implements Callable<Connection> {
         properties.putIfAbsent("socketTimeout", isPostgres ? "10" : "10000");
         try {
             if (driver == null) {
-                driver = driverFor(PARAMETERS.matcher(url).replaceFirst(""));
+                driver = driverFor(isPostgres ? PARAMETERS.matcher(url).replaceFirst("") : url);
             }
             return driver.connect(url, properties);
         } catch (SQLException failure) {

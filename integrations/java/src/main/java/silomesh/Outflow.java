@@ -59,7 +59,7 @@ final class Outflow {
         try {
             Map<Item, Long> counts = inventory.itemCounts();
             return counts == null ? null : new HashMap<>(counts);
-        } catch (RuntimeException failure) {
+        } catch (RuntimeException | Error failure) {
             // A report must not cost the player a save.
             Workers.LOG.log(Level.DEBUG, "itemCounts has failed", failure);
             return null;

@@ -27,7 +27,7 @@ abstract class Saver {
     /** Null unless it watches over this session. */
     private Attendant attendant;
     private volatile Lag lag;
-    private boolean isRecalled;
+    private volatile boolean isRecalled;
     private int failures;
     private long toldNanos;
 
@@ -147,6 +147,11 @@ abstract class Saver {
             isRecalled = true;
             session.thread().execute(() -> session.close().accept(reason));
         }
+    }
+
+    /** Whether a login elsewhere has asked for the save, and may have taken it over since. */
+    final boolean isRecalled() {
+        return isRecalled;
     }
 
     final void attend() {

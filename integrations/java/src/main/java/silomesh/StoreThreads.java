@@ -16,8 +16,8 @@ final class StoreThreads {
     private static final int MOST_THREADS = 8;
     private static final long WATCH_EVERY_MS = 250;
 
-    /** The latest failure of calls that have all failed since this time. */
-    private record Outage(long sinceNanos, Exception cause) {}
+    /** The latest failure of calls that have all failed since this time. A single call may just have met a dead connection. */
+    private record Outage(long sinceNanos, Exception cause, boolean isRepeated) {}
 
     private final ThreadPoolExecutor pool = new ThreadPoolExecutor(
             MOST_THREADS, MOST_THREADS, 1, TimeUnit.SECONDS, new LinkedBlockingQueue<>(),
@@ -55,7 +55,7 @@ final class StoreThreads {
             return result;
         } catch (Exception failure) {
             Outage known = outage;
-            outage = new Outage(known == null ? beganNanos : known.sinceNanos(), failure);
+            outage = new Outage(known == null ? beganNanos : known.sinceNanos(), failure, known != null);
             throw failure;
         }
     }
@@ -75,7 +75,8 @@ final class StoreThreads {
                 }
                 Outage known = outage;
                 long nowNanos = System.nanoTime();
-                if (known != null && Math.min(nowNanos - beganNanos, nowNanos - known.sinceNanos()) > patience.toNanos()) {
+                boolean isOut = known != null && known.isRepeated();
+                if (isOut && Math.min(nowNanos - beganNanos, nowNanos - known.sinceNanos()) > patience.toNanos()) {
                     giveUp.accept(known.cause());
                 } else {
                     later.execute(this);

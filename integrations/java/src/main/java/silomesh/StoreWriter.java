@@ -1,5 +1,6 @@
 package silomesh;
 
+import java.lang.System.Logger.Level;
 import java.util.Arrays;
 import java.util.HexFormat;
 import java.util.Objects;
@@ -9,6 +10,7 @@ import java.util.concurrent.Callable;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
+import java.util.function.BooleanSupplier;
 import silomesh.SaveStore.Save;
 
 /**
@@ -26,6 +28,7 @@ final class StoreWriter {
 
     private final ScopeStore store;
     private final SessionContext session;
+    private final BooleanSupplier isRecalled;
     private final String prefix = UUID.randomUUID().toString().replace("-", "").substring(12);
     /** Fails once the last save of an ended session is overdue, while the attempts go on. */
     private final CompletableFuture<Void> delayed = new CompletableFuture<>();
@@ -41,9 +44,10 @@ final class StoreWriter {
     private Save newest;
     private long snapshots;
 
-    StoreWriter(ScopeStore store, SessionContext session) {
+    StoreWriter(ScopeStore store, SessionContext session, BooleanSupplier isRecalled) {
         this.store = store;
         this.session = session;
+        this.isRecalled = isRecalled;
     }
 
     void claimed(Save save) {
@@ -163,7 +167,9 @@ final class StoreWriter {
             }
             if (numberOf(found) > numberOf(revision)) {
                 hasSaved = true;
-            } else if (!mayReplace(found)) {
+            } else if (mayReplace(found)) {
+                Workers.LOG.log(Level.WARNING, "the store has lost the last save of {0}, which is written again", session.scope());
+            } else {
                 String message = "the save of " + session.scope() + " was claimed by another session, restored or deleted";
                 throw SiloMeshException.refused("SCOPE_CLOSED", message);
             }
@@ -171,12 +177,16 @@ final class StoreWriter {
         }
 
         /**
-         * Whether the store was restored to a time at which it had no save, or one of this session. A logout of which an
-         * attempt has failed may have been stored, and then followed by other sessions or a deletion, so it does not go on.
+         * Whether the store was restored to a time at which it had no save, or one of this session, and no later session can
+         * have followed. That rules out a logout of which an attempt has failed, since it may have been stored. A save that is
+         * missing after a logout may have been deleted on purpose.
          */
         private boolean mayReplace(String found) {
-            boolean isRestored = hasSaved && (found == null || numberOf(found) > 0) && !Objects.equals(found, revision);
-            return isRestored && (session.isLive().getAsBoolean() || failure == null);
+            if (!hasSaved || Objects.equals(found, revision) || isRecalled.getAsBoolean()) {
+                return false;
+            }
+            boolean isLive = session.isLive().getAsBoolean();
+            return found == null ? isLive : numberOf(found) > 0 && (isLive || failure == null);
         }
 
         private String storedRevision() throws Exception {

@@ -3,6 +3,7 @@ package silomesh;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertNull;
+import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 import static silomesh.Purse.GEM;
 
@@ -124,15 +125,24 @@ final class StoreFailureTest extends NodeFixture {
     }
 
     @Test
-    void aLogoutInDoubtDoesNotBringBackADeletedSave() throws Exception {
-        ann.run("log-in 64", "store down", "log-out", "told", "restore", "store up");
+    void aLogoutDoesNotBringBackADeletedSave() throws Exception {
+        ann.run("log-in 64", "restore", "log-out");
         assertEquals("SCOPE_CLOSED", codeOf(ann.session.ended()));
         assertNull(ann.store.row);
     }
 
     @Test
+    void aLogoutInDoubtDoesNotReplaceARestoredSave() throws Exception {
+        ann.run("log-in 64", "back-up", "hold 4", "save", "stored 4", "store down", "log-out", "told", "restore", "store up");
+        assertEquals("SCOPE_CLOSED", codeOf(ann.session.ended()));
+        assertEquals(64, ann.store.gems());
+    }
+
+    @Test
     void aLoginAndALogoutFailWhileTheyQueueBehindOtherSessions() throws Exception {
         ann.run("log-in 64", "store down", "save", "told");
+        // One failure is not yet an outage.
+        assertThrows(IOException.class, () -> mesh.storeThreads().limited(() -> ann.store.read(Scope.player(ann.id))));
         Semaphore never = new Semaphore(0);
         CountDownLatch busy = new CountDownLatch(8);
         for (int thread = 0; thread < 8; thread++) {
@@ -185,6 +195,30 @@ final class StoreFailureTest extends NodeFixture {
         await(session.save());
         never.release();
         assertEquals(9, ann.store.gems());
+    }
+
+    @Test
+    void aReadThatNeverReturnsRefusesNoLogin() throws Exception {
+        Semaphore never = new Semaphore(0);
+        AtomicBoolean hangs = new AtomicBoolean(true);
+        mesh.storeThreads().setPatience(Duration.ofSeconds(3));
+        InventorySession session = ann.builder(mesh).load(new SaveStore() {
+            @Override
+            public Optional<Save> read(Scope scope) throws IOException {
+                if (hangs.getAndSet(false)) {
+                    never.acquireUninterruptibly();
+                }
+                return ann.store.read(scope);
+            }
+
+            @Override
+            public boolean write(Scope scope, Save save, String replaces) throws IOException {
+                return ann.store.write(scope, save, replaces);
+            }
+        }, new Purse());
+        await(session.ready());
+        never.release();
+        assertEquals(64, ann.store.gems());
     }
 
     @Test
