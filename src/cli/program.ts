@@ -38,6 +38,7 @@ import { UsageError } from './errors.js'
 import { EXIT_CODE_HELP, ExitCode, exitCodeOf } from './exit-codes.js'
 import { groupCommands } from './help-groups.js'
 import { explainImport } from './missing-package.js'
+import { warnOfStanding } from './standing-warning.js'
 
 /** Runs one command line (without the two words of the program itself) and gives its exit code. */
 export async function run(words: readonly string[], given: CommandContext): Promise<number> {
@@ -65,6 +66,7 @@ export function createProgram(context: CommandContext, setExitCode: (code: numbe
   addCompletion(program, () => withCommands(context, setExitCode))
   groupCommands(program)
   guardOptions(program, context.stderr)
+  warnOfStanding(program, context)
   return program
 }
 
