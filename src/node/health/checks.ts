@@ -86,7 +86,7 @@ export const CHECKS = {
     for (const { fault, file } of packFaults) {
       if (fault === 'deleted')
         yield failure(
-          `${file} has been deleted, and this server cannot start without it`,
+          `${file} has been deleted or cut short, and this server cannot start without it`,
           'Do not stop the server. It still has the file open, and is writing a new one. If this finding stays, check its log and run `silo-mesh storage export`.',
         )
       else if (fault === 'damaged')

@@ -90,10 +90,11 @@ export class PackLender {
 
   private get lendable(): Partition[] {
     return (this.dormancy?.packed ?? []).filter(
-      ({ isInstalling, sleepers, takes }) =>
-        !isInstalling &&
-        takes === 'everything' &&
-        sleepers.cells.stack!.packs.every(({ health }) => health === 'sound'),
+      (partition) =>
+        !partition.isInstalling &&
+        partition.takes === 'everything' &&
+        !this.dormancy!.shelf.filesOf(partition).some(({ isCutShort }) => isCutShort) &&
+        partition.sleepers.cells.stack!.packs.every(({ health }) => health === 'sound'),
     )
   }
 
