@@ -64,7 +64,7 @@ async function status(context: CommandContext, options: CommonOptions): Promise<
     const waiting = status.partitions.reduce((sum, { unnumbered }) => sum + unnumbered, 0)
     lines.push([
       'waiting',
-      `restarted and has not heard from its peers yet; local writes to ${waiting} entries are not replicated until then`,
+      `has not heard from its peers since it started; local writes to ${waiting} entries are not replicated until then`,
     ])
   }
   if (status.strong_stopped !== null)

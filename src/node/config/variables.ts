@@ -51,9 +51,13 @@ function readVariable(name: string, row: Table[string], text: string): unknown {
   const readings = [...asJson(text), text, text.split(',').map((part) => part.trim())]
   const value = readings.find((reading) => v.is(schema, reading))
   if (value !== undefined) return value
+  const meanings = Object.entries(describeKeys({ [name]: row })).map((entry) => entry.join(': '))
+  // Any text is a list with commas, so the fault lies in its entries.
+  const [issue] = v.safeParse(schema, readings.find(Array.isArray)).issues ?? []
+  if (schema.expects === 'Array' && issue?.path)
+    refuse(`entry ${Number(issue.path[0].key) + 1} of the list has the wrong form. ${meanings.join('. ')}`)
   const form = FORMS[schema.expects] ?? `one of ${schema.expects}`
   const placeholder = row.flag?.match(/<.*>/)?.[0]
-  const meanings = Object.entries(describeKeys({ [name]: row })).map((entry) => entry.join(': '))
   return refuse(`expected ${form}${placeholder ? `, as in ${placeholder}` : ''}. ${meanings.join('. ')}`)
 }
 
@@ -74,7 +78,8 @@ export function idleVariables(table: Table, variables: Variables, isSupervised =
   return Object.keys(variables).flatMap((name) => {
     const typed = name.slice(PREFIX.length)
     if (!name.startsWith(PREFIX) || known.includes(typed) || READ_ELSEWHERE.includes(typed)) return []
-    const meant = closestName(typed, known)
+    // No variable holds the secret itself.
+    const meant = closestName(typed === 'SECRET' ? 'SECRET_FILE' : typed, known)
     if (meant) return [`the variable ${name} has no effect. Did you mean ${PREFIX}${meant}?`]
     return isSupervised
       ? [`the variable ${name} has no effect; \`silo-mesh init --help\` lists the keys`]

@@ -54,3 +54,19 @@ t.test('a missing, wrong or misspelt variable is named', async (t) => {
   optionsFromVariables({ ...DEFAULTS, logger }, { SILO_MESH_PEER: 'ws://one:1', SILO_MESH_HTTP: 'one:1' })
   t.strictSame(warnings, ['the variable SILO_MESH_PEER has no effect. Did you mean SILO_MESH_PEERS?'])
 })
+
+t.test(
+  'a wrong entry of a list is named by its position, and a secret in a variable is not ignored in silence',
+  async (t) => {
+    for (const text of ['ws://one:1,hunter2:7001', '["ws://one:1","hunter2:7001"]'])
+      t.throws(() => optionsFromVariables(DEFAULTS, { SILO_MESH_PEERS: text }), {
+        message: /^(?!.*hunter2).*: entry 2 of the list has the wrong form. peers: ws:\/\/host:port/,
+      })
+    const warnings: string[] = []
+    const logger = { ...silentLogger, warn: (_: object, text: string) => void warnings.push(text) }
+    optionsFromVariables({ ...DEFAULTS, logger }, { SILO_MESH_SECRET: 'hunter2' })
+    t.strictSame(warnings, [
+      'the variable SILO_MESH_SECRET has no effect. Did you mean SILO_MESH_SECRET_FILE?',
+    ])
+  },
+)
