@@ -97,19 +97,23 @@ export class HostedPlayers {
     return receivers
   }
 
-  /** Moves one coin to or from each storage. Returns false if the player could not log in. */
+  /**
+   * Moves one coin to or from each storage. Returns false if the errand must be repeated: the player could not log in, or a
+   * slow save has held up an insertion, whose vault would later pass for locked.
+   */
   async runErrand({ character, kind, storages }: Errand): Promise<boolean> {
     const visit = await this.open(character)
     if (!visit) return false
-    await Promise.all(
-      storages.map((storage) =>
+    const isEmpty = (storage: string) => this.context.node.storage(storage).quantity(COIN) === 0n
+    const succeeded = await Promise.all(
+      (kind === 'insert' ? storages.filter(isEmpty) : storages).map((storage) =>
         kind === 'open'
           ? this.openOldVault(visit, storage)
           : this.move(visit, { kind, storage, item: COIN, amount: 1 }, kind === 'take'),
       ),
     )
     await visit.session.close().catch(() => undefined)
-    return true
+    return kind !== 'insert' || succeeded.every(Boolean)
   }
 
   /** Loads a player's save, lets absent servers reconcile it, and returns what it holds. Returns null if that fails. */
