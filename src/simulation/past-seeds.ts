@@ -103,6 +103,7 @@ export const PAST_SEEDS: readonly (readonly [seed: number, workload: string, wha
     'checkpoints',
     'with tiers, nobody dials a configured peer that has departed and begun anew',
   ],
+  [63631606906880, 'rollbacks', 'a save is still unsettled when the last rollback begins'],
   [18209964605822, 'containers', 'the run ends while a learner is still receiving its snapshot'],
   [
     7,

@@ -100,13 +100,18 @@ async function command(
 
 async function finishAndReturn(run: Run, node: MeshNode): Promise<void> {
   const banned = bannedOfRuns.get(run)!.filter(({ hasDeposited }) => hasDeposited)
-  await finishAll(run, node, [...cheatsOfRuns.get(run)!, ...banned.filter(({ isSettled }) => isSettled)])
+  const cheats = cheatsOfRuns.get(run)!
+  const settled = banned.filter(({ isSettled }) => isSettled)
+  const fail = () => run.fail('G3', `${LAST_ROUNDS} commands did not finish the rollback`, undefined)
+  const isFinished = await finishAll(run, node, [...cheats, ...settled])
+  // A rollback leaves out what an unsettled save may still undo, and so cannot finish before that player returns.
+  if (!isFinished && settled.length === banned.length) return fail()
   for (const player of banned) await player.comeBack(node)
-  await finishAll(run, node, banned)
+  if (!(await finishAll(run, node, isFinished ? banned : [...cheats, ...banned]))) fail()
 }
 
 /** A crash may lose the last lines of a ledger, so only the cheats that have one must be reversed in the end. */
-async function finishAll(run: Run, node: MeshNode, cheats: readonly Cheat[]): Promise<void> {
+async function finishAll(run: Run, node: MeshNode, cheats: readonly Cheat[]): Promise<boolean> {
   const operator = new Rollbacks(node, PIECE_ROWS)
   checkReversedOnce(run, node, cheats, [])
   for (let round = 0; round < LAST_ROUNDS; round++) {
@@ -121,10 +126,10 @@ async function finishAll(run: Run, node: MeshNode, cheats: readonly Cheat[]): Pr
         cheats,
         sums.map(({ storage }) => storage),
       )
-      return
+      return true
     }
     await draft.run(LIMIT)
     checkReversedOnce(run, node, cheats, [])
   }
-  run.fail('G3', `${LAST_ROUNDS} commands did not finish the rollback`, undefined)
+  return false
 }
