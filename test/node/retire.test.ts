@@ -418,6 +418,33 @@ t.test('a keeper succeeds a retired server, or else a voter', async (t) => {
   }
 })
 
+t.test('a game server, and no keeper, inherits what is still to be taken back from players', async (t) => {
+  for (const isAcknowledged of [false, true]) {
+    await using mesh = new TestMesh()
+    const keeper = await mesh.start('a', { keeper: true })
+    const game = await mesh.start('b', { role: 'member' })
+    const lost = await mesh.start('c', { role: 'member' })
+    await mesh.passUntil(Promise.all([keeper, game, lost].map((node) => node.ready)))
+    await mesh.passUntil(game.storage('vault').deposit(DIRT, 10).reached('STRONG'))
+    game.storage('vault').withdrawNow(DIRT, 10)
+    const id = lost.storage('vault').withdrawNow(DIRT, 10).id!
+    await mesh.pass(30_000)
+    const compensated = (node: MeshNode) =>
+      node.withdrawals.compensations().map((withdrawal) => withdrawal.id)
+    assert.deepEqual(compensated(lost), [id])
+    if (isAcknowledged) lost.withdrawals.acknowledge(id)
+    await mesh.pass(3_000)
+    mesh.crash('c')
+    await mesh.pass(20_000)
+    await mesh.passUntil(keeper.members.retire(['c']))
+    for (let waited = 0; keeper.status().retiring[0]?.phase === 'fenced' && waited < 2_000; waited++)
+      await mesh.pass(5)
+    t.strictSame(keeper.status().retiring[0]?.waitsFor, [isAcknowledged ? 'a' : 'b'])
+    await mesh.pass(30_000)
+    t.strictSame([compensated(keeper), compensated(game)], [[], isAcknowledged ? [] : [id]])
+  }
+})
+
 t.test('a retired server that still runs does not refuse the name of a new one', async (t) => {
   await using mesh = new TestMesh()
   const nodes = [await mesh.start('a'), await mesh.start('b'), await mesh.start('c')]

@@ -13,6 +13,7 @@ import type { KeyValue } from '../../consensus/kv/key-value-store.js'
 import type { Partitions } from '../../durable/commit/partitions.js'
 import { isUpTo } from '../../state/model/fold.js'
 import type { Partition } from '../../state/partition/partition.js'
+import { hasUnfinishedWithdrawals } from '../../state/partition/provisional.js'
 import { MAX_RESTORES } from '../link/restores.js'
 import { hasAll } from './core/host-entry.js'
 import {
@@ -20,6 +21,7 @@ import {
   decodeRetirement,
   encodeHolding,
   encodeRetirement,
+  type HeldShare,
   type Holding,
   type Retirement,
 } from './core/retirement.js'
@@ -300,15 +302,17 @@ export class Retirements implements Succession {
    */
   private holding(server: string, { last }: Retirement): Holding | undefined {
     const { durable, mesh, partitions } = this.options
-    const shares: Holding['shares'][number][] = []
+    const shares: HeldShare[] = []
     for (const partition of partitions.byName.values()) {
       if (partition.isInstalling) return undefined
       const rows = partition.replicas().flatMap(({ known, replica }) => {
         return known > 0 && isUpTo(replica, last) ? [{ replica, number: known }] : []
       })
       if (rows.some(({ number, replica }) => durable(partition.name, replica) < number)) return undefined
-      if (rows.length > 0 || !this.known.mayEnd(server, partition.name))
-        shares.push({ partition: partition.name, rows })
+      if (rows.length === 0 && this.known.mayEnd(server, partition.name)) continue
+      // The withdrawals of any retired server count, because this one may have been about to inherit them.
+      const needsGame = hasUnfinishedWithdrawals(partition, (replica) => partitions.gone.has(replica))
+      shares.push({ partition: partition.name, rows, needsGame })
     }
     const { members, self } = mesh()
     return { replica: members.get(self)!.replica, knows: [...members.keys()], shares }

@@ -9,7 +9,7 @@ import {
 import type { WireValue } from '../../base/codec/wire-value.js'
 import { FrameError } from '../../base/model/errors.js'
 import { isReplicaId, type ReplicaId, serverOfReplica } from '../../base/model/identity.js'
-import type { ObjectValue } from '../model/cell.js'
+import { CellKind, type ObjectValue } from '../model/cell.js'
 import { MAX_KEY_LENGTH, MAX_REPLICA_LENGTH } from '../model/limits.js'
 import { narrowQuantity } from '../model/quantity.js'
 import type { Quantity } from '../model/rights.js'
@@ -217,4 +217,25 @@ export function readProvisional(
     else take(withCurrentMaker(table, entry, pending), partition.ownReplica.replica)
   }
   return found && { withdrawal: found, expiresAtMs }
+}
+
+/** Whether one of the given replicas still has to settle or report a withdrawal. Only counters fall dormant, so this sees them all. */
+export function hasUnfinishedWithdrawals(
+  partition: Partition,
+  isAmong: (replica: ReplicaId) => boolean,
+): boolean {
+  const { table } = partition
+  for (const namespace of table.awakeNamespaces()) {
+    if (namespace.kind !== CellKind.provisional) continue
+    for (const entry of namespace.entries.values()) {
+      if (!table.cellsOf(entry).some((cell) => isAmong(partition.replicaAt(table.replicaOf(cell))))) continue
+      try {
+        const { withdrawal } = readProvisional(partition, entry)!
+        if (isUnfinished(withdrawal.state) && isAmong(withdrawal.replica)) return true
+      } catch (error) {
+        if (!(error instanceof FrameError)) throw error
+      }
+    }
+  }
+  return false
 }

@@ -52,7 +52,14 @@ export interface Holding {
   /** The members that the reporter knows of, which must report as well. */
   readonly knows: readonly string[]
   /** The reporter's partitions that contain writes of the fenced server. */
-  readonly shares: readonly { readonly partition: string; readonly rows: readonly HeldRow[] }[]
+  readonly shares: readonly HeldShare[]
+}
+
+export interface HeldShare {
+  readonly partition: string
+  readonly rows: readonly HeldRow[]
+  /** The successor would inherit provisional withdrawals that a game may have to act on. Versions before 0.5.0 do not say. */
+  readonly needsGame?: boolean
 }
 
 /** Limits one server's replicas in one partition. Former replicas are removed after an hour. */
@@ -96,7 +103,7 @@ export function encodeHolding({ knows, replica, shares }: Holding): Uint8Array {
   return encodeMessage([
     replica,
     [...knows],
-    shares.map(({ partition, rows }) => [partition, rowsToWire(rows)]),
+    shares.map(({ needsGame = false, partition, rows }) => [partition, rowsToWire(rows), needsGame]),
   ])
 }
 
@@ -109,10 +116,11 @@ export function decodeHolding(value: Uint8Array): Holding {
       expectString(server, MAX_SERVER_ID_LENGTH, 'holding.server'),
     ),
     shares: expectArray(shares, MAX_SHARES, 'holding.shares').map((share) => {
-      const [partition, rows] = expectTuple(share, 2, 'holding.share')
+      const [partition, rows, needsGame = false] = expectTuple(share, 2, 'holding.share')
       return {
         partition: expectString(partition, MAX_PARTITION_LENGTH, 'holding.partition'),
         rows: rowsFromWire(rows),
+        needsGame: expectBoolean(needsGame, 'holding.needs_game'),
       }
     }),
   }

@@ -1,7 +1,7 @@
 import { type ReplicaId, serverOfReplica } from '../../../base/model/identity.js'
 import { isUpTo } from '../../../state/model/fold.js'
 import type { HeldRow } from './host-entry.js'
-import type { Holding, Retirement, Share } from './retirement.js'
+import type { HeldShare, Holding, Retirement, Share } from './retirement.js'
 
 /** A member of the mesh as this server sees it. */
 export interface SeenMember {
@@ -108,18 +108,21 @@ export class Retiring {
 
   /**
    * Picks a successor, preferring a member that is alive, has a disk, is a keeper, may vote, and holds the most
-   * writes of the retired server, in that order.
+   * writes of the retired server, in that order. A keeper may have no game to take compensated items back from a
+   * player, so other members come before the keepers while there are withdrawals to inherit.
    */
   private successor(partition: string, present: readonly [string, Holding][], mesh: SeenMesh): string {
+    const needsGame = present.some(([, { shares }]) => shareIn(shares, partition)?.needsGame)
     const worth = ([member, { shares }]: readonly [string, Holding]) => {
       const seen = mesh.members.get(member)
       const known = rowsIn(shares, partition).reduce((sum, { number }) => sum + number, 0)
       // A retired server that has returned is still waiting for the takeover of its own former replicas.
       const isFree = !this.isOpen(member)
-      const merits = [isFree, seen?.isAlive, !seen?.memoryOnly, seen?.isKeeper, seen?.mayVote]
+      const isSuited = needsGame ? !seen?.isKeeper : seen?.isKeeper
+      const merits = [isFree, seen?.isAlive, !seen?.memoryOnly, isSuited, seen?.mayVote]
       return [...merits.map((merit) => Number(merit === true)), known]
     }
-    const hosts = present.filter(([, { shares }]) => shares.some((share) => share.partition === partition))
+    const hosts = present.filter(([, { shares }]) => shareIn(shares, partition))
     const ranked = (hosts.length > 0 ? hosts : present).toSorted((left, right) => {
       const [a, b] = [worth(left), worth(right)]
       const place = a.findIndex((value, at) => value !== b[at])
@@ -180,13 +183,15 @@ export class Retiring {
   }
 }
 
-type Shares = readonly { readonly partition: string; readonly rows: readonly HeldRow[] }[]
-
-function rowsIn(shares: Shares, partition: string): readonly HeldRow[] {
-  return shares.find((share) => share.partition === partition)?.rows ?? []
+function shareIn(shares: readonly HeldShare[], partition: string): HeldShare | undefined {
+  return shares.find((share) => share.partition === partition)
 }
 
-export function numberIn(shares: Shares, partition: string, replica: ReplicaId): number {
+function rowsIn(shares: readonly HeldShare[], partition: string): readonly HeldRow[] {
+  return shareIn(shares, partition)?.rows ?? []
+}
+
+export function numberIn(shares: readonly HeldShare[], partition: string, replica: ReplicaId): number {
   return rowsIn(shares, partition).find((row) => row.replica === replica)?.number ?? 0
 }
 
