@@ -100,7 +100,7 @@ public final class SessionBuilder {
      * How long a game that neither closes its session nor saves it keeps the save. It may only lag, and what the player has
      * dropped there would exist twice, so a minute suits players. Logins meanwhile fail after ten seconds with
      * {@code SAVE_OWNER_UNAVAILABLE}. Without this option they take the save over then. It needs {@link #takeOverAfter}, and
-     * makes the session save at least twice within this time.
+     * makes the session save at least twice within this time. An open session then also outlives the loss of its save.
      */
     public SessionBuilder takeOverSilentAfter(Duration patience) {
         takeOverSilentAfter = requirePositive("takeOverSilentAfter", patience);

@@ -62,7 +62,8 @@ final class StoreThreads {
 
     /**
      * Calls {@code giveUp} if the work is still pending when it has waited out the patience, and all calls have failed for
-     * that long. Its own attempts cannot tell, because they queue behind those of every other session on a silent store.
+     * that long. Its own attempts notice a store that refuses them, but on a silent one they queue behind those of every
+     * other session, and would take that many times as long to fail.
      */
     void watchForOutage(CompletableFuture<?> work, Consumer<Exception> giveUp) {
         long beganNanos = System.nanoTime();

@@ -179,14 +179,18 @@ final class StoreWriter {
         /**
          * Whether the store was restored to a time at which it had no save, or one of this session, and no later session can
          * have followed. That rules out a logout of which an attempt has failed, since it may have been stored. A save that is
-         * missing after a logout may have been deleted on purpose.
+         * missing after a logout may have been deleted on purpose. So may that of a program written for 0.4.0, where a
+         * deletion ended the session, and which is known by lacking the later option.
          */
         private boolean mayReplace(String found) {
             if (!hasSaved || Objects.equals(found, revision) || isRecalled.getAsBoolean()) {
                 return false;
             }
             boolean isLive = session.isLive().getAsBoolean();
-            return found == null ? isLive : numberOf(found) > 0 && (isLive || failure == null);
+            if (found == null) {
+                return isLive && session.options().takeOverSilentAfter() != null;
+            }
+            return numberOf(found) > 0 && (isLive || failure == null);
         }
 
         private String storedRevision() throws Exception {

@@ -9,6 +9,7 @@ final class Purse implements StoredInventory {
     long gems;
     Runnable afterInsert = () -> {};
     Runnable beforeChange = () -> {};
+    Runnable beforeCounts = () -> {};
 
     @Override
     public void apply(byte[] state) {
@@ -22,6 +23,7 @@ final class Purse implements StoredInventory {
 
     @Override
     public Map<Item, Long> itemCounts() {
+        beforeCounts.run();
         return Map.of(GEM, gems);
     }
 

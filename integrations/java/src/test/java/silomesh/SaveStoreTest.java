@@ -171,10 +171,25 @@ final class SaveStoreTest {
                 check(store);
                 checkFailover(url, properties, table);
                 checkRestore(store, admin.createStatement(), table);
+                checkStrayPassword(url, table);
+                if (driver.equals("mariadb")) {
+                    String ofMysql = url.replace("mariadb", "mysql") + "?permitMysqlScheme";
+                    assertEquals(Optional.empty(), SaveStore.jdbc(ofMysql, properties, table).read(Scope.player("nobody")));
+                }
             } finally {
                 admin.createStatement().execute("DROP TABLE IF EXISTS " + schema + ".players");
                 admin.createStatement().execute("DROP SCHEMA " + schema);
             }
+        }
+    }
+
+    /** The database takes all of this for the name of the user, which its refusal quotes. */
+    private static void checkStrayPassword(String url, String table) {
+        SaveStore store = SaveStore.jdbc(url + "?user=nobody,password=sesame", new Properties(), table);
+        Throwable failure = assertThrows(SQLException.class, () -> store.read(ANN));
+        assertTrue(failure.getMessage().contains("nobody,password=***"), failure.getMessage());
+        for (; failure != null; failure = failure.getCause()) {
+            assertFalse(failure.toString().contains("sesame"), failure.toString());
         }
     }
 

@@ -2,6 +2,7 @@ package silomesh;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
+import static org.junit.jupiter.api.Assertions.assertNull;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 import static silomesh.Purse.GEM;
@@ -70,6 +71,25 @@ final class SecondLoginTest extends NodeFixture {
         world.await(earlier.ended().exceptionally(recalled -> null), PATIENCE);
         until(() -> command("saves").contains(id));
         assertTrue(command("saves").matches(".*may exist twice: 50 \\S*gem.*"), command("saves"));
+    }
+
+    @Test
+    void aGameThatWasAskedToCloseDoesNotBringBackADeletedSave() throws Exception {
+        InventorySession earlier = stalled();
+        store.mode = "down";
+        earlier.save();
+        world.runPending();
+        SaveStore.Save held = store.row;
+        FaultyStore ofLater = new FaultyStore();
+        ofLater.row = held;
+        await(player(mesh).takeOverSilentAfter(Duration.ofSeconds(3)).load(ofLater, second).ready());
+        // The stalled game's write is still being retried, and now finds that the later session's save was deleted.
+        store.row = null;
+        store.failingReads = 0;
+        store.mode = "up";
+        until(() -> store.failingReads < 0);
+        world.await(earlier.ended().exceptionally(recalled -> null), PATIENCE);
+        assertNull(store.row);
     }
 
     @Test

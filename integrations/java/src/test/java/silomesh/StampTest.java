@@ -86,7 +86,10 @@ final class StampTest extends NodeFixture {
         await(builder.open(old, pocket).ready());
         await(builder.open(old, pocket).ready());
         assertEquals(Reconciliation.Outcome.OUTDATED, await(report).outcome());
-        assertEquals("SAVE_UNVERIFIABLE", codeOf(builder.refuseOutdated().open(old, pocket).ready()));
+        CompletableFuture<?> refused = builder.refuseOutdated().open(old, pocket).ready();
+        assertEquals("SAVE_UNVERIFIABLE", codeOf(refused));
+        String advice = refused.handle((done, failure) -> failure.getMessage()).join();
+        assertTrue(advice.contains("open it with the builder's accept()"), advice);
     }
 
     private List<Reason> takeBoxes(String id, Inventory inventory) throws Exception {

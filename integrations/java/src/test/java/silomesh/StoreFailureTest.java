@@ -132,6 +132,24 @@ final class StoreFailureTest extends NodeFixture {
     }
 
     @Test
+    void aDeletionEndsASessionThatHasOnlyTheOptionsOfEarlierReleases() throws Exception {
+        await(ann.load(InventorySession.builder(mesh, Scope.player(ann.id)).takeOverAfter(SHORT).refuseOutdated()).ready());
+        ann.run("restore", "save");
+        assertEquals("SCOPE_CLOSED", codeOf(ann.session.ended()));
+        assertNull(ann.store.row);
+    }
+
+    @Test
+    void anErrorFromItemCountsCostsNoSave() throws Exception {
+        ann.run("log-in 64");
+        ann.purse.beforeCounts = () -> {
+            throw new NoClassDefFoundError("on purpose");
+        };
+        ann.run("insert 4", "stored 60", "hold 7", "log-out", "logout-succeeds");
+        assertEquals(7, ann.store.gems());
+    }
+
+    @Test
     void aLogoutInDoubtDoesNotReplaceARestoredSave() throws Exception {
         ann.run("log-in 64", "back-up", "hold 4", "save", "stored 4", "store down", "log-out", "told", "restore", "store up");
         assertEquals("SCOPE_CLOSED", codeOf(ann.session.ended()));
