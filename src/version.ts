@@ -1,7 +1,7 @@
 /** The version of this package; a test holds it against package.json. */
 export const VERSION = '0.5.0'
 
-/** Compares versions such as 0.2.0 by their numbers. */
+/** Compares versions such as 0.2.0 by their numbers. The first test spares the usual case a collator, which is slow to make. */
 export function isBefore(version: string, than: string): boolean {
-  return version.localeCompare(than, 'en', { numeric: true }) < 0
+  return version !== than && version.localeCompare(than, 'en', { numeric: true }) < 0
 }

@@ -13,6 +13,7 @@ import { intern } from '../../base/util/intern.js'
 import { CellKind, type ObjectValue } from '../../state/model/cell.js'
 import type { CellRow, EntryRow } from '../../state/model/rows.js'
 import type { Partition, ReplicaState } from '../../state/partition/partition.js'
+import { isBefore } from '../../version.js'
 import { ADMISSIONS, type Admission } from '../gossip/core/quorum.js'
 import { HUB_WISHES, type HubWish } from '../overlay/core/ranking.js'
 
@@ -122,6 +123,8 @@ export class MemberDirectory {
   private readonly present = new Map<string, MemberRecord>()
   /** The keepers among `present`, which are removed with them. */
   private readonly presentKeepers = new Map<string, MemberRecord>()
+  /** Those among `present` whose version knows no admission, which are removed with them. */
+  private readonly presentBeforeAdmission = new Set<string>()
 
   constructor(
     private readonly shared: Partition,
@@ -142,6 +145,11 @@ export class MemberDirectory {
 
   keepers(): ReadonlyMap<string, MemberRecord> {
     return this.presentKeepers
+  }
+
+  /** Whether a member's version counts every joiner in its quorums. */
+  get hasMemberBeforeAdmission(): boolean {
+    return this.presentBeforeAdmission.size > 0
   }
 
   /** Whether the server has announced itself and has not departed. */
@@ -165,7 +173,8 @@ export class MemberDirectory {
   changed(entry: EntryRow, writer: ReplicaState | undefined): void {
     if (writer === undefined) {
       const server = this.shared.table.keyOf(entry)
-      for (const records of [this.records, this.present, this.presentKeepers]) records.delete(server)
+      for (const records of [this.records, this.present, this.presentKeepers, this.presentBeforeAdmission])
+        records.delete(server)
       this.read(entry)
       return
     }
@@ -214,5 +223,7 @@ export class MemberDirectory {
     else this.present.set(server, record)
     if (record.departed || !record.keeper) this.presentKeepers.delete(server)
     else this.presentKeepers.set(server, record)
+    if (record.departed || !isBefore(record.version, '0.5.0')) this.presentBeforeAdmission.delete(server)
+    else this.presentBeforeAdmission.add(server)
   }
 }

@@ -17,7 +17,6 @@ import type { ServerView } from '../../consensus/group/membership-manager.js'
 import type { RaftLinks } from '../../consensus/group/raft-transport.js'
 import { SHARED_PARTITION, worldOfPartition } from '../../durable/commit/partitions.js'
 import { GoneServers } from '../../state/model/gone-servers.js'
-import { isBefore } from '../../version.js'
 import type { Membership } from '../gossip/core/membership.js'
 import { LEAST_TIME_MS } from '../gossip/core/mesh-time.js'
 import type { Admission } from '../gossip/core/quorum.js'
@@ -82,11 +81,8 @@ export class MeshView {
 
   /** Earlier versions count every joiner. Their quorums would not meet ours, so all do that while one of them is a member. */
   admissionOf(server: string): Admission {
-    const { admission = 'admitted' } = this.directory.get(server) ?? {}
-    if (admission === 'admitted') return admission
-    for (const { version } of this.directory.members().values())
-      if (isBefore(version, '0.5.0')) return 'admitted'
-    return admission
+    if (this.directory.hasMemberBeforeAdmission) return 'admitted'
+    return this.directory.get(server)?.admission ?? 'admitted'
   }
 
   /** A server that joined with the mesh secret instead of a token is a voter, unless its options decline that. */
