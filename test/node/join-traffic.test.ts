@@ -6,6 +6,21 @@ import { CellKind } from '../../src/state/model/cell.js'
 const SIZE = 40
 const LOCKS = 10
 
+t.test('servers that start together stop their admissions once the mesh turns out to be large', async (t) => {
+  const fleet = new VirtualFleet()
+  await fleet.grow(1)
+  await Promise.all(Array.from({ length: SIZE }, () => fleet.start(1)))
+  await fleet.passUntil(Promise.all(fleet.servers.map(({ node }) => node.ready)))
+  await fleet.pass(3_000)
+  const { byType } = fleet.takeTraffic()
+  const questions = (byType.get('positionsRequest')?.count ?? 0) + (byType.get('routed')?.count ?? 0)
+  t.ok(questions < 10 * SIZE, `${questions} questions and routed messages`)
+  t.strictSame(
+    fleet.servers[0]!.node.members.list().filter(({ loading }) => loading),
+    [],
+  )
+})
+
 t.test('the traffic of a mesh with tiers', async (t) => {
   const fleet = new VirtualFleet()
   await fleet.grow(SIZE)

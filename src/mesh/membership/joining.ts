@@ -27,7 +27,7 @@ export interface JoiningOptions {
   readonly partitions: ReadonlyMap<string, Partition>
   readonly scheduler: Scheduler
   readonly gossip: Pick<GossipDriver, 'membership' | 'reads' | 'replicator'>
-  readonly view: Pick<MeshView, 'admissionOf' | 'isObserver' | 'knownServers'>
+  readonly view: Pick<MeshView, 'admissionOf' | 'isObserver' | 'knownServers' | 'otherServers'>
   readonly presence: Pick<Presence, 'admission' | 'setAdmission'>
   /** Whether this is the replica's first run, so that only servers that run now can have heard of it. */
   readonly isFirstRun: boolean
@@ -74,12 +74,19 @@ export class Joining {
 
   /** Called when acknowledgements or members have changed. */
   advance(): void {
-    const { gossip, partitions, presence } = this.options
+    const { gossip, presence, view } = this.options
     if (presence.admission === 'admitted') return
     for (const server of gossip.replicator.peers.keys()) this.haveRun.add(server)
     for (const server of gossip.membership.servers())
       if (gossip.membership.isHeard(server)) this.haveRun.add(server)
     if (!this.isUnderWay) return
+    // In a mass start the first digest shows a small mesh, whose size turns out only now.
+    if (view.otherServers().length > MOST_SERVERS_FOR_ADMISSION) this.admit()
+    else this.takeNextStep()
+  }
+
+  private takeNextStep(): void {
+    const { partitions } = this.options
     const unfinished = [...partitions.values()].filter((partition) => !this.hasCaughtUp(partition))
     if (unfinished.length === 0 && this.isKnownToCount()) this.admit()
     else if (!this.announcement) this.announce()
