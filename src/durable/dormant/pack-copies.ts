@@ -33,20 +33,29 @@ export class PackCopies {
   /** Appends what `rest` yields for the bytes that the copy lacks. @throws DiskError, and what `rest` throws */
   async receive(mark: number, rest: (held: number) => AsyncIterable<Uint8Array>): Promise<void> {
     const file = await this.environment.disk.openAppend(this.pathOf(mark) + SUFFIX)
+    let appending: Promise<void> | undefined
     try {
       let chunks: Uint8Array[] = []
       let [waiting, unsynced] = [0, 0]
       for await (const chunk of rest(file.size)) {
         chunks.push(chunk)
         waiting += chunk.length
-        if (waiting < APPEND_BYTES) continue
+        // The source goes on sending while the disk works, until the chunks of one more sync are waiting.
+        if (waiting < (appending ? SYNC_BYTES : APPEND_BYTES)) continue
+        await appending
         unsynced = unsynced + waiting >= SYNC_BYTES ? 0 : unsynced + waiting
-        await file.append(chunks, { durable: unsynced === 0 })
+        appending = file.append(chunks, { durable: unsynced === 0 }).then(() => {
+          appending = undefined
+        })
+        // A failed append stays in place, and is thrown where it is awaited.
+        appending.catch(() => undefined)
         chunks = []
         waiting = 0
       }
+      await appending
       await file.append(chunks, { durable: true })
     } finally {
+      await appending?.catch(() => undefined)
       await file.close()
     }
   }
