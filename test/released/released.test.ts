@@ -2,7 +2,8 @@
  * Programs and data of earlier releases work with today's build. The releases are built from the git history once, so
  * all checks share this process.
  */
-import { mkdtemp, rm } from 'node:fs/promises'
+import { mkdtempSync, rmSync } from 'node:fs'
+import { rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import t from 'tap'
@@ -18,9 +19,8 @@ import { checkStoredSaves, STORE_KINDS } from './stored-saves.js'
 import { surfaceOf } from './surface.js'
 import { checkTakeOver } from './take-over.js'
 
-const scratch = await mkdtemp(join(tmpdir(), 'silo-mesh-releases-'))
-// A busy disk needs minutes for these files, so they go before the summary, after which the runner expects an exit.
-const removeScratch = () => rm(scratch, { recursive: true, force: true })
+const scratch = mkdtempSync(join(tmpdir(), 'silo-mesh-releases-'))
+process.once('exit', () => rmSync(scratch, { recursive: true, force: true }))
 const [first, second, third, fourth, fifth, current] = await Promise.all([
   buildRelease(FIRST, scratch),
   buildRelease(SECOND, scratch),
@@ -28,10 +28,7 @@ const [first, second, third, fourth, fifth, current] = await Promise.all([
   buildRelease(FOURTH, scratch),
   buildRelease(FIFTH, scratch),
   today(),
-]).catch(async (error: unknown) => {
-  await removeScratch()
-  throw error
-})
+])
 
 t.test("today's surface contains that of each release", async (t) => {
   const names = await surfaceOf(current)
@@ -52,7 +49,8 @@ t.test("today's surface contains that of each release", async (t) => {
 
 // The remaining checks mostly wait for their servers.
 t.test('programs and data', async (t) => {
-  t.teardown(removeScratch)
+  // A busy disk can need over a minute for these 20,000 files, which is longer than the runner waits for an exit.
+  t.teardown(() => rm(scratch, { recursive: true, force: true }))
   t.jobs = 3
   for (const release of [fifth, fourth, third, second, first]) {
     t.test(`the examples of ${release.name} run unchanged`, (t) => checkExamples(t, release))
