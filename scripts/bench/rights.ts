@@ -27,7 +27,7 @@ export const rights: Benchmark = {
 
 /** All rights begin with the first server, and no server has taken anything before. */
 async function backedShare(size: number, seconds: number): Promise<number> {
-  const fleet = new VirtualFleet()
+  using fleet = new VirtualFleet()
   const random = new SeededRandom(size)
   await fleet.grow(size)
   const items = Array.from({ length: ITEMS }, (_, number) => `item_${number}`)

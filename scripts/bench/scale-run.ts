@@ -26,7 +26,7 @@ const tell = (news: ScaleNews) => parentPort!.postMessage(news)
 tell(await measure(workerData, tell))
 
 async function measure(size: number, line: (text: string) => void) {
-  const fleet = new VirtualFleet()
+  using fleet = new VirtualFleet()
   const ballast = new Ballast(BALLAST_BYTES_PER_PAIR * size ** 2)
   let messages = 0
   fleet.onMessage = () => {

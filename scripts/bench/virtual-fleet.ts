@@ -44,6 +44,10 @@ export class VirtualFleet {
     )
   }
 
+  [Symbol.dispose](): void {
+    this.time.end()
+  }
+
   get nowMs(): number {
     return this.time.kernel.nowUs / 1_000
   }

@@ -7,7 +7,7 @@ const SIZE = 40
 const LOCKS = 10
 
 t.test('servers that start together stop their admissions once the mesh turns out to be large', async (t) => {
-  const fleet = new VirtualFleet()
+  using fleet = new VirtualFleet()
   await fleet.grow(1)
   await Promise.all(Array.from({ length: SIZE }, () => fleet.start(1)))
   await fleet.passUntil(Promise.all(fleet.servers.map(({ node }) => node.ready)))
@@ -22,7 +22,7 @@ t.test('servers that start together stop their admissions once the mesh turns ou
 })
 
 t.test('the traffic of a mesh with tiers', async (t) => {
-  const fleet = new VirtualFleet()
+  using fleet = new VirtualFleet()
   await fleet.grow(SIZE)
   // The signatures of the start are repeated once, after twenty seconds.
   await fleet.pass(23_000)

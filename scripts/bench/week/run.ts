@@ -47,6 +47,7 @@ export async function runEvent(event: WeekEvent, seed: number, hasOptions: boole
   const count = await game.count()
   // A clean stop would only spend time on handing over.
   for (const name of [...servers.up.keys()]) servers.crash(name)
+  await mesh.stop()
   return { ...measured, ...count }
 }
 
