@@ -20,8 +20,10 @@ import java.util.stream.Stream;
 /** Connects by a URL. Drivers log and quote a URL that they cannot parse, so they get its passwords as properties. */
 final class JdbcUrl implements Callable<Connection> {
     private static final Pattern PASSWORD = Pattern.compile("(?i)(?<=[?&;])(\\w*password\\d?)=([^&]*)&?");
-    /** A password under another name, or behind a wrong separator, which a database may quote as a part of the user's name. */
+    /** A password under another name, or behind a wrong separator, which a database may quote as a part of a name. */
     private static final Pattern STRAY_PASSWORD = Pattern.compile("(?i)(?:pass\\w*|pwd)\\s*=\\s*([^&;,\\s]+)");
+    /** The driver of MariaDB logs the refusal of such a user. */
+    private static final Pattern PASSWORD_IN_USER = Pattern.compile("(?i)[?&]user=[^&]*(pass\\w*|pwd)\\s*=");
     /** The driver of PostgreSQL can tell its URLs without this part, and logs those that it finds malformed. */
     private static final Pattern PARAMETERS = Pattern.compile("(?is)(\\?|(pass\\w*|pwd)\\s*=).*");
     /** Neither of these drivers knows the form {@code user:password@host}. Whatever is no port may be such a password. */
@@ -67,6 +69,9 @@ final class JdbcUrl implements Callable<Connection> {
             properties.put(passwords.group(1), given.startsWith("jdbc:mariadb:") ? value : decoded(value));
         }
         String url = passwords.replaceAll("").replaceFirst("[?&;]$", "");
+        if (PASSWORD_IN_USER.matcher(url).find()) {
+            throw invalid("has a password inside the name of its user; write it as ?user=...&password=...");
+        }
         // These end the thread of an attempt that was given up. Only the driver of PostgreSQL counts in seconds.
         properties.putIfAbsent("connectTimeout", isPostgres ? "10" : "10000");
         properties.putIfAbsent("socketTimeout", isPostgres ? "10" : "10000");

@@ -27,7 +27,7 @@ abstract class Saver {
     /** Null unless it watches over this session. */
     private Attendant attendant;
     private volatile Lag lag;
-    private volatile boolean isRecalled;
+    private volatile Long recalledNanos;
     private int failures;
     private long toldNanos;
 
@@ -143,15 +143,15 @@ abstract class Saver {
 
     /** Has the session's thread close it with a last save. Only the attendant's thread calls it. */
     final void recall(SiloMeshException reason) {
-        if (!isRecalled && ownsSave()) {
-            isRecalled = true;
+        if (recalledNanos == null && ownsSave()) {
+            recalledNanos = System.nanoTime();
             session.thread().execute(() -> session.close().accept(reason));
         }
     }
 
-    /** Whether a login elsewhere has asked for the save, and may have taken it over since. */
-    final boolean isRecalled() {
-        return isRecalled;
+    /** How long ago a login elsewhere asked for the save, if one has. */
+    final Optional<Duration> sinceRecall() {
+        return Optional.ofNullable(recalledNanos).map(nanos -> Duration.ofNanos(System.nanoTime() - nanos));
     }
 
     final void attend() {

@@ -46,8 +46,13 @@ final class StoreClaim {
     StoreClaim(SessionContext session, ScopeStore store) {
         this.session = session;
         this.store = store;
-        this.patience = Objects.requireNonNullElse(session.options().takeOverAfter(), PATIENCE);
+        this.patience = patienceOf(session);
         this.claimAtNanos = System.nanoTime() + patience.toNanos();
+    }
+
+    /** The least time for which a login with these options waits for an open save. */
+    static Duration patienceOf(SessionContext session) {
+        return Objects.requireNonNullElse(session.options().takeOverAfter(), PATIENCE);
     }
 
     /** Completes with the claimed save, whose state and revision are null at a first login. */

@@ -42,7 +42,7 @@ final class StoreSaver extends Saver {
         super(session);
         this.inventory = inventory;
         this.store = new ScopeStore(store, session.scope(), session.client().storeThreads());
-        this.writer = new StoreWriter(this.store, session, this::isRecalled);
+        this.writer = new StoreWriter(this.store, session, this::sinceRecall);
         this.outflow = new Outflow(inventory);
         this.takeOverAfter = session.options().takeOverAfter();
     }

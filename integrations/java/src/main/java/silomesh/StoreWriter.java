@@ -1,6 +1,7 @@
 package silomesh;
 
 import java.lang.System.Logger.Level;
+import java.time.Duration;
 import java.util.Arrays;
 import java.util.HexFormat;
 import java.util.Objects;
@@ -10,7 +11,7 @@ import java.util.concurrent.Callable;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
-import java.util.function.BooleanSupplier;
+import java.util.function.Supplier;
 import silomesh.SaveStore.Save;
 
 /**
@@ -28,7 +29,7 @@ final class StoreWriter {
 
     private final ScopeStore store;
     private final SessionContext session;
-    private final BooleanSupplier isRecalled;
+    private final Supplier<Optional<Duration>> sinceRecall;
     private final String prefix = UUID.randomUUID().toString().replace("-", "").substring(12);
     /** Fails once the last save of an ended session is overdue, while the attempts go on. */
     private final CompletableFuture<Void> delayed = new CompletableFuture<>();
@@ -44,10 +45,10 @@ final class StoreWriter {
     private Save newest;
     private long snapshots;
 
-    StoreWriter(ScopeStore store, SessionContext session, BooleanSupplier isRecalled) {
+    StoreWriter(ScopeStore store, SessionContext session, Supplier<Optional<Duration>> sinceRecall) {
         this.store = store;
         this.session = session;
-        this.isRecalled = isRecalled;
+        this.sinceRecall = sinceRecall;
     }
 
     void claimed(Save save) {
@@ -176,21 +177,22 @@ final class StoreWriter {
             revision = found;
         }
 
-        /**
-         * Whether the store was restored to a time at which it had no save, or one of this session, and no later session can
-         * have followed. That rules out a logout of which an attempt has failed, since it may have been stored. A save that is
-         * missing after a logout may have been deleted on purpose. So may that of a program written for 0.4.0, where a
-         * deletion ended the session, and which is known by lacking the later option.
-         */
+        /** Whether the store was restored to a time at which it had no save, or one of this session, and no later session can have followed. */
         private boolean mayReplace(String found) {
-            if (!hasSaved || Objects.equals(found, revision) || isRecalled.getAsBoolean()) {
+            if (!hasSaved || Objects.equals(found, revision)) {
                 return false;
             }
             boolean isLive = session.isLive().getAsBoolean();
+            Optional<Duration> recalled = sinceRecall.get();
             if (found == null) {
-                return isLive && session.options().takeOverSilentAfter() != null;
+                // The save may have been deleted on purpose: after a logout, or by a program written for 0.4.0, in which that
+                // ended the session. Such a program lacks the later option.
+                return isLive && recalled.isEmpty() && session.options().takeOverSilentAfter() != null;
             }
-            return numberOf(found) > 0 && (isLive || failure == null);
+            // This guesses that the login which has asked waits as long as one on this server would.
+            boolean mayBeTakenOver = recalled.filter(ago -> ago.compareTo(StoreClaim.patienceOf(session)) >= 0).isPresent();
+            // A logout of which an attempt has failed may have been stored, and then followed by other sessions.
+            return numberOf(found) > 0 && !mayBeTakenOver && (isLive || failure == null);
         }
 
         private String storedRevision() throws Exception {

@@ -171,7 +171,7 @@ final class SaveStoreTest {
                 check(store);
                 checkFailover(url, properties, table);
                 checkRestore(store, admin.createStatement(), table);
-                checkStrayPassword(url, table);
+                checkStrayPassword(url, properties, table);
                 if (driver.equals("mariadb")) {
                     String ofMysql = url.replace("mariadb", "mysql") + "?permitMysqlScheme";
                     assertEquals(Optional.empty(), SaveStore.jdbc(ofMysql, properties, table).read(Scope.player("nobody")));
@@ -183,11 +183,11 @@ final class SaveStoreTest {
         }
     }
 
-    /** The database takes all of this for the name of the user, which its refusal quotes. */
-    private static void checkStrayPassword(String url, String table) {
-        SaveStore store = SaveStore.jdbc(url + "?user=nobody,password=sesame", new Properties(), table);
+    /** The database takes the password for a part of its own name, which its refusal quotes. */
+    private static void checkStrayPassword(String url, Properties properties, String table) {
+        SaveStore store = SaveStore.jdbc(url.replaceFirst("(:\\d+).*", "$1/game,password=sesame"), properties, table);
         Throwable failure = assertThrows(SQLException.class, () -> store.read(ANN));
-        assertTrue(failure.getMessage().contains("nobody,password=***"), failure.getMessage());
+        assertTrue(failure.getMessage().contains("game,password=***"), failure.getMessage());
         for (; failure != null; failure = failure.getCause()) {
             assertFalse(failure.toString().contains("sesame"), failure.toString());
         }

@@ -2,7 +2,7 @@ package silomesh;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
-import static org.junit.jupiter.api.Assertions.assertNull;
+import static org.junit.jupiter.api.Assertions.assertSame;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 import static silomesh.Purse.GEM;
@@ -12,6 +12,7 @@ import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
 import java.util.UUID;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CopyOnWriteArrayList;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
@@ -74,22 +75,48 @@ final class SecondLoginTest extends NodeFixture {
     }
 
     @Test
-    void aGameThatWasAskedToCloseDoesNotBringBackADeletedSave() throws Exception {
+    void aHealthyGameReplacesARestoredSaveOfItsSessionWhenItIsAskedToClose() throws Exception {
+        InventorySession earlier = player(lobby).takeOverAfter(Duration.ofMinutes(1)).load(store, first);
+        await(earlier.ready());
+        SaveStore.Save backup = store.row;
+        first.gems = 4;
+        await(earlier.save());
+        store.row = backup;
+        await(player(mesh).load(store, second).ready());
+        assertEquals(4, second.gems);
+    }
+
+    @Test
+    void aGameThatWasTakenOverDoesNotBringBackADeletedSave() throws Exception {
+        checkLateWrite(true);
+    }
+
+    @Test
+    void aGameThatWasTakenOverDoesNotReplaceARestoredSave() throws Exception {
+        checkLateWrite(false);
+    }
+
+    /** The game stalls with a write under way, and only it finds the store down while another login takes the save over. */
+    private void checkLateWrite(boolean isDeleted) throws Exception {
         InventorySession earlier = stalled();
+        SaveStore.Save restored = isDeleted ? null : store.row;
+        first.gems = 4;
+        world.await(earlier.save(), PATIENCE);
         store.mode = "down";
-        earlier.save();
+        CompletableFuture<?> write = earlier.save();
         world.runPending();
-        SaveStore.Save held = store.row;
         FaultyStore ofLater = new FaultyStore();
-        ofLater.row = held;
+        ofLater.row = store.row;
         await(player(mesh).takeOverSilentAfter(Duration.ofSeconds(3)).load(ofLater, second).ready());
-        // The stalled game's write is still being retried, and now finds that the later session's save was deleted.
-        store.row = null;
+        store.row = restored;
         store.failingReads = 0;
         store.mode = "up";
         until(() -> store.failingReads < 0);
-        world.await(earlier.ended().exceptionally(recalled -> null), PATIENCE);
-        assertNull(store.row);
+        until(() -> {
+            world.runPending();
+            return write.isDone();
+        });
+        assertSame(restored, store.row);
     }
 
     @Test
