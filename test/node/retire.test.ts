@@ -418,13 +418,15 @@ t.test('a keeper succeeds a retired server, or else a voter', async (t) => {
   }
 })
 
-t.test('a game server, and no keeper, inherits what is still to be taken back from players', async (t) => {
-  for (const isAcknowledged of [false, true]) {
+t.test('a game server inherits what is still to be taken back from players', async (t) => {
+  for (const kind of ['acknowledged', 'keeper', 'handed over', 'voter']) {
+    const isAcknowledged = kind === 'acknowledged'
     await using mesh = new TestMesh()
-    const keeper = await mesh.start('a', { keeper: true })
-    const game = await mesh.start('b', { role: 'member' })
+    const gameless = await mesh.start('a', { keeper: kind !== 'voter' })
+    const game = await mesh.start('b', { role: kind === 'voter' ? 'member' : 'voter' })
     const lost = await mesh.start('c', { role: 'member' })
-    await mesh.passUntil(Promise.all([keeper, game, lost].map((node) => node.ready)))
+    if (kind === 'handed over') await mesh.start('z', { keeper: true })
+    await mesh.passUntil(Promise.all([gameless, game, lost].map((node) => node.ready)))
     await mesh.passUntil(game.storage('vault').deposit(DIRT, 10).reached('STRONG'))
     game.storage('vault').withdrawNow(DIRT, 10)
     const id = lost.storage('vault').withdrawNow(DIRT, 10).id!
@@ -433,15 +435,16 @@ t.test('a game server, and no keeper, inherits what is still to be taken back fr
       node.withdrawals.compensations().map((withdrawal) => withdrawal.id)
     assert.deepEqual(compensated(lost), [id])
     if (isAcknowledged) lost.withdrawals.acknowledge(id)
+    if (kind === 'handed over') await mesh.passUntil(gameless.handOver())
     await mesh.pass(3_000)
     mesh.crash('c')
     await mesh.pass(20_000)
-    await mesh.passUntil(keeper.members.retire(['c']))
-    for (let waited = 0; keeper.status().retiring[0]?.phase === 'fenced' && waited < 2_000; waited++)
+    await mesh.passUntil(gameless.members.retire(['c']))
+    for (let waited = 0; gameless.status().retiring[0]?.phase === 'fenced' && waited < 2_000; waited++)
       await mesh.pass(5)
-    t.strictSame(keeper.status().retiring[0]?.waitsFor, [isAcknowledged ? 'a' : 'b'])
+    t.strictSame(gameless.status().retiring[0]?.waitsFor, [isAcknowledged ? 'a' : 'b'], kind)
     await mesh.pass(30_000)
-    t.strictSame([compensated(keeper), compensated(game)], [[], isAcknowledged ? [] : [id]])
+    t.strictSame([compensated(gameless), compensated(game)], [[], isAcknowledged ? [] : [id]])
   }
 })
 

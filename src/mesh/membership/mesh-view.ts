@@ -139,7 +139,7 @@ export class MeshView {
     const members = new Map<string, SeenMember>()
     const traitsOf = (server: string) => {
       const { keeper, memoryOnly = true } = this.directory.get(server) ?? {}
-      return { memoryOnly, isKeeper: keeper === 'keeping', mayVote: this.roleOf(server) === 'voter' }
+      return { memoryOnly, keeper, mayVote: this.roleOf(server) === 'voter' }
     }
     for (const [server, record] of this.directory.members()) {
       if (this.isObserver(server)) continue

@@ -9,7 +9,7 @@ export interface SeenMember {
   readonly isAlive: boolean
   readonly memoryOnly: boolean
   /** Keepers, and after them voters, are the servers that stay up and that have the fewest players to disturb. */
-  readonly isKeeper?: boolean
+  readonly keeper?: 'keeping' | 'handing-over' | undefined
   readonly mayVote?: boolean
 }
 
@@ -108,8 +108,8 @@ export class Retiring {
 
   /**
    * Picks a successor, preferring a member that is alive, has a disk, is a keeper, may vote, and holds the most
-   * writes of the retired server, in that order. A keeper may have no game to take compensated items back from a
-   * player, so other members come before the keepers while there are withdrawals to inherit.
+   * writes of the retired server, in that order. Keepers and voters may have no game to take compensated items back
+   * from a player, so they come last instead while there are withdrawals to inherit.
    */
   private successor(partition: string, present: readonly [string, Holding][], mesh: SeenMesh): string {
     const needsGame = present.some(([, { shares }]) => shareIn(shares, partition)?.needsGame)
@@ -118,8 +118,8 @@ export class Retiring {
       const known = rowsIn(shares, partition).reduce((sum, { number }) => sum + number, 0)
       // A retired server that has returned is still waiting for the takeover of its own former replicas.
       const isFree = !this.isOpen(member)
-      const isSuited = needsGame ? !seen?.isKeeper : seen?.isKeeper
-      const merits = [isFree, seen?.isAlive, !seen?.memoryOnly, isSuited, seen?.mayVote]
+      const byRole = needsGame ? [!seen?.keeper, !seen?.mayVote] : [seen?.keeper === 'keeping', seen?.mayVote]
+      const merits = [isFree, seen?.isAlive, !seen?.memoryOnly, ...byRole]
       return [...merits.map((merit) => Number(merit === true)), known]
     }
     const hosts = present.filter(([, { shares }]) => shareIn(shares, partition))
