@@ -419,11 +419,11 @@ t.test('a keeper succeeds a retired server, or else a voter', async (t) => {
 })
 
 t.test('a game server inherits what is still to be taken back from players', async (t) => {
-  for (const kind of ['acknowledged', 'keeper', 'handed over', 'voter']) {
+  for (const kind of ['acknowledged', 'keeper', 'handed over']) {
     const isAcknowledged = kind === 'acknowledged'
     await using mesh = new TestMesh()
-    const gameless = await mesh.start('a', { keeper: kind !== 'voter' })
-    const game = await mesh.start('b', { role: kind === 'voter' ? 'member' : 'voter' })
+    const gameless = await mesh.start('a', { keeper: true })
+    const game = await mesh.start('b')
     const lost = await mesh.start('c', { role: 'member' })
     if (kind === 'handed over') await mesh.start('z', { keeper: true })
     await mesh.passUntil(Promise.all([gameless, game, lost].map((node) => node.ready)))

@@ -108,8 +108,9 @@ export class Retiring {
 
   /**
    * Picks a successor, preferring a member that is alive, has a disk, is a keeper, may vote, and holds the most
-   * writes of the retired server, in that order. Keepers and voters may have no game to take compensated items back
-   * from a player, so they come last instead while there are withdrawals to inherit.
+   * writes of the retired server, in that order. While there are withdrawals to inherit, keepers come last instead,
+   * because they may have no game to take compensated items back from a player. Voting then counts neither way: a voter
+   * may have no game either, but a non-voter is often off, and would lock the inherited rights.
    */
   private successor(partition: string, present: readonly [string, Holding][], mesh: SeenMesh): string {
     const needsGame = present.some(([, { shares }]) => shareIn(shares, partition)?.needsGame)
@@ -118,7 +119,7 @@ export class Retiring {
       const known = rowsIn(shares, partition).reduce((sum, { number }) => sum + number, 0)
       // A retired server that has returned is still waiting for the takeover of its own former replicas.
       const isFree = !this.isOpen(member)
-      const byRole = needsGame ? [!seen?.keeper, !seen?.mayVote] : [seen?.keeper === 'keeping', seen?.mayVote]
+      const byRole = needsGame ? [!seen?.keeper] : [seen?.keeper === 'keeping', seen?.mayVote]
       const merits = [isFree, seen?.isAlive, !seen?.memoryOnly, ...byRole]
       return [...merits.map((merit) => Number(merit === true)), known]
     }

@@ -177,7 +177,7 @@ final class StoreWriter {
             revision = found;
         }
 
-        /** Whether the store was restored to a time at which it had no save, or one of this session, and no later session can have followed. */
+        /** Whether a restore has left no save, or one of this session, and nothing suggests that a later session has followed. */
         private boolean mayReplace(String found) {
             if (!hasSaved || Objects.equals(found, revision)) {
                 return false;
