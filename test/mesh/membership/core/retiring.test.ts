@@ -168,3 +168,9 @@ t.test('what is taken in of a server that is gone', async (t) => {
   t.notOk(takes(taken, 'world:w', 'x@2', 1))
   t.notOk(takes({ ...taken, phase: 'over' }, '', 'x@2', 1))
 })
+
+t.test('a report of 0.4.0 mentions no withdrawals', async (t) => {
+  const report = decodeHolding(Buffer.from('8363614031826161616281826081826378403105', 'hex'))
+  const shares = [{ partition: '', rows: [{ replica: 'x@1', number: 5 }], needsGame: false }]
+  t.strictSame(report, { replica: 'a@1', knows: ['a', 'b'], shares })
+})
