@@ -396,6 +396,15 @@ t.test('a compensation that another server has taken over is acknowledged there'
   t.same([b.withdrawals.acknowledge(id), a.withdrawals.acknowledge(id)], [false, true])
 })
 
+async function successorsAfterCrash(mesh: TestMesh, node: MeshNode, lost: string) {
+  mesh.crash(lost)
+  await mesh.pass(20_000)
+  await mesh.passUntil(node.members.retire([lost]))
+  for (let waited = 0; node.status().retiring[0]?.phase === 'fenced' && waited < 2_000; waited++)
+    await mesh.pass(5)
+  return node.status().retiring[0]?.waitsFor
+}
+
 t.test('a keeper succeeds a retired server, or else a voter', async (t) => {
   for (const keeper of [true, false]) {
     await using mesh = new TestMesh()
@@ -409,12 +418,7 @@ t.test('a keeper succeeds a retired server, or else a voter', async (t) => {
     await mesh.passUntil(Promise.all(nodes.map((node) => node.ready)))
     nodes[3]!.storage('vault').deposit(DIRT, 10)
     await mesh.pass(3_000)
-    mesh.crash('d')
-    await mesh.pass(20_000)
-    await mesh.passUntil(voter.members.retire(['d']))
-    for (let waited = 0; voter.status().retiring[0]?.phase === 'fenced' && waited < 2_000; waited++)
-      await mesh.pass(5)
-    t.strictSame(voter.status().retiring[0]?.waitsFor, [keeper ? 'c' : 'b'])
+    t.strictSame(await successorsAfterCrash(mesh, voter, 'd'), [keeper ? 'c' : 'b'])
   }
 })
 
@@ -425,6 +429,8 @@ t.test('a game server inherits what is still to be taken back from players', asy
     const gameless = await mesh.start('a', { keeper: true })
     const game = await mesh.start('b')
     const lost = await mesh.start('c', { role: 'member' })
+    // A match server must not be preferred, since it would lock the inherited rights whenever it is off.
+    await mesh.start('match', { role: 'member' })
     if (kind === 'handed over') await mesh.start('z', { keeper: true })
     await mesh.passUntil(Promise.all([gameless, game, lost].map((node) => node.ready)))
     await mesh.passUntil(game.storage('vault').deposit(DIRT, 10).reached('STRONG'))
@@ -437,12 +443,7 @@ t.test('a game server inherits what is still to be taken back from players', asy
     if (isAcknowledged) lost.withdrawals.acknowledge(id)
     if (kind === 'handed over') await mesh.passUntil(gameless.handOver())
     await mesh.pass(3_000)
-    mesh.crash('c')
-    await mesh.pass(20_000)
-    await mesh.passUntil(gameless.members.retire(['c']))
-    for (let waited = 0; gameless.status().retiring[0]?.phase === 'fenced' && waited < 2_000; waited++)
-      await mesh.pass(5)
-    t.strictSame(gameless.status().retiring[0]?.waitsFor, [isAcknowledged ? 'a' : 'b'], kind)
+    t.strictSame(await successorsAfterCrash(mesh, gameless, 'c'), [isAcknowledged ? 'a' : 'b'], kind)
     await mesh.pass(30_000)
     t.strictSame([compensated(gameless), compensated(game)], [[], isAcknowledged ? [] : [id]])
   }
