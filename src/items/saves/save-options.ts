@@ -82,7 +82,8 @@ export interface SaveStore<State> {
   write(save: NewSave<State>, context: SaveWriteContext & SaveCallContext): unknown
   /**
    * Declares that `write` has no effect, and throws, unless the stored mark equals `replaces`. A session can then get
-   * past a write that fails or never answers, by repeating it, and need not read before each write.
+   * past a write that fails or never answers, by repeating it, and need not read before each write. A ConflictError tells the
+   * session that the write had no effect.
    */
   readonly comparesAndSwaps?: boolean | undefined
 }

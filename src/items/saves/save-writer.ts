@@ -1,4 +1,9 @@
-import { SaveDamagedError, SaveWriteStalledError, SiloMeshError } from '../../base/model/errors.js'
+import {
+  ConflictError,
+  SaveDamagedError,
+  SaveWriteStalledError,
+  SiloMeshError,
+} from '../../base/model/errors.js'
 import { changeMarks } from '../../durable/checkpoints/change-marks.js'
 import { commitMark } from '../checkpoints/marking.js'
 import type { FinishedHandover } from './core/handover.js'
@@ -34,6 +39,8 @@ interface Attempt {
   readonly save: CapturedSave
   /** Whether it has run out of time and can still take effect. */
   isStalled: boolean
+  /** The copies of it that were sent, less those that the store has refused as a conflict, which had no effect. */
+  unrefusedCopies: number
   /**
    * Until when a store that compares and swaps gets this write again after rejecting it. A statement whose connection was
    * lost may still commit, but a store that refuses a save for good must not hold its scope for ever.
@@ -151,15 +158,17 @@ export class SaveWriter {
     if (this.saved?.text === mark.text) return
     // A first write that lands late is harmless there, since no operation has followed it.
     const repeatsUntilMs = comparesAndSwaps && this.saved ? this.nowMs() + callbackTimeoutMs : 0
-    const attempt = this.attempt ?? { save, isStalled: false, repeatsUntilMs }
+    const attempt = this.attempt ?? { save, isStalled: false, unrefusedCopies: 0, repeatsUntilMs }
     this.attempt = attempt
     const write = async (context: SaveCallContext) => {
       // A driver may reject at the signal while its query still runs, which only a fence can make up for.
       const signal = comparesAndSwaps ? context.signal : this.game.stopped
+      attempt.unrefusedCopies += 1
       try {
         await this.options.write({ state, mark: mark.text }, { replaces, signal })
       } catch (error) {
         if (!comparesAndSwaps) attempt.isStalled = false
+        else if (error instanceof ConflictError) attempt.unrefusedCopies -= 1
         throw error
       }
       if (this.attempt === attempt) this.confirm(save)
@@ -193,7 +202,7 @@ export class SaveWriter {
     if (this.saved !== saved) return text
     const judged = this.judge(stored)
     if (judged.kind === 'unchanged' && this.attempt?.save.mark.isClean) this.refutedSinceMs ??= this.nowMs()
-    const verdict = judged.kind === 'followed' && this.isLongRefuted ? ({ kind: 'unknown' } as const) : judged
+    const verdict = judged.kind === 'followed' && this.isRefuted ? ({ kind: 'unknown' } as const) : judged
     if (verdict.kind === 'landed' || verdict.kind === 'followed') this.confirm(this.attempt!.save)
     else if (verdict.kind !== 'unchanged') {
       const inDoubt = this.attempt?.save
@@ -212,8 +221,13 @@ export class SaveWriter {
     return text
   }
 
-  /** A store that has been turning the last save down may well have been restored, so a foreign save then proves nothing. */
-  private get isLongRefuted(): boolean {
+  /**
+   * Whether a foreign save is no proof that the last save was stored before it. If every copy was refused, the other server has
+   * dropped this session's mark, because this server is retired or a copy of it has answered. A store that has long been turning
+   * the save down may well have been restored. Neither is certain enough for an undo, since a game's `write` may retry by itself.
+   */
+  private get isRefuted(): boolean {
+    if (this.attempt?.unrefusedCopies === 0) return true
     return (
       this.refutedSinceMs !== undefined &&
       this.nowMs() - this.refutedSinceMs >= this.options.callbackTimeoutMs

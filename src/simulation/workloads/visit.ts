@@ -1,4 +1,4 @@
-import { SaveCallbackError, SaveOwnerUnavailableError } from '../../base/model/errors.js'
+import { ConflictError, SaveCallbackError, SaveOwnerUnavailableError } from '../../base/model/errors.js'
 import type { SeededRandom } from '../../base/util/seeded-random.js'
 import { takeOverFactsOf } from '../../items/saves/core/save-envelope.js'
 import type { NewSave, SaveWriteContext, StoredSave } from '../../items/saves/save-options.js'
@@ -260,7 +260,7 @@ export class Visit implements Stay {
     if (failure) throw failure
   }
 
-  /** Returns the error that the store reports, which does not tell whether it has stored the save. */
+  /** Returns the error that the store reports. Only a conflict tells whether it has stored the save. */
   private commit(save: NewSave<unknown>, replaces: string | null): Error | undefined {
     const { random, store, traveller } = this
     this.writesInFlight -= 1
@@ -279,6 +279,9 @@ export class Visit implements Stay {
         this.strikeSoon(() => this.server.losePower())
     }
     if (loss) return new SaveCallbackError('the answer of the store is lost')
+    // The package's stores name a conflict, and a game's own store may not. The code keeps it apart from a conflict in the mesh.
+    if (isOutdated && this.usesTakeOver)
+      return Object.assign(new ConflictError('the save has been replaced'), { code: GAME_FAILED })
     return fails ? gameFailure('the store refused the save') : undefined
   }
 

@@ -1,5 +1,11 @@
 import t from 'tap'
-import type { MeshNode, SaveUnverifiableError } from '../../../src/index.js'
+import {
+  type MeshNode,
+  memorySaves,
+  SaveCallbackError,
+  type SaveUnverifiableError,
+} from '../../../src/index.js'
+import { parseSaveMark } from '../../../src/items/saves/core/save-mark.js'
 import { HeldLogouts, MAX_HELD_CHARACTERS, MAX_HELD_LOGOUTS } from '../../../src/items/saves/last-save.js'
 import { fillDisk } from '../fill-disk.js'
 import { EMERALD } from './carrier.js'
@@ -106,6 +112,47 @@ for (const fate of ['deleted', 'restored'])
     await mesh.pass(2_000)
     t.equal(database.rows.get('steve'), fate === 'deleted' ? undefined : backup)
     t.same((await mesh.passUntil(mine.stop())).unsaved, [{ player: 'steve' }])
+  })
+
+for (const [fate, outcome, diamonds] of [
+  ['refused', 'SCOPE_CLOSED', 64],
+  ['stored without an answer', 'stored', 24],
+  ['stored late, so that its repetition is refused', 'stored', 24],
+] as const)
+  t.test(`a logout is ${fate}, and the next save does not carry its mark`, async (t) => {
+    await using world = await recommendedNetwork()
+    const { hub, lobby, login, mesh, mine } = world
+    const store = memorySaves().of('steve')
+    const options = { ...store, takeOverSilentAfterMs: undefined, callbackTimeoutMs: 100_000 }
+    const connectionLost = new SaveCallbackError('the connection is lost')
+    let answer = () => {}
+    const answered = new Promise<void>((resolve) => (answer = resolve))
+    let copies = 0
+    const write: typeof options.write = async (save, context) => {
+      if (!parseSaveMark(save.mark)?.isClean) return store.write(save, context)
+      const losesFirstCopy = fate.startsWith('stored late')
+      if (losesFirstCopy && ++copies === 1) throw connectionLost
+      if (fate !== 'refused') await store.write(save, context)
+      await answered
+      if (fate === 'stored without an answer') throw connectionLost
+      await store.write(save, context)
+    }
+    const first = await login(mine, 'steve', { ...options, write })
+    for (const other of ['lobby', 'hub']) mesh.cut('mine', other)
+    first.bag.items[DIAMOND] = 24
+    const closing = first.session.close().then(
+      () => 'stored',
+      ({ code }) => code,
+    )
+    await mesh.pass(1_000)
+    const second = await login(lobby, 'steve', options)
+    await mesh.pass(30_000)
+    await mesh.passUntil(hub.members.retire(['mine']))
+    await mesh.pass(5_000)
+    t.same([second.diamonds(), second.session.awaitedServers], [diamonds, []])
+    answer()
+    t.equal(await mesh.passUntil(closing), outcome)
+    t.equal(mine.saves.backlog().outdated !== undefined, outcome !== 'stored')
   })
 
 t.test('an owner that has the player again still says that a restored save is outdated', async (t) => {

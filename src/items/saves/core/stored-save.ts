@@ -19,7 +19,10 @@ export type Replacement =
   /** A last save is in doubt, and the store does not show its fate. It may have been stored, and then deleted. */
   | { readonly kind: 'unknown' }
 
-/** 'followed': a last save is in doubt, and the store has a foreign one. Unless the store was restored, ours came before it. */
+/**
+ * 'followed': a last save is in doubt, and the store has a foreign one. Ours came before it, unless the store was restored or the
+ * other server has dropped our mark without our answer.
+ */
 export type StoreVerdict =
   | Replacement
   | { readonly kind: 'landed' }
