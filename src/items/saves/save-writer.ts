@@ -39,8 +39,6 @@ interface Attempt {
   readonly save: CapturedSave
   /** Whether it has run out of time and can still take effect. */
   isStalled: boolean
-  /** The copies of it that were sent, less those that the store has refused as a conflict, which had no effect. */
-  unrefusedCopies: number
   /**
    * Until when a store that compares and swaps gets this write again after rejecting it. A statement whose connection was
    * lost may still commit, but a store that refuses a save for good must not hold its scope for ever.
@@ -64,6 +62,8 @@ export class SaveWriter {
   private attempt: Attempt | undefined
   /** When a read first showed that an attempt to write the last save had not been stored. */
   private refutedSinceMs: number | undefined
+  /** The copies of a clean last save that were sent, in all attempts, less those that the store has refused as a conflict. */
+  private unrefusedLastCopies = 0
   private hasAlerted = false
 
   constructor(
@@ -158,17 +158,17 @@ export class SaveWriter {
     if (this.saved?.text === mark.text) return
     // A first write that lands late is harmless there, since no operation has followed it.
     const repeatsUntilMs = comparesAndSwaps && this.saved ? this.nowMs() + callbackTimeoutMs : 0
-    const attempt = this.attempt ?? { save, isStalled: false, unrefusedCopies: 0, repeatsUntilMs }
+    const attempt = this.attempt ?? { save, isStalled: false, repeatsUntilMs }
     this.attempt = attempt
     const write = async (context: SaveCallContext) => {
       // A driver may reject at the signal while its query still runs, which only a fence can make up for.
       const signal = comparesAndSwaps ? context.signal : this.game.stopped
-      attempt.unrefusedCopies += 1
+      if (mark.isClean) this.unrefusedLastCopies += 1
       try {
         await this.options.write({ state, mark: mark.text }, { replaces, signal })
       } catch (error) {
         if (!comparesAndSwaps) attempt.isStalled = false
-        else if (error instanceof ConflictError) attempt.unrefusedCopies -= 1
+        else if (mark.isClean && error instanceof ConflictError) this.unrefusedLastCopies -= 1
         throw error
       }
       if (this.attempt === attempt) this.confirm(save)
@@ -227,7 +227,7 @@ export class SaveWriter {
    * the save down may well have been restored. Neither is certain enough for an undo, since a game's `write` may retry by itself.
    */
   private get isRefuted(): boolean {
-    if (this.attempt?.unrefusedCopies === 0) return true
+    if (this.unrefusedLastCopies === 0) return true
     return (
       this.refutedSinceMs !== undefined &&
       this.nowMs() - this.refutedSinceMs >= this.options.callbackTimeoutMs

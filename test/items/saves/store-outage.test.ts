@@ -1,5 +1,6 @@
 import t from 'tap'
 import {
+  ConflictError,
   type MeshNode,
   memorySaves,
   SaveCallbackError,
@@ -154,6 +155,35 @@ for (const [fate, outcome, diamonds] of [
     t.equal(await mesh.passUntil(closing), outcome)
     t.equal(mine.saves.backlog().outdated !== undefined, outcome !== 'stored')
   })
+
+t.test('a logout that lands after an outage is stored, although a new attempt is refused', async (t) => {
+  await using world = await recommendedNetwork()
+  const { database, lobby, login, mesh, mine } = world
+  const store = database.of('steve')
+  const connection: { mode?: Mode } = {}
+  let landLate: (() => unknown) | undefined
+  let opening: ReturnType<typeof world.open> | undefined
+  const write: typeof store.write = async (save, context) => {
+    if (!parseSaveMark(save.mark)?.isClean) return store.write(save, context)
+    if (!landLate) {
+      landLate = () => store.write(save, context)
+      connection.mode = 'away'
+      throw new SaveCallbackError('the connection is lost')
+    }
+    await landLate()
+    opening = world.open(lobby, 'steve')
+    await opening
+    throw new ConflictError('the save has been replaced')
+  }
+  const first = await login(mine, 'steve', { ...database.of('steve', connection), write })
+  first.bag.items[DIAMOND] = 24
+  await t.rejects(mesh.passUntil(first.session.close()), { code: 'SAVE_CALLBACK_FAILED' })
+  await mesh.pass(10_000)
+  connection.mode = 'up'
+  await mesh.pass(5_000)
+  t.equal((await opening)?.diamonds(), 24)
+  t.same((await mesh.passUntil(mine.stop())).unsaved, [])
+})
 
 t.test('an owner that has the player again still says that a restored save is outdated', async (t) => {
   await using world = await recommendedNetwork()
