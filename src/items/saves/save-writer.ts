@@ -202,7 +202,7 @@ export class SaveWriter {
     if (this.saved !== saved) return text
     const judged = this.judge(stored)
     if (judged.kind === 'unchanged' && this.attempt?.save.mark.isClean) this.refutedSinceMs ??= this.nowMs()
-    const verdict = judged.kind === 'followed' && this.isRefuted ? ({ kind: 'unknown' } as const) : judged
+    const verdict = this.isDoubtful(judged) ? ({ kind: 'unknown' } as const) : judged
     if (verdict.kind === 'landed' || verdict.kind === 'followed') this.confirm(this.attempt!.save)
     else if (verdict.kind !== 'unchanged') {
       const inDoubt = this.attempt?.save
@@ -221,17 +221,17 @@ export class SaveWriter {
     return text
   }
 
-  /**
-   * Whether a foreign save is no proof that the last save was stored before it. If every copy was refused, the other server has
-   * dropped this session's mark, because this server is retired or a copy of it has answered. A store that has long been turning
-   * the save down may well have been restored. Neither is certain enough for an undo, since a game's `write` may retry by itself.
-   */
-  private get isRefuted(): boolean {
+  /** Whether a foreign save leaves the fate of the last save open, so that the session may neither report success nor undo. */
+  private isDoubtful({ kind }: StoreVerdict): boolean {
+    const { callbackTimeoutMs, comparesAndSwaps } = this.options
+    // A copy from an attempt that was given up may have landed since, with the very moves that an undo would take back.
+    if (kind === 'overwritten') return comparesAndSwaps === true && this.unrefusedLastCopies > 0
+    if (kind !== 'followed') return false
+    // The other server has dropped our mark, because this server is retired or a copy of it has answered. That is still not
+    // certain, since a game's `write` may retry by itself.
     if (this.unrefusedLastCopies === 0) return true
-    return (
-      this.refutedSinceMs !== undefined &&
-      this.nowMs() - this.refutedSinceMs >= this.options.callbackTimeoutMs
-    )
+    // A store that lacked the save so long ago may well have been restored since.
+    return this.refutedSinceMs !== undefined && this.nowMs() - this.refutedSinceMs >= callbackTimeoutMs
   }
 
   judge(stored: StoredSave<unknown> | undefined): StoreVerdict {

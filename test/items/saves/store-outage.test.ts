@@ -185,6 +185,38 @@ t.test('a logout that lands after an outage is stored, although a new attempt is
   t.same((await mesh.passUntil(mine.stop())).unsaved, [])
 })
 
+t.test('a logout that lands between two attempts is not undone', async (t) => {
+  await using world = await recommendedNetwork()
+  const { database, lobby, login, mesh, mine } = world
+  const store = database.of('steve')
+  let readsLeft = Number.POSITIVE_INFINITY
+  let landLate: (() => unknown) | undefined
+  const first = await login(mine, 'steve', {
+    ...WITHOUT_TAKE_OVER,
+    read(context) {
+      if (readsLeft === 0) throw new Error('connection refused')
+      readsLeft -= 1
+      return store.read(context)
+    },
+    write(...[save, context]: Parameters<typeof store.write>) {
+      if (!parseSaveMark(save.mark)?.isClean) return store.write(save, context)
+      landLate = () => store.write(save, context)
+      readsLeft = 0
+      throw new SaveCallbackError('the connection is lost')
+    },
+  })
+  first.vault.insert(DIAMOND, 40)
+  await t.rejects(mesh.passUntil(first.session.close()), { code: 'SAVE_CALLBACK_FAILED' })
+  await mesh.pass(10_000)
+  readsLeft = 1
+  await mesh.pass(2_000)
+  await landLate!()
+  const second = await login(lobby, 'steve', WITHOUT_TAKE_OVER)
+  readsLeft = Number.POSITIVE_INFINITY
+  await mesh.pass(10_000)
+  t.same([second.diamonds(), inVault(lobby)], [24, 40])
+})
+
 t.test('an owner that has the player again still says that a restored save is outdated', async (t) => {
   await using world = await recommendedNetwork()
   const { database, lobby, login, mine } = world
