@@ -224,11 +224,12 @@ export class SaveWriter {
   /** Whether a foreign save leaves the fate of the last save open, so that the session may neither report success nor undo. */
   private isDoubtful({ kind }: StoreVerdict): boolean {
     const { callbackTimeoutMs, comparesAndSwaps } = this.options
-    // A copy from an attempt that was given up may have landed since, with the very moves that an undo would take back.
+    // A copy that a read has shown missing may have landed since, with the very moves that an undo would take back. Only a
+    // store that compares and swaps may reject a write that can still take effect.
     if (kind === 'overwritten') return comparesAndSwaps === true && this.unrefusedLastCopies > 0
     if (kind !== 'followed') return false
-    // The other server has dropped our mark, because this server is retired or a copy of it has answered. That is still not
-    // certain, since a game's `write` may retry by itself.
+    // If every copy was refused, the other server has dropped our mark, because this server is retired or its clone has
+    // answered. That is still not certain, since a game's `write` may retry by itself.
     if (this.unrefusedLastCopies === 0) return true
     // A store that lacked the save so long ago may well have been restored since.
     return this.refutedSinceMs !== undefined && this.nowMs() - this.refutedSinceMs >= callbackTimeoutMs

@@ -16,7 +16,7 @@ export type Replacement =
   | { readonly kind: 'taken-over'; readonly by: SaveMark; readonly carried: SaveMark }
   /** The other session has loaded the save, and keeps it in another store. */
   | { readonly kind: 'moved' }
-  /** A last save is in doubt, and the store does not show its fate. It may have been stored, and then deleted. */
+  /** A last save is in doubt, and the store does not show its fate. It may have been stored, and then deleted or replaced. */
   | { readonly kind: 'unknown' }
 
 /**
