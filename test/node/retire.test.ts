@@ -7,6 +7,7 @@ import { inspect } from '../../src/node/inspect.js'
 import { coreOf } from '../../src/node/internals.js'
 import type { MeshNode } from '../../src/node/mesh-node.js'
 import { TestMesh } from '../../src/testing/test-mesh.js'
+import { meshAfter } from './virtual-mesh.js'
 
 const DIRT = 'minecraft:dirt'
 
@@ -484,3 +485,32 @@ t.test('a departure whose answer is lost has succeeded once the peers refuse the
   })
   t.equal((await mesh.passUntil(nodes[2]!.stop({ depart: true }))).notLeft, undefined)
 })
+
+for (const [stalled, moment] of [
+  ['b', 'announced'],
+  ['b', 'requested'],
+  ['a', 'requested'],
+] as const)
+  t.test(
+    `b learns that it has left, although ${stalled} stalls once the departure is ${moment}`,
+    async (t) => {
+      const { mesh, nodes } = await meshAfter(t, 6_000, 'abcde')
+      const [, b, c] = nodes
+      // A stopped member keeps the retirement open, so that no refused link tells the leaving server of it.
+      await mesh.passUntil(nodes[4]!.stop())
+      const { store } = coreOf(b).registry.parts
+      const requests = t.capture(store, 'transact', store.transact.bind(store))
+      const hasCome = {
+        announced: () =>
+          c.members.list().some(({ serverId, status }) => serverId === 'b' && status === 'left'),
+        requested: () => requests.calls.length > 0,
+      }[moment]
+      const leaving = b.stop({ depart: true })
+      for (let waitedMs = 0; !hasCome() && waitedMs < 5_000; waitedMs++) await mesh.pass(1)
+      t.ok(hasCome())
+      await mesh.freeze(stalled, 7_000)
+      t.equal((await mesh.passUntil(leaving)).notLeft, undefined)
+      await mesh.pass(1_000)
+      t.strictSame(c.status().retiring, [{ serverId: 'b', phase: 'fenced', waitsFor: ['e'] }])
+    },
+  )

@@ -36,7 +36,7 @@ export interface LogFeedPorts {
   readonly electionMs: number
   group(): RaftGroup
   driver(): RaftDriver | undefined
-  /** The servers at which this one may follow the log, best first. A flat mesh has none. */
+  /** The servers at which this one may follow the log, best first. In a flat mesh, only a leaving server has any. */
   feeders(): readonly string[]
   /** Whether a caller on this server waits for the log to go on. */
   isWaiting(): boolean

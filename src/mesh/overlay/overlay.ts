@@ -120,11 +120,13 @@ export class Overlay {
 
   /** The servers at which this one may follow the Raft log, best first. */
   feeders(): string[] {
-    if (!this.plan) return []
+    const { directory, links, serverId, voters } = this.options
+    // The leader removes a leaving server that lags, and that server must still learn what became of its departure.
+    if (!this.plan)
+      return directory.get(serverId)?.departed ? voters().filter((voter) => links.links.has(voter)) : []
     const { feeder, relays, tier } = this.plan
     // A new edge that is about to link with its own hub would load the log twice.
     if (tier === 'edge' && feeder === undefined && relays.size > 0) return []
-    const { serverId, voters } = this.options
     return [...new Set([...(feeder ? [feeder] : []), ...relays, ...this.plan.hubs, ...voters()])].filter(
       (each) => each !== serverId,
     )

@@ -23,6 +23,8 @@ const QUORUM_MS = 5_000
 const HELD_MS = 10_000
 /** How long a leaving server waits to be removed from the voters. */
 const UNCOUNTED_MS = 10_000
+/** The peers are still merging the handed rights when the departure is recorded, so that step gets all the time that the others leave. */
+const LEAVE_MS = HELD_MS + UNCOUNTED_MS + QUORUM_MS
 const LEAVE_AGAIN =
   'Keep its data directory, start it again, and repeat `silo-mesh leave` once its peers answer'
 
@@ -119,6 +121,7 @@ function isHeld({ durableState, gossip, links, view }: LeavingParts): boolean {
 export async function leaveMesh(core: LeavingParts): Promise<string | undefined> {
   const { config, durableState, environment, registry } = core
   const { replica } = durableState.incarnation
+  const untilMs = environment.clock.monotonicMs() + LEAVE_MS
   const unheld = await awaitHolder(core)
   // Give up the vote first. Peers refuse a fenced server, so a group that still needed its vote would be stuck for
   // good.
@@ -146,7 +149,10 @@ export async function leaveMesh(core: LeavingParts): Promise<string | undefined>
           { kind: 'delete', key: BINDING_PREFIX + serverId },
         ],
       },
-      { timeoutMs: QUORUM_MS },
+      {
+        timeoutMs: Math.max(QUORUM_MS, untilMs - environment.clock.monotonicMs()),
+        signal: core.returned.signal,
+      },
     )
     if (directory !== undefined)
       await writeTextFile(environment.disk, { directory, name: RETIRED_FILE }, `${replica}\n`)

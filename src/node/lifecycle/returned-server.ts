@@ -53,12 +53,18 @@ export class ReturnedServer {
   error: ServerRetiredError | undefined
   /** Settles when the data directory says so. A stop waits for it, or the next start would be refused once more. */
   recorded: Promise<void> = Promise.resolve()
+  private readonly refused = new AbortController()
   private isListing = false
 
   constructor(private readonly options: ReturnedServerOptions) {
     options.emitter.on('linkRefused', ({ by, reason }) => {
       if (by === 'remote' && reason === 'retired') this.retired()
     })
+  }
+
+  /** Fires when the server learns that it was retired. */
+  get signal(): AbortSignal {
+    return this.refused.signal
   }
 
   retired(): void {
@@ -71,6 +77,7 @@ export class ReturnedServer {
     )
     // A server that is leaving has asked for this.
     if (!this.options.isStopping()) logger.error({ replica }, this.error.message)
+    this.refused.abort(this.error)
     this.options.onRetired()
     readiness.fail(this.error, true)
     if (directory === undefined) return
