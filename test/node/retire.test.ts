@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict'
 import t from 'tap'
 import { NoQuorumError, OutcomeUnknownError } from '../../src/base/model/errors.js'
+import { serverOfReplica } from '../../src/base/model/identity.js'
 import { holdsWithin } from '../../src/base/util/deadline.js'
 import { readTextFile } from '../../src/base/util/text-file.js'
 import { inspect } from '../../src/node/inspect.js'
@@ -486,6 +487,37 @@ t.test('a departure whose answer is lost has succeeded once the peers refuse the
   t.equal((await mesh.passUntil(nodes[2]!.stop({ depart: true }))).notLeft, undefined)
 })
 
+t.test('a leaving server stops waiting for an answer once the peers refuse it', async (t) => {
+  const { mesh, nodes } = await meshAfter(t, 6_000, 'abc')
+  const { registry, strong } = coreOf(nodes[2])
+  const { store } = registry.parts
+  const transact = store.transact.bind(store)
+  t.capture(store, 'transact', (...request: Parameters<typeof transact>) => {
+    t.capture(strong, 'receive', () => undefined)
+    return transact(...request)
+  })
+  const { notLeft } = await mesh.passUntil(nodes[2].stop({ depart: true }), { timeoutMs: 10_000 })
+  t.equal(notLeft, undefined)
+})
+
+t.test('a leaving server learns that it has left, although all voters leave while it stalls', async (t) => {
+  const { mesh, nodes } = await meshAfter(t, 8_000, 'abcdefgh', { raft: { maxVoters: 3 } })
+  await mesh.passUntil(nodes[7]!.stop())
+  const leaver = nodes[6]!
+  const { store } = coreOf(leaver).registry.parts
+  const requests = t.capture(store, 'transact', store.transact.bind(store))
+  t.strictSame(coreOf(leaver).strong.voters.map(serverOfReplica).sort(), ['a', 'b', 'c'])
+  const leaving = leaver.stop({ depart: true })
+  for (let waitedMs = 0; requests.calls.length === 0 && waitedMs < 5_000; waitedMs++) await mesh.pass(1)
+  const others = nodes.slice(0, 3).map((voter) => voter.stop({ depart: true }))
+  await mesh.freeze('g', 12_000)
+  const reports = await mesh.passUntil(Promise.all([leaving, ...others]))
+  t.strictSame(
+    reports.map(({ notLeft }) => notLeft),
+    Array(4).fill(undefined),
+  )
+})
+
 for (const [stalled, moment] of [
   ['b', 'announced'],
   ['b', 'requested'],
@@ -508,7 +540,9 @@ for (const [stalled, moment] of [
       const leaving = b.stop({ depart: true })
       for (let waitedMs = 0; !hasCome() && waitedMs < 5_000; waitedMs++) await mesh.pass(1)
       t.ok(hasCome())
-      await mesh.freeze(stalled, 7_000)
+    // By then the server waits for the leader to take its vote.
+    if (moment === 'announced') await mesh.pass(20)
+      await mesh.freeze(stalled, 12_000)
       t.equal((await mesh.passUntil(leaving)).notLeft, undefined)
       await mesh.pass(1_000)
       t.strictSame(c.status().retiring, [{ serverId: 'b', phase: 'fenced', waitsFor: ['e'] }])

@@ -1,7 +1,7 @@
 /**
  * In a mesh with tiers most servers are not members of the Raft group, because the leader cannot serve a thousand
  * learners and each change of the configuration lists them all. Such a server follows the log at a member instead,
- * usually its hub.
+ * usually its hub. So does a leaving server of any mesh, once the leader has removed it.
  *
  * The member sends only committed entries, in the very messages that its leader could have sent. The follower
  * therefore runs the ordinary Raft core, forwards its proposals and reads to the leader, and can become a learner at

@@ -121,9 +121,11 @@ export class Overlay {
   /** The servers at which this one may follow the Raft log, best first. */
   feeders(): string[] {
     const { directory, links, serverId, voters } = this.options
-    // The leader removes a leaving server that lags, and that server must still learn what became of its departure.
-    if (!this.plan)
-      return directory.get(serverId)?.departed ? voters().filter((voter) => links.links.has(voter)) : []
+    if (!this.plan) {
+      // The leader removes a leaving server that lags, and that server must still learn what became of its departure.
+      const linked = directory.get(serverId)?.departed ? [...links.links.keys()] : []
+      return [...new Set([...voters().filter((voter) => linked.includes(voter)), ...linked])]
+    }
     const { feeder, relays, tier } = this.plan
     // A new edge that is about to link with its own hub would load the log twice.
     if (tier === 'edge' && feeder === undefined && relays.size > 0) return []

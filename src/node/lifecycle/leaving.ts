@@ -18,12 +18,12 @@ import type { NodeConfig } from '../config/config.js'
 import { forgetLeaving, noteLeaving } from './interrupted-leave.js'
 import type { ReturnedServer } from './returned-server.js'
 
-/** How long a leaving server waits for a majority, and for a peer to acknowledge all of its writes. */
-const QUORUM_MS = 5_000
+/** How long a leaving server waits for a peer to acknowledge all of its writes. */
 const HELD_MS = 10_000
-/** How long a leaving server waits to be removed from the voters. */
+/** The least time that it waits to be removed from the voters, and for a majority. */
 const UNCOUNTED_MS = 10_000
-/** The peers are still merging the handed rights when the departure is recorded, so that step gets all the time that the others leave. */
+const QUORUM_MS = 5_000
+/** The limit for all three steps. Each gets the time that the earlier ones leave, since peers may still be merging the handed rights. */
 const LEAVE_MS = HELD_MS + UNCOUNTED_MS + QUORUM_MS
 const LEAVE_AGAIN =
   'Keep its data directory, start it again, and repeat `silo-mesh leave` once its peers answer'
@@ -122,10 +122,13 @@ export async function leaveMesh(core: LeavingParts): Promise<string | undefined>
   const { config, durableState, environment, registry } = core
   const { replica } = durableState.incarnation
   const untilMs = environment.clock.monotonicMs() + LEAVE_MS
+  const restMs = () => untilMs - environment.clock.monotonicMs()
   const unheld = await awaitHolder(core)
   // Give up the vote first. Peers refuse a fenced server, so a group that still needed its vote would be stuck for
   // good.
-  if (!(await holdsWithin(environment, () => givesUpVote(core), UNCOUNTED_MS)))
+  if (
+    !(await holdsWithin(environment, () => givesUpVote(core), Math.max(UNCOUNTED_MS, restMs() - QUORUM_MS)))
+  )
     return `it still has a vote${unheld ? ', and may still hold rights' : ''}. ${LEAVE_AGAIN}`
   // A fence would shut out the writes that only this server has.
   if (unheld && !isHeld(core)) return unheld
@@ -149,10 +152,7 @@ export async function leaveMesh(core: LeavingParts): Promise<string | undefined>
           { kind: 'delete', key: BINDING_PREFIX + serverId },
         ],
       },
-      {
-        timeoutMs: Math.max(QUORUM_MS, untilMs - environment.clock.monotonicMs()),
-        signal: core.returned.signal,
-      },
+      { timeoutMs: Math.max(QUORUM_MS, restMs()), signal: core.returned.signal },
     )
     if (directory !== undefined)
       await writeTextFile(environment.disk, { directory, name: RETIRED_FILE }, `${replica}\n`)
