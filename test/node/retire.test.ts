@@ -540,8 +540,8 @@ for (const [stalled, moment] of [
       const leaving = b.stop({ depart: true })
       for (let waitedMs = 0; !hasCome() && waitedMs < 5_000; waitedMs++) await mesh.pass(1)
       t.ok(hasCome())
-    // By then the server waits for the leader to take its vote.
-    if (moment === 'announced') await mesh.pass(20)
+      // By then the server waits for the leader to take its vote.
+      if (moment === 'announced') await mesh.pass(20)
       await mesh.freeze(stalled, 12_000)
       t.equal((await mesh.passUntil(leaving)).notLeft, undefined)
       await mesh.pass(1_000)

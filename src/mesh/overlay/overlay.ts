@@ -120,10 +120,11 @@ export class Overlay {
 
   /** The servers at which this one may follow the Raft log, best first. */
   feeders(): string[] {
-    const { directory, links, serverId, voters } = this.options
+    const { directory, isObserver, links, serverId, voters } = this.options
     if (!this.plan) {
       // The leader removes a leaving server that lags, and that server must still learn what became of its departure.
-      const linked = directory.get(serverId)?.departed ? [...links.links.keys()] : []
+      if (!directory.get(serverId)?.departed) return []
+      const linked = [...links.links.keys()].filter((server) => !isObserver(server))
       return [...new Set([...voters().filter((voter) => linked.includes(voter)), ...linked])]
     }
     const { feeder, relays, tier } = this.plan
