@@ -61,12 +61,21 @@ export class ForkedProgram<Handlers extends ProgramHandlers, News = unknown> {
   }
 
   /** @throws ProcessFailure when the program does not run, dies meanwhile, gives no answer, or answers with an error */
-  async ask<Name extends keyof Handlers & string>(
+  ask<Name extends keyof Handlers & string>(
+    name: Name,
+    ...argument: Parameters<Handlers[Name]>
+  ): Promise<Awaited<ReturnType<Handlers[Name]>>> {
+    return this.askWithin(this.options.answerTimeoutMs, name, ...argument)
+  }
+
+  /** As `ask`, with a limit of its own. */
+  async askWithin<Name extends keyof Handlers & string>(
+    answerTimeoutMs: number | undefined,
     name: Name,
     ...[argument]: Parameters<Handlers[Name]>
   ): Promise<Awaited<ReturnType<Handlers[Name]>>> {
     const { child } = this
-    const { answerTimeoutMs, id: program } = this.options
+    const { id: program } = this.options
     if (!child?.connected) throw new ProcessFailure(`${program} is not running`)
     const id = ++this.lastId
     let timer: NodeJS.Timeout | undefined

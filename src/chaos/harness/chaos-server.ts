@@ -8,6 +8,8 @@ import type { Methods, Progress, StartParams } from '../servers/messages.js'
 
 /** A server that does not answer for this long has hung, even on a busy machine. */
 const ANSWER_TIMEOUT_MS = 90_000
+/** A new server loads the whole mesh while its clients work, and shares the cores with all other servers. */
+const LOAD_TIMEOUT_MS = 600_000
 
 /** Returns the path of a module relative to another one, with the same extension, whether compiled or not. */
 export function moduleBeside(url: string, name: string): string {
@@ -112,6 +114,11 @@ export class ChaosServer {
   async play(): Promise<void> {
     await this.call('play', undefined)
     this.isPlaying = true
+  }
+
+  /** Resolves when a new server has loaded the mesh. */
+  async load(): Promise<void> {
+    await this.program.askWithin(LOAD_TIMEOUT_MS, 'ready', undefined)
   }
 
   /** Stops the server cleanly, as for an update. */

@@ -17,7 +17,7 @@ export function replace(stage: Stage, name: string): Deed {
     )
     await server.play()
     await stage.players?.openOldVaults(server)
-    await server.call('ready', undefined)
+    await server.load()
     const loadedMs = stage.now() - startMs
     return async () => {
       const notLeft = await old.depart()
