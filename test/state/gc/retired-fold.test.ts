@@ -1,5 +1,7 @@
 import assert from 'node:assert/strict'
 import test from 'tap'
+import { AwaitedTimes } from '../../../src/mesh/gc/core/awaited-times.js'
+import { ExpirySweep } from '../../../src/state/gc/expiry.js'
 import { type Cell, CellKind } from '../../../src/state/model/cell.js'
 import { isUpTo } from '../../../src/state/model/fold.js'
 import { isAmong } from '../../../src/state/partition/fold-index.js'
@@ -139,6 +141,23 @@ test.test('unsent writes of a retired server go, also when its successor writes 
   merge(heir, deposit(2, 5))
   t.same(partition.removeDropped(100), [gone])
   t.equal(partition.table.total(node.entry('x')), 5)
+})
+
+test.test('nobody awaits the clock of a retired server that is dropped during a sweep', async (t) => {
+  const { partition } = new Node('witness', true, 'heir')
+  const [gone, heir] = ['gone@000001', 'heir@000001']
+  const merge = (replica: string, cell: Cell) =>
+    partition.merge({ partition: 'p', replica, from: 0, to: 1, horizon: 1, repair: false, cells: [cell] })
+  merge(gone, { kind: CellKind.operation, number: 1, namespace: 's', key: 'id', value: [60_000, 'result'] })
+  merge(heir, { kind: CellKind.fold, number: 1, namespace: '', key: '0', value: [0, heir, gone] })
+  const sweep = new ExpirySweep(partition, 0)
+  t.equal(sweep.work(100), false)
+  const awaited = () =>
+    [...new AwaitedTimes(partition, sweep.waiting).leftMs.keys()].map(({ replica }) => replica)
+  t.strictSame(awaited(), [gone])
+  partition.folds.gone.retired.set('gone', gone)
+  partition.states.forgetRetired(gone)
+  t.strictSame(awaited(), [])
 })
 
 const HISTORIES = Number(process.env.HISTORIES ?? 30)

@@ -29,6 +29,8 @@ export class AwaitedTimes {
     const own = partition.ownReplica
     this.last.set(serverOfReplica(own.replica), own)
     for (const [state, earliestMs] of waiting) {
+      // A replica may have been dropped before or during the sweep, and its cells then go without expiring.
+      if (partition.replica(state.replica) !== state) continue
       const timeMs = partition.clocks.timeOf(state.replica, state.known)
       const firstMs = firstTimeMs(earliestMs)
       if (firstMs !== undefined && timeMs < firstMs && state !== own) {
