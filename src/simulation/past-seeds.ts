@@ -116,4 +116,5 @@ export const PAST_SEEDS: readonly (readonly [seed: number, workload: string, wha
     'the only hub that hosts a world has a full disk, and its hosts link with no other',
   ],
   [18879656787968, 'long-lives', 'reports of duplicate operations, which must stay, are taken for growth'],
+  [56494307934208, 'membership', 'a returned server acknowledges an unsent compensation as its own'],
 ]

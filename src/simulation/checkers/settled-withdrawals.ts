@@ -2,6 +2,7 @@ import { worldOfPartition } from '../../durable/commit/partitions.js'
 import type { MeshNode } from '../../node/mesh-node.js'
 import { CellKind } from '../../state/model/cell.js'
 import { isUndecided } from '../../state/partition/provisional.js'
+import { deltaOf } from '../run/delta-of.js'
 import { keyOf, type LedgerEntry } from '../run/ledger.js'
 import type { Run } from '../run/run.js'
 import { allNamespaces } from '../run/sleep-sooner.js'
@@ -32,11 +33,19 @@ export function settledWithdrawals(run: Run): Checker {
   // A server that was retired may acknowledge a compensation that is among its unsent writes. When it is retired once
   // more, the withdrawal gets the name of a successor. So the ids are remembered.
   const ofRetired = new Set<string>()
+  // The acknowledgement names the new incarnation if the retired one's cell is dropped before it is numbered.
+  const firstWriters = new Map<string, string>()
+  run.probes.on('writesCommitted', ({ delta, replica }) => {
+    for (const { key, kind } of deltaOf(delta).cells)
+      if (kind === CellKind.provisional && !firstWriters.has(key)) firstWriters.set(key, replica)
+  })
   const noteRetired = (node: MeshNode) => {
     const { gone } = [...partitionsOf(node)][0]!.folds
-    for (const { withdrawal } of gone.retired.size === 0 ? [] : provisionalsOf(node))
-      if (withdrawal.state === 'acknowledged' && gone.isRetired(withdrawal.replica))
-        ofRetired.add(withdrawal.id)
+    for (const { withdrawal } of gone.retired.size === 0 ? [] : provisionalsOf(node)) {
+      const { id, replica, state } = withdrawal
+      const isOfRetired = gone.isRetired(replica) || gone.isRetired(firstWriters.get(id) ?? replica)
+      if (state === 'acknowledged' && isOfRetired) ofRetired.add(id)
+    }
   }
   return {
     invariants: ['W3', 'W8', 'W9', 'W13'],
