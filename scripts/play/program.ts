@@ -1,8 +1,10 @@
 import { type ChildProcess, spawn, spawnSync } from 'node:child_process'
 import { once } from 'node:events'
-import { closeSync, openSync } from 'node:fs'
+import { closeSync, openSync, readFileSync } from 'node:fs'
 import { createInterface } from 'node:readline'
 import { killAtExit } from '../../src/platform/kill-at-exit.js'
+
+const QUOTED_LINES = 10
 
 /** Returns the first of the commands that is installed. @throws an error that says how to install it */
 export function findProgram(commands: readonly string[], remedy: string): string {
@@ -31,10 +33,12 @@ export class Program<Message> {
     closeSync(log)
     this.child = child
     killAtExit(child)
-    child.once('exit', (code) => {
+    child.once('exit', (code, signal) => {
       if (this.child !== child) return
       this.child = undefined
-      this.failure = new Error(`${this.name} has ended with code ${code}`)
+      // The log file is often gone with the machine that ran the play, so the error quotes its end.
+      const lastLines = readFileSync(this.log, 'utf8').trimEnd().split('\n').slice(-QUOTED_LINES).join('\n')
+      this.failure = new Error(`${this.name} has ended with ${signal ?? `code ${code}`} after:\n${lastLines}\n`)
     })
     child.stdin!.on('error', () => undefined).end(input)
     createInterface(child.stdout!).on('line', (line) => {

@@ -4,6 +4,12 @@
 local HOARD, CHEST, FEEDER = vector.new(1, 1, 1), vector.new(2, 1, 1), vector.new(3, 1, 1)
 local world = minetest.get_worldpath()
 
+-- Compiled loops over tables can crash the server: see the mod's init.lua.
+local jit = rawget(_G, "jit")
+if jit then
+	jit.off(true, true)
+end
+
 minetest.register_node("silo_mesh_play:hoard", {})
 minetest.register_craftitem("silo_mesh_play:coal", { description = "Coal" })
 minetest.register_craftitem("silo_mesh_play:Ticket", { description = "Ticket" })

@@ -20,7 +20,7 @@ function accounts.read(meta)
 end
 
 function accounts.write(meta, account)
-	meta:set_string("account", next(account) and minetest.serialize(account) or "")
+	meta:set_string("account", next(account) and mod.serialize(account) or "")
 	meta:mark_as_private("account")
 end
 

@@ -45,6 +45,7 @@ local function load_part(name, ...)
 end
 
 mod.client = load_part("client", http, read_token)
+mod.serialize = load_part("serialize")
 mod.items = load_part("items")
 mod.accounts = load_part("account")
 mod.scopes = load_part("scopes")

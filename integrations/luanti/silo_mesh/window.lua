@@ -211,7 +211,7 @@ minetest.register_on_player_receive_fields(function(player, form, fields)
 			if fields[button_of(entry.item)] and items.is_native(entry.item) then
 				if viewer.picks_refill then
 					viewer.picks_refill = false
-					minetest.get_meta(viewer.pos):set_string("refill", minetest.serialize(entry.item))
+					minetest.get_meta(viewer.pos):set_string("refill", mod.serialize(entry.item))
 				end
 				exchange.wish(viewer.pos, entry.item, viewer.name)
 			end

@@ -8,6 +8,18 @@ minetest.register_craftitem("silo_mesh_test:ticket", { description = "Ticket" })
 local jit = rawget(_G, "jit")
 assert(not jit or jit.status(), "the compiler must stay on for other mods")
 
+function minetest.serialize() -- luacheck: ignore 122
+	error("the engine's serializer gets compiled, which can crash the server")
+end
+
+do
+	local serialize = dofile(minetest.get_modpath("silo_mesh") .. "/serialize.lua")
+	local text = 'a"]]\\\r\n\0001\255'
+	local copy = minetest.deserialize(serialize({ [text] = { text, false, -2 ^ 53 }, ["end"] = 0.1, empty = {} }))
+	assert(copy[text][1] == text and copy[text][2] == false and copy[text][3] == -2 ^ 53, "a list must survive")
+	assert(copy["end"] == 0.1 and next(copy.empty) == nil, "a record must survive")
+end
+
 minetest.register_alias("former:ticket", "silo_mesh_test:ticket")
 
 local run_debt_cases = dofile(minetest.get_modpath("silo_mesh_test") .. "/debts.lua")
