@@ -74,7 +74,7 @@ export class OpenLink implements Link {
   private readonly outbound: Outbound
   /** Collects the parts of a large message until the last one arrives. */
   private readonly parts = new PartCollector()
-  /** The pings without an answer, which go with the answer or the link. With 16 of them, no further one is sent. */
+  /** The pings without an answer, which go with the answer or the link. With 16 of them, no further probe is sent. */
   private readonly pings = new Map<number, () => void>()
   private nextPing = 1
   private quietTicks = 0
@@ -98,6 +98,7 @@ export class OpenLink implements Link {
         bulkDrained: () => this.handler?.bulkDrained(),
         // Deferred, because the owner is in the middle of a send and does not expect `linkDown` there.
         controlOverflow: () => queueMicrotask(() => this.onControlOverflow()),
+        askPeer: (handled) => this.ping(handled),
       },
     )
     this.inbound = new Inbound(channel, environment, turns, this.counters, {
@@ -134,7 +135,6 @@ export class OpenLink implements Link {
 
   probe(timeoutMs: number): Promise<boolean> {
     if (this.closed || this.pings.size >= MAX_PINGS_OPEN) return Promise.resolve(!this.closed)
-    const number = this.nextPing++
     return new Promise((resolve) => {
       const settle = (answered: boolean) => {
         disarm()
@@ -142,9 +142,19 @@ export class OpenLink implements Link {
         resolve(answered)
       }
       const disarm = armLimit(this.options.environment.scheduler, { timeoutMs }, () => settle(false))
-      this.pings.set(number, () => settle(!this.closed))
-      this.sendControl(encodeMessage([PING, number]))
+      const number = this.ping(() => settle(!this.closed))
     })
+  }
+
+  /** Calls `ended` once the peer has answered or the link has closed. Returns the key in `pings`. */
+  private ping(ended: () => void): number {
+    const number = this.nextPing++
+    this.pings.set(number, () => {
+      this.pings.delete(number)
+      ended()
+    })
+    this.sendControl(encodeMessage([PING, number]))
+    return number
   }
 
   close(reason: string): void {

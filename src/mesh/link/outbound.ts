@@ -16,6 +16,14 @@ const FRAME_TARGET_BYTES = 64 * 1024
 const BULK_WINDOW_BYTES = 256 * 1024
 /** Control messages have a larger window, so that they still pass when bulk has filled its own. */
 const CONTROL_WINDOW_BYTES = 1024 * 1024
+/**
+ * Bulk waits while the peer has not yet handled this much of it, counted before compression. The sockets and the peer's
+ * queue would take megabytes, and a lagging server needs many seconds to merge those. Its votes, its acknowledgements
+ * and the logins that need it would all wait behind them.
+ */
+export const MAX_UNHANDLED_BYTES = 512 * 1024
+/** The peer is asked several times in each such window, so that a peer that keeps up never runs out of bulk. */
+const ASK_EVERY_BYTES = MAX_UNHANDLED_BYTES / 4
 /** Bulk frames made ahead, so that the thread pool compresses one while another is sent. */
 const MAX_FRAMES_AHEAD = 2
 /** `bulkDrained` comes once the bulk queue is down to this. */
@@ -27,8 +35,17 @@ interface BulkFrame {
   readonly messages: number
   /** The bytes that these messages counted for in the bulk queue. */
   readonly queuedBytes: number
+  readonly isDense: boolean
   /** What goes out; undefined while it is being compressed. */
   ready: Uint8Array | undefined
+}
+
+/** What the sending half needs from its link. */
+export interface OutboundEvents {
+  bulkDrained(): void
+  controlOverflow(): void
+  /** Sends a control message that the peer answers in its turn, and calls `handled` at that answer. */
+  askPeer(handled: () => void): void
 }
 
 /**
@@ -39,10 +56,13 @@ interface BulkFrame {
 export class Outbound {
   private readonly control = new MessageQueue()
   private readonly bulk = new MessageQueue()
-  /** A frame with one of these bulk messages is not compressed. */
+  /** A frame with one of these bulk messages is not compressed. The peer only stores it, so it is not counted as unhandled. */
   private readonly dense = new WeakSet<Uint8Array>()
   private framesAhead: BulkFrame[] = []
   private aheadBytes = 0
+  private unhandledBytes = 0
+  /** The part of `unhandledBytes` about which the peer has not been asked yet. */
+  private unaskedBytes = 0
   private flushQueued = false
   private bulkRefused = false
   private closed = false
@@ -52,7 +72,7 @@ export class Outbound {
     /** Undefined: this link does not compress. */
     private readonly compressor: Compressor | undefined,
     private readonly counters: LinkCounters,
-    private readonly events: { bulkDrained(): void; controlOverflow(): void },
+    private readonly events: OutboundEvents,
   ) {}
 
   get bulkBufferedBytes(): number {
@@ -150,10 +170,26 @@ export class Outbound {
       while (this.framesAhead.length < MAX_FRAMES_AHEAD && this.bulk.length > 0) this.prepareBulkFrame()
       const next = this.framesAhead[0]
       if (next?.ready === undefined || this.channel.bufferedBytes >= BULK_WINDOW_BYTES) return
+      if (this.unhandledBytes >= MAX_UNHANDLED_BYTES) return
       this.framesAhead.shift()
       this.aheadBytes -= next.queuedBytes
       this.sendFrame(next.ready, next.messages)
+      if (!next.isDense) this.countUnhandled(next.plain.length)
     }
+  }
+
+  private countUnhandled(bytes: number): void {
+    this.unhandledBytes += bytes
+    this.unaskedBytes += bytes
+    if (this.unaskedBytes < ASK_EVERY_BYTES) return
+    const asked = this.unaskedBytes
+    this.unaskedBytes = 0
+    this.events.askPeer(() => {
+      this.unhandledBytes -= asked
+      this.queueFlush()
+    })
+    // The question must follow this frame directly, or its answer would also wait for the next ones.
+    this.flushControl()
   }
 
   private prepareBulkFrame(): void {
@@ -161,10 +197,11 @@ export class Outbound {
     const messages = this.bulk.take(FRAME_TARGET_BYTES, MAX_MESSAGES_PER_FRAME)
     const queuedBytes = queuedBefore - this.bulk.bytes
     const plain = encodeFrame(messages)
-    const frame: BulkFrame = { plain, messages: messages.length, queuedBytes, ready: plain }
+    const isDense = messages.some((each) => this.dense.has(each))
+    const frame: BulkFrame = { plain, messages: messages.length, queuedBytes, isDense, ready: plain }
     this.framesAhead.push(frame)
     this.aheadBytes += queuedBytes
-    const isWorthIt = plain.length > COMPRESS_ABOVE_BYTES && !messages.some((each) => this.dense.has(each))
+    const isWorthIt = plain.length > COMPRESS_ABOVE_BYTES && !isDense
     if (this.compressor !== undefined && isWorthIt) this.compress(this.compressor, frame)
   }
 

@@ -12,6 +12,7 @@ import {
   MAX_CONTROL_QUEUE_BYTES,
 } from '../../../src/mesh/link/link.js'
 import { OpenLink, SILENCE_TICK_MS, TICKS_UNTIL_CLOSED } from '../../../src/mesh/link/open-link.js'
+import { MAX_UNHANDLED_BYTES } from '../../../src/mesh/link/outbound.js'
 import { SLICE_BUDGET_MS, Turns } from '../../../src/mesh/link/turns.js'
 import { createRealCompressor } from '../../../src/platform/real-compressor.js'
 import { channelPair, type FakeChannel, FakeWorld, fakeKeyPair } from './fake-environment.js'
@@ -107,7 +108,10 @@ t.test('control overtakes bulk, also while bulk is compressed, and each keeps it
     Array.from({ length: 60 }, (_, index) => index),
   )
   t.ok(near.link.counters.bytesOut < 60_000, 'repetitive text shrinks')
-  t.equal(near.channel.sent.filter((frame) => frame[0] === 1).length, near.link.counters.framesOut - 1)
+  t.ok(
+    near.channel.sent.every((frame) => (frame[0] === 1) === frame.length > 20),
+    'only the control message and the pings are plain',
+  )
 })
 
 t.test('a dense message keeps its place among the bulk, and is not compressed', async (t) => {
@@ -164,6 +168,53 @@ t.test('a full bulk queue says so, and says when it has space', async (t) => {
     order.filter((number) => number >= 0),
     Array.from({ length: accepted }, (_, index) => index),
   )
+})
+
+t.test('at a peer that has fallen behind, control waits behind only a window of bulk', async (t) => {
+  const TOTAL = 1_000
+  const BYTES = 10_000
+  // The bulk is compressed so well that the sockets would take all of it.
+  const { world, near, far } = ends(new FakeWorld(), true)
+  let accepted = 0
+  const offer = async () => {
+    for (let round = 0; round < 100; round++) {
+      while (accepted < TOTAL && near.link.sendBulk(numbered(accepted, BYTES))) accepted += 1
+      await world.pass(20)
+    }
+  }
+  far.channel.pause()
+  await offer()
+  near.link.sendControl(numbered(-1))
+  await world.pass(10)
+  far.channel.resume()
+  await offer()
+  const order = numbers(far)
+  const ahead = order.indexOf(-1) * BYTES
+  t.ok(ahead >= MAX_UNHANDLED_BYTES && ahead < MAX_UNHANDLED_BYTES + 70_000, `${ahead} bytes came first`)
+  t.same(
+    order.filter((number) => number >= 0),
+    Array.from({ length: TOTAL }, (_, index) => index),
+  )
+  const answered = near.link.probe(100)
+  near.channel.stalled = true
+  await world.pass(200)
+  t.equal(await answered, false, 'the answered pings have left room for a probe')
+})
+
+t.test('parts of packs do not wait for pongs, and a close sends the bulk that does', async (t) => {
+  const { world, near, far } = ends()
+  far.channel.stalled = true
+  for (let number = 0; number < 40; number++) {
+    t.ok(near.link.sendDense(numbered(number, 60_000)))
+    await world.pass(5)
+  }
+  t.equal(far.received.length, 40)
+  for (let number = 40; number < 55; number++) t.ok(near.link.sendBulk(numbered(number, 60_000)))
+  await world.pass(100)
+  t.equal(far.received.length, 49)
+  near.link.close('done')
+  await world.pass(100)
+  t.equal(far.received.length, 55)
 })
 
 t.test('a peer that takes no control messages loses the link, with a clear reason', async (t) => {
@@ -247,7 +298,9 @@ t.test('work is done in slices and the reader is paused while it is behind', asy
     return true
   }
   for (let round = 0; round < 30; round++) {
-    for (let number = 0; number < 10; number++) near.link.sendBulk(numbered(round * 10 + number, 20_000))
+    // The sender is one of a former release, which does not wait for pongs.
+    for (let number = 0; number < 10; number++)
+      near.channel.send(encodeFrame([numbered(round * 10 + number, 20_000)]))
     await Promise.resolve()
     near.channel.unstall()
   }
