@@ -1,4 +1,5 @@
 import type { ReplicaId } from '../../base/model/identity.js'
+import type { Clock } from '../../base/ports/environment.js'
 import type { Probe } from '../../base/ports/probe.js'
 import type { FoldWriter } from '../../state/gc/fold-writer.js'
 import { isUpTo } from '../../state/model/fold.js'
@@ -10,6 +11,8 @@ export interface DueFold {
   readonly last: ReplicaId
   /** Retired successors whose folds must begin first, because they may already have begun to fold this server. */
   readonly after: readonly ReplicaId[]
+  /** Whether the server left by itself, and so has handed over its rights as far as it could. */
+  readonly hasLeft: boolean
 }
 
 /** The view of the retirements that the folds need. */
@@ -24,6 +27,7 @@ export interface Succession {
 
 export interface RetirementFoldsOptions {
   readonly succession: Succession
+  readonly clock: Pick<Clock, 'monotonicMs'>
   readonly probe?: Probe | undefined
   /** Whether every other known server durably holds this server's writes up to `number`. */
   readonly isHeldByAll: (partition: Partition, number: number) => boolean
@@ -31,6 +35,14 @@ export interface RetirementFoldsOptions {
 
 /** How many rows one turn scans for references to a retired server. */
 const ROWS_PER_TURN = 1_000
+/** The longest time for which the fold of a server that has left waits for earlier folds. */
+export const MAX_FOLD_DELAY_MS = 600_000
+
+/** When the first and the latest of a partition's unreleased folds began. */
+interface OpenFolds {
+  readonly firstMs: number
+  readonly latestMs: number
+}
 
 /**
  * The folds of retired servers. `FoldDriver` advances them together with the folds of this server's own former
@@ -39,13 +51,21 @@ const ROWS_PER_TURN = 1_000
 export class RetirementFolds {
   /** The scans in progress for references to a retired server. Each is removed when it ends. */
   private readonly searches = new Map<string, IterableIterator<boolean>>()
+  /** An entry is removed when all folds of its partition are released. */
+  private readonly open = new WeakMap<Partition, OpenFolds>()
 
   constructor(private readonly options: RetirementFoldsOptions) {}
 
   begin(partition: Partition, fold: FoldWriter, mayBegin: () => boolean): void {
-    const { probe, succession } = this.options
+    const { clock, probe, succession } = this.options
     const due = [...succession.due(partition)]
     if (due.length === 0 || !mayBegin()) return
+    const nowMs = clock.monotonicMs()
+    if (
+      this.needsMoreTime(partition, nowMs) &&
+      due.every(({ hasLeft, last }) => hasLeft || fold.hasBegun(last))
+    )
+      return
     for (let place = 0; place < due.length; ) {
       const { after, last } = due[place]!
       const isNext = after.every((one) => fold.hasBegun(one) || partition.folds.isRetired(one))
@@ -56,10 +76,22 @@ export class RetirementFolds {
       fold.begin(last, true)
       probe?.foldBegun?.({ partition: partition.name, last })
       if (!fold.hasBegun(last)) return
+      this.open.set(partition, { firstMs: this.open.get(partition)?.firstMs ?? nowMs, latestMs: nowMs })
       // Start again, because other folds may have been waiting for this one.
       due.splice(place, 1)
       place = 0
     }
+  }
+
+  /**
+   * Whether the unreleased folds should be left undisturbed. Each new fold starts the scan of all of them again, so with
+   * a large inheritance and frequent departures none would ever finish. They therefore get as much time without an
+   * interruption as they have had in all, which doubles until it is enough.
+   */
+  private needsMoreTime(partition: Partition, nowMs: number): boolean {
+    const open = this.open.get(partition)
+    if (open === undefined) return false
+    return nowMs - open.latestMs < Math.min(open.latestMs - open.firstMs, MAX_FOLD_DELAY_MS)
   }
 
   /** Releases completed folds and reports those that have ended everywhere. */
@@ -70,6 +102,7 @@ export class RetirementFolds {
       if (!fold.isReleased(last)) {
         if (doneAt === undefined || !isHeldByAll(partition, doneAt)) continue
         fold.release(last)
+        this.open.delete(partition)
         probe?.foldReleased?.({ partition: partition.name, last })
         continue
       }

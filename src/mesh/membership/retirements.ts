@@ -126,13 +126,13 @@ export class Retirements implements Succession {
   due(partition: Partition): readonly DueFold[] {
     const { durable, serverId } = this.options
     const due: DueFold[] = []
-    for (const { last, phase, shares } of this.known.entries.values()) {
+    for (const { by, last, phase, shares } of this.known.entries.values()) {
       const share = phase === 'taken' ? shares.find((one) => one.partition === partition.name) : undefined
       if (share === undefined || share.isDone) continue
       const heir = this.known.heirOf(share)
       if (heir?.server !== serverId) continue
       if (hasAll(partition, share.rows, (replica) => durable(partition.name, replica)))
-        due.push({ last, after: heir.after })
+        due.push({ last, after: heir.after, hasLeft: by === serverOfReplica(last) })
     }
     return due
   }
