@@ -1,3 +1,4 @@
+import { MessageType } from '../../base/codec/message-type.js'
 import { decodeTuple, messageTypeOf } from '../../base/codec/safe-cbor.js'
 import type { WireTuple } from '../../base/codec/wire-value.js'
 import { FrameError } from '../../base/model/errors.js'
@@ -9,12 +10,24 @@ import type { SlicedTask, Turns } from './turns.js'
 
 /** Frames that arrived and wait for their turn; above it the channel is paused, below half resumed. */
 export const MAX_INBOUND_BYTES = 2 * 1024 * 1024
-const MAX_INBOUND_FRAMES = 4096
+const MAX_INBOUND_FRAMES = 16_384
 /** Frames decompressed ahead of their turn: each may grow to MAX_FRAME_BYTES. */
 const MAX_DECOMPRESSED_AHEAD = 3
 /** The rate limit per peer, above which its messages wait. It is many times what a busy mesh sends. */
 export const MAX_MESSAGES_PER_SECOND = 200_000
 const MAX_BYTES_PER_SECOND = 128 * 1024 * 1024
+/** With more than this waiting, the messages of the Raft group are delivered ahead of the others. */
+export const OVERTAKE_ABOVE_BYTES = 32 * 1024
+/**
+ * A server that loads, or that inherits a keeper's rights, can take many seconds to merge the deltas that have arrived.
+ * If its votes waited behind them, the group could lose its majority. These messages may also arrive by way of other
+ * servers, so nothing depends on their order relative to the rest of a link.
+ */
+const OVERTAKING_TYPES: ReadonlySet<number> = new Set([
+  MessageType.raft,
+  MessageType.follow,
+  MessageType.feed,
+])
 
 interface InboundFrame {
   readonly bytes: Uint8Array
@@ -26,12 +39,14 @@ interface InboundFrame {
 }
 
 /**
- * The receiving half of a link: bounded, in order, in slices. Whatever breaks the protocol ends in one
- * `fault`, after which nothing is delivered.
+ * The receiving half of a link: bounded, in slices, and in order except for `OVERTAKING_TYPES`. Whatever breaks the
+ * protocol ends in one `fault`, after which nothing is delivered.
  */
 export class Inbound implements SlicedTask {
   private frames: InboundFrame[] = []
   private frameBytes = 0
+  /** How many of the first frames have already been searched for messages that overtake. */
+  private searchedFrames = 0
   private messages: Uint8Array[] = []
   private nextMessage = 0
   paused = false
@@ -93,11 +108,14 @@ export class Inbound implements SlicedTask {
   workUntil(untilMs: number): boolean {
     const { clock } = this.environment
     while (!this.stopped && this.rateTimer === undefined) {
-      if (this.nextMessage === this.messages.length && !this.openNextFrame()) return false
+      if (this.nextMessage === this.messages.length && !this.searchNextFrame() && !this.openNextFrame())
+        return false
       if (this.stopped) return false
-      const nowMs = clock.monotonicMs()
-      if (this.waitForRate(nowMs)) return false
-      this.deliver(this.messages[this.nextMessage++]!)
+      // A frame may have no message that overtakes, or no other.
+      if (this.messages.length > 0) {
+        if (this.waitForRate(clock.monotonicMs())) return false
+        this.deliver(this.messages[this.nextMessage++]!)
+      }
       if (clock.monotonicMs() >= untilMs) return !this.stopped
     }
     return false
@@ -111,6 +129,24 @@ export class Inbound implements SlicedTask {
     this.turns.request(this)
   }
 
+  /** During a backlog, takes the messages that overtake from the next frame. False when there is no frame to search. */
+  private searchNextFrame(): boolean {
+    const frame = this.frames[this.searchedFrames]
+    if (this.frameBytes <= OVERTAKE_ABOVE_BYTES || frame === undefined || frame.fault !== undefined)
+      return false
+    try {
+      // Control frames are never compressed.
+      this.messages = frame.compressed ? [] : splitBody(frame.body!).filter(overtakes)
+    } catch (error) {
+      // The fault is reported in its turn, after the valid frames before it.
+      frame.fault = error
+      return false
+    }
+    this.nextMessage = 0
+    this.searchedFrames += 1
+    return true
+  }
+
   /** Splits the first frame when it is ready. False when there is none (yet), or it was bad. */
   private openNextFrame(): boolean {
     const frame = this.frames[0]
@@ -122,8 +158,11 @@ export class Inbound implements SlicedTask {
     if (frame.body === undefined) return false
     this.frames.shift()
     this.frameBytes -= frame.bytes.length
+    const isSearched = this.searchedFrames > 0
+    if (isSearched) this.searchedFrames -= 1
     try {
       this.messages = splitBody(frame.body)
+      if (isSearched && !frame.compressed) this.messages = this.messages.filter((each) => !overtakes(each))
       this.nextMessage = 0
     } catch (error) {
       return this.fault(error)
@@ -203,6 +242,10 @@ export class Inbound implements SlicedTask {
     this.events.fault(error)
     return false
   }
+}
+
+function overtakes(message: Uint8Array): boolean {
+  return OVERTAKING_TYPES.has(messageTypeOf(message))
 }
 
 /** @throws FrameError when the bytes do not begin as a message does */

@@ -211,6 +211,11 @@ export class LinkManager {
     })
   }
 
+  /** For a server that is about to stop: its open links send without waiting for their peers to catch up. */
+  stopPacing(): void {
+    for (const link of this.open.values()) link.stopPacing()
+  }
+
   /** Stops listening and dialling, sends what is queued if it can, closes all links. Idempotent. */
   async stop(): Promise<void> {
     if (this.stopping.signal.aborted) return

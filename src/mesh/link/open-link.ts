@@ -133,6 +133,10 @@ export class OpenLink implements Link {
     return this.outbound.sendDense(message)
   }
 
+  stopPacing(): void {
+    this.outbound.stopPacing()
+  }
+
   probe(timeoutMs: number): Promise<boolean> {
     if (this.closed || this.pings.size >= MAX_PINGS_OPEN) return Promise.resolve(!this.closed)
     return new Promise((resolve) => {

@@ -2,6 +2,7 @@ import { MAX_MESSAGE_BYTES, MAX_PARTED_BYTES } from '../../base/codec/wire-value
 import { InvalidArgumentError } from '../../base/model/errors.js'
 import type { Channel, Compressor } from '../../base/ports/environment.js'
 import { COMPRESS_ABOVE_BYTES, compressedFrame, encodeFrame, MAX_MESSAGES_PER_FRAME } from './frame.js'
+import { MAX_INBOUND_BYTES } from './inbound.js'
 import {
   type LinkCounters,
   MAX_BULK_QUEUE_BYTES,
@@ -17,11 +18,10 @@ const BULK_WINDOW_BYTES = 256 * 1024
 /** Control messages have a larger window, so that they still pass when bulk has filled its own. */
 const CONTROL_WINDOW_BYTES = 1024 * 1024
 /**
- * Bulk waits while the peer has not yet handled this much of it, counted before compression. The sockets and the peer's
- * queue would take megabytes, and a lagging server needs many seconds to merge those. Its votes, its acknowledgements
- * and the logins that need it would all wait behind them.
+ * Bulk waits while the peer has not yet handled this much of it. With more, a lagging peer would stop reading, and the
+ * messages that overtake in its queue would be stuck in the sockets.
  */
-export const MAX_UNHANDLED_BYTES = 512 * 1024
+export const MAX_UNHANDLED_BYTES = MAX_INBOUND_BYTES / 2
 /** The peer is asked several times in each such window, so that a peer that keeps up never runs out of bulk. */
 const ASK_EVERY_BYTES = MAX_UNHANDLED_BYTES / 4
 /** Bulk frames made ahead, so that the thread pool compresses one while another is sent. */
@@ -35,7 +35,6 @@ interface BulkFrame {
   readonly messages: number
   /** The bytes that these messages counted for in the bulk queue. */
   readonly queuedBytes: number
-  readonly isDense: boolean
   /** What goes out; undefined while it is being compressed. */
   ready: Uint8Array | undefined
 }
@@ -56,13 +55,14 @@ export interface OutboundEvents {
 export class Outbound {
   private readonly control = new MessageQueue()
   private readonly bulk = new MessageQueue()
-  /** A frame with one of these bulk messages is not compressed. The peer only stores it, so it is not counted as unhandled. */
+  /** A frame with one of these bulk messages is not compressed. */
   private readonly dense = new WeakSet<Uint8Array>()
   private framesAhead: BulkFrame[] = []
   private aheadBytes = 0
   private unhandledBytes = 0
   /** The part of `unhandledBytes` about which the peer has not been asked yet. */
   private unaskedBytes = 0
+  private isPaced = true
   private flushQueued = false
   private bulkRefused = false
   private closed = false
@@ -124,6 +124,12 @@ export class Outbound {
     }
   }
 
+  /** From now on, bulk leaves as fast as the channel takes it. */
+  stopPacing(): void {
+    this.isPaced = false
+    this.queueFlush()
+  }
+
   /** Hands everything to the channel, whatever its window, with `last` at the end, and takes nothing more. */
   finish(last: Uint8Array): void {
     if (this.closed) return
@@ -170,11 +176,11 @@ export class Outbound {
       while (this.framesAhead.length < MAX_FRAMES_AHEAD && this.bulk.length > 0) this.prepareBulkFrame()
       const next = this.framesAhead[0]
       if (next?.ready === undefined || this.channel.bufferedBytes >= BULK_WINDOW_BYTES) return
-      if (this.unhandledBytes >= MAX_UNHANDLED_BYTES) return
+      if (this.isPaced && this.unhandledBytes >= MAX_UNHANDLED_BYTES) return
       this.framesAhead.shift()
       this.aheadBytes -= next.queuedBytes
       this.sendFrame(next.ready, next.messages)
-      if (!next.isDense) this.countUnhandled(next.plain.length)
+      if (this.isPaced) this.countUnhandled(next.ready.length)
     }
   }
 
@@ -197,11 +203,10 @@ export class Outbound {
     const messages = this.bulk.take(FRAME_TARGET_BYTES, MAX_MESSAGES_PER_FRAME)
     const queuedBytes = queuedBefore - this.bulk.bytes
     const plain = encodeFrame(messages)
-    const isDense = messages.some((each) => this.dense.has(each))
-    const frame: BulkFrame = { plain, messages: messages.length, queuedBytes, isDense, ready: plain }
+    const frame: BulkFrame = { plain, messages: messages.length, queuedBytes, ready: plain }
     this.framesAhead.push(frame)
     this.aheadBytes += queuedBytes
-    const isWorthIt = plain.length > COMPRESS_ABOVE_BYTES && !isDense
+    const isWorthIt = plain.length > COMPRESS_ABOVE_BYTES && !messages.some((each) => this.dense.has(each))
     if (this.compressor !== undefined && isWorthIt) this.compress(this.compressor, frame)
   }
 

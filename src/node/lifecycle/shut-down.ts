@@ -112,6 +112,8 @@ export async function shutDown(core: ShutDownParts, options: ShutDownOptions): P
     unfinished = await leaveMesh(core)
   }
   await core.strong.stop()
+  // No Raft message can be delayed any more, whereas a write that does not leave now may never arrive.
+  links.stopPacing()
   if (!leavesGroup) await handOver()
   if (depart && !leavesGroup) unfinished = await awaitHolder(core)
   if (unfinished) core.config.logger.warn({}, `this server stops without having left the mesh: ${unfinished}`)

@@ -1,10 +1,15 @@
 import { deflateRawSync } from 'node:zlib'
 import t from 'tap'
 import { encodeMessage } from '../../../src/base/codec/encode.js'
+import { MessageType } from '../../../src/base/codec/message-type.js'
 import { MAX_MESSAGE_BYTES, MAX_PARTED_BYTES } from '../../../src/base/codec/wire-value.js'
 import { FrameError, InvalidArgumentError } from '../../../src/base/model/errors.js'
 import { compressedFrame, encodeFrame, MAX_FRAME_BYTES } from '../../../src/mesh/link/frame.js'
-import { MAX_INBOUND_BYTES, MAX_MESSAGES_PER_SECOND } from '../../../src/mesh/link/inbound.js'
+import {
+  MAX_INBOUND_BYTES,
+  MAX_MESSAGES_PER_SECOND,
+  OVERTAKE_ABOVE_BYTES,
+} from '../../../src/mesh/link/inbound.js'
 import {
   type InboundMessage,
   type LinkDownReason,
@@ -108,10 +113,7 @@ t.test('control overtakes bulk, also while bulk is compressed, and each keeps it
     Array.from({ length: 60 }, (_, index) => index),
   )
   t.ok(near.link.counters.bytesOut < 60_000, 'repetitive text shrinks')
-  t.ok(
-    near.channel.sent.every((frame) => (frame[0] === 1) === frame.length > 20),
-    'only the control message and the pings are plain',
-  )
+  t.equal(near.channel.sent.filter((frame) => frame[0] === 1).length, near.link.counters.framesOut - 1)
 })
 
 t.test('a dense message keeps its place among the bulk, and is not compressed', async (t) => {
@@ -170,51 +172,72 @@ t.test('a full bulk queue says so, and says when it has space', async (t) => {
   )
 })
 
-t.test('at a peer that has fallen behind, control waits behind only a window of bulk', async (t) => {
-  const TOTAL = 1_000
-  const BYTES = 10_000
-  // The bulk is compressed so well that the sockets would take all of it.
-  const { world, near, far } = ends(new FakeWorld(), true)
-  let accepted = 0
-  const offer = async () => {
-    for (let round = 0; round < 100; round++) {
-      while (accepted < TOTAL && near.link.sendBulk(numbered(accepted, BYTES))) accepted += 1
-      await world.pass(20)
-    }
+const ofRaft = (number: number) => encodeMessage([MessageType.raft, number])
+
+t.test('Raft messages reach a peer at once, however far it lags with merging', async (t) => {
+  const TOTAL = 600
+  const { world, near, far } = ends()
+  const merged = () => far.received.filter(({ type }) => type === MessageType.delta).map(numberOf)
+  // Each message takes a turn of its own, and the game takes 10 ms between two turns.
+  const { scheduler } = world.environment()
+  const slowTurns = new Turns(world.environment().clock, {
+    ...scheduler,
+    soon: (work) => void scheduler.after(10, work),
+  })
+  Object.assign((far.link as unknown as { inbound: object }).inbound, { turns: slowTurns })
+  far.onMessage = () => {
+    world.nowMs += SLICE_BUDGET_MS
+    return true
   }
-  far.channel.pause()
-  await offer()
-  near.link.sendControl(numbered(-1))
-  await world.pass(10)
-  far.channel.resume()
-  await offer()
-  const order = numbers(far)
-  const ahead = order.indexOf(-1) * BYTES
-  t.ok(ahead >= MAX_UNHANDLED_BYTES && ahead < MAX_UNHANDLED_BYTES + 70_000, `${ahead} bytes came first`)
+  const mergedAtSending: number[] = []
+  let accepted = 0
+  for (let round = 0; round < 200 && merged().length < TOTAL; round++) {
+    while (accepted < TOTAL && near.link.sendBulk(numbered(accepted, 10_000))) accepted += 1
+    await world.pass(100)
+    near.link.sendControl(ofRaft(mergedAtSending.length))
+    mergedAtSending.push(merged().length)
+  }
+  await world.pass(100)
   t.same(
-    order.filter((number) => number >= 0),
+    merged(),
     Array.from({ length: TOTAL }, (_, index) => index),
   )
-  const answered = near.link.probe(100)
-  near.channel.stalled = true
-  await world.pass(200)
-  t.equal(await answered, false, 'the answered pings have left room for a probe')
+  const waits = far.received.flatMap(({ type }, place) => (type === MessageType.raft ? [place] : []))
+  t.same(
+    waits.map((place) => numberOf(far.received[place]!)),
+    mergedAtSending.map((_, index) => index),
+    'each arrives once, in order',
+  )
+  const longest = Math.max(...waits.map((place, index) => place - index - mergedAtSending[index]!))
+  t.ok(longest <= 14, `one waited for ${longest} deltas, where a frame has seven`)
+  t.equal(far.link.counters.pauses, 0)
 })
 
-t.test('parts of packs do not wait for pongs, and a close sends the bulk that does', async (t) => {
+t.test('other messages of a frame keep their place, and nothing overtakes a damaged frame', async (t) => {
+  const { world, near, far } = ends()
+  far.channel.pause()
+  near.channel.send(encodeFrame([numbered(1, OVERTAKE_ABOVE_BYTES)]))
+  near.channel.send(encodeFrame([numbered(2), ofRaft(3), numbered(4)]))
+  near.channel.send(Uint8Array.of(0, 9, 1))
+  near.channel.send(encodeFrame([ofRaft(5)]))
+  await world.pass(10)
+  far.channel.resume()
+  await world.pass(10)
+  t.same(numbers(far), [3, 1, 2, 4])
+  t.match(far.downs, [{ reason: /protocol broken/ }])
+})
+
+t.test('bulk waits for the pongs of a peer, except at a stop', async (t) => {
   const { world, near, far } = ends()
   far.channel.stalled = true
-  for (let number = 0; number < 40; number++) {
-    t.ok(near.link.sendDense(numbered(number, 60_000)))
+  for (let number = 0; number < 30; number++) {
+    t.ok(near.link.sendBulk(numbered(number, 60_000)))
     await world.pass(5)
   }
-  t.equal(far.received.length, 40)
-  for (let number = 40; number < 55; number++) t.ok(near.link.sendBulk(numbered(number, 60_000)))
+  t.equal(far.received.length, Math.ceil(MAX_UNHANDLED_BYTES / 60_000))
+  near.link.stopPacing()
   await world.pass(100)
-  t.equal(far.received.length, 49)
-  near.link.close('done')
-  await world.pass(100)
-  t.equal(far.received.length, 55)
+  t.equal(far.received.length, 30)
 })
 
 t.test('a peer that takes no control messages loses the link, with a clear reason', async (t) => {
