@@ -1,3 +1,4 @@
+import { serverOfReplica } from '../../base/model/identity.js'
 import { worldOfPartition } from '../../durable/commit/partitions.js'
 import type { MeshNode } from '../../node/mesh-node.js'
 import { CellKind } from '../../state/model/cell.js'
@@ -43,7 +44,10 @@ export function settledWithdrawals(run: Run): Checker {
     const { gone } = [...partitionsOf(node)][0]!.folds
     for (const { withdrawal } of gone.retired.size === 0 ? [] : provisionalsOf(node)) {
       const { id, replica, state } = withdrawal
-      const isOfRetired = gone.isRetired(replica) || gone.isRetired(firstWriters.get(id) ?? replica)
+      const first = firstWriters.get(id) ?? replica
+      // A withdrawal that an heir has adopted also has a retired first writer, but its compensation must be there.
+      const isOfReturned = serverOfReplica(first) === serverOfReplica(replica) && gone.isRetired(first)
+      const isOfRetired = gone.isRetired(replica) || isOfReturned
       if (state === 'acknowledged' && isOfRetired) ofRetired.add(id)
     }
   }
