@@ -11,7 +11,7 @@ export interface DueFold {
   readonly last: ReplicaId
   /** Retired successors whose folds must begin first, because they may already have begun to fold this server. */
   readonly after: readonly ReplicaId[]
-  /** Whether the server left by itself, and so has handed over its rights as far as it could. */
+  /** Whether the server left by itself, and so has settled its withdrawals and handed over its rights as far as it could. */
   readonly hasLeft: boolean
 }
 
@@ -51,7 +51,7 @@ interface OpenFolds {
 export class RetirementFolds {
   /** The scans in progress for references to a retired server. Each is removed when it ends. */
   private readonly searches = new Map<string, IterableIterator<boolean>>()
-  /** An entry is removed when all folds of its partition are released. */
+  /** The next release in a partition removes its entry. */
   private readonly open = new WeakMap<Partition, OpenFolds>()
 
   constructor(private readonly options: RetirementFoldsOptions) {}
@@ -61,11 +61,7 @@ export class RetirementFolds {
     const due = [...succession.due(partition)]
     if (due.length === 0 || !mayBegin()) return
     const nowMs = clock.monotonicMs()
-    if (
-      this.needsMoreTime(partition, nowMs) &&
-      due.every(({ hasLeft, last }) => hasLeft || fold.hasBegun(last))
-    )
-      return
+    if (this.mustWait(partition, fold, due, nowMs)) return
     for (let place = 0; place < due.length; ) {
       const { after, last } = due[place]!
       const isNext = after.every((one) => fold.hasBegun(one) || partition.folds.isRetired(one))
@@ -84,14 +80,20 @@ export class RetirementFolds {
   }
 
   /**
-   * Whether the unreleased folds should be left undisturbed. Each new fold starts the scan of all of them again, so with
-   * a large inheritance and frequent departures none would ever finish. They therefore get as much time without an
-   * interruption as they have had in all, which doubles until it is enough.
+   * Whether the folds that have not begun must leave the open ones undisturbed. Each new fold starts the scan of all of
+   * them again, so with a large inheritance and frequent departures none would ever finish. The scan therefore gets as
+   * much uninterrupted time as the open folds have had so far, which doubles until it is enough. The items of a lost server
+   * are locked, so its fold begins at once, and no departure interrupts its scan.
    */
-  private needsMoreTime(partition: Partition, nowMs: number): boolean {
+  private mustWait(partition: Partition, fold: FoldWriter, due: readonly DueFold[], nowMs: number): boolean {
     const open = this.open.get(partition)
-    if (open === undefined) return false
-    return nowMs - open.latestMs < Math.min(open.latestMs - open.firstMs, MAX_FOLD_DELAY_MS)
+    const lost = due.filter(({ hasLeft }) => !hasLeft)
+    if (open === undefined || lost.some(({ last }) => !fold.hasBegun(last))) return false
+    const isUnlocking = lost.some(({ last }) => !fold.isReleased(last))
+    const neededMs = isUnlocking
+      ? MAX_FOLD_DELAY_MS
+      : Math.min(open.latestMs - open.firstMs, MAX_FOLD_DELAY_MS)
+    return nowMs - open.latestMs < neededMs
   }
 
   /** Releases completed folds and reports those that have ended everywhere. */

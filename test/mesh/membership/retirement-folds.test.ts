@@ -83,6 +83,14 @@ t.test('the fold of a lost server never waits, because its items are locked', as
   t.equal(delay(), 0)
 })
 
+t.test('no departure interrupts the scan that unlocks the items of a lost server', async (t) => {
+  const { departEvery, pass, released, retire } = heir(100_000)
+  retire(false)
+  pass(TICK_MS)
+  departEvery(10_000, 10)
+  t.same([...released], ['s0@1'])
+})
+
 t.test('folds that cannot finish delay others only for a limited time', async (t) => {
   const delays = heir(Number.POSITIVE_INFINITY).departEvery(60_000, 120)
   const longest = Math.max(...delays.slice(0, 100).map((delay) => delay()!))
