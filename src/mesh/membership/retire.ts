@@ -54,7 +54,11 @@ export function planRetirement(
     // This incarnation is already covered by a concurrent or earlier retirement.
     if (before && (last === undefined || last <= before.last)) return []
     if (before && before.phase !== 'over')
-      throw new RetirementRefusedError(server, 'alive', `its last retirement is not over; see 'status'`)
+      throw new RetirementRefusedError(
+        server,
+        'alive',
+        `its last retirement is not over; see 'status'. If that stays so although all other members run, it waits for this server: run \`silo-mesh release ${server}\`, and let a new server of that name join and leave`,
+      )
     if (last === undefined) throw unknown(server)
     return [{ server, stored, entry: fencedEntry(last, serverId, before) }]
   })
