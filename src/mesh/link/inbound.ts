@@ -5,7 +5,7 @@ import { FrameError } from '../../base/model/errors.js'
 import type { Channel, Clock, Compressor, Scheduler, Timer } from '../../base/ports/environment.js'
 import { TokenBucket } from '../../base/util/token-bucket.js'
 import { isCompressedFrame, MAX_FRAME_BYTES, splitBody } from './frame.js'
-import type { InboundMessage, LinkCounters } from './link.js'
+import { type InboundMessage, type LinkCounters, PONG } from './link.js'
 import type { SlicedTask, Turns } from './turns.js'
 
 /** Frames that arrived and wait for their turn; above it the channel is paused, below half resumed. */
@@ -16,14 +16,18 @@ const MAX_DECOMPRESSED_AHEAD = 3
 /** The rate limit per peer, above which its messages wait. It is many times what a busy mesh sends. */
 export const MAX_MESSAGES_PER_SECOND = 200_000
 const MAX_BYTES_PER_SECOND = 128 * 1024 * 1024
-/** With more than this waiting, the messages of the Raft group are delivered ahead of the others. */
-export const OVERTAKE_ABOVE_BYTES = 32 * 1024
+/**
+ * While more than this waits, the frames that have arrived are searched for messages that overtake. As much is then
+ * delivered in order before the next search, so that steady Raft traffic cannot starve the rest.
+ */
+export const SEARCH_EVERY_BYTES = 16 * 1024
 /**
  * A server that loads, or that inherits a keeper's rights, can take many seconds to merge the deltas that have arrived.
- * If its votes waited behind them, the group could lose its majority. These messages may also arrive by way of other
- * servers, so nothing depends on their order relative to the rest of a link.
+ * If Raft's messages waited behind them, the group could lose its majority, and a late pong would hold back this
+ * server's own deltas. Nothing depends on their order relative to the rest of a link.
  */
 const OVERTAKING_TYPES: ReadonlySet<number> = new Set([
+  PONG,
   MessageType.raft,
   MessageType.follow,
   MessageType.feed,
@@ -47,6 +51,8 @@ export class Inbound implements SlicedTask {
   private frameBytes = 0
   /** How many of the first frames have already been searched for messages that overtake. */
   private searchedFrames = 0
+  private framesToSearch = 0
+  private bytesUntilSearch = 0
   private messages: Uint8Array[] = []
   private nextMessage = 0
   paused = false
@@ -131,19 +137,25 @@ export class Inbound implements SlicedTask {
 
   /** During a backlog, takes the messages that overtake from the next frame. False when there is no frame to search. */
   private searchNextFrame(): boolean {
-    const frame = this.frames[this.searchedFrames]
-    if (this.frameBytes <= OVERTAKE_ABOVE_BYTES || frame === undefined || frame.fault !== undefined)
-      return false
+    if (this.bytesUntilSearch === 0 && this.frameBytes > SEARCH_EVERY_BYTES) {
+      this.bytesUntilSearch = SEARCH_EVERY_BYTES
+      this.framesToSearch = this.frames.length - this.searchedFrames
+    }
+    if (this.framesToSearch === 0) return false
+    const frame = this.frames[this.searchedFrames]!
     try {
+      if (frame.fault !== undefined) throw frame.fault
       // Control frames are never compressed.
       this.messages = frame.compressed ? [] : splitBody(frame.body!).filter(overtakes)
     } catch (error) {
       // The fault is reported in its turn, after the valid frames before it.
       frame.fault = error
+      this.framesToSearch = 0
       return false
     }
     this.nextMessage = 0
     this.searchedFrames += 1
+    this.framesToSearch -= 1
     return true
   }
 
@@ -158,6 +170,7 @@ export class Inbound implements SlicedTask {
     if (frame.body === undefined) return false
     this.frames.shift()
     this.frameBytes -= frame.bytes.length
+    this.bytesUntilSearch = Math.max(0, this.bytesUntilSearch - frame.bytes.length)
     const isSearched = this.searchedFrames > 0
     if (isSearched) this.searchedFrames -= 1
     try {

@@ -59,7 +59,12 @@ export interface LinkCounters {
   pauses: number
 }
 
-/** An open link. Messages of one queue arrive in the order sent; control overtakes bulk. */
+/** The link's own messages, below `FIRST_PROTOCOL_MESSAGE_TYPE`. */
+export const PING = 0
+export const PONG = 1
+export const BYE = 2
+
+/** An open link. Messages of one queue arrive in the order sent; control overtakes bulk, and Raft may overtake both. */
 export interface Link {
   readonly remote: RemoteFacts
   /** True when this side dialled. */

@@ -7,17 +7,22 @@ import { FrameError } from '../../base/model/errors.js'
 import type { Channel, ChannelHandler, Environment, Timer } from '../../base/ports/environment.js'
 import { armLimit } from '../../base/util/deadline.js'
 import { Inbound, messageOf } from './inbound.js'
-import type { InboundMessage, Link, LinkCounters, LinkDownReason, LinkHandler, RemoteFacts } from './link.js'
+import {
+  BYE,
+  type InboundMessage,
+  type Link,
+  type LinkCounters,
+  type LinkDownReason,
+  type LinkHandler,
+  PING,
+  PONG,
+  type RemoteFacts,
+} from './link.js'
 import { Outbound } from './outbound.js'
 import type { Turns } from './turns.js'
 
 /** Begins the reason for which a silent link is closed. */
 export const SILENCE = 'nothing received from the peer'
-
-/** The link's own messages, below `FIRST_PROTOCOL_MESSAGE_TYPE`. */
-const PING = 0
-const PONG = 1
-const BYE = 2
 
 /**
  * Silence is counted in ticks of this server's own timer, not in time. While this process itself is blocked or

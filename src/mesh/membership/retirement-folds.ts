@@ -83,7 +83,7 @@ export class RetirementFolds {
    * Whether the folds that have not begun must leave the open ones undisturbed. Each new fold starts the scan of all of
    * them again, so with a large inheritance and frequent departures none would ever finish. The scan therefore gets as
    * much uninterrupted time as the open folds have had so far, which doubles until it is enough. The items of a lost server
-   * are locked, so its fold begins at once, and no departure interrupts its scan.
+   * are locked, so its fold begins at once, and departures wait for it as long as they may.
    */
   private mustWait(partition: Partition, fold: FoldWriter, due: readonly DueFold[], nowMs: number): boolean {
     const open = this.open.get(partition)

@@ -8,7 +8,7 @@ import { compressedFrame, encodeFrame, MAX_FRAME_BYTES } from '../../../src/mesh
 import {
   MAX_INBOUND_BYTES,
   MAX_MESSAGES_PER_SECOND,
-  OVERTAKE_ABOVE_BYTES,
+  SEARCH_EVERY_BYTES,
 } from '../../../src/mesh/link/inbound.js'
 import {
   type InboundMessage,
@@ -174,21 +174,45 @@ t.test('a full bulk queue says so, and says when it has space', async (t) => {
 
 const ofRaft = (number: number) => encodeMessage([MessageType.raft, number])
 
+/** Each message then takes a turn of its own, and the game takes 10 ms between two turns. */
+function lag(world: FakeWorld, end: End, onMessage: (message: InboundMessage) => void = () => undefined) {
+  const { clock, scheduler } = world.environment()
+  const turns = new Turns(clock, { ...scheduler, soon: (work) => void scheduler.after(10, work) })
+  Object.assign((end.link as unknown as { inbound: object }).inbound, { turns })
+  end.onMessage = (message) => {
+    world.nowMs += SLICE_BUDGET_MS
+    onMessage(message)
+    return true
+  }
+}
+
+t.test('steady Raft traffic does not starve the other messages', async (t) => {
+  const { world, near, far } = ends()
+  lag(world, far, ({ type }) => type === MessageType.raft && near.link.sendControl(ofRaft(-1)))
+  for (let number = 0; number < 4; number++) near.link.sendControl(ofRaft(-1))
+  for (let number = 0; number < 20; number++) near.link.sendBulk(numbered(number, 40_000))
+  await world.pass(3_000)
+  t.equal(numbers(far).filter((number) => number >= 0).length, 20)
+})
+
+t.test('a server that lags with merging still sends its own bulk', async (t) => {
+  const { world, near, far } = ends()
+  lag(world, far)
+  for (let number = 0; number < 1_000; number++) near.link.sendBulk(numbered(number, 1_000))
+  let accepted = 0
+  for (let round = 0; round < 100; round++) {
+    while (accepted < 60 && far.link.sendBulk(numbered(accepted, 50_000))) accepted += 1
+    await world.pass(50)
+  }
+  t.ok(far.received.length < 500, 'it still lags')
+  t.equal(near.received.length, 60)
+})
+
 t.test('Raft messages reach a peer at once, however far it lags with merging', async (t) => {
   const TOTAL = 600
   const { world, near, far } = ends()
   const merged = () => far.received.filter(({ type }) => type === MessageType.delta).map(numberOf)
-  // Each message takes a turn of its own, and the game takes 10 ms between two turns.
-  const { scheduler } = world.environment()
-  const slowTurns = new Turns(world.environment().clock, {
-    ...scheduler,
-    soon: (work) => void scheduler.after(10, work),
-  })
-  Object.assign((far.link as unknown as { inbound: object }).inbound, { turns: slowTurns })
-  far.onMessage = () => {
-    world.nowMs += SLICE_BUDGET_MS
-    return true
-  }
+  lag(world, far)
   const mergedAtSending: number[] = []
   let accepted = 0
   for (let round = 0; round < 200 && merged().length < TOTAL; round++) {
@@ -216,7 +240,7 @@ t.test('Raft messages reach a peer at once, however far it lags with merging', a
 t.test('other messages of a frame keep their place, and nothing overtakes a damaged frame', async (t) => {
   const { world, near, far } = ends()
   far.channel.pause()
-  near.channel.send(encodeFrame([numbered(1, OVERTAKE_ABOVE_BYTES)]))
+  near.channel.send(encodeFrame([numbered(1, SEARCH_EVERY_BYTES)]))
   near.channel.send(encodeFrame([numbered(2), ofRaft(3), numbered(4)]))
   near.channel.send(Uint8Array.of(0, 9, 1))
   near.channel.send(encodeFrame([ofRaft(5)]))
