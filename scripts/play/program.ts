@@ -38,7 +38,9 @@ export class Program<Message> {
       this.child = undefined
       // The log file is often gone with the machine that ran the play, so the error quotes its end.
       const lastLines = readFileSync(this.log, 'utf8').trimEnd().split('\n').slice(-QUOTED_LINES).join('\n')
-      this.failure = new Error(`${this.name} has ended with ${signal ?? `code ${code}`} after:\n${lastLines}\n`)
+      this.failure = new Error(
+        `${this.name} has ended with ${signal ?? `code ${code}`} after:\n${lastLines}\n`,
+      )
     })
     child.stdin!.on('error', () => undefined).end(input)
     createInterface(child.stdout!).on('line', (line) => {
