@@ -2,7 +2,6 @@ import { MAX_MESSAGE_BYTES, MAX_PARTED_BYTES } from '../../base/codec/wire-value
 import { InvalidArgumentError } from '../../base/model/errors.js'
 import type { Channel, Compressor } from '../../base/ports/environment.js'
 import { COMPRESS_ABOVE_BYTES, compressedFrame, encodeFrame, MAX_MESSAGES_PER_FRAME } from './frame.js'
-import { MAX_INBOUND_BYTES } from './inbound.js'
 import {
   type LinkCounters,
   MAX_BULK_QUEUE_BYTES,
@@ -18,10 +17,10 @@ const BULK_WINDOW_BYTES = 256 * 1024
 /** Control messages have a larger window, so that they still pass when bulk has filled its own. */
 const CONTROL_WINDOW_BYTES = 1024 * 1024
 /**
- * Bulk waits while the peer has not yet handled this much of it. With more, a lagging peer would stop reading, and the
- * messages that overtake in its queue would be stuck in the sockets.
+ * Bulk waits while the peer has not yet handled this much of it, which is half of `MAX_INBOUND_BYTES`. Otherwise a lagging
+ * peer would stop reading, and the messages that overtake in its queue would be stuck in the sockets.
  */
-export const MAX_UNHANDLED_BYTES = MAX_INBOUND_BYTES / 2
+export const MAX_UNHANDLED_BYTES = 1024 * 1024
 /** The peer is asked several times in each such window, so that a peer that keeps up never runs out of bulk. */
 const ASK_EVERY_BYTES = MAX_UNHANDLED_BYTES / 4
 /** Bulk frames made ahead, so that the thread pool compresses one while another is sent. */
