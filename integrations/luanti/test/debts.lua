@@ -1,6 +1,9 @@
 -- Runs the cases of debt-cases.json, which the test has put into the world, against a node's real inventory.
 local source = minetest.get_modpath("silo_mesh")
-local accounts = loadfile(source .. "/account.lua")({ items = dofile(source .. "/items.lua") })
+local accounts = loadfile(source .. "/account.lua")({
+	items = dofile(source .. "/items.lua"),
+	serialize = dofile(source .. "/serialize.lua"),
+})
 
 local PREFIX = "silo_mesh_test:"
 local KINDS = { "gem", "ore" }

@@ -8,8 +8,10 @@ minetest.register_craftitem("silo_mesh_test:ticket", { description = "Ticket" })
 local jit = rawget(_G, "jit")
 assert(not jit or jit.status(), "the compiler must stay on for other mods")
 
-function minetest.serialize() -- luacheck: ignore 122
-	error("the engine's serializer gets compiled, which can crash the server")
+local serialize_of_engine = minetest.serialize
+function minetest.serialize(value) -- luacheck: ignore 122
+	assert(not debug.traceback():find("/silo_mesh/", 1, true), "compiled code of the engine's serializer can crash it")
+	return serialize_of_engine(value)
 end
 
 do
