@@ -170,7 +170,6 @@ export class Inbound implements SlicedTask {
     if (frame.body === undefined) return false
     this.frames.shift()
     this.frameBytes -= frame.bytes.length
-    this.bytesUntilSearch = Math.max(0, this.bytesUntilSearch - frame.bytes.length)
     const isSearched = this.searchedFrames > 0
     if (isSearched) this.searchedFrames -= 1
     try {
@@ -180,6 +179,11 @@ export class Inbound implements SlicedTask {
     } catch (error) {
       return this.fault(error)
     }
+    // The messages that have overtaken do not count, or their spent frames would pile up.
+    const leftBytes = frame.compressed
+      ? frame.bytes.length
+      : this.messages.reduce((sum, { length }) => sum + length, 0)
+    this.bytesUntilSearch = Math.max(0, this.bytesUntilSearch - leftBytes)
     this.decompressAhead()
     this.adjustFlow()
     return true

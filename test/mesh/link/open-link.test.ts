@@ -195,6 +195,17 @@ t.test('steady Raft traffic does not starve the other messages', async (t) => {
   t.equal(numbers(far).filter((number) => number >= 0).length, 20)
 })
 
+t.test('the frames of large Raft messages do not pile up once they have overtaken', async (t) => {
+  const { world, near, far } = ends()
+  const large = encodeMessage([MessageType.raft, -1, 'x'.repeat(10_000)])
+  lag(world, far, ({ type }) => type === MessageType.raft && near.link.sendControl(large))
+  near.link.sendBulk(numbered(1, 40_000))
+  for (let number = 0; number < 16; number++) near.link.sendControl(large)
+  await world.pass(10_000)
+  t.ok(far.received.length > 400)
+  t.equal(far.link.counters.pauses, 0)
+})
+
 t.test('a server that lags with merging still sends its own bulk', async (t) => {
   const { world, near, far } = ends()
   lag(world, far)
