@@ -57,7 +57,7 @@ export function planRetirement(
       throw new RetirementRefusedError(
         server,
         'alive',
-        `its last retirement is not over; see 'status'. If that stays so although all other members run, it waits for this server: run \`silo-mesh release ${server}\`, and let a new server of that name join and leave`,
+        `its last retirement is not over, so nothing was changed. Repeat this once 'status' no longer lists it. That needs every member running, ${server} too: if its directory is lost, run \`silo-mesh release ${server}\` and let a new server of that name join`,
       )
     if (last === undefined) throw unknown(server)
     return [{ server, stored, entry: fencedEntry(last, serverId, before) }]
