@@ -189,7 +189,7 @@ export class FoldWriter {
         yield stored
       }
     }
-    for (const row of rowsWithGrants(this.partition, { receiver: (replica) => folds.isFolded(replica) })) {
+    for (const row of rowsWithGrants(this.partition, folds.withGrantsToFolded)) {
       if (row === undefined || ownReplica.folds.length > 0 || table.replicaOf(row) === ownReplica.index)
         yield row
     }

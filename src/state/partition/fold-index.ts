@@ -13,6 +13,7 @@ import {
 } from '../model/rights.js'
 import type { CellRow, EntryRow, ReplicaIndex } from '../model/rows.js'
 import type { CellTable } from '../table/cell-table.js'
+import type { GrantsTo } from './dormant/dormant-cells.js'
 import { type Cover, isComplete, type ReplicaState } from './replica-state.js'
 
 /** The sum of an entry's durable cells that count, and the part of it to which this replica holds the rights. */
@@ -191,6 +192,16 @@ export class FoldIndex implements FoldView {
   /** Whether a successor has begun to fold the replica, after which it receives no more grants. */
   isFolded(replica: ReplicaId): boolean {
     return !this.covers(replica).next().done
+  }
+
+  /**
+   * Describes the storages whose grants may give this server work. A successor takes over the grants that anybody has made to
+   * the replicas that it folds. Any other server only redirects its own grants, so it need not wake a storage that it never wrote.
+   */
+  get withGrantsToFolded(): GrantsTo {
+    const { self } = this
+    const receiver = (replica: ReplicaId) => this.isFolded(replica)
+    return self?.folds.length === 0 ? { receiver, onlyWrittenBy: self } : { receiver }
   }
 
   /** Whether the successor's cell in this entry was written after its fold, and so includes the folded cells. */

@@ -52,6 +52,32 @@ t.test('a retirement ends while cells keep joining dormant storages', async (t) 
   t.match(await mesh.passUntil(a.storage('left').take(ORE, 64)), { amount: 3n })
 })
 
+t.test('a retirement wakes no storage on a server that neither inherits nor has written it', async (t) => {
+  const mesh = sleepyMesh(t)
+  const a = await mesh.start('a')
+  const bystander = await mesh.start('bystander', { role: 'member' })
+  const lost = await mesh.start('lost', { role: 'member' })
+  const foreign = Array.from({ length: 200 }, (_, number) => vault(number))
+  for (const name of foreign) a.storage(name).deposit(ORE, 10)
+  bystander.storage('own').deposit(ORE, 10)
+  await mesh.pass(15_000)
+  const all = [...foreign, 'own']
+  await mesh.passUntil(Promise.all(all.map((name) => lost.storage(name).take(ORE, 1))))
+  await mesh.pass(1_000)
+  mesh.crash('lost')
+  await untilAsleep(mesh, a, bystander)
+  await mesh.pass(30_000)
+
+  const { folds, sleepers, table } = sharedOf(bystander)
+  const wakes = t.capture(sleepers, 'wake', sleepers.wake)
+  await mesh.passUntil(a.members.retire(['lost'], { timeoutMs: 60_000 }))
+  await passUntil(mesh, () => folds.gone.retired.has('lost'))
+  const woken = new Set(wakes().map(({ args }) => table.storages.nameOf(args[0])))
+  t.same([...woken], ['own'], 'it wakes only the storage in which it must redirect a grant')
+  for (const name of [vault(0), 'own'])
+    t.match(await mesh.passUntil(bystander.storage(name).take(ORE, 64)), { amount: 9n })
+})
+
 t.test(
   'a world that is dropped during an audit leaves no pack, and takes no text of a shared item with it',
   async (t) => {
