@@ -25,6 +25,11 @@ export interface Chaos {
   /** Waits until a running server is ready, as an orchestrator does before it restarts the next one. */
   ready(server: string): Promise<void>
   /**
+   * Lets the clients work until no running server lags behind another, for at most five minutes. A server can still lag
+   * after it is ready, by what the others wrote while it loaded.
+   */
+  catchUp(): Promise<void>
+  /**
    * Has a player put items into new vaults, and returns a function that has the player take them back. The run fails unless
    * all of them come back then.
    */

@@ -1,5 +1,6 @@
 import { SeededRandom } from '../../base/util/seeded-random.js'
 import type { Chaos, Fault, StepOptions } from '../script.js'
+import { catchUp } from './catch-up.js'
 import * as disks from './faults/disks.js'
 import * as network from './faults/network.js'
 import * as processes from './faults/processes.js'
@@ -37,6 +38,10 @@ export class MeshChaos implements Chaos {
 
   async ready(server: string): Promise<void> {
     await this.stage.server(server).call('ready', undefined)
+  }
+
+  catchUp(): Promise<void> {
+    return this.stage.progress.step('the servers catch up', () => catchUp(this.stage))
   }
 
   putAway(): Promise<() => Promise<void>> {
