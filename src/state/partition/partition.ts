@@ -182,7 +182,7 @@ export class Partition {
     if (delta.to <= state.known && !delta.repair) return 'known'
     const restAt = batchRests(delta.batches)
     const { cells } = delta
-    const admission = this.sleepers.admissionOf(delta, state)
+    let admission = this.sleepers.admissionOf(delta, state)
     let hashes: number[] = []
     for (let position = 0; position < cells.length; position++) {
       if (position % RUN_CELLS === 0) hashes = lookAheadOfCells(this.table, cells, position)
@@ -199,6 +199,8 @@ export class Partition {
         ? this.sleepers.entryToMerge(state, cell, rest, hash, admission)
         : this.table.entryFor(cell, hash)
       if (entry !== undefined && this.apply(state, entry, cell, rest)) this.onChange(entry, state)
+      // The cells after a fold take rights over, so they must wake the storages in which this server has granted those.
+      if (cell.kind === CellKind.fold) admission = this.sleepers.admissionOf(delta, state)
     }
     this.advance(state, delta)
     this.states.dropReleased()

@@ -78,6 +78,39 @@ t.test('a retirement wakes no storage on a server that neither inherits nor has 
     t.match(await mesh.passUntil(bystander.storage(name).take(ORE, 64)), { amount: 9n })
 })
 
+t.test('a dormant grant is redirected when one delta brings both a fold and its cells', async (t) => {
+  const mesh = sleepyMesh(t)
+  let heir = await mesh.start('heir')
+  const giver = await mesh.start('giver', { role: 'member' })
+  // The giver scans its storages for the first fold only. For the second, it relies on the heir's cells to wake them.
+  for (const name of ['first', 'second']) {
+    const lost = await mesh.start(name, { role: 'member' })
+    giver.storage(name).deposit(ORE, 10)
+    await mesh.pass(8_000)
+    await mesh.passUntil(lost.storage(name).take(ORE, 1))
+    await mesh.pass(1_000)
+    mesh.crash(name)
+    await untilAsleep(mesh, heir, giver)
+    await mesh.pass(20_000)
+
+    // After a restart the heir no longer has the single deltas that it wrote, and sends its cells together.
+    const own = sharedOf(heir).own
+    const { setObjectAlone } = own
+    own.setObjectAlone = (...written) => {
+      mesh.cut('heir', 'giver')
+      setObjectAlone.apply(own, written)
+    }
+    await mesh.passUntil(heir.members.retire([name], { timeoutMs: 60_000 }))
+    await mesh.pass(3_000)
+    mesh.crash('heir', { losePower: true })
+    heir = await mesh.start('heir')
+    mesh.heal()
+
+    await passUntil(mesh, () => sharedOf(giver).folds.gone.retired.has(name))
+    t.match(await mesh.passUntil(giver.storage(name).take(ORE, 64)), { amount: 9n })
+  }
+})
+
 t.test(
   'a world that is dropped during an audit leaves no pack, and takes no text of a shared item with it',
   async (t) => {
