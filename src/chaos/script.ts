@@ -25,8 +25,8 @@ export interface Chaos {
   /** Waits until a running server is ready, as an orchestrator does before it restarts the next one. */
   ready(server: string): Promise<void>
   /**
-   * Lets the clients work until no running server lags behind another, for at most five minutes. A server can still lag
-   * after it is ready, by what the others wrote while it loaded.
+   * Lets the clients work until no running server lags behind another. A server can still lag after it is ready, by what
+   * the others wrote while it loaded. The run fails if this takes more than five minutes.
    */
   catchUp(): Promise<void>
   /**

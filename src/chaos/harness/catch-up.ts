@@ -5,18 +5,21 @@ import type { Stage } from './stage.js'
 const MAX_LAG_MS = 1_000
 const CATCH_UP_TIMEOUT_MS = 300_000
 
-/** Waits until no running server lags. It gives up silently, because the judge reports what the lag has caused. */
-export async function catchUp(stage: Stage): Promise<void> {
+/** @throws ProcessFailure if some running server still lags after `CATCH_UP_TIMEOUT_MS` */
+export function catchUp(stage: Stage): Promise<void> {
   const readStates = () => Promise.all(stage.awake.map((server) => server.call('state', undefined)))
-  await stage.becomes(CATCH_UP_TIMEOUT_MS, async () => {
-    // The clients go on writing, so the servers are never equal. Each must reach where the others were a moment ago.
+  // The clients go on writing, so the servers are never equal. Each must reach where the others were a moment ago.
+  const isLevel = async () => {
     const before = await readStates()
-    return stage.becomes(MAX_LAG_MS, async () =>
-      (await readStates()).every((now) => hasWritesOf(now, before)),
-    )
-  })
+    const hasReached = (now: ServerState) => before.every((other) => holdsWritesOf(now, other))
+    return stage.becomes(MAX_LAG_MS, async () => (await readStates()).every(hasReached))
+  }
+  return stage.until('a mesh in which no server lags', isLevel, CATCH_UP_TIMEOUT_MS)
 }
 
-function hasWritesOf({ vector: held }: ServerState, writers: readonly ServerState[]): boolean {
-  return writers.every(({ replica, vector }) => (held[replica] ?? 0) >= (vector[replica] ?? 0))
+/** A replica that has ended and that `holder` does not list is left out, because `holder` may have dropped it. */
+export function holdsWritesOf(holder: ServerState, other: ServerState): boolean {
+  return Object.entries(other.vector).every(
+    ([replica, number]) => (holder.vector[replica] ?? (replica === other.replica ? 0 : number)) >= number,
+  )
 }

@@ -260,9 +260,9 @@ export class Stage {
   }
 
   /** @throws ProcessFailure when it has not become true in time */
-  async until(what: string, isTrue: () => Promise<boolean>): Promise<void> {
-    if (!(await this.becomes(PATIENCE_MS, isTrue)))
-      throw new ProcessFailure(`${what}: not within ${PATIENCE_MS / 1000} s`)
+  async until(what: string, isTrue: () => Promise<boolean>, timeoutMs = PATIENCE_MS): Promise<void> {
+    if (!(await this.becomes(timeoutMs, isTrue)))
+      throw new ProcessFailure(`${what}: not within ${timeoutMs / 1000} s`)
   }
 
   becomes(timeoutMs: number, isTrue: () => Promise<boolean>): Promise<boolean> {

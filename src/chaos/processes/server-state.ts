@@ -2,7 +2,9 @@ import type { MeshNode } from '../../node/mesh-node.js'
 
 /** What a game server says of its node. */
 export interface ServerState {
+  /** The members that it is linked with. A new server knows of none until it has copied a peer's packs. */
   readonly linked: readonly string[]
+  readonly links: number
   /** The servers that it takes for alive. */
   readonly alive: readonly string[]
   readonly isHub: boolean
@@ -21,7 +23,7 @@ export interface ServerState {
 }
 
 export function describeState(node: MeshNode): ServerState {
-  const { journal, numberingHeld, partitions, replica, tier } = node.status()
+  const { journal, links, numberingHeld, partitions, replica, tier } = node.status()
   const raft = node.raft.view()
   const facts = partitions.map(({ partition, versionVector, checksum }) => {
     const rows = Object.entries(versionVector).sort(([left], [right]) => (left < right ? -1 : 1))
@@ -29,6 +31,7 @@ export function describeState(node: MeshNode): ServerState {
   })
   return {
     linked: node.members.list().flatMap(({ linked, serverId }) => (linked ? [serverId] : [])),
+    links,
     alive: node.members
       .list()
       .flatMap(({ self, serverId, status }) => (status === 'alive' && !self ? [serverId] : [])),

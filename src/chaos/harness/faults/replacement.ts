@@ -11,10 +11,7 @@ export function replace(stage: Stage, name: string): Deed {
     const startMs = stage.now()
     const server = await stage.addSuccessor(old, successor)
     await server.start()
-    await stage.until(
-      `a link of ${successor}`,
-      async () => (await server.call('state', undefined)).linked.length > 0,
-    )
+    await stage.until(`a link of ${successor}`, async () => (await server.call('state', undefined)).links > 0)
     await server.play()
     await stage.players?.openOldVaults(server)
     await server.load()
