@@ -19,8 +19,10 @@ export interface StoredSnapshot {
   readonly bytes: Uint8Array
 }
 
-export function positionOf({ id, incoming, log, term }: RaftCore): FollowerPosition {
-  const [snapshotIndex, offset] = incoming ? [incoming.snapshot.index, incoming.nextOffset] : [0, 0]
+export function positionOf({ id, incoming, leader, log, term }: RaftCore): FollowerPosition {
+  // The core refuses to continue a transfer under another leader or term, and a feeder never hears of that refusal.
+  const canContinue = incoming !== undefined && incoming.from === leader && incoming.term === term
+  const [snapshotIndex, offset] = canContinue ? [incoming.snapshot.index, incoming.nextOffset] : [0, 0]
   return { node: id, term, commit: log.committed, snapshotIndex, offset }
 }
 
