@@ -186,4 +186,19 @@ export const dormancyMutants: readonly Mutant[] = [
       run.override(DormantCells.prototype, 'testFor', () => () => undefined)
     },
   },
+  {
+    // A server that inherits nothing wakes no storage for a fold, not even one in which it has granted rights.
+    name: 'a-dormant-grant-is-not-redirected',
+    invariant: 'F9',
+    withinSeeds: 12,
+    workload: 'membership',
+    replaceOptions: () => ({ dormancy: RESTLESS, operationsPerSecond: 2 }),
+    apply: (run) => {
+      run.override(DormantCells.prototype, 'testFor', (original) => {
+        return function (this: DormantCells, wanted) {
+          return wanted.onlyWrittenBy ? undefined : original.call(this, wanted)
+        }
+      })
+    },
+  },
 ]

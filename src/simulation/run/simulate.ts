@@ -20,6 +20,7 @@ import { audited } from './audited.js'
 import { copyAlone } from './copy-alone.js'
 import { freed } from './freed.js'
 import type { RunOptions } from './options.js'
+import { retirementsEnd } from './retirements-end.js'
 import { rightsAtRest } from './rights-at-rest.js'
 import { Run, stackOf } from './run.js'
 import { withoutWaking } from './sleep-sooner.js'
@@ -124,6 +125,7 @@ async function phases(run: Run): Promise<void> {
     await asked(run, 'rest')
     await converge(run, all, 'a mesh at rest')
   }
+  await retirementsEnd(run, (ms, done) => observed(run, ms, done))
   await rightsAtRest(run, (ms, done) => observed(run, ms, done))
   const hasArrived = () => !run.checkers.some((checker) => checker.isUnderWay?.())
   if (!run.over && !hasArrived()) await observed(run, options.livenessMs, hasArrived)
