@@ -17,7 +17,10 @@ export function catchUp(stage: Stage): Promise<void> {
   return stage.until('a mesh in which no server lags', isLevel, CATCH_UP_TIMEOUT_MS)
 }
 
-/** A replica that has ended and that `holder` does not list is left out, because `holder` may have dropped it. */
+/**
+ * Compares the shared partition. A third replica that `holder` does not list may have been dropped there, or may not have
+ * arrived yet. This guesses the former, since a server that far behind also lacks the latest writes of `other`.
+ */
 export function holdsWritesOf(holder: ServerState, other: ServerState): boolean {
   return Object.entries(other.vector).every(
     ([replica, number]) => (holder.vector[replica] ?? (replica === other.replica ? 0 : number)) >= number,
