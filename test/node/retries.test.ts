@@ -1,5 +1,6 @@
 import t, { type Test } from 'tap'
 import type { DuplicateOperation, MeshNode } from '../../src/index.js'
+import { MAX_TAKE_BACKS } from '../../src/items/retries/duplicate-watch.js'
 import { coreOf } from '../../src/node/internals.js'
 import { CellKind } from '../../src/state/model/cell.js'
 import type { TestNodeOptions } from '../../src/testing.js'
@@ -97,6 +98,32 @@ for (const call of ['deposit', 'insert'] as const) {
     t.equal(vaultOf(b).quantity(DIAMOND), 264n, 'neither a restart nor a third attempt changes anything')
   })
 }
+
+t.test('a time without a majority does not count as waiting for the rights to a duplicate', async (t) => {
+  const { mesh, nodes } = await meshOf(t, 'abcde')
+  const [a, b, c] = nodes
+  for (const name of 'bcde') mesh.cut('a', name)
+  // Some duplicates must wait for their turn.
+  const count = MAX_TAKE_BACKS + 8
+  for (const node of [a, b]) {
+    for (let order = 0; order < count; order++) vaultOf(node).deposit(DIAMOND, 1, { operationId: `${order}` })
+    await mesh.pass(1_000)
+  }
+  await mesh.passUntil(vaultOf(c).take(DIAMOND, count))
+  vaultOf(c).deposit(DIAMOND, count)
+  t.ok(vaultOf(a).tryWithdraw(DIAMOND, count), 'all the rights that are left are on c')
+  await mesh.pass(1_000)
+  for (const name of 'cde') mesh.crash(name)
+  mesh.heal()
+  await mesh.pass(40_000)
+
+  await mesh.start('d')
+  await mesh.pass(12_000)
+  await mesh.start('c')
+  await mesh.pass(20_000)
+  t.equal(vaultOf(a).quantity(DIAMOND), 0n)
+  t.same(a.duplicates.list(), [])
+})
 
 t.test('a deposit is taken back with borrowed rights, and a shortfall stays', async (t) => {
   const { mesh, a, b, events, heal, audit } = await split(t)

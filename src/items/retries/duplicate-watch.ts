@@ -1,4 +1,4 @@
-import { SiloMeshError } from '../../base/model/errors.js'
+import { LevelNotReachedError, SiloMeshError } from '../../base/model/errors.js'
 import type { Timer } from '../../base/ports/environment.js'
 import type { RunningTime } from '../../durable/commit/running-time.js'
 import { CellKind } from '../../state/model/cell.js'
@@ -41,6 +41,8 @@ export interface DuplicateWatchPorts extends TakeBackPorts {
 
 interface Watched extends OperationPlace {
   readonly sinceMs: number
+  /** When the first attempt began that could ask for rights, which it does once a majority holds the deposit that stays. */
+  askingSinceMs?: number
   /** The applications that were standing at the last announcement. */
   announced: string
   isTakingBack: boolean
@@ -155,7 +157,7 @@ export class DuplicateWatch {
     const findings = this.examine(watched)
     if (!findings.isOpen) return !this.closeReport(watched, findings) || watched.isTakingBack
     const ageMs = this.nowMs() - watched.sinceMs
-    if (this.takeBack.due(watched, findings)) this.beginTakeBack(watched, ageMs >= RIGHTS_PATIENCE_MS)
+    if (this.takeBack.due(watched, findings)) this.beginTakeBack(watched)
 
     // A bystander waits, because it may be about to learn that one of the cells has expired or was undone.
     const isParty = findings.standing.some(({ origin }) => origin === watched.partition.ownReplica.replica)
@@ -171,7 +173,7 @@ export class DuplicateWatch {
     return true
   }
 
-  private beginTakeBack(watched: Watched, isLastChance: boolean): void {
+  private beginTakeBack(watched: Watched): void {
     if (watched.isTakingBack || this.takingBack >= MAX_TAKE_BACKS) return
     watched.isTakingBack = true
     this.takingBack += 1
@@ -182,9 +184,12 @@ export class DuplicateWatch {
       const findings = this.examine(watched)
       if (findings.standing.length < 2) this.ports.announce(describeDuplicate(watched, findings, 'reversed'))
     }
+    watched.askingSinceMs ??= this.nowMs()
+    const isLastChance = this.nowMs() - watched.askingSinceMs >= RIGHTS_PATIENCE_MS
     this.takeBack.attempt(watched, isLastChance).then(end, (error: unknown) => {
       // A timeout or a refusal has changed nothing, and the next review tries again.
       end(false)
+      if (error instanceof LevelNotReachedError) delete watched.askingSinceMs
       if (!(error instanceof SiloMeshError)) throw error
     })
   }
