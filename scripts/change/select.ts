@@ -1,0 +1,74 @@
+/** Chooses the slow tests and the simulator's workloads that guard a set of changed files. */
+import { posix } from 'node:path'
+
+/** All paths are relative to the root of the repository, with forward slashes. */
+export interface Project {
+  /** Every test file, with the files that it imports. */
+  readonly tests: ReadonlyMap<string, readonly string[]>
+  readonly slowTests: readonly string[]
+  /** The text of `docs/internals/invariants.md`. */
+  readonly invariants: string
+  /** Maps the name of each workload to itself, and the name of each mutant to the workload that catches it. */
+  readonly workloads: ReadonlyMap<string, string>
+}
+
+export interface Selection {
+  readonly tests: readonly string[]
+  readonly workloads: readonly string[]
+}
+
+/** Runs for every change of the product, since the invariants name only some of its files. */
+const GENERAL_WORKLOAD = 'mixed'
+
+/** The SQL stores are tested beside the SQL backends, whose database servers they share. */
+const SQL_STORES = { sources: 'src/game-files/stores/', tests: 'test/backends/sql/save-store' }
+
+export function select(changed: readonly string[], project: Project): Selection {
+  const tests = new Set(changed.flatMap((file) => testsOf(file, project)))
+  const workloads = new Set(changed.flatMap((file) => workloadsOf(file, project)))
+  return { tests: project.slowTests.filter((test) => tests.has(test)), workloads: [...workloads].sort() }
+}
+
+/** A file is guarded by the tests of the nearest folder that mirrors its own, and by those that import it. */
+function testsOf(file: string, { tests }: Project): string[] {
+  if (file.endsWith('.test.ts')) return [file]
+  const all = [...tests.keys()]
+  const mirrored = file
+    .replace(/^src\//, 'test/')
+    .replace(/^scripts\//, 'test/scripts/')
+    .replace(/^docs\/examples\//, 'test/docs/')
+  // The cores of a protocol are also tested through its driver, one folder further up.
+  const folders = foldersOf(mirrored.replace('/core/', '/'))
+  const neighbours = firstFilled(folders, (folder) => all.filter((test) => test.startsWith(folder)))
+  // Nearly every test imports the entry points and the shared helpers, which lie in no folder of their own.
+  const importers = folders.length > 0 ? all.filter((test) => tests.get(test)?.includes(file)) : []
+  const ofStores = all.filter(
+    (test) => file.startsWith(SQL_STORES.sources) && test.startsWith(SQL_STORES.tests),
+  )
+  return [...neighbours, ...importers, ...ofStores]
+}
+
+/** Takes the invariants that name the file, or else those that name a file of the nearest folder. */
+function workloadsOf(file: string, { invariants, workloads }: Project): string[] {
+  if (!file.startsWith('src/')) return []
+  const rows = invariants.split('\n').filter((line) => line.startsWith('|'))
+  const namesBeside = (place: string) =>
+    rows
+      .map((row) => [...row.matchAll(/`([^`]+)`/g)].map(([, name]) => name!))
+      .filter((names) => names.some((name) => `src/${name}`.startsWith(place)))
+      .flat()
+  const known = (names: readonly string[]) => names.flatMap((name) => workloads.get(name) ?? [])
+  const guards = firstFilled([file, ...foldersOf(file)], (place) => known(namesBeside(place)))
+  const own = file.startsWith('src/simulation/') ? known([posix.basename(file, '.ts')]) : []
+  return [GENERAL_WORKLOAD, ...guards, ...own]
+}
+
+/** For `src/a/b/c.ts`, these are `src/a/b/` and `src/a/`. */
+function foldersOf(file: string): string[] {
+  const folder = posix.dirname(file)
+  return folder.includes('/') ? [`${folder}/`, ...foldersOf(folder)] : []
+}
+
+function firstFilled(places: readonly string[], find: (place: string) => string[]): string[] {
+  return places.map(find).find((found) => found.length > 0) ?? []
+}
