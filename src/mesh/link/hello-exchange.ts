@@ -37,7 +37,7 @@ export type HelloEffect =
  *     ready  ------------------------>  up
  *
  * The acceptor says nothing of itself to who has not proven the secret, except that it refuses. Instead of
- * any message either side may send a refusal, so that both log the same reason.
+ * its next message either side may send a refusal, so that both log the same reason.
  */
 export class HelloExchange {
   private state: 'awaiting-hello' | 'awaiting-admission' | 'awaiting-ready' | 'joining' | 'over' =
@@ -143,13 +143,14 @@ export class HelloExchange {
   }
 
   private refuse(reason: RefusalReason, detail: string): HelloEffect[] {
+    // Once the initiator has the acceptor's hello it may open the link, and would read a refusal as a broken frame.
+    const mayBeUp = this.state === 'awaiting-ready'
     this.state = 'over'
     const serverId = this.remote?.hello.serverId ?? ''
+    const refused = { do: 'refused', by: 'local', reason, detail, serverId } as const
+    if (mayBeUp) return [refused]
     const reportedServerId = this.remote === undefined ? '' : this.own.serverId
     const message = encodeHelloMessage({ kind: 'refusal', reason, detail, serverId: reportedServerId })
-    return [
-      { do: 'send', message },
-      { do: 'refused', by: 'local', reason, detail, serverId },
-    ]
+    return [{ do: 'send', message }, refused]
   }
 }

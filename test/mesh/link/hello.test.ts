@@ -183,6 +183,17 @@ t.test('a proof is worth nothing anywhere else', async (t) => {
   t.equal(refusedWith(acceptor(), { proof: new Uint8Array(32) }), 'wrong-secret')
 })
 
+t.test(
+  'an acceptor that gives up after its hello sends nothing into the link of the initiator',
+  async (t) => {
+    const [opening] = new HelloExchange('initiator', secret, binding, hello('a')).start()
+    const acceptor = new HelloExchange('acceptor', secret, binding, hello('b'))
+    acceptor.receive((opening as { message: Uint8Array }).message)
+    t.match(acceptor.admitted(undefined), [{ do: 'send' }])
+    t.match(acceptor.abandon('stopping', 'it stops'), [{ do: 'refused', by: 'local', serverId: 'a' }])
+  },
+)
+
 t.test('messages out of turn, nonsense, and what a stranger writes', async (t) => {
   const ready = encodeHelloMessage({ kind: 'ready' })
   const reasonOf = (effects: readonly HelloEffect[]) =>
