@@ -106,6 +106,12 @@ export class GroupGuard {
     )
   }
 
+  /** Whether this server belongs to a group, or is linked with one that does and will therefore join it. */
+  get knowsOfGroup(): boolean {
+    const advertised = [...this.advertisements.values()].map(({ groupId }) => groupId)
+    return [this.options.disk.belongsTo, ...advertised].some((groupId) => groupId !== '')
+  }
+
   get peerHasBackend(): boolean {
     return [...this.advertisements.values()].some(({ backends }) => backends !== undefined)
   }

@@ -15,6 +15,8 @@ export interface AdmissionOptions {
   readonly maxLinks: number
   readonly crowdedOut: () => string | undefined
   readonly nameOwner: (serverId: string) => Uint8Array | undefined
+  /** See `LinkManagerOptions`. */
+  readonly refreshNames: () => Promise<void> | undefined
   readonly hasDisk: (serverId: string) => boolean
   /** The server that writes as this replica was retired. */
   readonly isRetired: (replica: ReplicaId) => boolean
@@ -49,6 +51,8 @@ export class Admission {
   /** Resolves with undefined to admit the server. It may first probe an existing link. Never rejects. */
   async admit(hello: Hello, channel: Channel, claim: PendingClaim): Promise<Refusal | undefined> {
     const newcomer: LinkClaim = { ...claim, instanceId: hello.instanceId }
+    // The name's owner may have left a moment ago, or while this server was off.
+    if (this.belongsToAnother(hello, channel)) await this.options.refreshNames()
     const refusal =
       this.refusalByFacts(hello, channel) ?? (await this.refusalByOldLink(hello, channel, newcomer))
     if (refusal === undefined) {
@@ -72,6 +76,11 @@ export class Admission {
     return decision === 'replace' ? undefined : duplicate(old, hello)
   }
 
+  private belongsToAnother({ serverId }: Hello, { remotePublicKey }: Channel): boolean {
+    const owner = this.options.nameOwner(serverId)
+    return owner !== undefined && !sameBytes(owner, remotePublicKey)
+  }
+
   private refusalByFacts(hello: Hello, channel: Channel): Refusal | undefined {
     const { ownServerId, ownInstanceId, links, maxLinks } = this.options
     if (hello.instanceId === ownInstanceId) return { reason: 'self', detail: 'this is the same process' }
@@ -93,8 +102,7 @@ export class Admission {
         reason: 'old-secret',
         detail: `the mesh secret has changed, and the key of '${hello.serverId}' is not known: it needs a new invite`,
       }
-    const owner = this.options.nameOwner(hello.serverId)
-    if (owner !== undefined && !sameBytes(owner, channel.remotePublicKey)) {
+    if (this.belongsToAnother(hello, channel)) {
       if (this.wasRetired) return { reason: 'stopping', detail: 'the server was retired' }
       const ending = this.options.hasDisk(hello.serverId) ? OWNER_HAS_DISK : ''
       const detail = `the name '${hello.serverId}' belongs to a server with another key${ending}`

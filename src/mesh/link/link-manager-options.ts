@@ -43,6 +43,8 @@ export interface LinkManagerOptions {
   readonly crowdedOut?: () => string | undefined
   /** The public key to which a server id belongs, as far as known; another key under that id is refused. */
   readonly nameOwner?: (serverId: string) => Uint8Array | undefined
+  /** Brings `nameOwner` up to date before a name is refused, if it can within `PROBE_TIMEOUT_MS`. Must not reject. */
+  readonly refreshNames?: () => Promise<void>
   /** Whether the server of that name is known to have a data directory. */
   readonly hasDisk?: (serverId: string) => boolean
   /** Whether the server that writes as this replica was retired, as far as known. */

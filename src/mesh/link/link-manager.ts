@@ -111,6 +111,7 @@ export class LinkManager {
       maxLinks: options.maxLinks ?? MAX_LINKS,
       crowdedOut: () => options.crowdedOut?.(),
       nameOwner: (serverId) => options.nameOwner?.(serverId),
+      refreshNames: () => options.refreshNames?.(),
       hasDisk: (serverId) => options.hasDisk?.(serverId) ?? false,
       isRetired: (replica) => options.isRetired?.(replica) ?? false,
       hasDiverged: ({ features }) => haveDiverged(this.presentFeatures(), features),

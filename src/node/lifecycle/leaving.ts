@@ -3,6 +3,7 @@ import { serverOfReplica } from '../../base/model/identity.js'
 import type { Environment } from '../../base/ports/environment.js'
 import { holdsWithin } from '../../base/util/deadline.js'
 import { writeTextFile } from '../../base/util/text-file.js'
+import type { GroupGuard } from '../../consensus/group/group-guard.js'
 import type { StrongGroup } from '../../consensus/group/strong-group.js'
 import { BINDING_PREFIX, RETIREMENT_PREFIX, RETIREMENTS_KEY } from '../../consensus/kv/group-keys.js'
 import type { Registry } from '../../consensus/registry/registry.js'
@@ -37,6 +38,7 @@ export interface LeavingParts {
   readonly links: LinkManager
   readonly view: MeshView
   readonly strong: StrongGroup
+  readonly groups: GroupGuard
   readonly registry: Registry
   readonly retirements: Retirements
   readonly returned: ReturnedServer
@@ -50,8 +52,9 @@ export async function requireMayLeave(core: LeavingParts): Promise<void> {
       'no-peer',
       'no other server is linked to take over its rights and writes. Stop it instead, or leave when one is linked',
     )
-  // Without a strong group, the departure is recorded only in the server's member cell.
-  if (durableState.raftDisk.belongsTo === '') return
+  // Without a strong group, the departure is recorded only in the server's member cell. A server that is ready may
+  // still be about to join a group, which the barrier waits for.
+  if (!core.groups.knowsOfGroup) return
   await registry.parts.store.barrier({ timeoutMs: QUORUM_MS }).catch((cause: unknown) => {
     const advice = 'no majority of the Raft group answers. Wait for it, or stop this server instead'
     throw new DepartureRefusedError('no-quorum', `${advice} (${String(cause)})`)

@@ -1,0 +1,35 @@
+import t from 'tap'
+import { inspect } from '../../src/node/inspect.js'
+import { TestMesh } from '../../src/testing/test-mesh.js'
+
+const pod = (life: number) =>
+  ({ role: 'member', dataDir: `/pod-${life}`, listen: { host: 'arena', port: 7001 } }) as const
+
+t.test('a server that leaves as soon as it is ready frees its name', async (t) => {
+  await using mesh = new TestMesh()
+  const lobby = await mesh.start('lobby')
+  await mesh.passUntil(lobby.ready)
+  const first = await mesh.start('arena', pod(1))
+  await mesh.passUntil(first.ready)
+  t.equal(inspect(first).groupId, '', 'it has yet to join the Raft group')
+  t.equal((await mesh.passUntil(first.stop({ depart: true }))).notLeft, undefined)
+  await t.resolves(mesh.passUntil((await mesh.start('arena', pod(2))).ready))
+})
+
+t.test('a member that has missed a departure accepts the next server of that name', async (t) => {
+  await using mesh = new TestMesh()
+  const lobby = await mesh.start('lobby')
+  const event = await mesh.start('event', { role: 'member', listen: { host: 'event', port: 7001 } })
+  const first = await mesh.start('arena', pod(1))
+  await mesh.pass(3_000)
+  mesh.cut('event', 'lobby')
+  await mesh.passUntil(first.stop({ depart: true }))
+  const second = await mesh.start('arena', { ...pod(2), peers: [event.address, lobby.address] })
+  const refusals: string[] = []
+  second.on('linkRefused', ({ reason }) => refusals.push(reason))
+  await mesh.pass(200)
+  mesh.heal()
+  await mesh.pass(3_000)
+  t.notOk(refusals.includes('name-in-use'))
+  t.ok(inspect(second).links.has('event'))
+})
