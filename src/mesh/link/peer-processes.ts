@@ -1,6 +1,7 @@
 import { encodeMessage } from '../../base/codec/encode.js'
 import { MessageType } from '../../base/codec/message-type.js'
 import { DialError } from '../../base/model/errors.js'
+import type { ReplicaId } from '../../base/model/identity.js'
 import type { Channel, Clock, Scheduler } from '../../base/ports/environment.js'
 import { pause } from '../../base/util/deadline.js'
 import { sameBytes } from '../../base/util/same-bytes.js'
@@ -18,6 +19,7 @@ const CHECK_EVERY_MS = 250
 
 interface PeerProcess {
   readonly instanceId: string
+  readonly replica: ReplicaId
   /** Undefined once it has closed. */
   link: Link | undefined
   /** The instance ids of the watched processes that this one has succeeded. */
@@ -47,7 +49,7 @@ export interface PeerProcessPorts {
  * while the server behind it plays on.
  */
 export class PeerProcesses {
-  /** A process is removed when its link closes, unless it or a former one was watched. Those stay, up to `MAX_SERVERS`. */
+  /** A process is removed when its link closes, unless it or a former one was watched. Those stay until their server is retired. */
   private readonly latest = new Map<string, PeerProcess>()
   private wantsWatching = false
 
@@ -62,6 +64,7 @@ export class PeerProcesses {
         ? Object.assign(known, { link, isRefused: false })
         : {
             instanceId,
+            replica: link.remote.replicaId,
             link,
             former: former.filter((id) => id !== instanceId).slice(0, MAX_FORMER),
             nextCheckMs: 0,
@@ -97,6 +100,12 @@ export class PeerProcesses {
     process.link = undefined
     if (process.isWatched) void this.checkPort(process)
     else if (process.former.length === 0) this.latest.delete(serverId)
+  }
+
+  /** A login waits for no retired server, so it needs no evidence about one. */
+  forgetRetired(isRetired: (replica: ReplicaId) => boolean): void {
+    for (const [server, { link, replica }] of this.latest)
+      if (!link && isRetired(replica)) this.latest.delete(server)
   }
 
   /** A dial has led to this channel, whose key tells which of the linked processes has accepted it. */

@@ -165,6 +165,7 @@ export function createStructure(options: StructureOptions): Structure {
         if (retirements.isGivenUp(replicaId) || durableState.partitions.gone.isRetired(replicaId))
           link.close('the server was retired')
       }
+      links.processes.forgetRetired((replica) => durableState.partitions.gone.isRetired(replica))
       options.membersChanged()
     },
     onDropped: (partition, replica) => gossip.replicator.acknowledgements.forget(partition, replica),

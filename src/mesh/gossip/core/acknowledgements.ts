@@ -119,7 +119,7 @@ export function topicKey(partition: string, replica: ReplicaId): string {
   return `${partition}\n${replica}`
 }
 
-function splitTopic(topic: string): [string, ReplicaId] {
+export function splitTopic(topic: string): [string, ReplicaId] {
   const end = topic.indexOf('\n')
   return [topic.slice(0, end), topic.slice(end + 1)]
 }

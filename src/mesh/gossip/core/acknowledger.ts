@@ -75,9 +75,8 @@ export class Acknowledger {
   }
 
   /** Drops the rows of replicas that no longer exist. Called periodically. */
-  prune(): void {
-    const { partitions } = this.ports
-    this.table.prune((partition, replica) => partitions.get(partition)?.replica(replica) !== undefined)
+  prune(exists: (partition: string, replica: ReplicaId) => boolean): void {
+    this.table.prune(exists)
   }
 
   /**

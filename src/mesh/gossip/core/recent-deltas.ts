@@ -1,6 +1,6 @@
 import type { ReplicaId } from '../../../base/model/identity.js'
 import type { Delta } from '../../../state/model/cell.js'
-import { topicKey } from './acknowledgements.js'
+import { splitTopic, topicKey } from './acknowledgements.js'
 
 /** Encoded deltas kept, all replicas together; a peer that is further behind gets freshly cut ones. */
 export const MAX_RECENT_BYTES = 8 * 1024 * 1024
@@ -20,8 +20,11 @@ export interface EncodedDelta {
  * others unchanged.
  */
 export class RecentDeltas {
-  /** Oldest first, by topic and first number. Newer ones push the oldest out beyond `MAX_RECENT_BYTES`. */
-  private readonly deltas = new Map<string, EncodedDelta>()
+  /**
+   * The last `MAX_STEPS` deltas of each topic, oldest first, since `find` can use no earlier one. Beyond `MAX_RECENT_BYTES`,
+   * the topic that was written least recently loses its deltas first.
+   */
+  private readonly deltas = new Map<string, EncodedDelta[]>()
   private kept = 0
 
   /** Never above `MAX_RECENT_BYTES`. */
@@ -32,37 +35,35 @@ export class RecentDeltas {
   /** Keeps a reference to `bytes`, so the caller must not modify them afterwards. */
   add(delta: Delta, bytes: Uint8Array): void {
     if (delta.repair) return
-    const key = keyOf(delta.partition, delta.replica, delta.from)
-    this.drop(key)
-    this.deltas.set(key, { from: delta.from, to: delta.to, bytes })
+    const topic = topicKey(delta.partition, delta.replica)
+    const deltas = this.deltas.get(topic) ?? []
+    this.deltas.delete(topic)
+    this.deltas.set(topic, deltas)
+    deltas.push({ from: delta.from, to: delta.to, bytes })
     this.kept += bytes.length + OVERHEAD_BYTES
-    for (const oldest of this.deltas.keys()) {
-      if (this.kept <= MAX_RECENT_BYTES) return
-      this.drop(oldest)
-    }
+    if (deltas.length > MAX_STEPS) this.dropOldest(topic)
+    while (this.kept > MAX_RECENT_BYTES) this.dropOldest(this.deltas.keys().next().value!)
   }
 
-  /**
-   * Returns the cached delta that begins exactly at `from`, provided that a short chain of cached deltas leads from
-   * it to `known`.
-   */
+  /** Returns the cached delta that begins exactly at `from`, provided that a chain of cached deltas leads from it to `known`. */
   find(partition: string, replica: ReplicaId, from: number, known: number): EncodedDelta | undefined {
-    const first = this.deltas.get(keyOf(partition, replica, from))
+    const deltas = this.deltas.get(topicKey(partition, replica)) ?? []
+    const beginningAt = (number: number) => deltas.findLast((delta) => delta.from === number)
+    const first = beginningAt(from)
     let last = first
-    for (let step = 1; last && last.to < known && step < MAX_STEPS; step++) {
-      last = this.deltas.get(keyOf(partition, replica, last.to))
-    }
+    for (let step = 1; last && last.to < known && step < MAX_STEPS; step++) last = beginningAt(last.to)
     return last?.to === known ? first : undefined
   }
 
-  private drop(key: string): void {
-    const dropped = this.deltas.get(key)
-    if (!dropped) return
-    this.deltas.delete(key)
-    this.kept -= dropped.bytes.length + OVERHEAD_BYTES
+  /** Drops the deltas of replicas for which `exists` is false. */
+  prune(exists: (partition: string, replica: ReplicaId) => boolean): void {
+    for (const topic of this.deltas.keys())
+      if (!exists(...splitTopic(topic))) while (this.deltas.has(topic)) this.dropOldest(topic)
   }
-}
 
-function keyOf(partition: string, replica: ReplicaId, from: number): string {
-  return `${topicKey(partition, replica)}\n${from}`
+  private dropOldest(topic: string): void {
+    const deltas = this.deltas.get(topic)!
+    this.kept -= deltas.shift()!.bytes.length + OVERHEAD_BYTES
+    if (deltas.length === 0) this.deltas.delete(topic)
+  }
 }
