@@ -162,6 +162,8 @@ export class VirtualChannel implements Channel {
   processDied(silently: boolean): void {
     this.vanished = silently
     this.#end('process died')
+    // The other end may outlive this one, and would keep the dead process's node in memory.
+    this.#handler = undefined
   }
 
   /** Network only: the machine is on again, and knows nothing of the connection. */

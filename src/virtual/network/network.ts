@@ -56,7 +56,12 @@ export class VirtualNetwork {
     const key = `${options.host}:${port}`
     const holder = this.#bound.get(key)
     if (holder?.process.alive) throw new AddressInUseError(`${key} is in use`)
-    this.#bound.set(key, { process, options })
+    const bound = { process, options }
+    this.#bound.set(key, bound)
+    // The address keeps leading to the machine, but must not keep the dead process's node in memory.
+    process.onDeath(() => {
+      bound.options = { ...options, onChannel: () => undefined }
+    })
     return `ws://${key}`
   }
 
