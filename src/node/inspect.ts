@@ -32,6 +32,8 @@ export interface NodeInspection {
   readonly strongGroup: string
   /** This server's place in the overlay. */
   readonly tier: Tier
+  /** How far its journal is durable. */
+  readonly durablePosition: number
   /** The clock of `lastHeardMs`. */
   readonly nowMs: number
   /** Open links by server id, with what waits in their queues. */
@@ -102,6 +104,9 @@ function inspectionOf(core: NodeCore): NodeInspection {
     },
     get tier() {
       return gossip.place.tier
+    },
+    get durablePosition() {
+      return durableState.durablePosition
     },
     get nowMs() {
       return environment.clock.monotonicMs()

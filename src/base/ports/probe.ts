@@ -80,6 +80,8 @@ export interface ProbeEvents {
   foldBegun: { readonly partition: string; readonly last: string }
   /** Every known server holds the fold: the former replicas are dropped. */
   foldReleased: { readonly partition: string; readonly last: string }
+  /** The mark of a checkpoint or a save was appended to the journal at `position`, and is not durable yet. */
+  markBegun: { readonly mark: string; readonly position: number }
   /** The journal was replaced by a snapshot of that size and what follows it. */
   journalSnapshotWritten: { readonly bytes: number }
   /** A new server begins to copy the packs of a peer. */

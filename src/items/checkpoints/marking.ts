@@ -28,6 +28,7 @@ export function beginMark(
   // Writes that a flush has already taken precede the mark in the journal; the others have to be awaited separately.
   const earlier = openGroups()
   const position: JournalPosition = changeMarks(journal, log.beginning(facts, kind, stage))
+  host.environment.probe?.markBegun?.({ mark: facts.text, position })
   return {
     facts,
     durable: async () => {

@@ -27,7 +27,7 @@ export interface ItemQuantity {
 
 /** The services that a storage needs from its node. */
 export interface StorageHost extends ReceiptHost {
-  readonly environment: Pick<Environment, 'clock' | 'random' | 'scheduler'>
+  readonly environment: Pick<Environment, 'clock' | 'probe' | 'random' | 'scheduler'>
   /** True if `requireWritable` would not throw. */
   readonly isWritable: boolean
   /** @throws NotRunningError, DiskFullError, JournalFailedError when no write can be taken. */

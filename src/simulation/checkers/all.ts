@@ -22,6 +22,7 @@ import { keptVotes } from './kept-votes.js'
 import { ledgerTrue } from './ledger-true.js'
 import { lockExclusion } from './lock-exclusion.js'
 import { majorityThere } from './majority-there.js'
+import { marksDurable } from './marks-durable.js'
 import { matchingLogs } from './matching-logs.js'
 import { namedSubscribers } from './named-subscribers.js'
 import { noGrowth } from './no-growth.js'
@@ -96,6 +97,7 @@ export const ALL_CHECKERS: readonly CreateChecker[] = [
   noGrowth,
   checkpointsReconciled,
   savesConserved,
+  marksDurable,
   worldsApart,
   anchorsFound,
   crossedOnce,

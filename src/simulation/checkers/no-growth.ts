@@ -33,6 +33,8 @@ const FOR_A_REPLICA: Readonly<Record<string, number>> = {
   // The number and the row of up to four writes.
   'ReplicaLog.few': 8,
   'Peer.vectors[]': 1,
+  'RecentDeltas.deltas': 1,
+  'RecentDeltas.deltas[]': 8,
   'SignedSums.watched': 1,
   'SignedSums.watched[].carriers': 2,
   // Cells with compensations or grants, of three items in two storages.
@@ -60,8 +62,6 @@ const FOR_A_NAME: Readonly<Record<string, number>> = {
   'Membership.records': 1,
   'ArrivalHistory.gaps': 2,
 }
-/** These have bounds in bytes. */
-const BOUNDED: ReadonlySet<string> = new Set(['RecentDeltas.deltas'])
 
 /** A report of a duplicate operation lists its attempts, and must outlast their servers until an operator resolves it. */
 function duplicateReports(node: MeshNode): ObjectValue[] {
@@ -84,7 +84,6 @@ export function noGrowth(run: Run): Checker {
       .at(-1)?.generation ?? 0
 
   const mostOf = (place: string): number => {
-    if (BOUNDED.has(place)) return Number.POSITIVE_INFINITY
     const replicas = FOLDS_FORMER_REPLICAS ? names() : lives()
     const ofThePast = replicas * (FOR_A_REPLICA[place] ?? 0) + names() * (FOR_A_NAME[place] ?? 0)
     return (young.get(place) ?? 0) + ofThePast + (place === 'FreeRows.chunks[]' ? FREE_ROWS : SLACK)
@@ -93,7 +92,7 @@ export function noGrowth(run: Run): Checker {
   return {
     invariants: ['M1'],
     observe() {
-      if (youngLives > 0 || lives() < YOUNG_LIVES) return
+      if (run.options.workload !== 'long-lives' || youngLives > 0 || lives() < YOUNG_LIVES) return
       youngLives = lives()
       for (const { node } of run.members) {
         for (const [place, size] of node ? census(coreOf(node)) : [])

@@ -1,3 +1,4 @@
+import { ageingMutants } from './ageing.js'
 import { backendMutants } from './backends.js'
 import { checkpointMutants } from './checkpoints.js'
 import { chestMutants } from './chests.js'
@@ -27,6 +28,7 @@ import { saveMutants } from './saves.js'
 import { snapshotMutants } from './snapshots.js'
 import { strongMutants } from './strong.js'
 import { surfaceMutants } from './surface.js'
+import { takeOverMutants } from './take-overs.js'
 import { transferMutants } from './transfers.js'
 import { trustMutants } from './trust.js'
 import { withdrawalMutants } from './withdrawals.js'
@@ -60,9 +62,11 @@ export const MUTANTS: readonly Mutant[] = [
   ...ledgerMutants,
   ...rollbackMutants,
   ...longLivesMutants,
+  ...ageingMutants,
   ...definitionMutants,
   ...checkpointMutants,
   ...saveMutants,
+  ...takeOverMutants,
   ...worldMutants,
   ...trustMutants,
   ...backendMutants,

@@ -123,6 +123,21 @@ export const dormancyMutants: readonly Mutant[] = [
     },
   },
   {
+    name: 'an-emptied-storage-shows-its-lower-block',
+    ...IN_COPIES,
+    replaceOptions: stackedOften,
+    apply: (run) => {
+      run.override(PackStack.prototype, 'placeOf', (original) => {
+        return function (this: PackStack, ordinal: number) {
+          const place = original.call(this, ordinal)
+          if (place?.pack.index.blocks.writers[place.slot] !== 0) return place
+          const below = this.packs.slice(0, place.level)
+          return below.length > 0 ? new PackStack(below, ordinal + 1).placeOf(ordinal) : place
+        }
+      })
+    },
+  },
+  {
     // Peers and later packs get the cells of a block that a newer pack has replaced.
     name: 'a-hidden-block-stays-in-the-pages',
     ...CELLS_ARE_WRONG,

@@ -3,6 +3,7 @@ import type { CoverageCounts } from '../coverage/coverage.js'
 import { drawFaults, NO_FAULTS } from '../faults/draw-faults.js'
 import { FIRST_SEEDS } from '../mutants/first-seeds.js'
 import type { Mutant } from '../mutants/mutant.js'
+import { lastingIn } from './guests.js'
 import { drawRunOptions, type RunOptions } from './options.js'
 import { simulate } from './simulate.js'
 import type { Violation } from './violation.js'
@@ -48,7 +49,7 @@ export async function seedsToCatch(mutant: Mutant): Promise<number | undefined> 
   const { invariant, alsoInvariants = [], name, withinSeeds } = mutant
   for (let seed = FIRST_SEEDS[name] ?? 1, runs = 0; runs < withinSeeds; seed++) {
     const options = optionsFor(mutant, seed)
-    if (options.names.length > MOST_SERVERS_OF_A_MUTANT) continue
+    if (lastingIn(options) > MOST_SERVERS_OF_A_MUTANT) continue
     runs++
     const { violation } = await simulate(options, { mutant })
     if (violation && [invariant, ...alsoInvariants].includes(violation.invariant)) return runs

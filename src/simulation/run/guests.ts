@@ -13,7 +13,7 @@ export function lastingIn({ guests = 0, names }: RunOptions): number {
   return names.length - guests
 }
 
-/** The last guest has another name at each start. */
-export function takesNewNames({ guests, names }: RunOptions, server: number): boolean {
-  return guests !== undefined && server === names.length - 1
+/** In `long-lives` the last guest has another name at each start. */
+export function takesNewNames({ names, workload }: RunOptions, server: number): boolean {
+  return workload === 'long-lives' && server === names.length - 1
 }

@@ -11,6 +11,8 @@ export interface LedgerEntry {
   durableUs: number | undefined
   /** When the node reported that a majority's journals hold it, and how many servers that is at least. */
   quorum: { readonly atUs: number; readonly servers: number } | undefined
+  /** All servers have agreed since it was acknowledged, so no later loss of a disk excuses its absence. */
+  isSecured: boolean
   /** Known never to have happened, or to have been undone. */
   void: boolean
   /** Id of a withdrawal that was not backed: the mesh decides how it ends. */
@@ -29,6 +31,8 @@ interface Loss {
   readonly server: number
   readonly atUs: number
   readonly backToUs: number | undefined
+  /** The server had left the mesh before, so another one holds its writes. */
+  isDeparture?: true
 }
 
 export interface Bounds {
@@ -57,6 +61,7 @@ export class Ledger {
       number: this.entries.length,
       durableUs: undefined,
       quorum: undefined,
+      isSecured: false,
       void: false,
       provisional: undefined,
       isOptional: false,
@@ -67,6 +72,16 @@ export class Ledger {
 
   serverForgot(server: number, atUs: number, backToUs: number | undefined): void {
     this.#losses.push({ server, atUs, backToUs })
+  }
+
+  /** The disk that was lost last is that of a server which had left the mesh. */
+  lastLossWasDeparture(): void {
+    this.#losses.at(-1)!.isDeparture = true
+  }
+
+  /** The running servers agree, and have heard from the chosen ones. What must stand now must stand for ever. */
+  secure(isHeard: (server: number) => boolean): void {
+    for (const entry of this.entries) if (isHeard(entry.server)) entry.isSecured = this.mustStand(entry)
   }
 
   /** True when a server has ever lost something that was on its disk, or keeps nothing there. */
@@ -82,9 +97,11 @@ export class Ledger {
   /** True when the mesh must still have this operation, whatever has happened. */
   mustStand(entry: LedgerEntry): boolean {
     if (entry.durableUs === undefined || entry.void || entry.isOptional) return false
+    if (entry.isSecured) return true
     const { durableUs, quorum } = entry
-    const ownLost = this.#losses.some((loss) => loss.server === entry.server && forgets(loss, durableUs))
-    if (!ownLost) return true
+    const since = this.#losses.filter((loss) => forgets(loss, durableUs))
+    if (!since.some(({ server }) => server === entry.server) || since.every(({ isDeparture }) => isDeparture))
+      return true
     if (quorum === undefined) return false
     const lost = new Set(
       this.#losses.filter((loss) => forgets(loss, quorum.atUs)).map(({ server }) => server),

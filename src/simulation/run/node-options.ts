@@ -2,6 +2,7 @@ import type { MeshNodeOptions } from '../../node/config/config.js'
 import { worldsAtStart } from './for-worlds.js'
 import { RESOLVERS } from './resolvers.js'
 import type { Run } from './run.js'
+import { judgingLogger } from './swallowed-errors.js'
 
 const SECRET = new Uint8Array(32).fill(7)
 const PORT = 7000
@@ -21,6 +22,7 @@ export function nodeOptions(run: Run, server: number, generation: number): MeshN
     keeper: options.keepers?.includes(server) === true,
     ...(options.nonVoters?.includes(server) && { role: 'member' }),
     ...((options.ledgers[server] || options.workload === 'rollbacks') && { ledger: {} }),
+    ...(options.workload === 'ageing' && { logger: judgingLogger(run, server) }),
     ...options.node,
     resolver: RESOLVERS[options.resolvers[server]!],
   }

@@ -21,7 +21,7 @@ function hasEndedAny(node: MeshNode): boolean {
   return coreOf(node).durableState.partitions.shared.folds.gone.retired.size > 0
 }
 
-function openRetirement({ members }: Run): string | undefined {
+export function openRetirement({ members }: Run): string | undefined {
   for (const { name, node } of members) {
     const [open] = node ? coreOf(node).retirements.status() : []
     if (open) return `${name} sees ${open.serverId} ${open.phase}, waiting for ${open.waitsFor.join(', ')}`

@@ -13,6 +13,7 @@ import type { RecordedTrace } from '../trace/recorder.js'
 import { whyNotClaimed } from '../withdrawals/held-rights.js'
 import { provisionalsOf } from '../withdrawals/provisionals.js'
 import { WORKLOADS } from '../workloads/all.js'
+import { emptyStorages } from '../workloads/emptied-storages.js'
 import { orderHandOvers } from '../workloads/hand-overs.js'
 import { Acquaintances } from './acquaintances.js'
 import { Agreement } from './agreement.js'
@@ -102,10 +103,12 @@ async function phases(run: Run): Promise<void> {
   for (const server of run.members) {
     cluster.after(starts.uniform() * options.startSpreadMs, () => server.start())
   }
-  WORKLOADS.get(options.workload)?.begin(run)
+  const workload = WORKLOADS.get(options.workload)
+  workload?.begin(run)
+  if (options.variant === 'packs') emptyStorages(run)
   orderHandOvers(run)
   injector.begin(options.faults)
-  await observed(run, options.safetyMs, () => false)
+  await observed(run, options.safetyMs, () => workload?.hasEnded?.(run) === true)
 
   injector.end()
   await copyAlone(run, injector, (ms, done) => observed(run, ms, done))
@@ -121,7 +124,7 @@ async function phases(run: Run): Promise<void> {
   await asked(run, 'finish')
   await audited(run, (ms, done) => observed(run, ms, done))
   await freed(run, (ms, done) => observed(run, ms, done))
-  if (WORKLOADS.get(options.workload)?.rest !== undefined) {
+  if (workload?.rest !== undefined) {
     await asked(run, 'rest')
     await converge(run, all, 'a mesh at rest')
   }

@@ -48,6 +48,7 @@ export function withPacks(options: RunOptions, random: SeededRandom): RunOptions
     ...options,
     variant: 'packs',
     faults,
+    freeingMs: Math.min(options.freeingMs, 300),
     dormancy: drawDormancy(random.fork('dormancy')) ?? RESTLESS,
     durability: options.durability.map((choice) => (choice === 'memory' && mayWipe ? 'group' : choice)),
     ...(workload === 'worlds' && { startSpreadMs: Math.floor(safetyMs / 2) }),

@@ -1,3 +1,4 @@
+import { ageing } from './ageing/ageing.js'
 import { alone } from './alone.js'
 import { alteredCells } from './altered-cells.js'
 import { backends } from './backends.js'
@@ -119,5 +120,6 @@ export const WORKLOADS: ReadonlyMap<string, Workload> = new Map(
     backends,
     moves,
     rollbacks,
+    ageing,
   ].map((workload) => [workload.name, workload]),
 )

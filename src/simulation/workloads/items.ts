@@ -66,7 +66,7 @@ function renamed(text: string): string {
 }
 
 /** The text of a written book, as a game gives it. */
-function book(random: SeededRandom, title: string, id = WRITTEN_BOOK): string {
+export function book(random: SeededRandom, title: string, id = WRITTEN_BOOK): string {
   const count = random.chance(HUGE_SHARE) ? HUGE_PAGES : random.integer(2, MOST_PAGES)
   const pages = Array.from(
     { length: count },

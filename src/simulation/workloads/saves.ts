@@ -111,6 +111,9 @@ export function ambush(
   else if (kind < 0.7) {
     const others = cluster.servers.filter((other) => other !== server)
     cluster.after(awayMs, cutBetween(run, [server], others))
+    // A firewall or a proxy may also close the links, which is no sign that the process has ended.
+    if (random.chance(0.5))
+      for (const { number } of others) cluster.network.breakConnections(server.number, number, 'reset')
   } else {
     server.kill()
     cluster.after(awayMs, () => server.start())
@@ -157,7 +160,7 @@ function logOutForGood(run: Run, traveller: Traveller, random: SeededRandom): vo
     const last = new Visit(
       run,
       traveller,
-      draw.pick(run.cluster.servers),
+      draw.pick(run.members),
       { isConditional: true, failureShare: 0, stallShare: 0 },
       draw,
     )

@@ -6,6 +6,7 @@ import type { SaveSession } from '../../items/saves/save-session.js'
 import type { WithdrawalCase } from '../../items/withdrawals/withdrawal.js'
 import type { MeshNode } from '../../node/mesh-node.js'
 import { EventKind } from '../../virtual/kernel/event.js'
+import { requireDurableMark } from '../checkers/marks-durable.js'
 import type { Server } from '../cluster/server.js'
 import { type Run, textOf } from '../run/run.js'
 import {
@@ -244,6 +245,7 @@ export class Visit implements Stay {
    */
   private async write(save: NewSave<unknown>, { replaces }: SaveWriteContext): Promise<void> {
     const { random, run, store } = this
+    requireDurableMark(run, this.server.number, save.mark)
     this.writesInFlight += 1
     const failure = await new Promise<Error | undefined>((resolve) => {
       const delayMs = this.behindLock(this.drawStoreMs())

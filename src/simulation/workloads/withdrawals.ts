@@ -21,6 +21,9 @@ const REFUSALS = new Set([
   'OVERLOADED',
   // The same operation id is still waiting for rights.
   'CONFLICT',
+  // It is about to drop the world, or has learnt that it was retired.
+  'WORLD_NOT_HOSTED',
+  'SERVER_RETIRED',
 ])
 /** Errors that may come instead of an acknowledgement: the operation still counts. */
 const UNKNOWNS = new Set(['NOT_RUNNING', 'DISK_FULL', 'JOURNAL_FAILED', 'OVERLOADED', 'LEVEL_NOT_REACHED'])

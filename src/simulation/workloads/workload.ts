@@ -6,6 +6,8 @@ export interface Workload {
   readonly name: string
   /** Schedules what happens during the safety phase, which lasts `run.options.safetyMs` from now. */
   begin(run: Run): void
+  /** Whether the safety phase is over early, for a workload that takes as long as its steps do. */
+  hasEnded?(run: Run): boolean
   /** Schedules what is asked of the healed and converged mesh; all of it must be answered. */
   finish?(run: Run): void
   /**

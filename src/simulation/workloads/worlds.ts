@@ -14,7 +14,7 @@ const TIMEOUT_MS = 4_000
 /** Blocks a side: so few that anchors meet. */
 const AREA = 4
 /** The world stays as it was, or the server has it and its data is on the way. */
-const REFUSALS = new Set([
+export const WORLD_REFUSALS = new Set([
   'NO_QUORUM',
   'OUTCOME_UNKNOWN',
   'OVERLOADED',
@@ -63,7 +63,7 @@ export function repeat(run: Run, random: SeededRandom, everyMs: number, act: Act
     const draw = random.fork(number)
     run.cluster.after((number + draw.uniform()) * everyMs, () => {
       const server: Server<MeshNode> = draw.pick(run.cluster.servers)
-      attempt(run, server, act.name, (node) => act(node, draw), REFUSALS)
+      attempt(run, server, act.name, (node) => act(node, draw), WORLD_REFUSALS)
     })
   }
   run.plannedEvents += count

@@ -1,0 +1,103 @@
+import type { SeededRandom } from '../../../base/util/seeded-random.js'
+import { VOTERS } from '../../run/for-ageing.js'
+import { guestsOf } from '../../run/guests.js'
+import type { Run } from '../../run/run.js'
+import { calm } from './calm.js'
+import { Games } from './games.js'
+import { Growth } from './growth.js'
+import { type Host, Operator } from './operator.js'
+import { Upkeep } from './upkeep.js'
+
+const SEASONS = 2
+/** So many matches run side by side. */
+const LANES = 2
+const MATCHES_IN_A_LANE = 3
+const CHORES_IN_A_SEASON = 2
+/** Servers drop what they no longer need in rounds of a few seconds. */
+const TIDY = { withinMs: 15_000, lookEveryMs: 1_000 } as const
+const MATCH_MS = { least: 100, most: 1_200 } as const
+
+/**
+ * In each season matches come and go, members may be off, and the operator works on the lasting servers. A calm follows,
+ * in which the mesh must finish all that the season has begun.
+ */
+export class Seasons {
+  hasEnded = false
+  private readonly operator: Operator
+  private readonly games: Games
+  private readonly upkeep: Upkeep
+  private readonly unusedNames: Host[]
+  private readonly usedNames: Host[] = []
+  /** The shares of matches that reuse a name and that die with their disks, and of seasons in which a member is off. */
+  private readonly shares: { readonly reuse: number; readonly loss: number; readonly absence: number }
+
+  constructor(
+    private readonly run: Run,
+    private readonly random: SeededRandom,
+  ) {
+    this.operator = new Operator(run, random.fork('operator'), run.members[random.integer(0, VOTERS - 1)]!)
+    this.games = new Games(run, random.fork('games'), this.operator)
+    this.upkeep = new Upkeep(run, random.fork('upkeep'), this.operator, this.games)
+    this.unusedNames = [...guestsOf(run)]
+    this.shares = {
+      reuse: random.pick([0, 0.3, 0.8]),
+      loss: random.pick([0, 0.15, 0.3]),
+      absence: random.pick([0.3, 0.8]),
+    }
+    for (const server of run.members)
+      if (server === this.operator.steady || random.chance(0.4)) this.games.withSessions.add(server)
+  }
+
+  async play(): Promise<void> {
+    const { games, operator, random, run, upkeep } = this
+    const growth = new Growth(run)
+    games.begin()
+    await calm(run, operator)
+    for (let season = 0; season < SEASONS; season++) {
+      games.isPaused = false
+      upkeep.takeBackups()
+      for (const member of run.members.slice(VOTERS))
+        if (random.chance(this.shares.absence)) await upkeep.switchOff(member)
+      const lanes = Array.from({ length: LANES }, () => this.playMatches())
+      for (let chore = 0; chore < CHORES_IN_A_SEASON; chore++) await upkeep.doChore()
+      await Promise.all(lanes)
+      games.isPaused = true
+      await calm(run, operator)
+      if (season === 0) growth.measureYoung()
+    }
+    games.end()
+    await operator.poll('M1', async () => growth.whatHasGrown(), TIDY.withinMs, TIDY.lookEveryMs)
+    this.hasEnded = true
+  }
+
+  private async playMatches(): Promise<void> {
+    const { random, run, unusedNames, usedNames } = this
+    for (let count = 0; count < MATCHES_IN_A_LANE; count++) {
+      const reuses = usedNames.length > 0 && random.chance(this.shares.reuse)
+      if (reuses) run.coverage.count('ageing', 'name reused')
+      const server = (reuses ? usedNames.pop() : unusedNames.shift())!
+      await this.playMatch(server)
+      usedNames.push(server)
+    }
+  }
+
+  private async playMatch(server: Host): Promise<void> {
+    const { games, operator, random, run } = this
+    const { durability, nonVoters } = run.options
+    const isLost = nonVoters!.includes(server.number) && random.chance(this.shares.loss)
+    if (!isLost && durability[server.number] !== 'memory') games.withSessions.add(server)
+    await operator.start(server)
+    for (let count = random.integer(0, 3); count > 0; count--) games.operate(server)
+    await operator.pass(random.integer(MATCH_MS.least, MATCH_MS.most))
+    games.withSessions.delete(server)
+    await operator.workOn([server], async () => {
+      if (!isLost) return operator.depart(server)
+      const replica = await operator.awaitKnown(server)
+      games.operate(server)
+      await operator.pass(random.delay(5, 100))
+      operator.crash(server)
+      operator.wipe(server)
+      await operator.retire(server, replica, run.members)
+    })
+  }
+}
