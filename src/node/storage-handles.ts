@@ -79,6 +79,8 @@ export class StorageHandles {
     const { core, settings } = this
     const world = worldOfPartition(partition.name)
     const storages = new WeakValues<Storage>(MAX_HELD_HANDLES)
+    const search = new SearchIndex(settings.itemNamespace, partition.definitions.textOf)
+    partition.table.holders.add(search)
     const parts: PartitionParts = {
       world,
       partition,
@@ -89,7 +91,7 @@ export class StorageHandles {
       awaitsDisk: this.awaitsDisk,
       recorder: core.recorder,
       settings,
-      search: new SearchIndex(settings.itemNamespace, partition.definitions.textOf),
+      search,
       capacityOf: (storage) => core.registry.storages.capacityOf({ storage, world }),
       checkpoints: core.durableState.checkpoints,
       awaitedWithScope: (call, scope) => core.saves.awaitedWithScope(call, scope),

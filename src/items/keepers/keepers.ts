@@ -245,6 +245,7 @@ export class Keepers {
       mayGrant: () => this.mayMoveRights(partition) && knowsNames() && partition.own.sealedCount === 0,
       spare: (entry) => this.spare(partition, entry),
       inDemand: (entry) => withdrawals(partition).inDemand(entry),
+      forgetDemand: (entry) => withdrawals(partition).forgetDemand(entry),
       activeItems: () => withdrawals(partition).escrow.activeItems,
       grant: (entry, receiver, amount) => {
         assertInvariant(

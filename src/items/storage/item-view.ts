@@ -218,7 +218,6 @@ export class ItemView {
   #testOf(filter: ItemFilter): ItemTest | undefined {
     const { partition, search, settings, withdrawals } = this.#parts
     const { textOf } = partition.definitions
-    search.trim(partition.table.entryCount)
     return itemTest(filter, settings.itemNamespace, withdrawals.entries.names, textOf, search)
   }
 

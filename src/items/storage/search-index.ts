@@ -5,13 +5,12 @@ import { namesOf } from '../../base/model/items/item-label.js'
 import { definitionHash } from '../../base/model/items/large-item.js'
 import type { EntryRow } from '../../state/model/rows.js'
 import type { CellTable } from '../../state/table/cell-table.js'
+import type { RowHolder } from '../../state/table/row-holders.js'
 
 /** The longest search text, and the most of a custom name that is searched. */
 export const MAX_SEARCH_LENGTH = 256
-/** Cached texts that a partition may keep beyond twice its number of entries. */
-const SPARE_TEXTS = 1_024
-/** The most cached texts of one partition. Further kinds are searched without the cache, and the next search empties it. */
-export const MAX_SEARCH_TEXTS = 262_144
+/** The most cached texts of one partition. Further kinds are searched without the cache. */
+const MAX_SEARCH_TEXTS = 262_144
 
 const MAY_HAVE_NAME = /name|title|description/i
 
@@ -19,16 +18,14 @@ const MAY_HAVE_NAME = /name|title|description/i
 export interface Searchable {
   readonly key: string
   readonly text: string
-  /** The hash of the key, which shows when the entry's row has been given to another item. */
-  readonly hash: number
 }
 
 /**
  * Searches the items of a partition's storages as a player expects it. Reading a custom name means parsing the item, which is far too
  * slow to repeat on every keystroke, so the searchable text of each entry is cached.
  */
-export class SearchIndex {
-  /** It is cleared at `MAX_SEARCH_TEXTS`, or when most of its items are gone. */
+export class SearchIndex implements RowHolder {
+  /** At most `MAX_SEARCH_TEXTS`, each removed with its entry's row. */
   private readonly byRow = new Map<EntryRow, Searchable>()
   /** The default namespace and its colon, in the form that is searched. */
   private readonly defaultPrefix: string
@@ -57,19 +54,17 @@ export class SearchIndex {
   }
 
   /** The key is cached too, because the table keeps it as bytes and decoding it would be most of a search's cost. */
-  of(table: Pick<CellTable, 'entryHashOf' | 'keyOf'>, entry: EntryRow): Searchable {
-    const hash = table.entryHashOf(entry)
+  of(table: Pick<CellTable, 'keyOf'>, entry: EntryRow): Searchable {
     const cached = this.byRow.get(entry)
-    if (cached?.hash === hash) return cached
+    if (cached) return cached
     const key = table.keyOf(entry)
-    const searchable = { key, text: this.textOf(key), hash }
+    const searchable = { key, text: this.textOf(key) }
     if (this.byRow.size < MAX_SEARCH_TEXTS) this.byRow.set(entry, searchable)
     return searchable
   }
 
-  /** Empties the cache once it is full, or most of it describes items that are gone. */
-  trim(entries: number): void {
-    if (this.byRow.size >= Math.min(MAX_SEARCH_TEXTS, 2 * entries + SPARE_TEXTS)) this.byRow.clear()
+  forget(entry: EntryRow): void {
+    this.byRow.delete(entry)
   }
 
   private textOf(key: string): string {

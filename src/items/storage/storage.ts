@@ -430,10 +430,11 @@ export class Storage {
     if (options.scope !== undefined) this.#shared.checkpoints.admit(options.scope, options)
     const place = { storage: this.id, item: this.#partition.table.keyOf(entry) }
     this.#withdrawals.dryRun(place, quantity, 'optimistic')
-    const wanted = { items: [{ entry, amount: quantity }], acceptsFewer: false, waitsForUnreachable: true }
+    // The entry may lose its row while this call waits for an earlier one with the same id.
+    const items = () => [{ entry: this.#knownEntry(key, quantity), amount: quantity }]
     const taken = await this.#idempotent.alone(call, () =>
       this.#withdrawals.acquisitions.acquire(
-        wanted,
+        { items: items(), acceptsFewer: false, waitsForUnreachable: true },
         { timeoutMs: timeoutMs || ONE_ROUND_TRIP_MS, signal },
         () =>
           // Another server's attempt may arrive while this one waits for rights, often along with them.

@@ -148,6 +148,7 @@ export class WithdrawalDriver {
   changeIncarnation(): void {
     // The last merge may have shown how withdrawals were settled.
     this.carryOut()
+    this.settlement.abandon()
     this.settlement = this.settle()
     this.settlement.setReachable(this.reachable)
     this.acquisitions.rejectAll(new NotRunningError('this server took a new incarnation'))
@@ -216,6 +217,10 @@ export class WithdrawalDriver {
   /** The rights that this server wants at hand for its coming withdrawals. */
   inDemand(entry: EntryRow): Quantity {
     return this.settlement.inDemand(entry, this.nowMs())
+  }
+
+  forgetDemand(entry: EntryRow): void {
+    this.settlement.forget(entry)
   }
 
   /** Returns the current state of an earlier withdrawal. One that has no provisional cell is reported as backed. */

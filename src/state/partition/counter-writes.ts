@@ -23,7 +23,12 @@ export class CounterWrites {
     private readonly recount: Recount,
     /** Reports a change caused by a local write. Merges report their own changes. */
     private readonly changedHere: (entry: EntryRow) => void,
-  ) {}
+  ) {
+    table.holders.add({
+      needs: (entry) => this.foldWork.has(entry) && folds.isUnfinished(entry),
+      forget: (entry) => this.foldWork.delete(entry),
+    })
+  }
 
   set(state: ReplicaState, row: CellRow, cell: CounterCell, own: OwnChange | undefined): void {
     const { table } = this

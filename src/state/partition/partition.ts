@@ -514,8 +514,11 @@ export class Partition {
     if (kind === CellKind.counter && folds.isEmpty && !folds.hasLeaving && table.counters.isEmpty(row))
       this.dropRow(row, true)
     else if (kind === CellKind.counter) this.recount.around(entry, () => this.dropRow(row, true))
-    else this.dropRow(row, this.own.pendingObject(entry) !== undefined)
-    if (kind === CellKind.member || kind === CellKind.provisional) this.onChange(entry)
+    else {
+      this.dropRow(row, true)
+      if (kind === CellKind.member || kind === CellKind.provisional) this.onChange(entry)
+      if (table.isUnused(entry) && !this.own.pendingObject(entry)) table.removeEntry(entry)
+    }
   }
 
   /** Frees a row and its place in its replica's log. The caller must adjust all sums. */

@@ -25,6 +25,7 @@ import { KeyColumn } from './key-column.js'
 import { CHANGED, isStorage, type Namespace } from './namespace.js'
 import { OperationLog, type StoredOperation } from './operation-log.js'
 import { GoneRows, RowBlock } from './row-block.js'
+import { RowHolders } from './row-holders.js'
 import { SparseColumn } from './sparse-column.js'
 import { NO_ORDINAL, StorageNames } from './storage-names.js'
 import { MAX_CELLS_WALKED, WideEntries } from './wide-entries.js'
@@ -40,9 +41,9 @@ const NONE = -1
 const CELLS_A_SLICE = 32_768
 /**
  * A stale reference to a row whose chunk was released must find a free row, so these stand in for such chunks. The
- * offsets select the fields that are -1 in a free row: an entry's head and slot, and a cell's entry.
+ * offsets select the fields that are -1 in a free row: an entry's head, namespace and slot, and a cell's entry.
  */
-const GONE_ENTRIES = new GoneRows(32, [20, 28])
+const GONE_ENTRIES = new GoneRows(32, [20, 24, 28])
 const GONE_CELLS = new GoneRows(24, [16])
 
 /**
@@ -70,6 +71,7 @@ export class CellTable implements EntryRows {
   readonly slots = new HashSlots()
   /** The one follower of each kind of cell. It is set before the first entry, and stays until the partition is discarded. */
   readonly followers = new Map<number, KeyFollower>()
+  readonly holders = new RowHolders()
   /** The entry fields that a write touches, packed two entries to a cache line. */
   private readonly entries = new RowBlock<EntryRow>(32, GONE_ENTRIES)
   private readonly entryKey = new KeyColumn(this.entries.float64(0))
@@ -258,7 +260,13 @@ export class CellTable implements EntryRows {
   }
 
   namespaceOf(entry: EntryRow): Namespace {
+    this.requireLive(entry)
     return this.namespaces[this.entryNamespace.get(entry)]!
+  }
+
+  /** Catches a holder that is missing from `holders`, for as long as no other entry has taken the row. */
+  private requireLive(entry: EntryRow): void {
+    assertInvariant(this.entryNamespace.get(entry) !== NONE, 'D8', 'the row of a freed entry was used')
   }
 
   /** Notes that the entry's storage differs from what is packed, or will once a local write is durable. */
@@ -275,6 +283,7 @@ export class CellTable implements EntryRows {
   }
 
   keyOf(entry: EntryRow): string {
+    this.requireLive(entry)
     return this.entryKey.get(entry)
   }
 
@@ -501,8 +510,11 @@ export class CellTable implements EntryRows {
   }
 
   private freeEntry(entry: EntryRow, kind: number): void {
+    // Other kinds are freed with every operation id, and only a pending write keeps their rows.
+    if (kind === CellKind.counter) this.holders.forget(entry)
     this.slots.remove(this.entryHash.get(entry), entry)
     this.followers.get(kind)?.removed(this.keyOf(entry))
+    this.entryNamespace.set(entry, NONE)
     this.freeEntries.add(entry)
   }
 

@@ -50,3 +50,27 @@ t.test('a second fold does not visit an entry that was collected after the first
   fold('second@000001')
   t.doesNotThrow(() => new FoldWriter(partition).step(100, 0))
 })
+
+t.test('every holder hears of a row that is collected, unless one of them needs it', async (t) => {
+  const { collect, emptyCell, partition } = witness()
+  const entry = emptyCell()
+  const forgotten: string[] = []
+  const forget = (row: typeof entry) => forgotten.push(partition.table.keyOf(row))
+  const needy = { forget, needs: () => true }
+  for (const holder of [{ forget }, needy, { forget }]) partition.table.holders.add(holder)
+  collect()
+  t.strictSame(forgotten, [])
+  partition.table.holders.delete(needy)
+  collect()
+  t.strictSame(forgotten, ['sword', 'sword'])
+})
+
+t.test('a freed row can be neither read nor written', async (t) => {
+  const { collect, emptyCell, partition } = witness()
+  const entry = emptyCell()
+  collect()
+  const violation = /D8/
+  t.throws(() => partition.table.keyOf(entry), violation)
+  t.throws(() => partition.own.touch(entry), violation)
+  t.throws(() => partition.own.deposit(entry, 1), violation)
+})

@@ -7,6 +7,7 @@ import { type CellRow, type EntryRow, NO_CELL } from '../../../state/model/rows.
 import type { CellWatcher } from '../../../state/partition/cell-watchers.js'
 import type { Partition, ReplicaState } from '../../../state/partition/partition.js'
 import { isStorage } from '../../../state/table/namespace.js'
+import type { RowHolder } from '../../../state/table/row-holders.js'
 
 /** What one delta of a replica deposited and withdrew of one item in one storage. */
 export interface StorageChange {
@@ -37,7 +38,7 @@ const NOTHING: Amounts = { deposited: 0, compensated: 0, withdrawn: 0 }
  * reported. Local writes count once they are durable. A server that catches up on several writes to an entry sees
  * their sum.
  */
-export class StorageChanges implements CellWatcher {
+export class StorageChanges implements CellWatcher, RowHolder {
   /** Entries that the present delta has touched, with their sums before it. It is emptied when the delta has been merged. */
   private readonly before = new Map<EntryRow, Amounts>()
   private writer: ReplicaState | undefined
@@ -52,11 +53,18 @@ export class StorageChanges implements CellWatcher {
     private readonly reportGap: () => void = () => undefined,
   ) {
     partition.watchers.add(this)
+    partition.table.holders.add(this)
   }
 
   close(): void {
     this.partition.watchers.delete(this)
+    this.partition.table.holders.delete(this)
     this.before.clear()
+  }
+
+  /** The cells of a dropped replica go in slices, so its changes may wait here for several turns. */
+  forget(entry: EntryRow): void {
+    if (this.before.has(entry)) this.settle()
   }
 
   arriving(entry: EntryRow, state: ReplicaState): void {

@@ -42,6 +42,7 @@ export interface IdleRightsPorts {
   spare(entry: EntryRow): Quantity
   /** The reserve or the cushion that this server wants to have at hand. */
   inDemand(entry: EntryRow): Quantity
+  forgetDemand(entry: EntryRow): void
   /** How many items this server has recently taken or asked for. */
   activeItems(): number
   grant(entry: EntryRow, keeper: ReplicaId, amount: Quantity): void
@@ -116,7 +117,7 @@ export class IdleRights {
     if (keeper && this.ports.mayGrant() && sleepers.maySleep(storage) && this.mayGive(storage, keeper)) {
       for (const entry of storage.entries.values()) {
         // The demand would borrow the rights back while the storage waits for its pack.
-        sleepers.holder?.forget(entry)
+        this.ports.forgetDemand(entry)
         const spare = this.ports.spare(entry)
         if (spare > 0) this.ports.grant(entry, keeper, spare)
       }
@@ -188,7 +189,7 @@ export class IdleRights {
   /** Nothing is surplus while settlement works on the item, as it does for a claim, a debt or a rename. */
   private surplus(storage: Namespace, entry: EntryRow): Quantity {
     const isPreloaded = this.nowMs < (this.preloadedUntilMs.get(storage) ?? 0)
-    if (isPreloaded || this.partition.sleepers.holder?.needs(entry)) return 0
+    if (isPreloaded || this.partition.table.holders.need(entry)) return 0
     const inDemand = this.ports.inDemand(entry)
     const surplus = subtractQuantities(this.ports.spare(entry), inDemand)
     // Without this threshold, a reserve that decays would cost a write at every look.

@@ -54,6 +54,7 @@ export class Arrivals {
 
   constructor(private readonly ports: ArrivalPorts) {
     this.candidates = new Candidates(() => entriesInTransit(ports.partition))
+    ports.partition.table.holders.add({ forget: (entry) => this.candidates.remove(entry) })
   }
 
   get nextUs(): number | undefined {
@@ -92,10 +93,9 @@ export class Arrivals {
   private take(entry: EntryRow): void {
     const { isAbandoned, partition, sendBack } = this.ports
     const { own, table } = partition
-    const transit = transitOf(table.namespaceOf(entry).name)
+    const transit = transitOf(table.namespaceOf(entry).name)!
     const total = table.total(entry)
-    // The row may have been reused for another storage.
-    if (transit === undefined || total <= 0) return
+    if (total <= 0) return
     const backed = lesser(total, own.rights(entry))
     const amount = Number(lesser(backed, Number.MAX_SAFE_INTEGER))
     if (backed > amount) this.candidates.mark(entry)

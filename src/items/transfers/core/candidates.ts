@@ -48,6 +48,12 @@ export class Candidates<Item = EntryRow> {
     this.waiting.delete(entry)
   }
 
+  /** Drops an item that no longer exists. */
+  remove(entry: Item): void {
+    this.marked.delete(entry)
+    this.waiting.delete(entry)
+  }
+
   get isWaiting(): boolean {
     return this.waiting.size > 0
   }

@@ -45,6 +45,11 @@ export class CycleBackoff {
     return true
   }
 
+  forget(entry: EntryRow): void {
+    this.circling.delete(entry)
+    this.resting.delete(entry)
+  }
+
   /** Ends a rest that is over. Returns the kinds that may go on. */
   end(nowUs: number): readonly EntryRow[] {
     if (this.circling.size === 0 || nowUs < this.overUs) return []

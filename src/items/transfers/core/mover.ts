@@ -2,6 +2,7 @@ import { CellKind } from '../../../state/model/cell.js'
 import type { EntryRow } from '../../../state/model/rows.js'
 import { despiteDamage } from '../../../state/packed/damage.js'
 import type { Namespace } from '../../../state/table/namespace.js'
+import type { RowHolder } from '../../../state/table/row-holders.js'
 import { MAX_REMEMBERED } from './candidates.js'
 import { DueQueue } from './due-queue.js'
 import { type MoverPorts, type Route, TransferRun } from './transfer-run.js'
@@ -18,12 +19,11 @@ export interface RunProgress {
   readonly waiting: number
 }
 
-/** A storage that is the source of at least one transfer. */
 /** A transfer whose target cannot be read moves nothing, and looks again after this time. */
 const DAMAGED_TARGET_RETRY_US = 10_000_000
 
+/** A storage that is the source of at least one transfer. */
 interface Source {
-  readonly namespace: Namespace
   readonly runs: Set<TransferRun>
   /** Changed kinds of which its transfers have not been notified yet. */
   readonly changed: Set<EntryRow>
@@ -39,7 +39,7 @@ interface Source {
  *
  * The work per slice is bounded, and a transfer with nothing to move costs nothing until its source changes.
  */
-export class Mover {
+export class Mover implements RowHolder {
   /** The transfers that run here, each removed when it stops. */
   private readonly runs = new Map<string, TransferRun>()
   /** The runs by their source storage, removed with the last run of each. */
@@ -59,7 +59,7 @@ export class Mover {
       return
     }
     run.moved = movedBefore
-    if (before) this.forget(before)
+    if (before) this.remove(before)
     this.runs.set(transferId, run)
     const source = this.sourceOf(run.source)
     source.runs.add(run)
@@ -70,7 +70,7 @@ export class Mover {
     const run = this.runs.get(transferId)
     if (!run) return
     this.runs.delete(transferId)
-    this.forget(run)
+    this.remove(run)
   }
 
   progress(transferId: string): RunProgress | undefined {
@@ -98,9 +98,19 @@ export class Mover {
   changedAt(storage: string, item: string): void {
     if (this.runs.size === 0) return
     const namespace = this.ports.partition.table.findNamespace(CellKind.counter, storage)
-    const source = namespace && this.sources.get(namespace)
-    const entry = source?.namespace.entries.get(item)
+    if (!namespace) return
+    const source = this.sources.get(namespace)
+    const entry = source && namespace.entries.get(item)
     if (entry !== undefined) this.note(source!, entry)
+  }
+
+  forget(entry: EntryRow): void {
+    const source = this.sources.get(this.ports.partition.table.namespaceOf(entry))
+    if (!source) return
+    // A set that has overflowed is discarded unread, and its size stands for the changes that it lacks.
+    if (source.changed.size <= MAX_REMEMBERED) source.changed.delete(entry)
+    if (source.changed.size === 0) this.changedSources.delete(source)
+    for (const run of source.runs) run.forget(entry)
   }
 
   /** Returns when the next step is due, or undefined if not before something changes. */
@@ -141,7 +151,7 @@ export class Mover {
    */
   private reportChanges(nowUs: number): number {
     const [source] = this.changedSources
-    const { changed, namespace, runs } = source!
+    const { changed, runs } = source!
     const { table } = this.ports.partition
     if (changed.size > MAX_REMEMBERED) {
       changed.clear()
@@ -155,7 +165,7 @@ export class Mover {
     const [entry] = changed
     changed.delete(entry!)
     if (changed.size === 0) this.changedSources.delete(source!)
-    if (table.total(entry!) <= 0 || table.namespaceOf(entry!) !== namespace) return 1
+    if (table.total(entry!) <= 0) return 1
     const item = table.keyOf(entry!)
     for (const run of runs) {
       if (!run.route.matches(item)) continue
@@ -174,19 +184,21 @@ export class Mover {
   private sourceOf(namespace: Namespace): Source {
     let source = this.sources.get(namespace)
     if (!source) {
-      source = { namespace, runs: new Set(), changed: new Set() }
+      if (this.sources.size === 0) this.ports.partition.table.holders.add(this)
+      source = { runs: new Set(), changed: new Set() }
       this.sources.set(namespace, source)
       namespace.keepers += 1
     }
     return source
   }
 
-  private forget(run: TransferRun): void {
+  private remove(run: TransferRun): void {
     this.due.remove(run)
     const source = this.sources.get(run.source)!
     source.runs.delete(run)
     if (source.runs.size > 0) return
     this.sources.delete(run.source)
+    if (this.sources.size === 0) this.ports.partition.table.holders.delete(this)
     run.source.keepers -= 1
     this.changedSources.delete(source)
   }

@@ -138,6 +138,12 @@ export class TransferRun {
     this.retryUs = RETRY_MIN_US
   }
 
+  /** An entry of its source is about to lose its row. */
+  forget(entry: EntryRow): void {
+    this.candidates.remove(entry)
+    this.backoff.forget(entry)
+  }
+
   /**
    * Moves what rights and rate allow, examining at most `limit` items. `siblings` are this server's transfers from
    * the same source.
@@ -171,8 +177,6 @@ export class TransferRun {
   private take(entry: EntryRow, credit: number, nowUs: number, siblings: ReadonlySet<TransferRun>): number {
     const { available, partition, wanted } = this.ports
     const total = this.surplus(entry)
-    // The row may have been garbage-collected and reused for another storage.
-    if (partition.table.namespaceOf(entry) !== this.source) return 0
     if (total <= 0 || this.backoff.holds(entry, nowUs)) return 0
     const item = partition.table.keyOf(entry)
     if (!this.route.matches(item)) return 0

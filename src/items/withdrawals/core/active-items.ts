@@ -48,7 +48,6 @@ export class ActiveItems {
     return entry < this.taken.length && this.taken.get(entry) !== 0
   }
 
-  /** Drops an item's demand, because its storage falls asleep. */
   forget(entry: EntryRow): void {
     this.states.delete(entry)
   }
@@ -66,8 +65,7 @@ export class ActiveItems {
   /** Returns the item's state for tracking its demand, unless too many items are tracked already. */
   follow(entry: EntryRow, nowMs: number): ItemState | undefined {
     const isFollowed = this.states.has(entry) || this.states.size < MAX_FOLLOWED
-    // A garbage-collected entry must not be tracked, because its row may be reused for another item.
-    return isFollowed && !this.isFreed(entry) ? this.of(entry, nowMs) : undefined
+    return isFollowed ? this.of(entry, nowMs) : undefined
   }
 
   /** Records a withdrawal, which counts as demand from the next tick on. */
@@ -94,11 +92,6 @@ export class ActiveItems {
       this.taken.set(entry, 0)
       this.follow(entry, nowMs)?.demand.add(amount, nowMs)
     }
-  }
-
-  private isFreed(entry: EntryRow): boolean {
-    const { table } = this.partition
-    return table.isUnused(entry) && table.total(entry) === 0 && !this.states.has(entry)
   }
 
   /** Shrinks `taken` after the table has released rows. */

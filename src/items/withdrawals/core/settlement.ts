@@ -28,6 +28,7 @@ import {
   type ProvisionalState,
   type ProvisionalWithdrawal,
 } from '../../../state/partition/provisional.js'
+import type { RowHolder } from '../../../state/table/row-holders.js'
 import { ActiveItems } from './active-items.js'
 import { type Claim, Claims, type Poll, rightsWithinReach } from './claims.js'
 import { Debts } from './debts.js'
@@ -84,7 +85,7 @@ const NO_LOSERS: ReadonlySet<string> = new Set()
  *   these messages may be lost, repeated or late;
  * - reports compensations to the application, and after a start reports those in `unacknowledged()` again.
  */
-export class Settlement {
+export class Settlement implements RowHolder {
   readonly index: ProvisionalIndex
   private readonly debts: Debts
   private readonly items: ActiveItems
@@ -109,20 +110,33 @@ export class Settlement {
     this.items = new ActiveItems(partition)
     this.debts = new Debts(partition, entries, this.index, conditions)
     for (const item of this.index.items()) this.dirty.add(item)
-    partition.swept.isInUse = (entry) =>
-      this.items.has(entry) || this.claims.has(entry) || this.index.hasUndecided(entry)
-    partition.sleepers.holder = {
-      needs: (entry) =>
-        this.dirty.has(entry) ||
-        this.claims.has(entry) ||
-        this.index.hasUndecided(entry) ||
-        this.items.wasJustTaken(entry) ||
-        this.items.get(entry)?.isInProgress === true ||
-        this.shortages.some(([item]) => item === entry) ||
-        entries.awaitsMove(entry),
-      forget: (entry) => this.items.forget(entry),
-      woke: (entry) => entries.see(entry),
-    }
+    partition.table.holders.add(this)
+  }
+
+  /** Call it when another settlement takes over the partition. */
+  abandon(): void {
+    this.partition.table.holders.delete(this)
+  }
+
+  needs(entry: EntryRow): boolean {
+    return (
+      this.dirty.has(entry) ||
+      this.claims.has(entry) ||
+      this.index.hasUndecided(entry) ||
+      this.items.wasJustTaken(entry) ||
+      this.items.get(entry)?.isInProgress === true ||
+      this.shortages.some(([item]) => item === entry) ||
+      this.entries.awaitsMove(entry)
+    )
+  }
+
+  /** Drops the item's demand, which is all that is kept of an item that is not needed. */
+  forget(entry: EntryRow): void {
+    this.items.forget(entry)
+  }
+
+  woke(entry: EntryRow): void {
+    this.entries.see(entry)
   }
 
   /** Takes `amount` when the own rights cover it; otherwise nothing happens. Costs no more than a deposit. */
