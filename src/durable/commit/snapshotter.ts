@@ -3,7 +3,9 @@ import { inParts } from '../../base/codec/parts.js'
 import type { ReplicaId } from '../../base/model/identity.js'
 import { nextTurn } from '../../base/util/next-turn.js'
 import { encodeDelta } from '../../state/codec/delta-encoder.js'
+import type { Fold } from '../../state/model/fold.js'
 import { DELTA_BYTES } from '../../state/model/limits.js'
+import { withFolds } from '../../state/partition/delta-since.js'
 import type { Partition } from '../../state/partition/partition.js'
 import { prunedRecords } from '../dormant/pack-records.js'
 import type { Journal, SnapshotWriter } from '../journal/journal.js'
@@ -106,8 +108,10 @@ async function writeState(
   for (const records of others) for (const run of inRuns(records)) await write(run.flatMap(inParts))
   for (const partition of unwritten(source.partitions)) {
     const omitsPacked = partition.sleepers.isEnabled
-    for (const { replica } of [...partition.replicas()])
-      for (const run of cellsInRuns(partition, replica, omitsPacked)) await write(run)
+    // A retirement may end between the cells of the retired server and those of its successor.
+    const replicas = partition.replicas().map(({ folds, replica }) => ({ replica, folds: [...folds] }))
+    for (const { folds, replica } of replicas)
+      for (const run of cellsInRuns(partition, replica, omitsPacked, folds)) await write(run)
     const pruned = omitsPacked && partition.sleepers.cells.stack ? prunedRecords(partition) : []
     if (pruned.length > 0) await write(pruned)
   }
@@ -126,6 +130,7 @@ export function* cellsInRuns(
   partition: Partition,
   replica: ReplicaId,
   omitsPacked: boolean,
+  earlierFolds: readonly Fold[] = [],
 ): IterableIterator<Uint8Array[]> {
   const countWrites = () => partition.states.all.reduce((sum, { known }) => sum + known, 0)
   // Later writes are in the journal's next segment, so the snapshot need not chase them.
@@ -139,7 +144,8 @@ export function* cellsInRuns(
     for (let deltas = 0; from < goal && deltas < MAX_DELTAS_A_RUN; deltas++) {
       const delta = partition.deltaSince(replica, from, DELTA_BYTES, false, omitsPacked)
       if (!delta) break
-      run.push(...inParts(encodeDelta(delta)))
+      const folds = new Set([...earlierFolds, ...partition.replica(replica)!.folds])
+      run.push(...inParts(encodeDelta(withFolds(delta, [...folds]))))
       from = delta.to
     }
     // The replica has been dropped meanwhile.

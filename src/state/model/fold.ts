@@ -20,6 +20,8 @@ export interface Fold {
   readonly last: ReplicaId
   /** Number of the fold cell: counter cells above it include the folded ones. */
   readonly number: number
+  /** The key of the fold cell. The successor reuses it once the retirement is over, of which this server may hear later. */
+  readonly key: string
 }
 
 /**

@@ -1,5 +1,11 @@
 import { type ReplicaId, serverOfReplica } from '../../base/model/identity.js'
-import { CellKind, type CounterValue, type ObjectValue, type PassName } from '../model/cell.js'
+import {
+  CellKind,
+  type CounterValue,
+  type ObjectCell,
+  type ObjectValue,
+  type PassName,
+} from '../model/cell.js'
 import { type Fold, type FoldView, foldedBy, isOfServer, isUpTo } from '../model/fold.js'
 import { GoneServers } from '../model/gone-servers.js'
 import { isSamePass, withPassed } from '../model/passed-items.js'
@@ -91,10 +97,10 @@ export class FoldIndex implements FoldView {
    * Indexes a fold cell of `state` and returns whether it is new. If so, the cells that count may have changed in
    * every entry where `state` has a cell above `number`.
    */
-  fold(state: ReplicaState, value: ObjectValue, number: number, states: readonly ReplicaState[]): boolean {
+  fold(state: ReplicaState, { key, number, value }: ObjectCell, states: readonly ReplicaState[]): boolean {
     const last = foldedBy(value, state.replica)
     if (last === undefined || isAmong(last, state.folds) || this.isRetired(last)) return false
-    state.folds.push({ last, number })
+    state.folds.push({ last, number, key })
     const server = serverOfReplica(last)
     this.byServer.set(server, [...new Set([...this.of(server), state])])
     const cover = { by: state, above: number }
@@ -120,6 +126,11 @@ export class FoldIndex implements FoldView {
     if (this.released.size === 0) return false
     const released = this.released.get(serverOfReplica(replica))
     return released !== undefined && isUpTo(replica, released.last)
+  }
+
+  /** The latest replica of a server whose fold is released, until that server's retirement is over. */
+  lastReleased(server: string): ReplicaId | undefined {
+    return this.released.get(server)?.last
   }
 
   /** Whether the replica's server was retired and its takeover is complete. */
@@ -321,20 +332,27 @@ export class FoldIndex implements FoldView {
 
   /** Whether an own write of the entry, even an empty one, would move a fold on. */
   isUnfinished(entry: EntryRow): boolean {
+    return !this.isEmpty && !this.unfinished(entry).next().done
+  }
+
+  /** Yields the replicas whose cells or rights such a write would take over, or would redirect to their successors. */
+  *unfinished(entry: EntryRow): IterableIterator<ReplicaId> {
     const { self, table } = this
-    if (!self || this.isEmpty || table.namespaceOf(entry).kind !== CellKind.counter) return false
-    if (!this.rowsToTakeOver(entry).next().done) return true
+    if (!self || this.isEmpty || table.namespaceOf(entry).kind !== CellKind.counter) return
     const { folds } = self
     for (const row of table.cellsOf(entry)) {
+      const { coveredBy, replica } = this.stateAt(table.replicaOf(row))
+      const covers = folds.length === 0 ? [] : coveredBy.filter(({ by }) => by === self)
+      // A cell that another folded replica includes would count again once that replica is dropped.
+      if (covers.length > 0 && !covers.some((cover) => this.includes(cover, entry))) yield replica
       const isOwn = table.replicaOf(row) === self.index
       if (!isOwn && (folds.length === 0 || !this.counts(row))) continue
       for (const receiver of table.counters.receivers(row)) {
         const holder = this.holderOf(entry, receiver)
         const isTaken = isAmong(holder, folds)
-        if (isOwn ? isTaken || holder !== receiver : isTaken && holder !== self.replica) return true
+        if (isOwn ? isTaken || holder !== receiver : isTaken && holder !== self.replica) yield holder
       }
     }
-    return false
   }
 
   private counting(entry: EntryRow): ReplicaCounter[] {

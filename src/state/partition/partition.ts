@@ -458,8 +458,9 @@ export class Partition {
     return true
   }
 
-  private takeFold(state: ReplicaState, { number, value }: ObjectCell): void {
+  private takeFold(state: ReplicaState, cell: ObjectCell): void {
     const { table } = this
+    const { number } = cell
     // Cells arrive in sequence order, so there are rows above the fold only during a repair, or if a storage has woken
     // while a snapshot is replayed.
     const books = new Map<EntryRow, EntryBooks>()
@@ -473,7 +474,7 @@ export class Partition {
       for (let row = 0 as CellRow; row < table.cellEntry.length; row++)
         if (table.isUnlisted(row) && table.replicaOf(row) === state.index && table.numberOf(row) > number)
           note(row)
-    if (!this.folds.fold(state, value, number, this.states.all)) return
+    if (!this.folds.fold(state, cell, this.states.all)) return
     table.folds = this.folds
     for (const [entry, before] of books) this.recount.since(entry, before)
   }

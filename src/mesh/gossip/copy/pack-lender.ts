@@ -7,6 +7,7 @@ import { definitionRequestFromTuple, encodeDefinition } from '../../../state/cod
 import { encodeDelta } from '../../../state/codec/delta-encoder.js'
 import { DELTA_BYTES, MAX_PARTITION_LENGTH } from '../../../state/model/limits.js'
 import { despiteDamage } from '../../../state/packed/damage.js'
+import { withFolds } from '../../../state/partition/delta-since.js'
 import type { Partition, ReplicaState } from '../../../state/partition/partition.js'
 import type { Peer } from '../core/peer.js'
 import { CopyStep, encodeCopyStep, REQUESTS_AHEAD } from './messages.js'
@@ -111,7 +112,7 @@ export class PackLender {
       if (from >= state.known) continue
       if (bytes >= maxBytes && bytes >= DELTA_BYTES / 16) return [deltas]
       const delta = partition.deltaSince(state.replica, from, maxBytes, false, true)!
-      deltas.push(encodeDelta(delta))
+      deltas.push(encodeDelta(withFolds(delta, state.folds)))
       bytes += deltas.at(-1)!.length
       positions.set(state, delta.to)
       if (delta.to < state.known) return [deltas]
