@@ -38,6 +38,7 @@ import type { Admission } from '../mesh/gossip/core/quorum.js'
 import type { GossipDriver } from '../mesh/gossip/gossip-driver.js'
 import { ROUTING_PROTOCOL_VERSION } from '../mesh/link/hello.js'
 import type { LinkManager } from '../mesh/link/link-manager.js'
+import { numberIn } from '../mesh/membership/core/retiring.js'
 import type { DepartedNames } from '../mesh/membership/departed-names.js'
 import { Joining, skipsAdmission } from '../mesh/membership/joining.js'
 import { MemberDirectory } from '../mesh/membership/members.js'
@@ -45,6 +46,7 @@ import { MeshView, releasedNameKey } from '../mesh/membership/mesh-view.js'
 import { Presence } from '../mesh/membership/presence.js'
 import type { Retirements } from '../mesh/membership/retirements.js'
 import { StartupCheck } from '../mesh/membership/startup-check.js'
+import type { StoppedMembers } from '../mesh/membership/stopped-members.js'
 import { WriterIdentity } from '../mesh/membership/writer-identity.js'
 import { Overlay } from '../mesh/overlay/overlay.js'
 import { CellKind } from '../state/model/cell.js'
@@ -72,6 +74,7 @@ import { InterruptedLeave } from './lifecycle/interrupted-leave.js'
 import { Readiness } from './lifecycle/readiness.js'
 import { ReturnedServer } from './lifecycle/returned-server.js'
 import { type ShutDownOptions, shutDown } from './lifecycle/shut-down.js'
+import { StandingReport } from './lifecycle/standing-report.js'
 import { reportUnsentItems } from './lifecycle/unsent-items.js'
 import { NodeEmitter, type NodeEvents } from './node-events.js'
 import { cutLedger } from './rollback/cut-ledger.js'
@@ -95,6 +98,8 @@ export class NodeCore implements StorageHost, DurableStateOwner {
   readonly registry: Registry
   readonly transfers: TransferRunner
   readonly retirements: Retirements
+  private readonly stoppedMembers: StoppedMembers
+  readonly standingReport: StandingReport
   readonly departedNames: DepartedNames
   readonly itemNames = new RenamedIds()
   readonly settlements: WithdrawalDrivers
@@ -159,6 +164,7 @@ export class NodeCore implements StorageHost, DurableStateOwner {
         reportUnsentItems(config.serverId, refuser, this.partitions(), alertOf(config.logger, environment)),
     })
     this.directory = new MemberDirectory(shared, config.logger)
+    this.standingReport = new StandingReport(this, (hasCellChanged) => this.mayMerge(hasCellChanged))
     this.events = createEvents({ config, environment, durableState, emitter: this.emitter, names }, this)
 
     // Replication and membership.
@@ -203,6 +209,7 @@ export class NodeCore implements StorageHost, DurableStateOwner {
     this.registry = structure.registry
     this.transfers = structure.transfers
     this.retirements = structure.retirements
+    this.stoppedMembers = structure.stoppedMembers
     this.departedNames = structure.departedNames
     this.startStrong = structure.start
 
@@ -238,6 +245,11 @@ export class NodeCore implements StorageHost, DurableStateOwner {
         this.writerIdentity.progressed()
       },
       loadStage: () => this.startupCheck.stage,
+      isClosed: () => this.standingReport.mayStand,
+      holdsNothing: (server, partition, replica) => {
+        const report = this.view.confirmedReportOf(server)
+        return report !== undefined && numberIn(report.shares, partition, replica) === 0
+      },
       linkDown: (server) => this.startupCheck.linkDown(server),
       merged: (replica) => this.merged(replica),
       acknowledged: () => {
@@ -271,6 +283,7 @@ export class NodeCore implements StorageHost, DurableStateOwner {
       durableState.partitions.gone,
       () => this.groups.knowsRetirements,
       () => this.trust.parts.entries,
+      () => this.stoppedMembers,
     )
   }
 
@@ -301,7 +314,10 @@ export class NodeCore implements StorageHost, DurableStateOwner {
       scheduler: environment.scheduler,
       patienceMs: 2 * config.rejoinGraceMs,
       duplicateCheck: createDuplicateServerCheck({ config, durableState, view: this.view }, () => this.links),
-      onMayVote: () => this.startStrong(),
+      onMayVote: () => {
+        this.startStrong()
+        void this.standingReport.withdraw()
+      },
       onIncarnation: (incarnation, before) => this.incarnationChanged(incarnation, before),
     })
   }
@@ -326,7 +342,7 @@ export class NodeCore implements StorageHost, DurableStateOwner {
       hasNeverLoaded: this.storedAdmission === 'loading',
       isNonVoter: config.role === 'member',
       isRefused: () => this.readiness.standing === 'refused',
-      mayBeReady: () => this.readiness.crowdedOut === undefined,
+      mayBeReady: () => this.readiness.crowdedOut === undefined && !this.standingReport.mayStand,
       onVerified: () => {
         this.writerIdentity.verified()
         this.presence.verified()
@@ -398,6 +414,7 @@ export class NodeCore implements StorageHost, DurableStateOwner {
       isObserver: (server) => view.isObserver(server),
       mayVote: (server) => view.roleOf(server) === 'voter',
       voters: () => this.strong.voters.map(serverOfReplica),
+      needsLogToStart: () => this.standingReport.mayStand || this.writerIdentity.awaitsReports,
     })
   }
 
@@ -417,6 +434,7 @@ export class NodeCore implements StorageHost, DurableStateOwner {
       settings: summarizeSettings(config),
       admission: config.observer ? 'admitted' : this.storedAdmission,
       decidesAlone: () => this.strong.decidesAlone,
+      usesStandingReports: () => this.standingReport.isAnnounced,
     })
   }
 
@@ -474,9 +492,18 @@ export class NodeCore implements StorageHost, DurableStateOwner {
       succession: {
         restores: () => this.retirements.restores(),
         due: (partition: Partition) => this.retirements.due(partition),
-        ended: (partition: Partition, last: ReplicaId) => this.retirements.ended(partition, last),
+        mayEnd: (...fold) => this.retirements.mayEnd(...fold),
+        ended: (...fold) => this.retirements.ended(...fold),
+        settled: (...fold) => this.retirements.settled(...fold),
       },
     }
+  }
+
+  /** No standing report of this server is left. */
+  private mayMerge(hasCellChanged: boolean): void {
+    if (hasCellChanged) this.presence.changed()
+    this.gossip.opened()
+    this.startupCheck.progressed()
   }
 
   private updateReachable(): void {

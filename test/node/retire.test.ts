@@ -373,16 +373,16 @@ async function returnDuringRetirement(mesh: TestMesh, before: (a: MeshNode, b: M
   return { a, b, finish }
 }
 
-t.test('a server does not leave before its former incarnation is taken over', async (t) => {
+t.test('a server leaves before its former incarnation is taken over', async (t) => {
   await using mesh = new TestMesh()
   const { a, b, finish } = await returnDuringRetirement(mesh, async (_, former) => {
     former.storage('vault').deposit(DIRT, 10)
   })
-  await t.rejects(mesh.passUntil(b.stop({ depart: true })), { code: 'DEPARTURE_REFUSED', reason: 'retiring' })
+  b.storage('vault').deposit(DIRT, 5)
+  t.equal((await mesh.passUntil(b.stop({ depart: true }))).notLeft, undefined)
   await finish()
-  await mesh.passUntil(b.stop({ depart: true }))
-  await mesh.pass(30_000)
-  t.equal(a.storage('vault').quantity(DIRT), 10n)
+  t.same(a.status().retiring, [])
+  t.equal((await mesh.passUntil(a.storage('vault').take(DIRT, 64))).amount, 15n)
 })
 
 t.test('a compensation that another server has taken over is acknowledged there', async (t) => {
@@ -548,34 +548,3 @@ for (const [stalled, moment] of [
       t.strictSame(c.status().retiring, [{ serverId: 'b', phase: 'fenced', waitsFor: ['e'] }])
     },
   )
-
-t.test('a name that is lost before its former departure is over is freed as the refusal says', async (t) => {
-  await using mesh = new TestMesh()
-  const member = { role: 'member' } as const
-  const [a, away, first] = [
-    await mesh.start('a'),
-    await mesh.start('away', member),
-    await mesh.start('x', member),
-  ]
-  await mesh.pass(5_000)
-  await mesh.passUntil(away.stop())
-  await mesh.passUntil(first.stop({ depart: true }))
-  const second = await mesh.start('x', member)
-  await mesh.pass(10_000)
-  second.storage('vault').deposit(DIRT, 5)
-  await mesh.pass(3_000)
-  mesh.crash('x')
-  const back = await mesh.start('away', member)
-  await mesh.pass(60_000)
-  await t.rejects(mesh.passUntil(a.members.retire(['x'])), { message: /run `silo-mesh release x`/ })
-  a.members.releaseName('x')
-  await mesh.pass(2_000)
-  const third = await mesh.start('x', { ...member, dataDir: '/other' })
-  await mesh.pass(30_000)
-  t.same(a.status().retiring, [])
-  await mesh.passUntil(third.stop())
-  await mesh.pass(10_000)
-  await mesh.passUntil(a.members.retire(['x']))
-  await mesh.pass(30_000)
-  t.equal(a.storage('vault').takeable(DIRT) + back.storage('vault').takeable(DIRT), 5n)
-})

@@ -37,6 +37,7 @@ const retiring = v.object({
   server_id: v.string(),
   phase: v.picklist(['fenced', 'taken']),
   waits_for: v.array(v.string()),
+  problem: v.nullish(v.string()),
 })
 
 const relay = v.nullable(

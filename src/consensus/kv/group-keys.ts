@@ -9,6 +9,9 @@
  *     retired            put with each change of a server that is gone for good; has no value
  *     retired/<server>            a server that is gone for good: see mesh/membership/core/retirement.ts
  *     retired-held/<server>/<member>   what a member holds of it, until it has been taken over
+ *     retired-reported/<server>   put with each such report, so that one comparison covers all of them; has no value
+ *     retired-standing/<member>   the run of a member that uses standing reports, and its report while it is stopped
+ *     retired-standing            put with each change of those, for the same reason; has no value
  *     trust/rotation              the last rotation of the mesh secret: see mesh/trust/core/entries.ts
  *     trust/key/<server>          the key that owns a name, and its role
  *     trust/invite/<id>           the terms of a token
@@ -22,6 +25,9 @@ export const GROUP_RESTORED_KEY = `${GROUP_PREFIX}restored`
 export const RETIREMENTS_KEY = 'retired'
 export const RETIREMENT_PREFIX = `${RETIREMENTS_KEY}/`
 export const HOLDING_PREFIX = 'retired-held/'
+export const REPORTED_PREFIX = 'retired-reported/'
+export const STANDING_KEY = 'retired-standing'
+export const STANDING_PREFIX = `${STANDING_KEY}/`
 export const TRUST_PREFIX = 'trust/'
 export const ROTATION_KEY = `${TRUST_PREFIX}rotation`
 export const BINDING_PREFIX = `${TRUST_PREFIX}key/`

@@ -10,7 +10,8 @@
  * - Operation ids, events and withdrawal outcomes accumulate with use. `ExpiryDriver` expires them by running time
  *   and waits for no acknowledgement.
  *
- * A known server that is away therefore delays the first two until it returns or is retired. See
+ * A known server that is away therefore delays the first two until it returns or is retired. A standing report spares
+ * the folds that wait. See
  * docs/internals/garbage-collection.md.
  */
 
@@ -29,6 +30,7 @@ import { RetiredGrants } from '../../state/partition/retired-grants.js'
 import type { Acknowledgements } from '../gossip/core/acknowledgements.js'
 import { LEAST_TIME_MS, type MeshTime } from '../gossip/core/mesh-time.js'
 import type { HeldRow } from '../membership/core/host-entry.js'
+import type { Holding } from '../membership/core/retirement.js'
 import type { FormerWritesBarrier } from '../membership/former-writes-barrier.js'
 import { RetirementFolds, type Succession } from '../membership/retirement-folds.js'
 
@@ -47,6 +49,7 @@ export interface FoldDriverOptions {
   readonly acknowledgements: () => Acknowledgements
   /** Servers that host a partition, as far as known, this one included. */
   readonly knownServers: (partition: string) => readonly string[]
+  readonly standingReportOf: (server: string) => Holding | undefined
   /** Whether local writes are being numbered and journalled. */
   readonly canWrite: () => boolean
   /** Schedules a flush of the partition's writes. */
@@ -96,12 +99,12 @@ export class FoldDriver {
 
   constructor(private readonly options: FoldDriverOptions) {
     this.timers = new TimerScope(options.scheduler)
-    const isHeldByAll = (partition: Partition, number: number) => {
+    const lacking = (partition: Partition, number: number) => {
       const { name, ownReplica } = partition
       const row = { replica: ownReplica.replica, number }
-      return this.others(name).every((server) => this.holds(server, name, row))
+      return this.others(name).filter((server) => !this.holds(server, name, row))
     }
-    this.retirementFolds = new RetirementFolds({ ...options, isHeldByAll })
+    this.retirementFolds = new RetirementFolds({ ...options, lacking })
   }
 
   start(): void {
@@ -123,7 +126,7 @@ export class FoldDriver {
     for (const partition of this.options.partitions.values()) {
       const fold = this.workOf(partition).fold
       if (fold.formers().length === 0) continue
-      const missing = fold.last === undefined || fold.doneAt === undefined
+      const missing = fold.doneAt() === undefined
       const lacking = missing ? this.options.formerWrites.missing(partition) : this.lacking(partition, fold)
       for (const server of lacking) servers.add(server)
     }
@@ -164,6 +167,7 @@ export class FoldDriver {
     this.retirementFolds.begin(partition, fold, mayTakeOver)
     if (retiredGrants.isDue && formerWrites.areKnown(partition)) retiredGrants.step(CELLS_PER_TURN)
     if (!hasFormers && partition.folds.isEmpty) {
+      partition.foldWork.clear()
       if (!partition.own.isEmpty) flush(partition)
       return
     }
@@ -173,8 +177,7 @@ export class FoldDriver {
       probe?.foldBegun?.({ partition: partition.name, last })
     }
     fold.step(CELLS_PER_TURN, meshTime.nowMs())
-    const isDone = fold.last !== undefined && fold.doneAt !== undefined
-    if (isDone && !fold.isReleased() && this.lacking(partition, fold).length === 0) {
+    if (!fold.isReleased() && fold.doneAt() !== undefined && this.lacking(partition, fold).length === 0) {
       fold.release()
       probe?.foldReleased?.({ partition: partition.name, last: fold.last! })
     }
@@ -192,12 +195,13 @@ export class FoldDriver {
     return this.options.formerWrites.areKnown(partition) && fold.formers().every(isComplete)
   }
 
-  /** Known servers that do not hold all of the fold, and of what it takes over. */
+  /** Known servers that do not hold all of the fold, and of what it takes over. Stopped members get it at their return. */
   private lacking(partition: Partition, fold: FoldWriter): string[] {
     const { name, ownReplica } = partition
     const needed = fold.formers().map(({ replica, known }) => ({ replica, number: known }))
-    needed.push({ replica: ownReplica.replica, number: fold.doneAt! })
-    return this.others(name).filter((server) => needed.some((row) => !this.holds(server, name, row)))
+    needed.push({ replica: ownReplica.replica, number: fold.doneAt()! })
+    const running = this.others(name).filter((server) => !this.options.standingReportOf(server))
+    return running.filter((server) => needed.some((row) => !this.holds(server, name, row)))
   }
 
   private others(partition: string): string[] {

@@ -12,6 +12,8 @@ export interface DepartedNamesOptions extends RetireParts {
   readonly gone: GoneServers
   /** This server belongs to a strong group, and may write there. */
   readonly canWrite: () => boolean
+  /** Whether a retirement is open that somebody waits for. */
+  readonly isRetiring: () => boolean
 }
 
 const LOOK_EVERY_MS = 10_000
@@ -48,7 +50,7 @@ export class DepartedNames {
   }
 
   private look(): void {
-    const { canWrite, directory, environment, gone, logger, serverId, view } = this.options
+    const { canWrite, directory, environment, gone, isRetiring, logger, serverId, view } = this.options
     if (!canWrite()) return
     const nowMs = environment.clock.monotonicMs()
     const departed = [...directory.all()].filter(
@@ -57,8 +59,11 @@ export class DepartedNames {
     this.sinceMs = new Map(departed.map(([, { replica }]) => [replica, this.sinceMs.get(replica) ?? nowMs]))
     if (departed.length === 0) return
     // A retirement needs a report from every member.
-    const areAllThere = view.liveServers().length === view.knownServers().length
-    if (!areAllThere || gone.fenced.size > 0 || view.witness() !== serverId) return
+    const live = new Set(view.liveServers())
+    const canAllReport = view
+      .knownServers()
+      .every((server) => live.has(server) || view.standingReportOf(server))
+    if (!canAllReport || isRetiring() || view.witness() !== serverId) return
     const due = departed.filter(
       ([, { replica }]) => nowMs - this.sinceMs.get(replica)! >= DEPARTED_NAMES.graceMs,
     )
@@ -70,7 +75,7 @@ export class DepartedNames {
         .flatMap(([server, { replica }]) => (view.lastReplicaOf(server) === replica ? [server] : []))
     change(this.options, 'retirement', {}, () => planRetirement(this.options, stillGone())).catch(
       (error: unknown) =>
-        logger.debug({ error }, 'departed servers were not retired; this server tries again'),
+        logger.warn({ error }, 'departed servers were not retired; this server tries again'),
     )
   }
 }

@@ -1,14 +1,17 @@
-import { incarnationOfReplica, type ReplicaId, serverOfReplica } from '../../base/model/identity.js'
+import { incarnationOfReplica, type ReplicaId } from '../../base/model/identity.js'
 import type { Partition } from '../../state/partition/partition.js'
 import { isComplete, type ReplicaState } from '../../state/partition/replica-state.js'
 import type { DigestMessage } from '../gossip/core/messages.js'
+import type { Holding } from './core/retirement.js'
+import { rowsIn } from './core/retiring.js'
 
 /**
  * Decides whether this server holds everything that its former incarnations wrote.
  *
  * Their last writes may exist only on other servers. The barrier opens once every other known server has reported,
  * during this run, its sequence numbers for those incarnations, and the reported writes have been merged. The grace
- * period must also be over, because a restored backup may know only some of the servers.
+ * period must also be over, because a restored backup may know only some of the servers. A stopped member's standing
+ * report serves as its report.
  *
  * Until then the former incarnations' open withdrawals must not be settled, since they may be settled already
  * (invariant W6). Nor is it known until then whether a former incarnation assigned sequence numbers to the
@@ -47,6 +50,8 @@ export class FormerWritesBarrier {
     /** Whether the server is one of `knownServers`. */
     private readonly isKnown = (server: string, partition: string) =>
       knownServers(partition).includes(server),
+    /** A member's standing report, if it is known to have stood during this run. */
+    private readonly standingReportOf: (server: string) => Holding | undefined = () => undefined,
   ) {}
 
   heardFrom(server: string, digest: DigestMessage): void {
@@ -127,9 +132,23 @@ export class FormerWritesBarrier {
   }
 
   /** Known servers that have not reported yet. */
-  missing({ name }: Partition): string[] {
-    const heard = this.heard.get(name)
-    return this.knownServers(name).filter((server) => server !== this.self && !heard?.has(server))
+  missing(partition: Partition): string[] {
+    const heard = this.heard.get(partition.name)
+    return this.knownServers(partition.name).filter(
+      (server) => server !== this.self && !heard?.has(server) && !this.holdsStandingReport(server, partition),
+    )
+  }
+
+  /** Whether this server holds all that it would have to fetch from a stopped member. */
+  private holdsStandingReport(server: string, partition: Partition): boolean {
+    const report = this.standingReportOf(server)
+    if (report === undefined) return false
+    const needsOthers = this.hasFormerTaken(partition)
+    return rowsIn(report.shares, partition.name).every(({ number, replica }) => {
+      if (partition.folds.isReleased(replica)) return true
+      if (!this.isOwn(replica)) return !needsOthers || partition.known(replica) >= number
+      return isHere(partition, replica, number)
+    })
   }
 
   /** The servers whose next report may open the barrier. There are none while nothing waits for it. */
@@ -156,10 +175,11 @@ export class FormerWritesBarrier {
         report.delete(replica)
       }
     }
-    const isFormer = ({ replica }: ReplicaState) =>
-      serverOfReplica(replica) === this.self && replica !== partition.ownReplica.replica
-    const hasTaken = partition.replicas().some((state) => isFormer(state) && hasFreed(state))
-    return !hasTaken || this.areOthersHere(partition)
+    return !this.hasFormerTaken(partition) || this.areOthersHere(partition)
+  }
+
+  private hasFormerTaken({ ownReplica, states }: Partition): boolean {
+    return states.ofServer(this.self).some((state) => state !== ownReplica && hasFreed(state))
   }
 
   /** Whether this server holds everything in the partition that the others held at their first report. */

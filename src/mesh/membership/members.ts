@@ -49,6 +49,8 @@ export interface MemberRecord {
   readonly admission?: Admission
   /** The start of its replica in which it began to hand over. Earlier versions omit and ignore it. */
   readonly handsOverInStart?: number
+  /** It may leave a standing report when it stops. Earlier versions omit and ignore it. */
+  readonly usesStandingReports?: boolean
 }
 
 const KEEPER_STATES = ['keeping', 'handing-over'] as const
@@ -69,8 +71,9 @@ export function memberToValue(record: MemberRecord): ObjectValue {
   const { declinesVote = false, hub, keeper, protocolVersion, secretGeneration = 0, settings } = record
   const later: WireValue[] =
     protocolVersion === undefined ? [] : [protocolVersion, hub ?? null, secretGeneration]
-  const { admission = 'admitted', handsOverInStart } = record
-  const last = keeper && handsOverInStart !== undefined ? [handsOverInStart] : []
+  const { admission = 'admitted', handsOverInStart, usesStandingReports } = record
+  const handingOver = keeper && handsOverInStart !== undefined ? [handsOverInStart] : []
+  const last = usesStandingReports ? [handingOver[0] ?? 0, true] : handingOver
   const passing = admission !== 'admitted' || last.length > 0 ? [admission, ...last] : []
   if (keeper || declinesVote || passing.length > 0)
     later.push(settings ?? DEFAULT_SETTINGS, keeper ?? null, declinesVote, ...passing)
@@ -105,6 +108,7 @@ export function memberFromValue(value: readonly WireValue[]): MemberRecord {
     }),
     ...(value.length > 15 && { admission: ADMISSIONS.find((known) => known === value[15]) ?? 'admitted' }),
     ...(value.length > 16 && { handsOverInStart: expectUint(value[16], 'member.hands_over_in_start') }),
+    ...(value[17] === true && { usesStandingReports: true }),
   }
 }
 

@@ -24,9 +24,11 @@ import type { GossipDriver } from '../gossip/gossip-driver.js'
 import { backendAddress } from '../link/backend-address.js'
 import { KEY_BYTES, type ServerRole } from '../trust/core/entries.js'
 import type { TrustStore } from '../trust/trust-store.js'
+import type { Holding } from './core/retirement.js'
 import type { SeenMember, SeenMesh } from './core/retiring.js'
 import { FormerWritesBarrier } from './former-writes-barrier.js'
 import type { MemberDirectory, MemberRecord } from './members.js'
+import type { StoppedMembers } from './stopped-members.js'
 
 /**
  * The rate at which an absent server's running time is counted. Downtime should not count, because the server may
@@ -53,6 +55,7 @@ export class MeshView {
     knowsRetirements: () => boolean = () => true,
     /** The bindings of names in the strong store. */
     private readonly bindings: () => Pick<TrustStore, 'binding' | 'role'> | undefined = () => undefined,
+    private readonly stopped: () => StoppedMembers | undefined = () => undefined,
   ) {
     this.formerWrites = new FormerWritesBarrier(
       self,
@@ -60,6 +63,7 @@ export class MeshView {
       (server) => this.hasDeparted(server) || this.isObserver(server),
       knowsRetirements,
       (server, partition) => this.isKnown(server, partition),
+      (server) => this.confirmedReportOf(server),
     )
   }
 
@@ -129,6 +133,18 @@ export class MeshView {
     return this.membership.isHeard(server)
   }
 
+  /** All that a member holds, if it has stopped with a standing report. See `StoppedMembers` for when it can be relied on. */
+  standingReportOf(server: string): Holding | undefined {
+    return this.stopped()?.reportOf(server)
+  }
+
+  /** A report that names an unknown member does not count, because that member would have to report too. */
+  confirmedReportOf(server: string): Holding | undefined {
+    const report = this.stopped()?.confirmedReportOf(server)
+    const isKnown = (other: string) => this.directory.get(other) !== undefined || this.hasDeparted(other)
+    return report?.knows.every(isKnown) ? report : undefined
+  }
+
   /** Called when the set of retired servers has changed. */
   refresh(): void {
     this.directory.refresh()
@@ -138,13 +154,18 @@ export class MeshView {
   seen(replica: ReplicaId): SeenMesh {
     const members = new Map<string, SeenMember>()
     const traitsOf = (server: string) => {
-      const { keeper, memoryOnly = true } = this.directory.get(server) ?? {}
-      return { memoryOnly, keeper, mayVote: this.roleOf(server) === 'voter' }
+      const { keeper, memoryOnly = true, usesStandingReports = false } = this.directory.get(server) ?? {}
+      return { memoryOnly, keeper, usesStandingReports, mayVote: this.roleOf(server) === 'voter' }
     }
     for (const [server, record] of this.directory.members()) {
       if (this.isObserver(server)) continue
       const isAlive = this.isAliveAs(server, record.replica)
-      members.set(server, { replica: record.replica, isAlive, ...traitsOf(server) })
+      members.set(server, {
+        replica: record.replica,
+        isAlive,
+        standing: this.standingReportOf(server),
+        ...traitsOf(server),
+      })
     }
     members.set(this.self, { replica, isAlive: true, ...traitsOf(this.self) })
     return {

@@ -24,6 +24,7 @@ export interface PresenceOptions {
   /** How far this server is admitted at its start. */
   readonly admission: Admission
   readonly role: 'voter' | 'member'
+  readonly usesStandingReports: () => boolean
   /** Whether this server votes in the strong group, and no other voter could notice that its disk is an older copy. */
   readonly decidesAlone: () => boolean
 }
@@ -107,6 +108,7 @@ export class Presence {
       ...(this.keeperState === 'handing-over' && { handsOverInStart: durableState.incarnation.starts }),
       admission: this.admission,
       declinesVote: this.options.role === 'member',
+      usesStandingReports: this.options.usesStandingReports(),
     }
   }
 
@@ -123,8 +125,8 @@ export class Presence {
     })
   }
 
-  /** Servers that are not linked with this one learn from its member cell that it has a new mesh secret. */
-  secretChanged(): void {
+  /** Call it when the record has changed, as with a new mesh secret, of which unlinked servers learn only from the cell. */
+  changed(): void {
     if (!this.departed && this.options.durableState.journalStatus === 'ok') this.announce()
   }
 

@@ -1,11 +1,13 @@
 import { RetirementRefusedError } from '../../base/model/errors.js'
+import { type ReplicaId, serverOfReplica } from '../../base/model/identity.js'
 import type { Environment } from '../../base/ports/environment.js'
 import type { StrongOptions, StrongStore } from '../../consensus/group/strong-store.js'
 import { BINDING_PREFIX, RETIREMENT_PREFIX, RETIREMENTS_KEY } from '../../consensus/kv/group-keys.js'
 import { change, type Plan } from '../../consensus/registry/attempts.js'
-import { decodeRetirement, type Retirement } from './core/retirement.js'
+import { decodeRetirement } from './core/retirement.js'
+import { fencedEntry } from './core/retiring.js'
 import type { MeshView } from './mesh-view.js'
-import { putEntry } from './retirements.js'
+import { deleteReports, put, putEntry, unchanged } from './retirement-records.js'
 
 /** The most servers in one retirement, since a single strong write has to fence them all. */
 export const MAX_RETIRED_AT_ONCE = 32
@@ -47,39 +49,33 @@ export function planRetirement(
   { serverId, store, view }: RetireParts,
   servers: readonly string[],
 ): Plan | undefined {
-  const due = servers.flatMap((server) => {
-    const stored = store.get(RETIREMENT_PREFIX + server)
-    const before = stored && decodeRetirement(stored.value)
+  const replicas = servers.flatMap((server) => {
     const last = view.lastReplicaOf(server)
-    // This incarnation is already covered by a concurrent or earlier retirement.
-    if (before && (last === undefined || last <= before.last)) return []
-    if (before && before.phase !== 'over')
-      throw new RetirementRefusedError(
-        server,
-        'alive',
-        `its last retirement is not over, so nothing was changed. Repeat this once 'status' no longer lists it. That needs every member running, ${server} too: if its directory is lost, run \`silo-mesh release ${server}\` and let a new server of that name join`,
-      )
-    if (last === undefined) throw unknown(server)
-    return [{ server, stored, entry: fencedEntry(last, serverId, before) }]
+    if (last === undefined && !store.get(RETIREMENT_PREFIX + server)) throw unknown(server)
+    return last ?? []
   })
-  if (due.length === 0) return undefined
-  return {
-    comparisons: due.map(({ server, stored }) => ({
-      key: RETIREMENT_PREFIX + server,
-      target: 'mod-revision',
-      operator: '=',
-      operand: stored?.modRevision ?? 0,
-    })),
-    operations: [
-      { kind: 'put', key: RETIREMENTS_KEY, value: new Uint8Array(), lease: 0 },
-      ...due.map(({ entry, server }) => putEntry(server, entry)),
-      ...due.map(({ server }) => ({ kind: 'delete', key: BINDING_PREFIX + server }) as const),
-    ],
-  }
+  return planFences(store, serverId, replicas)
 }
 
-function fencedEntry(last: string, by: string, before: Retirement | undefined): Retirement {
-  return { last, by, phase: 'fenced', before: before?.last ?? '', shares: [] }
+/** Plans the write that fences replicas and frees their names. Returns undefined if retirements cover all of them already. */
+export function planFences(store: StrongStore, by: string, replicas: readonly ReplicaId[]): Plan | undefined {
+  const due = replicas.flatMap((last) => {
+    const server = serverOfReplica(last)
+    const stored = store.get(RETIREMENT_PREFIX + server)
+    const earlier = stored && decodeRetirement(stored.value)
+    return earlier && last <= earlier.last ? [] : [{ server, last, earlier }]
+  })
+  if (due.length === 0) return undefined
+  const operations = due.flatMap(({ earlier, last, server }) => [
+    putEntry(server, fencedEntry(last, by, earlier)),
+    { kind: 'delete', key: BINDING_PREFIX + server } as const,
+    // The reports on an earlier server of this name say nothing about the later one.
+    ...(earlier && earlier.phase !== 'over' ? [deleteReports(server)] : []),
+  ])
+  return {
+    comparisons: due.map(({ server }) => unchanged(store, RETIREMENT_PREFIX + server)),
+    operations: [put(RETIREMENTS_KEY), ...operations],
+  }
 }
 
 function requireGone(server: string, self: string, view: MeshView): void {

@@ -1,47 +1,50 @@
 import type { ReplicaId } from '../../base/model/identity.js'
-import type { Clock } from '../../base/ports/environment.js'
 import type { Probe } from '../../base/ports/probe.js'
 import type { FoldWriter } from '../../state/gc/fold-writer.js'
 import { isUpTo } from '../../state/model/fold.js'
 import { rowsWithGrants } from '../../state/partition/dormant/scans.js'
 import type { Partition } from '../../state/partition/partition.js'
+import type { Holding } from './core/retirement.js'
 
-/** A retired server that this server must fold in a partition, and whose writes it holds completely. */
+/** A retired server that this server must fold in a partition. */
 export interface DueFold {
   readonly last: ReplicaId
   /** Retired successors whose folds must begin first, because they may already have begun to fold this server. */
   readonly after: readonly ReplicaId[]
-  /** Whether the server left by itself, and so has settled its withdrawals and handed over its rights as far as it could. */
-  readonly hasLeft: boolean
+  /** Whether this server holds all the writes that the fold takes over. */
+  readonly isHeld: () => boolean
 }
 
 /** The view of the retirements that the folds need. */
 export interface Succession {
   /** What this server is to fold in a partition, in any order. */
   due(partition: Partition): readonly DueFold[]
+  /** Whether the fold may be forgotten, although the members with these standing reports do not hold it. */
+  mayEnd(partition: Partition, last: ReplicaId, stopped: readonly Holding[]): boolean
   /** Reports that no server holds or refers to a cell of the retired server in the partition any more. */
-  ended(partition: Partition, last: ReplicaId): void
+  ended(partition: Partition, last: ReplicaId, passesStopped: boolean): void
+  /** Reports that no running server holds such a cell, while stopped members still need the fold. */
+  settled(partition: Partition, last: ReplicaId): void
   /** The replicas that began with the last restores of the whole mesh, newest first. */
   restores(): readonly ReplicaId[]
 }
 
 export interface RetirementFoldsOptions {
   readonly succession: Succession
-  readonly clock: Pick<Clock, 'monotonicMs'>
   readonly probe?: Probe | undefined
-  /** Whether every other known server durably holds this server's writes up to `number`. */
-  readonly isHeldByAll: (partition: Partition, number: number) => boolean
+  /** The other known servers that do not durably hold this server's writes up to `number`. */
+  readonly lacking: (partition: Partition, number: number) => readonly string[]
+  readonly standingReportOf: (server: string) => Holding | undefined
 }
 
-/** How many rows one turn scans for references to a retired server. */
+/** How many rows one turn scans for references to retired servers. */
 const ROWS_PER_TURN = 1_000
-/** The longest time for which the fold of a server that has left waits for earlier folds. */
-export const MAX_FOLD_DELAY_MS = 600_000
 
-/** When the first and the latest of a partition's unreleased folds began. */
-interface OpenFolds {
-  readonly firstMs: number
-  readonly latestMs: number
+/** A scan for grants to the retired servers whose folds could end otherwise. */
+interface Search {
+  readonly rows: IterableIterator<undefined>
+  /** Those for which it has found none so far. */
+  readonly unnamed: Set<ReplicaId>
 }
 
 /**
@@ -49,93 +52,87 @@ interface OpenFolds {
  * replicas.
  */
 export class RetirementFolds {
-  /** The scans in progress for references to a retired server. Each is removed when it ends. */
-  private readonly searches = new Map<string, IterableIterator<boolean>>()
-  /** The next release in a partition removes its entry. */
-  private readonly open = new WeakMap<Partition, OpenFolds>()
+  /** The scan in progress in each partition, which is removed when it ends. */
+  private readonly searches = new WeakMap<Partition, Search>()
+  /** The retired servers that no cell names. Each is removed once its fold has ended, or cannot end after all. */
+  private readonly unnamed = new WeakMap<Partition, ReadonlySet<ReplicaId>>()
 
   constructor(private readonly options: RetirementFoldsOptions) {}
 
   begin(partition: Partition, fold: FoldWriter, mayBegin: () => boolean): void {
-    const { clock, probe, succession } = this.options
-    const due = [...succession.due(partition)]
+    const { probe, succession } = this.options
+    const due = succession.due(partition).filter(({ isHeld, last }) => !fold.hasBegun(last) && isHeld())
     if (due.length === 0 || !mayBegin()) return
-    const nowMs = clock.monotonicMs()
-    if (this.mustWait(partition, fold, due, nowMs)) return
-    for (let place = 0; place < due.length; ) {
-      const { after, last } = due[place]!
-      const isNext = after.every((one) => fold.hasBegun(one) || partition.folds.isRetired(one))
-      if (!isNext || fold.hasBegun(last)) {
-        place += 1
-        continue
-      }
+    // The successors on the way have shorter ways themselves, so their folds come first.
+    for (const { after, last } of due.sort((left, right) => left.after.length - right.after.length)) {
+      if (fold.hasBegun(last) || !after.every((one) => fold.hasBegun(one))) continue
       fold.begin(last, true)
       probe?.foldBegun?.({ partition: partition.name, last })
-      if (!fold.hasBegun(last)) return
-      this.open.set(partition, { firstMs: this.open.get(partition)?.firstMs ?? nowMs, latestMs: nowMs })
-      // Start again, because other folds may have been waiting for this one.
-      due.splice(place, 1)
-      place = 0
     }
   }
 
-  /**
-   * Whether the folds that have not begun must leave the open ones undisturbed. Each new fold starts the scan of all of
-   * them again, so with a large inheritance and frequent departures none would ever finish. The scan therefore gets as
-   * much uninterrupted time as the open folds have had so far, which doubles until it is enough. The items of a lost server
-   * are locked, so its fold begins at once, and departures wait for it as long as they may.
-   */
-  private mustWait(partition: Partition, fold: FoldWriter, due: readonly DueFold[], nowMs: number): boolean {
-    const open = this.open.get(partition)
-    const lost = due.filter(({ hasLeft }) => !hasLeft)
-    if (open === undefined || lost.some(({ last }) => !fold.hasBegun(last))) return false
-    const isUnlocking = lost.some(({ last }) => !fold.isReleased(last))
-    const neededMs = isUnlocking
-      ? MAX_FOLD_DELAY_MS
-      : Math.min(open.latestMs - open.firstMs, MAX_FOLD_DELAY_MS)
-    return nowMs - open.latestMs < neededMs
-  }
-
-  /** Releases completed folds and reports those that have ended everywhere. */
+  /** Releases completed folds, and reports those that have ended everywhere or are settled. */
   end(partition: Partition, fold: FoldWriter): void {
-    const { isHeldByAll, probe, succession } = this.options
+    const { probe, succession } = this.options
     for (const last of fold.others()) {
-      const { doneAt } = fold
-      if (!fold.isReleased(last)) {
-        if (doneAt === undefined || !isHeldByAll(partition, doneAt)) continue
-        fold.release(last)
-        this.open.delete(partition)
-        probe?.foldReleased?.({ partition: partition.name, last })
-        continue
-      }
-      const releasedAt = fold.releasedAt(last)
-      if (releasedAt === undefined || !isHeldByAll(partition, releasedAt)) continue
-      if (partition.replicas().some(({ replica }) => isUpTo(replica, last))) continue
-      if (this.isUnnamed(partition, last)) succession.ended(partition, last)
+      if (fold.isReleased(last) || !this.stoppedWithout(partition, fold.doneAt(last))) continue
+      fold.release(last)
+      probe?.foldReleased?.({ partition: partition.name, last })
     }
+    const ending = new Map<ReplicaId, readonly Holding[]>()
+    for (const { last } of succession.due(partition)) {
+      const stopped = this.stoppedWithout(partition, fold.releasedAt(last))
+      if (!stopped || partition.replicas().some(({ replica }) => isUpTo(replica, last))) continue
+      if (succession.mayEnd(partition, last, stopped)) ending.set(last, stopped)
+      else if (stopped.length > 0) succession.settled(partition, last)
+    }
+    for (const last of this.findUnnamed(partition, [...ending.keys()]))
+      succession.ended(partition, last, ending.get(last)!.length > 0)
   }
 
   /**
-   * Whether a complete scan has found no grant to the retired server. One scan suffices, because no new grants are
-   * made to it once its fold has begun.
+   * Returns the standing reports of the servers that lack one of this server's writes, or undefined if a server without such a
+   * report lacks it. A stopped member keeps the folded cells until it has the cells that replace them, so a release may pass it.
    */
-  private isUnnamed(partition: Partition, last: ReplicaId): boolean {
-    const topic = `${partition.name}\n${last}`
-    const search = this.searches.get(topic) ?? rowsThatName(partition, last)
-    this.searches.set(topic, search)
-    for (let left = ROWS_PER_TURN; left > 0; left--) {
-      const next = search.next()
-      if (!next.done && !next.value) continue
-      this.searches.delete(topic)
-      return next.done === true
-    }
-    return false
+  private stoppedWithout(partition: Partition, number: number | undefined): Holding[] | undefined {
+    if (number === undefined) return undefined
+    const reports = this.options.lacking(partition, number).map(this.options.standingReportOf)
+    return reports.every((report) => report !== undefined) ? reports : undefined
+  }
+
+  /**
+   * Returns those of the retired servers to which a complete scan has found no grant. One scan suffices, because no new grants
+   * are made to a server once its fold has begun.
+   */
+  private findUnnamed(partition: Partition, retired: readonly ReplicaId[]): ReplicaId[] {
+    const known = retired.filter((last) => this.unnamed.get(partition)?.has(last))
+    const open = retired.filter((last) => !known.includes(last))
+    const search = open.length > 0 ? (this.searches.get(partition) ?? searchFor(partition, open)) : undefined
+    const isOver = search === undefined || advance(search)
+    if (isOver) this.searches.delete(partition)
+    else this.searches.set(partition, search)
+    if (isOver) known.push(...open.filter((last) => search?.unnamed.has(last)))
+    this.unnamed.set(partition, new Set(known))
+    return known
   }
 }
 
-/** Yields, for each row with grants, whether it grants rights to a replica of the retired server. */
-function* rowsThatName(partition: Partition, last: ReplicaId): IterableIterator<boolean> {
-  const receiver = (replica: ReplicaId) => isUpTo(replica, last)
-  for (const row of rowsWithGrants(partition, { receiver }))
-    yield row !== undefined && partition.table.counters.receivers(row).some(receiver)
+function searchFor(partition: Partition, retired: readonly ReplicaId[]): Search {
+  const unnamed = new Set(retired)
+  const receiver = (replica: ReplicaId) => retired.some((last) => isUpTo(replica, last))
+  function* rows(): IterableIterator<undefined> {
+    for (const row of rowsWithGrants(partition, { receiver })) {
+      for (const named of row === undefined ? [] : partition.table.counters.receivers(row))
+        for (const last of unnamed) if (isUpTo(named, last)) unnamed.delete(last)
+      if (unnamed.size === 0) return
+      yield
+    }
+  }
+  return { rows: rows(), unnamed }
+}
+
+/** Returns whether the search has ended. */
+function advance({ rows }: Search): boolean {
+  for (let left = ROWS_PER_TURN; left > 0; left--) if (rows.next().done) return true
+  return false
 }

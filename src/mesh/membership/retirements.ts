@@ -1,35 +1,27 @@
-import { FrameError, SiloMeshError } from '../../base/model/errors.js'
 import { type ReplicaId, serverOfReplica } from '../../base/model/identity.js'
 import type { Logger } from '../../base/model/logger.js'
 import type { Environment, Timer } from '../../base/ports/environment.js'
-import type { StrongStore, StrongTransaction } from '../../consensus/group/strong-store.js'
-import {
-  GROUP_RESTORED_KEY,
-  HOLDING_PREFIX,
-  RETIREMENT_PREFIX,
-  RETIREMENTS_KEY,
-} from '../../consensus/kv/group-keys.js'
-import type { KeyValue } from '../../consensus/kv/key-value-store.js'
+import { Coalesced } from '../../base/util/coalesced.js'
+import type { StrongChange, StrongStore } from '../../consensus/group/strong-store.js'
+import { GROUP_RESTORED_KEY, RETIREMENTS_KEY } from '../../consensus/kv/group-keys.js'
+import type { KeyEvent } from '../../consensus/kv/key-value-store.js'
 import type { Partitions } from '../../durable/commit/partitions.js'
+import { formerReplicas } from '../../state/gc/rights-reclaimer.js'
 import { isUpTo } from '../../state/model/fold.js'
 import type { Partition } from '../../state/partition/partition.js'
 import { hasUnfinishedWithdrawals } from '../../state/partition/provisional.js'
 import { MAX_RESTORES } from '../link/restores.js'
 import { hasAll } from './core/host-entry.js'
-import {
-  decodeHolding,
-  decodeRetirement,
-  encodeHolding,
-  encodeRetirement,
-  type HeldShare,
-  type Holding,
-  type Retirement,
-} from './core/retirement.js'
-import { numberIn, type RetirementStep, Retiring, type SeenMesh } from './core/retiring.js'
+import type { HeldShare, Holding, Retirement, Share } from './core/retirement.js'
+import { hasMet, isAlive, Retiring, type SeenMesh } from './core/retiring.js'
 import type { DueFold, Succession } from './retirement-folds.js'
+import { put, type RetirementRecords } from './retirement-records.js'
+import { RetirementSteps } from './retirement-steps.js'
+import { RetirementWrites } from './retirement-writes.js'
 
 export interface RetirementsOptions {
   readonly store: StrongStore
+  readonly records: RetirementRecords
   readonly environment: Pick<Environment, 'clock' | 'scheduler'>
   readonly logger: Logger
   readonly serverId: string
@@ -37,6 +29,10 @@ export interface RetirementsOptions {
   /** The highest sequence number of a replica that is durable in this server's journal. */
   readonly durable: (partition: string, replica: ReplicaId) => number
   readonly mesh: () => SeenMesh
+  /** Whether another member hosts the partition. */
+  readonly isHostedElsewhere: (partition: string) => boolean
+  /** Whether this replica has never been started before, and so may well be short-lived. */
+  readonly isFirstRun: () => boolean
   /** Called when the set of retired servers has changed. */
   readonly onGone: () => void
   /** The last cell of a replica has left a partition. */
@@ -54,14 +50,19 @@ export interface RetirementStatus {
    * writes.
    */
   readonly phase: 'fenced' | 'taken'
-  /** Members that have yet to report, or the servers that take it over. */
+  /** Members that have yet to report, the absent ones if there are any, or the servers that take it over. */
   readonly waitsFor: readonly string[]
+  /** Why this server's last step in the retirement has failed. It tries again every few seconds. */
+  readonly problem?: string
 }
 
 /** The polling interval while a retirement is in progress. */
 const LOOK_EVERY_MS = 250
-/** The delay before a failed strong write is retried. */
-const RETRY_MS = 2_000
+/** A report that would name more members than this first waits for that of the first member, which names them for all. */
+const FEW_NAMES = 32
+const FIRST_REPORT_MS = 2_000
+/** The part of a value that the names in a report may take. Other reports name the rest, all of which are alive. */
+const MAX_NAME_BYTES = 48 * 1024
 
 /**
  * Drives this server's part in the retirement of others (docs/internals/garbage-collection.md). It refuses their new
@@ -69,49 +70,73 @@ const RETRY_MS = 2_000
  * in the strong store.
  */
 export class Retirements implements Succession {
-  private known = new Retiring(new Map(), new Map())
-  /**
-   * A cache of decoded entries, by key. The entry of a retired server stays for ever, and the reports about it go when it
-   * has been taken over.
-   */
-  private read = new Map<string, { readonly revision: number; readonly entry: unknown }>()
+  /** Called while this server has to fold a retired one in a world that it has dropped. */
+  onWorldNeeded: (partition: string) => void = () => undefined
+  private readonly known: Retiring
+  private readonly steps: RetirementSteps
+  private readonly writes: RetirementWrites
+  private readonly look: Coalesced
+  /** When this server first had to report in a round of reports. It goes with that round's entry. */
+  private readonly dueSinceMs = new WeakMap<Retirement, number>()
+  private isStarted = false
   private timer: Timer | undefined
-  private isAtWork = false
-  private isAsked = false
-  private stopped = false
-  private unwatch: (() => void)[] = []
+  private unwatch: (() => void) | undefined
 
   constructor(private readonly options: RetirementsOptions) {
-    options.partitions.gone.takes = (...write) => this.known.takes(...write)
+    const { environment, logger, partitions, records, store } = options
+    this.known = new Retiring(records.open, records.reports)
+    this.steps = new RetirementSteps(store, records)
+    this.look = new Coalesced(environment.scheduler, () => this.takeSteps())
+    this.writes = new RetirementWrites({
+      store,
+      clock: environment.clock,
+      logger,
+      onEnded: () => this.look.ask(),
+    })
+    partitions.gone.takes = (partition, replica, to) =>
+      !partitions.gone.isRetired(replica) && this.known.takes(partition, replica, to)
   }
 
+  /** Applies the stored retirements, now and whenever they change. Call it before any link opens. */
+  follow(): void {
+    this.unwatch = this.options.store.watch(RETIREMENTS_KEY, (change) => this.changed(change))
+    this.take(this.options.records.readAll())
+  }
+
+  /** Call it when this server may write to the strong store. */
   start(): void {
-    const { store } = this.options
-    for (const prefix of [RETIREMENT_PREFIX, HOLDING_PREFIX])
-      this.unwatch.push(store.watch(prefix, () => this.changed()))
-    this.changed()
+    this.isStarted = true
+    this.look.ask()
   }
 
   stop(): void {
-    this.stopped = true
+    this.look.stop()
     this.timer?.cancel()
-    for (const end of this.unwatch) end()
+    this.unwatch?.()
   }
 
   get(server: string): Retirement | undefined {
-    return this.known.entries.get(server)
+    return this.options.records.get(server)
   }
 
+  /** The retirements that somebody still waits for. */
   status(): RetirementStatus[] {
     const mesh = this.options.mesh()
-    return [...this.known.entries].flatMap(([serverId, entry]) => {
-      const { phase } = entry
-      if (phase === 'over') return []
-      const open = entry.shares.filter(({ isDone }) => !isDone)
+    return [...this.known.entries].flatMap(([serverId, { phase, shares }]) => {
+      const open = shares.filter(({ isDone, isSettled }) => !isDone && !isSettled)
+      if (phase === 'over' || (phase === 'taken' && open.length === 0)) return []
       const heirs = open.flatMap((share) => this.known.heirOf(share)?.server ?? [])
-      const waitsFor = phase === 'fenced' ? this.known.missing(serverId, mesh) : [...new Set(heirs)].sort()
-      return [{ serverId, phase, waitsFor }]
+      const waitsFor = phase === 'fenced' ? this.awaited(serverId, mesh) : [...new Set(heirs)].sort()
+      const problem = this.writes.problemOf(serverId)
+      return [{ serverId, phase, waitsFor, ...(problem !== undefined && { problem }) }]
     })
+  }
+
+  /** New servers put their reports off while a member is absent, so they are not what the retirement waits for. */
+  private awaited(server: string, mesh: SeenMesh): string[] {
+    const missing = this.known.missing(server, mesh)
+    const absent = missing.filter((member) => !isAlive(member, mesh))
+    return absent.length > 0 ? absent : missing
   }
 
   /**
@@ -120,39 +145,76 @@ export class Retirements implements Succession {
    */
   isGivenUp(replica: ReplicaId): boolean {
     const server = serverOfReplica(replica)
-    return this.options.partitions.gone.has(replica) && this.known.entries.get(server)?.by !== server
+    return this.options.partitions.gone.has(replica) && this.get(server)?.by !== server
   }
 
   due(partition: Partition): readonly DueFold[] {
-    const { durable, serverId } = this.options
-    const due: DueFold[] = []
-    for (const { by, last, phase, shares } of this.known.entries.values()) {
-      const share = phase === 'taken' ? shares.find((one) => one.partition === partition.name) : undefined
-      if (share === undefined || share.isDone) continue
-      const heir = this.known.heirOf(share)
-      if (heir?.server !== serverId) continue
-      if (hasAll(partition, share.rows, (replica) => durable(partition.name, replica)))
-        due.push({ last, after: heir.after, hasLeft: by === serverOfReplica(last) })
-    }
-    return due
+    const durable = (replica: ReplicaId) => this.options.durable(partition.name, replica)
+    return this.duties().flatMap(({ after, entry: { last }, server, share }) => {
+      if (share.partition !== partition.name) return []
+      const isHeld = () => {
+        const rows = this.known.toHold(server, share)
+        return rows !== undefined && hasAll(partition, rows, durable)
+      }
+      return [{ last, after, isHeld }]
+    })
   }
 
-  ended(partition: Partition, last: ReplicaId): void {
-    const server = serverOfReplica(last)
-    const entry = this.known.entries.get(server)
-    if (entry?.phase !== 'taken' || entry.last !== last || !this.known.mayEnd(server, partition.name)) return
-    const shares = entry.shares.map((share) =>
-      share.partition === partition.name ? { ...share, isDone: true } : share,
+  /** The shares that this server has yet to finish as their heir. */
+  private duties(): { server: string; entry: Retirement; share: Share; after: readonly ReplicaId[] }[] {
+    return [...this.known.entries].flatMap(([server, entry]) =>
+      entry.shares.flatMap((share) => {
+        const heir = entry.phase === 'taken' && !share.isDone ? this.known.heirOf(share) : undefined
+        return heir?.server === this.options.serverId ? [{ server, entry, share, after: heir.after }] : []
+      }),
     )
-    if (shares.some(({ isDone }, place) => isDone && !entry.shares[place]!.isDone))
-      this.writeSoon(server, { ...entry, shares })
+  }
+
+  /** Whether a retirement needs this server to host the partition now. A settled one can wait for the stopped members. */
+  needsPartition(partition: string): boolean {
+    return this.duties().some(
+      ({ entry, share }) => share.partition === partition && this.isPressing(entry, share),
+    )
+  }
+
+  private isPressing(entry: Retirement, { isSettled }: Share): boolean {
+    const members = isSettled ? [...this.options.mesh().members.values()] : []
+    return !members.some(({ standing }) => standing && hasMet(standing, entry))
+  }
+
+  mayEnd(partition: Partition, last: ReplicaId, stopped: readonly Holding[]): boolean {
+    const server = serverOfReplica(last)
+    const entry = this.known.entries.get(server)!
+    return !stopped.some((report) => hasMet(report, entry)) && this.known.mayEnd(server, partition.name)
+  }
+
+  ended(partition: Partition, last: ReplicaId, passesStopped: boolean): void {
+    this.finish(serverOfReplica(last), partition.name, { isDone: true }, passesStopped)
+  }
+
+  settled(partition: Partition, last: ReplicaId): void {
+    this.finish(serverOfReplica(last), partition.name, { isSettled: true }, false)
+  }
+
+  private finish(
+    server: string,
+    partition: string,
+    news: { readonly isDone: true } | { readonly isSettled: true },
+    passesStopped: boolean,
+  ): void {
+    const share = this.known.entries.get(server)!.shares.find((each) => each.partition === partition)!
+    if ((share.isSettled && 'isSettled' in news) || !this.writes.isReady(server)) return
+    const transaction = this.steps.progress(server, { ...share, ...news }, passesStopped)
+    void this.writes.send(server, 'finish', transaction).then((isWritten) => {
+      if (isWritten && !this.known.entries.has(server))
+        this.options.logger.info({ server }, 'a retired server has been taken over')
+    })
   }
 
   /** Records that every server was lost, and that the mesh goes on from a backup with this replica. */
   async markRestored(replica: ReplicaId, timeoutMs: number): Promise<void> {
     const value = Buffer.from([replica, ...this.restores()].slice(0, MAX_RESTORES).join('\n'))
-    const put = { kind: 'put', key: GROUP_RESTORED_KEY, value, lease: 0 } as const
-    await this.options.store.transact({ comparisons: [], success: [put] }, { timeoutMs })
+    await this.options.store.transact({ success: [put(GROUP_RESTORED_KEY, value)] }, { timeoutMs })
   }
 
   /** The replicas with which the mesh went on after each of its last restores, newest first. */
@@ -162,41 +224,19 @@ export class Retirements implements Succession {
   }
 
   /** Applies a change in the strong store at once, and schedules any steps that follow from it. */
-  private changed(): void {
-    if (this.stopped) return
-    this.apply()
-    this.isAsked = true
-    if (this.isAtWork) return
-    this.isAtWork = true
-    this.timer?.cancel()
-    this.options.environment.scheduler.soon(() => void this.work())
+  private changed(change: StrongChange): void {
+    const { records } = this.options
+    if (change.kind === 'reset') this.take(records.readAll())
+    else this.take(records.read(new Set(change.events.map(keyOf))))
+    this.look.ask()
   }
 
-  /**
-   * Applies the stored retirements locally. This also runs before any link opens and before this server may write to
-   * the store.
-   */
-  apply(): void {
-    const { onGone, onTaken, partitions, serverId, store } = this.options
-    const before = this.read
-    this.read = new Map()
-    const entries = new Map<string, Retirement>()
-    for (const stored of store.list(RETIREMENT_PREFIX)) {
-      const entry = this.decode(stored, before, decodeRetirement)
-      if (entry) entries.set(stored.key.slice(RETIREMENT_PREFIX.length), entry)
-    }
-    const holdings = new Map<string, Map<string, Holding>>()
-    for (const stored of store.list(HOLDING_PREFIX)) {
-      const [, server, member] = stored.key.split('/')
-      const holding = this.decode(stored, before, decodeHolding)
-      if (!holding) continue
-      const reports = holdings.get(server!) ?? new Map<string, Holding>()
-      holdings.set(server!, reports.set(member!, holding))
-    }
-    this.known = new Retiring(entries, holdings)
+  private take(changed: ReadonlyMap<string, Retirement>): void {
+    const { onGone, onTaken, partitions, serverId } = this.options
     const { fenced, retired } = partitions.gone
     let isNews = false
-    for (const [server, { before, last, phase }] of entries) {
+    for (const [server, { before, last, phase }] of changed) {
+      this.writes.forget(server)
       const isOver = phase === 'over'
       const over = isOver ? last : before
       if (over !== '' && retired.get(server) !== over) {
@@ -211,7 +251,7 @@ export class Retirements implements Succession {
       }
     }
     if (isNews) onGone()
-    const own = entries.get(serverId)
+    const own = changed.get(serverId)
     if (own && own.phase !== 'fenced') onTaken(own)
   }
 
@@ -227,81 +267,79 @@ export class Retirements implements Succession {
       this.options.onDropped(partition.name, replica)
   }
 
-  /** Entries written by a later version are ignored. */
-  private decode<Entry>(
-    { key, modRevision, value }: KeyValue,
-    known: Retirements['read'],
-    decode: (value: Uint8Array) => Entry,
-  ): Entry | undefined {
-    const found = known.get(key)
-    let entry = found?.entry as Entry | undefined
-    try {
-      if (found?.revision !== modRevision) entry = decode(value)
-    } catch (error) {
-      if (!(error instanceof FrameError)) throw error
-      this.options.logger.warn({ key, error }, 'an entry of a retired server cannot be read')
-    }
-    this.read.set(key, { revision: modRevision, entry })
-    return entry
+  private takeSteps(): void {
+    this.timer?.cancel()
+    if (!this.isStarted || this.known.entries.size === 0) return
+    this.timer = this.options.environment.scheduler.after(LOOK_EVERY_MS, () => this.look.ask())
+    const mesh = this.options.mesh()
+    for (const [server, entry] of this.known.entries)
+      if (this.writes.isReady(server)) this.takeStep(server, entry, mesh)
+    this.finishDroppedWorlds()
   }
 
-  /** Performs the due steps, one strong write at a time. */
-  private async work(): Promise<void> {
-    let restMs: number | undefined
-    try {
-      while (this.isAsked && !this.stopped) {
-        this.isAsked = false
-        restMs = undefined
-        for (const [server, entry] of this.known.entries) {
-          if (entry.phase === 'over') continue
-          restMs = LOOK_EVERY_MS
-          const step = this.known.next(server, this.options.mesh())
-          const change = step && this.changeFor(server, entry, step)
-          if (change) await this.options.store.transact(change)
-        }
-      }
-    } catch (error) {
-      if (!(error instanceof SiloMeshError)) throw error
-      restMs = RETRY_MS
-    }
-    this.isAtWork = false
-    if (restMs === undefined || this.stopped) return
-    this.timer = this.options.environment.scheduler.after(restMs, () => this.changed())
-  }
-
-  private changeFor(server: string, entry: Retirement, step: RetirementStep): StrongTransaction | undefined {
-    switch (step.do) {
+  private takeStep(server: string, entry: Retirement, mesh: SeenMesh): void {
+    const { logger, serverId } = this.options
+    const step = this.known.next(server, mesh)
+    switch (step?.do) {
+      case undefined:
+        if (entry.phase === 'fenced') this.writes.forget(server)
+        return
       case 'report': {
-        const holding = this.holding(server, entry)
-        const key = `${HOLDING_PREFIX}${server}/${this.options.serverId}`
-        return (
-          holding && this.transaction(server, [{ kind: 'put', key, value: encodeHolding(holding), lease: 0 }])
-        )
+        const holding = this.holding(server, entry, mesh)
+        if (holding && !this.putsOff(server, entry, holding, mesh))
+          void this.writes.send(
+            server,
+            step.do,
+            this.steps.report(server, serverId, this.withTraits(holding)),
+          )
+        return
       }
       case 'take-over': {
-        const reports = this.options.store.list(`${HOLDING_PREFIX}${server}/`)
-        this.options.logger.info(
-          { server, shares: step.shares },
-          'the takeover of a retired server has begun',
-        )
-        return this.transaction(server, [putEntry(server, next(entry, step.shares))], reports)
+        const { passesStopped, shares } = step
+        void this.writes
+          .send(server, step.do, this.steps.takeOver(server, shares, passesStopped))
+          .then((isWritten) => {
+            if (isWritten) logger.info({ server, shares }, 'the takeover of a retired server has begun')
+          })
+        return
       }
-      case 'report-again': {
-        this.options.logger.warn(
+      case 'report-again':
+        logger.warn(
           { server },
           'no member holds the last reported writes of a retired server; collecting reports again',
         )
-        const fenced = { ...entry, phase: 'fenced' } as const
-        return this.transaction(server, [putEntry(server, fenced), removeHoldings(server)])
-      }
+        void this.writes.send(server, step.do, this.steps.reportAgain(server))
+    }
+  }
+
+  private putsOff(server: string, entry: Retirement, holding: Holding, mesh: SeenMesh): boolean {
+    const { environment, isFirstRun } = this.options
+    if (isFirstRun() && this.known.mayDefer(server, holding, mesh)) return true
+    if (holding.knows.length <= FEW_NAMES) return false
+    const nowMs = environment.clock.monotonicMs()
+    const sinceMs = this.dueSinceMs.get(entry) ?? nowMs
+    this.dueSinceMs.set(entry, sinceMs)
+    const isFirst = ![...mesh.members.keys()].some((member) => member < mesh.self && isAlive(member, mesh))
+    return !isFirst && nowMs - sinceMs < FIRST_REPORT_MS
+  }
+
+  /** An heir returns to a world that it has dropped. If nobody hosts that world any more, no cell is left to fold. */
+  private finishDroppedWorlds(): void {
+    const { isHostedElsewhere, partitions } = this.options
+    for (const { entry, server, share } of this.duties()) {
+      const { partition } = share
+      if (partitions.byName.has(partition)) continue
+      if (isHostedElsewhere(partition)) {
+        if (this.isPressing(entry, share)) this.onWorldNeeded(partition)
+      } else if (this.known.mayEnd(server, partition)) this.finish(server, partition, { isDone: true }, false)
     }
   }
 
   /**
    * Builds this server's report on a fenced server. Returns undefined while some of the writes are not durable yet.
    */
-  private holding(server: string, { last }: Retirement): Holding | undefined {
-    const { durable, mesh, partitions } = this.options
+  private holding(server: string, { last }: Retirement, mesh: SeenMesh): Holding | undefined {
+    const { durable, partitions } = this.options
     const shares: HeldShare[] = []
     for (const partition of partitions.byName.values()) {
       if (partition.isInstalling) return undefined
@@ -309,68 +347,31 @@ export class Retirements implements Succession {
         return known > 0 && isUpTo(replica, last) ? [{ replica, number: known }] : []
       })
       if (rows.some(({ number, replica }) => durable(partition.name, replica) < number)) return undefined
-      if (rows.length === 0 && this.known.mayEnd(server, partition.name)) continue
+      const released = partition.folds.lastReleased(server)
+      if (rows.length === 0 && released === undefined && this.known.mayEnd(server, partition.name)) continue
+      shares.push({ partition: partition.name, rows, released })
+    }
+    let bytes = 0
+    const knows = this.known.toName(server, mesh).filter((member) => {
+      bytes += member.length + 2
+      return bytes <= MAX_NAME_BYTES
+    })
+    return { replica: mesh.members.get(mesh.self)!.replica, knows, shares }
+  }
+
+  /** Adds what the choice of a successor needs. This visits every awake storage, so it waits until a report is sent. */
+  private withTraits(holding: Holding): Holding {
+    const { byName, gone } = this.options.partitions
+    const shares = holding.shares.map((share) => {
+      const partition = byName.get(share.partition)!
       // The withdrawals of any retired server count, because this one may have been about to inherit them.
-      const needsGame = hasUnfinishedWithdrawals(partition, (replica) => partitions.gone.has(replica))
-      shares.push({ partition: partition.name, rows, needsGame })
-    }
-    const { members, self } = mesh()
-    return { replica: members.get(self)!.replica, knows: [...members.keys()], shares }
-  }
-
-  private writeSoon(server: string, entry: Retirement): void {
-    if (this.isAtWork || this.stopped) return
-    this.isAtWork = true
-    const written = next(entry, entry.shares)
-    const operations = [
-      putEntry(server, written),
-      ...(written.phase === 'over' ? [removeHoldings(server)] : []),
-    ]
-    if (written.phase === 'over') this.options.logger.info({ server }, 'a retired server has been taken over')
-    const done = () => {
-      this.isAtWork = false
-      this.changed()
-    }
-    this.options.store.transact(this.transaction(server, operations)).then(done, done)
-  }
-
-  /** A compare-and-set that succeeds only if the entry and the given reports are unchanged since they were read. */
-  private transaction(
-    server: string,
-    success: StrongTransaction['success'],
-    reports: readonly KeyValue[] = [],
-  ): StrongTransaction {
-    const key = RETIREMENT_PREFIX + server
-    const isAs = (name: string, operand: number) =>
-      ({ key: name, target: 'mod-revision', operator: '=', operand }) as const
-    return {
-      comparisons: [
-        isAs(key, this.read.get(key)?.revision ?? 0),
-        ...reports.map((report) => isAs(report.key, report.modRevision)),
-      ],
-      success: [{ kind: 'put', key: RETIREMENTS_KEY, value: new Uint8Array(), lease: 0 }, ...success],
-    }
+      const needsGame = hasUnfinishedWithdrawals(partition, (replica) => gone.has(replica))
+      return { ...share, needsGame, hasFormers: formerReplicas(partition).length > 0 }
+    })
+    return { ...holding, shares }
   }
 }
 
-/**
- * Returns the entry with updated shares. A finished retirement keeps only the final sequence numbers, from which a
- * returning server can tell which of its writes were never replicated.
- */
-function next(entry: Retirement, shares: Retirement['shares']): Retirement {
-  if (shares.some(({ isDone }) => !isDone)) return { ...entry, phase: 'taken', shares }
-  const { last } = entry
-  const left = shares.flatMap(({ partition, rows }) => {
-    const number = numberIn([{ partition, rows }], partition, last)
-    return number > 0 ? [{ partition, successor: '', rows: [{ replica: last, number }], isDone: true }] : []
-  })
-  return { ...entry, phase: 'over', shares: left }
-}
-
-export function putEntry(server: string, entry: Retirement): StrongTransaction['success'][number] {
-  return { kind: 'put', key: RETIREMENT_PREFIX + server, value: encodeRetirement(entry), lease: 0 }
-}
-
-function removeHoldings(server: string): StrongTransaction['success'][number] {
-  return { kind: 'delete-prefix', prefix: `${HOLDING_PREFIX}${server}/` }
+function keyOf(event: KeyEvent): string {
+  return event.kind === 'put' ? event.current.key : event.key
 }

@@ -205,9 +205,9 @@ export class WriterIdentity {
       this.outdated()
       return
     }
-    if (!this.isVerified || this.hasLostWrites || this.isOwed() || this.mayBeNumberedAlready()) return
-    if (this.isReleased()) return
-    this.options.durableState.committer.openNumbering()
+    if (!this.isVerified || this.hasLostWrites || this.isOwed() || this.isReleased()) return
+    // Voting does not wait for that doubt, whose end may need the retirements and standing reports in the strong store.
+    if (!this.mayBeNumberedAlready()) this.options.durableState.committer.openNumbering()
     this.startVoting()
   }
 
@@ -261,6 +261,11 @@ export class WriterIdentity {
     return [...durableState.committer.held.formerPartitions()].some(
       (partition) => !formerWrites.areKnown(partition),
     )
+  }
+
+  /** Whether only the other servers' reports on its former incarnations keep this server from numbering its writes. */
+  get awaitsReports(): boolean {
+    return this.mayVote && this.options.durableState.committer.numberingHeld && this.mayBeNumberedAlready()
   }
 
   private owe(partition: string, number: number): void {

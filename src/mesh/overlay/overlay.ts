@@ -43,6 +43,8 @@ export interface OverlayOptions {
   readonly isObserver: (server: string) => boolean
   readonly mayVote: (server: string) => boolean
   readonly voters: () => readonly string[]
+  /** Whether this server cannot finish its start without the strong store. */
+  readonly needsLogToStart: () => boolean
 }
 
 /** Opens and closes links as the plan says, and tells gossip this server's place. */
@@ -123,7 +125,8 @@ export class Overlay {
     const { directory, isObserver, links, serverId, voters } = this.options
     if (!this.plan) {
       // The leader removes a leaving server that lags, and that server must still learn what became of its departure.
-      if (!directory.get(serverId)?.departed) return []
+      // Nor can the leader add a replica before its member cell has a number, which may depend on the strong store.
+      if (!directory.get(serverId)?.departed && !this.options.needsLogToStart()) return []
       const linked = [...links.links.keys()].filter((server) => !isObserver(server))
       return [...new Set([...voters().filter((voter) => linked.includes(voter)), ...linked])]
     }

@@ -135,7 +135,7 @@ export async function remove(
     return {
       comparisons: [...(retirement?.comparisons ?? []), ...rotation.comparisons],
       operations: [
-        ...(retirement?.operations.filter(({ kind }) => kind === 'put') ?? []),
+        ...(retirement?.operations.filter(({ kind }) => kind !== 'delete') ?? []),
         ...servers.map((server) => ({ kind: 'delete', key: BINDING_PREFIX + server }) as const),
         ...rotation.operations,
         { kind: 'delete-prefix', prefix: INVITE_PREFIX },

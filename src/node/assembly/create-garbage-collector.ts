@@ -38,6 +38,7 @@ export function createGarbageCollector(parts: NodeParts, duplicates: DuplicateWa
     ...mesh,
     graceMs: config.formerGraceMs,
     formerWrites: view.formerWrites,
+    standingReportOf: (server) => view.standingReportOf(server),
     clock: environment.clock,
     oldestStartMs: () => view.oldestStartMs(),
     succession: parts.succession,

@@ -26,7 +26,9 @@ import type { Retirement } from '../../mesh/membership/core/retirement.js'
 import { DepartedNames } from '../../mesh/membership/departed-names.js'
 import type { MemberDirectory } from '../../mesh/membership/members.js'
 import { raftLinks } from '../../mesh/membership/mesh-view.js'
+import { RetirementRecords } from '../../mesh/membership/retirement-records.js'
 import { Retirements } from '../../mesh/membership/retirements.js'
+import { StoppedMembers } from '../../mesh/membership/stopped-members.js'
 import type { Overlay } from '../../mesh/overlay/overlay.js'
 import type { EntryRow } from '../../state/model/rows.js'
 import type { Partition } from '../../state/partition/partition.js'
@@ -63,6 +65,7 @@ export interface Structure {
   readonly registry: Registry
   readonly transfers: TransferRunner
   readonly retirements: Retirements
+  readonly stoppedMembers: StoppedMembers
   readonly departedNames: DepartedNames
   /** Joins the strong group. It must wait until this server's replica identity is settled. */
   readonly start: () => void
@@ -149,14 +152,20 @@ export function createStructure(options: StructureOptions): Structure {
     electionMs: config.raft.electionMs,
     onEnded: () => registry.groupEnded(),
   })
+  const records = new RetirementRecords(store, logger)
+  const { shared } = durableState.partitions
+  const stoppedMembers = new StoppedMembers({ store, records, directory: options.directory, shared, logger })
   const retirements = new Retirements({
     store,
+    records,
     environment,
     logger,
     serverId,
     partitions: durableState.partitions,
     durable: (partition, replica) => gossip.replicator.acknowledgements.get(serverId, partition, replica),
     mesh: () => view.seen(durableState.incarnation.replica),
+    isHostedElsewhere: (partition) => view.knownServers(partition).length > 1,
+    isFirstRun: () => durableState.incarnation.starts === 1,
     onGone: () => {
       view.refresh()
       for (const link of links.links.values()) {
@@ -176,11 +185,12 @@ export function createStructure(options: StructureOptions): Structure {
     directory: options.directory,
     gone: durableState.partitions.gone,
     canWrite: () => options.canWrite() && durableState.raftDisk.belongsTo !== '',
+    isRetiring: () => retirements.status().length > 0,
   })
   // A backend's keys are readable immediately, whereas the Raft group's are readable only once this server has
   // joined.
   if (backends.length > 0) registry.feed.start()
-  retirements.apply()
+  retirements.follow()
   const start = () => {
     mesh.start(groups, groupStart(config, durableState))
     home.start()
@@ -191,7 +201,7 @@ export function createStructure(options: StructureOptions): Structure {
     departedNames.start()
     transfers.start()
   }
-  return { home, strong, groups, registry, transfers, retirements, departedNames, start }
+  return { home, strong, groups, registry, transfers, retirements, stoppedMembers, departedNames, start }
 }
 
 function createHome(

@@ -38,7 +38,7 @@ export class NodeTrust implements LinkTrust {
       ring,
       logger,
       links: () => core.links.links,
-      onNewSecret: () => core.presence.secretChanged(),
+      onNewSecret: () => core.presence.changed(),
     })
     this.parts = {
       ...{ directory, entries, environment, exchange, logger, publicKey, ring, serverId, view },

@@ -44,6 +44,12 @@ export interface MeshNodeOptions {
    * two or more servers that stay up. It needs a `dataDir`. Default false.
    */
   readonly keeper?: boolean
+  /**
+   * Makes a clean stop leave a report of all that this server holds, so that no retirement and no restored server waits for
+   * its return. In exchange, every start loads nothing and is not ready until a majority of the voters has answered. It needs
+   * `role: 'member'` and a `dataDir`, and does not go with `keeper`. Default false.
+   */
+  readonly standingReport?: boolean
   /** The highest protocol version that this server offers. Default 6; below that it neither routes nor forms tiers. */
   readonly protocolVersion?: number
   /** A mesh with more members than this forms two tiers, hubs and edges. Give all servers the same value. Default 16. */
@@ -319,6 +325,15 @@ function checkTogether(config: CheckedOptions): void {
     throw new ConfigError(
       'keeper: it holds rights for the others, so it needs a dataDir and cannot be an observer',
     )
+  if (
+    config.standingReport &&
+    (config.role !== 'member' || dataDir === undefined || config.keeper || config.observer)
+  )
+    throw new ConfigError(
+      "standingReport: it is for a server that is often stopped, so it needs role 'member' and a dataDir, and cannot be a keeper or an observer",
+    )
+  if (config.standingReport && found)
+    throw new ConfigError('standingReport: a founder votes, so found a mesh with another server')
   if (config.onlyCopy && dataDir === undefined) throw new ConfigError('onlyCopy: it needs a dataDir')
   if (ephemeral && dataDir !== undefined) throw new ConfigError('ephemeral: goes without a dataDir')
 }

@@ -204,6 +204,13 @@ export const NODE_OPTIONS = {
     inFile: true,
     meaning: 'true on two or more servers that stay up; the others give them the rights to idle items',
   },
+  standingReport: {
+    schema: v.boolean(),
+    default: false,
+    inFile: true,
+    meaning:
+      'true on a member that is often stopped, so that no retirement and no restored server waits for it; it then cannot start without a majority of the voters',
+  },
   protocolVersion: {
     schema: v.pipe(
       v.number(),

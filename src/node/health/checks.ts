@@ -1,5 +1,6 @@
 import { describeSpan } from '../../base/util/span.js'
 import { describeSkew, type SettingSkew } from '../config/mesh-settings.js'
+import { AWAITS_MAJORITY } from '../lifecycle/standing-report.js'
 import {
   describeRefusal,
   explainAbsence,
@@ -218,8 +219,22 @@ export const CHECKS = {
     }
   },
 
-  *replication({ status }) {
-    if (status.numberingHeld || status.standing !== 'ready')
+  *retirements({ status }) {
+    for (const { problem, serverId } of status.retiring) {
+      if (problem === undefined) continue
+      const remedy =
+        'This server tries again every few seconds. Check that a majority of the voters can be reached.'
+      yield about(`retiring ${serverId}`, warning(`in the retirement of ${serverId}, ${problem}`, remedy))
+    }
+  },
+
+  *replication({ awaitsMajority, status }) {
+    if (awaitsMajority)
+      yield warning(
+        AWAITS_MAJORITY,
+        'This takes a few seconds. If it persists, start the voters or repair the network. Removing `standingReport` takes effect only after that.',
+      )
+    else if (status.numberingHeld || status.standing !== 'ready')
       yield warning(
         'this server has not caught up with its peers since it started, so its writes are not replicated yet',
         'This takes a few seconds. If it persists, start a peer or check `peers` in the configuration.',

@@ -25,6 +25,8 @@ export interface HealthFacts {
   readonly status: NodeStatus
   /** Why this server refuses writes although its disk works. */
   readonly writesRefused: string | undefined
+  /** Whether this server loads nothing until its standing report is deleted. */
+  readonly awaitsMajority?: boolean
   readonly refusals: readonly LastingRefusal[]
   readonly settingSkews: readonly SettingSkew[]
   /** By server, the number of items whose rights lie with a replica of it that writes no more. */

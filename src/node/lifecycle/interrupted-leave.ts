@@ -108,7 +108,6 @@ export class InterruptedLeave {
       if (error instanceof SiloMeshError) return false
       throw error
     }
-    retirements.apply()
     if ((retirements.get(config.serverId)?.last ?? '') < this.replica) return true
     returned.retired()
     return false

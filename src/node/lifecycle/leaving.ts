@@ -5,7 +5,7 @@ import { holdsWithin } from '../../base/util/deadline.js'
 import { writeTextFile } from '../../base/util/text-file.js'
 import type { GroupGuard } from '../../consensus/group/group-guard.js'
 import type { StrongGroup } from '../../consensus/group/strong-group.js'
-import { BINDING_PREFIX, RETIREMENT_PREFIX, RETIREMENTS_KEY } from '../../consensus/kv/group-keys.js'
+import { change } from '../../consensus/registry/attempts.js'
 import type { Registry } from '../../consensus/registry/registry.js'
 import type { DurableState } from '../../durable/commit/durable-state.js'
 import { partitionOfWorld } from '../../durable/commit/partitions.js'
@@ -13,8 +13,7 @@ import { RETIRED_FILE } from '../../durable/commit/set-aside.js'
 import type { GossipDriver } from '../../mesh/gossip/gossip-driver.js'
 import type { LinkManager } from '../../mesh/link/link-manager.js'
 import type { MeshView } from '../../mesh/membership/mesh-view.js'
-import type { Retirements } from '../../mesh/membership/retirements.js'
-import { putEntry } from '../../mesh/membership/retirements.js'
+import { planFences } from '../../mesh/membership/retire.js'
 import type { NodeConfig } from '../config/config.js'
 import { forgetLeaving, noteLeaving } from './interrupted-leave.js'
 import type { ReturnedServer } from './returned-server.js'
@@ -40,7 +39,6 @@ export interface LeavingParts {
   readonly strong: StrongGroup
   readonly groups: GroupGuard
   readonly registry: Registry
-  readonly retirements: Retirements
   readonly returned: ReturnedServer
 }
 
@@ -59,11 +57,10 @@ export async function requireMayLeave(core: LeavingParts): Promise<void> {
     const advice = 'no majority of the Raft group answers. Wait for it, or stop this server instead'
     throw new DepartureRefusedError('no-quorum', `${advice} (${String(cause)})`)
   })
-  // A name's entry holds only one retirement. A second would end the first and drop cells that nobody has folded.
   if (isBeingRetired(core))
     throw new DepartureRefusedError(
       'retiring',
-      'the mesh is still taking over its former incarnation. `silo-mesh status` names the servers that this waits for',
+      'an operator is retiring it. `silo-mesh status` on another server shows when that is over',
     )
   for (const world of durableState.partitions.worlds()) {
     const hosts = view
@@ -78,9 +75,9 @@ export async function requireMayLeave(core: LeavingParts): Promise<void> {
   requireOtherVoters(core)
 }
 
-function isBeingRetired({ config, retirements }: LeavingParts): boolean {
-  const entry = retirements.get(config.serverId)
-  return entry !== undefined && entry.phase !== 'over'
+/** The retirement of an earlier server of this name does not count, since a departure extends it. */
+function isBeingRetired({ config, durableState, registry }: LeavingParts): boolean {
+  return planFences(registry.parts.store, config.serverId, [durableState.incarnation.replica]) === undefined
 }
 
 /** Checks that the strong group can still form a majority without this server. */
@@ -138,28 +135,17 @@ export async function leaveMesh(core: LeavingParts): Promise<string | undefined>
   if (isBeingRetired(core))
     return 'an operator is retiring it. `silo-mesh status` on another server shows when that is over'
   const { serverId } = config
-  const before = core.retirements.get(serverId)?.last ?? ''
-  const entry = { last: replica, by: serverId, phase: 'fenced', before, shares: [] } as const
-  const key = RETIREMENT_PREFIX + serverId
-  const operand = registry.parts.store.get(key)?.modRevision ?? 0
   const { dataDir: directory } = config
   const unrecorded = `its departure may not be recorded. If another server still lists it, run \`silo-mesh members retire ${serverId}\` there`
   try {
     if (directory !== undefined) await noteLeaving(environment.disk, directory, replica)
-    const { succeeded } = await registry.parts.store.transact(
-      {
-        comparisons: [{ key, target: 'mod-revision', operator: '=', operand }],
-        success: [
-          { kind: 'put', key: RETIREMENTS_KEY, value: new Uint8Array(), lease: 0 },
-          putEntry(serverId, entry),
-          { kind: 'delete', key: BINDING_PREFIX + serverId },
-        ],
-      },
-      { timeoutMs: Math.max(QUORUM_MS, restMs()), signal: core.returned.signal },
+    const limits = { timeoutMs: Math.max(QUORUM_MS, restMs()), signal: core.returned.signal }
+    await change(registry.parts, 'departure', limits, () =>
+      planFences(registry.parts.store, serverId, [replica]),
     )
     if (directory !== undefined)
       await writeTextFile(environment.disk, { directory, name: RETIRED_FILE }, `${replica}\n`)
-    return succeeded ? undefined : unrecorded
+    return undefined
   } catch (error) {
     if (!(error instanceof SiloMeshError)) throw error
     // Peers that have applied the request refuse this server, which may be why no answer has come.

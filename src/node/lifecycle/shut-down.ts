@@ -12,6 +12,7 @@ import type { TransferRunner } from '../../items/transfers/transfer-runner.js'
 import type { WithdrawalDrivers } from '../../items/withdrawals/withdrawal-drivers.js'
 import type { DepartedNames } from '../../mesh/membership/departed-names.js'
 import type { Presence } from '../../mesh/membership/presence.js'
+import type { Retirements } from '../../mesh/membership/retirements.js'
 import type { StartupCheck } from '../../mesh/membership/startup-check.js'
 import type { WriterIdentity } from '../../mesh/membership/writer-identity.js'
 import type { Overlay } from '../../mesh/overlay/overlay.js'
@@ -23,6 +24,7 @@ import type { NodeEmitter } from '../node-events.js'
 import { awaitHolder, type LeavingParts, leaveMesh } from './leaving.js'
 import type { Readiness } from './readiness.js'
 import type { ReturnedServer } from './returned-server.js'
+import type { StandingReport } from './standing-report.js'
 
 /** The time allowed for a peer's first answer and for a change of incarnation. */
 const NUMBERING_MS = 2_000
@@ -45,8 +47,10 @@ export interface ShutDownParts extends LeavingParts {
   readonly reachable: Coalesced
   readonly readiness: Readiness
   readonly recorder: LedgerRecorder | undefined
+  readonly retirements: Retirements
   readonly returned: ReturnedServer
   readonly settlements: WithdrawalDrivers
+  readonly standingReport: StandingReport
   readonly startupCheck: StartupCheck
   readonly overlay: Overlay
   readonly transfers: TransferRunner
@@ -107,14 +111,15 @@ export async function shutDown(core: ShutDownParts, options: ShutDownOptions): P
   }
   const leavesGroup = depart && durableState.raftDisk.belongsTo !== ''
   let unfinished = staysBecause
-  if (leavesGroup) {
-    await handOver()
-    unfinished = await leaveMesh(core)
-  }
+  const leavesReport = !isLeaving && core.standingReport.isDue
+  // Both of these need the Raft group after the hand-over.
+  if (leavesGroup || leavesReport) await handOver()
+  if (leavesGroup) unfinished = await leaveMesh(core)
+  if (leavesReport) await core.standingReport.leave()
   await core.strong.stop()
   // No Raft message can be delayed any more, whereas a write that does not leave now may never arrive.
   links.stopPacing()
-  if (!leavesGroup) await handOver()
+  if (!leavesGroup && !leavesReport) await handOver()
   if (depart && !leavesGroup) unfinished = await awaitHolder(core)
   if (unfinished) core.config.logger.warn({}, `this server stops without having left the mesh: ${unfinished}`)
   // The others would say that it has shut down cleanly, and an operator might then retire it or delete its directory.

@@ -72,6 +72,7 @@ export class Monitor {
     return {
       status: statusOf(core),
       writesRefused: core.membershipError?.message,
+      awaitsMajority: core.standingReport.mayStand && !core.stopping,
       refusals: core.links.refusals.current(),
       settingSkews: findSettingSkews(core.directory.members()),
       locked: this.census?.locked ?? new Map(),

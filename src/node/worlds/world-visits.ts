@@ -6,6 +6,7 @@ import type { DurableState } from '../../durable/commit/durable-state.js'
 import { hostPartition } from '../../durable/commit/hosting.js'
 import type { StorageHost } from '../../items/storage/storage-host.js'
 import type { WithdrawalDrivers } from '../../items/withdrawals/withdrawal-drivers.js'
+import type { Retirements } from '../../mesh/membership/retirements.js'
 import type { Partition } from '../../state/partition/partition.js'
 
 /** How long one attempt may wait for the world's data, and for another host to take it. */
@@ -17,6 +18,7 @@ export interface VisitParts extends Pick<StorageHost, 'isWritable' | 'read'> {
   readonly environment: Environment
   readonly durableState: DurableState
   readonly settlements: WithdrawalDrivers
+  readonly retirements: Retirements
   partition(name: string): Partition | undefined
   on(name: 'stopped', listener: () => void): void
 }
@@ -33,7 +35,8 @@ export interface WorldVisitsOptions {
 /**
  * Recovers rights that were granted to a server just as it dropped their world. Such rights count in the quantity,
  * but no other server can use them. When another host asks for them, this server *visits* the world: it hosts the
- * world again, hands the rights over and drops it. Visits are invisible to the application.
+ * world again, hands the rights over and drops it. The heir of a retired server visits a world in the same
+ * way, to finish its fold there. Visits are invisible to the application.
  */
 export class WorldVisits {
   /** The dropped worlds that are being visited. Each is removed when its visit ends. */
@@ -43,6 +46,9 @@ export class WorldVisits {
   constructor(private readonly options: WorldVisitsOptions) {
     const { core } = options
     core.settlements.askedElsewhere = (name, known) => this.asked(name, known)
+    core.retirements.onWorldNeeded = (name) => {
+      if (core.isWritable && !this.underWay.has(name)) this.begin(name)
+    }
     core.on('stopped', () => {
       this.stopped = true
     })
@@ -96,6 +102,10 @@ export class WorldVisits {
     }
     const partition = core.partition(name)!
     while (!this.stopped && visited.has(name)) {
+      if (core.retirements.needsPartition(name)) {
+        await pause(environment.scheduler, RETRY_MS)
+        continue
+      }
       try {
         await core.read(partition, { level: 'QUORUM', timeoutMs: ATTEMPT_MS }, () => undefined)
         if (visited.has(name)) await giveUp(partition, environment.clock.monotonicMs() + ATTEMPT_MS)

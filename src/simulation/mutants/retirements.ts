@@ -24,7 +24,7 @@ export const retirementMutants: readonly Mutant[] = [
           const { entries } = (this as unknown as { readonly known: Retiring }).known
           const isOpen = ({ isDone, partition }: Share) => partition === name && !isDone
           return [...entries.values()].flatMap(({ last, phase, shares }) =>
-            phase === 'taken' && shares.some(isOpen) ? [{ last, after: [], hasLeft: false }] : [],
+            phase === 'taken' && shares.some(isOpen) ? [{ last, after: [], isHeld: () => true }] : [],
           )
         }
       })

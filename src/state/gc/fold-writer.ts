@@ -1,6 +1,6 @@
 import { incarnationOfReplica, type ReplicaId, serverOfReplica } from '../../base/model/identity.js'
 import { CellKind, type ObjectValue } from '../model/cell.js'
-import { foldToValue, isOfServer, isUpTo } from '../model/fold.js'
+import { type Fold, foldToValue, isOfServer, isUpTo } from '../model/fold.js'
 import { compareTimestamps } from '../model/hybrid-clock.js'
 import type { CellRow, EntryRow, ReplicaIndex } from '../model/rows.js'
 import { cellToKeep, type MayForget } from '../operations/applications.js'
@@ -31,6 +31,13 @@ const NOT_COPIED: ReadonlySet<number> = new Set([
   CellKind.numberedFrom,
 ])
 
+/** One scan over all that may need work. */
+interface Pass {
+  readonly rows: IterableIterator<CellRow | StoredOperation | undefined>
+  /** The folds that were open when it began, less those for which it has found work. They are done when it ends. */
+  readonly finishing: Set<Fold>
+}
+
 /**
  * Writes this server's folds in one partition (see model/fold.ts), for its own former replicas and for retired
  * servers. It is pure and has no clock.
@@ -40,19 +47,16 @@ const NOT_COPIED: ReadonlySet<number> = new Set([
  * replica's writes up to `doneAt` no longer needs the folded replicas' cells. Once all members hold them, `release`
  * lets every server drop those cells.
  *
- * All progress is derived from the cells, so a restarted server continues where it left off.
+ * A fold is done when a whole scan has found nothing for it. A later fold waits for the next scan and does not disturb
+ * this one, so folds finish however often servers leave. All progress is derived from the cells, so a restarted server continues where it left off.
  */
 export class FoldWriter {
-  /** The sequence number at which this replica's cells include everything folded. Undefined while work remains. */
-  doneAt: number | undefined
-  private pass: IterableIterator<CellRow | StoredOperation | undefined> | undefined
-  private found = 0
+  /** For each finished fold, the sequence number at which this replica's cells include everything that it covers. */
+  private readonly done = new WeakMap<Fold, number>()
+  private pass: Pass | undefined
+  /** Whether to scan although no fold is open, because grants may have to be redirected to another server's successor. */
+  private isScanDue = true
   private replica: ReplicaId | undefined
-  /**
-   * The sequence number of the latest fold. Counting folds would not detect a new one, because finished folds are
-   * forgotten.
-   */
-  private mark = 0
 
   constructor(
     private readonly partition: Partition,
@@ -80,11 +84,34 @@ export class FoldWriter {
     if (this.hasBegun(last)) return
     const entry = this.entryToWrite(CellKind.fold, last)
     own.setObjectAlone(entry, foldToValue(ownReplica.replica, last))
-    for (const state of this.partition.replicas()) {
-      if (state === ownReplica || !isUpTo(state.replica, last)) continue
-      for (const fold of state.folds)
-        if (!isOfServer(fold.last, last) && !folds.isRetired(fold.last)) this.begin(fold.last)
+    for (const inherited of this.begunBy(last)) this.begin(inherited)
+  }
+
+  /** The other servers that `last` and the earlier replicas of its server had begun to take over. */
+  private begunBy(last: ReplicaId): ReplicaId[] {
+    const { folds, ownReplica } = this.partition
+    return this.partition
+      .replicas()
+      .filter((state) => state !== ownReplica && isUpTo(state.replica, last))
+      .flatMap((state) => state.folds.map((fold) => fold.last))
+      .filter((other) => !isOfServer(other, last) && !folds.isRetired(other))
+  }
+
+  /**
+   * The sequence number from which a fold may be released, or undefined while work remains. The folded replicas' cells
+   * stop those of the servers that they had begun to fold from counting, so these must be done too.
+   */
+  doneAt(last: ReplicaId | undefined = this.last): number | undefined {
+    if (last === undefined) return undefined
+    const { folds, ownReplica } = this.partition
+    let doneAt = 0
+    for (const each of [last, ...this.begunBy(last).filter((other) => !folds.isReleased(other))]) {
+      const fold = ownReplica.folds.find((own) => isUpTo(each, own.last))
+      const number = fold && this.done.get(fold)
+      if (number === undefined) return undefined
+      doneAt = Math.max(doneAt, number)
     }
+    return doneAt
   }
 
   /** Whether the fold cell has been written, even if it is not durable yet. */
@@ -104,25 +131,40 @@ export class FoldWriter {
   step(limit: number, nowMs: number): void {
     const { folds, foldWork, ownReplica } = this.partition
     if (folds.isEmpty) return
-    if (this.replica !== ownReplica.replica || this.mark !== markOf(ownReplica)) this.startOver()
+    if (this.replica !== ownReplica.replica) this.startOver()
     for (const entry of foldWork) {
       if (limit-- <= 0) return
       foldWork.delete(entry)
-      if (this.touch(entry)) this.doneAt = undefined
+      this.touch(entry)
     }
-    if (this.doneAt !== undefined) return
-    this.pass ??= this.rows()
-    for (; limit > 0; limit--) {
-      const next = this.pass.next()
-      if (next.done) {
+    this.pass ??= this.beginPass()
+    for (; this.pass && limit > 0; limit--) {
+      const { done, value: cell } = this.pass.rows.next()
+      if (done) {
+        for (const fold of this.pass.finishing) this.done.set(fold, ownReplica.known)
         this.pass = undefined
-        if (this.found === 0) this.doneAt = ownReplica.known
-        this.found = 0
-        return
-      }
-      const { value: cell } = next
-      if (cell === undefined) continue
-      if (typeof cell === 'number' ? this.take(cell, nowMs) : this.takeOperation(cell)) this.found += 1
+      } else if (typeof cell === 'number') this.take(cell, nowMs)
+      else if (cell !== undefined && this.takeOperation(cell))
+        this.foundWork(this.partition.replicaAt(cell.replica))
+    }
+  }
+
+  private beginPass(): Pass | undefined {
+    const open = this.partition.ownReplica.folds.filter((fold) => !this.done.has(fold))
+    if (open.length === 0 && !this.isScanDue) return undefined
+    this.isScanDue = false
+    // A crash may have come between the cell of a fold and those of the takeovers that it continues.
+    for (const { last } of open) for (const inherited of this.begunBy(last)) this.begin(inherited)
+    return { rows: this.rows(open), finishing: new Set(open) }
+  }
+
+  /** Notes that something of a replica was left to do, so that only a later scan can finish the folds that cover it. */
+  private foundWork(replica: ReplicaId): void {
+    this.isScanDue = true
+    for (const fold of this.partition.ownReplica.folds) {
+      if (!isUpTo(replica, fold.last)) continue
+      this.done.delete(fold)
+      this.pass?.finishing.delete(fold)
     }
   }
 
@@ -168,19 +210,15 @@ export class FoldWriter {
   }
 
   private startOver(): void {
-    const { ownReplica } = this.partition
-    this.replica = ownReplica.replica
-    this.mark = markOf(ownReplica)
-    this.doneAt = undefined
+    this.replica = this.partition.ownReplica.replica
     this.pass = undefined
-    this.found = 0
+    this.isScanDue = true
   }
 
   /** Yields the rows and operation cells that may need work. Cells that arrive during the scan are queued in `foldWork`. */
-  private *rows(): IterableIterator<CellRow | StoredOperation | undefined> {
+  private *rows(open: readonly Fold[]): IterableIterator<CellRow | StoredOperation | undefined> {
     const { folds, table, ownReplica } = this.partition
-    const isTaken = ({ coveredBy }: ReplicaState) => coveredBy.some(({ by }) => by === ownReplica)
-    const taken = this.partition.replicas().filter(isTaken)
+    const taken = this.partition.replicas().filter(({ replica }) => isAmong(replica, open))
     yield* rowsOf(this.partition, taken)
     for (const state of taken) {
       for (const stored of table.operations.after(state.index, 0)) {
@@ -195,13 +233,19 @@ export class FoldWriter {
     }
   }
 
-  /** Returns whether something was left to do. */
-  private take(row: CellRow, nowMs: number): boolean {
-    const { table, ownReplica } = this.partition
+  private take(row: CellRow, nowMs: number): void {
+    const { table } = this.partition
     const entry = table.entryOf(row)
-    if (entry < 0) return false
+    if (entry < 0) return
+    if (table.namespaceOf(entry).kind === CellKind.counter) this.touch(entry)
+    else if (this.takeObject(entry, row, nowMs))
+      this.foundWork(this.partition.replicaAt(table.replicaOf(row)))
+  }
+
+  /** Returns whether something was left to do. */
+  private takeObject(entry: EntryRow, row: CellRow, nowMs: number): boolean {
+    const { table, ownReplica } = this.partition
     const { kind } = table.namespaceOf(entry)
-    if (kind === CellKind.counter) return this.touch(entry)
     if (ownReplica.folds.length === 0 || NOT_COPIED.has(kind)) return false
     if (
       kind === CellKind.register ? isExpired(table.objectValue(row), nowMs) : this.partition.isForgotten(row)
@@ -245,10 +289,10 @@ export class FoldWriter {
     return [stampMs === 0 ? 0 : partition.inOwnTime(stampMs, partition.replicaAt(writer)), ...rest]
   }
 
-  private touch(entry: EntryRow): boolean {
-    if (!this.partition.folds.isUnfinished(entry)) return false
-    this.partition.own.touch(entry)
-    return true
+  private touch(entry: EntryRow): void {
+    const unfinished = [...this.partition.folds.unfinished(entry)]
+    for (const replica of unfinished) this.foundWork(replica)
+    if (unfinished.length > 0) this.partition.own.touch(entry)
   }
 
   /**
@@ -314,10 +358,6 @@ export class FoldWriter {
       if (before === undefined || folds.isRetired(String(before[2]))) return entry
     }
   }
-}
-
-function markOf({ folds }: ReplicaState): number {
-  return folds.at(-1)?.number ?? 0
 }
 
 /** Registers: [expires, wallMs, counter, bytes]. */

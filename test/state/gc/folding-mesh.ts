@@ -279,7 +279,7 @@ export class World {
       this.folds += 1
     }
     fold.step(2, 0)
-    const { doneAt } = fold
+    const doneAt = fold.doneAt()
     const { replica } = partition.ownReplica
     const isHeld = asked.every((node) => node.partition.known(replica) >= (doneAt ?? 0))
     if (doneAt !== undefined && isHeld) fold.release()

@@ -75,8 +75,8 @@ class RetiringWorld extends World {
       at.fold.begin(last)
     }
     super.moveOn(at)
-    const { doneAt } = at.fold
     for (const last of at.fold.others()) {
+      const doneAt = at.fold.doneAt(last)
       if (doneAt !== undefined && this.isHeld(at, doneAt)) at.fold.release(last)
       if (this.isOver(at, last)) this.end(last)
     }

@@ -40,7 +40,7 @@ class Replica {
   fold(last: string): this {
     const fold = new FoldWriter(this.partition)
     fold.begin(last)
-    while (fold.doneAt === undefined) {
+    while (fold.doneAt(last) === undefined) {
       this.flush()
       fold.step(100, 0)
     }

@@ -21,6 +21,8 @@ export interface PackCopierOptions {
   readonly isEnabled: boolean
   readonly peers: ReadonlyMap<string, Peer>
   isLoaded(): boolean
+  /** While true, no copy begins. */
+  isClosed(): boolean
   isObserver(server: string): boolean
   onInstalled(source: Peer, image: Image): void
   /** Called once, when this server's digests may leave. */
@@ -60,7 +62,7 @@ export class PackCopier {
     const { isLoaded, isObserver, peers } = this.options
     const { attempt } = this
     attempt?.checkLink()
-    if (this.isOver || this.isStopped || attempt || peers.size === 0) return
+    if (this.isOver || this.isStopped || attempt || peers.size === 0 || this.options.isClosed()) return
     const failuresOf = ({ server }: Peer) => this.failures.get(server) ?? 0
     const mayLend = ({ lendsPacks, ready, wasCopying }: Peer) => lendsPacks || (wasCopying && ready)
     const [source] = [...peers.values()]

@@ -39,6 +39,8 @@ export interface FormerSumsPorts {
   routedLinkTo?(server: string): PeerLink | undefined
   /** Whether the replica is known to write no more. */
   isFormer(replica: ReplicaId): boolean
+  /** Whether a stopped member is known to hold no write of the replica. */
+  holdsNothing?(server: string, partition: string, replica: ReplicaId): boolean
   /** Requests all cells of a replica from a linked server. */
   requestCopy(peer: Peer, partition: string, replica: ReplicaId): void
   /** Called when all known servers hold the same cells of the replica. */
@@ -135,7 +137,8 @@ export class FormerSums {
     for (const peer of this.ports.peers.values()) if (peer.hosts(partition.name)) servers.add(peer.server)
     return [...servers].filter((server) => {
       const report = reports?.get(server)
-      return server !== this.ports.serverId && !(report && isEqual(report, state))
+      if (server === this.ports.serverId || (report && isEqual(report, state))) return false
+      return !this.ports.holdsNothing?.(server, partition.name, state.replica)
     })
   }
 

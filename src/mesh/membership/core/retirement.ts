@@ -7,7 +7,7 @@ import {
   expectUint,
 } from '../../../base/codec/expect.js'
 import { decodeTuple } from '../../../base/codec/safe-cbor.js'
-import type { WireValue } from '../../../base/codec/wire-value.js'
+import type { WireTuple, WireValue } from '../../../base/codec/wire-value.js'
 import { FrameError } from '../../../base/model/errors.js'
 import { isReplicaId, MAX_SERVER_ID_LENGTH, type ReplicaId } from '../../../base/model/identity.js'
 import { MAX_PARTITION_LENGTH, MAX_REPLICA_LENGTH } from '../../../state/model/limits.js'
@@ -25,7 +25,7 @@ export interface Retirement {
   /** The server on which an operator asked for it; the server itself when it has left. */
   readonly by: string
   readonly phase: 'fenced' | 'taken' | 'over'
-  /** The latest incarnation of an earlier retirement under this name; '' for none. */
+  /** The latest incarnation of an earlier retirement under this name that is over; '' for none. */
   readonly before: ReplicaId | ''
   /**
    * One share per partition. In the 'fenced' phase these are left from an earlier round of reports, if there was
@@ -39,20 +39,32 @@ export interface Share {
   readonly partition: string
   /** The server that folds the retired server's cells in this partition. */
   readonly successor: string
+  /**
+   * The successor's replica when it was chosen, which shows whether a retirement under its name means this server or an
+   * earlier one. Versions before 0.6.0 omit it.
+   */
+  readonly chosenAs?: ReplicaId | undefined
   /** The final sequence number of each retired replica. No remaining member holds a later write. */
   readonly rows: readonly HeldRow[]
   /** The retired server's cells in this partition have been removed everywhere. */
   readonly isDone: boolean
+  /**
+   * Every running member has dropped those cells. Nobody waits for the share any more, but the successor keeps its fold
+   * for the members that stopped with a standing report. Versions before 0.6.0 omit it.
+   */
+  readonly isSettled?: boolean
 }
 
-/** What a member reports about a fenced server. */
+/** What a member reports about a fenced server, or in its standing report about all servers. */
 export interface Holding {
   /** The reporting member's replica. A later incarnation may hold fewer writes and must report again. */
   readonly replica: ReplicaId
-  /** The members that the reporter knows of, which must report as well. */
+  /** Members that the reporter knows of, which must report as well. It omits those that other reports name. */
   readonly knows: readonly string[]
   /** The reporter's partitions that contain writes of the fenced server. */
   readonly shares: readonly HeldShare[]
+  /** The report was written together with the marker that stands for all reports. Versions before 0.6.0 write none. */
+  readonly isMarked?: boolean
 }
 
 export interface HeldShare {
@@ -60,20 +72,35 @@ export interface HeldShare {
   readonly rows: readonly HeldRow[]
   /** The successor would inherit provisional withdrawals that a game may have to act on. Versions before 0.5.0 do not say. */
   readonly needsGame?: boolean
+  /** The reporter must fold its own former replicas before it can be a successor. Versions before 0.6.0 do not say. */
+  readonly hasFormers?: boolean
+  /** The latest replica of the fenced server whose fold is released, and which has no row for that reason. */
+  readonly released?: ReplicaId | undefined
 }
 
-/** Limits one server's replicas in one partition. Former replicas are removed after an hour. */
-const MAX_ROWS = 600
+/** The strong store's record of a member that uses standing reports. */
+export interface Standing {
+  /** The run that may leave the next report. A report that an earlier run has sent, or a copy, fails to compare. */
+  readonly replica: ReplicaId
+  readonly starts: number
+  /** All that the member holds, for as long as it is stopped. */
+  readonly report?: Holding | undefined
+}
+
+/** More than fit into a value of the strong store. */
+const MAX_ROWS = 2_048
 const MAX_SHARES = 1_025
 const MAX_KNOWN = 1_024
 const PHASES = ['fenced', 'taken', 'over'] as const
 
 export function encodeRetirement({ before, by, last, phase, shares }: Retirement): Uint8Array {
-  const wire = shares.map(({ isDone, partition, rows, successor }) => [
+  const wire = shares.map(({ chosenAs, isDone, isSettled = false, partition, rows, successor }) => [
     partition,
     successor,
     rowsToWire(rows),
     isDone,
+    // The entry of a finished retirement stays for ever, and has no use for these.
+    ...(phase === 'over' ? [] : [chosenAs ?? null, isSettled]),
   ])
   return encodeMessage([PHASES.indexOf(phase), last, by, before, wire])
 }
@@ -88,41 +115,79 @@ export function decodeRetirement(value: Uint8Array): Retirement {
     by: expectString(fields[2], MAX_SERVER_ID_LENGTH, 'retirement.by'),
     before: before === '' ? '' : replicaFromWire(before),
     shares: expectArray(fields[4], MAX_SHARES, 'retirement.shares').map((share) => {
-      const [partition, successor, rows, isDone] = expectTuple(share, 4, 'retirement.share')
+      const [partition, successor, rows, isDone, chosenAs, isSettled] = expectTuple(
+        share,
+        4,
+        'retirement.share',
+      )
       return {
         partition: expectString(partition, MAX_PARTITION_LENGTH, 'retirement.partition'),
         successor: expectString(successor, MAX_SERVER_ID_LENGTH, 'retirement.successor'),
         rows: rowsFromWire(rows),
         isDone: expectBoolean(isDone, 'retirement.is_done'),
+        ...(chosenAs && { chosenAs: replicaFromWire(chosenAs) }),
+        ...(isSettled === true && { isSettled }),
       }
     }),
   }
 }
 
-export function encodeHolding({ knows, replica, shares }: Holding): Uint8Array {
-  return encodeMessage([
-    replica,
-    [...knows],
-    shares.map(({ needsGame = false, partition, rows }) => [partition, rowsToWire(rows), needsGame]),
+export function encodeHolding(holding: Holding): Uint8Array {
+  return encodeMessage(holdingToTuple(holding))
+}
+
+function holdingToTuple({ isMarked = false, knows, replica, shares }: Holding): WireTuple {
+  const wire = shares.map(({ hasFormers = false, needsGame = false, partition, released, rows }) => [
+    partition,
+    rowsToWire(rows),
+    needsGame,
+    hasFormers,
+    released ?? null,
   ])
+  return [replica, [...knows], wire, isMarked]
 }
 
 /** @throws FrameError */
 export function decodeHolding(value: Uint8Array): Holding {
-  const [replica, knows, shares] = expectTuple(decodeTuple(value), 3, 'holding')
+  return holdingFromWire(decodeTuple(value))
+}
+
+function holdingFromWire(value: WireValue): Holding {
+  const [replica, knows, shares, isMarked] = expectTuple(value, 3, 'holding')
   return {
     replica: replicaFromWire(replica),
     knows: expectArray(knows, MAX_KNOWN, 'holding.knows').map((server) =>
       expectString(server, MAX_SERVER_ID_LENGTH, 'holding.server'),
     ),
     shares: expectArray(shares, MAX_SHARES, 'holding.shares').map((share) => {
-      const [partition, rows, needsGame = false] = expectTuple(share, 2, 'holding.share')
+      const [partition, rows, needsGame = false, hasFormers, released] = expectTuple(
+        share,
+        2,
+        'holding.share',
+      )
       return {
         partition: expectString(partition, MAX_PARTITION_LENGTH, 'holding.partition'),
         rows: rowsFromWire(rows),
         needsGame: expectBoolean(needsGame, 'holding.needs_game'),
+        ...(hasFormers === true && { hasFormers }),
+        ...(released && { released: replicaFromWire(released) }),
       }
     }),
+    ...(isMarked === true && { isMarked }),
+  }
+}
+
+export function encodeStanding({ replica, report, starts }: Standing): Uint8Array {
+  return encodeMessage([replica, starts, report ? holdingToTuple(report) : null])
+}
+
+/** @throws FrameError */
+export function decodeStanding(value: Uint8Array): Standing {
+  const [replica, starts, report] = expectTuple(decodeTuple(value), 3, 'standing')
+  return {
+    replica: replicaFromWire(replica),
+    starts: expectUint(starts, 'standing.starts'),
+    ...(report && { report: holdingFromWire(report) }),
   }
 }
 

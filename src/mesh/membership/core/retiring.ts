@@ -11,6 +11,10 @@ export interface SeenMember {
   /** Keepers, and after them voters, are the servers that stay up and that have the fewest players to disturb. */
   readonly keeper?: 'keeping' | 'handing-over' | undefined
   readonly mayVote?: boolean
+  /** It expects to be stopped without holding anybody up. */
+  readonly usesStandingReports?: boolean
+  /** All that it holds, if it has stopped cleanly and has not run since. */
+  readonly standing?: Holding | undefined
 }
 
 export interface SeenMesh {
@@ -25,10 +29,19 @@ export interface SeenMesh {
 export type RetirementStep =
   /** Report which of the retired server's writes are in the local journal. */
   | { readonly do: 'report' }
-  /** Fix the final sequence numbers and the successors. */
-  | { readonly do: 'take-over'; readonly shares: readonly Share[] }
+  /** Fix the final sequence numbers and the successors. `passesStopped` means that this relies on standing reports. */
+  | { readonly do: 'take-over'; readonly shares: readonly Share[]; readonly passesStopped: boolean }
   /** No remaining member holds the final writes any more, so all members must report again. */
   | { readonly do: 'report-again' }
+
+/** The server that has to fold a share now. */
+export interface Heir {
+  readonly server: string
+  /** The retired successors on the way to it. Their folds must begin first, because they may have begun to fold the share. */
+  readonly after: readonly ReplicaId[]
+}
+
+type Report = readonly [member: string, report: Holding]
 
 /**
  * The pure core of retirement: it derives this server's next step from the retirement entries in the strong store
@@ -37,6 +50,7 @@ export type RetirementStep =
  */
 export class Retiring {
   constructor(
+    /** The retirements by server. Those that are over may be left out. */
     readonly entries: ReadonlyMap<string, Retirement>,
     /** The reports, by retired server and then by reporting member. */
     readonly holdings: ReadonlyMap<string, ReadonlyMap<string, Holding>>,
@@ -53,12 +67,68 @@ export class Retiring {
     return shares.some((some) => to <= numberIn(some, partition, replica))
   }
 
-  /** The members that have not yet reported on a fenced server, including those that only another report names. */
+  /**
+   * The members that have yet to report on a fenced server, including those that only another report names. A standing
+   * report serves instead, unless it has writes that no running member has reported.
+   */
   missing(server: string, mesh: SeenMesh): string[] {
-    const reports = this.holdings.get(server)
-    const awaited = new Set(mesh.members.keys())
-    for (const { knows } of reports?.values() ?? []) for (const other of knows) awaited.add(other)
+    return this.unreported(server, mesh).filter((member) => {
+      const standing = mesh.members.get(member)?.standing
+      return standing === undefined || this.addsWrites(server, standing, mesh)
+    })
+  }
+
+  private unreported(server: string, mesh: SeenMesh): string[] {
+    const awaited = this.named(server)
+    for (const [member, { standing }] of mesh.members) {
+      awaited.add(member)
+      for (const other of standing?.knows ?? []) awaited.add(other)
+    }
     return [...awaited].filter((one) => !mesh.hasLeft(one) && !this.hasReported(server, one, mesh)).sort()
+  }
+
+  private named(server: string): Set<string> {
+    const named = new Set<string>()
+    for (const [, { knows }] of this.reports(server)) for (const other of knows) named.add(other)
+    return named
+  }
+
+  /**
+   * The members that this server's report has to name, those first that the others are least likely to know. If every report
+   * named all of them, the reports of a large mesh would grow with the square of its size.
+   */
+  toName(server: string, mesh: SeenMesh): string[] {
+    const named = this.named(server)
+    const unnamed = [...mesh.members.keys()].filter((member) => !named.has(member))
+    // Other reports rely on the names in the one that this replaces.
+    const before = this.holdings.get(server)?.get(mesh.self)?.knows ?? []
+    return [...before, ...unnamed]
+      .filter((member) => !mesh.hasLeft(member))
+      .sort((left, right) => Number(isAlive(left, mesh)) - Number(isAlive(right, mesh)))
+  }
+
+  /** Whether a report has writes of the fenced server beyond those that the remaining members have reported. */
+  private addsWrites(server: string, { shares }: Holding, mesh: SeenMesh): boolean {
+    const { before, last } = this.entries.get(server)!
+    const reports = this.present(server, mesh)
+    const isReported = (partition: string, { number, replica }: HeldRow) =>
+      reports.some(([, report]) => {
+        const { released = before } = shareIn(report.shares, partition) ?? {}
+        return replica <= released || numberIn(report.shares, partition, replica) >= number
+      })
+    return shares.some(({ partition, rows }) =>
+      rows.some((row) => isUpTo(row.replica, last) && row.replica > before && !isReported(partition, row)),
+    )
+  }
+
+  /**
+   * Whether a server that has joined since the reports began may keep its own for later, because it adds nothing and the
+   * retirement waits for an absent member anyway. Every short-lived server would otherwise report on every open retirement.
+   */
+  mayDefer(server: string, own: Holding, mesh: SeenMesh): boolean {
+    const isLatecomer = this.reports(server).length > 0 && !this.named(server).has(mesh.self)
+    if (!isLatecomer || this.addsWrites(server, own, mesh)) return false
+    return this.missing(server, mesh).some((member) => !isAlive(member, mesh))
   }
 
   private hasReported(server: string, member: string, mesh: SeenMesh): boolean {
@@ -68,8 +138,15 @@ export class Retiring {
     return report !== undefined && (seen === undefined || seen.replica === report.replica)
   }
 
-  private reports(server: string): [member: string, report: Holding][] {
+  private reports(server: string): Report[] {
     return [...(this.holdings.get(server) ?? [])]
+  }
+
+  /** The reports that still stand for what their members hold. */
+  private present(server: string, mesh: SeenMesh): Report[] {
+    return this.reports(server).filter(
+      ([member]) => !mesh.hasLeft(member) && this.hasReported(server, member, mesh),
+    )
   }
 
   next(server: string, mesh: SeenMesh): RetirementStep | undefined {
@@ -77,50 +154,57 @@ export class Retiring {
     if (entry?.phase === 'taken') return this.isLost(server, entry, mesh) ? { do: 'report-again' } : undefined
     if (entry?.phase !== 'fenced') return undefined
     if (!this.hasReported(server, mesh.self, mesh)) return { do: 'report' }
-    if (this.missing(server, mesh).length > 0) return undefined
-    const present = this.reports(server).filter(([member]) => !mesh.hasLeft(member))
-    const [first] = present.filter(([member]) => isAlive(member, mesh)).sort(byName)
     // Only the first live member by name proposes the takeover. If it fails, the next one does.
-    return first?.[0] === mesh.self
-      ? { do: 'take-over', shares: this.share(server, present, mesh) }
-      : undefined
+    const present = this.present(server, mesh)
+    if (present.some(([member]) => member < mesh.self && isAlive(member, mesh))) return undefined
+    if (this.missing(server, mesh).length > 0) return undefined
+    const passesStopped = this.unreported(server, mesh).length > 0
+    return { do: 'take-over', shares: this.share(server, present, mesh), passesStopped }
   }
 
-  private share(server: string, present: readonly [string, Holding][], mesh: SeenMesh): Share[] {
-    const before = new Map(this.entries.get(server)!.shares.map((share) => [share.partition, share]))
+  private share(server: string, present: readonly Report[], mesh: SeenMesh): Share[] {
+    const { last, shares } = this.entries.get(server)!
     const partitions = new Set(present.flatMap(([, { shares }]) => shares.map(({ partition }) => partition)))
-    for (const partition of before.keys()) partitions.add(partition)
-    for (const other of this.entries.values())
-      for (const { isDone, partition, successor } of other.shares)
-        if (!isDone && successor === server) partitions.add(partition)
+    for (const { partition } of shares) partitions.add(partition)
+    for (const { share } of this.wards(server)) partitions.add(share.partition)
     return [...partitions].sort().map((partition) => {
-      const rows = new Map<ReplicaId, number>()
+      const numbers = new Map<ReplicaId, number>()
       for (const [, { shares }] of present)
         for (const row of rowsIn(shares, partition))
-          rows.set(row.replica, Math.max(row.number, rows.get(row.replica) ?? 0))
-      // Keep a successor that was chosen earlier, because it may have begun the fold.
-      const { isDone = false, successor = this.successor(partition, present, mesh) } =
-        before.get(partition) ?? {}
-      const last = [...rows].sort(byName).map(([replica, number]) => ({ replica, number }))
-      return { partition, successor, rows: last, isDone }
+          numbers.set(row.replica, Math.max(row.number, numbers.get(row.replica) ?? 0))
+      const rows = [...numbers].sort(byName).map(([replica, number]) => ({ replica, number }))
+      // Keep a successor that was chosen earlier, because it may have begun the fold. If the job has since passed to a
+      // later server of this very name, whoever folds that one continues it.
+      const before = shares.find((share) => share.partition === partition)
+      if (before && !this.successionOf(before).after.includes(last)) return { ...before, rows }
+      const [successor, { replica: chosenAs }] = this.successor(partition, present, mesh)
+      return { partition, successor, chosenAs, rows, isDone: false }
     })
   }
 
   /**
-   * Picks a successor, preferring a member that is alive, has a disk, is a keeper, may vote, and holds the most
-   * writes of the retired server, in that order. While there are withdrawals to inherit, keepers come last instead,
-   * because they may have no game to take compensated items back from a player. Voting then counts neither way: a voter
-   * may have no game either, but a non-voter is often off, and would lock the inherited rights.
+   * Picks a successor, preferring a member that is alive, has a disk, can begin at once, is a keeper, may vote, stays up, and
+   * holds the most writes of the retired server, in that order. While there are withdrawals to inherit, keepers come last
+   * instead, because they may have no game to take compensated items back from a player. Voting then counts neither way: a
+   * voter may have no game either, but a non-voter is often off, and would lock the inherited rights.
    */
-  private successor(partition: string, present: readonly [string, Holding][], mesh: SeenMesh): string {
+  private successor(partition: string, present: readonly Report[], mesh: SeenMesh): Report {
     const needsGame = present.some(([, { shares }]) => shareIn(shares, partition)?.needsGame)
-    const worth = ([member, { shares }]: readonly [string, Holding]) => {
+    const worth = ([member, { shares }]: Report) => {
       const seen = mesh.members.get(member)
       const known = rowsIn(shares, partition).reduce((sum, { number }) => sum + number, 0)
       // A retired server that has returned is still waiting for the takeover of its own former replicas.
       const isFree = !this.isOpen(member)
+      const canBegin = !shareIn(shares, partition)?.hasFormers
       const byRole = needsGame ? [!seen?.keeper] : [seen?.keeper === 'keeping', seen?.mayVote]
-      const merits = [isFree, seen?.isAlive, !seen?.memoryOnly, ...byRole]
+      const merits = [
+        seen?.isAlive,
+        isFree,
+        !seen?.memoryOnly,
+        canBegin,
+        ...byRole,
+        !seen?.usesStandingReports,
+      ]
       return [...merits.map((merit) => Number(merit === true)), known]
     }
     const hosts = present.filter(([, { shares }]) => shareIn(shares, partition))
@@ -129,7 +213,7 @@ export class Retiring {
       const place = a.findIndex((value, at) => value !== b[at])
       return place < 0 ? byName(left, right) : b[place]! - a[place]!
     })
-    return ranked[0]![0]
+    return ranked[0]!
   }
 
   private isOpen(server: string): boolean {
@@ -142,10 +226,8 @@ export class Retiring {
    */
   private isLost(server: string, entry: Retirement, mesh: SeenMesh): boolean {
     return entry.shares.some((share) => {
-      if (share.isDone || this.heirOf(share)?.server !== mesh.self) return false
-      const holders = this.reports(server).filter(
-        ([member]) => !mesh.hasLeft(member) && this.hasReported(server, member, mesh),
-      )
+      if (share.isDone || share.isSettled || this.heirOf(share)?.server !== mesh.self) return false
+      const holders = this.present(server, mesh)
       return share.rows.some(
         ({ number, replica }) =>
           !holders.some(([, { shares }]) => numberIn(shares, share.partition, replica) >= number),
@@ -155,40 +237,96 @@ export class Retiring {
 
   /**
    * Returns the server that is now responsible for folding a share. If the successor has been retired too, its own
-   * successor in that partition inherits the job. `after` lists the retired successors on the way. Their folds must
-   * begin first, because they may already have begun to fold this share.
+   * successor in that partition inherits the job, and there is none until that one is chosen.
    */
-  heirOf({ partition, successor }: Share): { server: string; after: readonly ReplicaId[] } | undefined {
+  heirOf(share: Share): Heir | undefined {
+    const { after, server } = this.successionOf(share)
+    return server === undefined ? undefined : { server, after }
+  }
+
+  private successionOf(first: Share): { server: string | undefined; after: ReplicaId[] } {
     const after: ReplicaId[] = []
-    let server = successor
-    for (let entry = this.entries.get(server); entry !== undefined; entry = this.entries.get(server)) {
-      const share = entry.shares.find((one) => one.partition === partition)
-      // The successor was a member when it was chosen, so a finished retirement is that of an earlier incarnation.
-      if (entry.phase === 'over' || after.includes(entry.last)) break
-      if (share === undefined) return undefined
+    for (let share: Share | undefined = first; share !== undefined; ) {
+      const entry = this.retirementOfSuccessor(share)
+      if (entry === undefined) return { server: share.successor, after }
+      if (after.includes(entry.last)) break
       after.push(entry.last)
-      server = share.successor
+      share = entry.shares.find(({ partition }) => partition === first.partition)
     }
-    return { server, after }
+    return { server: undefined, after }
+  }
+
+  /** The successor was a member when it was chosen, so a retirement that is over concerned an earlier server of its name. */
+  private retirementOfSuccessor({ chosenAs, successor }: Share): Retirement | undefined {
+    const entry = this.isOpen(successor) ? this.entries.get(successor) : undefined
+    return entry && (chosenAs === undefined || chosenAs <= entry.last) ? entry : undefined
+  }
+
+  /** The open shares of other retirements that a retired server was to fold, itself or as the heir of their successors. */
+  private wards(server: string): { readonly entry: Retirement; readonly share: Share }[] {
+    const { last } = this.entries.get(server)!
+    return [...this.entries.values()].flatMap((entry) =>
+      entry.shares.flatMap((share) =>
+        entry.last !== last && !share.isDone && this.successionOf(share).after.includes(last)
+          ? [{ entry, share }]
+          : [],
+      ),
+    )
+  }
+
+  /**
+   * The writes that an heir must hold before it folds a share, or undefined while they are not fixed. They include those
+   * of the servers that the retired one may have begun to fold, because its fold continues theirs.
+   */
+  toHold(server: string, { partition, rows }: Share): HeldRow[] | undefined {
+    const wards = this.wards(server).filter(({ share }) => share.partition === partition)
+    if (wards.some(({ entry }) => entry.phase !== 'taken')) return undefined
+    return [...rows, ...wards.flatMap(({ share }) => share.rows)]
   }
 
   /** A share may end only after all the shares that its server was to fold as a successor. */
   mayEnd(server: string, partition: string): boolean {
-    for (const [other, { phase, shares }] of this.entries) {
-      if (other === server || phase === 'over') continue
-      const isOpen = ({ isDone, partition: name, successor }: Share) =>
-        !isDone && name === partition && successor === server
-      if (shares.some(isOpen)) return false
-    }
-    return true
+    return !this.wards(server).some(({ share }) => share.partition === partition)
   }
+}
+
+/**
+ * Returns the entry that fences a server. If the retirement of an earlier server of that name is still open, this extends
+ * it. Its unfinished shares keep their successors, and the caller must delete its reports.
+ */
+export function fencedEntry(last: ReplicaId, by: string, earlier: Retirement | undefined): Retirement {
+  if (earlier === undefined || earlier.phase === 'over')
+    return { last, by, phase: 'fenced', before: earlier?.last ?? '', shares: [] }
+  const shares = earlier.shares
+    .filter(({ isDone }) => !isDone)
+    .map((share) => ({ ...share, isSettled: false }))
+  return { last, by, phase: 'fenced', before: earlier.before, shares }
+}
+
+/**
+ * Returns the entry with updated shares. A finished retirement keeps only the final sequence numbers, from which a
+ * returning server can tell which of its writes were never replicated.
+ */
+export function withShares(entry: Retirement, shares: readonly Share[]): Retirement {
+  if (shares.some(({ isDone }) => !isDone)) return { ...entry, phase: 'taken', shares }
+  const { last } = entry
+  const left = shares.flatMap(({ partition, rows }) => {
+    const number = numberIn([{ partition, rows }], partition, last)
+    return number > 0 ? [{ partition, successor: '', rows: [{ replica: last, number }], isDone: true }] : []
+  })
+  return { ...entry, phase: 'over', shares: left }
+}
+
+/** Whether a member that has left this standing report holds writes of a retired server, in any partition. */
+export function hasMet({ shares }: Holding, { before, last }: Retirement): boolean {
+  return shares.some(({ rows }) => rows.some(({ replica }) => isUpTo(replica, last) && replica > before))
 }
 
 function shareIn(shares: readonly HeldShare[], partition: string): HeldShare | undefined {
   return shares.find((share) => share.partition === partition)
 }
 
-function rowsIn(shares: readonly HeldShare[], partition: string): readonly HeldRow[] {
+export function rowsIn(shares: readonly HeldShare[], partition: string): readonly HeldRow[] {
   return shareIn(shares, partition)?.rows ?? []
 }
 
@@ -196,7 +334,7 @@ export function numberIn(shares: readonly HeldShare[], partition: string, replic
   return rowsIn(shares, partition).find((row) => row.replica === replica)?.number ?? 0
 }
 
-function isAlive(member: string, mesh: SeenMesh): boolean {
+export function isAlive(member: string, mesh: SeenMesh): boolean {
   return member === mesh.self || mesh.members.get(member)?.isAlive === true
 }
 

@@ -1,5 +1,6 @@
 import { readFileSync } from 'node:fs'
 import t from 'tap'
+import { STATE_MACHINE_LIMITS } from '../../../../src/consensus/kv/limits.js'
 import {
   decodeHolding,
   decodeRetirement,
@@ -8,7 +9,7 @@ import {
   type Holding,
   type Retirement,
 } from '../../../../src/mesh/membership/core/retirement.js'
-import { Retiring, type SeenMember } from '../../../../src/mesh/membership/core/retiring.js'
+import { fencedEntry, Retiring, type SeenMember } from '../../../../src/mesh/membership/core/retiring.js'
 import { isUpTo } from '../../../../src/state/model/fold.js'
 
 /** Servers with what they hold, and a strong store that takes one change at a time. Each acts by what `Retiring` says. */
@@ -38,7 +39,14 @@ class Story {
     if (what === 'retire') {
       const last = this.members.get(name)!.replica
       this.members.delete(name)
-      this.entries.set(name, { last, by: 'op', phase: 'fenced', before: '', shares: [] })
+      this.entries.set(name, fencedEntry(last, 'op', this.entries.get(name)))
+      this.holdings.delete(name)
+    } else if (what === 'rejoins') {
+      this.members.set(name, { replica: `${name}@2`, isAlive: true, memoryOnly: false })
+      this.held.set(name, { 'b@1': 3, 'x@1': 9 })
+    } else if (what === 'returns') {
+      this.members.set(name, { ...seen!, isAlive: true })
+      this.held.set(name, { 'b@1': 3, 'x@1': 9, 'x@2': 4 })
     } else if (what === 'away') this.members.set(name, { ...seen!, isAlive: false })
     else if (what === 'forgets') {
       this.members.set(name, { ...seen!, replica: `${name}@2` })
@@ -135,6 +143,22 @@ const STORIES: Readonly<
       'done b x b',
     ],
   },
+  'a job passes to a later server of the same name, which is then retired too': {
+    held: { b: { 'x@1': 9 }, c: {}, x: {} },
+    commands: [
+      'retire x',
+      'turn b c b',
+      'rejoins x',
+      'retire b',
+      'turn c',
+      'away c',
+      'turn x x x',
+      'retire x',
+      'returns c',
+      'turn c c c',
+      'done x b x',
+    ],
+  },
 }
 
 t.test('golden traces', async (t) => {
@@ -173,4 +197,28 @@ t.test('a report of 0.4.0 mentions no withdrawals', async (t) => {
   const report = decodeHolding(Buffer.from('8363614031826161616281826081826378403105', 'hex'))
   const shares = [{ partition: '', rows: [{ replica: 'x@1', number: 5 }], needsGame: false }]
   t.strictSame(report, { replica: 'a@1', knows: ['a', 'b'], shares })
+})
+
+t.test('the reports of the largest mesh name each member once, and fit into the store', async (t) => {
+  const names = Array.from({ length: 1_023 }, (_, number) => `survival-${String(number).padStart(31, '0')}`)
+  const members = new Map(
+    names.map((name) => [name, { replica: `${name}@1`, isAlive: true, memoryOnly: false }]),
+  )
+  const reports = new Map<string, Holding>()
+  const retiring = new Retiring(
+    new Map([['x', fencedEntry('x@1', 'x', undefined)]]),
+    new Map([['x', reports]]),
+  )
+  const meshOf = (self: string) => ({ self, members, hasLeft: () => false })
+  for (const name of names) {
+    const shares = [{ partition: '', rows: [{ replica: 'x@1', number: 7 }] }]
+    reports.set(name, { replica: `${name}@1`, knows: retiring.toName('x', meshOf(name)), shares })
+  }
+  t.equal([...reports.values()].flatMap(({ knows }) => knows).length, names.length)
+  t.ok(
+    [...reports.values()].every(
+      (report) => encodeHolding(report).length <= STATE_MACHINE_LIMITS.maxValueBytes,
+    ),
+  )
+  t.match(retiring.next('x', meshOf(names[0]!)), { do: 'take-over' })
 })

@@ -1,0 +1,112 @@
+import { FrameError } from '../../base/model/errors.js'
+import type { Logger } from '../../base/model/logger.js'
+import type { StrongStore } from '../../consensus/group/strong-store.js'
+import type { Comparison, Operation } from '../../consensus/kv/commands.js'
+import {
+  HOLDING_PREFIX,
+  REPORTED_PREFIX,
+  RETIREMENT_PREFIX,
+  RETIREMENTS_KEY,
+  STANDING_KEY,
+  STANDING_PREFIX,
+} from '../../consensus/kv/group-keys.js'
+import {
+  decodeHolding,
+  decodeRetirement,
+  decodeStanding,
+  encodeRetirement,
+  type Holding,
+  type Retirement,
+  type Standing,
+} from './core/retirement.js'
+
+/**
+ * The decoded entries of the strong store that retirements use. A change costs the decoding of its own keys, however many
+ * servers have been retired and however many members have reported.
+ */
+export class RetirementRecords {
+  /** The retirements that are not over, by server. */
+  readonly open = new Map<string, Retirement>()
+  /** By retired server and then by member. The reports are removed when their retirement is over, or begins again. */
+  readonly reports = new Map<string, Map<string, Holding>>()
+  /** One for each member that uses standing reports, until it is taken over or starts without the option. */
+  readonly standing = new Map<string, Standing>()
+
+  constructor(
+    private readonly store: StrongStore,
+    private readonly logger: Logger,
+  ) {}
+
+  get(server: string): Retirement | undefined {
+    return this.open.get(server) ?? this.decode(RETIREMENT_PREFIX + server, decodeRetirement)
+  }
+
+  /** Reads everything anew, and returns all retirements. */
+  readAll(): Map<string, Retirement> {
+    for (const records of [this.open, this.reports, this.standing]) records.clear()
+    return this.read(this.store.list(RETIREMENTS_KEY).map(({ key }) => key))
+  }
+
+  /** Reads the keys that have changed, and returns the retirements among them. */
+  read(keys: Iterable<string>): Map<string, Retirement> {
+    const changed = new Map<string, Retirement>()
+    for (const key of keys) {
+      const [, server = '', member = ''] = key.split('/')
+      if (key.startsWith(RETIREMENT_PREFIX)) {
+        const entry = this.decode(key, decodeRetirement)
+        setOrDelete(this.open, server, entry?.phase === 'over' ? undefined : entry)
+        if (entry) changed.set(server, entry)
+      } else if (key.startsWith(HOLDING_PREFIX)) {
+        const reports = this.reports.get(server) ?? new Map<string, Holding>()
+        setOrDelete(reports, member, this.decode(key, decodeHolding))
+        setOrDelete(this.reports, server, reports.size > 0 ? reports : undefined)
+      } else if (key.startsWith(STANDING_PREFIX))
+        setOrDelete(this.standing, server, this.decode(key, decodeStanding))
+    }
+    return changed
+  }
+
+  /** Entries written by a later version are ignored. */
+  private decode<Entry>(key: string, decode: (value: Uint8Array) => Entry): Entry | undefined {
+    const stored = this.store.get(key)
+    try {
+      return stored && decode(stored.value)
+    } catch (error) {
+      if (!(error instanceof FrameError)) throw error
+      this.logger.warn({ key, error }, 'an entry of a retired server cannot be read')
+      return undefined
+    }
+  }
+}
+
+function setOrDelete<Value>(map: Map<string, Value>, key: string, value: Value | undefined): void {
+  if (value === undefined) map.delete(key)
+  else map.set(key, value)
+}
+
+/** Holds if nobody has written the key since this server's copy of the store. */
+export function unchanged(store: StrongStore, key: string): Comparison {
+  return { key, target: 'mod-revision', operator: '=', operand: store.get(key)?.modRevision ?? 0 }
+}
+
+export function put(key: string, value: Uint8Array = new Uint8Array()): Operation {
+  return { kind: 'put', key, value, lease: 0 }
+}
+
+export function putEntry(server: string, entry: Retirement): Operation {
+  return put(RETIREMENT_PREFIX + server, encodeRetirement(entry))
+}
+
+export function deleteReports(server: string): Operation {
+  return { kind: 'delete-prefix', prefix: `${HOLDING_PREFIX}${server}/` }
+}
+
+export function deleteReportMarker(server: string): Operation {
+  return { kind: 'delete', key: REPORTED_PREFIX + server }
+}
+
+/** Replaces or deletes a member's standing entry, and moves the marker that stands for all of them. */
+export function writeStanding(member: string, value: Uint8Array | undefined): Operation[] {
+  const key = STANDING_PREFIX + member
+  return [put(STANDING_KEY), value ? put(key, value) : { kind: 'delete', key }]
+}

@@ -1,0 +1,96 @@
+/**
+ * The strong writes that move a retirement on. Each is a compare-and-set on all that it was derived from, with a number of
+ * comparisons that does not depend on the size of the mesh.
+ */
+
+import type { ReplicaId } from '../../base/model/identity.js'
+import type { StrongStore, StrongTransaction } from '../../consensus/group/strong-store.js'
+import type { Operation } from '../../consensus/kv/commands.js'
+import {
+  HOLDING_PREFIX,
+  REPORTED_PREFIX,
+  RETIREMENT_PREFIX,
+  RETIREMENTS_KEY,
+  STANDING_KEY,
+  STANDING_PREFIX,
+} from '../../consensus/kv/group-keys.js'
+import { encodeHolding, type Holding, type Retirement, type Share } from './core/retirement.js'
+import { withShares } from './core/retiring.js'
+import {
+  deleteReportMarker,
+  deleteReports,
+  put,
+  putEntry,
+  type RetirementRecords,
+  unchanged,
+} from './retirement-records.js'
+
+/** With more successors than this, a takeover compares the key that changes with every retirement instead of theirs. */
+const MAX_COMPARED_SUCCESSORS = 4
+
+export class RetirementSteps {
+  constructor(
+    private readonly store: StrongStore,
+    private readonly records: RetirementRecords,
+  ) {}
+
+  report(server: string, member: string, holding: Holding): StrongTransaction {
+    const value = encodeHolding({ ...holding, isMarked: true })
+    return this.transaction(server, [
+      put(`${HOLDING_PREFIX}${server}/${member}`, value),
+      put(REPORTED_PREFIX + server),
+    ])
+  }
+
+  takeOver(server: string, shares: readonly Share[], passesStopped: boolean): StrongTransaction {
+    const entry = this.records.open.get(server)!
+    const reports = [...(this.records.reports.get(server)?.values() ?? [])]
+    // A successor that is fenced meanwhile could be taken over without anybody knowing of this job.
+    const successors = [...new Set(shares.map(({ successor }) => RETIREMENT_PREFIX + successor))]
+    const isPrecise =
+      reports.every(({ isMarked }) => isMarked) && successors.length <= MAX_COMPARED_SUCCESSORS
+    const read = isPrecise ? [REPORTED_PREFIX + server, ...successors] : [RETIREMENTS_KEY]
+    if (passesStopped) read.push(STANDING_KEY)
+    const operations = this.update(server, withShares(entry, shares))
+    if (this.hasStandingEntry(server, entry.last)) {
+      read.push(STANDING_PREFIX + server)
+      operations.push({ kind: 'delete', key: STANDING_PREFIX + server })
+    }
+    return this.transaction(server, operations, read)
+  }
+
+  /** The entry of a later server of the same name stays. */
+  private hasStandingEntry(server: string, last: ReplicaId): boolean {
+    const standing = this.records.standing.get(server)
+    return standing !== undefined && standing.replica <= last
+  }
+
+  reportAgain(server: string): StrongTransaction {
+    const entry = this.records.open.get(server)!
+    return this.transaction(server, [putEntry(server, { ...entry, phase: 'fenced' }), deleteReports(server)])
+  }
+
+  /** Replaces the share of one partition. `passesStopped` means that this relies on standing reports. */
+  progress(server: string, share: Share, passesStopped: boolean): StrongTransaction {
+    const entry = this.records.open.get(server)!
+    const shares = entry.shares.map((each) => (each.partition === share.partition ? share : each))
+    const read = passesStopped ? [STANDING_KEY] : []
+    return this.transaction(server, this.update(server, withShares(entry, shares)), read)
+  }
+
+  private update(server: string, entry: Retirement): Operation[] {
+    const cleanUp = entry.phase === 'over' ? [deleteReports(server), deleteReportMarker(server)] : []
+    return [putEntry(server, entry), ...cleanUp]
+  }
+
+  private transaction(
+    server: string,
+    operations: readonly Operation[],
+    alsoRead: readonly string[] = [],
+  ): StrongTransaction {
+    return {
+      comparisons: [RETIREMENT_PREFIX + server, ...alsoRead].map((key) => unchanged(this.store, key)),
+      success: [put(RETIREMENTS_KEY), ...operations],
+    }
+  }
+}

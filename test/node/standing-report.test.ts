@@ -1,0 +1,191 @@
+import t from 'tap'
+import type { Disk } from '../../src/base/ports/environment.js'
+import { writeTextFile } from '../../src/base/util/text-file.js'
+import { STANDING_PREFIX } from '../../src/consensus/kv/group-keys.js'
+import { answerDoctor } from '../../src/node/health/mesh-health.js'
+import { coreOf } from '../../src/node/internals.js'
+import type { MeshNode } from '../../src/node/mesh-node.js'
+import { IN_MEMORY } from '../mesh/trust/mesh.js'
+import { ChangingMesh, DIRT, keysOf, MEMBER } from './changing-mesh.js'
+
+const STANDING = { ...MEMBER, standingReport: true } as const
+
+const phaseOf = (node: MeshNode, server: string) => coreOf(node).retirements.get(server)?.phase
+
+async function copyDirectory(disk: Disk, to: string): Promise<void> {
+  await disk.makeDirectory(to)
+  for (const name of await disk.list('/data')) {
+    const file = await disk.openRead(`/data/${name}`)
+    await writeTextFile(disk, { directory: to, name }, await file.read(0, file.size))
+    await file.close()
+  }
+}
+
+t.test('retirements of servers that a stopped member never met end without it', async (t) => {
+  const { keeper, mesh } = await ChangingMesh.found(t)
+  await mesh.passUntil((await mesh.ready('weekend', STANDING)).stop())
+  await mesh.depart(await mesh.match('left', 1))
+  await mesh.match('lost', 10)
+  await mesh.lose('lost', keeper)
+  t.strictSame([phaseOf(keeper, 'left'), phaseOf(keeper, 'lost')], ['over', 'over'])
+  const back = await mesh.ready('weekend', STANDING)
+  t.equal(await mesh.takeAll(back), 11n)
+})
+
+t.test('rights that a stopped member had lent to a retired server pass to its heir, once', async (t) => {
+  const { keeper, mesh } = await ChangingMesh.found(t, { keeper: false })
+  const weekend = await mesh.ready('weekend', STANDING)
+  const match = await mesh.match('match', 1)
+  weekend.storage('vault').deposit(DIRT, 63)
+  await mesh.pass(1_000)
+  t.equal(await mesh.takeAll(match), 64n)
+  match.storage('vault').deposit(DIRT, 64)
+  await mesh.pass(1_000)
+  await mesh.passUntil(weekend.stop())
+  await mesh.lose('match', keeper)
+  t.strictSame(keeper.status().retiring, [])
+  t.equal(phaseOf(keeper, 'match'), 'taken', 'the heir keeps its fold for the member')
+  await mesh.depart(await mesh.match('match', 100))
+  await mesh.pass(5_000)
+  t.strictSame(keeper.status().retiring, [], 'the name can be used and left again')
+  t.equal(await mesh.takeAll(keeper), 164n)
+  const back = await mesh.ready('weekend', STANDING)
+  await mesh.pass(5_000)
+  t.equal(phaseOf(keeper, 'match'), 'over')
+  t.strictSame([back.storage('vault').quantity(DIRT), back.storage('vault').takeable(DIRT)], [0n, 0n])
+})
+
+t.test('a retirement waits for a stopped member that alone holds writes of the server', async (t) => {
+  const { keeper, mesh } = await ChangingMesh.found(t)
+  const weekend = await mesh.ready('weekend', STANDING)
+  const match = await mesh.match('match', 1)
+  mesh.cut('match', 'keeper')
+  const { gone } = coreOf(keeper).durableState.partitions
+  const { takes } = gone
+  gone.takes = (partition, replica, to) => !replica.startsWith('match@') && takes(partition, replica, to)
+  await mesh.passUntil(match.storage('vault').deposit(DIRT, 10).reached('QUORUM'))
+  await mesh.passUntil(weekend.stop())
+  await mesh.lose('match', keeper)
+  gone.takes = takes
+  t.match(keeper.status().retiring, [{ phase: 'fenced', waitsFor: ['weekend'] }])
+  await mesh.ready('weekend', STANDING)
+  await mesh.pass(10_000)
+  t.equal(await mesh.takeAll(keeper), 11n)
+})
+
+t.test('a retirement waits for a member that has crashed since its last report', async (t) => {
+  const { keeper, mesh } = await ChangingMesh.found(t)
+  await mesh.passUntil((await mesh.ready('weekend', STANDING)).stop())
+  await mesh.ready('weekend', STANDING)
+  mesh.crash('weekend')
+  await mesh.match('match', 1)
+  await mesh.lose('match', keeper)
+  t.match(keeper.status().retiring, [{ phase: 'fenced', waitsFor: ['weekend'] }])
+})
+
+for (const [how, options] of Object.entries({
+  'as it was': STANDING,
+  'without the option': MEMBER,
+  'from a copy that is older than its report': { ...STANDING, dataDir: '/backup' },
+}))
+  t.test(`a member that returns ${how} to a retired server merges nothing of it`, async (t) => {
+    const { keeper, mesh } = await ChangingMesh.found(t)
+    const weekend = await mesh.ready('weekend', STANDING)
+    const match = await mesh.match('match', 1)
+    await mesh.passUntil(copyDirectory(coreOf(weekend).environment.disk, '/backup'))
+    await mesh.passUntil(weekend.stop())
+    for (const server of ['match', 'weekend']) mesh.cut(server, 'keeper')
+    await mesh.pass(20_000)
+    await mesh.passUntil(keeper.members.retire(['match']))
+    await mesh.pass(5_000)
+    t.strictSame(keeper.status().retiring, [])
+
+    const back = await mesh.start('weekend', options)
+    const written = match.storage('vault').deposit(DIRT, 10).reached('QUORUM', { timeoutMs: 20_000 })
+    await t.rejects(mesh.passUntil(written), { code: 'LEVEL_NOT_REACHED' })
+    t.equal(back.storage('vault').quantity(DIRT), 1n)
+    t.not(back.status().standing, 'ready')
+    t.ok(mesh.hasLogged(/^weekend: this server may have left a standing report/))
+    t.match(JSON.stringify(await mesh.passUntil(answerDoctor(coreOf(back), false))), /standing report/)
+
+    mesh.heal()
+    await mesh.passUntil(back.ready)
+    await mesh.pass(10_000)
+    t.equal(await mesh.takeAll(back), 1n)
+  })
+
+t.test('one start with a majority removes the option for good', async (t) => {
+  const { keeper, mesh } = await ChangingMesh.found(t)
+  await mesh.passUntil((await mesh.ready('weekend', STANDING)).stop())
+  await mesh.passUntil((await mesh.ready('weekend')).stop())
+  t.strictSame(keysOf(keeper, STANDING_PREFIX), [])
+  const other = await mesh.match('other', 5)
+  mesh.crash('keeper')
+  const back = await mesh.ready('weekend')
+  t.equal(back.storage('vault').quantity(DIRT), other.storage('vault').quantity(DIRT))
+})
+
+t.test('the entry of a member goes with its retirement', async (t) => {
+  const { keeper, mesh } = await ChangingMesh.found(t)
+  await mesh.depart(await mesh.ready('left', STANDING))
+  await mesh.passUntil((await mesh.ready('stopped', STANDING)).stop())
+  await mesh.pass(10_000)
+  t.strictSame(keysOf(keeper, STANDING_PREFIX), ['stopped'])
+  await mesh.passUntil(keeper.members.retire(['stopped']))
+  await mesh.pass(5_000)
+  t.strictSame(keysOf(keeper, STANDING_PREFIX), [])
+})
+
+for (const [isStanding, expected] of [
+  [true, 64n],
+  [false, 0n],
+] as const)
+  t.test(
+    `a restored server reclaims ${expected} items beside a member stopped ${isStanding ? 'with' : 'without'} a report`,
+    async (t) => {
+      const { keeper, mesh } = await ChangingMesh.found(t, { keeper: false })
+      const options = { ...MEMBER, onlyCopy: true, formerGraceMs: 1_000 }
+      const weekend = await mesh.ready('weekend', isStanding ? STANDING : MEMBER)
+      const game = await mesh.ready('game', options)
+      await mesh.passUntil(copyDirectory(coreOf(game).environment.disk, '/backup'))
+      game.storage('vault').deposit(DIRT, 64)
+      await mesh.pass(1_000)
+      await mesh.passUntil(weekend.stop())
+      mesh.crash('game')
+      await mesh.ready('game', { ...options, dataDir: '/backup' })
+      await mesh.pass(30_000)
+      t.equal(await mesh.takeAll(keeper), expected)
+      t.equal(Object.keys(keeper.status().partitions[0]!.versionVector).length, isStanding ? 3 : 4)
+    },
+  )
+
+t.test('a restored server does not believe the standing report in its backup', async (t) => {
+  const { mesh } = await ChangingMesh.found(t, { keeper: false })
+  const options = { ...MEMBER, onlyCopy: true }
+  const game = await mesh.ready('game', options)
+  const other = await mesh.ready('other')
+  await mesh.passUntil((await mesh.ready('weekend', STANDING)).stop())
+  game.storage('vault').deposit(DIRT, 64)
+  await mesh.pass(1_000)
+  await mesh.passUntil(copyDirectory(coreOf(game).environment.disk, '/backup'))
+  mesh.crash('game')
+  mesh.crash('keeper')
+  const restored = await mesh.start('game', { ...options, dataDir: '/backup' })
+  await mesh.pass(30_000)
+  const { view } = coreOf(restored)
+  t.ok(view.standingReportOf('weekend') && coreOf(other).view.standingReportOf('weekend'))
+  t.equal(view.confirmedReportOf('weekend'), undefined)
+  await mesh.ready('keeper', {})
+  view.confirmedReportOf('weekend')
+  await mesh.pass(10_000)
+  t.ok(view.confirmedReportOf('weekend'))
+})
+
+t.test('the option is refused where it cannot work', async (t) => {
+  const { mesh } = await ChangingMesh.found(t)
+  for (const options of [{ role: 'voter' }, { keeper: true }, IN_MEMORY, { found: true }] as const)
+    await t.rejects(mesh.start('other', { ...STANDING, ...options }), {
+      code: 'CONFIG_INVALID',
+      message: /^standingReport/,
+    })
+})
