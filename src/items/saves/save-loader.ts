@@ -1,5 +1,6 @@
 import {
   AbortedError,
+  SaveCallbackError,
   SaveInUseError,
   SaveOwnerRetiredError,
   SaveOwnerUnavailableError,
@@ -18,7 +19,7 @@ import {
   type PendingHandover,
 } from './core/handover.js'
 import { MAX_CARRIED_MARKS, takeOverFactsOf } from './core/save-envelope.js'
-import { fenced, isAcceptedBy, markOfStored, type SaveMark } from './core/save-mark.js'
+import { fenced, isAcceptedBy, isFenced, markOfStored, type SaveMark } from './core/save-mark.js'
 import { untilTakeOver } from './core/take-over.js'
 import type { GameCallbacks, Remark } from './game-callbacks.js'
 import type { HandoverChannel } from './handover-channel.js'
@@ -59,6 +60,8 @@ interface LoadingGame extends Pick<GameCallbacks, 'read' | 'stopped'> {
 export class SaveLoader {
   private pauseMs = FIRST_PAUSE_MS
   private hasAwaitedPeers = false
+  /** The fenced mark whose write the store has answered during this login. */
+  private provenFence: string | undefined
   /** The mark that this login is waiting for, and the time at which it looks at its patience again. */
   private waiting: { readonly mark: SaveMark; readonly sinceMs: number; decidesAtMs: number } | undefined
   /** When this login began to wait for any owner. */
@@ -139,20 +142,25 @@ export class SaveLoader {
 
   /**
    * A session that has ended, even in a crash, may have left a write waiting in the database. That write must not win once the
-   * operations which it contains are undone, so the stored mark is swapped before the owner is asked to undo anything. Returns
-   * whether the stored save has changed, by this swap or by that write.
+   * operations which it contains are undone, so the stored mark is swapped before the owner is asked to undo anything. A mark
+   * that is found fenced is written once more, because a failover could still lose it and the save with it. Returns whether the
+   * save has to be read again.
    */
   private async fenceStore(state: unknown, { mark, state: step }: PendingHandover): Promise<boolean> {
     const { remark, stopped } = this.game
     const swapped = fenced(mark)
-    if (!remark || step !== 'reconciling' || swapped.text === mark.text) return false
+    if (!remark || step !== 'reconciling' || !isFenced(swapped) || swapped.text === this.provenFence)
+      return false
     const { signal = stopped } = this.options
     try {
       await this.parts.storeTurns.take(() => remark(state, mark, swapped, signal), signal)
     } catch (error) {
       // A store rejects a lost swap like any other failure, and only its content tells the two apart.
-      if ((await this.read())?.mark === mark.text) throw error
+      if ((await this.read())?.mark !== mark.text) return true
+      // Some stores refuse a write that changes nothing.
+      if (!isFenced(mark) || error instanceof SaveCallbackError) throw error
     }
+    this.provenFence = swapped.text
     return true
   }
 

@@ -1,19 +1,34 @@
 import {
   ConflictError,
+  DiskError,
+  SaveCallbackError,
   SaveDamagedError,
   SaveWriteStalledError,
   SiloMeshError,
 } from '../../base/model/errors.js'
+import { pause } from '../../base/util/deadline.js'
 import { changeMarks } from '../../durable/checkpoints/change-marks.js'
 import { commitMark } from '../checkpoints/marking.js'
 import type { FinishedHandover } from './core/handover.js'
 import { takeOverFactsOf } from './core/save-envelope.js'
 import type { SaveMark } from './core/save-mark.js'
-import { judgeStored, type Replacement, type StoreVerdict } from './core/stored-save.js'
+import type { SavePolicy } from './core/save-policy.js'
+import type { Replacement } from './core/stored-save.js'
+import { isWrite, mayLand, step } from './core/write-machine.js'
+import {
+  type Failure,
+  initialWriteState,
+  type StoreWrite,
+  type WriteEvent,
+  type WriteOutcome,
+  type WriteState,
+  type WriteStep,
+} from './core/write-state.js'
 import type { GameCallbacks } from './game-callbacks.js'
 import type { Holdings } from './outflow.js'
 import type { CheckedSaveOptions, SaveCallContext, StoredSave } from './save-options.js'
 import type { SaveParts } from './save-parts.js'
+import { RETRY_MS } from './save-schedule.js'
 
 /** A snapshot with the mark of the same moment. */
 export interface CapturedSave {
@@ -32,38 +47,20 @@ export interface WritingSession {
   /** Another session has replaced the save. Returns the error with which the write fails. */
   replaced(replacement: Replacement, inDoubt: CapturedSave | undefined): Error
   stored(save: CapturedSave): void
+  /** @throws the reason why the session has ended */
+  requireNotEnded(): void
 }
 
-/** A write that was sent to the store and is not known to be stored. */
-interface Attempt {
-  readonly save: CapturedSave
-  /** Whether it has run out of time and can still take effect. */
-  isStalled: boolean
-  /**
-   * Until when a store that compares and swaps gets this write again after rejecting it. A statement whose connection was
-   * lost may still commit, but a store that refuses a save for good must not hold its scope for ever.
-   */
-  readonly repeatsUntilMs: number
-}
+type Event = WriteEvent<CapturedSave>
+type Outcome = Exclude<WriteOutcome<CapturedSave>, { kind: 'replaced' }>
 
-/**
- * Writes the saves of one session to the game's store, and keeps track of which one is stored.
- *
- * A time limit cannot stop a write. If a stalled write took effect after a later save, or after an undo, the stored
- * state would no longer match the storages. So no other save is written, and the session holds its scope, until that write
- * has settled. A store that compares and swaps need not wait: the same save is written again, and whichever copy arrives
- * first replaces the mark that all the others require.
- */
+/** Drives `core/write-machine.ts`: it makes the calls of the game's store that the machine asks for, and reports their answers. */
 export class SaveWriter {
-  /** The mark of the save that the session loaded. */
-  loaded: SaveMark | undefined
-  /** The latest mark of this session that is known to be stored. */
-  saved: SaveMark | undefined
-  private attempt: Attempt | undefined
-  /** When a read first showed that an attempt to write the last save had not been stored. */
-  private refutedSinceMs: number | undefined
-  /** The copies of a clean last save that were sent, in all attempts, less those that the store has refused as a conflict. */
-  private unrefusedLastCopies = 0
+  /** Why the latest attempt to write the last save has failed, if the store was unavailable. */
+  outage: Error | undefined
+  /** Whether the last save was given up while a write had stalled. */
+  hasLeftStall = false
+  private state: WriteState<CapturedSave>
   private hasAlerted = false
 
   constructor(
@@ -71,22 +68,38 @@ export class SaveWriter {
     private readonly session: WritingSession,
     private readonly game: GameCallbacks,
     private readonly options: CheckedSaveOptions,
-  ) {}
-
-  get isStalled(): boolean {
-    return this.attempt?.isStalled === true
+    policy: SavePolicy,
+  ) {
+    this.state = initialWriteState(policy, session.id)
   }
 
-  /** Whether the previous write may still replace the stored save. */
+  get loaded(): SaveMark | undefined {
+    return this.state.loaded
+  }
+
+  get saved(): SaveMark | undefined {
+    return this.state.saved
+  }
+
+  get isStalled(): boolean {
+    return this.state.doubt?.isStalled === true
+  }
+
   get mayLand(): boolean {
-    return (
-      this.attempt !== undefined && (this.attempt.isStalled || this.nowMs() < this.attempt.repeatsUntilMs)
-    )
+    return mayLand(this.presentState())
   }
 
   /** Whether the outcome of the previous write is unknown. */
   get isInDoubt(): boolean {
-    return this.attempt !== undefined
+    return this.state.doubt !== undefined
+  }
+
+  handle(event: Event): WriteStep<CapturedSave>['next'] {
+    const { hasLostSave, next, state, stored } = step(this.presentState(), event)
+    this.state = state
+    if (stored) this.commit(stored)
+    if (hasLostSave) this.alertOfLostSave()
+    return next
   }
 
   /**
@@ -94,29 +107,49 @@ export class SaveWriter {
    * @throws as `write`
    */
   resolveDoubt(): Promise<void> {
-    return this.parts.storeTurns.take(() => this.resolveInTurn(), this.game.stopped)
-  }
-
-  private async resolveInTurn(): Promise<void> {
-    const { attempt } = this
-    if (!attempt) return
-    if (!this.mayLand) await this.checkStored()
-    else if (this.options.comparesAndSwaps) await this.send(attempt.save)
-    else throw this.stalledError()
-    this.attempt = undefined
+    return this.write(undefined)
   }
 
   /** @throws SaveCallbackError, SaveWriteStalledError, ScopeClosedError, and what the game's `write` throws */
-  write(save: CapturedSave): Promise<void> {
-    return this.parts.storeTurns.take(async () => {
-      if (this.attempt) await this.resolveInTurn()
-      if (this.saved?.text !== save.mark.text) await this.send(save)
-    }, this.game.stopped)
+  async write(save: CapturedSave | undefined): Promise<void> {
+    const outcome = await this.request(save, false)
+    if (outcome.kind !== 'done') throw this.errorOf(outcome.failure)
   }
 
-  /** Stops repeating a swap. Should a copy still land, it does so before the next login has fenced the mark, or not at all. */
-  abandon(): void {
-    this.attempt = undefined
+  /**
+   * Repeats the last save until it is stored or given up. `characters` gives its length as JSON, and `delayed` releases the
+   * caller of `close` while the attempts go on.
+   * @throws as `write`
+   */
+  async writeLast(
+    save: CapturedSave,
+    characters: () => number,
+    delayed: (error: unknown) => void,
+  ): Promise<void> {
+    const { heldLogouts, host, logger } = this.parts
+    let freePlace: (() => void) | undefined
+    try {
+      for (;;) {
+        const outcome = await this.request(save, true)
+        if (outcome.kind === 'done') break
+        const error = this.errorOf(outcome.failure)
+        if (outcome.kind === 'failed') throw error
+        this.outage = error instanceof SaveCallbackError ? error : undefined
+        if (outcome.hasStalled) delayed(this.isStalled ? this.stalledError() : error)
+        if (outcome.kind === 'hold') freePlace ??= heldLogouts.hold(characters())
+        if (outcome.kind === 'give-up' || (outcome.kind === 'hold' && !freePlace)) {
+          this.hasLeftStall = this.isStalled
+          this.handle({ kind: 'abandoned' })
+          throw error
+        }
+        if (outcome.kind === 'hold') delayed(error)
+        await pause(host.environment.scheduler, RETRY_MS, this.game.stopped)
+        this.session.requireNotEnded()
+      }
+      if (freePlace) logger.info({ scope: this.session.key }, 'a delayed last save is stored')
+    } finally {
+      freePlace?.()
+    }
   }
 
   stalledError(): SaveWriteStalledError {
@@ -132,124 +165,92 @@ export class SaveWriter {
     )
   }
 
-  /**
-   * A swap checks the stored mark by itself, so the store is read only to explain a failure. A last save is an exception: if it
-   * were sent before its session knew of a foreign save, that save would pass for the proof that this one was stored.
-   */
-  private async send(save: CapturedSave): Promise<void> {
-    if (!this.options.comparesAndSwaps || this.attempt || save.mark.isClean) {
-      await this.swap(save, await this.checkStored())
-      return
-    }
-    const expected = (this.saved ?? this.loaded)?.text ?? null
-    try {
-      await this.swap(save, expected)
-    } catch (error) {
-      if (this.isStalled || this.game.stopped.aborted) throw error
-      const found = await this.checkStored()
-      if (found === expected) throw error
-      await this.swap(save, found)
-    }
-  }
-
-  private async swap(save: CapturedSave, replaces: string | null): Promise<void> {
-    const { callbackTimeoutMs, comparesAndSwaps } = this.options
-    const { mark, state } = save
-    if (this.saved?.text === mark.text) return
-    // A first write that lands late is harmless there, since no operation has followed it.
-    const repeatsUntilMs = comparesAndSwaps && this.saved ? this.nowMs() + callbackTimeoutMs : 0
-    const attempt = this.attempt ?? { save, isStalled: false, repeatsUntilMs }
-    this.attempt = attempt
-    const write = async (context: SaveCallContext) => {
-      // A driver may reject at the signal while its query still runs, which only a fence can make up for.
-      const signal = comparesAndSwaps ? context.signal : this.game.stopped
-      if (mark.isClean) this.unrefusedLastCopies += 1
-      try {
-        await this.options.write({ state, mark: mark.text }, { replaces, signal })
-      } catch (error) {
-        if (!comparesAndSwaps) attempt.isStalled = false
-        else if (mark.isClean && error instanceof ConflictError) this.unrefusedLastCopies -= 1
-        throw error
+  /** @throws ScopeClosedError if another session has written the save; NotRunningError */
+  private request(save: CapturedSave | undefined, isLast: boolean): Promise<Outcome> {
+    return this.parts.storeTurns.take(async () => {
+      let event: Event = { kind: 'write', save, isLast }
+      let shown: StoredSave<unknown> | undefined
+      for (;;) {
+        const next: NonNullable<WriteStep<CapturedSave>['next']> = this.handle(event)!
+        if (next.kind === 'replaced') throw this.session.replaced(next.replacement, next.inDoubt)
+        if (!('save' in next)) return next
+        try {
+          if (isWrite(next)) event = await this.send(next, shown)
+          else ({ event, shown } = await this.read())
+        } catch (error) {
+          if (this.game.stopped.aborted) throw error
+          event = { kind: 'failed', failure: failureOf(error) }
+        }
       }
-      if (this.attempt === attempt) this.confirm(save)
-    }
-    await this.game.limited(write, () => {
-      attempt.isStalled = true
-      return this.stalledError()
-    })
+    }, this.game.stopped)
   }
 
-  /**
-   * Returns the stored mark that the next write replaces. A save that has become damaged is simply replaced, because the
-   * live state is authoritative while the session lasts.
-   * @throws SaveCallbackError; ScopeClosedError if another session has written the save
-   */
-  private async checkStored(): Promise<string | null> {
-    const { saved } = this
-    let stored: StoredSave<unknown> | undefined
+  /** @throws SaveCallbackError */
+  private async read(): Promise<{ event: Event; shown: StoredSave<unknown> | undefined }> {
+    const scope = this.session.key
+    let shown: StoredSave<unknown> | undefined
     try {
-      stored = await this.game.read()
+      shown = await this.game.read()
     } catch (error) {
       if (!(error instanceof SaveDamagedError)) throw error
-      this.parts.logger.warn(
-        { scope: this.session.key, error },
-        'the stored save is damaged and will be replaced',
-      )
-      return (this.saved ?? this.loaded)?.text ?? null
+      this.parts.logger.warn({ scope, error }, 'the stored save is damaged and will be replaced')
+      return { event: { kind: 'read-damaged' }, shown }
     }
-    const text = stored?.mark ?? null
-    // A stalled write has answered during the read, which may therefore show the save before it.
-    if (this.saved !== saved) return text
-    const judged = this.judge(stored)
-    if (judged.kind === 'unchanged' && this.attempt?.save.mark.isClean) this.refutedSinceMs ??= this.nowMs()
-    const verdict = this.isDoubtful(judged) ? ({ kind: 'unknown' } as const) : judged
-    if (verdict.kind === 'landed' || verdict.kind === 'followed') this.confirm(this.attempt!.save)
-    else if (verdict.kind !== 'unchanged') {
-      const inDoubt = this.attempt?.save
-      this.attempt = undefined
-      throw this.session.replaced(verdict, inDoubt)
-    } else if (this.saved && text !== this.saved.text && !this.hasAlerted) {
-      this.hasAlerted = true
-      const advice =
-        'unless it was restored, write() must resolve only once the save is stored, and read() must not use a cache'
-      const { key } = this.session
-      this.parts.alert(
-        { scope: key },
-        `the store does not hold the last save of ${key}, which is written again. Had the player logged in elsewhere, items may be doubled or lost; ${advice}`,
-      )
+    const { carried } = takeOverFactsOf(shown?.state, scope)
+    return { event: { kind: 'read', mark: shown?.mark, carried }, shown }
+  }
+
+  /** `shown` is what the previous read has returned. */
+  private async send(
+    write: StoreWrite<CapturedSave>,
+    shown: StoredSave<unknown> | undefined,
+  ): Promise<Event> {
+    const { kind, replaces, save } = write
+    const written =
+      kind === 'send' ? { state: save.state, mark: save.mark.text } : { state: shown?.state, mark: replaces }
+    const call = async (context: SaveCallContext): Promise<Event> => {
+      // A driver may reject at the signal while its query still runs, which only a fence can make up for.
+      const signal = this.state.policy.swaps ? context.signal : this.game.stopped
+      let failure: Failure | undefined
+      try {
+        await this.options.write(written, { replaces, signal })
+      } catch (error) {
+        failure = failureOf(error)
+      }
+      if (context.signal.aborted) this.handle({ kind: 'late-answer', write, failure })
+      return failure ? { kind: 'failed', failure } : { kind: 'acknowledged' }
     }
-    return text
+    return this.game
+      .limited(call, () => this.stalledError())
+      .catch((error: unknown) => {
+        if (!(error instanceof SaveWriteStalledError)) throw error
+        return { kind: 'failed', failure: { kind: 'stall' } }
+      })
   }
 
-  /** Whether a foreign save leaves the fate of the last save open, so that the session may neither report success nor undo. */
-  private isDoubtful({ kind }: StoreVerdict): boolean {
-    const { callbackTimeoutMs, comparesAndSwaps } = this.options
-    // A copy that a read has shown missing may have landed since, with the very moves that an undo would take back. Only a
-    // store that compares and swaps may reject a write that can still take effect.
-    if (kind === 'overwritten') return comparesAndSwaps === true && this.unrefusedLastCopies > 0
-    if (kind !== 'followed') return false
-    // If every copy was refused, the other server has dropped our mark, because this server is retired or its clone has
-    // answered. That is still not certain, since a game's `write` may retry by itself.
-    if (this.unrefusedLastCopies === 0) return true
-    // A store that lacked the save so long ago may well have been restored since.
-    return this.refutedSinceMs !== undefined && this.nowMs() - this.refutedSinceMs >= callbackTimeoutMs
+  private errorOf({ error, kind }: Failure): unknown {
+    return kind === 'stall' ? this.stalledError() : error
   }
 
-  judge(stored: StoredSave<unknown> | undefined): StoreVerdict {
-    const { id, key } = this.session
-    const known = { session: id, loaded: this.loaded, sent: this.attempt?.save.mark }
-    return judgeStored(known, stored?.mark, takeOverFactsOf(stored?.state, key).carried)
+  private presentState(): WriteState<CapturedSave> {
+    return step(this.state, { kind: 'time', nowMs: this.parts.host.environment.clock.monotonicMs() }).state
   }
 
-  private nowMs(): number {
-    return this.parts.host.environment.clock.monotonicMs()
+  private alertOfLostSave(): void {
+    if (this.hasAlerted) return
+    this.hasAlerted = true
+    const advice =
+      'unless it was restored, write() must resolve only once the save is stored, and read() must not use a cache'
+    const { key } = this.session
+    this.parts.alert(
+      { scope: key },
+      `the store does not hold the last save of ${key}, which is written again. Had the player logged in elsewhere, items may be doubled or lost; ${advice}`,
+    )
   }
 
-  private confirm(save: CapturedSave): void {
+  private commit(save: CapturedSave): void {
     const { mark } = save
     const { journal, log, logger } = this.parts
-    this.attempt = undefined
-    this.saved = mark
     try {
       commitMark(this.parts, mark.checkpoint)
       // Nobody will ask about a clean save, so its scope is among the first that the undo log may forget.
@@ -261,4 +262,10 @@ export class SaveWriter {
     }
     this.session.stored(save)
   }
+}
+
+function failureOf(error: unknown): Failure {
+  if (error instanceof SaveCallbackError) return { kind: 'outage', error }
+  if (error instanceof DiskError) return { kind: 'disk', error }
+  return { kind: error instanceof ConflictError ? 'conflict' : 'rejection', error }
 }

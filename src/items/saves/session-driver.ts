@@ -18,6 +18,7 @@ import { correctionsOf } from './core/handover.js'
 import type { SaveCorrection } from './core/save-correction.js'
 import { type SaveDebt, type SaveEnvelope, unwrapState, wrapState } from './core/save-envelope.js'
 import { isAcceptedBy, makeSaveMark, type SaveMark, SESSION_ID_BYTES, sessionId } from './core/save-mark.js'
+import { policyOf, type SavePolicy } from './core/save-policy.js'
 import {
   isLoggingIn,
   isOver,
@@ -29,8 +30,8 @@ import {
 import type { Replacement } from './core/stored-save.js'
 import { GameCallbacks } from './game-callbacks.js'
 import type { HandoverChannel } from './handover-channel.js'
+import { charactersOf } from './held-logouts.js'
 import { InheritedMarks, type InheritingSession } from './inherited-marks.js'
-import { charactersOf, LastSave } from './last-save.js'
 import { OperationGate } from './operation-gate.js'
 import { type Holdings, reportOutflow } from './outflow.js'
 import { type LoadedSave, requireNotAborted, SaveLoader } from './save-loader.js'
@@ -44,8 +45,6 @@ import { SessionInventory } from './session-inventory.js'
 
 /** How often a login tries to take over a save that its owner, which is only cut off, keeps replacing. */
 const MAX_CLAIMS = 8
-/** The longest that a save which may be taken over waits for a peer to hold its moves. */
-const REPLICATION_WAIT_MS = 250
 
 /** What a session learns from the registry of sessions, and reports to it. */
 export interface SessionEvents {
@@ -82,12 +81,12 @@ export class SessionDriver
   readonly inherited: InheritedMarks
   readonly inventory: SessionInventory | undefined
   private state: SessionState = 'loading'
+  private readonly policy: SavePolicy
   private readonly game: GameCallbacks
   private readonly schedule: SaveSchedule
   private readonly ending = new AbortController()
   private readonly gate: OperationGate
   private readonly writer: SaveWriter
-  private readonly lastSave: LastSave
   /** The JSON of the latest snapshot once that is stored, which lets an autosave see that nothing has changed. */
   private savedJson: string | undefined
   private isSuspect = false
@@ -122,12 +121,12 @@ export class SessionDriver
   ) {
     const { random, scheduler } = parts.host.environment
     this.id = sessionId(parts.instanceId, random.bytes(SESSION_ID_BYTES))
-    if (options.takeOverAfterMs !== undefined) parts.askToBeWatched()
     this.scope = Object.freeze(scopeOfKey(key))
+    this.policy = policyOf(options, 'player' in this.scope)
+    if (this.policy.allowsTakeOver) parts.askToBeWatched()
     this.gate = new OperationGate(scheduler)
     this.game = new GameCallbacks(scheduler, key, options, events.stopped)
-    this.writer = new SaveWriter(parts, this, this.game, options)
-    this.lastSave = new LastSave(parts, this.writer, options)
+    this.writer = new SaveWriter(parts, this, this.game, options, this.policy)
     this.schedule = new SaveSchedule(parts, this, options)
     this.inherited = new InheritedMarks(parts, channel, this, options)
     this.inventory = options.inventory && new SessionInventory(parts, key, options.inventory, this.signal)
@@ -159,7 +158,7 @@ export class SessionDriver
 
   /** The error that explains why the scope is held, if its store is the reason. */
   get stalledError(): Error | undefined {
-    return this.writer.isStalled ? this.writer.stalledError() : this.lastSave.failure
+    return this.writer.isStalled ? this.writer.stalledError() : this.writer.outage
   }
 
   get holdsBecause(): string {
@@ -230,7 +229,7 @@ export class SessionDriver
       const what = debts.length > 0 ? 'has debts' : 'awaits corrections after a take-over'
       throw new InvalidArgumentError(`saves.open: the save of ${this.key} ${what}, so it needs an inventory`)
     }
-    this.writer.loaded = loaded.mark
+    this.writer.handle({ kind: 'loaded', mark: loaded.mark })
     this.inherited.adopt(loaded)
     return { state, debts }
   }
@@ -280,7 +279,7 @@ export class SessionDriver
 
   /** The next owner of a save that is taken over cannot wait for an id to be freed, or for a withdrawal to be decided. */
   admit({ mayBeProvisional, operationId }: OperationTraits): void {
-    if (this.options.takeOverAfterMs !== undefined && (mayBeProvisional || operationId !== undefined)) {
+    if (this.policy.allowsTakeOver && (mayBeProvisional || operationId !== undefined)) {
       const what = mayBeProvisional ? 'a provisional withdrawal' : 'an operationId'
       throw new InvalidArgumentError(
         `the session of ${this.key} has takeOverAfterMs, which rules out ${what} in its scope; use session.storage()`,
@@ -292,12 +291,17 @@ export class SessionDriver
 
   logged(operation: ScopedOperation): void {
     this.schedule.moved()
-    if (this.options.takeOverAfterMs !== undefined || this.couldDouble(operation)) this.schedule.saveSoon()
+    const { savesPromptly } = this.policy
+    if (
+      savesPromptly === 'every-move' ||
+      (savesPromptly === 'uncovered-insertions' && this.isUncovered(operation))
+    )
+      this.schedule.saveSoon()
   }
 
-  /** A chunk is left to its interval, because its machines insert what they have just produced all the time. */
-  private couldDouble(operation: ScopedOperation): boolean {
-    if (!this.previous || this.options.autosaveMs === undefined || !('player' in this.scope)) return false
+  /** Whether the operation inserts items that the stored save may lack. */
+  private isUncovered(operation: ScopedOperation): boolean {
+    if (!this.previous) return false
     const isStored = this.savedJson !== undefined
     return isStored
       ? !this.previous.stock.covers(operation)
@@ -383,14 +387,14 @@ export class SessionDriver
     // An admin's tool that waits for an absent owner must not keep the player waiting too.
     if (this.state === 'loading' && this.options.ifOffline) this.end(new SaveInUseError(this.key, server))
     if (this.isOpen) void this.closeUnattended(this.closedError(`${server} is opening the same save`))
-    this.lastSave.wantedBy(server)
+    this.writer.handle({ kind: 'wanted', isHere: server === this.parts.serverId })
   }
 
   /** Closes the session when the game has not asked for that, and so would not learn of a failure. */
   async closeUnattended(reason: Error): Promise<void> {
     await this.close(reason).catch((error: unknown) => {
       // `replaced` has already reported that another session has the save.
-      if (!(error instanceof ScopeClosedError && this.options.takeOverAfterMs))
+      if (!(error instanceof ScopeClosedError && this.policy.allowsTakeOver))
         this.parts.alert({ scope: this.key, error }, `the last save of ${this.key} failed: ${String(error)}`)
     })
   }
@@ -442,7 +446,7 @@ export class SessionDriver
     this.end(error)
     // A take-over may have loaded a later save than the last one that the store acknowledged, so only the carried mark says
     // how far to undo. That mark is missing if this server has been retired meanwhile.
-    if (this.options.takeOverAfterMs !== undefined) this.parts.logger.info(facts, error.message)
+    if (this.policy.allowsTakeOver) this.parts.logger.info(facts, error.message)
     else if (saved) this.events.overwritten(saved)
     return error
   }
@@ -485,7 +489,7 @@ export class SessionDriver
 
   /** Makes the next autosave write although nothing has changed, since only a write shows that the save has been taken over. */
   suspectTakeOver(): void {
-    if (this.options.takeOverAfterMs !== undefined) this.isSuspect = true
+    if (this.policy.allowsTakeOver) this.isSuspect = true
   }
 
   isSaved(): boolean {
@@ -523,12 +527,11 @@ export class SessionDriver
     }
     try {
       const save = await this.captureLastDurably(delayed)
-      const session = { key, stopped: events.stopped, delayed, requireNotEnded: () => this.requireNotEnded() }
-      await this.lastSave.write(save, () => save.json?.length ?? charactersOf(save.state), session)
+      await this.writer.writeLast(save, () => save.json?.length ?? charactersOf(save.state), delayed)
     } catch (error) {
       if (events.stopped.aborted) this.reportOutflow('the node has stopped without a last save')
       if (isOver(this.state)) throw error
-      if (this.lastSave.hasLeftStall && this.options.takeOverAfterMs === undefined) events.stalled()
+      if (this.writer.hasLeftStall && !this.policy.allowsTakeOver) events.stalled()
       if (isDelayed)
         parts.alert({ scope: key, error }, `the last save of ${key} is given up: ${String(error)}`)
       if (this.lastSnapshot) this.reportOutflow('a last save has failed')
@@ -566,9 +569,8 @@ export class SessionDriver
     )
     // After a power cut the storages must not be older than the save.
     await save.durable()
-    const { takeOverAfterMs } = this.options
-    if (takeOverAfterMs !== undefined)
-      await movesReplicated(this.parts, this.key, Math.min(REPLICATION_WAIT_MS, takeOverAfterMs / 4))
+    const { replicationWaitMs } = this.policy
+    if (replicationWaitMs !== undefined) await movesReplicated(this.parts, this.key, replicationWaitMs)
     this.requireNotEnded()
     return save
   }
@@ -608,8 +610,7 @@ export class SessionDriver
 
   private envelope(state: unknown, debts: readonly SaveDebt[]): SaveEnvelope<unknown> {
     // Only a handover passes on the ids that the undo of an earlier session, without this option, has freed.
-    const mayBeTakenOver =
-      this.options.takeOverAfterMs !== undefined && this.parts.freedIds.areKnownEverywhere(this.key)
+    const mayBeTakenOver = this.policy.allowsTakeOver && this.parts.freedIds.areKnownEverywhere(this.key)
     return wrapState(state, debts, { mayBeTakenOver, carried: this.inherited.carried })
   }
 
@@ -637,7 +638,7 @@ export class SessionDriver
     this.state = nextState(this.state, event)
   }
 
-  private requireNotEnded(): void {
+  requireNotEnded(): void {
     if (isOver(this.state)) throw this.signal.reason
   }
 

@@ -1,7 +1,7 @@
 import { GuardedContainer } from '../../items/containers/guarded-container.js'
 import { HandoverChannel } from '../../items/saves/handover-channel.js'
+import { HeldLogouts } from '../../items/saves/held-logouts.js'
 import { InheritedMarks } from '../../items/saves/inherited-marks.js'
-import { HeldLogouts } from '../../items/saves/last-save.js'
 import { OperationGate } from '../../items/saves/operation-gate.js'
 import { OwnerWatch } from '../../items/saves/owner-watch.js'
 import { RemoteCarriedMarks } from '../../items/saves/remote-carried-marks.js'
@@ -63,7 +63,7 @@ export const saveMutants: readonly Mutant[] = [
     apply(run) {
       run.override(SaveWriter.prototype, 'write', (original) => {
         return function (this: SaveWriter, save) {
-          return original.call(this, save).finally(() => Object.assign(this, { attempt: undefined }))
+          return original.call(this, save).finally(() => this.handle({ kind: 'abandoned' }))
         }
       })
     },
@@ -100,9 +100,9 @@ export const saveMutants: readonly Mutant[] = [
     ...ofTakeOvers,
     name: 'a-take-over-proves-that-a-clean-save-was-stored',
     apply(run) {
-      run.override(SaveWriter.prototype, 'judge', (original) => {
-        return function (this: SaveWriter, stored) {
-          return original.call(this, stored && { ...stored, state: null })
+      run.override(SaveWriter.prototype, 'handle', (original) => {
+        return function (this: SaveWriter, event) {
+          return original.call(this, event.kind === 'read' ? { ...event, carried: [] } : event)
         }
       })
     },

@@ -273,7 +273,8 @@ export class Visit implements Stay {
     const { stored } = traveller
     const isOutdated = store.isConditional && (stored?.mark ?? null) !== replaces
     const fails = isOutdated || random.chance(store.failureShare)
-    if (!fails || (!isOutdated && random.chance(0.5))) {
+    // Writing a save back over itself leaves it that of the same visit.
+    if ((!fails || (!isOutdated && random.chance(0.5))) && save.mark !== replaces) {
       traveller.stored = save
       this.judge.stored(save, stored)
       const { carried } = takeOverFactsOf(save.state, `player:${this.player}`)

@@ -7,7 +7,7 @@ import {
   type SaveUnverifiableError,
 } from '../../../src/index.js'
 import { parseSaveMark } from '../../../src/items/saves/core/save-mark.js'
-import { HeldLogouts, MAX_HELD_CHARACTERS, MAX_HELD_LOGOUTS } from '../../../src/items/saves/last-save.js'
+import { HeldLogouts, MAX_HELD_CHARACTERS, MAX_HELD_LOGOUTS } from '../../../src/items/saves/held-logouts.js'
 import { fillDisk } from '../fill-disk.js'
 import { EMERALD } from './carrier.js'
 import { type Mode, recommendedNetwork } from './database.js'
@@ -147,7 +147,7 @@ for (const [fate, outcome, diamonds] of [
     )
     await mesh.pass(1_000)
     const second = await login(lobby, 'steve', options)
-    await mesh.pass(30_000)
+    await mesh.pass(10_000)
     await mesh.passUntil(hub.members.retire(['mine']))
     await mesh.pass(5_000)
     t.same([second.diamonds(), second.session.awaitedServers], [diamonds, []])

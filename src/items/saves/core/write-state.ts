@@ -1,0 +1,135 @@
+import { type Logout, NO_LOGOUT } from './last-save-rules.js'
+import type { SaveMark } from './save-mark.js'
+import type { SavePolicy } from './save-policy.js'
+import type { Replacement } from './stored-save.js'
+
+/** All that the machine needs to know of a save. */
+export interface Marked {
+  readonly mark: SaveMark
+}
+
+/** Why a call of the store has failed. */
+export interface Failure {
+  /**
+   * - 'stall': the time is up, and the write may still take effect.
+   * - 'outage', 'disk': the store, or the disk under it, is unavailable.
+   * - 'conflict': the stored mark was another, so the write had no effect.
+   * - 'rejection': any other error, which a store may give for good.
+   */
+  readonly kind: 'stall' | 'outage' | 'disk' | 'conflict' | 'rejection'
+  /** The machine only passes it on. */
+  readonly error?: unknown
+}
+
+/** A call that replaces the stored save. */
+export type StoreWrite<Save> =
+  /** A write is blind if no read has preceded it. */
+  | {
+      readonly kind: 'send'
+      readonly save: Save
+      readonly replaces: string | null
+      readonly isBlind: boolean
+    }
+  /** Writes what the previous read has shown over itself, to prove that `save` is durable. */
+  | { readonly kind: 'write-back'; readonly save: Save; readonly replaces: string }
+
+/** A read of the store on behalf of `save`. */
+export type StoreRead<Save> =
+  /** 'check' precedes a write. 'settle' tells what became of a write that can no longer land. */
+  | { readonly kind: 'check' | 'settle'; readonly save: Save }
+  /** A store rejects a lost swap like any other failure, and only its content tells the two apart. */
+  | {
+      readonly kind: 'explain'
+      readonly save: Save
+      readonly write: StoreWrite<Save>
+      readonly failure: Failure
+    }
+
+export type StoreCall<Save> = StoreRead<Save> | StoreWrite<Save>
+
+/** How a request ends. Only an attempt to store the last save ends with 'repeat', 'hold' or 'give-up'. */
+export type WriteOutcome<Save> =
+  | { readonly kind: 'done' }
+  | { readonly kind: 'replaced'; readonly replacement: Replacement; readonly inDoubt: Save | undefined }
+  | { readonly kind: 'failed'; readonly failure: Failure }
+  | { readonly kind: 'repeat' | 'hold' | 'give-up'; readonly failure: Failure; readonly hasStalled: boolean }
+
+/** Begins a request, of which there is one at a time. Without a save, it only establishes what became of the previous write. */
+export interface WriteRequest<Save> {
+  readonly kind: 'write'
+  readonly save: Save | undefined
+  readonly isLast: boolean
+}
+
+export type WriteEvent<Save> =
+  | WriteRequest<Save>
+  | { readonly kind: 'time'; readonly nowMs: number }
+  | { readonly kind: 'loaded'; readonly mark: SaveMark | undefined }
+  /** These four answer the present call. A mark is undefined if there is no save. */
+  | { readonly kind: 'read'; readonly mark: string | null | undefined; readonly carried: readonly SaveMark[] }
+  | { readonly kind: 'read-damaged' }
+  | { readonly kind: 'acknowledged' }
+  | { readonly kind: 'failed'; readonly failure: Failure }
+  /** A write that had stalled has been acknowledged, or has failed. */
+  | { readonly kind: 'late-answer'; readonly write: StoreWrite<Save>; readonly failure: Failure | undefined }
+  /** A login is waiting for the save. */
+  | { readonly kind: 'wanted'; readonly isHere: boolean }
+  /** The last save is no longer repeated. Should a copy still land, it does so before the next login has fenced the mark, or not at all. */
+  | { readonly kind: 'abandoned' }
+
+/** A write that was sent to the store and is not known to be stored. */
+export interface Doubt<Save> {
+  readonly save: Save
+  /** Whether a copy has run out of time and can still take effect. */
+  readonly isStalled: boolean
+  /** Until when the write is repeated although every copy has been answered. */
+  readonly repeatsUntilMs: number
+}
+
+export interface WriteState<Save> {
+  readonly policy: SavePolicy
+  readonly session: string
+  readonly nowMs: number
+  /** The mark of the save that the session loaded. */
+  readonly loaded: SaveMark | undefined
+  /** The latest mark of this session that is known to be stored. */
+  readonly saved: SaveMark | undefined
+  /** A later mark that a read has shown, and that the next save has to replace although it never counted as stored. */
+  readonly unproven: SaveMark | undefined
+  readonly doubt: Doubt<Save> | undefined
+  /** The request that is under way, with whether a write had stalled when it began, and the call that it waits for. */
+  readonly request: (WriteRequest<Save> & { readonly wasStalled: boolean }) | undefined
+  readonly call: StoreCall<Save> | undefined
+  /** The copies of a clean last save that were sent, less those that the store has refused as a conflict. */
+  readonly unrefusedCleanCopies: number
+  /** Since when reads have shown that the store lacks a clean last save which was sent. */
+  readonly missingSinceMs: number | undefined
+  readonly logout: Logout
+}
+
+export interface WriteStep<Save> {
+  readonly state: WriteState<Save>
+  /** The next call or the end of the request. An event that neither begins a request nor answers a call has neither. */
+  readonly next?: StoreCall<Save> | WriteOutcome<Save>
+  /** A save that counts as stored from now on. */
+  readonly stored?: Save
+  /** Whether the store has lost a save that it had acknowledged. */
+  readonly hasLostSave?: boolean
+}
+
+export function initialWriteState<Save>(policy: SavePolicy, session: string): WriteState<Save> {
+  return {
+    policy,
+    session,
+    nowMs: 0,
+    loaded: undefined,
+    saved: undefined,
+    unproven: undefined,
+    doubt: undefined,
+    request: undefined,
+    call: undefined,
+    unrefusedCleanCopies: 0,
+    missingSinceMs: undefined,
+    logout: NO_LOGOUT,
+  }
+}
