@@ -34,7 +34,7 @@ export class SaveSession implements AsyncDisposable {
    * @throws InvalidArgumentError, also if the session has no `inventory`; WorldNotHostedError
    */
   storage(id: string, options: SessionStorageOptions = {}): SessionStorage {
-    return new SessionStorage(this.#parts, this, this.#inventory('session.storage'), id, options)
+    return new SessionStorage(this.#parts, this.#driver, this.#inventory('session.storage'), id, options)
   }
 
   /**

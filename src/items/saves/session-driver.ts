@@ -78,6 +78,7 @@ export class SessionDriver
 {
   readonly id: string
   readonly scope: CheckpointScope
+  readonly gate: OperationGate
   readonly inherited: InheritedMarks
   readonly inventory: SessionInventory | undefined
   private state: SessionState = 'loading'
@@ -85,7 +86,6 @@ export class SessionDriver
   private readonly game: GameCallbacks
   private readonly schedule: SaveSchedule
   private readonly ending = new AbortController()
-  private readonly gate: OperationGate
   private readonly writer: SaveWriter
   /** The JSON of the latest snapshot once that is stored, which lets an autosave see that nothing has changed. */
   private savedJson: string | undefined
@@ -124,7 +124,7 @@ export class SessionDriver
     this.scope = Object.freeze(scopeOfKey(key))
     this.policy = policyOf(options, 'player' in this.scope)
     if (this.policy.allowsTakeOver) parts.askToBeWatched()
-    this.gate = new OperationGate(scheduler)
+    this.gate = new OperationGate(scheduler, this.signal)
     this.game = new GameCallbacks(scheduler, key, options, events.stopped)
     this.writer = new SaveWriter(parts, this, this.game, options, this.policy)
     this.schedule = new SaveSchedule(parts, this, options)

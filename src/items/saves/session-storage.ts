@@ -18,8 +18,9 @@ import {
   checkOperationOptions,
   type OperationOptions,
 } from '../withdrawals/withdraw-options.js'
+import type { OperationGate } from './operation-gate.js'
 import type { SaveParts } from './save-parts.js'
-import type { SaveSession } from './save-session.js'
+import type { SessionDriver } from './session-driver.js'
 import type { SessionInventory } from './session-inventory.js'
 import { Trade, type TradeStep } from './trade.js'
 
@@ -45,7 +46,8 @@ export interface WaitOptions {
 /**
  * A storage as one session sees it. Each move changes the inventory and the storage in the same turn of the event loop
  * and carries the session's scope. A save therefore contains both sides of a move or neither, and after a crash the
- * storage's side of the moves that it lacks is undone.
+ * storage's side of the moves that it lacks is undone. What the game changes synchronously when an awaited move resolves is in
+ * every save that has the move, unless the session closes first.
  */
 export class SessionStorage {
   /** The id of the storage. */
@@ -54,6 +56,7 @@ export class SessionStorage {
   readonly world: string | undefined
   readonly #parts: SaveParts
   readonly #ending: AbortSignal
+  readonly #gate: OperationGate
   readonly #inventory: SessionInventory
   readonly #by: string | undefined
   readonly #operation: OperationOptions
@@ -61,7 +64,7 @@ export class SessionStorage {
   /** @internal */
   constructor(
     parts: SaveParts,
-    session: Pick<SaveSession, 'scope' | 'signal'>,
+    session: Pick<SessionDriver, 'gate' | 'scope' | 'signal'>,
     inventory: SessionInventory,
     id: string,
     options: SessionStorageOptions,
@@ -72,6 +75,7 @@ export class SessionStorage {
     this.world = storage.world
     this.#parts = parts
     this.#ending = session.signal
+    this.#gate = session.gate
     this.#inventory = inventory
     this.#by = options.by
     this.#operation = { scope: session.scope, by: options.by ?? inventory.defaultName }
@@ -124,7 +128,7 @@ export class SessionStorage {
 
   /**
    * Moves up to `most` items from the storage into the inventory: what there is, and what fits. It borrows the rights
-   * from other servers if necessary, so the move is final. The receipt's `amount` says how many moved. It is 0 if the
+   * from other servers if necessary, so only a crash before its save undoes the move. The receipt's `amount` says how many moved. It is 0 if the
    * session ends meanwhile, and items whose rights do not arrive in time stay in the storage. Its `shortfall` says why
    * fewer than `most` moved.
    * @throws AbortedError, and as `insert`
@@ -275,20 +279,28 @@ export class SessionStorage {
   ): Promise<Receipt | undefined> {
     requireKnownOptions(call, options, { timeoutMs: true, signal: true })
     const { limit } = checkBorrowOptions(call, options)
-    const { signal, release } = eitherSignal(this.#ending, limit.signal)
-    const write = () => (this.#ending.aborted ? undefined : this.#moving(move))
-    let receipt: Receipt | undefined
-    try {
-      if (signal.aborted) throw new AbortedError(`${call}: the signal has fired; nothing has moved`)
-      receipt =
-        wanted.writes.length === 0
-          ? write()
-          : await this.#storage.withRights(wanted, { ...limit, signal }, write)
-    } catch (error) {
-      if (!(error instanceof AbortedError && this.#ending.aborted)) throw error
-    } finally {
-      release()
-    }
-    return receipt && whenDurable(this.#parts, receipt, `the items have moved, so do not repeat the ${call}`)
+    return this.#gate.move(async (moving) => {
+      const { signal, release } = eitherSignal(this.#ending, limit.signal)
+      const write = () => {
+        if (this.#ending.aborted) return undefined
+        moving()
+        return this.#moving(move)
+      }
+      let receipt: Receipt | undefined
+      try {
+        if (signal.aborted) throw new AbortedError(`${call}: the signal has fired; nothing has moved`)
+        receipt =
+          wanted.writes.length === 0
+            ? write()
+            : await this.#storage.withRights(wanted, { ...limit, signal }, write)
+      } catch (error) {
+        if (!(error instanceof AbortedError && this.#ending.aborted)) throw error
+      } finally {
+        release()
+      }
+      return (
+        receipt && whenDurable(this.#parts, receipt, `the items have moved, so do not repeat the ${call}`)
+      )
+    })
   }
 }
