@@ -108,6 +108,12 @@ export interface SessionOptions<State> extends SaveStore<State> {
    * a container that it removes moves nothing more.
    */
   readonly inventory?: Container<Amount> | ReadonlyMap<string, Container<Amount>> | undefined
+  /**
+   * The component that identifies a unique item while its other data changes, such as `'serial'`. A debt that finds no exact
+   * match then takes an item with the same id and the same value of this component, unless that holds other items. It needs an
+   * `inventory`. By default, and for items without the component, a debt takes only exact matches.
+   */
+  readonly identityComponent?: string | undefined
   /** Replaces the live state with the stored one. It is called once, with undefined on a first login. */
   readonly apply: (state: State | undefined, context: SaveApplyContext) => unknown
   /**
@@ -223,6 +229,7 @@ const NAMES: OptionNames<CheckedSaveOptions> = {
   write: true,
   comparesAndSwaps: true,
   inventory: true,
+  identityComponent: true,
   apply: true,
   correct: true,
   snapshot: true,
@@ -262,6 +269,7 @@ export function checkSaveOptions<State>(given: SessionOptions<State>): CheckedSa
   if (inventory !== undefined)
     for (const container of inventory instanceof Map ? inventory.values() : [inventory])
       checkContainer('saves.open: inventory', container)
+  if (options.identityComponent !== undefined) checkIdentity(options)
   if (!(Number.isFinite(timeoutMs) && timeoutMs >= 0)) refuse('timeoutMs must be a number of 0 or more')
   for (const [name, ms] of Object.entries({ autosaveMs, callbackTimeoutMs, maxUnsavedMs }))
     if (ms !== undefined && !(Number.isFinite(ms) && ms > 0))
@@ -277,6 +285,13 @@ export function checkSaveOptions<State>(given: SessionOptions<State>): CheckedSa
   if (accept !== undefined && typeof accept !== 'string')
     refuse('accept must be the mark of the error that refused the save')
   return { ...options, timeoutMs, callbackTimeoutMs, maxUnsavedMs }
+}
+
+function checkIdentity({ identityComponent, inventory }: SessionOptions<unknown>): void {
+  if (typeof identityComponent !== 'string' || identityComponent === '')
+    refuse("identityComponent must be the name of a component, such as 'serial'")
+  if (inventory === undefined)
+    refuse('identityComponent needs an inventory, from which debts take their items')
 }
 
 function checkTakeOver(options: SessionOptions<unknown>, afterMs: number): void {

@@ -129,7 +129,9 @@ export class SessionDriver
     this.writer = new SaveWriter(parts, this, this.game, options, this.policy)
     this.schedule = new SaveSchedule(parts, this, options)
     this.inherited = new InheritedMarks(parts, channel, this, options)
-    this.inventory = options.inventory && new SessionInventory(parts, key, options.inventory, this.signal)
+    this.inventory =
+      options.inventory &&
+      new SessionInventory(parts, key, options.inventory, this.signal, options.identityComponent)
   }
 
   get signal(): AbortSignal {

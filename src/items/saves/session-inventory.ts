@@ -8,6 +8,7 @@ import { type Container, checkContainer } from '../containers/container.js'
 import { type ContainerAudit, GuardedContainer, type Method } from '../containers/guarded-container.js'
 import { ContainerCounter, forOneMove } from '../containers/tally.js'
 import type { Amount } from '../storage/amounts.js'
+import { otherStatesOf } from './core/item-identity.js'
 import type { SaveDebt } from './core/save-envelope.js'
 import { shareItemReader } from './plain-inventory.js'
 import type { SaveParts } from './save-parts.js'
@@ -37,6 +38,8 @@ export class SessionInventory {
     private readonly scope: string,
     private readonly containers: Container<Amount> | ReadonlyMap<string, Container<Amount>>,
     private readonly ending: AbortSignal,
+    /** As `SessionOptions.identityComponent`. */
+    private readonly identityComponent: string | undefined,
   ) {
     this.defaultName = scope.length <= MAX_ACTOR_LENGTH ? scope : scope.slice(scope.indexOf(':') + 1)
     if (!(containers instanceof Map)) requireSynchronous(containers as Container<Amount>)
@@ -140,17 +143,24 @@ export class SessionInventory {
     }
   }
 
-  /** Gives and takes as much of each debt as is possible. Removals go first, because they make space. */
+  /**
+   * Gives and takes as much of each debt as is possible. Removals go first, because they make space. What they have not found is
+   * sought by its identity last, when every exact match is gone and the items that were due have arrived.
+   */
   settle(): void {
     if (this.owed.size === 0 || this.isMoving) return
     this.isMoving = true
-    const debts = [...this.owed.values()]
-    for (const debt of [
-      ...debts.filter(({ amount }) => amount < 0n),
-      ...debts.filter(({ amount }) => amount > 0n),
-    ]) {
+    this.settleEach(-1n)
+    this.settleEach(1n)
+    if (this.identityComponent !== undefined) this.settleEach(-1n, this.identityComponent)
+    this.isMoving = false
+    this.settleLater(SETTLE_EVERY_MS)
+  }
+
+  private settleEach(sign: bigint, identityComponent?: string): void {
+    for (const debt of [...this.owed.values()].filter(({ amount }) => sign * amount > 0n)) {
       try {
-        this.settleOne(debt)
+        this.settleOne(debt, identityComponent)
       } catch (error) {
         if (!this.hasAlerted)
           this.parts.alert(
@@ -160,11 +170,9 @@ export class SessionInventory {
         this.hasAlerted = true
       }
     }
-    this.isMoving = false
-    this.settleLater(SETTLE_EVERY_MS)
   }
 
-  private settleOne(debt: SaveDebt): void {
+  private settleOne(debt: SaveDebt, identityComponent: string | undefined): void {
     const { prepare, renamed } = this.parts
     const container = this.find(debt.by)
     if (!container) return
@@ -180,10 +188,16 @@ export class SessionInventory {
       left -= amount
       if (error !== undefined) throw error
     }
-    if (debt.amount > 0n) move('insert', item, container.space(item, left))
-    else
-      for (const name of contents.namesOf(item, renamed))
-        move('extract', name, Math.min(left, contents.requireHeld(name.key, 0)))
+    if (debt.amount > 0n) {
+      move('insert', item, container.space(item, left))
+      return
+    }
+    const held = () => [...contents.kinds.values()].map((kind) => kind.item)
+    const names =
+      identityComponent === undefined
+        ? contents.namesOf(item, renamed)
+        : otherStatesOf(item, held(), identityComponent, renamed)
+    for (const name of names) move('extract', name, Math.min(left, contents.requireHeld(name.key, 0)))
   }
 
   private settleLater(delayMs: number): void {

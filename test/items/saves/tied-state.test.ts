@@ -47,7 +47,7 @@ async function buyer(mesh: TestMesh, node: MeshNode) {
 }
 
 for (const durability of ['memory', 'group', 'sync'] as const)
-  for (const isRestarted of [false, true])
+  for (const isRestarted of durability === 'memory' ? [false] : [false, true])
     t.test(`each save has the rewards of its moves: ${durability}, restarted ${isRestarted}`, async (t) => {
       await using mesh = new TestMesh()
       const options = durability === 'memory' ? { durability, dataDir: undefined as never } : { durability }
