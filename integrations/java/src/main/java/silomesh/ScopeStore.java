@@ -4,18 +4,19 @@ import java.text.Normalizer;
 import silomesh.SaveStore.Save;
 
 /** One save in a {@link SaveStore}. Each call has a time limit, which is safe because a late write compares its revision. */
-record ScopeStore(SaveStore store, Scope scope, StoreThreads threads) {
+record ScopeStore(SaveStore store, Scope scope, StoreThreads threads) implements StoredRevision.Store {
     ScopeStore {
         // The node takes both spellings of an accented letter for one player, who must therefore have one save.
         scope = new Scope(scope.kind(), Normalizer.normalize(scope.id(), Normalizer.Form.NFC));
     }
 
-    /** Returns null if there is no save. */
-    Save read() throws Exception {
+    @Override
+    public Save read() throws Exception {
         return threads.limited(() -> store.read(scope)).orElse(null);
     }
 
-    boolean write(Save save, String replaces) throws Exception {
+    @Override
+    public boolean write(Save save, String replaces) throws Exception {
         return threads.limited(() -> store.write(scope, save, replaces));
     }
 

@@ -28,8 +28,9 @@ final class StoreClaim {
     private final ScopeStore store;
     private final Duration patience;
     private final long claimAtNanos;
-    /** The revision of the latest attempt to claim. */
-    private String revision;
+    /** Begins the revision of each attempt to claim. */
+    private final String prefix = UUID.randomUUID().toString().substring(0, 18);
+    private long attempts;
     /** The session that the login is waiting for, how long it has asked for it, and when it last did. */
     private String awaitedMark;
     private long waitedNanos;
@@ -91,9 +92,9 @@ final class StoreClaim {
             hasOustedGame = false;
             return Optional.of(new Save(null, null, null));
         }
-        if (revision != null && revision.equals(stored.revision())) {
-            // The answer to the previous attempt was lost.
-            return Optional.of(stored);
+        if (stored.revision() != null && stored.revision().startsWith(prefix)) {
+            // An earlier attempt had no answer, and a failover could lose it unless a further write is acknowledged.
+            return claim(stored, stored.stamp());
         }
         Stamp stamp = Stamp.parse(stored.stamp());
         // The store may have been away for the holder too, which gets the time to store its last save. The node counts
@@ -106,11 +107,13 @@ final class StoreClaim {
         if (stamp.isInUse() && !mayClaim(stamp, wasAway ? UUID.randomUUID().toString() : stored.revision())) {
             return Optional.empty();
         }
-        revision = UUID.randomUUID().toString();
         hasOustedGame = stamp.holder() != null && !session.client().name().equals(stamp.holder().get("client"));
         // The holder can no longer save, so a later login must not wait for it again.
-        byte[] unheld = stamp.holder() == null ? stored.stamp() : stamp.heldBy(null).bytes();
-        Save claimed = new Save(stored.state(), unheld, revision);
+        return claim(stored, stamp.holder() == null ? stored.stamp() : stamp.heldBy(null).bytes());
+    }
+
+    private Optional<Save> claim(Save stored, byte[] stamp) throws Exception {
+        Save claimed = new Save(stored.state(), stamp, prefix + "-" + ++attempts);
         if (write(claimed, stored.revision())) {
             return Optional.of(claimed);
         }

@@ -21,7 +21,9 @@ final class StoredSessionTest extends NodeFixture {
     /** One game's connection to the folder. */
     private final class Link implements SaveStore {
         volatile boolean isDown;
+        /** Only every second answer is lost, because a store that acknowledges nothing may have lost its standby. */
         volatile boolean losesAnswers;
+        private volatile boolean hasLostAnswer;
         volatile Runnable beforeWrite = () -> {};
 
         @Override
@@ -37,7 +39,10 @@ final class StoredSessionTest extends NodeFixture {
             }
             boolean isStored = SaveStore.folder(folder).write(scope, save, replaces);
             if (isStored && losesAnswers) {
-                throw new IOException("the answer is lost on purpose");
+                hasLostAnswer = !hasLostAnswer;
+                if (hasLostAnswer) {
+                    throw new IOException("the answer is lost on purpose");
+                }
             }
             return isStored;
         }
@@ -138,6 +143,16 @@ final class StoredSessionTest extends NodeFixture {
         link.losesAnswers = true;
         await(impatient(mesh).load(link, purse).ready());
         assertEquals(9, purse.gems);
+    }
+
+    @Test
+    void aClaimThatIsNeverAcknowledgedLoadsNothing() throws Exception {
+        link.write(scope, new SaveStore.Save(new byte[] {9}, null, "imported"), null);
+        link.beforeWrite = () -> link.hasLostAnswer = false;
+        link.losesAnswers = true;
+        mesh.storeThreads().setPatience(Duration.ofSeconds(1));
+        assertEquals("SAVE_CALLBACK_FAILED", codeOf(impatient(mesh).load(link, purse).ready()));
+        assertEquals(new Purse().gems, purse.gems);
     }
 
     @Test
