@@ -19,6 +19,7 @@ import type { Mutant } from './mutant.js'
 const shared = { workload: 'saves', invariant: 'U2' } as const
 const ofTakeOvers = { workload: 'take-overs', invariant: 'U2', withinSeeds: 60 } as const
 const ofClaims = { workload: 'claimed-saves', invariant: 'U2', withinSeeds: 60 } as const
+const ofFair = { workload: 'fair', withinSeeds: 20 } as const
 
 /** Save sessions that skip one of the steps on which conservation depends. */
 export const saveMutants: readonly Mutant[] = [
@@ -181,6 +182,39 @@ export const saveMutants: readonly Mutant[] = [
       run.override(SaveLoader.prototype, 'load', (original) => {
         return function (this: SaveLoader) {
           return original.call(Object.assign(this, { fenceStore: async () => false }))
+        }
+      })
+    },
+  },
+  {
+    ...ofFair,
+    name: 'a-snapshot-overtakes-an-awaited-move',
+    invariant: 'U8',
+    apply(run) {
+      run.override(OperationGate.prototype, 'move', () => (call) => call(() => undefined))
+    },
+  },
+  {
+    ...ofFair,
+    name: 'a-debt-misses-a-worn-item',
+    invariant: 'U9',
+    apply(run) {
+      run.override(SessionInventory.prototype, 'settle', (original) => {
+        return function (this: SessionInventory) {
+          original.call(Object.assign(this, { identityComponent: undefined }))
+        }
+      })
+    },
+  },
+  {
+    ...ofFair,
+    name: 'a-read-proves-that-a-write-is-durable',
+    invariant: 'U10',
+    apply(run) {
+      run.override(SaveWriter.prototype, 'handle', (original) => {
+        return function (this: SaveWriter, event) {
+          const next = original.call(this, event)
+          return next?.kind === 'write-back' ? original.call(this, { kind: 'acknowledged' }) : next
         }
       })
     },

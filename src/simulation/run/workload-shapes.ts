@@ -72,6 +72,7 @@ export const WORKLOAD_SHAPES: Readonly<Record<string, Shape>> = {
   'copy-hunt': { adjust: using('copies', forCopyHunt) },
   crossings: { adjust: steps(withoutForgetting, strong, using('crossings', forCrossings)) },
   expiry: { adjust: using('expiry', forExpiry) },
+  fair: ofSaves,
   // Under a flood of writes only links that stall are of interest: other faults would break them too soon.
   flood: { servers: 3, weather: () => ({ ...NO_FAULTS, partition: 4, 'slow-link': 24 }) },
   'former-hunt': { adjust: using('alone', forAlone) },

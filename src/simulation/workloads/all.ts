@@ -11,6 +11,7 @@ import { counters, flood } from './counters.js'
 import { crossings } from './crossings.js'
 import { events } from './events.js'
 import { expiry } from './expiry.js'
+import { fair } from './fair.js'
 import { formerHunt } from './former-hunt.js'
 import { founders } from './founders.js'
 import { freeing } from './freeing.js'
@@ -110,6 +111,7 @@ export const WORKLOADS: ReadonlyMap<string, Workload> = new Map(
     checkpoints,
     saves,
     takeOvers,
+    fair,
     claimedSaves,
     renamedSaves,
     keeperUpkeep,
