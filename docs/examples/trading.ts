@@ -52,6 +52,17 @@ async function collect(session: SaveSession, id: string) {
   for (const { item } of [...node.storage(id).items()]) await session.storage(id).take(item, Infinity)
 }
 
+const prices = new Map([['auction:17', '5.00']]) // A table in the game's database.
+
+async function buyLot(buyer: SaveSession, lot: string, item: string, seller: string) {
+  await buyer.storage(lot).trade([
+    { item: 'shop:coins', insert: prices.get(lot)!, storage: `mailbox:${seller}` },
+    { item, take: 1 },
+  ])
+  await buyer.save() // Until now, a crash would put the item back into the lot.
+  prices.delete(lot)
+}
+
 async function confiscate(player: string, item: string) {
   try {
     await using session = await logIn(player, {}, { ifOffline: true })
@@ -81,6 +92,10 @@ async function play() {
   ])
   await collect(ann, 'mailbox:ann') // Now if she is online, and at each of her logins.
   log('ann has', ofAnn['shop:coins'], 'and bob', ofBob['shop:coins'])
+
+  node.storage('auction:17').deposit('shield', 1)
+  await buyLot(bob, 'auction:17', 'shield', 'ann')
+  log('lots for sale:', prices.size)
 
   log(await confiscate('bob', 'sword'))
   await bob.close()

@@ -143,6 +143,7 @@ const EXPECTED: Readonly<Record<string, readonly RegExp[]>> = {
   'trading.ts': [
     /^in the bank: 67.50$/m,
     /^ann has 7000n and bob 5000n$/m,
+    /^lots for sale: 0$/m,
     /^bob is playing on city$/m,
     /^took 1$/m,
   ],
