@@ -206,8 +206,10 @@ export class SaveWriter {
     shown: StoredSave<unknown> | undefined,
   ): Promise<Event> {
     const { kind, replaces, save } = write
-    const written =
-      kind === 'send' ? { state: save.state, mark: save.mark.text } : { state: shown?.state, mark: replaces }
+    const isForeign = kind === 'write-back' && replaces !== save.mark.text
+    const written = isForeign
+      ? { state: shown?.state, mark: replaces }
+      : { state: save.state, mark: save.mark.text }
     const call = async (context: SaveCallContext): Promise<Event> => {
       // A driver may reject at the signal while its query still runs, which only a fence can make up for.
       const signal = this.state.policy.swaps ? context.signal : this.game.stopped
