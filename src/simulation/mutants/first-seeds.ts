@@ -14,6 +14,7 @@ export const FIRST_SEEDS: Readonly<Record<string, number>> = {
   'a-retried-command-happens-again': 51,
   'a-voter-goes-because-another-one-has-returned': 15,
   'all-servers-get-all-worlds': 3,
+  'an-acknowledged-compensation-is-not-logged': 56,
   'an-anchor-goes-without-a-look-at-its-transfers': 6,
   'an-id-that-waits-is-taken-up-in-another-way': 20,
   'any-copy-is-believed': 6,

@@ -19,7 +19,7 @@ import type { Mutant } from './mutant.js'
 const shared = { workload: 'saves', invariant: 'U2' } as const
 const ofTakeOvers = { workload: 'take-overs', invariant: 'U2', withinSeeds: 60 } as const
 const ofClaims = { workload: 'claimed-saves', invariant: 'U2', withinSeeds: 60 } as const
-const ofFair = { workload: 'fair', withinSeeds: 20 } as const
+const ofFair = { workload: 'fair', withinSeeds: 40 } as const
 
 /** Save sessions that skip one of the steps on which conservation depends. */
 export const saveMutants: readonly Mutant[] = [

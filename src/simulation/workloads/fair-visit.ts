@@ -16,6 +16,8 @@ const COIN = 'sim:coin'
 const STARTING_COINS = 10_000
 const MOST_PAUSE_MS = 120
 const MOST_STORE_MS = 30
+/** How soon a server crashes after an insertion, and for how long. */
+const CRASH_MS = 300
 const REFUSALS = new Set([
   'ABORTED',
   'CONFLICT',
@@ -151,7 +153,21 @@ export class FairVisit {
       const worn = held.replace(/wear:(\d+)/, (_, wear) => `wear:${Number(wear) + 1}`)
       items[worn] = (items[worn] ?? 0) + items[held]!
       delete items[held]
-    } else if (held) stall.insert(held, 1)
+    } else if (held) {
+      stall.insert(held, 1)
+      if (this.player.row.isApart) this.crashSoon()
+    }
+  }
+
+  /** Another player has the time to take a sword whose insertion cannot be saved. */
+  private crashSoon(): void {
+    const { leavesAtUs, run, server } = this
+    if (run.nowUs + 2 * CRASH_MS * 1_000 >= leavesAtUs) return
+    run.cluster.after(CRASH_MS, () => {
+      if (!this.isActive) return
+      server.kill()
+      run.cluster.after(CRASH_MS, () => server.start())
+    })
   }
 
   private async buyRank(session: SaveSession): Promise<void> {

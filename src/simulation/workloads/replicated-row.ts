@@ -13,8 +13,9 @@ const FAILOVER_SHARE = 0.6
  */
 export class ReplicatedRow<State> {
   visible: StoredSave<State> | undefined
+  /** Whether the standby is out of reach. */
+  isApart = false
   private replicated: StoredSave<State> | undefined
-  private isApart = false
 
   constructor(
     private readonly run: Run,
