@@ -79,6 +79,8 @@ export const SLOW = [
   'items/saves/other-features',
   'items/saves/restored-store',
   'items/saves/session',
+  'items/saves/standby',
+  'items/saves/tied-state',
   'items/withdrawals/core/settlement',
   'layout/bundle',
   'layout/closure',

@@ -36,14 +36,17 @@ async function withoutStandby() {
 }
 
 for (const isImpatient of [false, true])
-  t.test(`a logout outlasts a failover${isImpatient ? ', although a login has replaced it' : ''}`, async (t) => {
-    await using world = await withoutStandby()
-    const { failOverAndCount, first, mesh, tryLogin } = world
-    await t.rejects(mesh.passUntil(first.session.close()), { code: 'SAVE_WRITE_STALLED' })
-    if (isImpatient) await t.rejects(tryLogin(), { code: 'SAVE_WRITE_STALLED' })
-    await mesh.pass(10_000)
-    t.same(await failOverAndCount(), [54, 10])
-  })
+  t.test(
+    `a logout outlasts a failover${isImpatient ? ', although a login has replaced it' : ''}`,
+    async (t) => {
+      await using world = await withoutStandby()
+      const { failOverAndCount, first, mesh, tryLogin } = world
+      await t.rejects(mesh.passUntil(first.session.close()), { code: 'SAVE_WRITE_STALLED' })
+      if (isImpatient) await t.rejects(tryLogin(), { code: 'SAVE_WRITE_STALLED' })
+      await mesh.pass(10_000)
+      t.same(await failOverAndCount(), [54, 10])
+    },
+  )
 
 t.test('a login has nothing undone back to a save that a failover then loses', async (t) => {
   await using world = await withoutStandby()
