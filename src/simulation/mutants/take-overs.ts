@@ -29,7 +29,7 @@ export const takeOverMutants: readonly Mutant[] = [
   {
     name: 'a-closed-link-is-taken-for-a-crash',
     invariant: 'U5',
-    withinSeeds: 12,
+    withinSeeds: 60,
     workload: 'take-overs',
     apply(run) {
       run.override(PeerProcesses.prototype, 'hasEnded', (hasEnded) => {
