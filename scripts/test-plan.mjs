@@ -31,6 +31,7 @@ export const SLOW = [
   'backends/sql/edits',
   'backends/sql/mariadb-restarts',
   'backends/sql/postgres-restarts',
+  'backends/sql/save-store-waits',
   'backends/sql/shared-servers',
   'backends/sql/sqlite',
   'node/config/backend-settings',

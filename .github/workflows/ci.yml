@@ -40,6 +40,11 @@ jobs:
             25
             17
 
+      # .ci/run installs MySQL with it.
+      - uses: mamba-org/setup-micromamba@v2
+        with:
+          init-shell: none
+
       - name: Install the backends
         env:
           DEBIAN_FRONTEND: noninteractive

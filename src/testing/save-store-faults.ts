@@ -1,5 +1,7 @@
 import assert from 'node:assert/strict'
+import { holdsWithin, pause } from '../base/util/deadline.js'
 import type { SaveStore } from '../items/saves/save-options.js'
+import { createRealEnvironment } from '../platform/real-environment.js'
 
 /** More calls than a pool has connections by default. */
 const PLAYERS = Array.from({ length: 12 }, (_, index) => `player ${index}`)
@@ -27,13 +29,21 @@ export interface SaveStoreFaults<Place> {
   readonly failOver?: (place: Place, meanwhile: () => Promise<void>) => Promise<void>
   /** Restores the saves from a fresh backup, and awaits `meanwhile` in each phase in which they are missing. */
   readonly restore?: (place: Place, meanwhile: () => Promise<void>) => Promise<void>
+  /**
+   * Locks the saves against writes, as a dump or a migration does, until `meanwhile` has settled. It passes a function
+   * that asks the database how many statements wait for that lock.
+   */
+  readonly lock?: (
+    place: Place,
+    meanwhile: (waiting: () => Promise<number>) => Promise<void>,
+  ) => Promise<void>
 }
 
 type Stores = { readonly of: (id: string) => SaveStore<unknown> }
 
 export function checkFaults<Place extends Stores>(
   check: (name: string, body: (place: Place) => Promise<void>) => unknown,
-  { delay, failOver, restore, silence }: SaveStoreFaults<Place>,
+  { delay, failOver, lock, restore, silence }: SaveStoreFaults<Place>,
 ): void {
   if (silence) {
     check('after one call is given up, no idle connection that is silent fails another', async (place) => {
@@ -93,6 +103,30 @@ export function checkFaults<Place extends Stores>(
       })
       await requireAllSaved(place)
     })
+
+  if (lock)
+    check(
+      'calls that are given up stop waiting for a lock, and one with more time outlasts it',
+      async (place) => {
+        const environment = createRealEnvironment()
+        await fillPool(place)
+        let patient: Promise<unknown> | undefined
+        await lock(place, async (waiting) => {
+          const waitingBecomes = (holds: (count: number) => boolean) =>
+            holdsWithin(environment, async () => holds(await waiting()), PATIENCE_MS)
+          await Promise.all(
+            PLAYERS.map((id) => assert.rejects(write(place, id, 'lost', 'first', GIVE_UP_MS))),
+          )
+          assert.ok(await waitingBecomes((count) => count === 0), 'statements that were given up still wait')
+          patient = write(place, PLAYERS[0]!, 'patient', 'first').catch((error: unknown) => error)
+          assert.ok(await waitingBecomes((count) => count > 0), 'no statement waits for the lock')
+          await pause(environment.scheduler, GIVE_UP_MS)
+        })
+        assert.ifError(await patient)
+        await write(place, PLAYERS[0]!, 'first', 'patient')
+        await requireAllSaved(place)
+      },
+    )
 }
 
 async function fillPool(stores: Stores): Promise<void> {

@@ -21,7 +21,7 @@ const ARROWS: Readonly<Record<string, readonly string[]>> = {
   audit: ['base', 'state', 'durable', 'mesh', 'items'],
   platform: ['base'],
   virtual: ['base'],
-  backends: ['base', 'state', 'consensus', 'mesh'],
+  backends: ['base', 'state', 'consensus', 'mesh', 'platform'],
   node: ['base', 'state', 'consensus', 'durable', 'mesh', 'items', 'audit', 'platform', 'backends'],
   'game-files': ['base', 'consensus', 'items', 'platform', 'node'],
   testing: ['base', 'items', 'platform', 'virtual', 'node'],

@@ -18,7 +18,10 @@ export interface Loan<Connection> {
   readonly identity: object
   ping(): Promise<unknown>
   release(): void
-  /** Closes the connection without waiting for its server, and frees its place in the pool. */
+  /**
+   * Closes the connection, and frees its place in the pool. A running statement gets up to two seconds to end in the
+   * database first, so that calls which are given up during a lock do not add to the connections there.
+   */
   discard(): void
 }
 

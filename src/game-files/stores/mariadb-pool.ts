@@ -1,8 +1,22 @@
 import type { EventEmitter } from 'node:events'
+import { pause } from '../../base/util/deadline.js'
+import { createRealEnvironment } from '../../platform/real-environment.js'
 import { Borrower, type Loan, type PoolDriver } from './borrower.js'
 
 /** The errors for an option such as `read_only`, for a read-only transaction and for a server in read-only mode. */
 const READ_ONLY_ERRORS: ReadonlySet<unknown> = new Set([1290, 1792, 1836])
+const LOCK_WAIT_TIMEOUT = 1205
+/**
+ * A statement that waits for a lock may not notice that its client has gone, so it waits for a second at a time, and is
+ * repeated while its call lasts. `KILL QUERY` would be worse: it needs another connection, behind a proxy it can hit
+ * another server's thread, and MariaDB reports success for a commit whose wait for a replica it has ended.
+ */
+const LIMIT_LOCK_WAITS = `SET @silo_table_wait = @@lock_wait_timeout, @silo_row_wait = @@innodb_lock_wait_timeout,
+  SESSION lock_wait_timeout = 1, SESSION innodb_lock_wait_timeout = 1`
+const RESTORE_LOCK_WAITS =
+  'SET SESSION lock_wait_timeout = @silo_table_wait, SESSION innodb_lock_wait_timeout = @silo_row_wait'
+/** Twice the limit of a wait for a lock. A statement that takes longer is probably on a silent connection. */
+const END_LIMIT_MS = 2_000
 const STATUS_IN_TRANSACTION = 1
 const STATUS_AUTOCOMMIT = 2
 /** Overrides the settings of the game's pool that change the shape of rows. */
@@ -30,6 +44,9 @@ export interface MariadbSavesPool {
 /** Runs one statement in a transaction of its own. */
 export type Execute = <Result>(sql: string, values?: readonly string[]) => Promise<Result>
 
+/** Runs the statements of one call. The connection has the game's settings again afterwards. */
+export type RunCall = <Result>(work: (execute: Execute) => Promise<Result>) => Promise<Result>
+
 /** The objects of the callback API, which those of `mysql2/promise` wrap. A game's own wrapper may hide them. */
 interface CoreConnection {
   readonly stream?: { destroy(error?: Error): void }
@@ -47,10 +64,12 @@ type Connection = Awaited<ReturnType<MariadbSavesPool['getConnection']>> & {
   destroy?(): void
 }
 
-/** Stores that share a pool share what is known about its connections, and add one listener to it. */
-const BORROWERS = new WeakMap<object, Borrower<Execute>>()
+const { scheduler } = createRealEnvironment()
 
-export function borrowerOf(pool: MariadbSavesPool): Borrower<Execute> {
+/** Stores that share a pool share what is known about its connections, and add one listener to it. */
+const BORROWERS = new WeakMap<object, Borrower<RunCall>>()
+
+export function borrowerOf(pool: MariadbSavesPool): Borrower<RunCall> {
   const core = (pool as { pool?: CorePool }).pool
   // A game's wrapper may route its calls elsewhere, so only the driver's own pools stand for their core.
   const isOwn = core?._allConnections !== undefined && 'releaseConnection' in pool
@@ -60,9 +79,9 @@ export function borrowerOf(pool: MariadbSavesPool): Borrower<Execute> {
   return borrower
 }
 
-function driverOf(pool: MariadbSavesPool, core: CorePool | undefined): PoolDriver<Execute> {
+function driverOf(pool: MariadbSavesPool, core: CorePool | undefined): PoolDriver<RunCall> {
   return {
-    borrow: async () => loanOf(await pool.getConnection()),
+    borrow: async () => new MariadbLoan(await pool.getConnection()),
     onConnect: core && ((listener) => core.on?.('connection', listener)),
     connecting: () =>
       (core?._allConnections?.toArray?.() ?? []).flatMap(({ authorized, stream }) =>
@@ -72,18 +91,75 @@ function driverOf(pool: MariadbSavesPool, core: CorePool | undefined): PoolDrive
   }
 }
 
-function loanOf(connection: Connection): Loan<Execute> {
-  return {
-    connection: (sql, values) => execute(connection, sql, values),
-    identity: connection.connection ?? connection,
-    ping: () => execute(connection, 'DO 1'),
-    release: () => connection.release(),
-    discard() {
-      if (connection.destroy) connection.destroy()
-      else connection.release()
-      // The driver only half-closes the socket, which a silent server never completes.
-      connection.connection?.stream?.destroy()
-    },
+class MariadbLoan implements Loan<RunCall> {
+  readonly identity: object
+  private isDiscarded = false
+  /** Set while a call runs, and after one that could not restore the game's settings. */
+  private isAltered = false
+  private call: Promise<unknown> | undefined
+
+  constructor(private readonly borrowed: Connection) {
+    this.identity = borrowed.connection ?? borrowed
+  }
+
+  readonly connection: RunCall = (work) => {
+    const call = this.withLimitedWaits(() => work((sql, values) => this.executeOnceUnlocked(sql, values)))
+    this.call = call
+    return call
+  }
+
+  ping(): Promise<unknown> {
+    return execute(this.borrowed, 'DO 1')
+  }
+
+  release(): void {
+    if (this.isAltered) this.close()
+    else this.borrowed.release()
+  }
+
+  discard(): void {
+    this.isDiscarded = true
+    if (this.call && this.isAltered) void this.closeAfter(this.call)
+    else this.close()
+  }
+
+  private async withLimitedWaits<Result>(work: () => Promise<Result>): Promise<Result> {
+    this.isAltered = true
+    await execute(this.borrowed, LIMIT_LOCK_WAITS)
+    try {
+      return await work()
+    } finally {
+      // A failure to restore them costs the connection, and must not hide the outcome of the work.
+      this.isAltered = await execute(this.borrowed, RESTORE_LOCK_WAITS).then(
+        () => false,
+        () => true,
+      )
+    }
+  }
+
+  private async executeOnceUnlocked<Result>(sql: string, values?: readonly string[]): Promise<Result> {
+    while (!this.isDiscarded) {
+      try {
+        return await execute(this.borrowed, sql, values)
+      } catch (error) {
+        if ((error as { errno?: number })?.errno !== LOCK_WAIT_TIMEOUT) throw error
+      }
+    }
+    throw new Error('the call was given up')
+  }
+
+  private async closeAfter(call: Promise<unknown>): Promise<void> {
+    const ended = new AbortController()
+    void Promise.allSettled([call]).then(() => ended.abort())
+    await pause(scheduler, END_LIMIT_MS, ended.signal)
+    this.close()
+  }
+
+  private close(): void {
+    if (this.borrowed.destroy) this.borrowed.destroy()
+    else this.borrowed.release()
+    // The driver only half-closes the socket, which a silent server never completes.
+    this.borrowed.connection?.stream?.destroy()
   }
 }
 

@@ -3,7 +3,7 @@ import type { StoredSave } from '../../items/saves/save-options.js'
 import { parseJsonBytes } from '../save-format.js'
 import type { Borrower } from './borrower.js'
 import { Creation, type SaveStoresOptions } from './creation.js'
-import { borrowerOf, type Execute, type MariadbSavesPool } from './mariadb-pool.js'
+import { borrowerOf, type Execute, type MariadbSavesPool, type RunCall } from './mariadb-pool.js'
 import { type ListedSave, pagesOf, type ReadContext, type SerialisedSave } from './save-slot.js'
 import { type ManagedSaveStores, saveStores } from './save-stores.js'
 import { quoteTableName } from './table-name.js'
@@ -59,7 +59,7 @@ class SaveTable {
   private keyHint: string | undefined
 
   constructor(
-    private readonly borrower: Borrower<Execute>,
+    private readonly borrower: Borrower<RunCall>,
     private readonly name: string,
     private readonly creation: Creation,
   ) {}
@@ -121,7 +121,7 @@ class SaveTable {
     signal: AbortSignal,
     work: (execute: Execute, keyHint: string) => Promise<Result>,
   ): Promise<Result> {
-    return this.borrower.run(signal, async (execute) => {
+    const call = async (execute: Execute) => {
       try {
         this.keyHint ??= await this.checkOrCreate(execute)
         return await work(execute, this.keyHint)
@@ -131,7 +131,8 @@ class SaveTable {
         this.keyHint = undefined
         throw errnoOf(error) === NO_SUCH_KEY ? this.keylessError() : this.creation.missingError(error)
       }
-    })
+    }
+    return this.borrower.run(signal, (runCall) => runCall(call))
   }
 
   /** The table is created only once it is missed, so that a user without that privilege can use an existing one. */

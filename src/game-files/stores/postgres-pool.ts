@@ -1,8 +1,14 @@
 import type { EventEmitter } from 'node:events'
+import {
+  cancelStatement,
+  isRunningStatement,
+  type PostgresClient,
+  runBorrowed,
+  runConfirmed,
+} from '../../platform/postgres-client.js'
 import { Borrower, type Loan, type PoolDriver } from './borrower.js'
 
 export const READ_ONLY_TRANSACTION = '25006'
-const CANCEL_LIMIT_MS = 5_000
 
 /** What `postgresSaves` needs of a `Pool` of the package `pg`. */
 export interface PostgresSavesPool {
@@ -10,26 +16,7 @@ export interface PostgresSavesPool {
   query(statement: { text: string; values: unknown[] }): Promise<{ rows: unknown[] }>
 }
 
-interface Socket {
-  destroy(error?: Error): void
-  setTimeout(ms: number, listener: () => void): void
-  unref(): void
-}
-
-/** The connection of pg's JavaScript client. The native client has none. */
-interface Wire extends EventEmitter {
-  readonly stream: Socket
-  connect(portOrPath: number | string, host?: string): void
-  cancel(processId: number, secretKey: number): void
-}
-
-interface Client extends PostgresSavesPool, EventEmitter {
-  readonly host: string
-  readonly port: number
-  readonly processID: number
-  readonly secretKey: number
-  readonly readyForQuery?: boolean
-  readonly connection?: Wire
+interface Client extends PostgresSavesPool, PostgresClient {
   readonly _connecting?: boolean
   release(destroy?: boolean): void
 }
@@ -54,7 +41,10 @@ function driverOf(pool: PostgresSavesPool): PoolDriver<PostgresSavesPool> {
   if (!isPool(pool)) {
     // A single client, or a game's wrapper around its pool, has no connection that the store may close.
     const keep = () => undefined
-    const loan = { connection: pool, identity: pool, ping: async () => true, release: keep, discard: keep }
+    const connection: PostgresSavesPool = isClient(pool)
+      ? { query: (statement) => runConfirmed(pool, () => pool.query(statement)) }
+      : pool
+    const loan = { connection, identity: pool, ping: async () => true, release: keep, discard: keep }
     return { borrow: async () => loan, onConnect: undefined, connecting: () => [], isReadOnly }
   }
   return {
@@ -72,12 +62,26 @@ function isPool(pool: PostgresSavesPool): pool is Pool {
   return 'totalCount' in pool && 'connect' in pool && 'on' in pool
 }
 
+function isClient(pool: PostgresSavesPool): pool is Client {
+  return 'processID' in pool && 'on' in pool
+}
+
 function loanOf(client: Client): Loan<PostgresSavesPool> {
   // A borrowed client that loses its connection fails its statement, and would also end the process without a listener.
   const ignore = () => undefined
   client.on('error', ignore)
+  let isDiscarded = false
+  const close = () => {
+    client.release(true)
+    client.connection?.stream.destroy()
+  }
   return {
-    connection: client,
+    connection: {
+      async query(statement) {
+        if (isDiscarded) throw new Error('the call was given up')
+        return runBorrowed(client, () => client.query(statement))
+      },
+    },
     identity: client,
     ping: () => client.query({ text: 'SELECT 1', values: [] }),
     release() {
@@ -85,24 +89,9 @@ function loanOf(client: Client): Loan<PostgresSavesPool> {
       client.release()
     },
     discard() {
-      if (client.readyForQuery === false) cancelStatement(client)
-      client.release(true)
-      client.connection?.stream.destroy()
+      isDiscarded = true
+      if (isRunningStatement(client)) void cancelStatement(client).finally(close)
+      else close()
     },
   }
-}
-
-/**
- * A server process that waits for a lock does not notice that its client has gone. Without this request, each call that
- * is given up during a long lock would leave one behind, until the database had no connections left.
- */
-function cancelStatement({ connection, host, port, processID, secretKey }: Client): void {
-  if (!connection) return
-  const wire = new (connection.constructor as new () => Wire)()
-  wire.on('error', () => undefined)
-  wire.once('connect', () => wire.cancel(processID, secretKey))
-  if (host.startsWith('/')) wire.connect(`${host}/.s.PGSQL.${port}`)
-  else wire.connect(port, host)
-  wire.stream.setTimeout(CANCEL_LIMIT_MS, () => wire.stream.destroy())
-  wire.stream.unref()
 }

@@ -19,8 +19,11 @@ const MAX_ATTEMPTS = 10
 
 /** Bypasses the type parsers that the game has installed. */
 const AS_TEXT = { getTypeParser: () => String }
-/** Makes this one commit durable on a connection that commits asynchronously, and keeps any stronger setting. */
-const DURABLY = `RETURNING CASE current_setting('synchronous_commit')
+/**
+ * Makes this one commit durable on a connection that commits asynchronously, and keeps any stronger setting. It also
+ * lets the warning through that is the only sign of a commit which no standby has confirmed.
+ */
+const DURABLY = `RETURNING set_config('client_min_messages', 'warning', true), CASE current_setting('synchronous_commit')
   WHEN 'off' THEN set_config('synchronous_commit', 'on', true) END`
 
 interface Statement {

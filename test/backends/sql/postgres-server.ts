@@ -1,4 +1,4 @@
-import { Client } from 'pg'
+import pg, { type Client } from 'pg'
 import { PostgresBackend } from '../../../src/postgres.js'
 import type { BackendUnderTest } from '../../../src/testing.js'
 
@@ -26,7 +26,7 @@ export async function postgresUnderTest(
     open,
     /** For statements of the test's own. */
     async connect() {
-      const client = new Client({ connectionString: url, options })
+      const client = new pg.Client({ connectionString: url, options })
       await client.connect()
       return client
     },
@@ -35,7 +35,7 @@ export async function postgresUnderTest(
 }
 
 async function run(url: string, statement: string): Promise<void> {
-  const client = new Client(url)
+  const client = new pg.Client(url)
   await client.connect()
   try {
     await client.query(statement)
@@ -45,7 +45,7 @@ async function run(url: string, statement: string): Promise<void> {
 }
 
 async function answers(url: string): Promise<boolean> {
-  const client = new Client(url)
+  const client = new pg.Client(url)
   client.on('error', () => undefined)
   try {
     await client.connect()

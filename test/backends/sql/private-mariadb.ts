@@ -24,7 +24,7 @@ export class PrivateMaria {
     private readonly settings: readonly string[],
   ) {}
 
-  static async start(t: Test, settings: readonly string[] = []): Promise<PrivateMaria> {
+  static async start(t: Pick<Test, 'teardown'>, settings: readonly string[] = []): Promise<PrivateMaria> {
     const directory = mkdtempSync(join(tmpdir(), 'silo-mariadb-'))
     chmodSync(directory, 0o755)
     const programOn = await installMariaDb(directory)

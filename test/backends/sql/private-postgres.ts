@@ -3,7 +3,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { setTimeout as delay } from 'node:timers/promises'
-import { Client } from 'pg'
+import pg from 'pg'
 import type { Test } from 'tap'
 import { type InstalledDatabase, installPostgres } from '../../../src/platform/database-programs.js'
 import { freePort } from '../../../src/platform/free-port.js'
@@ -26,14 +26,15 @@ export class PrivatePostgres {
   private constructor(
     readonly port: number,
     private readonly programOn: InstalledDatabase,
+    private readonly settings: readonly string[],
   ) {}
 
-  static async start(t: Test): Promise<PrivatePostgres> {
+  static async start(t: Pick<Test, 'teardown'>, settings: readonly string[] = []): Promise<PrivatePostgres> {
     const directory = mkdtempSync(join(tmpdir(), 'silo-postgres-'))
     const passwordFile = join(directory, 'password')
     writeFileSync(passwordFile, 'secret-word\n')
     const programOn = await installPostgres(directory, passwordFile)
-    const server = new PrivatePostgres(await freePort(), programOn)
+    const server = new PrivatePostgres(await freePort(), programOn, settings)
     t.teardown(async () => {
       await server.kill()
       rmSync(directory, { recursive: true, force: true, maxRetries: 10 })
@@ -47,7 +48,7 @@ export class PrivatePostgres {
   }
 
   async start(port = this.port): Promise<void> {
-    this.program = this.programOn(port, ['-c', 'max_wal_size=64MB'])
+    this.program = this.programOn(port, ['-c', 'max_wal_size=64MB', ...this.settings])
     await this.program.start()
     for (;;) {
       try {
@@ -61,7 +62,7 @@ export class PrivatePostgres {
   }
 
   async run(statements: string, port = this.port): Promise<void> {
-    const client = new Client(this.url.replace(`:${this.port}/`, `:${port}/`))
+    const client = new pg.Client(this.url.replace(`:${this.port}/`, `:${port}/`))
     client.on('error', () => undefined)
     await client.connect()
     try {

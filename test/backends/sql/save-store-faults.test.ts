@@ -1,9 +1,8 @@
 import { createPool } from 'mysql2/promise'
-import { Client, Pool } from 'pg'
+import pg from 'pg'
 import t, { type Test } from 'tap'
 import { type ManagedSaveStores, mariadbSaves, memorySaves, postgresSaves } from '../../../src/index.js'
 import { checkFaults, type SaveStoreFaults } from '../../../src/testing/save-store-faults.js'
-import { until } from '../../until.js'
 import { FaultyRelay } from './faulty-relay.js'
 import { SHARED_URL as MARIADB_URL, withoutMaria } from './mariadb-server.js'
 import { SHARED_URL, withoutPostgres } from './postgres-server.js'
@@ -29,17 +28,16 @@ interface Place extends ManagedSaveStores {
 async function onPostgres() {
   const schema = `silo_faults_${process.pid}_${++places}`
   const options = `-c search_path=${schema}`
-  const client = new Client({ connectionString: SHARED_URL, options })
+  const client = new pg.Client({ connectionString: SHARED_URL, options })
   await client.connect()
   await client.query(`create schema ${schema}; create schema ${schema}_stale`)
   const relay = await FaultyRelay.before(SHARED_URL)
-  const pool = new Pool({ connectionString: relay.url, options, application_name: schema })
+  const pool = new pg.Pool({ connectionString: relay.url, options, application_name: schema })
   pool.on('error', () => undefined)
   return {
     ...postgresSaves(pool, 'saves'),
     client,
     relay,
-    schema,
     admin: (sql) => client.query(sql),
     another: (settings) => postgresSaves(pool, 'saves', settings),
     stale: `${schema}_stale`,
@@ -154,23 +152,6 @@ for (const { create, name, skip } of DATABASES)
       t.strictSame(listed.sort(), ids.sort())
     })
   })
-
-t.test('a statement that is given up stops waiting for its lock', { skip: withoutPostgres }, async (t) => {
-  const { admin, client, of, schema } = await opened(t, onPostgres)
-  await of('steve').write(SAVE, FIRST)
-  const waiting = async () => {
-    const locks = `select from pg_locks where not granted and relation = '${schema}.saves'::regclass`
-    return (await client.query(locks)).rowCount
-  }
-  await admin('begin; lock table saves')
-  const limit = new AbortController()
-  const refused = t.rejects(of('steve').read({ signal: limit.signal }))
-  await until(async () => (await waiting()) === 1)
-  limit.abort()
-  await refused
-  await until(async () => (await waiting()) === 0)
-  await admin('rollback')
-})
 
 t.test('a single client and a wrapper work, and stay open', { skip: withoutPostgres }, async (t) => {
   const { client } = await opened(t, onPostgres)

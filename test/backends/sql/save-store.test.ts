@@ -1,5 +1,5 @@
 import { createPool } from 'mysql2'
-import { Pool, type PoolConfig } from 'pg'
+import pg, { type PoolConfig } from 'pg'
 import t from 'tap'
 import { onMariadb, onPostgres } from '../../../docs/examples/sql-store.js'
 import { type ManagedSaveStores, type MeshNode, mariadbSaves, postgresSaves } from '../../../src/index.js'
@@ -30,7 +30,7 @@ for (const [name, settings] of Object.entries(POSTGRES_POOLS))
     const postgres = { connectionString: SHARED_URL, ...settings }
     const table = `${schema}.order`
     const create = async () => {
-      const pool = new Pool(postgres)
+      const pool = new pg.Pool(postgres)
       await pool.query(`create schema ${schema}`)
       return {
         managed: postgresSaves(pool, table),
@@ -43,9 +43,9 @@ for (const [name, settings] of Object.entries(POSTGRES_POOLS))
   })
 
 t.test('PostgreSQL in LATIN1', { skip: withoutPostgres }, async (t) => {
-  const server = new Pool({ connectionString: SHARED_URL })
+  const server = new pg.Pool({ connectionString: SHARED_URL })
   await server.query(`create database ${schema} encoding 'LATIN1' locale 'C' template template0`)
-  const pool = new Pool({ connectionString: new URL(`/${schema}`, SHARED_URL).href })
+  const pool = new pg.Pool({ connectionString: new URL(`/${schema}`, SHARED_URL).href })
   t.teardown(async () => {
     await pool.end()
     await server.query(`drop database ${schema}`).finally(() => server.end())
@@ -95,7 +95,10 @@ for (const [name, settings] of Object.entries(MARIADB_POOLS))
   })
 
 t.test('a wrong pool or table name is refused at once', async (t) => {
-  const [postgres, mariadb] = [new Pool({ connectionString: SHARED_URL }), createPool(MARIADB_URL).promise()]
+  const [postgres, mariadb] = [
+    new pg.Pool({ connectionString: SHARED_URL }),
+    createPool(MARIADB_URL).promise(),
+  ]
   t.teardown(() => Promise.all([postgres.end(), mariadb.end()]))
   t.throws(() => postgresSaves(mariadb as never, 'saves'), /a Pool of the package pg/)
   t.throws(() => mariadbSaves(postgres as never, 'saves'), /the package mysql2/)

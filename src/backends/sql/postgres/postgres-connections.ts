@@ -1,6 +1,7 @@
 import { Socket } from 'node:net'
 import type { PostgresPool, PostgresPoolClient } from 'kysely'
 import pg, { type Client, type ClientBase, type Pool, type PoolConfig } from 'pg'
+import { cancelStatement, type PostgresClient, runBorrowed } from '../../../platform/postgres-client.js'
 import { pauseMs } from '../../real-time.js'
 import { FEW_CONNECTIONS } from '../settings.js'
 
@@ -25,6 +26,7 @@ const PREPARE = `select extract(epoch from pg_postmaster_start_time())::text as 
   (select count(set_config(name, wanted, false)) from pg_settings join (values
     ('default_transaction_isolation', 'read committed'), ('idle_session_timeout', '0')
   ) as own (name, wanted) using (name) where setting <> wanted) as changed,
+  case current_setting('client_min_messages') when 'error' then set_config('client_min_messages', 'warning', false) end,
   (select count(set_config(name, '${TIMEOUT_MS}', false)) from pg_settings where source <> 'client' and case
     when name in ('lock_timeout', 'statement_timeout', 'transaction_timeout') then setting::int between 1 and ${TIMEOUT_MS - 1}
   end) as raised`
@@ -42,6 +44,8 @@ export class PostgresConnections implements PostgresPool {
    * `MAX_CONNECTIONS` and the listener, each removed when it has ended.
    */
   readonly #sockets = new Set<Socket>()
+  /** The connections that are lent, whose statements are cancelled when the session ends. */
+  readonly #lent = new Set<PostgresClient>()
   readonly #pool: Pool
   readonly #isSizeGiven: boolean
   /** Resolves when the listener is free for the next statement. Undefined while the pool runs them. */
@@ -89,13 +93,16 @@ export class PostgresConnections implements PostgresPool {
     if (this.#closing)
       throw new Error(`the connection has ended: ${this.#listenerError?.message ?? 'it was closed'}`)
     const turn = this.#turn
-    if (!turn) return this.#pool.connect()
+    if (!turn) {
+      const client = await this.#pool.connect()
+      return this.#lend(client, () => client.release())
+    }
     let release!: () => void
     this.#turn = new Promise((resolve) => {
       release = resolve
     })
     await turn
-    return { query: this.listener.query.bind(this.listener), release }
+    return this.#lend(this.listener, release)
   }
 
   end(): Promise<void> {
@@ -108,9 +115,23 @@ export class PostgresConnections implements PostgresPool {
     return this.#closing
   }
 
+  #lend(client: ClientBase, release: () => void): PostgresPoolClient {
+    const own = client as unknown as PostgresClient
+    this.#lent.add(own)
+    const query = (text: string, values: unknown[]) => runBorrowed(own, () => client.query(text, values))
+    return {
+      query: query as unknown as PostgresPoolClient['query'],
+      release: () => {
+        this.#lent.delete(own)
+        release()
+      },
+    }
+  }
+
   async #close(): Promise<void> {
-    const ended = Promise.allSettled([this.#pool.end(), this.listener.end()])
-    await Promise.race([ended, pauseMs(CLOSE_MS)])
+    const listenerEnded = Promise.resolve(this.#turn).then(() => this.listener.end())
+    await Promise.race([Promise.allSettled([this.#pool.end(), listenerEnded]), pauseMs(CLOSE_MS)])
+    await Promise.race([Promise.all([...this.#lent].map(cancelStatement)), pauseMs(CLOSE_MS)])
     for (const socket of this.#sockets) socket.destroy()
   }
 

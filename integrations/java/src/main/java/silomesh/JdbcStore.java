@@ -19,6 +19,10 @@ import java.util.regex.Pattern;
 final class JdbcStore implements SaveStore {
     private static final Pattern TABLE = Pattern.compile("([A-Za-z_]\\w*\\.)?[A-Za-z_]\\w{0,62}");
     private static final Duration TIMEOUT = Duration.ofSeconds(10);
+    /** Shorter than {@code TIMEOUT}, so that the database ends a wait before the driver hangs up. */
+    private static final int WAIT_SECONDS = 8;
+    /** Lets the warning through that is the only sign of a commit which no standby has confirmed. */
+    private static final String WITH_WARNINGS = " RETURNING set_config('client_min_messages', 'warning', true)";
     private static final long IDLE_MS = 5_000;
     /** The class of SQL states for a violated constraint. */
     private static final String CONSTRAINT = "23";
@@ -27,8 +31,8 @@ final class JdbcStore implements SaveStore {
     /** The errors of a read-only MariaDB or MySQL. */
     private static final Set<Integer> READ_ONLY_CODES = Set.of(1290, 1792, 1836);
 
-    private interface Query<T> {
-        T run(PreparedStatement statement) throws SQLException;
+    private interface Use<Used, T> {
+        T run(Used used) throws SQLException;
     }
 
     private record Idle(Connection connection, long sinceNanos) {}
@@ -37,6 +41,7 @@ final class JdbcStore implements SaveStore {
     private final boolean reusesConnections;
     private final String table;
     private final boolean creates;
+    private final int waitSeconds;
     private final LimitedCalls connecting = new LimitedCalls("the database");
     /** At most one for each thread that has used the store within {@code IDLE_MS}. */
     private final Deque<Idle> idle = new ConcurrentLinkedDeque<>();
@@ -45,6 +50,10 @@ final class JdbcStore implements SaveStore {
     private volatile boolean isPostgres;
 
     JdbcStore(Callable<Connection> connector, boolean reusesConnections, String table, boolean creates) {
+        this(connector, reusesConnections, table, creates, WAIT_SECONDS);
+    }
+
+    JdbcStore(Callable<Connection> connector, boolean reusesConnections, String table, boolean creates, int waitSeconds) {
         if (!TABLE.matcher(table).matches()) {
             throw new IllegalArgumentException("table: a name of letters, digits and _ expected, not " + table);
         }
@@ -52,6 +61,7 @@ final class JdbcStore implements SaveStore {
         this.reusesConnections = reusesConnections;
         this.table = table;
         this.creates = creates;
+        this.waitSeconds = waitSeconds;
     }
 
     @Override
@@ -86,7 +96,7 @@ final class JdbcStore implements SaveStore {
                 ? "INSERT INTO " + table + " (state, stamp, revision, scope) VALUES (?, ?, ?, ?)"
                 : "UPDATE " + table + " SET state = ?, stamp = ?, revision = ? WHERE scope = ? AND revision = ?";
         try {
-            return run(sql, statement -> {
+            return run(isPostgres ? sql + WITH_WARNINGS : sql, statement -> {
                 statement.setBytes(1, save.state());
                 statement.setBytes(2, save.stamp());
                 statement.setString(3, save.revision());
@@ -94,7 +104,7 @@ final class JdbcStore implements SaveStore {
                 if (replaces != null) {
                     statement.setString(5, replaces);
                 }
-                return statement.executeUpdate() == 1;
+                return isPostgres ? statement.executeQuery().next() : statement.executeUpdate() == 1;
             });
         } catch (SQLException failure) {
             boolean isConstraint = String.valueOf(failure.getSQLState()).startsWith(CONSTRAINT);
@@ -119,7 +129,7 @@ final class JdbcStore implements SaveStore {
         if (hasTable) {
             return;
         }
-        String product = run("SELECT 1", statement -> statement.getConnection().getMetaData().getDatabaseProductName());
+        String product = onConnection(connection -> connection.getMetaData().getDatabaseProductName());
         // The text columns of MariaDB ignore case and trailing spaces, which would merge two players.
         String columns = switch (product) {
             case "PostgreSQL" -> "scope TEXT PRIMARY KEY, state BYTEA NOT NULL, stamp BYTEA NOT NULL";
@@ -149,18 +159,28 @@ final class JdbcStore implements SaveStore {
         }
     }
 
-    private <T> T run(String sql, Query<T> query) throws Exception {
+    private <T> T run(String sql, Use<PreparedStatement, T> query) throws Exception {
+        return onConnection(connection -> {
+            JdbcWaits.Work<T> work = () -> {
+                try (PreparedStatement statement = connection.prepareStatement(sql)) {
+                    return isPostgres ? JdbcWaits.onPostgres(statement, waitSeconds, () -> query.run(statement)) : query.run(statement);
+                }
+            };
+            // A statement that is prepared on the server already waits for the table.
+            return isPostgres ? work.run() : JdbcWaits.onMysql(connection, waitSeconds, work);
+        });
+    }
+
+    private <T> T onConnection(Use<Connection, T> use) throws Exception {
         Idle reused = idle.pollFirst();
         Connection connection = reused == null ? connecting.call(TIMEOUT, connector, JdbcStore::close) : reused.connection();
         boolean isReusable = false;
         try {
             connection.setAutoCommit(true);
             connection.setNetworkTimeout(Runnable::run, (int) TIMEOUT.toMillis());
-            try (PreparedStatement statement = connection.prepareStatement(sql)) {
-                T result = query.run(statement);
-                isReusable = reusesConnections;
-                return result;
-            }
+            T result = use.run(connection);
+            isReusable = reusesConnections && !connection.isClosed();
+            return result;
         } catch (SQLException failure) {
             if (isOfFormerPrimary(failure)) {
                 abort(connection);

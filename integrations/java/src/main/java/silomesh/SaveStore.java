@@ -57,7 +57,7 @@ public interface SaveStore {
         return new FolderStore(Objects.requireNonNull(folder), create);
     }
 
-    /** A table in PostgreSQL or MariaDB, which is created if it is missing at the first use. */
+    /** A table in PostgreSQL, MariaDB or MySQL, which is created if it is missing at the first use. */
     static SaveStore jdbc(DataSource database, String table) {
         return jdbc(database, table, true);
     }

@@ -7,8 +7,6 @@ import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import java.io.IOException;
-import java.lang.reflect.InvocationTargetException;
-import java.lang.reflect.Proxy;
 import java.net.InetAddress;
 import java.net.ServerSocket;
 import java.net.URI;
@@ -202,15 +200,7 @@ final class SaveStoreTest {
             if (pooled[0].isClosed()) {
                 pooled[0] = DriverManager.getConnection(url, properties);
             }
-            Connection lent = pooled[0];
-            return (Connection) Proxy.newProxyInstance(
-                    ClassLoader.getSystemClassLoader(), new Class<?>[] {Connection.class}, (proxy, method, arguments) -> {
-                try {
-                    return method.getName().equals("close") ? null : method.invoke(lent, arguments);
-                } catch (InvocationTargetException failure) {
-                    throw failure.getCause();
-                }
-            });
+            return JdbcWaitsTest.lent(pooled[0]);
         }, false, table, false);
         String revision = store.read(ANN).orElseThrow().revision();
         assertThrows(SQLException.class, () -> store.write(ANN, new Save(STATE, null, "moved"), revision));
