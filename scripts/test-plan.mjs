@@ -149,8 +149,8 @@ export const SLOW = [
 export const QUICK = ['cli/moment']
 
 /**
- * These files are in neither suite. `npm run package-checks` runs the first folder, which packs the project and installs
- * it. `npm run test:released` runs the second, which builds earlier releases from the git history.
+ * These files are in neither suite. `npm run package-checks` runs the first folder, which installs the packed project and
+ * other versions of its drivers. `npm run test:released` runs the second, which builds earlier releases from the git history.
  */
 export const PACKAGE = ['package/', 'released/']
 

@@ -1,10 +1,10 @@
 import { log } from 'node:console'
 import { createPool } from 'mysql2/promise'
-import { Pool } from 'pg'
+import pg from 'pg'
 import { mariadbSaves, postgresSaves, type SaveStores, saveFile } from 'silo-mesh'
 
 export function onPostgres(url: string) {
-  const pool = new Pool({ connectionString: url })
+  const pool = new pg.Pool({ connectionString: url })
   pool.on('error', log) // Without a listener, pg ends the process when an idle connection drops.
   const players = postgresSaves(pool, 'player_saves')
   return { pool, players }

@@ -1,12 +1,12 @@
 import t from 'tap'
 import { parseBackendUrl } from '../../src/backends/backend-url.js'
 import { connectOptions } from '../../src/backends/nats/nats-options.js'
-import { isOlderVersion } from '../../src/backends/older-version.js'
 import { redisPlace, withServerName } from '../../src/backends/redis/redis-place.js'
 import { mariaSettings } from '../../src/backends/sql/mariadb/mariadb-settings.js'
 import { postgresSettings } from '../../src/backends/sql/postgres/postgres-settings.js'
 import { sqliteAt } from '../../src/backends/sql/sqlite/sqlite-backend.js'
 import { warningsAbout } from '../../src/backends/sql/sqlite/sqlite-engine.js'
+import { isOlderVersion } from '../../src/base/util/older-version.js'
 import { WHO } from './tls.js'
 
 const place = (url: string, driver = {}) => ({ ...WHO, url, driver, password: undefined, prefix: 'silo' })

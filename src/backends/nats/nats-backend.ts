@@ -2,6 +2,7 @@ import type { NodeConnectionOptions } from '@nats-io/transport-node'
 import { ConfigError } from '../../base/model/errors.js'
 import { requireKnownOptions } from '../../base/model/options.js'
 import type { Backend, BackendConnectOptions, BackendSession } from '../../base/ports/backend.js'
+import { requireExports, withDrivers } from '../load-drivers.js'
 import { refusalOf } from './nats-errors.js'
 import { connectOptions } from './nats-options.js'
 import { NatsSession } from './nats-session.js'
@@ -88,13 +89,13 @@ export class NatsBackend implements Backend {
   }
 }
 
-function load() {
-  return Promise.all([import('@nats-io/transport-node'), import('@nats-io/jetstream')]).catch(
-    (error: unknown) => {
-      throw new ConfigError(
-        'the NATS backend needs two packages: npm install @nats-io/transport-node @nats-io/jetstream',
-        { cause: error },
-      )
-    },
+async function load() {
+  const [transport, streams] = await withDrivers(
+    ['@nats-io/transport-node', '@nats-io/jetstream'],
+    () => Promise.all([import('@nats-io/transport-node'), import('@nats-io/jetstream')]),
+    'the NATS backend needs two packages: npm install @nats-io/transport-node @nats-io/jetstream',
   )
+  requireExports('@nats-io/transport-node', transport, ['connect', 'nuid'])
+  requireExports('@nats-io/jetstream', streams, ['jetstream', 'jetstreamManager'])
+  return [transport, streams] as const
 }

@@ -10,7 +10,7 @@ import {
   MAX_MESSAGES_WAITING,
   type MessageStore,
 } from '../../base/ports/backend.js'
-import { isOlderVersion } from '../older-version.js'
+import { isOlderVersion } from '../../base/util/older-version.js'
 import { NatsCells } from './nats-cells.js'
 import { NatsLog } from './nats-log.js'
 import { NatsStream } from './nats-stream.js'

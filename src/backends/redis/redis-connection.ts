@@ -1,7 +1,8 @@
 import { connect } from 'node:tls'
 import type { Cluster, Redis, RedisOptions } from 'ioredis'
-import { BackendReadOnlyError, BackendRefusedError, ConfigError } from '../../base/model/errors.js'
+import { BackendReadOnlyError, BackendRefusedError } from '../../base/model/errors.js'
 import type { CrashLoss } from '../../base/ports/backend.js'
+import { lacking, requireExports, withDrivers } from '../load-drivers.js'
 import { isTlsRefusal } from '../tls-errors.js'
 import { explainRedis } from './redis-errors.js'
 import { type RedisPlace, withServerName } from './redis-place.js'
@@ -43,9 +44,9 @@ const SENTINEL_PORT = 26_379
  * @throws ConfigError, BackendRefusedError
  */
 export async function connectRedis(servers: readonly Server[], logKey: string): Promise<RedisLink> {
-  const driver = await import('ioredis').catch(() => {
-    throw new ConfigError('the Redis backend needs the package ioredis: npm install ioredis')
-  })
+  const missing = 'the Redis backend needs the package ioredis: npm install ioredis'
+  const driver = await withDrivers(['ioredis'], () => import('ioredis'), missing)
+  requireExports('ioredis', driver, ['Redis', 'Cluster'])
   const client = await firstThatAnswers(driver, servers)
   try {
     const facts = await factsOf(client)
@@ -128,6 +129,9 @@ async function connectCluster(
   common: Server,
   { isSharded, slot }: { readonly isSharded: boolean; readonly slot: number },
 ): Promise<RedisLink> {
+  // A version that does not know this option ignores it, and would subscribe on the wrong shard.
+  if (isSharded && new Cluster([], { lazyConnect: true }).options.shardedSubscribers === undefined)
+    throw lacking('ioredis', 'the option shardedSubscribers')
   const { dnsLookup, natMap, slotsRefreshTimeout, host: _host, port: _port, ...redisOptions } = common
   const cluster = new Cluster(
     servers.map(({ host, port }) => ({ host, port })),

@@ -1,20 +1,6 @@
 import { ConfigError } from '../../base/model/errors.js'
 import type { BackendConnectOptions } from '../../base/ports/backend.js'
 
-/** Loads a module that needs packages which only some applications install. @throws ConfigError without one of them */
-export async function loading<Module>(
-  packages: readonly string[],
-  load: () => Promise<Module>,
-): Promise<Module> {
-  try {
-    return await load()
-  } catch (error) {
-    if ((error as { code?: unknown }).code !== 'ERR_MODULE_NOT_FOUND') throw error
-    const names = packages.join(' ')
-    throw new ConfigError(`this backend needs other packages: npm install ${names}`, { cause: error })
-  }
-}
-
 /** Names of tables have up to 63 characters. @throws ConfigError */
 export function checkPrefix(prefix = 'silo'): void {
   if (!/^[\w.-]{1,40}$/.test(prefix))

@@ -6,7 +6,6 @@ import {
   type PluginTransformResultArgs,
   type QueryResult,
   type RootOperationNode,
-  SchemableIdentifierNode,
   type TableNode,
   type UnknownRow,
 } from 'kysely'
@@ -71,6 +70,7 @@ class TableRenamer extends OperationNodeTransformer {
   protected override transformTable(node: TableNode): TableNode {
     const { name } = node.table.identifier
     if (!TABLE_NAMES.some((known) => known === name)) return node
-    return { ...node, table: SchemableIdentifierNode.create(`${this.prefix}_${name}`) }
+    const identifier = { ...node.table.identifier, name: `${this.prefix}_${name}` }
+    return { ...node, table: { ...node.table, identifier } }
   }
 }

@@ -3,7 +3,7 @@
 export type DatabaseType = 'postgres' | 'mariadb'
 
 export async function openPostgres(url: string) {
-  const { Pool } = await import('pg')
+  const { Pool } = (await import('pg')).default
   // Without a listener, pg ends the process when an idle connection drops.
   return new Pool({ connectionString: url }).on('error', () => undefined)
 }

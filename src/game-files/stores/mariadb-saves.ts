@@ -1,5 +1,6 @@
 import { InvalidArgumentError } from '../../base/model/errors.js'
 import type { StoredSave } from '../../items/saves/save-options.js'
+import { warnIfUntested } from '../../platform/driver-versions.js'
 import { parseJsonBytes } from '../save-format.js'
 import type { Borrower } from './borrower.js'
 import { Creation, type SaveStoresOptions } from './creation.js'
@@ -38,6 +39,7 @@ export function mariadbSaves(
     throw new InvalidArgumentError(
       'mariadbSaves: the first argument must come from createPool() of the package mysql2',
     )
+  warnIfUntested('mysql2')
   const name = quoteTableName('mariadbSaves', table, '`')
   const saves = new SaveTable(
     borrowerOf('promise' in pool ? pool.promise() : pool),

@@ -1,5 +1,6 @@
 import { InvalidArgumentError, SaveCallbackError } from '../../base/model/errors.js'
 import type { StoredSave } from '../../items/saves/save-options.js'
+import { warnIfUntested } from '../../platform/driver-versions.js'
 import { parseJson } from '../save-format.js'
 import type { Borrower } from './borrower.js'
 import { Creation, type SaveStoresOptions } from './creation.js'
@@ -49,6 +50,7 @@ export function postgresSaves(
 ): ManagedSaveStores {
   if (typeof pool?.query !== 'function' || 'getConnection' in pool)
     throw new InvalidArgumentError('postgresSaves: the first argument must be a Pool of the package pg')
+  warnIfUntested('pg')
   const name = quoteTableName('postgresSaves', table, '"')
   const saves = new SaveTable(borrowerOf(pool), name, new Creation('postgresSaves', `table ${name}`, options))
   return saveStores({

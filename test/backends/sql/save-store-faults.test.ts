@@ -70,7 +70,7 @@ async function onMariadb(): Promise<Place> {
     async demote() {
       for (const each of await Promise.all(Array.from({ length: 10 }, () => pool.getConnection()))) {
         // A statement that is already prepared would keep its database.
-        await each.reset()
+        await each.changeUser({})
         await each.query(`use ${database}_stale`)
         await each.query('set session transaction read only')
         each.release()

@@ -1,6 +1,7 @@
 import { requireKnownOptions } from '../../../base/model/options.js'
 import type { Backend, BackendConnectOptions, BackendSession } from '../../../base/ports/backend.js'
-import { checkPrefix, loading } from '../settings.js'
+import { withDrivers } from '../../load-drivers.js'
+import { checkPrefix } from '../settings.js'
 
 /** Options of a `MariaBackend`. */
 export interface MariaBackendOptions {
@@ -38,7 +39,7 @@ export class MariaBackend implements Backend {
    * @throws ConfigError without the packages; BackendRefusedError when the database cannot be used as it is
    */
   async connect(options: BackendConnectOptions): Promise<BackendSession> {
-    const { openMaria } = await loading(['kysely', 'mysql2'], () => import('./open-mariadb.js'))
+    const { openMaria } = await withDrivers(['kysely', 'mysql2'], () => import('./open-mariadb.js'))
     const { url = DEFAULT_URL, password, prefix = 'silo', options: driver = {} } = this.#options
     return openMaria({ ...options, url, password, prefix, driver })
   }

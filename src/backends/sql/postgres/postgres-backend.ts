@@ -1,6 +1,7 @@
 import { requireKnownOptions } from '../../../base/model/options.js'
 import type { Backend, BackendConnectOptions, BackendSession } from '../../../base/ports/backend.js'
-import { checkPrefix, loading } from '../settings.js'
+import { withDrivers } from '../../load-drivers.js'
+import { checkPrefix } from '../settings.js'
 
 /** Options of a `PostgresBackend`. */
 export interface PostgresBackendOptions {
@@ -42,7 +43,7 @@ export class PostgresBackend implements Backend {
    * @throws ConfigError without the packages; BackendRefusedError when the database cannot be used as it is
    */
   async connect(options: BackendConnectOptions): Promise<BackendSession> {
-    const { openPostgres } = await loading(['kysely', 'pg'], () => import('./open-postgres.js'))
+    const { openPostgres } = await withDrivers(['kysely', 'pg'], () => import('./open-postgres.js'))
     const { url = DEFAULT_URL, password, prefix = 'silo', options: driver = {} } = this.#options
     return openPostgres({ ...options, url, password, prefix, driver })
   }

@@ -2,6 +2,7 @@ import { Socket } from 'node:net'
 import type { PostgresPool, PostgresPoolClient } from 'kysely'
 import pg, { type Client, type ClientBase, type Pool, type PoolConfig } from 'pg'
 import { cancelStatement, type PostgresClient, runBorrowed } from '../../../platform/postgres-client.js'
+import { lacking } from '../../load-drivers.js'
 import { pauseMs } from '../../real-time.js'
 import { FEW_CONNECTIONS } from '../settings.js'
 
@@ -72,6 +73,8 @@ export class PostgresConnections implements PostgresPool {
     this.#pool = new pg.Pool(settings)
     this.#isSizeGiven = options.max !== undefined
     this.listener = new pg.Client(settings)
+    if (typeof this.listener.connection.stream === 'function')
+      throw lacking('pg', 'a function as its option stream')
     // A connection that breaks shows in the next call.
     this.#pool.on('error', () => undefined)
     this.#pool.on('connect', (client) => client.on('error', () => undefined))

@@ -1,8 +1,11 @@
-import { escapeIdentifier } from 'pg'
+import pg from 'pg'
 import type { SqlPlace } from '../settings.js'
 import { PostgresConnections } from './postgres-connections.js'
 import { explainPostgres } from './postgres-errors.js'
 import type { PostgresSettings } from './postgres-settings.js'
+
+/** Before 8.15, `pg` has no named exports for ES modules. */
+const { escapeIdentifier } = pg.Client.prototype
 
 /**
  * Makes connections use the schema that the URL names. Version 0.1 ignored that parameter, so a mesh whose data is in

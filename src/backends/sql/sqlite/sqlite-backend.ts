@@ -2,7 +2,8 @@ import { existsSync } from 'node:fs'
 import { ConfigError } from '../../../base/model/errors.js'
 import { requireKnownOptions } from '../../../base/model/options.js'
 import type { Backend, BackendConnectOptions, BackendSession } from '../../../base/ports/backend.js'
-import { checkPrefix, loading } from '../settings.js'
+import { withDrivers } from '../../load-drivers.js'
+import { checkPrefix } from '../settings.js'
 
 /** Options of a `SqliteBackend`. */
 export interface SqliteBackendOptions {
@@ -42,7 +43,7 @@ export class SqliteBackend implements Backend {
 
   /** Called by the node. @throws ConfigError without the packages; BackendRefusedError when the file cannot be used */
   async connect(options: BackendConnectOptions): Promise<BackendSession> {
-    const { SqliteSession } = await loading(['kysely'], async () => {
+    const { SqliteSession } = await withDrivers(['kysely'], async () => {
       await import('kysely')
       return import('./sqlite-session.js')
     })

@@ -9,6 +9,7 @@ import {
   type SqliteStatement,
 } from 'kysely'
 import { ConfigError } from '../../../base/model/errors.js'
+import { warnIfUntested } from '../../../platform/driver-versions.js'
 
 const READS = /^\s*(select|with|pragma)\b/i
 
@@ -16,6 +17,7 @@ const READS = /^\s*(select|with|pragma)\b/i
 export async function openDatabase(path: string): Promise<SqliteDatabase> {
   const own = await import('node:sqlite').catch(() => undefined)
   if (own) return new NodeDatabase(new own.DatabaseSync(path))
+  warnIfUntested('better-sqlite3')
   const other = await import('better-sqlite3').catch((error: unknown) => {
     const message =
       'SQLite needs Node.js 22.13 or newer, or the package better-sqlite3: npm install better-sqlite3@12'

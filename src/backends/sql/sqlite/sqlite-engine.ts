@@ -1,6 +1,6 @@
 import { statSync } from 'node:fs'
 import { Kysely, type RawBuilder, type SqliteDatabase, sql, type Transaction } from 'kysely'
-import { isOlderVersion } from '../../older-version.js'
+import { isOlderVersion } from '../../../base/util/older-version.js'
 import { pauseMs } from '../../real-time.js'
 import type { ColumnTypes } from '../migrations.js'
 import type { SqlEngine, SqlStore } from '../sql-engine.js'
