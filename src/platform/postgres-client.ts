@@ -34,6 +34,14 @@ export interface PostgresClient extends EventEmitter {
   readonly connection?: Wire
 }
 
+export class UnconfirmedCommitError extends Error {
+  constructor() {
+    super(
+      'the wait for a synchronous standby was cancelled, so a failover can lose this write; check the standbys',
+    )
+  }
+}
+
 /** How many commits of each client its standbys have not confirmed. */
 const UNCONFIRMED = new WeakMap<EventEmitter, number>()
 
@@ -54,9 +62,7 @@ export async function runConfirmed<Result>(
   const before = UNCONFIRMED.get(client)
   const result = await run()
   if (UNCONFIRMED.get(client) === before) return result
-  throw new Error(
-    'the wait for a synchronous standby was cancelled, so a failover can lose this write; check the standbys',
-  )
+  throw new UnconfirmedCommitError()
 }
 
 /** As `runConfirmed`, on a client that nobody else uses meanwhile, and whose statement may therefore be cancelled. */

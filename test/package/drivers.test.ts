@@ -59,7 +59,10 @@ t.test('npm installs the package beside every version of a driver', async (t) =>
 
 for (const end of ['oldest', 'newest'] as const)
   t.test(`the ${end} versions that the manual names`, async (t) => {
-    const all = (Object.keys(TESTS) as Installed[]).map((name) => ({ name, version: TESTED_DRIVERS[name][end] }))
+    const all = (Object.keys(TESTS) as Installed[]).map((name) => ({
+      name,
+      version: TESTED_DRIVERS[name][end],
+    }))
     const manual = readFileSync(join(ROOT, 'docs/reference/platforms.md'), 'utf8')
     for (const { name, version } of all)
       t.match(

@@ -15,6 +15,11 @@ const COLUMN_TYPES = { id: 'varbinary(765)', state: 'longblob', mark: 'blob' }
 const LARGE_STATE_BYTES = 1_000_000
 /** Room in a packet for an id, two marks and the headers. */
 const PACKET_OVERHEAD_BYTES = 4_096
+/**
+ * A session writes a save back to learn that the replicas have it, but an UPDATE that changes nothing is not replicated.
+ * Such a write therefore adds or removes a trailing space, which JSON ignores.
+ */
+const ALTERED_STATE = "CONCAT(?, IF(RIGHT(state, 1) = X'20', X'', X'20'))"
 const DUPLICATE_ENTRY = 1062
 const NO_SUCH_TABLE = 1146
 const NO_SUCH_KEY = 1176
@@ -89,7 +94,7 @@ class SaveTable {
     return this.run(signal, async (execute, hint) => {
       await checkSize(execute, id, Buffer.byteLength(json))
       const values = [json, mark, id]
-      const update = `UPDATE ${this.name} ${hint} SET state = ?, mark = ? WHERE id = ? AND mark`
+      const update = `UPDATE ${this.name} ${hint} SET state = ${expected === mark ? ALTERED_STATE : '?'}, mark = ? WHERE id = ? AND mark`
       if (expected !== null) return changesRow(execute(`${update} = ?`, [...values, expected]))
       // With the driver's default flags, ON DUPLICATE KEY UPDATE reports one row both for an insertion and for a refusal.
       // An INSERT takes no hint, so a subquery that reads nothing carries it.

@@ -1,6 +1,7 @@
 import { InvalidArgumentError, SaveCallbackError } from '../../base/model/errors.js'
 import type { StoredSave } from '../../items/saves/save-options.js'
 import { warnIfUntested } from '../../platform/driver-versions.js'
+import { UnconfirmedCommitError } from '../../platform/postgres-client.js'
 import { parseJson } from '../save-format.js'
 import type { Borrower } from './borrower.js'
 import { Creation, type SaveStoresOptions } from './creation.js'
@@ -124,6 +125,7 @@ class SaveTable {
         try {
           return await this.query(client, statement)
         } catch (error) {
+          if (error instanceof UnconfirmedCommitError) throw new SaveCallbackError(error.message)
           const { code } = error as { code?: string }
           if (code === NO_MATCHING_KEY) throw this.keylessError()
           if (code === UNDEFINED_TABLE && !mayBeNew) throw this.creation.missingError(error)

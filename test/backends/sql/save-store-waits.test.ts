@@ -174,15 +174,18 @@ t.test('on private databases', { skip: withoutDatabases }, async (t) => {
     t.test(`${title}: the store never ends a wait for a semi-synchronous replica`, async (t) => {
       const { admin, of, waiting } = await onMysql(t, url)
       const enable = `set global rpl_semi_sync_${title === 'MySQL' ? 'source' : 'master'}_enabled =`
-      await of('steve').read()
+      const save = { state: 'é😀', mark: 'first' }
+      await of('steve').write(save, FIRST)
+      await of('steve').write(save, { replaces: 'first' })
+      t.same(await of('steve').read(), save)
       await admin(`${enable} 1`)
       const limit = new AbortController()
       const givenUp = t.rejects(of('alex').write(SAVE, { ...FIRST, signal: limit.signal }))
       await until(async () => (await waiting()) === 1)
       limit.abort()
       await givenUp
-      // This write outlasts the limit of a wait for a lock, and the time in which the other one's connection is closed.
-      await t.rejects(of('steve').write(SAVE, { ...FIRST, signal: AbortSignal.timeout(2_500) }), {
+      // A save that is written back unchanged waits too. It outlasts the limit for a lock, and the other call's connection.
+      await t.rejects(of('steve').write(save, { replaces: 'first', signal: AbortSignal.timeout(2_500) }), {
         name: 'TimeoutError',
       })
       t.equal(await waiting(), 2)

@@ -92,6 +92,15 @@ for (const [name, settings] of Object.entries(MARIADB_POOLS))
       }
     }
     saveStoreConformance(defineIn(t), create, { manage, ...(!settings && { program }) })
+    t.test('a save can be written back unchanged', async (t) => {
+      const { close, of } = await create()
+      t.teardown(close)
+      const save = { state: 'é😀', mark: 'first' }
+      for (const replaces of [null, 'first', 'first', 'first']) {
+        await of('steve').write(save, { replaces })
+        t.same(await of('steve').read(), save)
+      }
+    })
   })
 
 t.test('a wrong pool or table name is refused at once', async (t) => {
