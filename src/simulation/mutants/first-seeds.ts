@@ -4,7 +4,7 @@
  */
 export const FIRST_SEEDS: Readonly<Record<string, number>> = {
   'a-backed-withdrawal-may-overdraw': 4,
-  'a-closed-link-is-taken-for-a-crash': 19,
+  'a-closed-link-is-taken-for-a-crash': 27,
   'a-fold-asks-nobody': 21,
   'a-founder-without-a-disk-hands-over-in-two-steps': 39,
   'a-founder-without-a-disk-keeps-its-vote': 14,
@@ -15,7 +15,7 @@ export const FIRST_SEEDS: Readonly<Record<string, number>> = {
   'a-retried-command-happens-again': 51,
   'a-voter-goes-because-another-one-has-returned': 15,
   'all-servers-get-all-worlds': 3,
-  'an-acknowledged-compensation-is-not-logged': 56,
+  'an-acknowledged-compensation-is-not-logged': 58,
   'an-anchor-goes-without-a-look-at-its-transfers': 6,
   'an-id-that-waits-is-taken-up-in-another-way': 20,
   'any-copy-is-believed': 6,
