@@ -108,6 +108,7 @@ export const SLOW = [
   'node/operation-ids',
   'node/other-identity',
   'node/provider/sync-config',
+  'node/disposable',
   'node/many-retirements',
   'node/retire',
   'node/standing-report',

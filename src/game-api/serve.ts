@@ -55,6 +55,7 @@ export interface GameApi extends AsyncDisposable {
 export async function serveGameApi(node: MeshNode, options: GameApiOptions): Promise<GameApi> {
   requireKnownOptions('serveGameApi', options, { port: true, host: true, tokenFile: true, allowRemote: true })
   const core = gameApiAccess(node)
+  core.disposable?.refuse('serve a game in another process, whose saves it could not hold back')
   const { dataDir, logger } = core.config
   const { allowRemote = false, host = '127.0.0.1', port } = options
   const { tokenFile = dataDir === undefined ? undefined : `${dataDir}/${TOKEN_NAME}` } = options

@@ -128,6 +128,7 @@ export class MeshNode extends DeprecatedNodeMethods implements AsyncDisposable {
       nameMachine: (by) => core.durableState.ledger?.machines.attach(by),
       prepare: (item) => this.item(item),
       itemScales: core.settings.itemScales,
+      requireLasting: () => core.disposable?.refuse('run the transfers of a container'),
     })
     core.on('stopped', () => this.containers.stopped())
     this.storages = core.registry.storages

@@ -40,6 +40,7 @@ import { ROUTING_PROTOCOL_VERSION } from '../mesh/link/hello.js'
 import type { LinkManager } from '../mesh/link/link-manager.js'
 import { numberIn } from '../mesh/membership/core/retiring.js'
 import type { DepartedNames } from '../mesh/membership/departed-names.js'
+import type { DisposableServers } from '../mesh/membership/disposable-servers.js'
 import { Joining, skipsAdmission } from '../mesh/membership/joining.js'
 import { MemberDirectory } from '../mesh/membership/members.js'
 import { MeshView, releasedNameKey } from '../mesh/membership/mesh-view.js'
@@ -70,6 +71,7 @@ import { type OpenParts, openParts } from './assembly/open-parts.js'
 import type { NodeConfig } from './config/config.js'
 import { describeSkew, findSettingSkews, summarizeSettings } from './config/mesh-settings.js'
 import { answerDoctor } from './health/mesh-health.js'
+import { DisposableRules, requireStillDisposable } from './lifecycle/disposable.js'
 import { InterruptedLeave } from './lifecycle/interrupted-leave.js'
 import { Readiness } from './lifecycle/readiness.js'
 import { ReturnedServer } from './lifecycle/returned-server.js'
@@ -101,6 +103,9 @@ export class NodeCore implements StorageHost, DurableStateOwner {
   private readonly stoppedMembers: StoppedMembers
   readonly standingReport: StandingReport
   readonly departedNames: DepartedNames
+  readonly disposableServers: DisposableServers
+  /** Undefined unless this server is disposable. */
+  readonly disposable: DisposableRules | undefined
   readonly itemNames = new RenamedIds()
   readonly settlements: WithdrawalDrivers
   readonly keepers: Keepers
@@ -164,12 +169,14 @@ export class NodeCore implements StorageHost, DurableStateOwner {
         reportUnsentItems(config.serverId, refuser, this.partitions(), alertOf(config.logger, environment)),
     })
     this.directory = new MemberDirectory(shared, config.logger)
+    requireStillDisposable(config, this.directory)
     this.standingReport = new StandingReport(this, (hasCellChanged) => this.mayMerge(hasCellChanged))
     this.events = createEvents({ config, environment, durableState, emitter: this.emitter, names }, this)
 
     // Replication and membership.
     this.gossip = this.buildGossip(opened)
     this.view = this.buildView()
+    this.disposable = config.disposable ? new DisposableRules(this) : undefined
     this.trust = new NodeTrust(this, opened)
     this.swarm = this.buildSwarm(opened)
     this.consistency = this.buildConsistency()
@@ -183,7 +190,10 @@ export class NodeCore implements StorageHost, DurableStateOwner {
       ...base,
       readiness: this.readiness,
       isStopping: () => this.stopping !== undefined,
-      onRetired: () => this.writerIdentity.retired(),
+      onRetired: (error) => {
+        this.writerIdentity.retired()
+        if (config.disposable) this.saves.endAll(error)
+      },
     })
     this.leave = opened.isLeaving ? new InterruptedLeave(this) : undefined
     this.backends = createBackends({ ...base, ...opened, onKeysReplaced: () => this.registry.groupEnded() })
@@ -211,6 +221,7 @@ export class NodeCore implements StorageHost, DurableStateOwner {
     this.retirements = structure.retirements
     this.stoppedMembers = structure.stoppedMembers
     this.departedNames = structure.departedNames
+    this.disposableServers = structure.disposableServers
     this.startStrong = structure.start
 
     this.auditor = this.buildAuditor()

@@ -77,6 +77,7 @@ export class StorageHandles {
 
   private add(partition: Partition): PartitionHandles {
     const { core, settings } = this
+    const { disposable } = core
     const world = worldOfPartition(partition.name)
     const storages = new WeakValues<Storage>(MAX_HELD_HANDLES)
     const search = new SearchIndex(settings.itemNamespace, partition.definitions.textOf)
@@ -88,6 +89,7 @@ export class StorageHandles {
       fetchFromKeepers: (storage) => core.keepers.fetch(partition, storage),
       withdrawals: core.settlements.of(partition),
       operations: core.operations(partition),
+      requireSession: disposable && ((scope) => disposable.requireSession(scope)),
       awaitsDisk: this.awaitsDisk,
       recorder: core.recorder,
       settings,

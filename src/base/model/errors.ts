@@ -673,6 +673,28 @@ export class ObserverError extends SiloMeshError {
   }
 }
 
+/** A disposable server refuses what could outlast it without the mesh knowing. Nothing has changed. */
+export class DisposableError extends SiloMeshError {
+  readonly code = 'DISPOSABLE'
+  readonly retryable = false
+
+  constructor(what: string, remedy: string) {
+    super(`this server is disposable, so it cannot ${what}. ${remedy}`)
+  }
+}
+
+/** A disposable server stores no save until a lasting server holds its writes, and none has confirmed that in time. */
+export class NoLastingServerError extends SiloMeshError {
+  readonly code = 'NO_LASTING_SERVER'
+  readonly retryable = true
+
+  constructor(timeoutMs: number) {
+    super(
+      `this server is disposable, and no lasting server has confirmed its writes within ${timeoutMs} ms, so it stores no save. Start a lasting server, or repair the network`,
+    )
+  }
+}
+
 /** This server does not host the world, or is about to drop it. Nothing has changed. */
 export class WorldNotHostedError extends SiloMeshError {
   readonly code = 'WORLD_NOT_HOSTED'

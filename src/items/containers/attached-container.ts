@@ -45,6 +45,8 @@ export interface ContainerProgress {
 
 /** What an attached container needs of its node. */
 export interface AttachmentHost extends ItemReader {
+  /** Throws on a disposable server. */
+  readonly requireLasting?: () => void
   /** Tells the ledger, if there is one, that an actor is a machine until the returned function is called. */
   readonly nameMachine: (by: string) => (() => void) | undefined
   readonly environment: Pick<Environment, 'clock' | 'scheduler'>

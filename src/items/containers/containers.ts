@@ -62,6 +62,7 @@ export class Containers {
    * @throws InvalidArgumentError, NotRunningError, OverloadedError, or ConflictError if the position has a container
    */
   attach(container: Container<Amount>, given: SessionAttachOptions | AttachOptions): AttachedContainer {
+    this.#host.requireLasting?.()
     checkContainer('containers.attach', container)
     const { guarded, options } = this.#resolve(container, given)
     const place = { world: checkWorldId(options.world), position: checkPosition(options.position) }

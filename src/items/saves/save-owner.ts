@@ -234,6 +234,8 @@ export class SaveOwner {
       (name) => partition(name) ?? [],
     )
     await Promise.all([whenDurable(position), freedIds.announce(scope, homes)])
+    // The asker's save will drop this mark, so the undo must not vanish with a disposable server.
+    await this.parts.heldByLasting?.({ timeoutMs: BORROW_TIMEOUT_MS })
     this.settled.set(sealed, undone)
   }
 

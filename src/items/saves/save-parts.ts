@@ -1,5 +1,6 @@
 import type { ItemKey, PreparedItem } from '../../base/model/items/item-key.js'
 import type { Logger } from '../../base/model/logger.js'
+import type { Limit } from '../../base/util/deadline.js'
 import type { Pacer } from '../../base/util/pacer.js'
 import type { PeerLink } from '../../mesh/gossip/core/peer.js'
 import type { ProvisionalWithdrawal } from '../../state/partition/provisional.js'
@@ -58,6 +59,11 @@ export interface SaveParts extends CheckpointParts {
    * host is linked, and never rejects.
    */
   readonly replicated: (partition: string, timeoutMs: number) => Promise<void>
+  /**
+   * Only on a disposable server: resolves when a lasting server durably holds all that this one has written or merged.
+   * @throws NoLastingServerError, AbortedError
+   */
+  readonly heldByLasting: ((limit: Limit) => Promise<void>) | undefined
 }
 
 /** Waits briefly for a peer to hold a scope's moves. If this server never returns, they survive only there. */

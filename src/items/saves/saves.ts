@@ -1,5 +1,11 @@
 import type { WireTuple } from '../../base/codec/wire-value.js'
-import { AbortedError, NotRunningError, OverloadedError, SaveInUseError } from '../../base/model/errors.js'
+import {
+  AbortedError,
+  DisposableError,
+  NotRunningError,
+  OverloadedError,
+  SaveInUseError,
+} from '../../base/model/errors.js'
 import { eitherSignal } from '../../base/util/abort.js'
 import { pause } from '../../base/util/deadline.js'
 import { type CheckpointScope, scopeKey, scopeKeys, scopeOfKey } from '../../durable/checkpoints/scope.js'
@@ -96,6 +102,11 @@ export class Saves {
   async open<State>(scope: CheckpointScope, options: SessionOptions<State>): Promise<SaveSession> {
     const key = scopeKey(scope)
     const checked = checkSaveOptions(options)
+    if (this.#parts.heldByLasting && checked.takeOverAfterMs === undefined)
+      throw new DisposableError(
+        'open a session without take-over, whose save would need an operator once the server is gone',
+        'Pass PLAYER_OPTIONS, or set takeOverAfterMs',
+      )
     if (checked.inventory) this.#warnOfMemory()
     const { signal, release } = eitherSignal(this.#stopping.signal, checked.signal)
     try {
@@ -259,11 +270,26 @@ export class Saves {
     }
   }
 
+  /** @internal A disposable server has found itself retired, so none of its sessions can save again. */
+  endAll(reason: Error): void {
+    const keys = [...this.#sessions.keys()]
+    if (keys.length === 0 || this.#stopping.signal.aborted) return
+    this.#parts.alert(
+      { scopes: keys },
+      `this disposable server was retired, and ends the sessions of ${named(keys)}. They lose what has happened since their last saves`,
+    )
+    this.#endWithoutSaves(reason)
+  }
+
   /** @internal */
   stopped(): void {
     const reason = new NotRunningError('the node has stopped')
     this.#stopping.abort(reason)
     this.#stopped.abort(reason)
+    this.#endWithoutSaves(reason)
+  }
+
+  #endWithoutSaves(reason: Error): void {
     for (const session of [...this.#sessions.values()]) {
       if (this.#played.delete(session)) this.#unsaved.add(session.key)
       session.end(reason)

@@ -32,6 +32,7 @@ import { GameCallbacks } from './game-callbacks.js'
 import type { HandoverChannel } from './handover-channel.js'
 import { charactersOf } from './held-logouts.js'
 import { InheritedMarks, type InheritingSession } from './inherited-marks.js'
+import { LastingWait } from './lasting-wait.js'
 import { OperationGate } from './operation-gate.js'
 import { type Holdings, reportOutflow } from './outflow.js'
 import { type LoadedSave, requireNotAborted, SaveLoader } from './save-loader.js'
@@ -84,6 +85,8 @@ export class SessionDriver
   private state: SessionState = 'loading'
   private readonly policy: SavePolicy
   private readonly game: GameCallbacks
+  /** Undefined unless the server is disposable. */
+  private readonly lasting: LastingWait | undefined
   private readonly schedule: SaveSchedule
   private readonly ending = new AbortController()
   private readonly writer: SaveWriter
@@ -127,6 +130,7 @@ export class SessionDriver
     this.gate = new OperationGate(scheduler, this.signal)
     this.game = new GameCallbacks(scheduler, key, options, events.stopped)
     this.writer = new SaveWriter(parts, this, this.game, options, this.policy)
+    this.lasting = parts.heldByLasting && new LastingWait(parts.heldByLasting, () => this.requireNotEnded())
     this.schedule = new SaveSchedule(parts, this, options)
     this.inherited = new InheritedMarks(parts, channel, this, options)
     this.inventory =
@@ -170,6 +174,8 @@ export class SessionDriver
   /** Loads the save, hands it to the game and writes a first save. @throws as `Saves.open` */
   async open(untilMs: number): Promise<void> {
     const { key, options, parts } = this
+    // A server that could not save must not take the save away from one that can.
+    if (this.lasting) await this.lasting.require(options.signal)
     // Reading and applying each take their turn, because a store answers many reads at once.
     await parts.pacer.admit()
     const { contents, loaded } = await this.load(untilMs)
@@ -514,7 +520,9 @@ export class SessionDriver
   private async write(): Promise<void> {
     // A scope keeps only so many marks. New ones must not push out that of a save which may be the stored one.
     if (this.writer.isInDoubt) await this.writer.resolveDoubt()
+    if (this.lasting) await this.lasting.beforeCapture()
     const save = await this.captureDurably(false)
+    if (this.lasting) await this.lasting.require()
     await this.writer.write(save)
     this.savedJson = save.json
   }
@@ -529,6 +537,7 @@ export class SessionDriver
     }
     try {
       const save = await this.captureLastDurably(delayed)
+      if (this.lasting) await this.lasting.outlast(delayed)
       await this.writer.writeLast(save, () => save.json?.length ?? charactersOf(save.state), delayed)
     } catch (error) {
       if (events.stopped.aborted) this.reportOutflow('the node has stopped without a last save')
@@ -572,7 +581,8 @@ export class SessionDriver
     // After a power cut the storages must not be older than the save.
     await save.durable()
     const { replicationWaitMs } = this.policy
-    if (replicationWaitMs !== undefined) await movesReplicated(this.parts, this.key, replicationWaitMs)
+    if (replicationWaitMs !== undefined && !this.lasting)
+      await movesReplicated(this.parts, this.key, replicationWaitMs)
     this.requireNotEnded()
     return save
   }

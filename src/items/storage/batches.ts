@@ -42,6 +42,7 @@ export class Batches implements TransactionPorts {
     checkOperationOptions('batch', options)
     try {
       this.parts.host.requireWritable()
+      if (this.parts.requireSession && this.takesOut(writes)) this.parts.requireSession(options.scope)
       return this.writeTogether(writes, options, simulate)
     } catch (error) {
       if (!simulate) this.parts.recorder?.refused(operationsOf(this.place, writes), options, error)
@@ -50,6 +51,14 @@ export class Batches implements TransactionPorts {
       if (this.parts.withdrawals.load.isLoading()) error.message += `. ${LOADING_REMEDY}`
       throw error
     }
+  }
+
+  /** Whether items leave the storages, instead of only moving among them. */
+  private takesOut(writes: readonly BatchWrite[]): boolean {
+    const gains = new Map<string, bigint>()
+    for (const { amount, item, type } of operationsOf(this.place, writes))
+      gains.set(item, (gains.get(item) ?? 0n) + (type === 'deposit' ? 1n : -1n) * BigInt(amount))
+    return [...gains.values()].some((gain) => gain < 0n)
   }
 
   /** Borrows the rights to all withdrawn items, and writes the batch the moment they are here. */

@@ -58,6 +58,7 @@ export async function drain(
   const { limit, operation } = checkBorrowOptions('drain', options)
   if (operation.scope !== undefined) parts.awaitedWithScope('drain', operation.scope)
   host.requireWritable()
+  parts.requireSession?.(operation.scope)
   const { clock, scheduler } = host.environment
   const untilMs = clock.monotonicMs() + limit.timeoutMs
   if (withdrawals.load.isLoading())

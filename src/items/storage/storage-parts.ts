@@ -27,6 +27,10 @@ export interface PartitionParts {
   readonly checkpoints: CheckpointLog
   /** An awaited call that writes with this scope begins. A save may fall between its write and its caller's next step. */
   readonly awaitedWithScope: (call: string, scope: CheckpointScope | readonly CheckpointScope[]) => void
+  /** On a disposable server, throws unless the scope of a withdrawal is that of open sessions. */
+  readonly requireSession:
+    | ((scope: CheckpointScope | readonly CheckpointScope[] | undefined) => void)
+    | undefined
   /** True with durability 'sync', where asynchronous calls resolve only once the journal holds their writes. */
   readonly awaitsDisk: boolean
   /** Undefined if the node keeps no ledger. */

@@ -382,6 +382,7 @@ export class Storage {
     let withdrawal: Withdrawal
     try {
       this.#host.requireWritable()
+      this.#shared.requireSession?.(checked.scope)
       if (checked.simulate) {
         const place = { storage: this.id, item: this.#lookup.presentKey(key) }
         const kind = this.#withdrawals.dryRun(place, quantity, checked.mode)
@@ -691,6 +692,7 @@ export class Storage {
   ): void {
     try {
       this.#host.requireWritable()
+      if (type === 'withdraw') this.#shared.requireSession?.(who?.scope)
     } catch (error) {
       this.#shared.recorder?.refused([this.#operation(type, this.#lookup.key(item), amount)], who, error)
       throw error

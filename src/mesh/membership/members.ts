@@ -51,6 +51,8 @@ export interface MemberRecord {
   readonly handsOverInStart?: number
   /** It may leave a standing report when it stops. Earlier versions omit and ignore it. */
   readonly usesStandingReports?: boolean
+  /** The silence after which a disposable server has asked to be retired. Earlier versions omit and ignore it. */
+  readonly retireAfterMs?: number | undefined
 }
 
 const KEEPER_STATES = ['keeping', 'handing-over'] as const
@@ -71,9 +73,13 @@ export function memberToValue(record: MemberRecord): ObjectValue {
   const { declinesVote = false, hub, keeper, protocolVersion, secretGeneration = 0, settings } = record
   const later: WireValue[] =
     protocolVersion === undefined ? [] : [protocolVersion, hub ?? null, secretGeneration]
-  const { admission = 'admitted', handsOverInStart, usesStandingReports } = record
+  const { admission = 'admitted', handsOverInStart, retireAfterMs, usesStandingReports = false } = record
   const handingOver = keeper && handsOverInStart !== undefined ? [handsOverInStart] : []
-  const last = usesStandingReports ? [handingOver[0] ?? 0, true] : handingOver
+  const absence = retireAfterMs === undefined ? [] : [retireAfterMs]
+  const last =
+    usesStandingReports || absence.length > 0
+      ? [handingOver[0] ?? 0, usesStandingReports, ...absence]
+      : handingOver
   const passing = admission !== 'admitted' || last.length > 0 ? [admission, ...last] : []
   if (keeper || declinesVote || passing.length > 0)
     later.push(settings ?? DEFAULT_SETTINGS, keeper ?? null, declinesVote, ...passing)
@@ -109,6 +115,7 @@ export function memberFromValue(value: readonly WireValue[]): MemberRecord {
     ...(value.length > 15 && { admission: ADMISSIONS.find((known) => known === value[15]) ?? 'admitted' }),
     ...(value.length > 16 && { handsOverInStart: expectUint(value[16], 'member.hands_over_in_start') }),
     ...(value[17] === true && { usesStandingReports: true }),
+    ...(value.length > 18 && { retireAfterMs: expectUint(value[18], 'member.retire_after_ms') }),
   }
 }
 

@@ -83,6 +83,17 @@ export class MeshView {
     return this.directory.get(server)?.memoryOnly === false
   }
 
+  isDisposable(server: string): boolean {
+    return this.directory.get(server)?.retireAfterMs !== undefined
+  }
+
+  /** The other members that host a partition, and whose disks the mesh does not give up by itself. */
+  lastingHosts(partition: string): string[] {
+    return this.knownServers(partition).filter(
+      (server) => server !== this.self && this.hasDisk(server) && !this.isDisposable(server),
+    )
+  }
+
   /** Earlier versions count every joiner. Their quorums would not meet ours, so all do that while one of them is a member. */
   admissionOf(server: string): Admission {
     if (this.directory.hasMemberBeforeAdmission) return 'admitted'
@@ -155,7 +166,12 @@ export class MeshView {
     const members = new Map<string, SeenMember>()
     const traitsOf = (server: string) => {
       const { keeper, memoryOnly = true, usesStandingReports = false } = this.directory.get(server) ?? {}
-      return { memoryOnly, keeper, usesStandingReports, mayVote: this.roleOf(server) === 'voter' }
+      return {
+        memoryOnly: memoryOnly || this.isDisposable(server),
+        keeper,
+        usesStandingReports,
+        mayVote: this.roleOf(server) === 'voter',
+      }
     }
     for (const [server, record] of this.directory.members()) {
       if (this.isObserver(server)) continue
@@ -297,8 +313,8 @@ export class MeshView {
       return isThere ? [record] : []
     })
     // A server that is loading acknowledges a grant only after the whole load.
-    const rank = ({ admission, memoryOnly }: MemberRecord) =>
-      2 * Number(admission === 'loading') + Number(memoryOnly)
+    const rank = ({ admission, memoryOnly, retireAfterMs }: MemberRecord) =>
+      2 * Number(admission === 'loading') + Number(memoryOnly || retireAfterMs !== undefined)
     heirs.sort((left, right) => rank(left) - rank(right))
     return heirs.map(({ replica }) => replica)
   }

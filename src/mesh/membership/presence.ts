@@ -25,6 +25,8 @@ export interface PresenceOptions {
   readonly admission: Admission
   readonly role: 'voter' | 'member'
   readonly usesStandingReports: () => boolean
+  readonly disposable: boolean
+  readonly retireAfterMs: number
   /** Whether this server votes in the strong group, and no other voter could notice that its disk is an older copy. */
   readonly decidesAlone: () => boolean
 }
@@ -109,6 +111,7 @@ export class Presence {
       admission: this.admission,
       declinesVote: this.options.role === 'member',
       usesStandingReports: this.options.usesStandingReports(),
+      retireAfterMs: this.options.disposable ? this.options.retireAfterMs : undefined,
     }
   }
 

@@ -31,6 +31,7 @@ export interface WorldHostsOptions {
   /** The highest sequence number of a replica that is durable in this server's journal. */
   readonly durable: (partition: string, replica: ReplicaId) => number
   /** Whether the server has left the mesh permanently. */
+  readonly isDisposable: (server: string) => boolean
   readonly hasDeparted: (server: string) => boolean
 }
 
@@ -140,7 +141,7 @@ export class WorldHosts {
 
   /** `isAwaited`: another server waits for this one. */
   private due(): { changes: StrongTransaction[]; isAwaited: boolean } {
-    const { hasDeparted, partitions, serverId } = this.options
+    const { hasDeparted, isDisposable, partitions, serverId } = this.options
     const changes: StrongTransaction[] = []
     let isAwaited = false
     const hosted = new Set(partitions.worlds().map(keySegment))
@@ -160,7 +161,12 @@ export class WorldHosts {
       }
       const mine = own.get(world)
       if (hasDeparted(server)) changes.push(replace(stored.key, stored, undefined))
-      else if (entry.state === 'leaves' && mine?.entry.state === 'hosts' && !leaving.has(world)) {
+      else if (
+        entry.state === 'leaves' &&
+        mine?.entry.state === 'hosts' &&
+        !leaving.has(world) &&
+        !isDisposable(serverId)
+      ) {
         if (this.hasAll(world, entry.rows))
           changes.push(replace(stored.key, stored, { state: 'left', to: serverId }, mine.stored))
         else isAwaited = true

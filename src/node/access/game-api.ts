@@ -7,7 +7,10 @@ import type { NodeCore } from '../node-core.js'
 export interface GameApiAccess
   extends Omit<StorageHost, 'environment'>,
     Readonly<
-      Pick<NodeCore, 'config' | 'environment' | 'off' | 'on' | 'partition' | 'partitions' | 'stopping'>
+      Pick<
+        NodeCore,
+        'config' | 'disposable' | 'environment' | 'off' | 'on' | 'partition' | 'partitions' | 'stopping'
+      >
     > {
   readonly durableState: Pick<NodeCore['durableState'], 'ledger' | 'partitions' | 'requests'>
   readonly events: Pick<NodeCore['events'], 'server'>

@@ -79,6 +79,7 @@ function saveParts(core: NodeCore, parts: CheckpointParts): SaveParts {
   const alert = alertOf(config.logger, environment)
   const acceptances = new Acceptances(registry.parts.store, environment.clock, parts)
   const { clock } = environment
+  const { disposable } = core
   return {
     ...parts,
     logger: config.logger,
@@ -126,6 +127,7 @@ function saveParts(core: NodeCore, parts: CheckpointParts): SaveParts {
         .reach(core.groupOf(partition).numbered, 'ANY', { timeoutMs })
         .catch(() => undefined)
     },
+    heldByLasting: disposable && ((limit) => disposable.whenHeld(limit)),
     requireAccepted: () => core.readiness.requireAccepted(),
     standingOf: (server) => {
       if (view.hasDeparted(server)) return 'departed'

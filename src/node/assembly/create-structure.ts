@@ -24,6 +24,7 @@ import type { WithdrawalDrivers } from '../../items/withdrawals/withdrawal-drive
 import type { LinkManager } from '../../mesh/link/link-manager.js'
 import type { Retirement } from '../../mesh/membership/core/retirement.js'
 import { DepartedNames } from '../../mesh/membership/departed-names.js'
+import { DisposableServers } from '../../mesh/membership/disposable-servers.js'
 import type { MemberDirectory } from '../../mesh/membership/members.js'
 import { raftLinks } from '../../mesh/membership/mesh-view.js'
 import { RetirementRecords } from '../../mesh/membership/retirement-records.js'
@@ -67,6 +68,7 @@ export interface Structure {
   readonly retirements: Retirements
   readonly stoppedMembers: StoppedMembers
   readonly departedNames: DepartedNames
+  readonly disposableServers: DisposableServers
   /** Joins the strong group. It must wait until this server's replica identity is settled. */
   readonly start: () => void
 }
@@ -187,6 +189,12 @@ export function createStructure(options: StructureOptions): Structure {
     canWrite: () => options.canWrite() && durableState.raftDisk.belongsTo !== '',
     isRetiring: () => retirements.status().length > 0,
   })
+  const disposableServers = new DisposableServers({
+    ...{ environment, logger, serverId, store, view },
+    directory: options.directory,
+    gone: durableState.partitions.gone,
+    group: () => strong.status(),
+  })
   // A backend's keys are readable immediately, whereas the Raft group's are readable only once this server has
   // joined.
   if (backends.length > 0) registry.feed.start()
@@ -199,9 +207,21 @@ export function createStructure(options: StructureOptions): Structure {
     else registry.start()
     retirements.start()
     departedNames.start()
+    disposableServers.start()
     transfers.start()
   }
-  return { home, strong, groups, registry, transfers, retirements, stoppedMembers, departedNames, start }
+  return {
+    home,
+    strong,
+    groups,
+    registry,
+    transfers,
+    retirements,
+    stoppedMembers,
+    departedNames,
+    disposableServers,
+    start,
+  }
 }
 
 function createHome(
@@ -240,7 +260,9 @@ function createTransfers(options: StructureOptions, registry: Registry): Transfe
     canHandOver: () => durableState.journalStatus === 'ok' && !durableState.committer.numberingHeld,
     receiver: (world) => {
       const servers = new Set([...gossip.replicator.peers.keys(), ...view.liveServers()])
-      return view.heirs(servers, partitionOfWorld(world)).find((replica) => shared.own.canGrant(replica))
+      // A disposable server could be retired with only one half of the delivery replicated.
+      const lasting = [...servers].filter((server) => !view.isDisposable(server))
+      return view.heirs(lasting, partitionOfWorld(world)).find((replica) => shared.own.canGrant(replica))
     },
     moved: (partition, move) => {
       const group = groupOf(partition)

@@ -50,6 +50,13 @@ export interface MeshNodeOptions {
    * `role: 'member'` and a `dataDir`, and does not go with `keeper`. Default false.
    */
   readonly standingReport?: boolean
+  /**
+   * Lets the mesh retire this server when it falls silent, as a lost container does. It then never votes, stores a save only
+   * once a lasting server holds its writes, and refuses withdrawals outside sessions, containers and the game API. Default false.
+   */
+  readonly disposable?: boolean
+  /** The silence after which a `disposable` server is retired. Keep it above `takeOverSilentAfterMs`. Default 120,000. */
+  readonly retireAfterMs?: number
   /** The highest protocol version that this server offers. Default 6; below that it neither routes nor forms tiers. */
   readonly protocolVersion?: number
   /** A mesh with more members than this forms two tiers, hubs and edges. Give all servers the same value. Default 16. */
@@ -267,7 +274,9 @@ export function checkOptions(options: MeshNodeOptions): CheckedOptions {
   const durability = given.durability ?? (given.dataDir === undefined ? 'memory' : 'group')
   const strongKeys = placeOfKeys(given)
   const logger = given.logger === silentLogger ? silentLogger : guardLogger(given.logger)
-  const config = { ...given, ...acceptDeprecatedOptions(given), durability, strongKeys, logger }
+  // A transfer between worlds is atomic only in the journal of the server that runs it.
+  const implied = given.disposable && ({ role: 'member', runTransfers: false } as const)
+  const config = { ...given, ...acceptDeprecatedOptions(given), ...implied, durability, strongKeys, logger }
   const worlds = checkNames(config)
   checkTogether(config)
   for (const backend of [config.backend, config.secondBackend])
@@ -331,6 +340,17 @@ function checkTogether(config: CheckedOptions): void {
   )
     throw new ConfigError(
       "standingReport: it is for a server that is often stopped, so it needs role 'member' and a dataDir, and cannot be a keeper or an observer",
+    )
+  if (
+    config.disposable &&
+    (found || recoverRaft || config.keeper || config.observer || config.standingReport)
+  )
+    throw new ConfigError(
+      'disposable: the mesh must be able to do without this server, so it does not go with found, recoverRaft, keeper, observer or standingReport',
+    )
+  if (config.disposable && config.strongKeys === 'backend')
+    throw new ConfigError(
+      "disposable: only the leader of the Raft group retires such servers, so it needs strongKeys 'mesh'",
     )
   if (config.standingReport && found)
     throw new ConfigError('standingReport: a founder votes, so found a mesh with another server')

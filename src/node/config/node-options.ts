@@ -211,6 +211,21 @@ export const NODE_OPTIONS = {
     meaning:
       'true on a member that is often stopped, so that no retirement and no restored server waits for it; it then cannot start without a majority of the voters',
   },
+  disposable: {
+    schema: v.boolean(),
+    default: false,
+    inFile: true,
+    meaning:
+      'true on a server that may vanish with its disk; the mesh retires it when it falls silent, and it saves only what a lasting server holds',
+  },
+  retireAfterMs: {
+    schema: milliseconds(1_000),
+    default: 120_000,
+    unit: 'ms',
+    inFile: true,
+    meaning: 'the silence after which the mesh retires this server if it is disposable',
+    tooLow: "a server that only lags is retired, and its players' unsaved moves stay doubled or lost",
+  },
   protocolVersion: {
     schema: v.pipe(
       v.number(),

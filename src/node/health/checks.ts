@@ -219,7 +219,12 @@ export const CHECKS = {
     }
   },
 
-  *retirements({ status }) {
+  *retirements({ notDisposed, status }) {
+    if (notDisposed !== undefined)
+      yield warning(
+        `this server is disposable, but will not be retired by itself, because ${notDisposed}`,
+        'Until that has changed, run `silo-mesh members retire` for each server that is lost.',
+      )
     for (const { problem, serverId } of status.retiring) {
       if (problem === undefined) continue
       const remedy =

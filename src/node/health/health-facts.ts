@@ -27,6 +27,8 @@ export interface HealthFacts {
   readonly writesRefused: string | undefined
   /** Whether this server loads nothing until its standing report is deleted. */
   readonly awaitsMajority?: boolean
+  /** Why the mesh would not retire this server although it is disposable. */
+  readonly notDisposed?: string | undefined
   readonly refusals: readonly LastingRefusal[]
   readonly settingSkews: readonly SettingSkew[]
   /** By server, the number of items whose rights lie with a replica of it that writes no more. */

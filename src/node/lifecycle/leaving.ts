@@ -45,7 +45,7 @@ export interface LeavingParts {
 /** Checks that the server may leave, before anything is changed. @throws DepartureRefusedError */
 export async function requireMayLeave(core: LeavingParts): Promise<void> {
   const { durableState, links, registry, view } = core
-  if ([...links.links.keys()].every((server) => view.isObserver(server)))
+  if ([...links.links.keys()].every((server) => view.isObserver(server) || view.isDisposable(server)))
     throw new DepartureRefusedError(
       'no-peer',
       'no other server is linked to take over its rights and writes. Stop it instead, or leave when one is linked',
@@ -65,11 +65,11 @@ export async function requireMayLeave(core: LeavingParts): Promise<void> {
   for (const world of durableState.partitions.worlds()) {
     const hosts = view
       .knownServers(partitionOfWorld(world))
-      .filter((server) => server !== core.config.serverId)
+      .filter((server) => server !== core.config.serverId && !view.isDisposable(server))
     if (hosts.length === 0)
       throw new DepartureRefusedError(
         'last-host',
-        `no other server hosts ${world}. Run \`silo-mesh world add\` on another one, or give up its items here with \`silo-mesh world drop --force\``,
+        `no other lasting server hosts ${world}. Run \`silo-mesh world add\` on another one, or give up its items here with \`silo-mesh world drop --force\``,
       )
   }
   requireOtherVoters(core)
@@ -106,7 +106,8 @@ function requireOtherVoters({ strong, view }: LeavingParts): void {
 function isHeld({ durableState, gossip, links, view }: LeavingParts): boolean {
   const { partitions } = durableState
   return [...partitions.byName.values()].every(({ name, ownReplica: { known, replica } }) => {
-    const holds = (server: string) => gossip.replicator.acknowledgements.get(server, name, replica) >= known
+    const holds = (server: string) =>
+      !view.isDisposable(server) && gossip.replicator.acknowledgements.get(server, name, replica) >= known
     return known === 0 || [...links.links.keys()].some((server) => holds(server) && !view.isObserver(server))
   })
 }

@@ -23,7 +23,7 @@ export interface ReturnedServerOptions {
   readonly emitter: NodeEmitter
   readonly readiness: Readiness
   readonly isStopping: () => boolean
-  readonly onRetired: () => void
+  readonly onRetired: (error: ServerRetiredError) => void
 }
 
 /**
@@ -78,7 +78,7 @@ export class ReturnedServer {
     // A server that is leaving has asked for this.
     if (!this.options.isStopping()) logger.error({ replica }, this.error.message)
     this.refused.abort(this.error)
-    this.options.onRetired()
+    this.options.onRetired(this.error)
     readiness.fail(this.error, true)
     if (directory === undefined) return
     this.recorded = writeTextFile(environment.disk, { directory, name: RETIRED_FILE }, `${replica}\n`).catch(

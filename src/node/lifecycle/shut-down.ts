@@ -11,6 +11,7 @@ import type { LedgerRecorder } from '../../items/storage/ledger-recorder.js'
 import type { TransferRunner } from '../../items/transfers/transfer-runner.js'
 import type { WithdrawalDrivers } from '../../items/withdrawals/withdrawal-drivers.js'
 import type { DepartedNames } from '../../mesh/membership/departed-names.js'
+import type { DisposableServers } from '../../mesh/membership/disposable-servers.js'
 import type { Presence } from '../../mesh/membership/presence.js'
 import type { Retirements } from '../../mesh/membership/retirements.js'
 import type { StartupCheck } from '../../mesh/membership/startup-check.js'
@@ -35,6 +36,7 @@ export interface ShutDownParts extends LeavingParts {
   readonly auditor: MeshAuditor
   readonly consistency: Consistency
   readonly departedNames: DepartedNames
+  readonly disposableServers: DisposableServers
   readonly emitter: NodeEmitter
   readonly events: EventParts
   readonly garbageCollector: GarbageCollector
@@ -97,7 +99,14 @@ export async function shutDown(core: ShutDownParts, options: ShutDownOptions): P
     retirements,
   ])
     part.stop()
-  for (const part of [core.trust.upkeep, core.departedNames, core.writerIdentity, core.keepers]) part.stop()
+  for (const part of [
+    core.trust.upkeep,
+    core.departedNames,
+    core.disposableServers,
+    core.writerIdentity,
+    core.keepers,
+  ])
+    part.stop()
   consistency.stopReads()
   core.home.stop()
   await Promise.all([core.registry.stop(), gossip.copier.stop()])

@@ -73,6 +73,7 @@ export class Monitor {
       status: statusOf(core),
       writesRefused: core.membershipError?.message,
       awaitsMajority: core.standingReport.mayStand && !core.stopping,
+      notDisposed: whyNotDisposed(core),
       refusals: core.links.refusals.current(),
       settingSkews: findSettingSkews(core.directory.members()),
       locked: this.census?.locked ?? new Map(),
@@ -179,4 +180,12 @@ export class Monitor {
     const reply = await auditor.reportRequests.ask(server, { type: 'clock' }, limit)
     return reply ? [[server, Math.round(reply.wallMs - (sentMs + environment.clock.wallMs()) / 2)]] : []
   }
+}
+
+function whyNotDisposed({ config, disposableServers, strong }: NodeCore): string | undefined {
+  if (!config.disposable) return undefined
+  const older = disposableServers.olderMembers()
+  if (older.length > 0) return `the version of ${older.join(', ')} does not know the option`
+  const isInBackend = strong.status() === undefined && config.backend !== undefined
+  return isInBackend ? 'it is in no Raft group, as when the strong keys are in a backend' : undefined
 }

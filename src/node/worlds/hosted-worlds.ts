@@ -12,10 +12,12 @@ import type { Partition } from '../../state/partition/partition.js'
 import type { EventParts } from '../assembly/create-events.js'
 import type { NodeConfig } from '../config/config.js'
 import { MAX_WORLDS } from '../config/node-options.js'
+import type { DisposableRules } from '../lifecycle/disposable.js'
 import { type VisitParts, WorldVisits } from './world-visits.js'
 
 /** The parts of a node that adding and dropping worlds uses. */
 export interface HostingParts extends VisitParts {
+  readonly disposable: DisposableRules | undefined
   readonly events: EventParts
   readonly gossip: GossipDriver
   readonly presence: Presence
@@ -58,6 +60,7 @@ export class HostedWorlds {
           ? partitions.byName.get(partition)!.known(replica)
           : gossip.replicator.acknowledgements.get(serverId, partition, replica),
       hasDeparted: (server) => view.hasDeparted(server),
+      isDisposable: (server) => view.isDisposable(server),
     })
     core.on('stopped', () => this.hosts.stop())
     this.visits = new WorldVisits({
@@ -78,6 +81,7 @@ export class HostedWorlds {
     core.requireWritable()
     const isVisited = core.durableState.partitions.visited.has(name)
     if (isVisited || !core.partition(name)) {
+      core.disposable?.requireLastingHost(world)
       if (this.list().length >= MAX_WORLDS)
         throw new OverloadedError(`a server hosts at most ${MAX_WORLDS} worlds`)
       const position = hostPartition(core.durableState, name)
@@ -134,11 +138,17 @@ export class HostedWorlds {
   }
 
   private async requireOtherHost(world: string, timeoutMs: number): Promise<void> {
-    if (this.hosts.others(world).length > 0) return
+    if (this.lastingHosts(world).length > 0) return
     // The local copy of the hosts may be stale.
     await this.core.registry.parts.store.barrier({ timeoutMs })
-    if (this.hosts.others(world).length === 0)
-      throw new ConflictError(`no other server hosts ${world}: dropping the last copy requires force`)
+    if (this.lastingHosts(world).length === 0)
+      throw new ConflictError(
+        `no other server hosts ${world}, unless it is disposable: dropping the last copy requires force`,
+      )
+  }
+
+  private lastingHosts(world: string): string[] {
+    return this.hosts.others(world).filter((server) => !this.core.view.isDisposable(server))
   }
 
   /** Makes the final local writes, which hand over the rights, and then closes the partition to further changes. */

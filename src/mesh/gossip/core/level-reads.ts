@@ -22,6 +22,8 @@ export interface LevelRead {
   readonly level: FreshLevel
   /** Asks this one server, instead of as many as the level requires. */
   readonly from?: string | undefined
+  /** The caller wants only the positions, and need not wait until this server has reached them. */
+  readonly onlyAsks?: boolean
   /**
    * Called when the state is fresh enough. Read it synchronously in this call. `positions` has the highest sequence
    * number of each replica in the answers.
@@ -63,6 +65,7 @@ interface Round {
   readonly partition: Partition
   readonly level: FreshLevel
   readonly from: string | undefined
+  readonly onlyAsks: boolean
   readonly reads: Set<LevelRead>
   /** Other servers that have answered. */
   readonly answered: Set<string>
@@ -115,7 +118,7 @@ export class LevelReads {
   }
 
   begin(read: LevelRead): void {
-    const { from, level, partition } = read
+    const { from, level, onlyAsks = false, partition } = read
     const key = keyOf(read)
     let round = this.open.get(key)
     if (!round) {
@@ -124,6 +127,7 @@ export class LevelReads {
         partition,
         level,
         from,
+        onlyAsks,
         reads: new Set(),
         answered: new Set(),
         points: new Map(),
@@ -263,7 +267,7 @@ export class LevelReads {
   }
 
   private checkRound(round: Round): void {
-    if (!this.isAnswered(round) || !hasReached(round)) return
+    if (!this.isAnswered(round) || !(round.onlyAsks || hasReached(round))) return
     const reads = [...round.reads]
     this.end(round)
     for (const read of reads) this.roundOf.delete(read)
@@ -323,10 +327,10 @@ export class LevelReads {
 }
 
 /** What the reads of one round have in common. */
-type Question = Pick<LevelRead, 'from' | 'level' | 'partition'>
+type Question = Pick<LevelRead, 'from' | 'level' | 'onlyAsks' | 'partition'>
 
-function keyOf({ from = '', level, partition }: Question): string {
-  return `${level}\n${partition.name}\n${from}`
+function keyOf({ from = '', level, onlyAsks = false, partition }: Question): string {
+  return `${level}\n${partition.name}\n${from}\n${onlyAsks}`
 }
 
 function isFor({ from }: Round, { server }: Contact): boolean {

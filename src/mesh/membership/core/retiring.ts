@@ -7,6 +7,7 @@ import type { HeldShare, Holding, Retirement, Share } from './retirement.js'
 export interface SeenMember {
   readonly replica: ReplicaId
   readonly isAlive: boolean
+  /** It has no disk, or is disposable. */
   readonly memoryOnly: boolean
   /** Keepers, and after them voters, are the servers that stay up and that have the fewest players to disturb. */
   readonly keeper?: 'keeping' | 'handing-over' | undefined

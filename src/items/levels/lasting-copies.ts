@@ -1,0 +1,89 @@
+import { NoLastingServerError } from '../../base/model/errors.js'
+import type { ReplicaId } from '../../base/model/identity.js'
+import type { Environment } from '../../base/ports/environment.js'
+import { armLimit, Deadline, type Limit, pause } from '../../base/util/deadline.js'
+import type { WriteGroup } from '../../durable/commit/write-group.js'
+import type { LevelRead, LevelReads } from '../../mesh/gossip/core/level-reads.js'
+import { type HeldRow, heldRows } from '../../mesh/membership/core/host-entry.js'
+import type { Partition } from '../../state/partition/partition.js'
+
+export interface LastingCopiesPorts {
+  readonly environment: Pick<Environment, 'clock' | 'scheduler'>
+  readonly reads: Pick<LevelReads, 'begin' | 'cancel'>
+  readonly partitions: () => Iterable<Partition>
+  /** The writes that this server has made in the partition so far. */
+  readonly groupOf: (partition: Partition) => WriteGroup
+  /** The live members that host the partition, have a disk and are not disposable, in the order in which to ask them. */
+  readonly lastingHosts: (partition: string) => readonly string[]
+}
+
+/** A server that has not answered by then gives way to the next. */
+const ANSWER_MS = 500
+/** The pause after an answer that lacks some writes, which are usually on their way to its disk. It doubles each time. */
+const FIRST_PAUSE_MS = 2
+const LONGEST_PAUSE_MS = 128
+
+/**
+ * Lets a disposable server wait until a lasting one durably holds all that it has written or merged (invariant F12). Its own
+ * writes would not be enough: replication is not causal, so a player's take could outlive another server's insertion that it came from.
+ *
+ * Acknowledgements reach only the writer, so this asks for the lasting server's durable version vector, as a `QUORUM` read does.
+ * Callers that wait at the same time share their requests.
+ */
+export class LastingCopies {
+  constructor(private readonly ports: LastingCopiesPorts) {}
+
+  /** @throws NoLastingServerError, AbortedError, and what the journal throws */
+  async whenHeld(limit: Limit): Promise<void> {
+    const { environment, partitions } = this.ports
+    const deadline = new Deadline({
+      ...limit,
+      environment,
+      expired: () => new NoLastingServerError(limit.timeoutMs),
+    })
+    try {
+      // A world that nobody has used holds nothing that a save could depend on.
+      const used = [...partitions()].filter(({ name, table }) => name === '' || table.storages.count > 0)
+      await Promise.all(used.map((partition) => this.whenPartitionIsHeld(partition, deadline)))
+    } finally {
+      deadline.dispose()
+    }
+  }
+
+  private async whenPartitionIsHeld(partition: Partition, deadline: Deadline): Promise<void> {
+    const { environment, groupOf, lastingHosts } = this.ports
+    await deadline.wait(groupOf(partition).numbered.wait())
+    let wanted = heldRows(partition)
+    for (let attempt = 0; wanted.length > 0; attempt++) {
+      // A lasting server drops a folded replica, and holds its writes as part of the successor's from then on.
+      if (wanted.some(({ replica }) => partition.replica(replica) === undefined)) wanted = heldRows(partition)
+      const hosts = lastingHosts(partition.name)
+      const host = hosts[attempt % hosts.length]
+      if (host !== undefined && covers(await deadline.wait(this.positionsOf(host, partition)), wanted)) return
+      await deadline.wait(
+        pause(environment.scheduler, Math.min(LONGEST_PAUSE_MS, FIRST_PAUSE_MS * 2 ** attempt)),
+      )
+    }
+  }
+
+  /** Resolves to nothing if the server does not answer in time. */
+  private positionsOf(from: string, partition: Partition): Promise<ReadonlyMap<ReplicaId, number>> {
+    const { environment, reads } = this.ports
+    return new Promise((resolve) => {
+      const disarm = armLimit(environment.scheduler, { timeoutMs: ANSWER_MS }, () => {
+        reads.cancel(read)
+        resolve(new Map())
+      })
+      const ready: LevelRead['ready'] = (positions) => {
+        disarm()
+        resolve(positions)
+      }
+      const read: LevelRead = { partition, level: 'STRONG', from, onlyAsks: true, ready }
+      reads.begin(read)
+    })
+  }
+}
+
+function covers(positions: ReadonlyMap<ReplicaId, number>, wanted: readonly HeldRow[]): boolean {
+  return wanted.every(({ number, replica }) => (positions.get(replica) ?? 0) >= number)
+}

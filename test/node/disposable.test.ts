@@ -1,0 +1,167 @@
+import t, { type Test } from 'tap'
+import { serveGameApi } from '../../src/game-api.js'
+import { memorySaves, PLAYER_OPTIONS, plainInventory } from '../../src/index.js'
+import { answerDoctor } from '../../src/node/health/mesh-health.js'
+import { coreOf } from '../../src/node/internals.js'
+import type { MeshNode } from '../../src/node/mesh-node.js'
+import { ChangingMesh, DIRT, MEMBER } from './changing-mesh.js'
+
+const DISPOSABLE = { disposable: true, retireAfterMs: 20_000 } as const
+const REFUSED = { code: 'DISPOSABLE' }
+
+async function network(t: Test, options = {}) {
+  const { keeper, mesh } = await ChangingMesh.found(t, options)
+  const saves = memorySaves()
+  const logIn = async (node: MeshNode, player: string, items: Record<string, number> = {}) => {
+    const opening = node.saves.open(
+      { player },
+      { ...saves.of(player), ...PLAYER_OPTIONS, ...plainInventory(items) },
+    )
+    return { items, session: await mesh.passUntil(opening) }
+  }
+  /** What the player has after a login at the keeper. */
+  const dirtOf = async (player: string) => (await logIn(keeper, player)).items[DIRT] ?? 0
+  return { dirtOf, keeper, logIn, mesh }
+}
+
+const membersOf = (node: MeshNode) => [...coreOf(node).directory.members().keys()].sort()
+
+t.test('a lost disposable server is retired without an operator, and no other kind is', async (t) => {
+  const { dirtOf, keeper, logIn, mesh } = await network(t)
+  await mesh.passUntil((await mesh.ready('weekend', { ...MEMBER, standingReport: true })).stop())
+  const { session } = await logIn(await mesh.ready('match', DISPOSABLE), 'ann', { [DIRT]: 64 })
+  session.storage('vault').insert(DIRT, 60)
+  await mesh.passUntil(session.save())
+  mesh.crash('match')
+  await mesh.pass(15_000)
+  t.strictSame(membersOf(keeper), ['keeper', 'match', 'weekend'])
+  await mesh.pass(25_000)
+  t.strictSame(membersOf(keeper), ['keeper', 'weekend'])
+  t.equal(await mesh.takeAll(keeper), 60n)
+  t.equal(await dirtOf('ann'), 4)
+  t.ok(mesh.hasLogged(/^keeper: server match cannot reconcile the save of player:ann/))
+})
+
+t.test(
+  'a server that is cut off saves nothing, and ends its sessions when it finds itself retired',
+  async (t) => {
+    const { dirtOf, keeper, logIn, mesh } = await network(t)
+    const match = await mesh.ready('match', DISPOSABLE)
+    const { session } = await logIn(match, 'ann')
+    match.storage('vault').deposit(DIRT, 64)
+    await mesh.passUntil(session.storage('vault').take(DIRT, 4))
+    await mesh.passUntil(session.save())
+    mesh.cut('match', 'keeper')
+    t.equal((await mesh.passUntil(session.storage('vault').take(DIRT, 60))).amount > 0n, true)
+    await t.rejects(mesh.passUntil(session.save()), { code: 'NO_LASTING_SERVER' })
+    t.throws(() => session.storage('vault').insert(DIRT, 1), { code: 'SAVE_OVERDUE' })
+    await t.rejects(logIn(match, 'bob'), { code: 'NO_LASTING_SERVER' })
+    await mesh.pass(40_000)
+    t.equal(await mesh.takeAll(keeper), 60n)
+    mesh.heal()
+    await mesh.pass(40_000)
+    t.match(session.signal.reason, { code: 'SERVER_RETIRED' })
+    t.ok(mesh.hasLogged(/^match: this disposable server was retired.*player:ann/))
+    t.equal(await dirtOf('ann'), 4)
+  },
+)
+
+t.test('a logout during a short cut is stored afterwards', async (t) => {
+  const { dirtOf, logIn, mesh } = await network(t)
+  const { session } = await logIn(await mesh.ready('match', { disposable: true }), 'ann', { [DIRT]: 64 })
+  mesh.cut('match', 'keeper')
+  session.storage('vault').insert(DIRT, 60)
+  await t.rejects(mesh.passUntil(session.close()), { code: 'NO_LASTING_SERVER' })
+  mesh.heal()
+  await mesh.pass(40_000)
+  mesh.crash('match')
+  t.equal(await dirtOf('ann'), 4)
+})
+
+t.test('a save waits for the insertion on another server that its take came from', async (t) => {
+  const { keeper, logIn, mesh } = await network(t)
+  const ann = await logIn(await mesh.ready('one', DISPOSABLE), 'ann', { [DIRT]: 64 })
+  const bob = await logIn(await mesh.ready('two', DISPOSABLE), 'bob')
+  const { gone } = coreOf(keeper).durableState.partitions
+  const { takes } = gone
+  gone.takes = (partition, replica, to) => !replica.startsWith('one@') && takes(partition, replica, to)
+  ann.session.storage('vault').insert(DIRT, 64)
+  await mesh.pass(200)
+  t.equal((await mesh.passUntil(bob.session.storage('vault').take(DIRT, 64))).amount, 64n)
+  await t.rejects(mesh.passUntil(bob.session.save()), { code: 'NO_LASTING_SERVER' })
+  gone.takes = takes
+  await t.resolves(mesh.passUntil(bob.session.save()))
+})
+
+t.test('what could carry items past a save is refused with the remedy', async (t) => {
+  const { logIn, mesh } = await network(t)
+  const match = await mesh.ready('match', { ...DISPOSABLE, worlds: ['arena'] })
+  const vault = match.storage('vault')
+  vault.deposit(DIRT, 64)
+  t.throws(() => vault.tryWithdraw(DIRT, 1), {
+    ...REFUSED,
+    message: /outside a save session.*session's storage/,
+  })
+  t.throws(() => vault.tryWithdraw(DIRT, 1, { scope: { world: 'lobby' } }), REFUSED)
+  t.throws(() => vault.withdrawNow(DIRT, 1), REFUSED)
+  t.throws(() => vault.batch([{ item: DIRT, withdraw: 1 }]), REFUSED)
+  for (const call of [vault.take(DIRT, 1), vault.withdraw(DIRT, 1), vault.drain()])
+    await t.rejects(call as Promise<unknown>, REFUSED)
+  vault.batch([
+    { item: DIRT, withdraw: 4 },
+    { item: DIRT, deposit: 4, storage: 'other' },
+  ])
+  t.equal(vault.quantity(DIRT), 60n, 'a move between storages is one write')
+  t.throws(() => match.containers.attach({} as never, {} as never), REFUSED)
+  await t.rejects(serveGameApi(match, { port: 0 }), REFUSED)
+  const withoutTakeOver = { ...memorySaves().of('ann'), ...plainInventory({}) }
+  await t.rejects(match.saves.open({ player: 'ann' }, withoutTakeOver), {
+    ...REFUSED,
+    message: /PLAYER_OPTIONS/,
+  })
+  t.throws(() => match.storage('chest', { world: 'arena' }).deposit(DIRT, 1), REFUSED)
+  await t.rejects(match.worlds.add('nether'), REFUSED)
+  await t.resolves(logIn(match, 'ann'), 'an unused world holds up no save')
+})
+
+t.test('the last lasting host of a world cannot leave it to disposable servers', async (t) => {
+  const { keeper, mesh } = await network(t, { worlds: ['arena'] })
+  const match = await mesh.ready('match', { ...DISPOSABLE, worlds: ['arena'] })
+  match.storage('chest', { world: 'arena' }).deposit(DIRT, 1)
+  await t.rejects(mesh.passUntil(keeper.worlds.drop('arena')), { code: 'CONFLICT' })
+})
+
+t.test('nothing is retired while a member does not know the option', async (t) => {
+  const { keeper, mesh } = await network(t)
+  const match = await mesh.ready('match', DISPOSABLE)
+  for (const { directory } of [coreOf(keeper), coreOf(match)])
+    directory.announced('old', {
+      ...directory.get('keeper')!,
+      replica: 'old@1',
+      version: '0.5.0',
+      keeper: undefined,
+    })
+  t.match(
+    JSON.stringify(await mesh.passUntil(answerDoctor(coreOf(match), false))),
+    /version of old does not know/,
+  )
+  mesh.crash('match')
+  await mesh.pass(60_000)
+  t.strictSame(membersOf(keeper), ['keeper', 'match', 'old'])
+})
+
+t.test('a disposable server never votes, and its directory stays disposable', async (t) => {
+  const { keeper, mesh } = await network(t)
+  await mesh.ready('first', DISPOSABLE)
+  const match = await mesh.ready('match', DISPOSABLE)
+  await mesh.pass(10_000)
+  t.equal(coreOf(keeper).strong.voters.length, 1)
+  await mesh.passUntil(match.stop())
+  await t.rejects(mesh.start('match', MEMBER), {
+    code: 'CONFIG_INVALID',
+    message: /belongs to a disposable server/,
+  })
+  await mesh.depart(await mesh.ready('match', DISPOSABLE))
+  await t.resolves(mesh.ready('match', MEMBER))
+  await t.rejects(mesh.start('other', { ...DISPOSABLE, keeper: true }), { code: 'CONFIG_INVALID' })
+})
