@@ -5,6 +5,7 @@ import type { ConsistencyLevel } from '../base/model/consistency.js'
 import { NotRunningError, ObserverError, type SiloMeshError } from '../base/model/errors.js'
 import { type ReplicaId, serverOfReplica } from '../base/model/identity.js'
 import { RenamedIds } from '../base/model/items/item-names.js'
+import { lostWritesPatienceMs, nameFreedMs } from '../base/model/timings.js'
 import type { Environment } from '../base/ports/environment.js'
 import { Coalesced } from '../base/util/coalesced.js'
 import { nextTurn } from '../base/util/next-turn.js'
@@ -34,11 +35,11 @@ import { LedgerRecorder } from '../items/storage/ledger-recorder.js'
 import type { StorageHost } from '../items/storage/storage-host.js'
 import type { TransferRunner } from '../items/transfers/transfer-runner.js'
 import type { WithdrawalDrivers } from '../items/withdrawals/withdrawal-drivers.js'
-import type { Admission } from '../mesh/gossip/core/quorum.js'
 import type { GossipDriver } from '../mesh/gossip/gossip-driver.js'
 import { ROUTING_PROTOCOL_VERSION } from '../mesh/link/hello.js'
 import type { LinkManager } from '../mesh/link/link-manager.js'
 import { numberIn } from '../mesh/membership/core/retiring.js'
+import { kindOfStart, type StartKind } from '../mesh/membership/core/start-kind.js'
 import type { DepartedNames } from '../mesh/membership/departed-names.js'
 import type { DisposableServers } from '../mesh/membership/disposable-servers.js'
 import { Joining, skipsAdmission } from '../mesh/membership/joining.js'
@@ -129,6 +130,7 @@ export class NodeCore implements StorageHost, DurableStateOwner {
   readonly readiness: Readiness
   readonly returned: ReturnedServer
   private readonly leave: InterruptedLeave | undefined
+  private readonly start: StartKind
   readonly startedMs: number
   private readonly startStrong: () => void
   readonly backends: readonly BackendDriver[]
@@ -156,6 +158,7 @@ export class NodeCore implements StorageHost, DurableStateOwner {
       serverId: config.serverId,
       hasDisk: config.dataDir !== undefined,
       clock: environment.clock,
+      nameFreedMs: nameFreedMs(config),
       isHeard: (server) => this.view.isHeard(server),
       isLinked: () => this.links.links.size > 0,
       isLeaving: () => this.stopping !== undefined || this.membershipError !== undefined,
@@ -169,6 +172,7 @@ export class NodeCore implements StorageHost, DurableStateOwner {
         reportUnsentItems(config.serverId, refuser, this.partitions(), alertOf(config.logger, environment)),
     })
     this.directory = new MemberDirectory(shared, config.logger)
+    this.start = kindOfStart(durableState.incarnation.starts, this.directory.get(config.serverId))
     requireStillDisposable(config, this.directory)
     this.standingReport = new StandingReport(this, (hasCellChanged) => this.mayMerge(hasCellChanged))
     this.events = createEvents({ config, environment, durableState, emitter: this.emitter, names }, this)
@@ -323,7 +327,8 @@ export class NodeCore implements StorageHost, DurableStateOwner {
       formerWrites: this.view.formerWrites,
       logger: config.logger,
       scheduler: environment.scheduler,
-      patienceMs: 2 * config.rejoinGraceMs,
+      isNewReplica: this.start.isNewReplica,
+      patienceMs: lostWritesPatienceMs(config.rejoinGraceMs),
       duplicateCheck: createDuplicateServerCheck({ config, durableState, view: this.view }, () => this.links),
       onMayVote: () => {
         this.startStrong()
@@ -342,7 +347,7 @@ export class NodeCore implements StorageHost, DurableStateOwner {
       probe: environment.probe,
       graceMs: config.rejoinGraceMs,
       formerWrites: this.view.formerWrites,
-      isNew: durableState.incarnation.starts === 1,
+      isNew: this.start.isNewReplica,
       isClockSet: this.gossip.time.isSet(),
       hasDisk: config.dataDir !== undefined,
       others,
@@ -350,7 +355,7 @@ export class NodeCore implements StorageHost, DurableStateOwner {
         const linked = [...this.links.links.keys()].filter((server) => !this.view.isObserver(server))
         return [...linked, ...this.links.unlinked(others())]
       },
-      hasNeverLoaded: this.storedAdmission === 'loading',
+      hasNeverLoaded: this.start.hasNeverLoaded,
       isNonVoter: config.role === 'member',
       isRefused: () => this.readiness.standing === 'refused',
       mayBeReady: () => this.readiness.crowdedOut === undefined && !this.standingReport.mayStand,
@@ -365,14 +370,6 @@ export class NodeCore implements StorageHost, DurableStateOwner {
     })
   }
 
-  /** A new replica has no member cell yet, and neither has one whose first run ended before it heard a peer. */
-  private get storedAdmission(): Admission {
-    const record = this.directory.get(this.config.serverId)
-    return this.durableState.incarnation.starts === 1 || !record
-      ? 'loading'
-      : (record.admission ?? 'admitted')
-  }
-
   private buildJoining(): Joining {
     const { config, consistency, durableState, environment, gossip, presence, view } = this
     return new Joining({
@@ -382,7 +379,7 @@ export class NodeCore implements StorageHost, DurableStateOwner {
       gossip,
       view,
       presence,
-      isFirstRun: durableState.incarnation.starts === 1 || !this.directory.get(config.serverId),
+      isFirstRun: this.start.isFirstRun,
       onReady: () => {
         for (const skew of findSettingSkews(this.directory.members()))
           config.logger.warn({}, describeSkew(skew))
@@ -443,7 +440,8 @@ export class NodeCore implements StorageHost, DurableStateOwner {
       hub: isPlain && config.protocolVersion >= ROUTING_PROTOCOL_VERSION ? config.hub : undefined,
       secretGeneration: () => opened.ring.generation,
       settings: summarizeSettings(config),
-      admission: config.observer ? 'admitted' : this.storedAdmission,
+      isNewReplica: this.start.isNewReplica,
+      admission: config.observer ? 'admitted' : this.start.admission,
       decidesAlone: () => this.strong.decidesAlone,
       usesStandingReports: () => this.standingReport.isAnnounced,
     })
@@ -453,6 +451,7 @@ export class NodeCore implements StorageHost, DurableStateOwner {
     const { backends, directory } = this
     return createStructure({
       ...parts,
+      isFirstRun: this.start.isFirstRun,
       onWritten: () => this.presence.strongWritten(),
       links: this.links,
       overlay: this.overlay,
@@ -500,6 +499,9 @@ export class NodeCore implements StorageHost, DurableStateOwner {
       recorder: this.recorder,
       canWrite: () => this.isWritable,
       isLoading: () => this.readiness.standing === 'loading',
+      // A founder's empty storages are the mesh's.
+      hasNotLoaded: () =>
+        this.start.hasNeverLoaded && !this.config.found && this.readiness.standing === 'alone',
       succession: {
         restores: () => this.retirements.restores(),
         due: (partition: Partition) => this.retirements.due(partition),

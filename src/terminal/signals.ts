@@ -1,3 +1,4 @@
+import { SUPERVISED_STOP_MS } from '../base/model/timings.js'
 import type { Clock, Scheduler } from '../base/ports/environment.js'
 
 /** SIGHUP means that the terminal was closed. SIGBREAK is Ctrl-Break on Windows, which never sends SIGTERM. */
@@ -35,9 +36,6 @@ export function interruption(clock: Clock): Interruption {
   for (const name of SIGNALS) process.on(name, onSignal)
   return { signal: abort.signal, release }
 }
-
-/** A supervised process that has not stopped this long after its parent let go is killed. Its journal makes that safe. */
-const SUPERVISED_STOP_MS = 20_000
 
 /**
  * Fires when standard input ends, and ignores the signals. A hosting panel signals the whole process group, while the game

@@ -5,6 +5,7 @@ import t from 'tap'
 import { silentLogger } from '../../src/base/model/logger.js'
 import { MeshNode } from '../../src/index.js'
 import { createRealEnvironment } from '../../src/platform/real-environment.js'
+import { TestMesh } from '../../src/testing/test-mesh.js'
 import { recommendedNetwork } from '../items/saves/database.js'
 import { DIAMOND, inVault } from '../items/saves/player.js'
 import { until } from '../until.js'
@@ -130,4 +131,17 @@ t.test('workers of node:cluster get ports of their own', async (t) => {
   const [one, other] = await Promise.all(workers.map(async (worker) => (await once(worker, 'message'))[0]))
   t.match(one, /^ws:/)
   t.not(one, other)
+})
+
+t.test('before its first link, the short take of a new server says that it has not loaded', async (t) => {
+  await using mesh = new TestMesh()
+  const shortfallOf = async (node: MeshNode) =>
+    (await mesh.passUntil(node.storage('vault').take('dirt', 1))).shortfall
+  const founder = await mesh.start('founder', { peers: ['ws://absent:1'] })
+  t.match(await shortfallOf(founder), { reason: 'storage-lacks' })
+  const match = await mesh.start('match', { role: 'member' })
+  t.equal(match.status().standing, 'alone')
+  t.match(await shortfallOf(match), { loading: true, message: /has not loaded the storages/ })
+  await mesh.passUntil(match.ready, { timeoutMs: 120_000 })
+  t.match(await shortfallOf(match), { reason: 'storage-lacks' })
 })

@@ -359,6 +359,7 @@ function presentOf(former: Partition, group: WriteGroup, conditions = ALL_CERTAI
   const environment = createRealEnvironment()
   const withdrawals = new WithdrawalDriver({
     isLoading: () => false,
+    hasNotLoaded: () => false,
     partition: present,
     entries: new ItemEntries(present, new RenamedIds()),
     environment,

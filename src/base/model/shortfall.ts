@@ -47,22 +47,23 @@ export interface Shortfall {
   readonly message: string
   /** With 'rights-unreachable', the items that stay in the storage. */
   readonly locked?: LockedItems
-  /** Set if this server is still loading the mesh's storages. The same call may succeed once it is ready. */
+  /** Set if this server has yet to load the mesh's storages. The same call may succeed once it is ready. */
   readonly loading?: true
 }
 
 /** Ends the message of an error that a loading server gives in place of items. */
 export const LOADING_REMEDY = 'This server is still loading the storages; try again when it is ready'
 
-const LOADING_MESSAGE = 'this server is still loading the storages'
-
 /** It has no reason of its own, because released clients refuse one that they do not know. */
-export const STILL_LOADING: Shortfall = Object.freeze({
-  reason: 'rights-unreachable',
-  message: LOADING_MESSAGE,
-  locked: Object.freeze(jsonSafe({ amount: 0n, holders: [], message: LOADING_MESSAGE })),
-  loading: true,
-})
+function loadingShortfall(message: string): Shortfall {
+  const locked = Object.freeze(jsonSafe({ amount: 0n, holders: [], message }))
+  return Object.freeze({ reason: 'rights-unreachable', message, locked, loading: true })
+}
+
+export const STILL_LOADING = loadingShortfall('this server is still loading the storages')
+export const NOT_LOADED = loadingShortfall(
+  'this server has not loaded the storages, because it has yet to reach another server',
+)
 
 export const STORAGE_LACKS: Shortfall = Object.freeze({
   reason: 'storage-lacks',

@@ -1,3 +1,5 @@
+import { PACK_AT_STOP_MS } from './timings.js'
+
 /** When storages go to sleep, and in what pieces they are packed. */
 const dormancy = Object.freeze({
   /** A storage falls asleep when a whole period of this length has passed without a use. */
@@ -21,8 +23,8 @@ const dormancy = Object.freeze({
   packGrowth: 2,
   /** The pause after packing, as a multiple of the time that it took. It keeps packing to 5 % of the time. */
   pauseFactor: 20,
-  /** Packing at a stop is given up this long after the stop began. A Java host kills its node after 25 seconds. */
-  stopMs: 15_000,
+  /** Packing at a stop is given up this long after the stop began. */
+  stopMs: PACK_AT_STOP_MS,
   /** A delta with this many cells is a bulk load, whose cells join their dormant storages without waking them. */
   bulkCells: 256,
   /** With this many writes of a replica still to come, a load is not reported to subscribers change by change. */

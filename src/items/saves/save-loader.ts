@@ -6,6 +6,7 @@ import {
   SaveOwnerUnavailableError,
   SaveUnverifiableError,
 } from '../../base/model/errors.js'
+import { UNDO_BORROW_MS } from '../../base/model/timings.js'
 import { pause } from '../../base/util/deadline.js'
 import { awaitStartupCheck } from '../checkpoints/startup-wait.js'
 import {
@@ -24,7 +25,6 @@ import { untilTakeOver } from './core/take-over.js'
 import type { GameCallbacks, Remark } from './game-callbacks.js'
 import type { HandoverChannel } from './handover-channel.js'
 import type { CheckedSaveOptions, StoredSave } from './save-options.js'
-import { BORROW_TIMEOUT_MS } from './save-owner.js'
 import type { SaveParts } from './save-parts.js'
 
 /** The pause before a request is repeated doubles from the first value to the second. */
@@ -295,7 +295,7 @@ export class SaveLoader {
     const silentSinceMs = this.firstWaitMs ?? this.nowMs()
     await awaitStartupCheck(this.parts, Math.min(this.untilMs, silentSinceMs + takeOverAfterMs), signal)
     this.requireWanted()
-    this.untilMs = this.nowMs() + BORROW_TIMEOUT_MS + timeoutMs
+    this.untilMs = this.nowMs() + UNDO_BORROW_MS + timeoutMs
   }
 
   private factsOf({ owner, text }: SaveMark): { scope: string; serverId: string; mark: string } {

@@ -1,6 +1,7 @@
 import { InvalidArgumentError } from '../../base/model/errors.js'
 import type { ItemKey } from '../../base/model/items/item-key.js'
 import { type OptionNames, requireKnownOptions } from '../../base/model/options.js'
+import { TAKE_OVER_AFTER_MS, TAKE_OVER_SILENT_AFTER_MS } from '../../base/model/timings.js'
 import { type Container, checkContainer } from '../containers/container.js'
 import type { Amount } from '../storage/amounts.js'
 import type { SaveCorrection, SaveReconciliation } from './core/save-correction.js'
@@ -19,8 +20,8 @@ export const PLAYER_OPTIONS: Readonly<{
   refuseOutdated: boolean
   autosaveMs: number
 }> = Object.freeze({
-  takeOverAfterMs: 2_000,
-  takeOverSilentAfterMs: 60_000,
+  takeOverAfterMs: TAKE_OVER_AFTER_MS,
+  takeOverSilentAfterMs: TAKE_OVER_SILENT_AFTER_MS,
   refuseOutdated: true,
   autosaveMs: 5_000,
 })

@@ -4,6 +4,7 @@ import {
   CheckpointUnknownError,
   SiloMeshError,
 } from '../../base/model/errors.js'
+import { UNDO_BORROW_MS } from '../../base/model/timings.js'
 import { pause } from '../../base/util/deadline.js'
 import { jsonSafe } from '../../base/util/json-safe.js'
 import { changeMarks } from '../../durable/checkpoints/change-marks.js'
@@ -20,8 +21,6 @@ import { type NetChange, netChanges, undoneChanges } from './corrections.js'
 import { type HandoverAnswer, MAX_PAGE_CORRECTIONS } from './handover-messages.js'
 import type { SaveParts } from './save-parts.js'
 
-/** How long a reconciliation waits for rights before it turns the rest into corrections. A player is waiting. */
-export const BORROW_TIMEOUT_MS = 3_000
 const POLL_MS = 10
 /** A page of corrections ends once its item texts have this many characters. */
 const PAGE_CHARACTERS = 32_768
@@ -86,7 +85,7 @@ export class SaveOwner {
     const marks = log.unreconciled().flatMap((scope) => this.carried.get(log.newestMark(scope)!) ?? [])
     for (const mark of marks) this.answer({ step: 'reconcile', mark, offset: 0 }, serverId)
     const finish = async () => {
-      const untilMs = clock.monotonicMs() + 2 * BORROW_TIMEOUT_MS
+      const untilMs = clock.monotonicMs() + 2 * UNDO_BORROW_MS
       while (this.running.size > 0 && clock.monotonicMs() < untilMs) await pause(scheduler, POLL_MS)
     }
     return marks.length > 0 ? finish() : undefined
@@ -122,7 +121,7 @@ export class SaveOwner {
     this.running.add(scope)
     try {
       if (position !== undefined) log.requirePosition(checkpoint, position)
-      const untilMs = host.environment.clock.monotonicMs() + BORROW_TIMEOUT_MS
+      const untilMs = host.environment.clock.monotonicMs() + UNDO_BORROW_MS
       await undoToMark(this.parts, checkpoint, new Decisions('undo'), untilMs, position)
       const at = position ?? log.require(checkpoint).at
       return netChanges(log.since(scope, { at })).map((change) => this.describe(change))
@@ -212,7 +211,7 @@ export class SaveOwner {
       // The game can no longer take these items back itself. Acknowledging enters them in the log as corrections.
       for (const { id } of unfinishedWithdrawals(scope)) acknowledge(id)
       // A server that has waited for its peers in vain has nobody to borrow from.
-      const untilMs = host.environment.clock.monotonicMs() + (this.parts.isCertain() ? BORROW_TIMEOUT_MS : 0)
+      const untilMs = host.environment.clock.monotonicMs() + (this.parts.isCertain() ? UNDO_BORROW_MS : 0)
       const { operations, outcomeOf } = await undoToMark(
         this.parts,
         checkpoint,
@@ -235,7 +234,7 @@ export class SaveOwner {
     )
     await Promise.all([whenDurable(position), freedIds.announce(scope, homes)])
     // The asker's save will drop this mark, so the undo must not vanish with a disposable server.
-    await this.parts.heldByLasting?.({ timeoutMs: BORROW_TIMEOUT_MS })
+    await this.parts.heldByLasting?.({ timeoutMs: UNDO_BORROW_MS })
     this.settled.set(sealed, undone)
   }
 

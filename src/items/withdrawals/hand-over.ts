@@ -1,5 +1,6 @@
 import { type ReplicaId, serverOfReplica } from '../../base/model/identity.js'
 import type { Logger } from '../../base/model/logger.js'
+import { HAND_OVER_MS } from '../../base/model/timings.js'
 import type { Environment } from '../../base/ports/environment.js'
 import type { ProbeEvents } from '../../base/ports/probe.js'
 import { holdsWithin } from '../../base/util/deadline.js'
@@ -68,8 +69,6 @@ type Given = [server: string, position: WritePosition]
 export const SETTLE_BEFORE_LEAVING_MS = 2_000
 /** How long a leaving server waits for a newly linked peer to announce its replica. */
 const MEET_MS = 2_000
-/** How long a leaving server waits for the receivers to acknowledge its grants. */
-const HAND_OVER_MS = 5_000
 /** How long it waits for the journal or for a new pack of dormant storages, before it goes on to further ones. */
 const PACKING_MS = 120_000
 /** A stop makes no grants in this last part of its time, so that the earlier ones can still arrive. */

@@ -10,6 +10,7 @@ import { type ReplicaId, serverOfReplica } from '../../base/model/identity.js'
 import {
   LOADING_REMEDY,
   type LockedItems,
+  NOT_LOADED,
   type Shortfall,
   STILL_LOADING,
   STORAGE_LACKS,
@@ -193,7 +194,8 @@ export class WithdrawalDriver {
   /** Explains why a call that has finished borrowing gets no more than is takeable. */
   shortfall(entry: EntryRow | undefined): Shortfall {
     const locked = entry === undefined ? undefined : this.lockedBeyond(entry, this.takeable(entry))
-    if (this.load.isLoading()) return locked ? jsonSafe({ ...STILL_LOADING, locked }) : STILL_LOADING
+    const unloaded = this.load.isLoading() ? STILL_LOADING : this.options.hasNotLoaded() && NOT_LOADED
+    if (unloaded) return locked ? jsonSafe({ ...unloaded, locked }) : unloaded
     return locked
       ? jsonSafe({ reason: 'rights-unreachable', message: locked.message, locked })
       : STORAGE_LACKS
@@ -460,6 +462,8 @@ export interface WithdrawalDriverOptions {
   readonly conditions: SettlementConditions
   /** Whether this server is linked, and has yet to catch up with its peers. */
   readonly isLoading: () => boolean
+  /** Whether this server is new and has no link, so that an empty storage here says nothing about the mesh. */
+  readonly hasNotLoaded: () => boolean
   readonly groupOf: (partition: Partition) => WriteGroup
   /** Sends a message to the server of a replica, if it is linked; it may get lost. */
   readonly send: (replica: ReplicaId, message: Uint8Array) => void

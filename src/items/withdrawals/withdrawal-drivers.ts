@@ -42,6 +42,7 @@ export interface WithdrawalDriversOptions extends Omit<HandOverOptions, 'openWit
   /** Whether local writes are being numbered, which a grant needs in order to replicate. */
   readonly canGiveRights: () => boolean
   readonly isLoading: () => boolean
+  readonly hasNotLoaded: () => boolean
 }
 
 /** Manages one `WithdrawalDriver` per hosted partition. */
@@ -211,6 +212,7 @@ export class WithdrawalDrivers {
       resolver,
       conditions: conditions(partition),
       isLoading: options.isLoading,
+      hasNotLoaded: options.hasNotLoaded,
       groupOf,
       send: (replica, message) => send(serverOfReplica(replica), message),
       onCompensated: (withdrawal) => emitter.emit('compensated', this.describe(withdrawal)),

@@ -30,6 +30,8 @@ export interface LinkManagerOptions {
   readonly features?: readonly string[]
   /** Those that hold only at times. */
   readonly passingFeatures?: () => readonly string[]
+  /** See `OpenLinkOptions`. */
+  readonly silentLinkMs?: number
   /** Compress large frames when the peer can too. Default true. */
   readonly compression?: boolean
   /** The highest one that it offers. Default `MAX_PROTOCOL_VERSION`. */

@@ -4,6 +4,7 @@ import { MessageType } from '../../base/codec/message-type.js'
 import { PartCollector } from '../../base/codec/parts.js'
 import { FIRST_PROTOCOL_MESSAGE_TYPE } from '../../base/codec/wire-value.js'
 import { FrameError } from '../../base/model/errors.js'
+import { SILENT_LINK_FLOOR_MS } from '../../base/model/timings.js'
 import type { Channel, ChannelHandler, Environment, Timer } from '../../base/ports/environment.js'
 import { armLimit } from '../../base/util/deadline.js'
 import { Inbound, messageOf } from './inbound.js'
@@ -29,11 +30,10 @@ export const SILENCE = 'nothing received from the peer'
  * suspended (a long tick of the game, SIGSTOP, a laptop's lid), nothing is counted against the peer.
  */
 export const SILENCE_TICK_MS = 5_000
-/** After two quiet ticks the peer gets a ping, after six the link is closed. */
+/** After two quiet ticks the peer gets a ping. */
 const TICKS_UNTIL_PING = 2
-export const TICKS_UNTIL_CLOSED = 6
-/** A link on which nothing comes any more is closed within this time. */
-export const SILENT_LINK_MS = SILENCE_TICK_MS * (TICKS_UNTIL_CLOSED + 1)
+/** With the default options, a link on which nothing comes any more is closed within this time. */
+export const SILENT_LINK_MS = SILENT_LINK_FLOOR_MS + SILENCE_TICK_MS
 const MAX_REASON_LENGTH = 200
 const MAX_PINGS_OPEN = 16
 
@@ -46,6 +46,8 @@ export interface OpenLinkOptions {
   readonly turns: Turns
   /** Both sides support compression, and it is enabled here. */
   readonly compress: boolean
+  /** The silence after which the link is closed. */
+  readonly silentLinkMs?: number | undefined
   /** Called once, when the link closes. */
   readonly onDown: (link: OpenLink, reason: LinkDownReason) => void
 }
@@ -266,8 +268,8 @@ export class OpenLink implements Link {
     this.silenceTimer = this.nextSilenceTick()
     // Silence does not count while this side has paused reading.
     this.quietTicks = this.inbound.paused ? 0 : this.quietTicks + 1
-    if (this.quietTicks >= TICKS_UNTIL_CLOSED) {
-      const silentMs = SILENCE_TICK_MS * TICKS_UNTIL_CLOSED
+    const silentMs = SILENCE_TICK_MS * this.quietTicks
+    if (silentMs >= (this.options.silentLinkMs ?? SILENT_LINK_FLOOR_MS)) {
       this.end({ reason: `${SILENCE} in ${silentMs} ms`, by: 'local' }, true)
     } else if (this.quietTicks >= TICKS_UNTIL_PING) {
       this.sendControl(encodeMessage([PING, 0]))

@@ -29,6 +29,8 @@ interface PeerProcess {
   /** Whether it has asked to be watched. A mesh without take-overs makes no connections for that, and remembers nobody. */
   isWatched?: true
   isDiallingBack?: boolean
+  /** A first attempt to reach its port directly has ended, or it has no port. */
+  wasTried?: true
   isRefused?: boolean
   /** The monotonic time before which its port is not checked again. */
   nextCheckMs: number
@@ -87,6 +89,7 @@ export class PeerProcesses {
     const process = this.latest.get(link.remote.serverId)
     if (process?.link !== link) return
     process.isWatched = true
+    if (link.remote.listenAddress === '') process.wasTried = true
     if (link.remote.listenAddress === '' || process.isDiallingBack) return
     process.isDiallingBack = true
     void this.dialBack(process, link.remote.listenAddress).finally(() => (process.isDiallingBack = false))
@@ -125,6 +128,13 @@ export class PeerProcesses {
     return process.isRefused === true
   }
 
+  /** The linked servers with take-over whose crash this server could not tell from silence, because it cannot reach their ports directly. */
+  unwatchable(): string[] {
+    return [...this.latest].flatMap(([server, { directAddress, link, wasTried }]) =>
+      link && wasTried && directAddress === undefined ? [server] : [],
+    )
+  }
+
   /** A link that the other server has opened does not show that its own address can be reached from here. */
   private async dialBack(process: PeerProcess, address: string): Promise<void> {
     const { scheduler, stopping } = this.ports
@@ -132,6 +142,7 @@ export class PeerProcesses {
       await pause(scheduler, afterMs, stopping)
       if (!process.link || stopping.aborted || process.directAddress !== undefined) return
       const found = await this.knock(address)
+      process.wasTried = true
       if (found instanceof Error) continue
       this.reached(found)
       return

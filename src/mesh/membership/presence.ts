@@ -21,6 +21,7 @@ export interface PresenceOptions {
   readonly secretGeneration: () => number
   readonly settings: MemberRecord['settings']
   readonly keeper: boolean
+  readonly isNewReplica: boolean
   /** How far this server is admitted at its start. */
   readonly admission: Admission
   readonly role: 'voter' | 'member'
@@ -63,7 +64,7 @@ export class Presence {
    */
   start(): void {
     const { directory, durableState, serverId } = this.options
-    this.isCellDue = durableState.incarnation.starts === 1 && durableState.committer.numberingHeld
+    this.isCellDue = this.options.isNewReplica && durableState.committer.numberingHeld
     if (this.isCellDue) directory.announced(serverId, this.record(false))
     else this.announce()
   }

@@ -32,7 +32,7 @@ export interface RetirementsOptions {
   /** Whether another member hosts the partition. */
   readonly isHostedElsewhere: (partition: string) => boolean
   /** Whether this replica has never been started before, and so may well be short-lived. */
-  readonly isFirstRun: () => boolean
+  readonly isFirstRun: boolean
   /** Called when the set of retired servers has changed. */
   readonly onGone: () => void
   /** The last cell of a replica has left a partition. */
@@ -314,7 +314,7 @@ export class Retirements implements Succession {
 
   private putsOff(server: string, entry: Retirement, holding: Holding, mesh: SeenMesh): boolean {
     const { environment, isFirstRun } = this.options
-    if (isFirstRun() && this.known.mayDefer(server, holding, mesh)) return true
+    if (isFirstRun && this.known.mayDefer(server, holding, mesh)) return true
     if (holding.knows.length <= FEW_NAMES) return false
     const nowMs = environment.clock.monotonicMs()
     const sinceMs = this.dueSinceMs.get(entry) ?? nowMs

@@ -12,6 +12,7 @@ import { type DuplicateServerCheck, NameClaim } from './name-claim.js'
 export interface WriterIdentityOptions {
   readonly durableState: DurableState
   readonly formerWrites: FormerWritesBarrier
+  readonly isNewReplica: boolean
   readonly logger: Logger
   readonly scheduler: Scheduler
   /** How long to wait for the lost writes to come back before writing goes on without them. */
@@ -50,7 +51,7 @@ export class WriterIdentity {
   private readonly timers: TimerScope
 
   constructor(private readonly options: WriterIdentityOptions) {
-    this.isNew = options.durableState.incarnation.starts === 1
+    this.isNew = options.isNewReplica
     for (const partition of options.durableState.partitions.byName.values()) {
       for (const { replica } of partition.replicas()) options.formerWrites.heardOf(replica)
     }

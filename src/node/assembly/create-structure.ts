@@ -38,6 +38,7 @@ import { advertiseBackends } from './create-backend.js'
 import type { NodeParts } from './node-parts.js'
 
 export interface StructureOptions extends NodeParts {
+  readonly isFirstRun: boolean
   /** The strong group has written to the journal. */
   readonly onWritten: () => void
   readonly links: LinkManager
@@ -167,7 +168,7 @@ export function createStructure(options: StructureOptions): Structure {
     durable: (partition, replica) => gossip.replicator.acknowledgements.get(serverId, partition, replica),
     mesh: () => view.seen(durableState.incarnation.replica),
     isHostedElsewhere: (partition) => view.knownServers(partition).length > 1,
-    isFirstRun: () => durableState.incarnation.starts === 1,
+    isFirstRun: options.isFirstRun,
     onGone: () => {
       view.refresh()
       for (const link of links.links.values()) {

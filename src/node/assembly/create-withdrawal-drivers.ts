@@ -57,6 +57,7 @@ function driverOptions(parts: NodeParts, presence: Presence): WithdrawalDriversO
     send: (server, message) => parts.gossip.linkTo(server)?.sendControl(message),
     canWrite: parts.canWrite,
     isLoading: parts.isLoading,
+    hasNotLoaded: parts.hasNotLoaded,
     canGiveRights: () => durableState.journalStatus === 'ok' && !durableState.committer.numberingHeld,
     receivers: (partition) => view.heirs(parts.gossip.replicator.peers.keys(), partition.name),
     areMoreExpected: () => view.expectsRecords(parts.gossip.replicator.peers.keys()),

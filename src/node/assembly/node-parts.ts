@@ -28,4 +28,6 @@ export interface NodeParts {
   readonly canWrite: () => boolean
   /** Whether this server's standing is 'loading'. */
   readonly isLoading: () => boolean
+  /** Whether this server is new, and has no link over which to load the mesh. */
+  readonly hasNotLoaded: () => boolean
 }

@@ -140,8 +140,8 @@ export interface MeshNodeOptions {
   /** The silence that the failure detector treats as normal, for example during a GC pause. Default 2,000. */
   readonly acceptablePauseMs?: number
   /**
-   * How long after its first link a restarted server waits before it assigns sequence numbers to new writes. Default
-   * 2,000.
+   * How long after its first link a starting server waits for the others, before it assigns sequence numbers to new writes,
+   * founds a group, or is ready without a loaded peer. Default 2,000.
    */
   readonly rejoinGraceMs?: number
   /**

@@ -2,6 +2,7 @@ import * as v from 'valibot'
 import { MAX_SCALE } from '../../base/model/decimal.js'
 import { DEFAULT_NAMESPACE } from '../../base/model/items/item-id.js'
 import { type Logger, silentLogger } from '../../base/model/logger.js'
+import { RETIRE_AFTER_MS } from '../../base/model/timings.js'
 import type { Backend } from '../../base/ports/backend.js'
 import type { Environment } from '../../base/ports/environment.js'
 import { urlForMessage } from '../../base/util/secret-text.js'
@@ -220,7 +221,7 @@ export const NODE_OPTIONS = {
   },
   retireAfterMs: {
     schema: milliseconds(1_000),
-    default: 120_000,
+    default: RETIRE_AFTER_MS,
     unit: 'ms',
     inFile: true,
     meaning: 'the silence after which the mesh retires this server if it is disposable',
@@ -376,7 +377,8 @@ export const NODE_OPTIONS = {
     default: 2_000,
     unit: 'ms',
     inFile: true,
-    meaning: 'silence that the failure detector treats as normal',
+    meaning:
+      'silence that the failure detector treats as normal; a silent link stays open for twice as long, and at least 30 s',
     tooLow: 'servers are suspected during a pause for garbage collection',
     tooHigh: 'slow failure detection',
   },
@@ -386,7 +388,7 @@ export const NODE_OPTIONS = {
     unit: 'ms',
     inFile: true,
     meaning:
-      'how long after hearing its first peer a restarted server waits before it numbers and replicates new writes',
+      'how long after hearing its first peer a starting server waits for the others: before it numbers new writes, founds a group or is ready without a loaded peer, and twice as long for writes that it has lost',
     tooLow: 'a restored backup may reuse a sequence number',
     tooHigh: 'writes stay on this server for longer after a restart',
   },

@@ -17,7 +17,7 @@ export const RESTORED_SAVES: Advice = {
 }
 
 export function advise(facts: HealthFacts): Advice[] {
-  return [adviseKeepers(facts), adviseMembers(facts), adviseLinks(facts)].filter(
+  return [adviseKeepers(facts), adviseMembers(facts), adviseLinks(facts), adviseTakeOver(facts)].filter(
     (advice) => advice !== undefined,
   )
 }
@@ -66,5 +66,17 @@ function adviseLinks({ servers }: HealthFacts): Advice | undefined {
     topic: 'links',
     message: `only ${names(listeners)} listens, so the others are cut off from each other whenever it stops`,
     remedy: 'Set `listen` on every server that others can reach, and at least on two.',
+  }
+}
+
+function adviseTakeOver({ unwatchable = [] }: HealthFacts): Advice | undefined {
+  if (unwatchable.length === 0) return undefined
+  return {
+    topic: 'saves',
+    message:
+      `this server reaches ${unwatchable.join(', ')} only through a published port, a proxy or their own dial, so it cannot tell a crash there from silence. ` +
+      'Their players then wait for the take-over until `takeOverSilentAfterMs`, usually a minute, or until that server is back',
+    remedy:
+      "Let each server listen and advertise an address that leads straight to its process, such as the container's own address in a shared network, or the host's with host networking.",
   }
 }

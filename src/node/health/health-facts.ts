@@ -29,6 +29,8 @@ export interface HealthFacts {
   readonly awaitsMajority?: boolean
   /** Why the mesh would not retire this server although it is disposable. */
   readonly notDisposed?: string | undefined
+  /** See `PeerProcesses.unwatchable`. */
+  readonly unwatchable?: readonly string[]
   readonly refusals: readonly LastingRefusal[]
   readonly settingSkews: readonly SettingSkew[]
   /** By server, the number of items whose rights lie with a replica of it that writes no more. */

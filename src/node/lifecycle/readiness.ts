@@ -10,13 +10,13 @@ import type { NodeEmitter } from '../node-events.js'
 const REFUSAL_LASTS_MS = 3 * RECONNECT_MAX_MS
 /** In a mass start a full server has room again within seconds, so those who await `ready` are told only after this. */
 const CROWDED_OUT_PATIENCE_MS = 30_000
-/** The name of a server without a disk is free again once its former process counts as dead, which is within this time. */
-const NAME_FREED_MS = 15_000
 
 export interface ReadinessPorts {
   readonly serverId: string
   readonly hasDisk: boolean
   readonly clock: Clock
+  /** After this time, the name of a server without a disk is no longer refused just because its former process seems alive. */
+  readonly nameFreedMs: number
   isHeard(server: string): boolean
   isLinked(): boolean
   /** Whether the server is stopping, was retired, or has not finished leaving. */
@@ -67,7 +67,7 @@ export class Readiness extends Milestone<undefined> {
       const isLasting =
         ports.hasDisk ||
         detail.endsWith(OWNER_HAS_DISK) ||
-        ports.clock.monotonicMs() - this.refusedSinceMs >= NAME_FREED_MS
+        ports.clock.monotonicMs() - this.refusedSinceMs >= ports.nameFreedMs
       if (
         !this.isRefusedByMember &&
         isLasting &&

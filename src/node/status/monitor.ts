@@ -74,6 +74,7 @@ export class Monitor {
       writesRefused: core.membershipError?.message,
       awaitsMajority: core.standingReport.mayStand && !core.stopping,
       notDisposed: whyNotDisposed(core),
+      unwatchable: core.links.processes.unwatchable(),
       refusals: core.links.refusals.current(),
       settingSkews: findSettingSkews(core.directory.members()),
       locked: this.census?.locked ?? new Map(),

@@ -1,6 +1,6 @@
 import { serverOfReplica } from '../../base/model/identity.js'
+import { BORROW_TIMEOUT_MS } from '../../base/model/timings.js'
 import type { ProbeEvents } from '../../base/ports/probe.js'
-import { BORROW_TIMEOUT_MS } from '../../items/withdrawals/core/borrowing.js'
 import { inspect } from '../../node/inspect.js'
 import type { MeshNode } from '../../node/mesh-node.js'
 import type { Partition } from '../../state/partition/partition.js'

@@ -4,6 +4,7 @@ import { encodeMessage } from '../../../src/base/codec/encode.js'
 import { MessageType } from '../../../src/base/codec/message-type.js'
 import { MAX_MESSAGE_BYTES, MAX_PARTED_BYTES } from '../../../src/base/codec/wire-value.js'
 import { FrameError, InvalidArgumentError } from '../../../src/base/model/errors.js'
+import { SILENT_LINK_FLOOR_MS } from '../../../src/base/model/timings.js'
 import { compressedFrame, encodeFrame, MAX_FRAME_BYTES } from '../../../src/mesh/link/frame.js'
 import {
   MAX_INBOUND_BYTES,
@@ -16,7 +17,7 @@ import {
   MAX_BULK_QUEUE_BYTES,
   MAX_CONTROL_QUEUE_BYTES,
 } from '../../../src/mesh/link/link.js'
-import { OpenLink, SILENCE_TICK_MS, TICKS_UNTIL_CLOSED } from '../../../src/mesh/link/open-link.js'
+import { OpenLink, SILENCE_TICK_MS } from '../../../src/mesh/link/open-link.js'
 import { MAX_UNHANDLED_BYTES } from '../../../src/mesh/link/outbound.js'
 import { SLICE_BUDGET_MS, Turns } from '../../../src/mesh/link/turns.js'
 import { createRealCompressor } from '../../../src/platform/real-compressor.js'
@@ -535,13 +536,13 @@ t.test('signs of life', async (t) => {
   const alive = near.link.probe(1000)
   await world.pass(10)
   t.equal(await alive, true)
-  await world.pass(SILENCE_TICK_MS * TICKS_UNTIL_CLOSED * 3)
+  await world.pass(SILENT_LINK_FLOOR_MS * 3)
   t.notOk(near.link.closed, 'quiet links are asked, and answer')
   near.channel.peer.dead = true
   const lost = near.link.probe(1000)
   await world.pass(1001)
   t.equal(await lost, false)
-  await world.pass(SILENCE_TICK_MS * (TICKS_UNTIL_CLOSED - 1) - 2000)
+  await world.pass(SILENT_LINK_FLOOR_MS - SILENCE_TICK_MS - 2000)
   t.notOk(near.link.closed)
   await world.pass(SILENCE_TICK_MS * 2)
   t.match(near.downs, [{ by: 'local', reason: /nothing received/ }])

@@ -78,6 +78,7 @@ function restored(adopted: boolean, starts = 2) {
     formerWrites,
     logger: silentLogger,
     scheduler,
+    isNewReplica: durableState.incarnation.starts === 1,
     patienceMs: 4_000,
     duplicateCheck: {
       listenMs: 1,

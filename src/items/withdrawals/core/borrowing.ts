@@ -1,4 +1,5 @@
 import type { ReplicaId } from '../../../base/model/identity.js'
+import { BORROW_TIMEOUT_MS } from '../../../base/model/timings.js'
 import { addQuantities, subtractQuantities } from '../../../state/model/quantity.js'
 import { lesser, type Quantity } from '../../../state/model/rights.js'
 import type { EntryRow } from '../../../state/model/rows.js'
@@ -7,8 +8,6 @@ import type { BorrowAnswer, BorrowAsk, EffectQueue, ItemPlace } from './effects.
 import { grantedInAll, shownHere } from './granted-in-all.js'
 import type { Reachable } from './settlement-conditions.js'
 
-/** An unanswered request is considered lost after this time. */
-export const BORROW_TIMEOUT_MS = 2_000
 /**
  * How long to back off from a donor that granted less than it was asked for. Reserves use the long pause: they are
  * not urgent, and when every server is short, retries would be pure overhead. A donor that granted something gets

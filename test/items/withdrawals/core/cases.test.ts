@@ -1,12 +1,12 @@
 import fc from 'fast-check'
 import t from 'tap'
 import { encodeMessage } from '../../../../src/base/codec/encode.js'
+import { BORROW_TIMEOUT_MS } from '../../../../src/base/model/timings.js'
 import {
   answersFromTuple,
   answersToTuple,
   asksToTuple,
 } from '../../../../src/items/withdrawals/borrow-messages.js'
-import { BORROW_TIMEOUT_MS } from '../../../../src/items/withdrawals/core/borrowing.js'
 import { Demand, FORGOTTEN_AFTER_MS } from '../../../../src/items/withdrawals/core/demand.js'
 import {
   type Effect,

@@ -1,0 +1,64 @@
+import { readFileSync } from 'node:fs'
+import t from 'tap'
+import * as timings from '../../../src/base/model/timings.js'
+import { ArrivalHistory } from '../../../src/mesh/gossip/core/failure-detector.js'
+import { DEAD_PHI } from '../../../src/mesh/gossip/gossip-driver.js'
+import { TestMesh } from '../../../src/testing/test-mesh.js'
+
+const java = (file: string) =>
+  readFileSync(
+    new URL(`../../../../integrations/java/src/main/java/silomesh/${file}.java`, import.meta.url),
+    'utf8',
+  )
+
+/** The silence after which the failure detector gives up a server whose heartbeats had been regular. */
+function deadAfterMs({
+  acceptablePauseMs,
+  heartbeatIntervalMs: intervalMs,
+}: timings.DetectorTimings): number {
+  const history = new ArrivalHistory(0, { intervalMs, acceptablePauseMs, suspectPhi: 0, deadPhi: DEAD_PHI })
+  for (let beat = 1; beat <= 10; beat++) history.heard(beat * intervalMs)
+  let silentMs = 0
+  while (history.phi(10 * intervalMs + silentMs) < DEAD_PHI) silentMs += intervalMs / 10
+  return silentMs
+}
+
+t.test('the failure detector decides before a silent link closes or a name is given up', async (t) => {
+  for (const heartbeatIntervalMs of [50, 1_000, 60_000])
+    for (const acceptablePauseMs of [0, 2_000, 60_000, 3_600_000]) {
+      const detector = { heartbeatIntervalMs, acceptablePauseMs }
+      const limits = [timings.silentLinkMs(detector), timings.nameFreedMs(detector)]
+      t.ok(deadAfterMs(detector) < Math.min(...limits), JSON.stringify(detector))
+    }
+})
+
+t.test('each step of a stop ends before the limit around it', async (t) => {
+  const javaKillsMs = Number(/STOP_TIMEOUT_MS = ([\d_]+)/.exec(java('EmbeddedNode'))![1]!.replaceAll('_', ''))
+  const limits = [timings.HAND_OVER_MS, timings.PACK_AT_STOP_MS, timings.SUPERVISED_STOP_MS, javaKillsMs]
+  t.strictSame(
+    limits,
+    [...new Set(limits)].sort((left, right) => left - right),
+  )
+})
+
+t.test('a server that stays away loses its saves before its place', async (t) => {
+  t.ok(timings.TAKE_OVER_AFTER_MS < timings.TAKE_OVER_SILENT_AFTER_MS)
+  t.ok(timings.SILENT_LINK_FLOOR_MS < timings.TAKE_OVER_SILENT_AFTER_MS, 'a dead link is dialled again first')
+  t.ok(timings.TAKE_OVER_SILENT_AFTER_MS < timings.RETIRE_AFTER_MS)
+})
+
+t.test('an undo can repeat a lost request for rights', async (t) => {
+  t.ok(timings.BORROW_TIMEOUT_MS < timings.UNDO_BORROW_MS)
+})
+
+t.test('a pause that the option accepts is not cut short', async (t) => {
+  await using mesh = new TestMesh()
+  const lobby = await mesh.start('lobby', { acceptablePauseMs: 60_000 })
+  await mesh.start('mine', { acceptablePauseMs: 60_000 })
+  await mesh.pass(10_000)
+  const status = () => lobby.members.list().find(({ serverId }) => serverId === 'mine')!.status
+  for (let second = 0; second < 58; second++) await mesh.freeze('mine', 1_000)
+  t.equal(status(), 'alive')
+  for (let second = 0; second < 20; second++) await mesh.freeze('mine', 1_000)
+  t.equal(status(), 'dead')
+})
