@@ -62,7 +62,9 @@ export class PeerQueries {
     const { acknowledgements, holders, partitions, serverId } = this.ports
     const before = this.silent
     this.silent = new Map()
-    for (const { name, ownReplica } of partitions.values()) {
+    for (const partition of partitions.values()) {
+      this.requestOfFormers(partition)
+      const { name, ownReplica } = partition
       const { replica } = ownReplica
       const number = Math.min(this.written.get(name) ?? 0, ownReplica.known)
       if (number === 0 || this.settled.get(name) === number) continue
@@ -79,6 +81,17 @@ export class PeerQueries {
       this.ask(overdue, () => [MessageType.acknowledgeRequest, name, replica])
     }
     this.written = new Map([...partitions].map(([name, { ownReplica }]) => [name, ownReplica.known]))
+  }
+
+  /** A fold waits for these too, and a restored server drops those that arrive before it knows the writes. */
+  private requestOfFormers({ name, ownReplica, states }: Partition): void {
+    const { acknowledgements, holders, serverId } = this.ports
+    for (const { known, replica } of states.ofServer(serverId)) {
+      if (replica === ownReplica.replica) continue
+      const lacks = (server: string) =>
+        server !== serverId && acknowledgements.get(server, name, replica) < known
+      this.ask(holders(name).filter(lacks), () => [MessageType.acknowledgeRequest, name, replica])
+    }
   }
 
   /** @throws FrameError */

@@ -118,6 +118,30 @@ t.test('a writer asks a newcomer for its acknowledgement later than a server tha
   )
 })
 
+t.test('a server asks for the acknowledgements of its former replica, which its fold needs', async (t) => {
+  const writer = new Server('w', [''])
+  const replica = 'w@0'
+  writer.partition().merge({ partition: '', replica, from: 0, to: 3, horizon: 3, repair: false, cells: [] })
+  const acknowledgements = new Acknowledgements(() => true)
+  acknowledgements.raise('heard', '', replica, 3)
+  const others = new Map(['heard', 'unheard'].map((name) => [name, recorded(name)]))
+  new PeerQueries({
+    serverId: 'w',
+    partitions: writer.partitions,
+    acknowledgements,
+    digestHeard: () => undefined,
+    ownWritesLost: () => undefined,
+    uniform: () => 0,
+    linkTo: (server) => others.get(server)?.peer.link,
+    holders: () => [...others.keys()],
+    awaitedReports: () => [],
+  }).requestAcknowledgements()
+  t.same(
+    [...others.values()].map(({ sent }) => sent),
+    [[], [[MessageType.acknowledgeRequest, '', replica]]],
+  )
+})
+
 t.test('a hash of the checksums is answered only if it differs', async (t) => {
   const server = new Server('a', [''])
   server.write('stone')
