@@ -398,6 +398,7 @@ export class NodeCore implements StorageHost, DurableStateOwner {
       trust: this.trust,
       crowdedOut: () => this.readiness.crowdedOut,
       restores: () => this.retirements.restores(),
+      isShuttingDown: () => Boolean(this.stopping),
       knowsOfGroup: () => this.groups.knowsOfGroup,
       barrier: (options) => this.home.store.barrier(options),
       relays: [this.swarm.relay, ...this.backends].filter((relay) => relay !== undefined),

@@ -9,6 +9,8 @@ import type { OpenLink } from './open-link.js'
 /** Ends the refusal of a name that no timeout will free. It is text because released peers refuse an unknown reason. */
 export const OWNER_HAS_DISK = ' and a data directory'
 
+const STOPPING: Refusal = { reason: 'stopping', detail: 'the server is stopping' }
+
 export interface AdmissionOptions {
   readonly ownServerId: string
   readonly ownInstanceId: string
@@ -17,6 +19,7 @@ export interface AdmissionOptions {
   readonly nameOwner: (serverId: string) => Uint8Array | undefined
   /** See `LinkManagerOptions`. */
   readonly refreshNames: () => Promise<void> | undefined
+  readonly isShuttingDown: () => boolean
   readonly hasDisk: (serverId: string) => boolean
   /** The server that writes as this replica was retired. */
   readonly isRetired: (replica: ReplicaId) => boolean
@@ -104,11 +107,13 @@ export class Admission {
       }
     if (this.belongsToAnother(hello, channel)) {
       if (this.wasRetired) return { reason: 'stopping', detail: 'the server was retired' }
+      // A server that shuts down no longer follows the retirements.
+      if (this.options.isShuttingDown()) return STOPPING
       const ending = this.options.hasDisk(hello.serverId) ? OWNER_HAS_DISK : ''
       const detail = `the name '${hello.serverId}' belongs to a server with another key${ending}`
       return { reason: 'name-in-use', detail }
     }
-    if (this.stopping) return { reason: 'stopping', detail: 'the server is stopping' }
+    if (this.stopping) return STOPPING
     if (this.hasGivenWay) return { reason: 'stopping', detail: 'another process has the name' }
     if (this.cut.has(hello.serverId)) return { reason: 'cut', detail: 'cut by an operator' }
     if (links.size >= maxLinks && !links.has(hello.serverId)) {

@@ -47,6 +47,8 @@ export interface LinkManagerOptions {
   readonly nameOwner?: (serverId: string) => Uint8Array | undefined
   /** Brings `nameOwner` up to date before a name is refused, if it can within `PROBE_TIMEOUT_MS`. Must not reject. */
   readonly refreshNames?: () => Promise<void>
+  /** Whether the node has begun to stop. Its links stay open until its rights are handed over. */
+  readonly isShuttingDown?: () => boolean
   /** Whether the server of that name is known to have a data directory. */
   readonly hasDisk?: (serverId: string) => boolean
   /** Whether the server that writes as this replica was retired, as far as known. */

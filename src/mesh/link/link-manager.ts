@@ -112,6 +112,7 @@ export class LinkManager {
       crowdedOut: () => options.crowdedOut?.(),
       nameOwner: (serverId) => options.nameOwner?.(serverId),
       refreshNames: () => options.refreshNames?.(),
+      isShuttingDown: () => options.isShuttingDown?.() ?? false,
       hasDisk: (serverId) => options.hasDisk?.(serverId) ?? false,
       isRetired: (replica) => options.isRetired?.(replica) ?? false,
       hasDiverged: ({ features }) => haveDiverged(this.presentFeatures(), features),
