@@ -10,16 +10,7 @@ export interface KnownSeed extends Seed {
  * Every other seed that fails turns a run red. Remove a line once its defect is mended; then the seed goes to
  * past-seeds.ts.
  */
-export const KNOWN_SEEDS: readonly KnownSeed[] = [
-  {
-    seed: 11468156567552,
-    workload: 'membership',
-    invariant: 'W13',
-    reason:
-      'a new server has not yet heard that a retirement is over, and the successor has reused the cell of that fold. The ' +
-      "server's quantity is right, but the checker knows folds only from their cells and counts the retired replica again",
-  },
-]
+export const KNOWN_SEEDS: readonly KnownSeed[] = []
 
 /** Why this seed is expected to break this invariant, if it is. */
 export function knownReason({ workload, seed }: Seed, invariant: string): string | undefined {

@@ -7,6 +7,7 @@ import { deltaOf } from '../run/delta-of.js'
 import { keyOf, type LedgerEntry } from '../run/ledger.js'
 import type { Run } from '../run/run.js'
 import { allNamespaces } from '../run/sleep-sooner.js'
+import { rememberFolds } from '../withdrawals/naive-folds.js'
 import { partitionsOf, provisionalsOf, sumsOf } from '../withdrawals/provisionals.js'
 import { SweptCompensations } from '../withdrawals/swept-compensations.js'
 import type { Checker } from './checker.js'
@@ -29,6 +30,7 @@ const ALWAYS = 4
  * exact.
  */
 export function settledWithdrawals(run: Run): Checker {
+  rememberFolds(run)
   let turn = 0
   const swept = new SweptCompensations(run)
   // A server that was retired may acknowledge a compensation that is among its unsent writes. When it is retired once

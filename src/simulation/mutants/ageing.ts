@@ -1,12 +1,99 @@
+import { DepartureRefusedError } from '../../base/model/errors.js'
+import type { StrongStore } from '../../consensus/group/strong-store.js'
+import { HOLDING_PREFIX } from '../../consensus/kv/group-keys.js'
+import type { ReplicatorPorts } from '../../mesh/gossip/core/ports.js'
 import { RecentDeltas } from '../../mesh/gossip/core/recent-deltas.js'
 import { PeerProcesses } from '../../mesh/link/peer-processes.js'
+import { Retiring } from '../../mesh/membership/core/retiring.js'
+import { unchanged } from '../../mesh/membership/retirement-records.js'
+import { RetirementSteps } from '../../mesh/membership/retirement-steps.js'
 import { Retirements } from '../../mesh/membership/retirements.js'
+import { StoppedMembers } from '../../mesh/membership/stopped-members.js'
+import { coreOf } from '../../node/internals.js'
+import { MeshNode } from '../../node/mesh-node.js'
+import type { Partition } from '../../state/partition/partition.js'
+import { WatermarkPruner } from '../../state/partition/watermark-pruner.js'
 import type { Mutant } from './mutant.js'
 
 const common = { workload: 'ageing', withinSeeds: 12 } as const
 
 /** Defects that only a long life with many changes of membership shows. */
 export const ageingMutants: readonly Mutant[] = [
+  {
+    ...common,
+    // The list also keeps its entries while no fold is open, which gives the collection time to free them.
+    name: 'a-freed-row-stays-in-the-work-of-folds',
+    invariant: 'N1',
+    alsoInvariants: ['N4'],
+    apply(run) {
+      run.onRunning((_, node) =>
+        Object.assign(coreOf(node).partition('')!.foldWork, { clear: () => undefined }),
+      )
+      run.override(WatermarkPruner.prototype, 'removeEntries', (remove) => {
+        return function (this: WatermarkPruner, ...given) {
+          const { foldWork } = (this as unknown as { partition: Partition }).partition
+          const listed = [...foldWork]
+          remove.apply(this, given)
+          for (const entry of listed) foldWork.add(entry)
+        }
+      })
+    },
+  },
+  {
+    ...common,
+    name: 'a-takeover-compares-every-report',
+    invariant: 'N4',
+    apply(run) {
+      run.override(Retiring.prototype, 'mayDefer', () => () => false)
+      run.override(RetirementSteps.prototype, 'takeOver', (takeOver) => {
+        return function (this: RetirementSteps, server, ...rest) {
+          const { store } = this as unknown as { store: StrongStore }
+          const transaction = takeOver.call(this, server, ...rest)
+          const reports = store.list(`${HOLDING_PREFIX}${server}/`).map(({ key }) => unchanged(store, key))
+          return { ...transaction, comparisons: [transaction.comparisons![0]!, ...reports] }
+        }
+      })
+    },
+  },
+  {
+    ...common,
+    name: 'a-retirement-waits-for-a-stopped-member',
+    invariant: 'F9',
+    apply: (run) => run.override(StoppedMembers.prototype, 'reportOf', () => () => undefined),
+  },
+  {
+    ...common,
+    name: 'a-reused-name-cannot-leave',
+    invariant: 'F11',
+    apply(run) {
+      run.override(MeshNode.prototype, 'stop', (stop) => {
+        return async function (this: MeshNode, options) {
+          const { config, durableState } = coreOf(this)
+          if (options?.depart && durableState.partitions.gone.fenced.has(config.serverId))
+            throw new DepartureRefusedError('retiring', 'an earlier server of its name is being taken over')
+          return stop.call(this, options)
+        }
+      })
+    },
+  },
+  {
+    ...common,
+    name: 'a-member-merges-before-its-report-is-deleted',
+    invariant: 'F10',
+    apply(run) {
+      run.onRunning((_, node) => {
+        const { ports } = coreOf(node).gossip.replicator as unknown as { ports: ReplicatorPorts }
+        ports.isClosed = () => false
+      })
+    },
+  },
+  {
+    ...common,
+    name: 'a-restored-server-waits-for-a-stopped-member',
+    invariant: 'F4',
+    alsoInvariants: ['F9'],
+    apply: (run) => run.override(StoppedMembers.prototype, 'confirmedReportOf', () => () => undefined),
+  },
   {
     ...common,
     name: 'background-work-swallows-a-type-error',

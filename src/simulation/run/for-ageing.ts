@@ -41,6 +41,11 @@ export function forAgeing(options: RunOptions, random: SeededRandom): RunOptions
     durability: all.map((server) => (diskless.includes(server) ? 'memory' : 'group')),
     keepers: some(voters, [0, 0.5, 1]),
     nonVoters: all.filter((server) => !mayVote.includes(server)),
+    standingReports: some(
+      [...all.slice(VOTERS, lasting.length), ...withDisks].filter((server) => !mayVote.includes(server)),
+      [0, 0.7, 1, 1, 1],
+    ),
+    mostOperations: 6,
     worlds: all.map((server) => (hasWorld && (server < VOTERS || random.chance(0.5)) ? [MOVING_WORLD] : [])),
     places: [
       ...['vault', 'bank', ...LOTS].map((storage) => ({ storage, world: undefined })),
@@ -55,7 +60,9 @@ export function forAgeing(options: RunOptions, random: SeededRandom): RunOptions
     operationsPerSecond: random.pick([2, 6]),
     items: random.pick([1, 2]),
     freeingMs: random.pick([300, 300, 3_000]),
-    // Every match copies the packs, page by page.
+    // Every match copies the packs and the Raft log, which the smallest pieces would make most of a run's work.
+    raftSizes: { ...options.raftSizes, maxAppendEntries: 1_000 },
+    snapshotEveryBytes: Math.max(options.snapshotEveryBytes, 10_000),
     dormancy: options.dormancy && { ...options.dormancy, pageBytes: 1_024 },
     founderAsks: false,
     node: {

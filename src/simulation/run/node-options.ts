@@ -21,6 +21,7 @@ export function nodeOptions(run: Run, server: number, generation: number): MeshN
     dormantStorages: options.dormancy !== undefined,
     keeper: options.keepers?.includes(server) === true,
     ...(options.nonVoters?.includes(server) && { role: 'member' }),
+    ...(run.standingReports.has(server) && { standingReport: true }),
     ...((options.ledgers[server] || options.workload === 'rollbacks') && { ledger: {} }),
     ...(options.workload === 'ageing' && { logger: judgingLogger(run, server) }),
     ...options.node,

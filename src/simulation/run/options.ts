@@ -94,6 +94,10 @@ export interface RunOptions {
   readonly keepers?: readonly number[]
   /** The servers that run with `role: 'member'`. */
   readonly nonVoters?: readonly number[]
+  /** Those of them that begin with `standingReport: true`. */
+  readonly standingReports?: readonly number[]
+  /** The most comparisons, and the most operations, of one strong transaction. Default: those of production. */
+  readonly mostOperations?: number
   /** Servers that keep a ledger of what is done on them. */
   readonly ledgers: readonly boolean[]
   /** Share of runs in which nothing is withdrawn but what is backed. */

@@ -14,7 +14,7 @@ import { SimulatedStore } from '../store/simulated-store.js'
 import { GroupSurvival } from '../strong/group-survival.js'
 import { GroupWrites } from '../strong/group-writes.js'
 import { StrongHistory } from '../strong/history.js'
-import { useRaftSizes } from '../strong/raft-sizes.js'
+import { limitTransactions, useRaftSizes } from '../strong/raft-sizes.js'
 import { startRecovered } from '../strong/start-recovered.js'
 import { Alterations } from './alterations.js'
 import { attachApplication } from './application.js'
@@ -68,6 +68,8 @@ export class Run {
   readonly repeated = new Map<string, Repeated>()
   /** Servers that start with the secret file that a token gave them. */
   readonly invited = new Set<number>()
+  /** Servers whose next start has `standingReport: true`. */
+  readonly standingReports: Set<number>
   readonly heard = new Map<string, Heard>()
   violation: Violation | undefined
   /** Why the run ended early without a verdict: it reached a documented limit of the product. */
@@ -88,6 +90,7 @@ export class Run {
     record: boolean,
   ) {
     this.places = options.places
+    this.standingReports = new Set(options.standingReports)
     this.items = Array.from({ length: options.items }, (_, number) =>
       options.workload === 'upper-case' ? `minecraft:"ITEM_${number}"` : `sim:item_${number}`,
     )
@@ -119,6 +122,7 @@ export class Run {
     crashSomeStops(this)
     watchStacks(this)
     useRaftSizes(this)
+    limitTransactions(this)
     useLogSizes(this)
     countEvents(this)
     this.checkers = ALL_CHECKERS.map((create) => create(this))

@@ -1,6 +1,9 @@
 import type { SeededRandom } from '../../base/util/seeded-random.js'
 import type { RaftSizes } from '../../consensus/group/raft-sizes.js'
+import { StrongClient } from '../../consensus/group/strong-client.js'
 import { StrongGroup, type StrongGroupOptions } from '../../consensus/group/strong-group.js'
+import { checkedCommand } from '../../consensus/kv/command-codec.js'
+import { STATE_MACHINE_LIMITS } from '../../consensus/kv/limits.js'
 import type { Run } from '../run/run.js'
 
 /** Largest command that a strong workload makes, rounded up. */
@@ -42,6 +45,19 @@ export function useRaftSizes(run: Run): void {
       const { options } = this as unknown as { options: Pick<StrongGroupOptions, 'sizes'> }
       Object.assign(options, { sizes: { ...raftSizes, ...options.sizes } })
       original.call(this, node, entry)
+    }
+  })
+}
+
+/** Lowers the limit on a transaction so far that one which grows with the number of servers meets it in a mesh of five. */
+export function limitTransactions(run: Run): void {
+  const { mostOperations } = run.options
+  if (mostOperations === undefined) return
+  const limits = { ...STATE_MACHINE_LIMITS, maxOperations: mostOperations }
+  run.override(StrongClient.prototype, 'run', (original) => {
+    return function (this: StrongClient, command, options) {
+      checkedCommand(command, limits)
+      return original.call(this, command, options)
     }
   })
 }

@@ -1,12 +1,43 @@
 import { incarnationOfReplica, serverOfReplica } from '../../base/model/identity.js'
-import { CellKind } from '../../state/model/cell.js'
+import { inspect } from '../../node/inspect.js'
+import { CellKind, type ObjectValue } from '../../state/model/cell.js'
 import type { CellRow, EntryRow } from '../../state/model/rows.js'
 import type { Partition } from '../../state/partition/partition.js'
+import { deltaOf } from '../run/delta-of.js'
+import type { Run } from '../run/run.js'
 
 interface NaiveFold {
   readonly successor: string
   readonly last: string
   readonly number: number
+}
+
+/** The folds of retired servers whose cells a partition has merged. A successor reuses such a cell before all have heard of the end. */
+const merged = new WeakMap<Partition, NaiveFold[]>()
+
+/** Notes those folds for every server. They must outlast a restart, whatever its snapshot has kept of their cells. */
+export function rememberFolds(run: Run): void {
+  if (run.options.founder === undefined) return
+  const byServer = new Map<number, ReadonlyMap<string, Partition>>()
+  run.onRunning(({ number }, node) => {
+    const { partitions } = inspect(node)
+    for (const [name, partition] of partitions) {
+      const before = byServer.get(number)?.get(name)
+      const isKept = (fold: NaiveFold) => partition.known(fold.successor) >= fold.number
+      merged.set(partition, ((before && merged.get(before)) ?? []).filter(isKept))
+    }
+    byServer.set(number, partitions)
+  })
+  run.probes.on('deltaMerged', ({ delta, partition: name, replica }, server) => {
+    const partition = run.cluster.servers[server]!.node && byServer.get(server)?.get(name)
+    if (!partition) return
+    for (const { kind, number, value } of deltaOf(delta).cells) {
+      if (kind !== CellKind.fold) continue
+      const fold = foldOf(value as ObjectValue, replica, number)
+      if (fold && serverOfReplica(fold.last) !== serverOfReplica(replica))
+        merged.set(partition, [...(merged.get(partition) ?? []), fold])
+    }
+  })
 }
 
 /**
@@ -15,15 +46,19 @@ interface NaiveFold {
  */
 export function naiveFolds(partition: Partition): readonly NaiveFold[] {
   const { table } = partition
-  const folds: NaiveFold[] = []
+  const folds = (merged.get(partition) ?? []).filter(({ last }) => !partition.folds.gone.isRetired(last))
   for (const entry of table.findNamespace(CellKind.fold, '')?.entries.values() ?? []) {
     for (const cell of table.cellsOf(entry)) {
-      const [, successor, last] = table.objectValue(cell)
-      if (successor !== partition.replicaAt(table.replicaOf(cell))) continue
-      folds.push({ successor, last: String(last), number: table.numberOf(cell) })
+      const writer = partition.replicaAt(table.replicaOf(cell))
+      const fold = foldOf(table.objectValue(cell), writer, table.numberOf(cell))
+      if (fold) folds.push(fold)
     }
   }
   return folds
+}
+
+function foldOf([, successor, last]: ObjectValue, writer: string, number: number): NaiveFold | undefined {
+  return successor === writer ? { successor, last: String(last), number } : undefined
 }
 
 function isCovered(replica: string, last: string): boolean {

@@ -53,7 +53,7 @@ export class Games {
         scope: { player: `traveller-${number}` },
         stored: undefined,
         hasInventoryFromUs: 0,
-        takeOverAfterMs: this.random.pick([undefined, 300]),
+        takeOverAfterMs: this.random.chance(0.5) ? 300 : undefined,
         hasLeft: false,
       }
       travellersOf(this.run).push(traveller)
@@ -79,14 +79,18 @@ export class Games {
       this.wish(server, kind, { place, item: random.pick(run.items) }, random.integer(1, 20))
   }
 
-  wish(server: Host, kind: Kind, { item, place }: Lot, amount: number): void {
+  buyAll(server: Host): void {
+    for (const lot of this.unsold.splice(0)) this.wish(server, 'backed', lot, 1)
+  }
+
+  private wish(server: Host, kind: Kind, { item, place }: Lot, amount: number): void {
     const { run } = this
     const by = `wish-${run.named.size}`
     const common = { server, kind, item, place, target: place, by, operationId: undefined }
     ask(run, wishOf(run, { ...common, amount: BigInt(amount), draw: this.random.fork(by) }))
   }
 
-  private offer(server: Host): void {
+  offer(server: Host): void {
     const { random, run } = this
     const name = `unique_${this.uniques++}`
     const given = random.chance(this.largeShare) ? book(random.fork(name), name) : `sim:${name}`

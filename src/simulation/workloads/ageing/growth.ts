@@ -11,8 +11,7 @@ const SLACK = 100
 /** The collections that may be larger, or name every server that is gone. Each covers the places below it. */
 const EXEMPT: Readonly<Record<string, string>> = {
   'GoneServers.retired': 'retired names must stay',
-  'Retirements.read': 'retired names must stay',
-  'Retiring.entries': 'retired names must stay',
+  'RetirementRecords.': 'retired names must stay',
   'Membership.records': 'a silent server is forgotten after a day',
   'ArrivalHistory.gaps': 'a window of fixed size for each of those records',
   'RaftDisk.entries': 'the next snapshot cuts the log',

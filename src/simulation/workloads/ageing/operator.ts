@@ -34,7 +34,7 @@ export class Operator {
         () => this.ready.add(node),
         (error: unknown) => {
           if (error instanceof ServerRetiredError || hasCode(error, new Set(['NOT_RUNNING']))) return
-          run.fail('F10', `${server.name} cannot join: ${textOf(error)}`, server.number)
+          run.fail('F11', `${server.name} cannot join: ${textOf(error)}`, server.number)
         },
       )
     })
@@ -62,7 +62,7 @@ export class Operator {
 
   async start(server: Host): Promise<void> {
     this.switchOn(server)
-    await this.until('F10', () => (this.isReady(server) ? undefined : `${server.name} is not ready`))
+    await this.until('F11', () => (this.isReady(server) ? undefined : `${server.name} is not ready`))
   }
 
   async stop(server: Host): Promise<void> {
@@ -81,16 +81,16 @@ export class Operator {
 
   /** The server leaves the mesh, and its directory is deleted. One that could not leave is started again. */
   async depart(server: Host): Promise<void> {
-    await this.repeat('F10', `the departure of ${server.name}`, async () => {
+    await this.repeat('F11', `the departure of ${server.name}`, async () => {
       await this.start(server)
       const answer = await this.call(server, 'leave', (node) => node.stop({ depart: true }))
       if (answer instanceof DepartureRefusedError && answer.reason === 'retiring')
-        this.run.fail('F10', `the reused name ${server.name} cannot leave: ${answer.message}`, server.number)
+        this.run.fail('F11', `the reused name ${server.name} cannot leave: ${answer.message}`, server.number)
       if (answer instanceof Error) return answer.message
       server.kill()
       return answer.notLeft
     })
-    this.run.checked('F10')
+    this.run.checked('F11')
     this.run.coverage.count('ageing', 'departure')
     this.wipe(server)
     this.run.ledger.lastLossWasDeparture()
@@ -118,7 +118,7 @@ export class Operator {
 
   /** Asks one of the given servers after another, because a server counts as dead only after a while. */
   async retire({ name }: Host, replica: string, askable: readonly Host[]): Promise<void> {
-    await this.repeat('F10', `the retirement of ${name}`, async () => {
+    await this.repeat('F11', `the retirement of ${name}`, async () => {
       const answer = await this.call(this.random.pick(askable), 'retire', async (node) => {
         await node.members.retire([name], { timeoutMs: 3_000 })
         return coreOf(node).durableState.partitions.gone.has(replica)

@@ -2,7 +2,9 @@ import type { SeededRandom } from '../../../base/util/seeded-random.js'
 import { VOTERS } from '../../run/for-ageing.js'
 import { guestsOf } from '../../run/guests.js'
 import type { Run } from '../../run/run.js'
+import { Absences } from './absences.js'
 import { calm } from './calm.js'
+import { Disks } from './disks.js'
 import { Games } from './games.js'
 import { Growth } from './growth.js'
 import { type Host, Operator } from './operator.js'
@@ -15,6 +17,11 @@ const MATCHES_IN_A_LANE = 3
 const CHORES_IN_A_SEASON = 2
 /** Servers drop what they no longer need in rounds of a few seconds. */
 const TIDY = { withinMs: 15_000, lookEveryMs: 1_000 } as const
+const NIGHT_SHARE = 0.4
+const NIGHT_MS = 8_000
+const AUCTION_MS = 300
+/** A server removes its empty cells only if they are at least as many as its others. */
+const AUCTION_LOTS = 12
 const MATCH_MS = { least: 100, most: 1_200 } as const
 
 /**
@@ -25,6 +32,8 @@ export class Seasons {
   hasEnded = false
   private readonly operator: Operator
   private readonly games: Games
+  private readonly disks: Disks
+  private readonly absences: Absences
   private readonly upkeep: Upkeep
   private readonly unusedNames: Host[]
   private readonly usedNames: Host[] = []
@@ -37,37 +46,63 @@ export class Seasons {
   ) {
     this.operator = new Operator(run, random.fork('operator'), run.members[random.integer(0, VOTERS - 1)]!)
     this.games = new Games(run, random.fork('games'), this.operator)
-    this.upkeep = new Upkeep(run, random.fork('upkeep'), this.operator, this.games)
+    this.disks = new Disks(run, this.games)
+    this.absences = new Absences(run, random.fork('absences'), this.operator, this.disks)
+    this.upkeep = new Upkeep(run, random.fork('upkeep'), this.operator, this.games, this.disks, this.absences)
     this.unusedNames = [...guestsOf(run)]
     this.shares = {
       reuse: random.pick([0, 0.3, 0.8]),
       loss: random.pick([0, 0.15, 0.3]),
-      absence: random.pick([0.3, 0.8]),
+      absence: random.pick([0.4, 1]),
     }
     for (const server of run.members)
       if (server === this.operator.steady || random.chance(0.4)) this.games.withSessions.add(server)
   }
 
   async play(): Promise<void> {
-    const { games, operator, random, run, upkeep } = this
+    const { absences, disks, games, operator, random, run, upkeep } = this
     const growth = new Growth(run)
     games.begin()
-    await calm(run, operator)
+    await this.calmDown(run.members)
     for (let season = 0; season < SEASONS; season++) {
-      games.isPaused = false
-      upkeep.takeBackups()
+      disks.takeBackups()
       for (const member of run.members.slice(VOTERS))
-        if (random.chance(this.shares.absence)) await upkeep.switchOff(member)
+        if (random.chance(this.shares.absence)) await absences.begin(member)
+      games.isPaused = false
       const lanes = Array.from({ length: LANES }, () => this.playMatches())
       for (let chore = 0; chore < CHORES_IN_A_SEASON; chore++) await upkeep.doChore()
       await Promise.all(lanes)
       games.isPaused = true
-      await calm(run, operator)
-      if (season === 0) growth.measureYoung()
+      if (absences.standing.size > 0) {
+        run.coverage.count('ageing', 'calm without a member')
+        await this.calmDown(run.members.filter((server) => !absences.standing.has(server)))
+      }
+      await this.calmDown(run.members)
+      if (season > 0) continue
+      if (random.chance(NIGHT_SHARE)) await this.passNight()
+      growth.measureYoung()
     }
     games.end()
     await operator.poll('M1', async () => growth.whatHasGrown(), TIDY.withinMs, TIDY.lookEveryMs)
     this.hasEnded = true
+  }
+
+  /** An auction is emptied and the servers restart, with enough time afterwards for its cells to be collected. */
+  private async passNight(): Promise<void> {
+    const { games, operator, random, run, upkeep } = this
+    const [seller, buyer] = random.shuffle([...run.members])
+    for (let count = 0; count < AUCTION_LOTS; count++) games.offer(seller!)
+    await operator.pass(AUCTION_MS)
+    games.buyAll(buyer!)
+    await operator.pass(AUCTION_MS)
+    await upkeep.restartAll()
+    await operator.pass(NIGHT_MS)
+    await this.calmDown(run.members)
+  }
+
+  private async calmDown(present: readonly Host[]): Promise<void> {
+    await Promise.all(present.map((server) => this.absences.end(server)))
+    await calm(this.run, this.operator, present)
   }
 
   private async playMatches(): Promise<void> {

@@ -1,0 +1,46 @@
+import type { DiskImage } from '../../../virtual/disk/store.js'
+import { VOTERS } from '../../run/for-ageing.js'
+import type { Run } from '../../run/run.js'
+import type { Games } from './games.js'
+import type { Host } from './operator.js'
+
+/** Keeps the backups of the lasting servers, and knows which of them may lose data. */
+export class Disks {
+  private readonly backups = new Map<Host, { readonly image: DiskImage; readonly atUs: number }>()
+
+  constructor(
+    private readonly run: Run,
+    private readonly games: Games,
+  ) {}
+
+  takeBackups(): void {
+    for (const server of this.run.members)
+      this.backups.set(server, { image: server.machine.disk.image(), atUs: this.run.nowUs })
+  }
+
+  /** The backup of a server that has begun anew belongs to another one of its name. */
+  dropBackup(server: Host): void {
+    this.backups.delete(server)
+  }
+
+  hasBackup(server: Host): boolean {
+    return this.backups.has(server)
+  }
+
+  restore(server: Host): void {
+    const { atUs, image } = this.backups.get(server)!
+    server.replaceDisk(image)
+    this.run.cluster.diskReplaced(server.number, atUs)
+    this.run.coverage.count('ageing', 'restore')
+  }
+
+  isDispensable(server: Host): boolean {
+    return !this.games.withSessions.has(server)
+  }
+
+  /** If so, a voter's disk counts as lost from now on. */
+  mayLose(server: Host): boolean {
+    const { number } = server
+    return this.isDispensable(server) && (number >= VOTERS || this.run.cluster.mayLoseDisk(number))
+  }
+}
