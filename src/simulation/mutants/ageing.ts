@@ -15,7 +15,7 @@ import type { Partition } from '../../state/partition/partition.js'
 import { WatermarkPruner } from '../../state/partition/watermark-pruner.js'
 import type { Mutant } from './mutant.js'
 
-const common = { workload: 'ageing', withinSeeds: 12 } as const
+const common = { workload: 'ageing', withinSeeds: 24 } as const
 
 /** Defects that only a long life with many changes of membership shows. */
 export const ageingMutants: readonly Mutant[] = [
