@@ -6,6 +6,7 @@ import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import t from 'tap'
 import { openDatabase } from '../../../src/backends/sql/sqlite/sqlite-driver.js'
+import { explainSqlite } from '../../../src/backends/sql/sqlite/sqlite-errors.js'
 import { SqliteBackend } from '../../../src/sqlite.js'
 import { backendConformance } from '../../../src/testing.js'
 import { until } from '../../until.js'
@@ -92,6 +93,8 @@ function defineTests(): void {
     const open = (file: string, prefix = 'silo') => new SqliteBackend({ file, prefix }).connect(who)
     await t.rejects(open(text), { code: 'BACKEND_SCHEMA', message: /another program/ })
     await t.rejects(open(join(folder, 'nowhere', 'a.sqlite')), { code: 'BACKEND_PERMISSION' })
+    const ofBetterSqlite = new TypeError('Cannot open database because the directory does not exist')
+    t.match(explainSqlite(ofBetterSqlite), { code: 'BACKEND_PERMISSION' })
     const file = newFile()
     const session = await open(file)
     const database = await openDatabase(file)

@@ -19,6 +19,8 @@ const MEANINGS: readonly (readonly [number, string, new (message: string) => Err
   [14, 'SQLITE_CANTOPEN', BackendPermissionError, 'Its folder must exist, and must be writable'],
   [26, 'SQLITE_NOTADB', BackendSchemaError, 'The file belongs to another program. Name another one'],
 ]
+/** `better-sqlite3` looks for the folder itself, and its error has no code. */
+const NO_FOLDER = /directory does not exist/
 const FOREIGN = /no such (column|table)/
 
 /** Transactions are serialised, so the only possible conflict is a row that already exists. */
@@ -28,7 +30,8 @@ export function isSqliteConflict(error: unknown): boolean {
 
 export function explainSqlite(error: unknown): Error {
   if (error instanceof SiloMeshError) return error
-  const { code, errcode = 0, message } = error as { code?: unknown; errcode?: number; message: string }
+  const { code: given, errcode = 0, message } = error as { code?: unknown; errcode?: number; message: string }
+  const code = NO_FOLDER.test(message) ? 'SQLITE_CANTOPEN' : given
   const text = `SQLite: ${message}`
   for (const [number, name, Meaning, advice] of MEANINGS) {
     if ((errcode & 0xff) === number || String(code).startsWith(name)) return new Meaning(`${text}. ${advice}`)
