@@ -398,7 +398,8 @@ export class NodeCore implements StorageHost, DurableStateOwner {
       trust: this.trust,
       crowdedOut: () => this.readiness.crowdedOut,
       restores: () => this.retirements.restores(),
-      isShuttingDown: () => Boolean(this.stopping),
+      // A server that stops no longer follows the retirements.
+      areNamesStale: () => Boolean(this.stopping) || !this.groups.knowsRetirements,
       knowsOfGroup: () => this.groups.knowsOfGroup,
       barrier: (options) => this.home.store.barrier(options),
       relays: [this.swarm.relay, ...this.backends].filter((relay) => relay !== undefined),

@@ -9,7 +9,8 @@ import type { OpenLink } from './open-link.js'
 /** Ends the refusal of a name that no timeout will free. It is text because released peers refuse an unknown reason. */
 export const OWNER_HAS_DISK = ' and a data directory'
 
-const STOPPING: Refusal = { reason: 'stopping', detail: 'the server is stopping' }
+/** Begins the refusal of a name by a server that could not ask the strong store. */
+export const UNCONFIRMED = 'as far as is known without a majority, '
 
 export interface AdmissionOptions {
   readonly ownServerId: string
@@ -18,8 +19,8 @@ export interface AdmissionOptions {
   readonly crowdedOut: () => string | undefined
   readonly nameOwner: (serverId: string) => Uint8Array | undefined
   /** See `LinkManagerOptions`. */
-  readonly refreshNames: () => Promise<void> | undefined
-  readonly isShuttingDown: () => boolean
+  readonly refreshNames: () => Promise<boolean>
+  readonly areNamesStale: () => boolean
   readonly hasDisk: (serverId: string) => boolean
   /** The server that writes as this replica was retired. */
   readonly isRetired: (replica: ReplicaId) => boolean
@@ -55,9 +56,11 @@ export class Admission {
   async admit(hello: Hello, channel: Channel, claim: PendingClaim): Promise<Refusal | undefined> {
     const newcomer: LinkClaim = { ...claim, instanceId: hello.instanceId }
     // The name's owner may have left a moment ago, or while this server was off.
-    if (this.belongsToAnother(hello, channel)) await this.options.refreshNames()
+    const isConfirmed = !this.belongsToAnother(hello, channel) || (await this.options.refreshNames())
     const refusal =
       this.refusalByFacts(hello, channel) ?? (await this.refusalByOldLink(hello, channel, newcomer))
+    if (refusal?.reason === 'name-in-use' && !isConfirmed)
+      return { ...refusal, detail: UNCONFIRMED + refusal.detail }
     if (refusal === undefined) {
       claim.instanceId = hello.instanceId
       this.pending.set(claim, hello.serverId)
@@ -107,13 +110,13 @@ export class Admission {
       }
     if (this.belongsToAnother(hello, channel)) {
       if (this.wasRetired) return { reason: 'stopping', detail: 'the server was retired' }
-      // A server that shuts down no longer follows the retirements.
-      if (this.options.isShuttingDown()) return STOPPING
+      if (this.options.areNamesStale())
+        return { reason: 'stopping', detail: 'its list of servers is out of date' }
       const ending = this.options.hasDisk(hello.serverId) ? OWNER_HAS_DISK : ''
       const detail = `the name '${hello.serverId}' belongs to a server with another key${ending}`
       return { reason: 'name-in-use', detail }
     }
-    if (this.stopping) return STOPPING
+    if (this.stopping) return { reason: 'stopping', detail: 'the server is stopping' }
     if (this.hasGivenWay) return { reason: 'stopping', detail: 'another process has the name' }
     if (this.cut.has(hello.serverId)) return { reason: 'cut', detail: 'cut by an operator' }
     if (links.size >= maxLinks && !links.has(hello.serverId)) {

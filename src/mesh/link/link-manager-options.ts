@@ -45,10 +45,10 @@ export interface LinkManagerOptions {
   readonly crowdedOut?: () => string | undefined
   /** The public key to which a server id belongs, as far as known; another key under that id is refused. */
   readonly nameOwner?: (serverId: string) => Uint8Array | undefined
-  /** Brings `nameOwner` up to date before a name is refused, if it can within `PROBE_TIMEOUT_MS`. Must not reject. */
-  readonly refreshNames?: () => Promise<void>
-  /** Whether the node has begun to stop. Its links stay open until its rights are handed over. */
-  readonly isShuttingDown?: () => boolean
+  /** Brings `nameOwner` up to date before a name is refused. Resolves to false if that takes over `PROBE_TIMEOUT_MS`. */
+  readonly refreshNames?: () => Promise<boolean>
+  /** Whether `nameOwner` is known to lag, so that a refusal of a name would mislead. The peer then simply dials again. */
+  readonly areNamesStale?: () => boolean
   /** Whether the server of that name is known to have a data directory. */
   readonly hasDisk?: (serverId: string) => boolean
   /** Whether the server that writes as this replica was retired, as far as known. */
