@@ -25,6 +25,8 @@ export interface Traveller {
   readonly takeOverSilentAfterMs?: number | undefined
   /** Until this time a stalled write holds the lock on the save's row. */
   lockedUntilUs?: number
+  /** The mark of a save whose server has left the mesh, which the next login loads as it is. */
+  accepted?: string
   /** The last logout of the run has been saved. */
   hasLeft: boolean
 }

@@ -69,6 +69,8 @@ export class GroupSurvival {
     )
     if (!voters.some((voter) => isLost(voter) || isRetired(voter))) return
     for (const server of cluster.servers) {
+      // No election waits for a server that never votes, and its disk may well be an older copy.
+      if (this.run.options.nonVoters?.includes(server.number)) continue
       const raft = server.node && strongOf(server.node).status()?.raft
       if (raft === undefined || raft.isConfirmed || this.#older.get(server.number) === raft.id) continue
       cluster.within(server, (node) => node.raft.confirm())

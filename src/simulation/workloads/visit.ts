@@ -1,4 +1,9 @@
-import { ConflictError, SaveCallbackError, SaveOwnerUnavailableError } from '../../base/model/errors.js'
+import {
+  ConflictError,
+  SaveCallbackError,
+  SaveOwnerRetiredError,
+  SaveOwnerUnavailableError,
+} from '../../base/model/errors.js'
 import type { SeededRandom } from '../../base/util/seeded-random.js'
 import { takeOverFactsOf } from '../../items/saves/core/save-envelope.js'
 import type { NewSave, SaveWriteContext, StoredSave } from '../../items/saves/save-options.js'
@@ -197,6 +202,7 @@ export class Visit implements Stay {
       timeoutMs: OPEN_TIMEOUT_MS,
       callbackTimeoutMs: CALLBACK_TIMEOUT_MS,
       signal: this.abort.signal,
+      accept: traveller.accepted,
     }
     if (this.isTwoSided)
       return node.saves.open<number>(traveller.scope, {
@@ -421,7 +427,9 @@ export class Visit implements Stay {
           `a silent server has locked ${traveller.scope.player} out: ${textOf(error)}`,
           server.number,
         )
-      if (error !== undefined && !hasCode(error, REFUSALS))
+      // A server leaves only if no stored save lacks its moves, so the operator may accept the saves that it has left open.
+      if (error instanceof SaveOwnerRetiredError) traveller.accepted = error.mark
+      else if (error !== undefined && !hasCode(error, REFUSALS))
         run.fail('U2', `${traveller.scope.player} cannot ${what}: ${textOf(error)}`, server.number)
     })
   }

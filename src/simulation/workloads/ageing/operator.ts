@@ -1,5 +1,6 @@
-import { DepartureRefusedError, ServerRetiredError } from '../../../base/model/errors.js'
+import { DepartureRefusedError } from '../../../base/model/errors.js'
 import type { SeededRandom } from '../../../base/util/seeded-random.js'
+import { UNCONFIRMED } from '../../../mesh/link/admission.js'
 import { inspect } from '../../../node/inspect.js'
 import { coreOf } from '../../../node/internals.js'
 import type { MeshNode } from '../../../node/mesh-node.js'
@@ -11,6 +12,7 @@ import { REFUSALS } from '../operator-of-keys.js'
 
 export type Host = Server<MeshNode>
 
+const ENDED = new Set(['SERVER_RETIRED', 'NOT_RUNNING'])
 const LOOK_MS = 50
 const RETRY_MS = 500
 /** No fault lasts nearly so long, so every step of the operator succeeds within this time. */
@@ -30,14 +32,22 @@ export class Operator {
   ) {
     run.onRunning((server, node) => {
       restartWhenRetired(run, server, node)
-      node.ready.then(
-        () => this.ready.add(node),
-        (error: unknown) => {
-          if (error instanceof ServerRetiredError || hasCode(error, new Set(['NOT_RUNNING']))) return
-          run.fail('F11', `${server.name} cannot join: ${textOf(error)}`, server.number)
-        },
-      )
+      this.awaitReady(server, node)
     })
+  }
+
+  private awaitReady(server: Host, node: MeshNode): void {
+    const { run } = this
+    node.ready.then(
+      () => this.ready.add(node),
+      (error: unknown) => {
+        if (hasCode(error, ENDED)) return
+        // A peer that has no majority cannot know that the name is free. The program then waits again.
+        if (!textOf(error).includes(UNCONFIRMED))
+          run.fail('F11', `${server.name} cannot join: ${textOf(error)}`, server.number)
+        run.cluster.after(RETRY_MS, () => run.cluster.within(server, () => this.awaitReady(server, node)))
+      },
+    )
   }
 
   isReady({ node }: Host): boolean {
