@@ -20,6 +20,7 @@ export const FIRST_SEEDS: Readonly<Record<string, number>> = {
   'all-servers-get-all-worlds': 3,
   'an-acknowledged-compensation-is-not-logged': 58,
   'an-anchor-goes-without-a-look-at-its-transfers': 6,
+  'an-emptied-storage-shows-its-lower-block': 103,
   'an-id-that-waits-is-taken-up-in-another-way': 20,
   'any-copy-is-believed': 6,
   'confirmed-without-cover': 4,

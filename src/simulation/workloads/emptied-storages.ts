@@ -1,6 +1,6 @@
 import { inspect } from '../../node/inspect.js'
 import type { Run } from '../run/run.js'
-import { perform } from './counters.js'
+import { ask, type Kind, wishOf } from './withdrawals.js'
 
 const ROUNDS = 3
 /** A server removes its empty cells only if they are at least as many as its others. */
@@ -24,18 +24,18 @@ export function emptyStorages(run: Run): void {
   })
   for (let round = 0; round < ROUNDS; round++) {
     const server = random.pick(run.members)
-    const move = (atMs: number, kind: 'deposit' | 'withdraw', storage: string, kinds: number) =>
-      run.cluster.after(atMs, () =>
-        run.cluster.within(server, (node) => {
-          for (let number = 0; number < kinds; number++) {
-            const what = { kind, storage, world: undefined, item: `sim:passing_${number}`, amount: 1n }
-            perform(run, server, node, what, random)
-          }
-        }),
-      )
+    const move = (atMs: number, kind: Kind, storage: string, kinds: number) => {
+      const place = { storage, world: undefined }
+      const common = { server, kind, place, target: place, amount: 1n, operationId: undefined }
+      for (let number = 0; number < kinds; number++) {
+        const by = `${kind}-${storage}-${number}`
+        const wish = wishOf(run, { ...common, item: `sim:passing_${number}`, by, draw: random.fork(by) })
+        run.cluster.after(atMs, () => ask(run, wish))
+      }
+    }
     const atMs = (random.uniform() * run.options.safetyMs) / 2
     move(atMs, 'deposit', `still-${round}`, 1)
     move(atMs, 'deposit', `emptied-${round}`, KINDS)
-    move(atMs + random.integer(FULL_MS.least, FULL_MS.most), 'withdraw', `emptied-${round}`, KINDS)
+    move(atMs + random.integer(FULL_MS.least, FULL_MS.most), 'try', `emptied-${round}`, KINDS)
   }
 }

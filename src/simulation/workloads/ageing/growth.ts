@@ -5,8 +5,10 @@ import type { Run } from '../../run/run.js'
 const MATCH_NAME = /match-\d+/
 /** A collection may still name a few of the servers that are gone, such as those of the latest folds. */
 const MOST_NAMES = 7
-/** A collection may be larger than in a young mesh by what the unsold items and a busy moment add. */
+/** A collection may be larger than in a young mesh by what a busy moment adds. */
 const SLACK = 100
+/** The parts of a table are as large as its items need, and M2 judges those that are gone. They must name no retired server either. */
+const OF_ITEMS = /^(CounterCells|CellTable|EntryIndex|SharedTexts|ReplicaLog)\./
 
 /** The collections that may be larger, or name every server that is gone. Each covers the places below it. */
 const EXEMPT: Readonly<Record<string, string>> = {
@@ -43,7 +45,7 @@ export class Growth {
           return `${name} keeps ${names.size} retired servers in ${place}`
       for (const [place, size] of census(coreOf(node))) {
         const young = this.young.get(place) ?? 0
-        if (isJudged(place) && size > young + SLACK)
+        if (isJudged(place) && !OF_ITEMS.test(place) && size > young + SLACK)
           return `${name} keeps ${size} in ${place}, and ${young} when young`
       }
     }
