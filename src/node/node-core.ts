@@ -510,6 +510,7 @@ export class NodeCore implements StorageHost, DurableStateOwner {
         mayEnd: (...fold) => this.retirements.mayEnd(...fold),
         ended: (...fold) => this.retirements.ended(...fold),
         settled: (...fold) => this.retirements.settled(...fold),
+        namedBy: (...fold) => this.retirements.namedBy(...fold),
       },
     }
   }

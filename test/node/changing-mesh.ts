@@ -1,4 +1,6 @@
 import type { Test } from 'tap'
+import type { Disk } from '../../src/base/ports/environment.js'
+import { writeTextFile } from '../../src/base/util/text-file.js'
 import { coreOf } from '../../src/node/internals.js'
 import type { MeshNode } from '../../src/node/mesh-node.js'
 import type { TestNodeOptions } from '../../src/testing/test-mesh.js'
@@ -56,4 +58,13 @@ export function keysOf(node: MeshNode, prefix: string): string[] {
   return coreOf(node)
     .registry.parts.store.list(prefix)
     .map(({ key }) => key.slice(prefix.length))
+}
+
+export async function copyDirectory(disk: Disk, to: string): Promise<void> {
+  await disk.makeDirectory(to)
+  for (const name of await disk.list('/data')) {
+    const file = await disk.openRead(`/data/${name}`)
+    await writeTextFile(disk, { directory: to, name }, await file.read(0, file.size))
+    await file.close()
+  }
 }

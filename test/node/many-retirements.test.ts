@@ -6,7 +6,8 @@ import { encodeHolding } from '../../src/mesh/membership/core/retirement.js'
 import { put } from '../../src/mesh/membership/retirement-records.js'
 import { answerDoctor } from '../../src/node/health/mesh-health.js'
 import { coreOf } from '../../src/node/internals.js'
-import { ChangingMesh, DIRT, keysOf, MEMBER } from './changing-mesh.js'
+import type { MeshNode } from '../../src/node/mesh-node.js'
+import { ChangingMesh, copyDirectory, DIRT, keysOf, MEMBER } from './changing-mesh.js'
 
 for (const isMarked of [true, false])
   t.test(
@@ -122,5 +123,35 @@ for (const staysHosted of [true, false])
       t.equal(coreOf(keeper).durableState.partitions.byName.size, 1)
       if (!staysHosted) return
       t.equal((await mesh.passUntil(other.storage('chest', { world: 'nether' }).take(DIRT, 64))).amount, 7n)
+    },
+  )
+
+for (const meanwhile of ['runs', 'is stopped', 'is restored'])
+  t.test(
+    `a former host of a world has granted rights there to the retired server, and ${meanwhile}`,
+    async (t) => {
+      const worlds = ['nether']
+      const chestOf = (node: MeshNode) => node.storage('chest', { world: 'nether' })
+      const { keeper, mesh } = await ChangingMesh.found(t, { worlds })
+      const options = { ...MEMBER, standingReport: true, formerGraceMs: 5_000 }
+      let former = await mesh.ready('former', { ...options, worlds })
+      const lost = await mesh.ready('lost', { ...MEMBER, worlds })
+      chestOf(former).deposit(DIRT, 16)
+      await mesh.pass(100)
+      await mesh.passUntil(chestOf(lost).take(DIRT, 9))
+      await mesh.passUntil(former.worlds.drop('nether'))
+      await mesh.passUntil(copyDirectory(coreOf(former).environment.disk, '/backup'))
+      former.storage('vault').deposit(DIRT, 1)
+      await mesh.pass(1_000)
+      if (meanwhile !== 'runs') await mesh.passUntil(former.stop())
+      if (meanwhile === 'is restored') former = await mesh.ready('former', { ...options, dataDir: '/backup' })
+      await mesh.lose('lost', keeper)
+      await mesh.pass(30_000)
+      t.strictSame(keeper.status().retiring, [])
+      if (meanwhile === 'is stopped') former = await mesh.ready('former', options)
+      await mesh.pass(30_000)
+      t.equal(coreOf(keeper).retirements.get('lost')?.phase, 'over')
+      t.equal(coreOf(former).durableState.partitions.byName.size, 1)
+      t.equal((await mesh.passUntil(chestOf(keeper).take(DIRT, 64))).amount, 7n)
     },
   )

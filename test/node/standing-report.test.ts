@@ -1,25 +1,14 @@
 import t from 'tap'
-import type { Disk } from '../../src/base/ports/environment.js'
-import { writeTextFile } from '../../src/base/util/text-file.js'
 import { STANDING_PREFIX } from '../../src/consensus/kv/group-keys.js'
 import { answerDoctor } from '../../src/node/health/mesh-health.js'
 import { coreOf } from '../../src/node/internals.js'
 import type { MeshNode } from '../../src/node/mesh-node.js'
 import { IN_MEMORY } from '../mesh/trust/mesh.js'
-import { ChangingMesh, DIRT, keysOf, MEMBER } from './changing-mesh.js'
+import { ChangingMesh, copyDirectory, DIRT, keysOf, MEMBER } from './changing-mesh.js'
 
 const STANDING = { ...MEMBER, standingReport: true } as const
 
 const phaseOf = (node: MeshNode, server: string) => coreOf(node).retirements.get(server)?.phase
-
-async function copyDirectory(disk: Disk, to: string): Promise<void> {
-  await disk.makeDirectory(to)
-  for (const name of await disk.list('/data')) {
-    const file = await disk.openRead(`/data/${name}`)
-    await writeTextFile(disk, { directory: to, name }, await file.read(0, file.size))
-    await file.close()
-  }
-}
 
 t.test('retirements of servers that a stopped member never met end without it', async (t) => {
   const { keeper, mesh } = await ChangingMesh.found(t)

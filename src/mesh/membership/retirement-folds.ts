@@ -1,4 +1,4 @@
-import type { ReplicaId } from '../../base/model/identity.js'
+import { type ReplicaId, serverOfReplica } from '../../base/model/identity.js'
 import type { Probe } from '../../base/ports/probe.js'
 import type { FoldWriter } from '../../state/gc/fold-writer.js'
 import { isUpTo } from '../../state/model/fold.js'
@@ -25,6 +25,8 @@ export interface Succession {
   ended(partition: Partition, last: ReplicaId, passesStopped: boolean): void
   /** Reports that no running server holds such a cell, while stopped members still need the fold. */
   settled(partition: Partition, last: ReplicaId): void
+  /** Reports that a server which no longer hosts the partition has a cell there that names the retired one. */
+  namedBy(partition: Partition, last: ReplicaId, grantor: string): void
   /** The replicas that began with the last restores of the whole mesh, newest first. */
   restores(): readonly ReplicaId[]
 }
@@ -34,6 +36,8 @@ export interface RetirementFoldsOptions {
   readonly probe?: Probe | undefined
   /** The other known servers that do not durably hold this server's writes up to `number`. */
   readonly lacking: (partition: Partition, number: number) => readonly string[]
+  /** Servers that host a partition, as far as known, this one included. */
+  readonly knownServers: (partition: string) => readonly string[]
   readonly standingReportOf: (server: string) => Holding | undefined
 }
 
@@ -107,7 +111,9 @@ export class RetirementFolds {
   private findUnnamed(partition: Partition, retired: readonly ReplicaId[]): ReplicaId[] {
     const known = retired.filter((last) => this.unnamed.get(partition)?.has(last))
     const open = retired.filter((last) => !known.includes(last))
-    const search = open.length > 0 ? (this.searches.get(partition) ?? searchFor(partition, open)) : undefined
+    const onGrant = (last: ReplicaId, writer: ReplicaId) => this.foundGrant(partition, last, writer)
+    const search =
+      open.length > 0 ? (this.searches.get(partition) ?? searchFor(partition, open, onGrant)) : undefined
     const isOver = search === undefined || advance(search)
     if (isOver) this.searches.delete(partition)
     else this.searches.set(partition, search)
@@ -115,15 +121,34 @@ export class RetirementFolds {
     this.unnamed.set(partition, new Set(known))
     return known
   }
+
+  /** A host redirects its grants unasked, and so does the heir of a writer that is gone. */
+  private foundGrant(partition: Partition, last: ReplicaId, writer: ReplicaId): void {
+    const { knownServers, standingReportOf, succession } = this.options
+    const grantor = serverOfReplica(writer)
+    if (partition.folds.gone.has(writer) || knownServers(partition.name).includes(grantor)) return
+    if (!succession.due(partition).some((due) => due.last === last)) return
+    if (standingReportOf(grantor)) succession.settled(partition, last)
+    else succession.namedBy(partition, last, grantor)
+  }
 }
 
-function searchFor(partition: Partition, retired: readonly ReplicaId[]): Search {
+function searchFor(
+  partition: Partition,
+  retired: readonly ReplicaId[],
+  onGrant: (last: ReplicaId, writer: ReplicaId) => void,
+): Search {
+  const { table } = partition
   const unnamed = new Set(retired)
   const receiver = (replica: ReplicaId) => retired.some((last) => isUpTo(replica, last))
   function* rows(): IterableIterator<undefined> {
     for (const row of rowsWithGrants(partition, { receiver })) {
-      for (const named of row === undefined ? [] : partition.table.counters.receivers(row))
-        for (const last of unnamed) if (isUpTo(named, last)) unnamed.delete(last)
+      const named = row === undefined ? [] : table.counters.receivers(row)
+      for (const last of unnamed) {
+        if (!named.some((replica) => isUpTo(replica, last))) continue
+        unnamed.delete(last)
+        onGrant(last, partition.replicaAt(table.replicaOf(row!)))
+      }
       if (unnamed.size === 0) return
       yield
     }

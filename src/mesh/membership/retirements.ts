@@ -70,7 +70,7 @@ const MAX_NAME_BYTES = 48 * 1024
  * in the strong store.
  */
 export class Retirements implements Succession {
-  /** Called while this server has to fold a retired one in a world that it has dropped. */
+  /** Called while a retirement needs this server in a world that it has dropped. */
   onWorldNeeded: (partition: string) => void = () => undefined
   private readonly known: Retiring
   private readonly steps: RetirementSteps
@@ -125,7 +125,7 @@ export class Retirements implements Succession {
     return [...this.known.entries].flatMap(([serverId, { phase, shares }]) => {
       const open = shares.filter(({ isDone, isSettled }) => !isDone && !isSettled)
       if (phase === 'over' || (phase === 'taken' && open.length === 0)) return []
-      const heirs = open.flatMap((share) => this.known.heirOf(share)?.server ?? [])
+      const heirs = open.flatMap((share) => share.grantor ?? this.known.heirOf(share)?.server ?? [])
       const waitsFor = phase === 'fenced' ? this.awaited(serverId, mesh) : [...new Set(heirs)].sort()
       const problem = this.writes.problemOf(serverId)
       return [{ serverId, phase, waitsFor, ...(problem !== undefined && { problem }) }]
@@ -172,8 +172,16 @@ export class Retirements implements Succession {
 
   /** Whether a retirement needs this server to host the partition now. A settled one can wait for the stopped members. */
   needsPartition(partition: string): boolean {
-    return this.duties().some(
+    return [...this.duties(), ...this.grantsToRedirect()].some(
       ({ entry, share }) => share.partition === partition && this.isPressing(entry, share),
+    )
+  }
+
+  /** The shares that wait for this server as a former host. */
+  private grantsToRedirect(): { entry: Retirement; share: Share }[] {
+    const waitsHere = ({ grantor, isDone }: Share) => grantor === this.options.serverId && !isDone
+    return [...this.known.entries.values()].flatMap((entry) =>
+      entry.phase === 'taken' ? entry.shares.filter(waitsHere).map((share) => ({ entry, share })) : [],
     )
   }
 
@@ -196,14 +204,19 @@ export class Retirements implements Succession {
     this.finish(serverOfReplica(last), partition.name, { isSettled: true }, false)
   }
 
+  namedBy(partition: Partition, last: ReplicaId, grantor: string): void {
+    this.finish(serverOfReplica(last), partition.name, { grantor }, false)
+  }
+
   private finish(
     server: string,
     partition: string,
-    news: { readonly isDone: true } | { readonly isSettled: true },
+    news: Partial<Pick<Share, 'grantor' | 'isDone' | 'isSettled'>>,
     passesStopped: boolean,
   ): void {
     const share = this.known.entries.get(server)!.shares.find((each) => each.partition === partition)!
-    if ((share.isSettled && 'isSettled' in news) || !this.writes.isReady(server)) return
+    const isKnown = Object.entries(news).every(([field, value]) => share[field as keyof Share] === value)
+    if (isKnown || !this.writes.isReady(server)) return
     const transaction = this.steps.progress(server, { ...share, ...news }, passesStopped)
     void this.writes.send(server, 'finish', transaction).then((isWritten) => {
       if (isWritten && !this.known.entries.has(server))
@@ -323,9 +336,16 @@ export class Retirements implements Succession {
     return !isFirst && nowMs - sinceMs < FIRST_REPORT_MS
   }
 
-  /** An heir returns to a world that it has dropped. If nobody hosts that world any more, no cell is left to fold. */
+  /** An heir or a grantor returns to a world that it has dropped. If nobody hosts that world any more, no cell is left to fold. */
   private finishDroppedWorlds(): void {
     const { isHostedElsewhere, partitions } = this.options
+    for (const { entry, share } of this.grantsToRedirect())
+      if (
+        !partitions.byName.has(share.partition) &&
+        isHostedElsewhere(share.partition) &&
+        this.isPressing(entry, share)
+      )
+        this.onWorldNeeded(share.partition)
     for (const { entry, server, share } of this.duties()) {
       const { partition } = share
       if (partitions.byName.has(partition)) continue

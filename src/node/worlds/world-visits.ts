@@ -36,7 +36,7 @@ export interface WorldVisitsOptions {
  * Recovers rights that were granted to a server just as it dropped their world. Such rights count in the quantity,
  * but no other server can use them. When another host asks for them, this server *visits* the world: it hosts the
  * world again, hands the rights over and drops it. The heir of a retired server visits a world in the same
- * way, to finish its fold there. Visits are invisible to the application.
+ * way, to finish its fold there, and so does a server whose grants to the retired one must be redirected. Visits are invisible to the application.
  */
 export class WorldVisits {
   /** The dropped worlds that are being visited. Each is removed when its visit ends. */

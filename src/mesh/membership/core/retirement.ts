@@ -53,6 +53,11 @@ export interface Share {
    * for the members that stopped with a standing report. Versions before 0.6.0 omit it.
    */
   readonly isSettled?: boolean
+  /**
+   * A server that has dropped the world, and whose cells there still grant rights to the retired one. It must visit the world,
+   * because nobody else can rewrite them. Versions before 0.6.0 omit it.
+   */
+  readonly grantor?: string
 }
 
 /** What a member reports about a fenced server, or in its standing report about all servers. */
@@ -94,13 +99,13 @@ const MAX_KNOWN = 1_024
 const PHASES = ['fenced', 'taken', 'over'] as const
 
 export function encodeRetirement({ before, by, last, phase, shares }: Retirement): Uint8Array {
-  const wire = shares.map(({ chosenAs, isDone, isSettled = false, partition, rows, successor }) => [
+  const wire = shares.map(({ chosenAs, grantor, isDone, isSettled = false, partition, rows, successor }) => [
     partition,
     successor,
     rowsToWire(rows),
     isDone,
     // The entry of a finished retirement stays for ever, and has no use for these.
-    ...(phase === 'over' ? [] : [chosenAs ?? null, isSettled]),
+    ...(phase === 'over' ? [] : [chosenAs ?? null, isSettled, grantor ?? null]),
   ])
   return encodeMessage([PHASES.indexOf(phase), last, by, before, wire])
 }
@@ -115,7 +120,7 @@ export function decodeRetirement(value: Uint8Array): Retirement {
     by: expectString(fields[2], MAX_SERVER_ID_LENGTH, 'retirement.by'),
     before: before === '' ? '' : replicaFromWire(before),
     shares: expectArray(fields[4], MAX_SHARES, 'retirement.shares').map((share) => {
-      const [partition, successor, rows, isDone, chosenAs, isSettled] = expectTuple(
+      const [partition, successor, rows, isDone, chosenAs, isSettled, grantor] = expectTuple(
         share,
         4,
         'retirement.share',
@@ -127,6 +132,7 @@ export function decodeRetirement(value: Uint8Array): Retirement {
         isDone: expectBoolean(isDone, 'retirement.is_done'),
         ...(chosenAs && { chosenAs: replicaFromWire(chosenAs) }),
         ...(isSettled === true && { isSettled }),
+        ...(grantor && { grantor: expectString(grantor, MAX_SERVER_ID_LENGTH, 'retirement.grantor') }),
       }
     }),
   }
