@@ -165,3 +165,59 @@ t.test('a disposable server never votes, and its directory stays disposable', as
   await t.resolves(mesh.ready('match', MEMBER))
   await t.rejects(mesh.start('other', { ...DISPOSABLE, keeper: true }), { code: 'CONFIG_INVALID' })
 })
+
+t.test('disposable servers alone make no QUORUM, since they can all be retired at once', async (t) => {
+  const { mesh } = await network(t)
+  const names = ['one', 'two', 'three']
+  const servers = []
+  for (const name of names) servers.push(await mesh.ready(name, DISPOSABLE))
+  const vault = servers[0]!.storage('vault')
+  await mesh.passUntil(vault.deposit(DIRT, 1).reached('QUORUM'))
+  for (const name of names) mesh.cut(name, 'keeper')
+  await t.rejects(mesh.passUntil(vault.deposit(DIRT, 64).reached('QUORUM')), {
+    code: 'LEVEL_NOT_REACHED',
+    message: /majority of the lasting servers/,
+  })
+  await t.rejects(mesh.passUntil(vault.read(DIRT, { level: 'QUORUM' })), { code: 'LEVEL_NOT_REACHED' })
+})
+
+t.test('a lasting server that has joined on the same side of a split confirms no save', async (t) => {
+  const { dirtOf, keeper, logIn, mesh } = await network(t)
+  const match = await mesh.ready('match', DISPOSABLE)
+  const { session } = await logIn(match, 'ann')
+  match.storage('vault').deposit(DIRT, 64)
+  await mesh.passUntil(session.storage('vault').take(DIRT, 4))
+  await mesh.passUntil(session.save())
+  mesh.cut('match', 'keeper')
+  await mesh.start('late', { ...MEMBER, peers: [match.address] })
+  mesh.cut('late', 'keeper')
+  await mesh.pass(8_000)
+  await mesh.passUntil(session.storage('vault').take(DIRT, 60))
+  await t.rejects(mesh.passUntil(session.save()), { code: 'NO_LASTING_SERVER' })
+  await mesh.pass(60_000)
+  mesh.heal()
+  await mesh.pass(60_000)
+  t.strictSame([await mesh.takeAll(keeper), await dirtOf('ann')], [60n, 4])
+})
+
+for (const ending of ['stops', 'crashes'])
+  t.test(
+    `the only lasting host of a world ${ending}, which stops saves only once that world changes`,
+    async (t) => {
+      const { logIn, mesh } = await network(t)
+      const worlds = ['arena']
+      const weekend = await mesh.ready('weekend', { ...MEMBER, standingReport: true, worlds })
+      weekend.storage('chest', { world: 'arena' }).deposit(DIRT, 1)
+      const match = await mesh.ready('match', { ...DISPOSABLE, worlds })
+      await mesh.pass(3_000)
+      if (ending === 'stops') await mesh.passUntil(weekend.stop())
+      else {
+        await logIn(match, 'ann')
+        mesh.crash('weekend')
+      }
+      await mesh.pass(600_000)
+      await t.resolves(logIn(match, 'bob'))
+      match.storage('chest', { world: 'arena' }).deposit(DIRT, 1)
+      await t.rejects(logIn(match, 'cy'), { code: 'NO_LASTING_SERVER', message: /host of the world arena/ })
+    },
+  )

@@ -688,9 +688,10 @@ export class NoLastingServerError extends SiloMeshError {
   readonly code = 'NO_LASTING_SERVER'
   readonly retryable = true
 
-  constructor(timeoutMs: number) {
+  constructor(timeoutMs: number, world?: string) {
+    const host = world === undefined ? 'lasting server' : `lasting host of the world ${world}`
     super(
-      `this server is disposable, and no lasting server has confirmed its writes within ${timeoutMs} ms, so it stores no save. Start a lasting server, or repair the network`,
+      `this server is disposable, and no ${host} has confirmed its writes within ${timeoutMs} ms, so it stores no save. Start a ${host}, or repair the network`,
     )
   }
 }

@@ -39,6 +39,7 @@ export class Consistency {
       scheduler,
       () => readiness.reached,
       (server) => view.admissionOf(server),
+      (server) => view.isDisposable(server),
     )
     this.reads = new FreshReads(gossip.reads, scheduler)
     this.pollPorts = {

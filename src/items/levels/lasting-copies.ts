@@ -2,9 +2,12 @@ import { NoLastingServerError } from '../../base/model/errors.js'
 import type { ReplicaId } from '../../base/model/identity.js'
 import type { Environment } from '../../base/ports/environment.js'
 import { armLimit, Deadline, type Limit, pause } from '../../base/util/deadline.js'
+import { worldOfPartition } from '../../durable/commit/partitions.js'
 import type { WriteGroup } from '../../durable/commit/write-group.js'
 import type { LevelRead, LevelReads } from '../../mesh/gossip/core/level-reads.js'
 import { type HeldRow, heldRows } from '../../mesh/membership/core/host-entry.js'
+import type { Holding } from '../../mesh/membership/core/retirement.js'
+import { rowsIn } from '../../mesh/membership/core/retiring.js'
 import type { Partition } from '../../state/partition/partition.js'
 
 export interface LastingCopiesPorts {
@@ -15,6 +18,8 @@ export interface LastingCopiesPorts {
   readonly groupOf: (partition: Partition) => WriteGroup
   /** The live members that host the partition, have a disk and are not disposable, in the order in which to ask them. */
   readonly lastingHosts: (partition: string) => readonly string[]
+  /** What such members hold that have stopped with a standing report. */
+  readonly standingReports: (partition: string) => readonly Holding[]
 }
 
 /** A server that has not answered by then gives way to the next. */
@@ -31,20 +36,29 @@ const LONGEST_PAUSE_MS = 128
  * Callers that wait at the same time share their requests.
  */
 export class LastingCopies {
+  /** The last answer that sufficed in each partition. An idle world then needs no host that runs. */
+  private readonly confirmed = new WeakMap<Partition, ReadonlyMap<ReplicaId, number>>()
+
   constructor(private readonly ports: LastingCopiesPorts) {}
 
   /** @throws NoLastingServerError, AbortedError, and what the journal throws */
   async whenHeld(limit: Limit): Promise<void> {
     const { environment, partitions } = this.ports
+    // A world that nobody has used holds nothing that a save could depend on.
+    const open = new Set(
+      [...partitions()].filter(({ name, table }) => name === '' || table.storages.count > 0),
+    )
     const deadline = new Deadline({
       ...limit,
       environment,
-      expired: () => new NoLastingServerError(limit.timeoutMs),
+      expired: () => new NoLastingServerError(limit.timeoutMs, worldOfPartition([...open][0]?.name ?? '')),
     })
     try {
-      // A world that nobody has used holds nothing that a save could depend on.
-      const used = [...partitions()].filter(({ name, table }) => name === '' || table.storages.count > 0)
-      await Promise.all(used.map((partition) => this.whenPartitionIsHeld(partition, deadline)))
+      await Promise.all(
+        [...open].map((partition) =>
+          this.whenPartitionIsHeld(partition, deadline).then(() => open.delete(partition)),
+        ),
+      )
     } finally {
       deadline.dispose()
     }
@@ -57,13 +71,31 @@ export class LastingCopies {
     for (let attempt = 0; wanted.length > 0; attempt++) {
       // A lasting server drops a folded replica, and holds its writes as part of the successor's from then on.
       if (wanted.some(({ replica }) => partition.replica(replica) === undefined)) wanted = heldRows(partition)
+      if (this.isKnownToBeHeld(partition, wanted)) return
       const hosts = lastingHosts(partition.name)
       const host = hosts[attempt % hosts.length]
-      if (host !== undefined && covers(await deadline.wait(this.positionsOf(host, partition)), wanted)) return
+      const positions =
+        host === undefined ? undefined : await deadline.wait(this.positionsOf(host, partition))
+      if (positions && covers(positions, wanted)) {
+        this.confirmed.set(partition, positions)
+        return
+      }
       await deadline.wait(
         pause(environment.scheduler, Math.min(LONGEST_PAUSE_MS, FIRST_PAUSE_MS * 2 ** attempt)),
       )
     }
+  }
+
+  private isKnownToBeHeld(partition: Partition, wanted: readonly HeldRow[]): boolean {
+    const reported = this.ports
+      .standingReports(partition.name)
+      .map(
+        ({ shares }) =>
+          new Map(rowsIn(shares, partition.name).map(({ number, replica }) => [replica, number])),
+      )
+    return [this.confirmed.get(partition), ...reported].some(
+      (positions) => positions && covers(positions, wanted),
+    )
   }
 
   /** Resolves to nothing if the server does not answer in time. */

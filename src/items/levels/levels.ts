@@ -64,6 +64,7 @@ export class LevelWaiters {
     /** Until this server has met its mesh it cannot know how many servers a majority takes. */
     private readonly isReady: () => boolean,
     private readonly admissionOf: (server: string) => Admission = () => 'admitted',
+    private readonly isDisposable?: (server: string) => boolean,
   ) {}
 
   /** Resolves when the write reaches `level`. `numbered` yields its position once it has a sequence number. */
@@ -149,7 +150,7 @@ export class LevelWaiters {
     if (level === 'ANY') return Math.max(0, ...others.map(({ number }) => number))
     if (level === 'STRONG') return Math.min(...others.map(({ number }) => number))
     const own = { server: this.serverId, number: Number.POSITIVE_INFINITY }
-    return new Quorum(known, this.admissionOf).heldUpTo([own, ...others])
+    return new Quorum(known, this.admissionOf, this.isDisposable).heldUpTo([own, ...others])
   }
 
   private needed(level: AwaitedLevel, partition?: string): number {
@@ -172,7 +173,16 @@ export class LevelWaiters {
   private notReached({ level, position }: Waiter, reason: string): LevelNotReachedError {
     const reached = this.count(position)
     const needed = this.needed(level, position?.partition)
-    return new LevelNotReachedError({ level, reached, needed, reason })
+    const lacksLasting =
+      level === 'QUORUM' &&
+      reached >= needed &&
+      this.knownServers().some((server) => this.isDisposable?.(server))
+    return new LevelNotReachedError({
+      level,
+      reached,
+      needed,
+      reason: lacksLasting ? `${reason}; a majority of the lasting servers must be among them` : reason,
+    })
   }
 }
 

@@ -27,7 +27,10 @@ export interface JoiningOptions {
   readonly partitions: ReadonlyMap<string, Partition>
   readonly scheduler: Scheduler
   readonly gossip: Pick<GossipDriver, 'membership' | 'reads' | 'replicator'>
-  readonly view: Pick<MeshView, 'admissionOf' | 'isObserver' | 'knownServers' | 'otherServers'>
+  readonly view: Pick<
+    MeshView,
+    'admissionOf' | 'isDisposable' | 'isObserver' | 'knownServers' | 'otherServers'
+  >
   readonly presence: Pick<Presence, 'admission' | 'setAdmission'>
   /** Whether this is the replica's first run, so that only servers that run now can have heard of it. */
   readonly isFirstRun: boolean
@@ -144,6 +147,11 @@ export class Joining {
   /** Servers that have not run cannot have left this one out of a quorum, and it must be able to stand in for them. */
   private hasCaughtUp(partition: Partition): boolean {
     const former = this.formerServers(partition)
+    const lasting = former.filter((server) => !this.options.view.isDisposable(server))
+    return this.hasCaughtUpWithMost(partition, former) && this.hasCaughtUpWithMost(partition, lasting)
+  }
+
+  private hasCaughtUpWithMost(partition: Partition, former: readonly string[]): boolean {
     const behind = former.filter((server) => this.reads.get(keyOf(partition, server)) !== 'caught-up')
     return 2 * behind.length < former.length || !behind.some((server) => this.mayHaveRun(server))
   }

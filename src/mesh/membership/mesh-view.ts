@@ -94,6 +94,14 @@ export class MeshView {
     )
   }
 
+  /**
+   * Whether every later retirement will wait for the server's report. One that has joined on this side of a split may be unknown on the
+   * leader's side. Its name in the strong store shows that it has reached the leader, or at least its invitation has.
+   */
+  isKnownToLeader(server: string): boolean {
+    return this.admissionOf(server) === 'admitted' && this.bindings()?.binding(server) !== undefined
+  }
+
   /** Earlier versions count every joiner. Their quorums would not meet ours, so all do that while one of them is a member. */
   admissionOf(server: string): Admission {
     if (this.directory.hasMemberBeforeAdmission) return 'admitted'

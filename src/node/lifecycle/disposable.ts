@@ -31,14 +31,18 @@ export class DisposableRules {
 
   constructor(private readonly parts: DisposableParts) {
     const { durableState, environment, gossip, view } = parts
+    const holders = (partition: string) =>
+      view.lastingHosts(partition).filter((server) => view.isKnownToLeader(server))
     this.copies = new LastingCopies({
       environment,
       reads: gossip.reads,
       partitions: () => durableState.partitions.byName.values(),
       groupOf: (partition) => durableState.groupOf(partition),
+      standingReports: (partition) =>
+        holders(partition).flatMap((server) => view.standingReportOf(server) ?? []),
       lastingHosts: (partition) => {
         const isLinked = (server: string) => Number(gossip.replicator.peers.has(server))
-        const heard = view.lastingHosts(partition).filter((server) => view.isHeard(server))
+        const heard = holders(partition).filter((server) => view.isHeard(server))
         return heard.sort((left, right) => isLinked(right) - isLinked(left))
       },
     })

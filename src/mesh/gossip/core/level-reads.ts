@@ -39,6 +39,7 @@ export interface LevelReadPorts {
   knownServers(partition: string): readonly string[]
   /** The default is 'admitted'. */
   admissionOf?(server: string): Admission
+  readonly isDisposable?: (server: string) => boolean
   /** Whether this server has met its mesh. Until then it cannot know the size of a majority. */
   isReady(): boolean
   /** Undefined for a server that is linked, or that cannot be reached. */
@@ -298,7 +299,11 @@ export class LevelReads {
   }
 
   private quorumOf(known: readonly string[]): Quorum {
-    return new Quorum(known, (server) => this.ports.admissionOf?.(server) ?? 'admitted')
+    return new Quorum(
+      known,
+      (server) => this.ports.admissionOf?.(server) ?? 'admitted',
+      this.ports.isDisposable,
+    )
   }
 
   private answers({ answered, from, partition }: Round): number {

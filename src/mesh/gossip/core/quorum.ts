@@ -12,14 +12,56 @@ export const ADMISSIONS = ['loading', 'announced', 'admitted'] as const
 /** A number of servers in each state of admission. */
 type Tally = Record<Admission, number>
 
+interface Held {
+  readonly server: string
+  readonly number: number
+}
+
 /**
- * Decides which sets of servers make a `QUORUM`. Any two such sets overlap (invariant L2).
+ * Decides which sets of servers make a `QUORUM`. Any two such sets overlap (invariant L2). The mesh may retire any number of
+ * disposable servers at once, so a quorum must also be one among the other servers alone.
+ */
+export class Quorum {
+  private readonly ofAll: Majorities
+  private readonly ofLasting: Majorities | undefined
+
+  constructor(
+    known: readonly string[],
+    admissionOf: (server: string) => Admission,
+    private readonly isDisposable: (server: string) => boolean = () => false,
+  ) {
+    this.ofAll = new Majorities(known, admissionOf)
+    if (known.some(isDisposable)) this.ofLasting = new Majorities(this.lasting(known), admissionOf)
+  }
+
+  /** The size of the smallest quorum. */
+  get size(): number {
+    return this.ofAll.size
+  }
+
+  isMetBy(servers: readonly string[]): boolean {
+    return this.ofAll.isMetBy(servers) && (this.ofLasting?.isMetBy(this.lasting(servers)) ?? true)
+  }
+
+  /** The highest sequence number that a quorum holds, given the number that each known server holds. */
+  heldUpTo(holdings: Held[]): number {
+    const byLasting = this.ofLasting?.heldUpTo(holdings.filter(({ server }) => !this.isDisposable(server)))
+    return Math.min(this.ofAll.heldUpTo(holdings), byLasting ?? Number.POSITIVE_INFINITY)
+  }
+
+  private lasting(servers: readonly string[]): string[] {
+    return servers.filter((server) => !this.isDisposable(server))
+  }
+}
+
+/**
+ * The majorities among some servers.
  *
  * The first kind is a joint majority, as in Raft's change of configuration: of the admitted servers, and of those
  * together with the announced ones. The second kind is a majority of all known servers, which lets joiners stand in
  * for a server that is away. It must contain half of the admitted servers in order to meet every set of the first kind.
  */
-export class Quorum {
+class Majorities {
   private readonly all: Tally
 
   constructor(
@@ -29,7 +71,6 @@ export class Quorum {
     this.all = this.tally(known)
   }
 
-  /** The size of the smallest quorum. */
   get size(): number {
     return Math.floor((this.all.admitted + this.all.announced) / 2) + 1
   }
@@ -38,8 +79,7 @@ export class Quorum {
     return this.accepts(this.tally(servers))
   }
 
-  /** The highest sequence number that a quorum holds, given the number that each known server holds. */
-  heldUpTo(holdings: { readonly server: string; readonly number: number }[]): number {
+  heldUpTo(holdings: Held[]): number {
     const holders = this.tally([])
     for (const { server, number } of holdings.sort((left, right) => right.number - left.number)) {
       holders[this.admissionOf(server)] += 1
