@@ -15,6 +15,10 @@ const LIMIT_LOCK_WAITS = `SET @silo_table_wait = @@lock_wait_timeout, @silo_row_
   SESSION lock_wait_timeout = 1, SESSION innodb_lock_wait_timeout = 1`
 const RESTORE_LOCK_WAITS =
   'SET SESSION lock_wait_timeout = @silo_table_wait, SESSION innodb_lock_wait_timeout = @silo_row_wait'
+/** MariaDB takes the limits for one statement, which saves two round trips. */
+const WITH_LIMITED_WAITS = 'SET STATEMENT lock_wait_timeout = 1, innodb_lock_wait_timeout = 1 FOR'
+/** Only MariaDB runs this kind of comment. A proxy may announce another version than that of its server. */
+const IS_MARIADB = 'SELECT 1 FROM DUAL WHERE 0 /*M! + 1 */'
 /** Twice the limit of a wait for a lock. A statement that takes longer is probably on a silent connection. */
 const END_LIMIT_MS = 2_000
 const STATUS_IN_TRANSACTION = 1
@@ -69,6 +73,9 @@ const { scheduler } = createRealEnvironment()
 /** Stores that share a pool share what is known about its connections, and add one listener to it. */
 const BORROWERS = new WeakMap<object, Borrower<RunCall>>()
 
+/** The answer to `IS_MARIADB` for each open connection. */
+const ARE_MARIADB = new WeakMap<object, boolean>()
+
 export function borrowerOf(pool: MariadbSavesPool): Borrower<RunCall> {
   const core = (pool as { pool?: CorePool }).pool
   // A game's wrapper may route its calls elsewhere, so only the driver's own pools stand for their core.
@@ -94,7 +101,7 @@ function driverOf(pool: MariadbSavesPool, core: CorePool | undefined): PoolDrive
 class MariadbLoan implements Loan<RunCall> {
   readonly identity: object
   private isDiscarded = false
-  /** Set while a call runs, and after one that could not restore the game's settings. */
+  /** Set while the connection has other settings than the game's. */
   private isAltered = false
   private call: Promise<unknown> | undefined
 
@@ -103,7 +110,9 @@ class MariadbLoan implements Loan<RunCall> {
   }
 
   readonly connection: RunCall = (work) => {
-    const call = this.withLimitedWaits(() => work((sql, values) => this.executeOnceUnlocked(sql, values)))
+    const call = this.withLimitedWaits(work).finally(() => {
+      this.call = undefined
+    })
     this.call = call
     return call
   }
@@ -113,21 +122,25 @@ class MariadbLoan implements Loan<RunCall> {
   }
 
   release(): void {
-    if (this.isAltered) this.close()
+    if (this.call || this.isAltered) this.close()
     else this.borrowed.release()
   }
 
   discard(): void {
     this.isDiscarded = true
-    if (this.call && this.isAltered) void this.closeAfter(this.call)
+    if (this.call) void this.closeAfter(this.call)
     else this.close()
   }
 
-  private async withLimitedWaits<Result>(work: () => Promise<Result>): Promise<Result> {
+  private async withLimitedWaits<Result>(work: (execute: Execute) => Promise<Result>): Promise<Result> {
+    if (!ARE_MARIADB.has(this.identity))
+      ARE_MARIADB.set(this.identity, (await execute<unknown[]>(this.borrowed, IS_MARIADB)).length > 0)
+    if (ARE_MARIADB.get(this.identity))
+      return work((sql, values) => this.executeOnceUnlocked(`${WITH_LIMITED_WAITS} ${sql}`, values))
     this.isAltered = true
     await execute(this.borrowed, LIMIT_LOCK_WAITS)
     try {
-      return await work()
+      return await work((sql, values) => this.executeOnceUnlocked(sql, values))
     } finally {
       // A failure to restore them costs the connection, and must not hide the outcome of the work.
       this.isAltered = await execute(this.borrowed, RESTORE_LOCK_WAITS).then(
