@@ -118,6 +118,7 @@ const CASES: [given: Record<string, unknown>, found: string][] = [
     'warning saves',
   ],
   [{ duplicates: 1 }, 'warning duplicates'],
+  [{ notDisposed: 'b runs a version before 0.6.0' }, 'warning retirements'],
   [{ b: { clockOffsetMs: -5_000 } }, 'warning clocks'],
   [{ b: { version: '0.1.0' } }, 'warning versions'],
   [{ disk: { freeBytes: 0.5 * GIB, totalBytes: GIB } }, ''],

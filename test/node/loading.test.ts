@@ -106,7 +106,7 @@ t.test('a trade on a loading server waits, or says why it is refused', async (t)
   const vault = await logIn(mesh, match)
   await t.rejects(
     vault.trade([{ item: LAST, take: 1 }]),
-    { code: 'TRADE_REFUSED', message: /has fewer than/ },
+    { code: 'TRADE_REFUSED', message: /has not loaded the storages/ },
     'alone, it cannot wait for anybody',
   )
   mesh.heal()

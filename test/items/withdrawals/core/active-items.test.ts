@@ -13,9 +13,15 @@ t.test('items that are gone leave no demand, and no memory for it', async (t) =>
   const items = new ActiveItems(partition)
   const entries = Array.from({ length: KINDS }, (_, number) => table.entry(vault, `item_${number}`))
   for (const entry of entries) items.took(entry, 2)
+  t.ok(
+    entries.every((entry) => items.wasJustTaken(entry)),
+    'which keeps their rows from being freed',
+  )
+  for (let tick = 0; tick <= KINDS / 500; tick++) items.tick(0)
+  table.holders.add(items)
   for (const entry of entries) table.removeEntry(entry)
   for (let call = 0; call < 10; call++) table.shrink()
-  for (let tick = 0; tick <= KINDS / 500; tick++) items.tick(0)
+  items.tick(0)
   t.equal(items.size, 0)
   const { taken } = items as unknown as { taken: { length: number } }
   t.ok(taken.length < KINDS, `${taken.length} rows`)
