@@ -277,7 +277,7 @@ export class NodeCore implements StorageHost, DurableStateOwner {
       onSaveMessage: (server, type, tuple) => this.saves.receive(server, type, tuple),
       knownServers: (partition) => this.view.knownServers(partition),
       admissionOf: (server) => this.view.admissionOf(server),
-      isDisposable: (server) => this.view.isDisposable(server),
+      lasting: () => this.view,
       isReady: () => this.readiness.reached,
       isObserver: (server) => this.view.isObserver(server),
       isFormer: (replica) => this.view.isFormer(replica),

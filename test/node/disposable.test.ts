@@ -179,6 +179,25 @@ t.test('disposable servers alone make no QUORUM, since they can all be retired a
     message: /majority of the lasting servers/,
   })
   await t.rejects(mesh.passUntil(vault.read(DIRT, { level: 'QUORUM' })), { code: 'LEVEL_NOT_REACHED' })
+  await mesh.pass(5_000)
+  for (const name of ['late', 'later']) {
+    await mesh.start(name, { ...MEMBER, peers: [servers[0]!.address] })
+    mesh.cut(name, 'keeper')
+  }
+  await mesh.pass(8_000)
+  await t.rejects(
+    mesh.passUntil(vault.deposit(DIRT, 64).reached('QUORUM')),
+    { code: 'LEVEL_NOT_REACHED' },
+    'nor with lasting servers that have joined on their side',
+  )
+})
+
+t.test('an idle server that is cut off logs nobody in', async (t) => {
+  const { logIn, mesh } = await network(t)
+  const match = await mesh.ready('match', DISPOSABLE)
+  await logIn(match, 'ann')
+  mesh.cut('match', 'keeper')
+  await t.rejects(logIn(match, 'bob'), { code: 'NO_LASTING_SERVER' })
 })
 
 t.test('a lasting server that has joined on the same side of a split confirms no save', async (t) => {

@@ -39,7 +39,7 @@ export class Consistency {
       scheduler,
       () => readiness.reached,
       (server) => view.admissionOf(server),
-      (server) => view.isDisposable(server),
+      view,
     )
     this.reads = new FreshReads(gossip.reads, scheduler)
     this.pollPorts = {

@@ -2,7 +2,7 @@ import { NoLastingServerError } from '../../base/model/errors.js'
 import type { ReplicaId } from '../../base/model/identity.js'
 import type { Environment } from '../../base/ports/environment.js'
 import { armLimit, Deadline, type Limit, pause } from '../../base/util/deadline.js'
-import { worldOfPartition } from '../../durable/commit/partitions.js'
+import { SHARED_PARTITION, worldOfPartition } from '../../durable/commit/partitions.js'
 import type { WriteGroup } from '../../durable/commit/write-group.js'
 import type { LevelRead, LevelReads } from '../../mesh/gossip/core/level-reads.js'
 import { type HeldRow, heldRows } from '../../mesh/membership/core/host-entry.js'
@@ -46,12 +46,13 @@ export class LastingCopies {
     const { environment, partitions } = this.ports
     // A world that nobody has used holds nothing that a save could depend on.
     const open = new Set(
-      [...partitions()].filter(({ name, table }) => name === '' || table.storages.count > 0),
+      [...partitions()].filter(({ name, table }) => name === SHARED_PARTITION || table.storages.count > 0),
     )
     const deadline = new Deadline({
       ...limit,
       environment,
-      expired: () => new NoLastingServerError(limit.timeoutMs, worldOfPartition([...open][0]?.name ?? '')),
+      expired: () =>
+        new NoLastingServerError(limit.timeoutMs, worldOfPartition([...open][0]?.name ?? SHARED_PARTITION)),
     })
     try {
       await Promise.all(
@@ -71,7 +72,8 @@ export class LastingCopies {
     for (let attempt = 0; wanted.length > 0; attempt++) {
       // A lasting server drops a folded replica, and holds its writes as part of the successor's from then on.
       if (wanted.some(({ replica }) => partition.replica(replica) === undefined)) wanted = heldRows(partition)
-      if (this.isKnownToBeHeld(partition, wanted)) return
+      // Always asking about the shared partition keeps a server that is cut off from taking over a player's save.
+      if (partition.name !== SHARED_PARTITION && this.isKnownToBeHeld(partition, wanted)) return
       const hosts = lastingHosts(partition.name)
       const host = hosts[attempt % hosts.length]
       const positions =

@@ -9,7 +9,7 @@ import type { Scheduler } from '../../base/ports/environment.js'
 import { armLimit } from '../../base/util/deadline.js'
 import type { Milestone, WritePosition } from '../../durable/commit/write-group.js'
 import type { Acknowledgements } from '../../mesh/gossip/core/acknowledgements.js'
-import { type Admission, Quorum } from '../../mesh/gossip/core/quorum.js'
+import { type Admission, type LastingServers, Quorum } from '../../mesh/gossip/core/quorum.js'
 import { type QueuedWaiter, WaiterQueue } from './waiter-queue.js'
 
 /** How long to wait for a consistency level. */
@@ -64,7 +64,7 @@ export class LevelWaiters {
     /** Until this server has met its mesh it cannot know how many servers a majority takes. */
     private readonly isReady: () => boolean,
     private readonly admissionOf: (server: string) => Admission = () => 'admitted',
-    private readonly isDisposable?: (server: string) => boolean,
+    private readonly lasting?: LastingServers,
   ) {}
 
   /** Resolves when the write reaches `level`. `numbered` yields its position once it has a sequence number. */
@@ -150,7 +150,7 @@ export class LevelWaiters {
     if (level === 'ANY') return Math.max(0, ...others.map(({ number }) => number))
     if (level === 'STRONG') return Math.min(...others.map(({ number }) => number))
     const own = { server: this.serverId, number: Number.POSITIVE_INFINITY }
-    return new Quorum(known, this.admissionOf, this.isDisposable).heldUpTo([own, ...others])
+    return new Quorum(known, this.admissionOf, this.lasting).heldUpTo([own, ...others])
   }
 
   private needed(level: AwaitedLevel, partition?: string): number {
@@ -176,7 +176,7 @@ export class LevelWaiters {
     const lacksLasting =
       level === 'QUORUM' &&
       reached >= needed &&
-      this.knownServers().some((server) => this.isDisposable?.(server))
+      this.knownServers().some((server) => this.lasting?.isDisposable(server))
     return new LevelNotReachedError({
       level,
       reached,

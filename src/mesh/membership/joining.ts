@@ -29,7 +29,7 @@ export interface JoiningOptions {
   readonly gossip: Pick<GossipDriver, 'membership' | 'reads' | 'replicator'>
   readonly view: Pick<
     MeshView,
-    'admissionOf' | 'isDisposable' | 'isObserver' | 'knownServers' | 'otherServers'
+    'admissionOf' | 'isDisposable' | 'isLasting' | 'isObserver' | 'knownServers' | 'otherServers'
   >
   readonly presence: Pick<Presence, 'admission' | 'setAdmission'>
   /** Whether this is the replica's first run, so that only servers that run now can have heard of it. */
@@ -146,8 +146,11 @@ export class Joining {
 
   /** Servers that have not run cannot have left this one out of a quorum, and it must be able to stand in for them. */
   private hasCaughtUp(partition: Partition): boolean {
+    const { view } = this.options
     const former = this.formerServers(partition)
-    const lasting = former.filter((server) => !this.options.view.isDisposable(server))
+    const lasting = former.some((server) => view.isDisposable(server))
+      ? former.filter((server) => view.isLasting(server))
+      : []
     return this.hasCaughtUpWithMost(partition, former) && this.hasCaughtUpWithMost(partition, lasting)
   }
 

@@ -87,19 +87,19 @@ export class MeshView {
     return this.directory.get(server)?.retireAfterMs !== undefined
   }
 
-  /** The other members that host a partition, and whose disks the mesh does not give up by itself. */
-  lastingHosts(partition: string): string[] {
-    return this.knownServers(partition).filter(
-      (server) => server !== this.self && this.hasDisk(server) && !this.isDisposable(server),
-    )
+  /** Whether the server has a disk that the mesh does not give up by itself. */
+  isLasting(server: string): boolean {
+    return this.hasDisk(server) && !this.isDisposable(server)
   }
 
-  /**
-   * Whether every later retirement will wait for the server's report. One that has joined on this side of a split may be unknown on the
-   * leader's side. Its name in the strong store shows that it has reached the leader, or at least its invitation has.
-   */
-  isKnownToLeader(server: string): boolean {
-    return this.admissionOf(server) === 'admitted' && this.bindings()?.binding(server) !== undefined
+  /** The other lasting members that host a partition. */
+  lastingHosts(partition: string): string[] {
+    return this.knownServers(partition).filter((server) => server !== this.self && this.isLasting(server))
+  }
+
+  /** Whether the strong store names the server. One that has joined on this side of a split is unknown to the leader's retirements. */
+  isBound(server: string): boolean {
+    return this.bindings()?.binding(server) !== undefined
   }
 
   /** Earlier versions count every joiner. Their quorums would not meet ours, so all do that while one of them is a member. */

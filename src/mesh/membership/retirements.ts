@@ -125,7 +125,11 @@ export class Retirements implements Succession {
     return [...this.known.entries].flatMap(([serverId, { phase, shares }]) => {
       const open = shares.filter(({ isDone, isSettled }) => !isDone && !isSettled)
       if (phase === 'over' || (phase === 'taken' && open.length === 0)) return []
-      const heirs = open.flatMap((share) => share.grantor ?? this.known.heirOf(share)?.server ?? [])
+      const heirs = open.flatMap((share) =>
+        share.grantor !== undefined && mesh.members.has(share.grantor)
+          ? share.grantor
+          : (this.known.heirOf(share)?.server ?? []),
+      )
       const waitsFor = phase === 'fenced' ? this.awaited(serverId, mesh) : [...new Set(heirs)].sort()
       const problem = this.writes.problemOf(serverId)
       return [{ serverId, phase, waitsFor, ...(problem !== undefined && { problem }) }]

@@ -30,8 +30,8 @@ export interface WorldHostsOptions {
   readonly partitions: Partitions
   /** The highest sequence number of a replica that is durable in this server's journal. */
   readonly durable: (partition: string, replica: ReplicaId) => number
-  /** Whether the server has left the mesh permanently. */
   readonly isDisposable: (server: string) => boolean
+  /** Whether the server has left the mesh permanently. */
   readonly hasDeparted: (server: string) => boolean
 }
 

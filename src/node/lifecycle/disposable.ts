@@ -31,8 +31,11 @@ export class DisposableRules {
 
   constructor(private readonly parts: DisposableParts) {
     const { durableState, environment, gossip, view } = parts
+    // An invitation binds a name before its server has met anybody.
     const holders = (partition: string) =>
-      view.lastingHosts(partition).filter((server) => view.isKnownToLeader(server))
+      view
+        .lastingHosts(partition)
+        .filter((server) => view.isBound(server) && view.admissionOf(server) === 'admitted')
     this.copies = new LastingCopies({
       environment,
       reads: gossip.reads,

@@ -25,6 +25,8 @@ const UNCOUNTED_MS = 10_000
 const QUORUM_MS = 5_000
 /** The limit for all three steps. Each gets the time that the earlier ones leave, since peers may still be merging the handed rights. */
 const LEAVE_MS = HELD_MS + UNCOUNTED_MS + QUORUM_MS
+const BEING_RETIRED =
+  'an operator is retiring it. `silo-mesh status` on another server shows when that is over'
 const LEAVE_AGAIN =
   'Keep its data directory, start it again, and repeat `silo-mesh leave` once its peers answer'
 
@@ -48,7 +50,7 @@ export async function requireMayLeave(core: LeavingParts): Promise<void> {
   if ([...links.links.keys()].every((server) => view.isObserver(server) || view.isDisposable(server)))
     throw new DepartureRefusedError(
       'no-peer',
-      'no other server is linked to take over its rights and writes. Stop it instead, or leave when one is linked',
+      'no other server is linked to take over its rights and writes, observers and disposable ones aside. Stop it instead, or leave when one is linked',
     )
   // Without a strong group, the departure is recorded only in the server's member cell. A server that is ready may
   // still be about to join a group, which the barrier waits for.
@@ -57,11 +59,7 @@ export async function requireMayLeave(core: LeavingParts): Promise<void> {
     const advice = 'no majority of the Raft group answers. Wait for it, or stop this server instead'
     throw new DepartureRefusedError('no-quorum', `${advice} (${String(cause)})`)
   })
-  if (isBeingRetired(core))
-    throw new DepartureRefusedError(
-      'retiring',
-      'an operator is retiring it. `silo-mesh status` on another server shows when that is over',
-    )
+  if (isBeingRetired(core)) throw new DepartureRefusedError('retiring', BEING_RETIRED)
   for (const world of durableState.partitions.worlds()) {
     const hosts = view
       .knownServers(partitionOfWorld(world))
@@ -133,8 +131,7 @@ export async function leaveMesh(core: LeavingParts): Promise<string | undefined>
     return `it still has a vote${unheld ? ', and may still hold rights' : ''}. ${LEAVE_AGAIN}`
   // A fence would shut out the writes that only this server has.
   if (unheld && !isHeld(core)) return unheld
-  if (isBeingRetired(core))
-    return 'an operator is retiring it. `silo-mesh status` on another server shows when that is over'
+  if (isBeingRetired(core)) return BEING_RETIRED
   const { serverId } = config
   const { dataDir: directory } = config
   const unrecorded = `its departure may not be recorded. If another server still lists it, run \`silo-mesh members retire ${serverId}\` there`

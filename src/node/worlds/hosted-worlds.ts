@@ -138,16 +138,16 @@ export class HostedWorlds {
   }
 
   private async requireOtherHost(world: string, timeoutMs: number): Promise<void> {
-    if (this.lastingHosts(world).length > 0) return
+    if (this.hostsThatStay(world).length > 0) return
     // The local copy of the hosts may be stale.
     await this.core.registry.parts.store.barrier({ timeoutMs })
-    if (this.lastingHosts(world).length === 0)
+    if (this.hostsThatStay(world).length === 0)
       throw new ConflictError(
         `no other server hosts ${world}, unless it is disposable: dropping the last copy requires force`,
       )
   }
 
-  private lastingHosts(world: string): string[] {
+  private hostsThatStay(world: string): string[] {
     return this.hosts.others(world).filter((server) => !this.core.view.isDisposable(server))
   }
 

@@ -12,7 +12,7 @@ import {
   positionsRequestToTuple,
   positionsToTuple,
 } from './position-messages.js'
-import { type Admission, Quorum } from './quorum.js'
+import { type Admission, type LastingServers, Quorum } from './quorum.js'
 
 /** The read levels that need more than the local state. */
 export type FreshLevel = 'QUORUM' | 'STRONG'
@@ -39,7 +39,7 @@ export interface LevelReadPorts {
   knownServers(partition: string): readonly string[]
   /** The default is 'admitted'. */
   admissionOf?(server: string): Admission
-  readonly isDisposable?: (server: string) => boolean
+  lasting?(): LastingServers
   /** Whether this server has met its mesh. Until then it cannot know the size of a majority. */
   isReady(): boolean
   /** Undefined for a server that is linked, or that cannot be reached. */
@@ -302,7 +302,7 @@ export class LevelReads {
     return new Quorum(
       known,
       (server) => this.ports.admissionOf?.(server) ?? 'admitted',
-      this.ports.isDisposable,
+      this.ports.lasting?.(),
     )
   }
 

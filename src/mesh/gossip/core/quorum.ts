@@ -17,9 +17,18 @@ interface Held {
   readonly number: number
 }
 
+/** What a quorum needs to know once a mesh has disposable servers. */
+export interface LastingServers {
+  isDisposable(server: string): boolean
+  /** It has a disk, and is not disposable. */
+  isLasting(server: string): boolean
+  /** Its name is in the strong store, so it has not merely joined on one side of a split. */
+  isBound(server: string): boolean
+}
+
 /**
  * Decides which sets of servers make a `QUORUM`. Any two such sets overlap (invariant L2). The mesh may retire any number of
- * disposable servers at once, so a quorum must also be one among the other servers alone.
+ * disposable servers at once, so a quorum must also be one among the lasting servers alone.
  */
 export class Quorum {
   private readonly ofAll: Majorities
@@ -28,10 +37,14 @@ export class Quorum {
   constructor(
     known: readonly string[],
     admissionOf: (server: string) => Admission,
-    private readonly isDisposable: (server: string) => boolean = () => false,
+    private readonly servers?: LastingServers,
   ) {
     this.ofAll = new Majorities(known, admissionOf)
-    if (known.some(isDisposable)) this.ofLasting = new Majorities(this.lasting(known), admissionOf)
+    if (servers && known.some((server) => servers.isDisposable(server)))
+      this.ofLasting = new Majorities(
+        known.filter((server) => servers.isLasting(server)),
+        admissionOf,
+      )
   }
 
   /** The size of the smallest quorum. */
@@ -40,17 +53,20 @@ export class Quorum {
   }
 
   isMetBy(servers: readonly string[]): boolean {
-    return this.ofAll.isMetBy(servers) && (this.ofLasting?.isMetBy(this.lasting(servers)) ?? true)
+    return (
+      this.ofAll.isMetBy(servers) &&
+      (this.ofLasting?.isMetBy(servers.filter((server) => this.lasts(server))) ?? true)
+    )
   }
 
   /** The highest sequence number that a quorum holds, given the number that each known server holds. */
   heldUpTo(holdings: Held[]): number {
-    const byLasting = this.ofLasting?.heldUpTo(holdings.filter(({ server }) => !this.isDisposable(server)))
+    const byLasting = this.ofLasting?.heldUpTo(holdings.filter(({ server }) => this.lasts(server)))
     return Math.min(this.ofAll.heldUpTo(holdings), byLasting ?? Number.POSITIVE_INFINITY)
   }
 
-  private lasting(servers: readonly string[]): string[] {
-    return servers.filter((server) => !this.isDisposable(server))
+  private lasts(server: string): boolean {
+    return this.servers!.isLasting(server) && this.servers!.isBound(server)
   }
 }
 
