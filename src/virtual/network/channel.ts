@@ -16,6 +16,8 @@ export interface ChannelIdentity {
   readonly remoteAddress: string
 }
 
+const CLOSED: ChannelHandler = { message: () => undefined, drain: () => undefined, closed: () => undefined }
+
 /**
  * One end of a virtual connection. Each call to its owner is an event of the owner's process: in order, late while that
  * is blocked, never after its death.
@@ -162,8 +164,6 @@ export class VirtualChannel implements Channel {
   processDied(silently: boolean): void {
     this.vanished = silently
     this.#end('process died')
-    // The other end may outlive this one, and would keep the dead process's node in memory.
-    this.#handler = undefined
   }
 
   /** Network only: the machine is on again, and knows nothing of the connection. */
@@ -187,6 +187,9 @@ export class VirtualChannel implements Channel {
   #reportClosed(reason: string): void {
     this.#reportedCloseReason = reason
     const handler = this.#handler
-    if (handler !== undefined) this.process.schedule(0, EventKind.network, () => handler.closed(reason))
+    if (handler === undefined) return
+    this.process.schedule(0, EventKind.network, () => handler.closed(reason))
+    // The other end may outlive this one, and must not keep its node in memory.
+    this.#handler = CLOSED
   }
 }
