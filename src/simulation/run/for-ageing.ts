@@ -32,6 +32,8 @@ export function forAgeing(options: RunOptions, random: SeededRandom): RunOptions
   const withDisks = matches.filter((server) => !diskless.includes(server))
   const mayVote = [...voters, ...some(withDisks, [0, 0, 0.3])]
   const hasWorld = random.chance(0.4)
+  // A storage that falls asleep hides what its rows go through while they stay in memory.
+  const hasPacks = random.fork('packs').chance(0.6)
   const faults = drawFaults(random.fork('faults'), lasting.length, WEATHER_MS, drawFaultRates(random))
   return {
     ...options,
@@ -63,7 +65,7 @@ export function forAgeing(options: RunOptions, random: SeededRandom): RunOptions
     // Every match copies the packs and the Raft log, which the smallest pieces would make most of a run's work.
     raftSizes: { ...options.raftSizes, maxAppendEntries: 1_000 },
     snapshotEveryBytes: Math.max(options.snapshotEveryBytes, 10_000),
-    dormancy: options.dormancy && { ...options.dormancy, pageBytes: 1_024 },
+    dormancy: hasPacks ? options.dormancy && { ...options.dormancy, pageBytes: 1_024 } : undefined,
     founderAsks: false,
     node: {
       ...options.node,

@@ -42,6 +42,8 @@ const REFUSALS = new Set([
   'OVERLOADED',
   'INSUFFICIENT_RIGHTS',
   'INSUFFICIENT_QUANTITY',
+  // The server is about to drop the world of the den.
+  'WORLD_NOT_HOSTED',
 ])
 const STEP_MS = { least: 5, most: 200 } as const
 const MOST_STORE_MS = 60
