@@ -200,24 +200,32 @@ t.test('an idle server that is cut off logs nobody in', async (t) => {
   await t.rejects(logIn(match, 'bob'), { code: 'NO_LASTING_SERVER' })
 })
 
-t.test('a lasting server that has joined on the same side of a split confirms no save', async (t) => {
-  const { dirtOf, keeper, logIn, mesh } = await network(t)
-  const match = await mesh.ready('match', DISPOSABLE)
-  const { session } = await logIn(match, 'ann')
-  match.storage('vault').deposit(DIRT, 64)
-  await mesh.passUntil(session.storage('vault').take(DIRT, 4))
-  await mesh.passUntil(session.save())
-  mesh.cut('match', 'keeper')
-  await mesh.start('late', { ...MEMBER, peers: [match.address] })
-  mesh.cut('late', 'keeper')
-  await mesh.pass(8_000)
-  await mesh.passUntil(session.storage('vault').take(DIRT, 60))
-  await t.rejects(mesh.passUntil(session.save()), { code: 'NO_LASTING_SERVER' })
-  await mesh.pass(60_000)
-  mesh.heal()
-  await mesh.pass(60_000)
-  t.strictSame([await mesh.takeAll(keeper), await dirtOf('ann')], [60n, 4])
-})
+for (const means of ['the secret', 'an invitation'])
+  t.test(
+    `a lasting server that joins with ${means} on the same side of a split confirms no save`,
+    async (t) => {
+      const { dirtOf, keeper, logIn, mesh } = await network(t)
+      const { token } = await mesh.passUntil(keeper.invites.create({ role: 'member' }))
+      const invited = means === 'an invitation' ? await mesh.redeem(token, 'late') : {}
+      const match = await mesh.ready('match', DISPOSABLE)
+      const { session } = await logIn(match, 'ann')
+      match.storage('vault').deposit(DIRT, 64)
+      await mesh.passUntil(session.storage('vault').take(DIRT, 4))
+      await mesh.passUntil(session.save())
+      mesh.cut('match', 'keeper')
+      await mesh.pass(12_000)
+      await mesh.start('late', { ...invited, ...MEMBER, peers: [match.address] })
+      mesh.cut('late', 'keeper')
+      await mesh.pass(8_000)
+      await mesh.passUntil(session.storage('vault').take(DIRT, 60))
+      await t.rejects(mesh.passUntil(session.save()), { code: 'NO_LASTING_SERVER' })
+      await mesh.pass(60_000)
+      mesh.heal()
+      await mesh.pass(60_000)
+      t.strictSame([await mesh.takeAll(keeper), await dirtOf('ann')], [60n, 4])
+      t.ok(coreOf(keeper).view.isBound('late'), 'it counts once it has reached the leader')
+    },
+  )
 
 for (const ending of ['stops', 'crashes'])
   t.test(

@@ -17,6 +17,7 @@ import type { ServerView } from '../../consensus/group/membership-manager.js'
 import type { RaftLinks } from '../../consensus/group/raft-transport.js'
 import { SHARED_PARTITION, worldOfPartition } from '../../durable/commit/partitions.js'
 import { GoneServers } from '../../state/model/gone-servers.js'
+import { isBefore } from '../../version.js'
 import type { Membership } from '../gossip/core/membership.js'
 import { LEAST_TIME_MS } from '../gossip/core/mesh-time.js'
 import type { Admission } from '../gossip/core/quorum.js'
@@ -26,6 +27,7 @@ import { KEY_BYTES, type ServerRole } from '../trust/core/entries.js'
 import type { TrustStore } from '../trust/trust-store.js'
 import type { Holding } from './core/retirement.js'
 import type { SeenMember, SeenMesh } from './core/retiring.js'
+import { FIRST_DISPOSING_VERSION } from './core/silences.js'
 import { FormerWritesBarrier } from './former-writes-barrier.js'
 import type { MemberDirectory, MemberRecord } from './members.js'
 import type { StoppedMembers } from './stopped-members.js'
@@ -97,9 +99,17 @@ export class MeshView {
     return this.knownServers(partition).filter((server) => server !== this.self && this.isLasting(server))
   }
 
-  /** Whether the strong store names the server. One that has joined on this side of a split is unknown to the leader's retirements. */
+  /**
+   * Whether the server has bound its name in the strong store. One that has joined on this side of a split cannot have, and is
+   * unknown to the leader's retirements. An earlier version leaves its invitation's binding as it is, but nobody is retired beside it.
+   */
   isBound(server: string): boolean {
-    return this.bindings()?.binding(server) !== undefined
+    const binding = this.bindings()?.binding(server)
+    const version = this.directory.get(server)?.version
+    return (
+      binding !== undefined &&
+      (!binding.isOnlyInvited || (version !== undefined && isBefore(version, FIRST_DISPOSING_VERSION)))
+    )
   }
 
   /** Earlier versions count every joiner. Their quorums would not meet ours, so all do that while one of them is a member. */

@@ -63,7 +63,10 @@ export class Joins {
       comparisons: [entries.unchanged(inviteKey), entries.unchanged(bindingKey)],
       operations: [
         put(inviteKey, encodeInvite({ ...invite, usesLeft: invite.usesLeft - 1 })),
-        put(bindingKey, encodeBinding({ publicKey, role: invite.role })),
+        put(
+          bindingKey,
+          encodeBinding({ publicKey, role: invite.role, isOnlyInvited: invite.role !== 'observer' }),
+        ),
       ],
     }
   }

@@ -79,8 +79,9 @@ export class TrustUpkeep {
   private planBinding(): Plan | undefined {
     const { entries, exchange, publicKey, ring, serverId, store, view } = this.parts
     const bound = entries.binding(serverId)
-    if (!this.options.keepsKey || (bound && sameBytes(bound.publicKey, publicKey))) return undefined
-    if (bound && !view.isReleased(serverId, bound.publicKey)) return undefined
+    const isOwn = bound !== undefined && sameBytes(bound.publicKey, publicKey)
+    if (!this.options.keepsKey || (isOwn && !bound.isOnlyInvited)) return undefined
+    if (bound && !isOwn && !view.isReleased(serverId, bound.publicKey)) return undefined
     if (!exchange.hasSecret && ring.generation <= (entries.rotation()?.generation ?? 0)) return undefined
     const retired = store.get(RETIREMENT_PREFIX + serverId)
     if (retired && decodeRetirement(retired.value).last >= store.replica) return undefined

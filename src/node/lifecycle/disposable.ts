@@ -31,11 +31,8 @@ export class DisposableRules {
 
   constructor(private readonly parts: DisposableParts) {
     const { durableState, environment, gossip, view } = parts
-    // An invitation binds a name before its server has met anybody.
     const holders = (partition: string) =>
-      view
-        .lastingHosts(partition)
-        .filter((server) => view.isBound(server) && view.admissionOf(server) === 'admitted')
+      view.lastingHosts(partition).filter((server) => view.isBound(server))
     this.copies = new LastingCopies({
       environment,
       reads: gossip.reads,

@@ -22,6 +22,8 @@ export const SERVER_ROLES = ['voter', 'member', 'observer'] as const satisfies r
 export interface Binding {
   readonly publicKey: Uint8Array
   readonly role: ServerRole
+  /** An invitation made it, and the server has yet to reach the leader as a member. Versions before 0.6.0 omit it. */
+  readonly isOnlyInvited?: boolean
 }
 
 /** The last rotation of the mesh secret. The secret itself is never in the strong store. */
@@ -48,14 +50,18 @@ export interface InviteEntry {
 export const KEY_BYTES = 32
 export const MAX_UNBOUND_KEYS = 1_024
 
-export function encodeBinding({ publicKey, role }: Binding): Uint8Array {
-  return encodeMessage([SERVER_ROLES.indexOf(role), publicKey])
+export function encodeBinding({ isOnlyInvited, publicKey, role }: Binding): Uint8Array {
+  return encodeMessage([SERVER_ROLES.indexOf(role), publicKey, ...(isOnlyInvited ? [true] : [])])
 }
 
 /** @throws FrameError */
 export function decodeBinding(value: Uint8Array): Binding {
-  const [role, publicKey] = expectTuple(decodeTuple(value), 2, 'binding')
-  return { role: roleFromWire(role), publicKey: expectBytesOf(publicKey, KEY_BYTES, 'binding.public_key') }
+  const [role, publicKey, isOnlyInvited] = expectTuple(decodeTuple(value), 2, 'binding')
+  return {
+    role: roleFromWire(role),
+    publicKey: expectBytesOf(publicKey, KEY_BYTES, 'binding.public_key'),
+    ...(isOnlyInvited === true && { isOnlyInvited }),
+  }
 }
 
 /** Recognises the binding of a voter by its first bytes: the head of a pair, and the role 0. */
