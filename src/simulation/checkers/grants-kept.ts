@@ -35,7 +35,7 @@ export function grantsKept(run: Run): Checker {
     if (!isCounterCell(cell)) return
     for (const { amount, giver, number, receiver } of cell.value.passed ?? []) {
       if (giver !== donor) continue
-      const key = keyOf({ partition, storage: cell.namespace, item: cell.key, donor, receiver })
+      const key = keyOfPasses({ partition, storage: cell.namespace, item: cell.key, donor, receiver })
       passed.set(key, (passed.get(key) ?? new Map()).set(number, BigInt(amount)))
     }
   }
@@ -67,7 +67,7 @@ export function grantsKept(run: Run): Checker {
       if (partition.folds.isTakenElsewhere(answer.receiver) || partition.folds.isRetired(answer.receiver))
         continue
       let kept = grantedBy(partition, answer)
-      for (const amount of passed.get(keyOf(answer))?.values() ?? []) kept += amount
+      for (const amount of passed.get(keyOfPasses(answer))?.values() ?? []) kept += amount
       run.checked('J1')
       if (kept >= answer.total) continue
       const { donor, receiver, item, storage, total } = answer
@@ -80,6 +80,11 @@ export function grantsKept(run: Run): Checker {
 
 function keyOf({ partition, storage, item, donor, receiver }: Omit<Told, 'total'>): string {
   return [partition, storage, item, donor, receiver].join('\n')
+}
+
+/** A fold may have moved the grant to a later replica of the receiver before it was passed. */
+function keyOfPasses(told: Omit<Told, 'total'>): string {
+  return keyOf({ ...told, receiver: serverOfReplica(told.receiver) })
 }
 
 function grantedBy(partition: Partition, { storage, item, donor, receiver }: Told): bigint {

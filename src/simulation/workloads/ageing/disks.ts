@@ -1,6 +1,7 @@
 import type { DiskImage } from '../../../virtual/disk/store.js'
 import { VOTERS } from '../../run/for-ageing.js'
 import type { Run } from '../../run/run.js'
+import { strongOf } from '../../strong/access.js'
 import type { Games } from './games.js'
 import type { Host } from './operator.js'
 
@@ -40,7 +41,12 @@ export class Disks {
 
   /** If so, a voter's disk counts as lost from now on. */
   mayLose(server: Host): boolean {
+    const { cluster, members } = this.run
     const { number } = server
-    return this.isDispensable(server) && (number >= VOTERS || this.run.cluster.mayLoseDisk(number))
+    // A voter that has lost its power counts fully again only once a majority without it has answered.
+    const areConfirmed = members
+      .slice(0, VOTERS)
+      .every(({ node }) => node && strongOf(node).status()?.raft.isConfirmed)
+    return this.isDispensable(server) && (number >= VOTERS || (areConfirmed && cluster.mayLoseDisk(number)))
   }
 }
