@@ -4,6 +4,7 @@ import { checkpointMutants } from './checkpoints.js'
 import { chestMutants } from './chests.js'
 import { containerMutants } from './containers.js'
 import { definitionMutants } from './definitions.js'
+import { disposableMutants } from './disposables.js'
 import { dormancyMutants } from './dormancy.js'
 import { durabilityMutants } from './durability.js'
 import { eventMutants } from './events.js'
@@ -63,6 +64,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...rollbackMutants,
   ...longLivesMutants,
   ...ageingMutants,
+  ...disposableMutants,
   ...definitionMutants,
   ...checkpointMutants,
   ...saveMutants,

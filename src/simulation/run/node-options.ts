@@ -22,6 +22,10 @@ export function nodeOptions(run: Run, server: number, generation: number): MeshN
     keeper: options.keepers?.includes(server) === true,
     ...(options.nonVoters?.includes(server) && { role: 'member' }),
     ...(run.standingReports.has(server) && { standingReport: true }),
+    ...(options.disposables?.servers.includes(server) && {
+      disposable: true,
+      retireAfterMs: options.disposables.retireAfterMs,
+    }),
     ...((options.ledgers[server] || options.workload === 'rollbacks') && { ledger: {} }),
     ...(options.workload === 'ageing' && { logger: judgingLogger(run, server) }),
     ...options.node,

@@ -7,6 +7,7 @@ import { forAgeing } from './for-ageing.js'
 import { forAlone } from './for-alone.js'
 import { forAlteredCells, HARMLESS_FAULTS } from './for-altered-cells.js'
 import { forBackends, forMoves } from './for-backends.js'
+import { forDisposables } from './for-disposables.js'
 import { forFounders } from './for-founders.js'
 import { forFreeing } from './for-freeing.js'
 import { forIds } from './for-ids.js'
@@ -68,6 +69,7 @@ export const WORKLOAD_SHAPES: Readonly<Record<string, Shape>> = {
   backends: { adjust: steps(withoutForgetting, using('backends', forBackends)) },
   chests: { adjust: steps(withoutForgetting, strong) },
   'claimed-saves': ofSaves,
+  disposables: { servers: 3, adjust: steps(strong, using('disposables', forDisposables)) },
   containers: { weather: withCrashes, adjust: steps(withoutForgetting, strong) },
   'copy-hunt': { adjust: using('copies', forCopyHunt) },
   crossings: { adjust: steps(withoutForgetting, strong, using('crossings', forCrossings)) },

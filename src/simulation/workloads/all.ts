@@ -9,6 +9,7 @@ import { containers } from './containers.js'
 import { copyHunt } from './copy-hunt.js'
 import { counters, flood } from './counters.js'
 import { crossings } from './crossings.js'
+import { disposables } from './disposables/disposables.js'
 import { events } from './events.js'
 import { expiry } from './expiry.js'
 import { fair } from './fair.js'
@@ -123,5 +124,6 @@ export const WORKLOADS: ReadonlyMap<string, Workload> = new Map(
     moves,
     rollbacks,
     ageing,
+    disposables,
   ].map((workload) => [workload.name, workload]),
 )

@@ -1,0 +1,68 @@
+import type { ReplicaId } from '../../base/model/identity.js'
+import { LastingCopies } from '../../items/levels/lasting-copies.js'
+import { type SilenceLook, Silences } from '../../mesh/membership/core/silences.js'
+import { DisposableServers, type DisposableServersOptions } from '../../mesh/membership/disposable-servers.js'
+import type { Partition } from '../../state/partition/partition.js'
+import type { Run } from '../run/run.js'
+import type { Mutant } from './mutant.js'
+
+interface Asking {
+  positionsOf(from: string, partition: Partition): Promise<ReadonlyMap<ReplicaId, number>>
+}
+
+interface Watching {
+  readonly options: DisposableServersOptions
+  readonly silences: Silences
+  look(): void
+  silent(): Map<ReplicaId, number>
+}
+
+const common = { invariant: 'F12', workload: 'disposables', withinSeeds: 12 } as const
+
+/** Lets every server for which `counts` holds count silence as if it had led all along. Only the leader retires. */
+function countWithoutLeading(run: Run, counts: (role: string | undefined) => boolean): void {
+  run.override(DisposableServers.prototype as unknown as Watching, 'look', (look) => {
+    return function (this: Watching) {
+      const role = this.options.group()?.raft.role
+      const silent = role === 'leader' || counts(role) ? this.silent() : new Map()
+      this.silences.look = (given: SilenceLook) => {
+        const always = { ...given, reign: 'always', hearsMajority: true, silent }
+        const due = Silences.prototype.look.call(this.silences, always)
+        return role === 'leader' ? due : []
+      }
+      look.call(this)
+    }
+  })
+}
+
+export const disposableMutants: readonly Mutant[] = [
+  {
+    ...common,
+    name: 'a-disposable-server-saves-without-waiting',
+    apply: (run) => run.override(LastingCopies.prototype, 'whenHeld', () => async () => undefined),
+  },
+  {
+    ...common,
+    name: 'a-disposable-server-waits-only-for-its-own-writes',
+    apply(run) {
+      run.override(LastingCopies.prototype as unknown as Asking, 'positionsOf', (positionsOf) => {
+        return async function (this: Asking, from, partition) {
+          const positions = new Map<ReplicaId, number>(await positionsOf.call(this, from, partition))
+          for (const { known, replica } of partition.replicas())
+            if (replica !== partition.ownReplica.replica) positions.set(replica, known)
+          return positions
+        }
+      })
+    },
+  },
+  {
+    ...common,
+    name: 'silence-counts-across-leaders',
+    apply: (run) => countWithoutLeading(run, () => true),
+  },
+  {
+    ...common,
+    name: 'silence-counts-in-a-minority',
+    apply: (run) => countWithoutLeading(run, (role) => role !== 'follower'),
+  },
+]
