@@ -25,8 +25,7 @@ export interface Chaos {
   /** Waits until a running server is ready, as an orchestrator does before it restarts the next one. */
   ready(server: string): Promise<void>
   /**
-   * Lets the clients work until no running server lags behind another. A server can still lag after it is ready, by what
-   * the others wrote while it loaded. The run fails if this takes more than five minutes.
+   * Lets the clients work until no running server lags behind another. The run fails if this takes more than five minutes.
    */
   catchUp(): Promise<void>
   /**
@@ -143,6 +142,8 @@ export interface Scenario {
   readonly callbackTimeoutMs?: number
   /** How many full vaults the mesh has from the beginning. Players look into them and take a coin now and then. */
   readonly oldVaults?: number
+  /** Whether the old vaults are packed however few they are. The run then fails if a successor does not copy the packs. */
+  readonly copiesPacks?: boolean
   /** Plays the script. When this is called, the mesh is running and its clients are working. */
   run(chaos: Chaos): Promise<void>
 }

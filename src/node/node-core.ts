@@ -345,6 +345,7 @@ export class NodeCore implements StorageHost, DurableStateOwner {
     return new StartupCheck({
       partitions: durableState.partitions.byName,
       scheduler: environment.scheduler,
+      nowMs: () => environment.clock.monotonicMs(),
       probe: environment.probe,
       graceMs: config.rejoinGraceMs,
       formerWrites: this.view.formerWrites,

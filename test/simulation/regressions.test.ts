@@ -193,6 +193,7 @@ t.test(
       new StartupCheck({
         partitions: new Map(),
         scheduler,
+        nowMs: () => 0,
         graceMs: 2_000,
         formerWrites: new FormerWritesBarrier('s1', () => others),
         isNew: false,

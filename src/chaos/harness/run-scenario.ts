@@ -32,6 +32,7 @@ export function runScenario(
     hasPlayers: !(scenario.startsPrevious && options.previous),
     callbackTimeoutMs: scenario.callbackTimeoutMs,
     oldVaults: options.oldVaults ?? scenario.oldVaults,
+    copiesPacks: scenario.copiesPacks && options.oldVaults !== 0,
   }
   return onStage(context, cast, options, async (stage) => {
     const { progress } = stage

@@ -45,6 +45,7 @@ export interface Cast {
   /** See `Scenario`. */
   readonly callbackTimeoutMs?: number | undefined
   readonly oldVaults?: number | undefined
+  readonly copiesPacks?: boolean | undefined
 }
 
 export interface StageOptions {
@@ -168,6 +169,7 @@ export class Stage {
         ledger: options.ledger ?? false,
         callbackTimeoutMs: this.cast.callbackTimeoutMs,
         oldVaults: this.cast.oldVaults,
+        copiesPacks: this.cast.copiesPacks,
         isMember: !this.cast.servers.includes(serverId) && !this.keepers.includes(serverId),
         isClone: name !== serverId,
       },
@@ -253,7 +255,7 @@ export class Stage {
     if (this.cast.oldVaults)
       await this.until('the old vaults on all servers', async () => {
         const states = await this.all((server) => server.call('state', undefined))
-        return areEqual(states)
+        return areEqual(states) && (!this.cast.copiesPacks || states.every(({ hasPacks }) => hasPacks))
       })
     await this.all((server) => server.play())
     await this.players?.play()

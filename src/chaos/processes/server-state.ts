@@ -14,6 +14,7 @@ export interface ServerState {
   readonly takesWrites: boolean
   readonly numberingHeld: boolean
   readonly settled: boolean
+  readonly hasPacks: boolean
   /** Equal on two servers when their vectors and their state are. */
   readonly fingerprint: string
   /** The Raft leader that this server knows of in `term`. */
@@ -41,6 +42,7 @@ export function describeState(node: MeshNode): ServerState {
     takesWrites: journal === 'ok',
     numberingHeld,
     settled: partitions.every(({ complete }) => complete),
+    hasPacks: partitions[0]!.dormantCells > 0,
     fingerprint: JSON.stringify(facts),
     leader: raft?.leader,
     term: raft?.term ?? 0,

@@ -7,13 +7,12 @@ export const disposableServers: Scenario = {
   title: 'every server is replaced twice by a new one, which has to load many vaults',
   needs: 'links',
   oldVaults: 20_000,
+  copiesPacks: true,
   async run(chaos) {
     await chaos.play(0.1)
     for (let round = 0; round < ROUNDS; round++) {
       // A shorter step would give the new server too few operations for a verdict.
       for (const server of chaos.servers) await chaos.replace(server).for(0.1)
-      // A lock waits for the writes of its earlier holders, so a server that lags gets none, whatever the majority.
-      if (round === ROUNDS - 1) await chaos.catchUp()
       await chaos.play(0.1, { atLeastMs: 3_000 })
     }
   },

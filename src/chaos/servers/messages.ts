@@ -37,6 +37,7 @@ export interface StartParams {
   /** See `Scenario`. */
   readonly callbackTimeoutMs?: number | undefined
   readonly oldVaults?: number | undefined
+  readonly copiesPacks?: boolean | undefined
   readonly isKeeper: boolean
   /** Whether the server never votes. */
   readonly isMember?: boolean
@@ -71,6 +72,7 @@ export type Methods = {
   readonly conclude: { params: undefined; result: unknown }
   /** Resolves when the node is ready. */
   readonly ready: { params: undefined; result: unknown }
+  readonly hasCopiedPacks: { params: undefined; result: boolean }
   readonly state: { params: undefined; result: ServerState }
   /** Counts the distinct events that the server's subscriber has received, across restarts. */
   readonly events: { params: undefined; result: number }

@@ -1,3 +1,5 @@
+import { DEFAULT_TUNING } from '../../base/model/tuning.js'
+import type { Environment } from '../../base/ports/environment.js'
 import { NODE_OPTIONS } from '../../node/config/node-options.js'
 import type { MeshNode } from '../../node/mesh-node.js'
 import { machineMs } from '../../platform/machine-time.js'
@@ -21,10 +23,12 @@ import { Witness } from './witness.js'
 import type { Workload, WorkloadContext } from './workload.js'
 
 const PROGRESS_INTERVAL_MS = 200
+const PACKED_AFTER_MS = 2_000
 
 const real = createRealEnvironment()
 const slowTicks = new SlowTicks(real.scheduler)
 
+let hasCopiedPacks = false
 let running:
   | {
       readonly environment: RoutedEnvironment
@@ -80,6 +84,7 @@ const handlers: Handlers<Omit<Methods, 'start'>> = {
     await required().node.flush()
   },
   ready: () => required().node.ready,
+  hasCopiedPacks: async () => hasCopiedPacks,
   state: async () => describeState(required().node),
   events: async () => required().events.size,
   read: async () => {
@@ -122,7 +127,7 @@ async function start(params: StartParams, open: (context: WorkloadContext) => Wo
   const build = await loadBuild(params.previous)
   const ofBuild = build.createRealEnvironment()
   const faulty = new FaultyDisk(ofBuild, build)
-  const environment = routedEnvironment({ ...ofBuild, disk: faulty.disk }, params.routes)
+  const environment = routedEnvironment({ ...ofBuild, disk: faulty.disk, ...packing(params) }, params.routes)
   const now = () => Math.round((machineMs() - originMs) * 10) / 10
   const witness = await Witness.open(real.disk, witnessLog, now)
   const before = await witness.read()
@@ -137,6 +142,20 @@ async function start(params: StartParams, open: (context: WorkloadContext) => Wo
   const context = { environment, node, witness, params, before, lastNumber }
   const players = store && new HostedPlayers(context, store)
   running = { environment, build, faulty, node, workload: open(context), players, events }
+}
+
+/** A mesh makes its first pack from 250,000 idle cells on, which a short run does not have. */
+function packing({ copiesPacks, oldVaults = 0 }: StartParams): Pick<Environment, 'probe' | 'tuning'> {
+  if (!copiesPacks) return {}
+  const worthPackingCells = Math.min(oldVaults, DEFAULT_TUNING.dormancy.worthPackingCells)
+  return {
+    tuning: { dormancy: { ...DEFAULT_TUNING.dormancy, idleMs: PACKED_AFTER_MS, worthPackingCells } },
+    probe: {
+      packsCopied({ outcome }) {
+        hasCopiedPacks ||= outcome === 'installed'
+      },
+    },
+  }
 }
 
 /** Writes down what the node reports by itself. */

@@ -15,6 +15,7 @@ const NON_VOTER_PATIENCE_MS = 60_000
 export interface StartupCheckOptions {
   readonly partitions: ReadonlyMap<string, Partition>
   readonly scheduler: Scheduler
+  readonly nowMs: () => number
   readonly probe?: Probe | undefined
   readonly graceMs: number
   readonly formerWrites: FormerWritesBarrier
@@ -70,6 +71,7 @@ export class StartupCheck {
     this.isPatient = options.hasNeverLoaded && options.isNonVoter === true
     this.load = new LoadWatch({
       partitions: options.partitions,
+      nowMs: options.nowMs,
       isNew: options.hasNeverLoaded,
       expected: () => (this.isGraceOver && !options.isRefused?.() ? [] : options.expected()),
       // A non-voter is never the origin of a mesh, so a server that it cannot reach is far more likely to have the data.

@@ -18,6 +18,7 @@ t.test('a server that joins looks at each replica of its peer about once', async
   const check = new StartupCheck({
     partitions: new Map([['', partition]]),
     scheduler: new FakeWorld().environment().scheduler,
+    nowMs: () => 0,
     graceMs: 1_000,
     formerWrites: new FormerWritesBarrier('self', () => ['self', 'peer']),
     isNew: false,

@@ -16,6 +16,8 @@ export function replace(stage: Stage, name: string): Deed {
     await stage.players?.openOldVaults(server)
     await server.load()
     const loadedMs = stage.now() - startMs
+    if (stage.cast.copiesPacks && !(await server.call('hasCopiedPacks', undefined)))
+      throw new ProcessFailure(`${successor} has loaded the old vaults without copying a peer's packs`)
     return async () => {
       const notLeft = await old.depart()
       if (notLeft !== null) throw new ProcessFailure(`${name} has not left: ${notLeft}`)

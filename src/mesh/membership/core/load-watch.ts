@@ -2,7 +2,13 @@ import type { ReplicaId } from '../../../base/model/identity.js'
 import type { Partition } from '../../../state/partition/partition.js'
 import type { DigestMessage, LoadStage } from '../../gossip/core/messages.js'
 
+/** A round of loading that takes longer leaves a backlog for which a lock would wait. */
+const SHORT_ROUND_MS = 2_000
+/** A further round is worth its time only while each takes at most this share of the one before. */
+const SHRINKING = 0.8
+
 export interface LoadWatchPorts {
+  nowMs(): number
   readonly partitions: ReadonlyMap<string, Partition>
   /** Whether this server has never finished a load, so that it holds at most a part of the mesh's data. */
   readonly isNew: boolean
@@ -25,6 +31,9 @@ interface Source {
  * Decides when a starting server has loaded its mesh (invariant N3). That is when it holds what its first *loaded* peer
  * held at their meeting. A peer that is itself loading may hold nothing yet, so it does not count.
  *
+ * The others go on writing meanwhile. After a long load the server therefore loads what a loaded peer has reported last, and
+ * repeats that until a round is short. If the rounds stop shrinking, it cannot catch up, and does not wait for that.
+ *
  * When all servers start together, none is loaded. Each then looks for one during the grace period. Once neither it nor a
  * peer has any prospect of one, it guesses that there is none, and is loaded when it holds what all its peers hold.
  */
@@ -33,6 +42,11 @@ export class LoadWatch {
   private readonly sources = new Map<string, Source>()
   /** The loaded peer whose link closed before this server had its writes. */
   private lost: (Source & { readonly server: string }) | undefined
+  /** The last digest of a loaded peer that is still linked. */
+  private latest: { readonly server: string; readonly digest: DigestMessage } | undefined
+  private round: { readonly beganMs: number; readonly longestMs: number } | undefined
+  /** What a further round has to load. It is given up with that peer's link. */
+  private backlog: (Source & { readonly server: string }) | undefined
   private isLoaded = false
 
   constructor(private readonly ports: LoadWatchPorts) {}
@@ -49,12 +63,22 @@ export class LoadWatch {
     return this.sources.has(server)
   }
 
-  heard(server: string, { partitions, stage = 'loaded' }: DigestMessage): void {
+  heard(server: string, digest: DigestMessage): void {
     if (this.isLoaded) return
+    const { stage = 'loaded' } = digest
+    if (stage === 'loaded') {
+      this.latest = { server, digest }
+      this.round ??= { beganMs: this.ports.nowMs(), longestMs: Number.POSITIVE_INFINITY }
+    }
     if (server === this.lost?.server) this.lost = undefined
-    // Later digests of the same stage are ignored, or the load of a busy mesh would chase them for ever.
+    // Later digests of the same stage do not move the goal, or the load of a busy mesh would chase them for ever.
     if (this.sources.get(server)?.stage === stage) return
-    const missing = partitions.flatMap(({ partition: name, rows }) => {
+    this.sources.delete(server)
+    this.sources.set(server, { stage, missing: this.missingOf(digest) })
+  }
+
+  private missingOf({ partitions }: DigestMessage): Source['missing'] {
+    return partitions.flatMap(({ partition: name, rows }) => {
       const partition = this.ports.partitions.get(name)
       if (!partition) return []
       return rows
@@ -62,13 +86,13 @@ export class LoadWatch {
         .map(({ replica, first: number }) => ({ partition, replica, number }))
         .filter(isMissing)
     })
-    this.sources.delete(server)
-    this.sources.set(server, { stage, missing })
   }
 
   linkDown(server: string): void {
     const source = this.sources.get(server)
     this.sources.delete(server)
+    if (this.latest?.server === server) this.latest = undefined
+    if (this.backlog?.server === server) this.backlog = undefined
     if (source?.stage === 'loaded') this.lost = { ...source, server }
   }
 
@@ -76,7 +100,7 @@ export class LoadWatch {
   isComplete(): boolean {
     for (const { isInstalling } of this.ports.partitions.values()) if (isInstalling) return false
     const loaded = this.first('loaded')
-    if (loaded) return isHere(loaded)
+    if (loaded) return isHere(loaded) && this.hasCaughtUp()
     if (this.lost && isHere(this.lost)) return true
     if (this.sources.size === 0 || this.stage !== 'unaided' || !this.ports.mayGuess()) return false
     // A server with the data of an earlier run is better off than a stranded peer, and becomes that peer's source.
@@ -86,8 +110,22 @@ export class LoadWatch {
     return sources.every(hasNoProspect) && sources.every(isHere)
   }
 
+  /** Begins a further round if the last one calls for it. */
+  private hasCaughtUp(): boolean {
+    const { backlog, latest, round } = this
+    if (backlog && !isHere(backlog)) return false
+    const nowMs = this.ports.nowMs()
+    const tookMs = nowMs - round!.beganMs
+    if (!latest || tookMs <= SHORT_ROUND_MS || tookMs > round!.longestMs) return true
+    this.round = { beganMs: nowMs, longestMs: SHRINKING * tookMs }
+    this.backlog = { server: latest.server, stage: 'loaded', missing: this.missingOf(latest.digest) }
+    return isHere(this.backlog)
+  }
+
   end(): void {
     this.isLoaded = true
+    this.latest = undefined
+    this.backlog = undefined
     this.sources.clear()
     this.lost = undefined
   }

@@ -6,27 +6,32 @@ import { Partition } from '../../../../src/state/partition/partition.js'
 function starting(isNew: boolean, expected: string[] = []) {
   const partition = new Partition('')
   partition.writeAs('self@01')
+  const clock = { nowMs: 0 }
   const watch = new LoadWatch({
+    nowMs: () => clock.nowMs,
     partitions: new Map([['', partition]]),
     isNew,
     expected: () => expected,
     mayGuess: () => true,
   })
   return {
+    clock,
     expected,
     watch,
-    /** The peer holds one write of its own. */
-    hear(server: string, stage: LoadStage) {
-      const partitions = [{ partition: '', rows: [{ replica: `${server}@01`, first: 1, second: 1 }] }]
+    /** The peer holds only writes of its own. */
+    hear(server: string, stage: LoadStage, writes = 1) {
+      const partitions = [
+        { partition: '', rows: [{ replica: `${server}@01`, first: writes, second: writes }] },
+      ]
       watch.heard(server, { partitions, stage, received: 0, afterGap: false, wantsReply: false, more: false })
     },
-    merge: (server: string) =>
+    merge: (server: string, to = 1) =>
       partition.merge({
         partition: '',
         replica: `${server}@01`,
-        from: 0,
-        to: 1,
-        horizon: 1,
+        from: to - 1,
+        to,
+        horizon: to,
         repair: false,
         cells: [],
       }),
@@ -78,4 +83,25 @@ t.test('a new server that loses its source halfway waits for another, or for the
     if (remedy === 'its restart') server.hear('lobby', 'unaided')
     t.ok(server.watch.isComplete(), remedy)
   }
+})
+
+t.test('after a long load, a server also loads what was written meanwhile', async (t) => {
+  /** The peer makes one write in each round. Returns after which rounds the load was complete. */
+  const play = (roundsMs: number[]) => {
+    const server = starting(true)
+    server.hear('peer', 'loaded')
+    const complete = roundsMs.map((ms, round) => {
+      server.clock.nowMs += ms
+      server.hear('peer', 'loaded', round + 2)
+      server.merge('peer', round + 1)
+      return server.watch.isComplete()
+    })
+    return { complete, server }
+  }
+  t.strictSame(play([1_000]).complete, [true])
+  t.strictSame(play([60_000, 10_000, 1_000]).complete, [false, false, true])
+  t.strictSame(play([60_000, 10_000, 10_000]).complete, [false, false, true], 'unless it cannot catch up')
+  const { watch } = play([60_000]).server
+  watch.linkDown('peer')
+  t.ok(watch.isComplete(), 'or has lost that peer')
 })
