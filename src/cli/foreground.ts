@@ -2,6 +2,7 @@ import { type AdminServer, serveAdmin } from '../admin/serve-admin.js'
 import { ConfigError, LinkRefusedError, type RefusalReason } from '../base/model/errors.js'
 import type { Logger } from '../base/model/logger.js'
 import { whenAborted } from '../base/util/abort.js'
+import { RETIRED_FILE } from '../durable/commit/set-aside.js'
 import type { GameApiOptions } from '../game-api/serve.js'
 import { doubtAboutSecret } from '../mesh/trust/key-files.js'
 import type { MeshNodeOptions } from '../node/config/config.js'
@@ -31,8 +32,14 @@ const FINAL_REFUSALS: ReadonlySet<RefusalReason> = new Set([
   'unsupported-version',
 ])
 
-/** Runs a node until SIGINT or SIGTERM. @throws as `MeshNode.start`; RefusedError, DiskError */
-export async function runInForeground(context: CommandContext, options: ForegroundOptions): Promise<void> {
+/**
+ * Runs a node until SIGINT or SIGTERM, or until `silo-mesh leave` has ended it.
+ * @throws as `MeshNode.start`; RefusedError, DiskError
+ */
+export async function runInForeground(
+  context: CommandContext,
+  options: ForegroundOptions,
+): Promise<{ readonly hasLeft: boolean }> {
   const { dataDir, config, logger } = options
   const { signal, release } = context.interruption(options.isSupervised)
   try {
@@ -58,6 +65,10 @@ export async function runInForeground(context: CommandContext, options: Foregrou
       const left = new Promise<void>((resolve) => node.on('stopped', resolve))
       await Promise.race([whenAborted(stop), left, ...(refused ? [refused] : [])])
       if (stop.aborted) logger.info({ signal: stop.reason }, 'stopping; a second signal kills')
+      // A departure that is not complete leaves no marker, and needs another start.
+      return {
+        hasLeft: !stop.aborted && (await context.environment.disk.list(dataDir)).includes(RETIRED_FILE),
+      }
     } finally {
       // The socket outlives the node, so that `silo-mesh stop` returns only when the directory is free.
       await node.stop().finally(() => admin?.close())

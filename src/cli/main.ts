@@ -20,5 +20,8 @@ export async function main(): Promise<void> {
     if (!(meaning instanceof MissingPackageError)) throw error
     process.stderr.write(`silo-mesh: ${meaning.message}\n`)
     process.exitCode = EXIT_CONFIG
+  } finally {
+    // PM2 listens on an IPC channel inside this process, which would keep it alive after the server has stopped.
+    process.channel?.unref()
   }
 }

@@ -85,7 +85,7 @@ function withCommands(context: CommandContext, setExitCode: (code: number) => vo
     .showHelpAfterError('(add --help for usage)')
     .addHelpText('after', EXIT_CODE_HELP)
   addInit(program, context)
-  addJoin(program, context)
+  addJoin(program, context, setExitCode)
   addInvite(program, context)
   addStop(program, context, setExitCode)
   addHandOver(program, context)

@@ -14,12 +14,14 @@ import { CONFIG_NAME, editConfig, loadConfig } from '../config-file.js'
 import { findDataDir, homeOf, requireConfig } from '../data-directory.js'
 import { DEFAULT_LISTEN, enter, type Home } from '../enter.js'
 import { UsageError } from '../errors.js'
+import { ExitCode } from '../exit-codes.js'
 import { addOptionFlags, flagsAgainst } from '../option-flags.js'
 import { loadSettings, type Settings } from '../settings.js'
 import { addSwarmFlags, type SwarmFlags, swarmFlagsAgainst } from '../swarm-flags.js'
 import { addDataDir, addJson, type CommonOptions } from './common.js'
 
 export const TOKEN_VARIABLE = 'SILO_MESH_TOKEN'
+const MAX_EXIT_CODE = 255
 
 interface JoinOptions extends CommonOptions, SwarmFlags {
   readonly server?: string
@@ -27,6 +29,7 @@ interface JoinOptions extends CommonOptions, SwarmFlags {
   readonly logLevel?: LogLevel
   readonly logFormat?: LogFormat
   readonly supervised?: boolean
+  readonly exitCodeAfterLeave?: string
   readonly gameApi?: string
   readonly gameApiTokenFile?: string
   readonly gameApiAllowRemote?: boolean
@@ -46,7 +49,11 @@ to keep it out of both, give - and write it to stdin, or set ${TOKEN_VARIABLE}.
 Logs go to stderr: for eyes on a terminal, JSON elsewhere. SIGINT or SIGTERM stops the server properly: its
 writes are durable, and its peers know that it left. A second signal kills it, which loses nothing acknowledged either.`
 
-export function addJoin(program: Command, context: CommandContext): void {
+export function addJoin(
+  program: Command,
+  context: CommandContext,
+  setExitCode: (code: number) => void,
+): void {
   const command = program
     .command('join')
     .description('Run a server; with a token, join a mesh first')
@@ -58,20 +65,26 @@ export function addJoin(program: Command, context: CommandContext): void {
     'after',
     HELP,
   )
-  command.action((token: string | undefined, options: JoinOptions) => join(context, token, options))
+  command.action(async (token: string | undefined, options: JoinOptions) =>
+    setExitCode(await join(context, token, options)),
+  )
   const up = addRunOptions(program.command('up').description('Run the server of a config file'))
   addJson(addDataDir(up, 'default: the nearest one, from this directory upward'))
     .addHelpText(
       'after',
       `\nIt looks for ${CONFIG_NAME}, or for data/<server>/${CONFIG_NAME}. SIGINT or SIGTERM stops the server properly.`,
     )
-    .action((options: JoinOptions) => join(context, undefined, options))
+    .action(async (options: JoinOptions) => setExitCode(await join(context, undefined, options)))
 }
 
 function addRunOptions(command: Command): Command {
   return command
     .option('--http <host:port>', 'serve /livez, /readyz, /metrics and the dashboard there')
     .option('--supervised', 'as the child of a game: ignore signals, and stop when standard input ends')
+    .option(
+      '--exit-code-after-leave <code>',
+      'for a process manager that must not restart it then (default: 0)',
+    )
     .option('--game-api <host:port>', 'serve games in other languages, like 127.0.0.1:7420')
     .option('--game-api-token-file <path>', 'their token (default: game-api.token in the data directory)')
     .option('--game-api-allow-remote', 'allow an address other than loopback, although there is no TLS')
@@ -106,11 +119,18 @@ function gameApiOf(options: JoinOptions): GameApiOptions | undefined {
   return undefined
 }
 
+/** @throws UsageError */
+function exitCodeAfterLeave({ exitCodeAfterLeave: code = '0' }: JoinOptions): number {
+  if (/^\d+$/.test(code) && Number(code) <= MAX_EXIT_CODE) return Number(code)
+  throw new UsageError(`--exit-code-after-leave: a number from 0 to ${MAX_EXIT_CODE} expected, like 100`)
+}
+
+/** Returns the exit code. */
 async function join(
   context: CommandContext,
   argument: string | undefined,
   options: JoinOptions,
-): Promise<void> {
+): Promise<number> {
   // Import first, so that a missing package is reported before anything is written.
   const { runInForeground } = await import('../foreground.js')
   const logger = await createLogger(
@@ -121,6 +141,7 @@ async function join(
   // A wrong flag must not spend the token.
   if (options.http !== undefined) parseHostAndPort(options.http, '--http')
   const gameApi = gameApiOf(options)
+  const codeAfterLeave = exitCodeAfterLeave(options)
   if (options.supervised && argument === '-')
     throw new UsageError(`--supervised needs standard input for itself: give the token in ${TOKEN_VARIABLE}`)
   const token = await readToken(context, argument, options)
@@ -148,7 +169,7 @@ async function join(
         process_id: process.pid,
       })
   }
-  await runInForeground(context, {
+  const { hasLeft } = await runInForeground(context, {
     ...home,
     config: settings.config,
     logger,
@@ -157,6 +178,7 @@ async function join(
     isSupervised: options.supervised,
   })
   await portKept
+  return hasLeft ? codeAfterLeave : ExitCode.ok
 }
 
 /**
