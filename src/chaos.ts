@@ -3,4 +3,4 @@
  * @module silo-mesh/chaos
  */
 
-export type { Chaos, Fault, Scenario, StepOptions } from './chaos/script.js'
+export type { AddedKind, Chaos, Fault, Scenario, StepOptions } from './chaos/script.js'

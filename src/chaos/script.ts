@@ -14,6 +14,9 @@ export interface Fault {
   begin(): Promise<() => Promise<void>>
 }
 
+/** Neither kind votes. A member leaves standing reports, and a disposable server is retired after ten seconds of silence. */
+export type AddedKind = 'member' | 'disposable'
+
 /** A mesh of real processes, and the faults that a script can inject into it. Servers are identified by name. */
 export interface Chaos {
   /** The names of all servers that have not been replaced. */
@@ -33,6 +36,10 @@ export interface Chaos {
    * all of them come back then.
    */
   putAway(): Promise<() => Promise<void>>
+  /** Starts a further server, waits until it is ready, and returns its name. The clients of a disposable one only deposit. */
+  add(kind: AddedKind): Promise<string>
+  /** Waits up to a minute until no item is locked and `QUORUM` works. The judge fails the run if the last call has waited in vain. */
+  probeRecovery(): Promise<void>
   /** Returns the Raft leader, waiting for an election if there is none. */
   leader(): Promise<string>
   /** Returns the servers that relay for others in a mesh with tiers, waiting until there are any. */
@@ -60,6 +67,13 @@ export interface Chaos {
    * the mesh when the fault ends. The successor of a keeper is a keeper, and any other is a member that never votes.
    */
   replace(server: string): Fault
+  /** Kills disposable servers and deletes their directories. The fault ends only when the mesh has retired them. */
+  destroy(servers: readonly string[]): Fault
+  /**
+   * Cuts a disposable server off while its players stay and play. The fault ends only when the mesh has retired the server, and the
+   * server has learnt that and ended its sessions. It is then destroyed.
+   */
+  strand(server: string): Fault
   /** Suspends the servers with SIGSTOP, which they cannot notice. They get SIGCONT when the fault ends. */
   freeze(servers: readonly string[]): Fault
   /**

@@ -4,6 +4,7 @@ const NIGHT_MS = 120_000
 const MATCHES = ['match1', 'match2', 'match3']
 const GAMELESS = ['k1', 'k2']
 const RETIRE_AFTER_MS = 10_000
+const CONTAINERS = ['s4', 's5']
 const MINORITY = ['s4', 's5']
 
 /** One row of the table. The players play throughout. Servers s1 and s2 are the keepers, unless some have no game. */
@@ -49,6 +50,14 @@ export const EVENTS: Readonly<Record<string, WeekEvent>> = {
     async happen(servers) {
       servers.crash('s3', { forGood: true })
       await servers.mesh.pass(NIGHT_MS)
+    },
+  },
+  containers_lost: {
+    disposable: CONTAINERS,
+    async happen(servers) {
+      for (const name of CONTAINERS) servers.crash(name, { forGood: true })
+      // The mesh retires them after two minutes.
+      await servers.mesh.pass(2 * NIGHT_MS)
     },
   },
   keeper_crash: {

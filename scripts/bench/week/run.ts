@@ -22,8 +22,13 @@ export interface Outcome extends Count {
 
 /** Plays one event on a new mesh: a warm-up, the event, which alone is measured, a repair, and a count of every item. */
 export async function runEvent(event: WeekEvent, seed: number, hasOptions: boolean): Promise<Outcome> {
-  const { gameless, hasOldVaults = false, members = [], permanent = PERMANENT } = event
-  const servers = new Servers(seed, hasOptions, { members, permanent, ...(gameless && { gameless }) })
+  const { disposable = [], gameless, hasOldVaults = false, members = [], permanent = PERMANENT } = event
+  const servers = new Servers(seed, hasOptions, {
+    disposable,
+    members,
+    permanent,
+    ...(gameless && { gameless }),
+  })
   const { mesh } = servers
   const game = new Game(servers)
   for (const name of permanent) await servers.start(name)

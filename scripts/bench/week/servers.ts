@@ -14,6 +14,8 @@ export interface Layout {
   readonly permanent: readonly string[]
   /** The servers that are expected to be off, and that a planned network therefore keeps from voting. */
   readonly members: readonly string[]
+  /** The servers that a planned network makes disposable, and never retires by hand. */
+  readonly disposable?: readonly string[]
   /** The permanent servers that have no game. If there are any, they are the keepers. */
   readonly gameless?: readonly string[]
 }
@@ -53,6 +55,7 @@ export class Servers {
       ...(this.away.delete(name) && { peers }),
       ...(this.hasOptions && (gameless ?? KEEPERS).includes(name) && { keeper: true }),
       ...(this.hasOptions && members.includes(name) && { role: 'member' }),
+      ...(this.isDisposable(name) && { disposable: true }),
     })
     if (!gameless?.includes(name)) this.up.set(name, node)
   }
@@ -67,8 +70,12 @@ export class Servers {
   crash(name: string, { forGood = false } = {}): void {
     this.mesh.crash(name)
     this.up.delete(name)
-    if (forGood) this.destroyed.push(name)
-    else this.away.add(name)
+    if (!forGood) this.away.add(name)
+    else if (!this.isDisposable(name)) this.destroyed.push(name)
+  }
+
+  private isDisposable(name: string): boolean {
+    return this.hasOptions && this.layout.disposable?.includes(name) === true
   }
 
   split(minority: readonly string[]): void {

@@ -63,6 +63,7 @@ export async function collectHistory(
 ): Promise<HistoryLine[]> {
   const { backend, seed, seconds } = stage.options
   const departed = stage.departed.map(({ id }) => id)
+  const disposable = [...stage.added].flatMap(([server, kind]) => (kind === 'disposable' ? [server] : []))
   const facts: RunFacts = {
     type: 'run',
     scenario: name,
@@ -70,6 +71,7 @@ export async function collectHistory(
     seed,
     servers: [...departed, ...stage.servers.keys()],
     ...(departed.length > 0 && { departed }),
+    ...(disposable.length > 0 && { disposable }),
     seconds,
     ...(backend && { backend }),
     ...(stage.players && { keepers: stage.keepers, players: stage.players.facts }),
@@ -88,6 +90,7 @@ export async function collectHistory(
     ...stage.faults,
     ...stage.crashes,
     ...logs.flat().sort((left, right) => timeOf(left) - timeOf(right)),
+    ...stage.recoveries,
     ...inventories,
     ...reads,
   ]

@@ -1,6 +1,7 @@
 import { SeededRandom } from '../../base/util/seeded-random.js'
-import type { Chaos, Fault, StepOptions } from '../script.js'
+import type { AddedKind, Chaos, Fault, StepOptions } from '../script.js'
 import { catchUp } from './catch-up.js'
+import * as containers from './faults/containers.js'
 import * as disks from './faults/disks.js'
 import * as network from './faults/network.js'
 import * as processes from './faults/processes.js'
@@ -46,6 +47,14 @@ export class MeshChaos implements Chaos {
 
   putAway(): Promise<() => Promise<void>> {
     return this.stage.requirePlayers().putAway()
+  }
+
+  add(kind: AddedKind): Promise<string> {
+    return this.stage.progress.step(`a ${kind} server joins`, () => containers.addServer(this.stage, kind))
+  }
+
+  probeRecovery(): Promise<void> {
+    return this.stage.progress.step('the mesh recovers', () => containers.probeRecovery(this.stage))
   }
 
   async leader(): Promise<string> {
@@ -115,6 +124,14 @@ export class MeshChaos implements Chaos {
 
   replace(server: string): Fault {
     return this.fault(replace(this.stage, server))
+  }
+
+  destroy(servers: readonly string[]): Fault {
+    return this.fault(containers.destroy(this.stage, servers))
+  }
+
+  strand(server: string): Fault {
+    return this.fault(containers.strand(this.stage, server))
   }
 
   freeze(servers: readonly string[]): Fault {

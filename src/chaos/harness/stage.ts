@@ -5,13 +5,13 @@ import { holdsWithin, pause } from '../../base/util/deadline.js'
 import { ProcessFailure } from '../../platform/forked-program.js'
 import { machineMs } from '../../platform/machine-time.js'
 import type { Crash } from '../core/history/plays.js'
-import type { Fault } from '../core/history/records.js'
+import type { Fault, Recovery } from '../core/history/records.js'
 import { MIN_OPERATIONS } from '../core/judge/evidence.js'
 import type { DatabaseType } from '../players/database-pools.js'
 import type { StorePlace } from '../players/player-store.js'
 import type { ProgressReport } from '../processes/progress.js'
 import { areEqual } from '../processes/server-state.js'
-import type { StepOptions } from '../script.js'
+import type { AddedKind, StepOptions } from '../script.js'
 import { ChaosBackend } from './chaos-backend.js'
 import { ChaosServer } from './chaos-server.js'
 import { BACKEND, DATABASE, Links } from './links.js'
@@ -69,6 +69,9 @@ export class Stage {
   /** The members of the mesh. */
   readonly servers: Map<string, ChaosServer>
   readonly departed: ChaosServer[] = []
+  /** The servers that the script has added, even if they are gone. */
+  readonly added = new Map<string, AddedKind>()
+  readonly recoveries: Recovery[] = []
   readonly faults: Fault[] = []
   readonly crashes: Crash[] = []
   /** This includes the keepers that have departed. */
@@ -127,8 +130,8 @@ export class Stage {
     return `s${++this.lastNumber}`
   }
 
-  /** Creates a server that takes the place of `old`, and tells the others how to reach it. The caller starts it. */
-  async addSuccessor(old: ChaosServer, name: string): Promise<ChaosServer> {
+  /** Creates a server, which may take the place of `old`, and tells the others how to reach it. The caller starts it. */
+  async addServer(name: string, old?: ChaosServer): Promise<ChaosServer> {
     const { backend, database, network } = this
     const others = [...this.servers.keys()]
     // It may hear of departed servers, and dials them in vain.
@@ -140,9 +143,9 @@ export class Stage {
     if (!backend) await network.open(others, [name])
     for (const id of gone) network.setGone(id, true)
     await Promise.all(this.awake.map((server) => server.call('routes', network.routesOf(server.id))))
-    if (this.keepers.includes(old.id)) this.keepers.push(name)
+    if (old && this.keepers.includes(old.id)) this.keepers.push(name)
     const server = this.create(name, name)
-    server.hasTiers = old.hasTiers
+    server.hasTiers = (old ?? this.server(others[0]!)).hasTiers
     this.servers.set(name, server)
     return server
   }
@@ -171,6 +174,7 @@ export class Stage {
         oldVaults: this.cast.oldVaults,
         copiesPacks: this.cast.copiesPacks,
         isMember: !this.cast.servers.includes(serverId) && !this.keepers.includes(serverId),
+        added: this.added.get(serverId),
         isClone: name !== serverId,
       },
       ways: () => {

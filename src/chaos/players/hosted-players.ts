@@ -49,6 +49,10 @@ export class HostedPlayers {
     this.moves = new PendingWork(environment)
   }
 
+  get sessions(): number {
+    return this.visits.size
+  }
+
   async setUp(): Promise<void> {
     const { node, params } = this.context
     await node.storage(SHOP).deposit(WARE, SHOP_STOCK).reached('QUORUM')
@@ -168,6 +172,8 @@ export class HostedPlayers {
       if (oldVaults && this.random.chance(OLD_VAULT_SHARE))
         await this.openOldVault(visit, pickOldVault(this.random, oldVaults))
       else await this.move(visit, chooseMove(this.random, visit.character))
+      if (this.context.params.added === 'disposable')
+        visit.state.point = { ...visit.state.point!, movedAt: this.context.witness.now() }
     }
   }
 
@@ -225,7 +231,7 @@ export class HostedPlayers {
             return { outcome: 'failed' }
           addItems(from.state.items, item, -amount)
           addItems(to.state.items, item, amount)
-          for (const { login, state } of [from, to]) state.point = { login, gift: number }
+          for (const { state } of [from, to]) state.point = { ...state.point!, gift: number }
           return {}
         },
       )

@@ -5,6 +5,7 @@ export interface ServerState {
   /** The members that it is linked with. A new server knows of none until it has copied a peer's packs. */
   readonly linked: readonly string[]
   readonly links: number
+  readonly members: readonly string[]
   /** The servers that it takes for alive. */
   readonly alive: readonly string[]
   readonly isHub: boolean
@@ -33,6 +34,7 @@ export function describeState(node: MeshNode): ServerState {
   return {
     linked: node.members.list().flatMap(({ linked, serverId }) => (linked ? [serverId] : [])),
     links,
+    members: node.members.list().map(({ serverId }) => serverId),
     alive: node.members
       .list()
       .flatMap(({ self, serverId, status }) => (status === 'alive' && !self ? [serverId] : [])),

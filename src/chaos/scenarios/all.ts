@@ -10,6 +10,7 @@ import { halves } from './halves.js'
 import { hubKills } from './hub-kills.js'
 import { leaderKills } from './leader-kills.js'
 import { lostBackend } from './lost-backend.js'
+import { lostContainers } from './lost-containers.js'
 import { lostDisk } from './lost-disk.js'
 import { lostStore } from './lost-store.js'
 import { minority } from './minority.js'
@@ -55,6 +56,7 @@ export const SCENARIOS: readonly Scenario[] = [
   promptRestart,
   fullKeeper,
   disposableServers,
+  lostContainers,
   slowStore,
   silentStore,
   readOnlyStore,

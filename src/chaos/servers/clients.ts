@@ -43,6 +43,8 @@ export class Clients {
       readonly server: string
       /** A clone runs on a copy of the server's directory, and only deposits. */
       readonly isClone: boolean
+      /** A disposable server refuses withdrawals outside sessions, so its clients only deposit too. */
+      readonly isDisposable: boolean
       readonly seed: number
       /** The number of the last operation of this server's earlier processes. */
       readonly lastNumber: number
@@ -62,17 +64,18 @@ export class Clients {
     const players = Array.from({ length: PLAYERS }, (_, player) =>
       this.work(`player-${player + 1}`, (random) => this.playerWish(random)),
     )
-    const others = this.options.isClone
-      ? []
-      : [
-          this.work('builder', (random) => this.builderWish(random)),
-          this.work('clerk', (random) => ({
-            type: random.pick(['write-key', 'read-key'] as const),
-            key: random.pick(['anchor', 'transfer'] as const),
-          })),
-          this.work('game', (random) => this.gameWish(random)),
-          this.work('cashier', () => this.cashierWish()),
-        ]
+    const others =
+      this.options.isClone || this.options.isDisposable
+        ? []
+        : [
+            this.work('builder', (random) => this.builderWish(random)),
+            this.work('clerk', (random) => ({
+              type: random.pick(['write-key', 'read-key'] as const),
+              key: random.pick(['anchor', 'transfer'] as const),
+            })),
+            this.work('game', (random) => this.gameWish(random)),
+            this.work('cashier', () => this.cashierWish()),
+          ]
     this.working = Promise.all([...players, ...others])
     // `rest` is always called, and reports the failure.
     this.working.catch(() => undefined)
@@ -124,9 +127,9 @@ export class Clients {
     const item = random.pick(ITEMS)
     const amount = random.integer(1, MOST)
     const kind = random.uniform()
-    const { isClone } = this.options
+    const { isClone, isDisposable } = this.options
     if (kind < 0.4 && !isClone) return { type: 'deposit', storage: VAULT, item, amount }
-    if (kind < 0.5 || isClone) {
+    if (kind < 0.5 || isClone || isDisposable) {
       const relic = `relic:${this.id}`
       return {
         type: 'deposit',

@@ -1,10 +1,11 @@
 import type { BackendSettings } from '../../node/config/backend-settings.js'
 import type { Inventory } from '../core/history/plays.js'
-import type { FinalRead } from '../core/history/records.js'
+import type { FinalRead, Recovery } from '../core/history/records.js'
 import type { Character } from '../players/habits.js'
 import type { Errand } from '../players/hosted-players.js'
 import type { StoreCondition, StorePlace } from '../players/player-store.js'
 import type { ServerState } from '../processes/server-state.js'
+import type { AddedKind } from '../script.js'
 import type { DiskCondition } from './faulty-disk.js'
 
 /** What the harness tells a server process when it starts it. */
@@ -41,6 +42,7 @@ export interface StartParams {
   readonly isKeeper: boolean
   /** Whether the server never votes. */
   readonly isMember?: boolean
+  readonly added?: AddedKind | undefined
   readonly isClone?: boolean
   readonly ledger?: boolean
   readonly seed: number
@@ -73,6 +75,9 @@ export type Methods = {
   /** Resolves when the node is ready. */
   readonly ready: { params: undefined; result: unknown }
   readonly hasCopiedPacks: { params: undefined; result: boolean }
+  readonly recovery: { params: undefined; result: Recovery }
+  /** Counts the players' open sessions. */
+  readonly sessions: { params: undefined; result: number }
   readonly state: { params: undefined; result: ServerState }
   /** Counts the distinct events that the server's subscriber has received, across restarts. */
   readonly events: { params: undefined; result: number }

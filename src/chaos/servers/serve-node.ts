@@ -17,6 +17,7 @@ import { STATE_KEYS } from './clients.js'
 import { FaultyDisk } from './faulty-disk.js'
 import type { Methods, Progress, StartParams } from './messages.js'
 import { EVENT_TYPE, readState } from './operations.js'
+import { recoveryOf } from './recovery.js'
 import { type RoutedEnvironment, routedEnvironment } from './routed-environment.js'
 import { SlowTicks } from './slow-ticks.js'
 import { Witness } from './witness.js'
@@ -24,6 +25,7 @@ import type { Workload, WorkloadContext } from './workload.js'
 
 const PROGRESS_INTERVAL_MS = 200
 const PACKED_AFTER_MS = 2_000
+const RETIRE_AFTER_MS = 10_000
 
 const real = createRealEnvironment()
 const slowTicks = new SlowTicks(real.scheduler)
@@ -85,6 +87,8 @@ const handlers: Handlers<Omit<Methods, 'start'>> = {
   },
   ready: () => required().node.ready,
   hasCopiedPacks: async () => hasCopiedPacks,
+  recovery: () => recoveryOf(required().node),
+  sessions: async () => players().sessions,
   state: async () => describeState(required().node),
   events: async () => required().events.size,
   read: async () => {
@@ -213,6 +217,8 @@ async function startNode(
     ...(params.hasTiers && { tiersAbove: 2, raft: { maxVoters: 3 } }),
     ...(params.isKeeper && { keeper: true }),
     ...(params.isMember && { role: 'member' }),
+    ...(params.added === 'member' && { standingReport: true }),
+    ...(params.added === 'disposable' && { disposable: true, retireAfterMs: RETIRE_AFTER_MS }),
     ...(params.ledger && { ledger: {} }),
     ...(previous === '' && { protocolVersion: NODE_OPTIONS.protocolVersion.default - 1 }),
     environment,

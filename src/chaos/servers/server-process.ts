@@ -14,6 +14,7 @@ function openClients({ environment, node, witness, params, before, lastNumber }:
   const clients = new Clients(environment, operations, {
     server,
     isClone,
+    isDisposable: params.added === 'disposable',
     seed,
     lastNumber,
     now: witness.now,

@@ -6,6 +6,7 @@ import type {
   Notice,
   Operation,
   RaftSample,
+  Recovery,
   RunFacts,
   Start,
 } from './records.js'
@@ -24,6 +25,7 @@ export interface History {
   readonly plays: readonly Numbered<Play>[]
   readonly inventories: readonly Numbered<Inventory>[]
   readonly crashes: readonly Crash[]
+  readonly recoveries: readonly Numbered<Recovery>[]
 }
 
 /** The text is not a complete history. */
@@ -83,6 +85,7 @@ function byType(lines: readonly Numbered<HistoryLine>[]): History {
     plays: ofType<Play>(...PLAYS),
     inventories: ofType<Inventory>('inventory'),
     crashes: ofType<Crash>('crash'),
+    recoveries: ofType<Recovery>('recovery'),
   }
 }
 

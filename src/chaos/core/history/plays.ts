@@ -16,6 +16,8 @@ export interface SavePoint {
   readonly login: string
   /** The number of the last gift that the player gave or got in that session, or 0. */
   readonly gift: number
+  /** On a disposable server, the save contains the moves of that session which had ended by this time. */
+  readonly movedAt?: number
 }
 
 interface Attempt {

@@ -200,6 +200,15 @@ export interface FinalRead {
   readonly state?: Readonly<Record<string, string>>
 }
 
+/** What one server found when the script asked whether the mesh had got over its losses. */
+export interface Recovery {
+  readonly type: 'recovery'
+  readonly server: string
+  /** How many items it shows, but could not hand out. */
+  readonly locked: number
+  readonly hasQuorum: boolean
+}
+
 /** The first line. */
 export interface RunFacts {
   readonly type: 'run'
@@ -209,6 +218,8 @@ export interface RunFacts {
   readonly servers: readonly string[]
   /** Those of the servers that have left the mesh during the run. Absent if none has. */
   readonly departed?: readonly string[]
+  /** Those of the servers that were disposable. Absent if none was. */
+  readonly disposable?: readonly string[]
   readonly seconds: number
   /** The type of backend, or absent if the servers have links. */
   readonly backend?: string
@@ -230,6 +241,7 @@ export type HistoryLine =
   | Start
   | Fault
   | FinalRead
+  | Recovery
   | Play
   | Inventory
   | Crash

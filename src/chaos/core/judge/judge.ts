@@ -15,6 +15,7 @@ import { moves } from './moves.js'
 import { playersItems } from './players/count.js'
 import { giftsAreKept } from './players/gifts.js'
 import { fullVaultsShow, playersReturn, vaultsOpen } from './players/service.js'
+import { recoversAlone } from './recovery.js'
 import { checkpointsUndone, withdrawalsSettle } from './settlements.js'
 import { sharedState } from './shared-state.js'
 import { strongKeys } from './strong-keys.js'
@@ -44,6 +45,7 @@ const CHECKS: readonly Check[] = [
   strongKeys,
   locks,
   locksOutlastDepartures,
+  recoversAlone,
   sharedState,
   finalState,
   events,

@@ -9,7 +9,7 @@ export function replace(stage: Stage, name: string): Deed {
   const successor = stage.claimName()
   const begin = async () => {
     const startMs = stage.now()
-    const server = await stage.addSuccessor(old, successor)
+    const server = await stage.addServer(successor, old)
     await server.start()
     await stage.until(`a link of ${successor}`, async () => (await server.call('state', undefined)).links > 0)
     await server.play()

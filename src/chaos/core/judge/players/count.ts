@@ -2,7 +2,7 @@ import type { History } from '../../history/history.js'
 import { addItems, type Items, type Login, PLAYER_ITEMS } from '../../history/plays.js'
 import { type Check, failIfAny } from '../check.js'
 import { lostDisks } from '../lost-disks.js'
-import { loginsOf, unsavedGifts } from './gifts.js'
+import { keptSessions, loginsOf, unsavedGifts } from './gifts.js'
 
 /** An item of which the game has more or fewer than were created. */
 interface Miscount {
@@ -56,7 +56,8 @@ function isEverybodyCounted({ inventories, run }: History): boolean {
 
 /**
  * Sums the moves of which one side may be missing for good: those that only a lost disk held, and those of sessions that a
- * server could no longer reconcile, because it had lost its disk or met its clone.
+ * server could no longer reconcile, because it had lost its disk or met its clone. On a disposable server, only the moves that no
+ * save contains are in doubt.
  */
 function doubtfulItems(history: History): Items {
   const logins = loginsOf(history)
@@ -68,10 +69,16 @@ function doubtfulItems(history: History): Items {
         start <= fault.end &&
         savedAt >= fault.start,
     )
+  const kept = keptSessions(history, logins)
   const doubtful: Items = {}
   for (const move of history.plays) {
     if (!('asked' in move) || move.outcome === 'failed' || move.moved === 0) continue
-    if (!mayBeLost(move) && !isForgotten(logins.get(move.login)!)) continue
+    const isUnreconciled = isForgotten(logins.get(move.login)!)
+    const isSaved = (move.end ?? Number.POSITIVE_INFINITY) <= (kept.get(move.login)?.movedAt ?? 0)
+    const isInDoubt = history.run.disposable?.includes(move.server)
+      ? isUnreconciled && !isSaved
+      : isUnreconciled || mayBeLost(move)
+    if (!isInDoubt) continue
     for (const [item, amount] of Object.entries(move.asked)) addItems(doubtful, item, amount)
   }
   return doubtful

@@ -16,6 +16,7 @@ export interface UnsavedGift {
 /** How much of a session has lasted: its gifts up to this number, which a later login loaded at that time. */
 interface Kept {
   readonly gift: number
+  readonly movedAt?: number
   readonly loadedAt: number
 }
 
@@ -55,12 +56,15 @@ export function unsavedGifts(history: History): UnsavedGift[] {
 }
 
 /** Follows each final inventory back through the saves that it descends from. */
-function keptSessions({ inventories }: History, logins: ReadonlyMap<string, Login>): Map<string, Kept> {
+export function keptSessions(
+  { inventories }: History,
+  logins: ReadonlyMap<string, Login>,
+): Map<string, Kept> {
   const kept = new Map<string, Kept>()
   for (const inventory of inventories) {
     let login = logins.get(inventory.login)
     while (login?.loaded && !kept.has(login.loaded.login)) {
-      kept.set(login.loaded.login, { gift: login.loaded.gift, loadedAt: login.loadedAt! })
+      kept.set(login.loaded.login, { ...login.loaded, loadedAt: login.loadedAt! })
       login = logins.get(login.loaded.login)
     }
   }
@@ -83,6 +87,8 @@ function isCutShort(
   return faults.some((fault) => {
     // A copy that links under the server's name cannot be told from a restart, which is evidence of a crash.
     if (fault.cloned === server) return fault.start <= loadedAt && fault.end >= start
+    // A disposable server that is cut off cannot save, and its retirement ends its sessions as a crash would.
+    if (run.disposable?.includes(server) && fault.lostDisk.includes(server)) return fault.start <= loadedAt
     const isAway = fault.down.includes(server) || fault.sides?.flat().includes(server)
     const awayMs = Math.min(fault.end, loadedAt) - fault.start
     return isAway && fault.end >= start && awayMs >= run.players!.silentMs
