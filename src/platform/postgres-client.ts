@@ -32,6 +32,7 @@ export interface PostgresClient extends EventEmitter {
   readonly secretKey: number
   readonly readyForQuery?: boolean
   readonly connection?: Wire
+  end(): Promise<void>
 }
 
 export class UnconfirmedCommitError extends Error {
@@ -74,7 +75,12 @@ export async function runBorrowed<Result>(
     return await runConfirmed(client, run)
   } catch (error) {
     // An error that is not the server's, such as that of `query_timeout`, leaves the statement running.
-    if ((error as { severity?: string })?.severity === undefined) await cancelStatement(client)
+    if ((error as { severity?: string })?.severity === undefined && isRunningStatement(client)) {
+      await cancelStatement(client)
+      // A cancel that is still on its way would hit the next borrower's statement. Pools drop a client that has ended.
+      void client.end()
+      client.connection?.stream.destroy()
+    }
     throw error
   }
 }
@@ -93,7 +99,7 @@ export async function cancelStatement(client: PostgresClient): Promise<void> {
     await cancelOnce(client, client.connection!)
 }
 
-/** Also waits until the server has hung up on the request, which can then no longer hit a later statement. */
+/** Also waits until the server has hung up on the request, for a second at most. */
 async function cancelOnce({ host, port, processID, secretKey }: PostgresClient, own: Wire): Promise<void> {
   const wire = new (own.constructor as new () => Wire)()
   wire.on('error', () => undefined)
