@@ -6,18 +6,24 @@ const sword = (wear: number, serial = 7) => `minecraft:sword{serial:${serial},we
 const box = (data: string) => `minecraft:box{${data},serial:7}`
 const IDENTITY = { identityComponent: 'serial' }
 const ENCHANTED = 'minecraft:sword{Enchantments:[{id:"sharpness",lvl:5}],serial:7}'
+const modified = (wear: number) =>
+  `minecraft:sword{attribute_modifiers:[{amount:9,id:"bonus"}],data:{item:"excalibur",wear:${wear}},serial:7}`
 const FILLED = [
   'container:[{item:{id:"gold"},slot:0}]',
   'bundle_contents:[{id:"gold"}]',
   'BlockEntityTag:{Items:[{Count:true,id:"gold"}]}',
   'contents:{gold:5}',
   'pockets:[{count:3,id:"gold"}]',
+  'pockets:[{amount:3,type:"gold"}]',
+  'item:{id:"gold"}',
+  'count:64,item:"gold"',
 ].map(box)
 
 /** What the inventory holds and is owed at a login, and what remains of both. */
 const CASES: [name: string, holds: Items, owed: Items, left: Items, open: Items][] = [
   ['a worn item', { [sword(1)]: 1, [sword(1, 8)]: 1 }, { [sword(0)]: -1 }, { [sword(1, 8)]: 1 }, {}],
   ['an enchanted item', { [ENCHANTED]: 1 }, { [sword(0)]: -1 }, {}, {}],
+  ['an item whose unchanged data looks like a stack', { [modified(1)]: 1 }, { [modified(0)]: -1 }, {}, {}],
   ['the exact match first', { [sword(1)]: 1, [sword(0)]: 1 }, { [sword(0)]: -1 }, { [sword(1)]: 1 }, {}],
   ['only one', { [sword(1)]: 1, [sword(2)]: 1 }, { [sword(0)]: -1 }, { [sword(2)]: 1 }, {}],
   [

@@ -6,6 +6,7 @@ import { isCompound } from '../../../base/model/items/nbt-type.js'
 
 /** The names under which Minecraft keeps the items within an item, as components and as tags, and those that other games tend to use. */
 const HOLDS_ITEMS = /^(container|bundle_contents|charged_?projectiles|items|contents|inventory)$/i
+const NAMES_STACK = /^(id|item)$/i
 const COUNTS_STACK = /^(count|amount|quantity)$/i
 
 /**
@@ -24,7 +25,7 @@ export function otherStatesOf(
     (item) =>
       renamed(item).id === owed.id &&
       identityOf(item, component) === identity &&
-      !holdsItems(item.components),
+      !holdsItems(item.components, owed.components),
   )
 }
 
@@ -33,20 +34,34 @@ function identityOf(item: PreparedItem, component: string): string | undefined {
   return value === undefined ? undefined : printCompound({ value })
 }
 
-/** Item data has no type for a stack, so this guesses. A false alarm only leaves a debt open. */
-function holdsItems(value: ItemValue): boolean {
-  if (Array.isArray(value)) return value.some((each) => isStack(each) || holdsItems(each))
-  if (!isCompound(value)) return false
-  return Object.entries(value).some(
-    ([name, each]) =>
-      (HOLDS_ITEMS.test(name.replace(/^.*:/, '')) && isFilled(each)) || isStack(each) || holdsItems(each),
+function holdsItems(held: PreparedItem['components'], owed: PreparedItem['components']): boolean {
+  return (
+    Object.entries(held).some(([name, value]) => namesContents(name, value)) || hasOtherStacks(held, owed)
   )
 }
 
-function isStack(value: ItemValue): boolean {
+/**
+ * Item data has no type for a stack, so this guesses, and a false alarm only leaves a debt open. What the owed item has too is
+ * skipped, since much ordinary data looks like a stack, such as an attribute modifier.
+ */
+function hasOtherStacks(value: ItemValue, owed: ItemValue | undefined): boolean {
+  if (Array.isArray(value))
+    return value.some((each) => hasField(each, COUNTS_STACK) || hasOtherStacks(each, undefined))
   if (!isCompound(value)) return false
-  const names = Object.keys(value)
-  return names.includes('item') || (names.includes('id') && names.some((name) => COUNTS_STACK.test(name)))
+  if (hasField(value, NAMES_STACK) && hasField(value, COUNTS_STACK)) return true
+  return Object.entries(value).some(([name, each]) => {
+    const before = owed !== undefined && isCompound(owed) ? owed[name] : undefined
+    if (before !== undefined && printCompound({ each }) === printCompound({ each: before })) return false
+    return name === 'item' || namesContents(name, each) || hasOtherStacks(each, before)
+  })
+}
+
+function namesContents(name: string, value: ItemValue): boolean {
+  return HOLDS_ITEMS.test(name.replace(/^.*:/, '')) && isFilled(value)
+}
+
+function hasField(value: ItemValue, pattern: RegExp): boolean {
+  return isCompound(value) && Object.keys(value).some((name) => pattern.test(name))
 }
 
 /** A game may also keep the contents as a string or as bytes. */
