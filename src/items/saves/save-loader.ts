@@ -20,7 +20,7 @@ import {
   type PendingHandover,
 } from './core/handover.js'
 import { MAX_CARRIED_MARKS, takeOverFactsOf } from './core/save-envelope.js'
-import { fenced, isAcceptedBy, isFenced, markOfStored, type SaveMark } from './core/save-mark.js'
+import { fenced, isAcceptedBy, isFenced, markOfStored, type SaveMark, twinOf } from './core/save-mark.js'
 import { untilTakeOver } from './core/take-over.js'
 import type { GameCallbacks, Remark } from './game-callbacks.js'
 import type { HandoverChannel } from './handover-channel.js'
@@ -152,13 +152,16 @@ export class SaveLoader {
     if (!remark || step !== 'reconciling' || !isFenced(swapped) || swapped.text === this.provenFence)
       return false
     const { signal = stopped } = this.options
+    const swapTo = (next: SaveMark) =>
+      this.parts.storeTurns.take(() => remark(state, mark, next, signal), signal)
     try {
-      await this.parts.storeTurns.take(() => remark(state, mark, swapped, signal), signal)
+      await swapTo(swapped)
     } catch (error) {
       // A store rejects a lost swap like any other failure, and only its content tells the two apart.
       if ((await this.read())?.mark !== mark.text) return true
-      // Some stores refuse a write that changes nothing.
       if (!isFenced(mark) || error instanceof SaveCallbackError) throw error
+      // Some stores refuse a write that changes nothing. The twin fences the ended session just as well.
+      await swapTo(twinOf(mark))
     }
     this.provenFence = swapped.text
     return true

@@ -205,11 +205,10 @@ export class SaveWriter {
     write: StoreWrite<CapturedSave>,
     shown: StoredSave<unknown> | undefined,
   ): Promise<Event> {
-    const { kind, replaces, save } = write
-    const isForeign = kind === 'write-back' && replaces !== save.mark.text
-    const written = isForeign
-      ? { state: shown?.state, mark: replaces }
-      : { state: save.state, mark: save.mark.text }
+    const { replaces, save } = write
+    const mark = write.kind === 'send' ? save.mark.text : write.mark
+    const isOwn = write.kind === 'send' || replaces === save.mark.text
+    const written = { state: isOwn ? save.state : shown?.state, mark }
     const call = async (context: SaveCallContext): Promise<Event> => {
       // A driver may reject at the signal while its query still runs, which only a fence can make up for.
       const signal = this.state.policy.swaps ? context.signal : this.game.stopped

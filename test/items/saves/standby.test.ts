@@ -3,8 +3,8 @@ import { ConflictError, type SaveStore, type StoredSave } from '../../../src/ind
 import { recommendedNetwork } from './database.js'
 import { DIAMOND, inVault } from './player.js'
 
-/** A player has inserted 10 of 64 diamonds just after the database has lost its standby. Writes then show, and never answer. */
-async function withoutStandby() {
+/** A player has inserted 10 of 64 diamonds just after the database has lost its standby. Writes then show, and never answer, or fail. */
+async function withoutStandby(timesOut = false) {
   const world = await recommendedNetwork()
   let visible: StoredSave<never> | undefined
   let replicated = visible
@@ -14,6 +14,7 @@ async function withoutStandby() {
     async write(save, { replaces }) {
       if ((visible?.mark ?? null) !== replaces) throw new ConflictError('the save has been replaced')
       visible = save
+      if (!hasStandby && timesOut) throw new Error('Query read timeout')
       if (!hasStandby) await new Promise(() => undefined)
       replicated = save
     },
@@ -56,5 +57,16 @@ t.test('a login has nothing undone back to a save that a failover then loses', a
   await start('mine')
   await mesh.pass(5_000)
   for (let logins = 0; logins < 2; logins++) await t.rejects(tryLogin(), { code: 'SAVE_CALLBACK_FAILED' })
+  t.same(await failOverAndCount(), [64, 0])
+})
+
+t.test("nor does it take a driver's own timeout for the proof of its fence", async (t) => {
+  await using world = await withoutStandby(true)
+  const { failOverAndCount, first, mesh, start, tryLogin } = world
+  await t.rejects(mesh.passUntil(first.session.save()))
+  mesh.crash('mine')
+  await start('mine')
+  await mesh.pass(5_000)
+  for (let logins = 0; logins < 2; logins++) await t.rejects(tryLogin(), /Query read timeout/)
   t.same(await failOverAndCount(), [64, 0])
 })

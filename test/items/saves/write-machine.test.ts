@@ -2,7 +2,7 @@
 import { readFileSync } from 'node:fs'
 import t from 'tap'
 import { markText } from '../../../src/durable/checkpoints/mark.js'
-import { makeSaveMark, type SaveMark } from '../../../src/items/saves/core/save-mark.js'
+import { makeSaveMark, type SaveMark, twinOf } from '../../../src/items/saves/core/save-mark.js'
 import { policyOf } from '../../../src/items/saves/core/save-policy.js'
 import { isWrite, RESTORE_SUSPECTED_AFTER_MS, step } from '../../../src/items/saves/core/write-machine.js'
 import {
@@ -30,6 +30,7 @@ const OPEN = Array.from({ length: 16 }, (_, number) => ({ mark: markOf(number, f
 const LAST = { mark: markOf(99, true) }
 const FOREIGN = markOf(0, false, 'b'.repeat(12)).text
 const ORDER = [null, ...OPEN.map(({ mark }) => mark.text), LAST.mark.text, FOREIGN]
+const saveOf = (mark: string | null) => (mark === twinOf(LAST.mark).text ? LAST.mark.text : mark)
 
 interface Variant {
   readonly swaps: boolean
@@ -95,7 +96,7 @@ class World {
     else if (name === 'fail-over') this.history.length = this.replicated
     else if (name === 'log-in') {
       // Only a closed save is opened without asking, and that login may be cut short too.
-      if (this.shown !== LAST.mark.text) return
+      if (saveOf(this.shown) !== LAST.mark.text) return
       this.history.push(FOREIGN)
       this.hasBeenFollowed = true
       if (!this.variant.swaps) this.replicated = this.history.length
@@ -140,12 +141,13 @@ class World {
     return failed(variant.swaps ? variant.silence : 'rejection')
   }
 
-  private commit({ kind, replaces, save }: StoreWrite<Marked>, isReplicated: boolean): Failure | undefined {
+  private commit(write: StoreWrite<Marked>, isReplicated: boolean): Failure | undefined {
+    const { replaces } = write
     const { refusesSame, swaps } = this.variant
-    const mark = kind === 'send' ? save.mark.text : replaces
+    const mark = write.kind === 'send' ? write.save.mark.text : write.mark
     if (swaps && replaces !== this.shown) return { kind: 'conflict' }
     if (refusesSame && mark === replaces) return { kind: refusesSame }
-    check(ORDER.indexOf(mark) >= ORDER.indexOf(this.shown), 'a write replaces a later save')
+    check(ORDER.indexOf(saveOf(mark)) >= ORDER.indexOf(saveOf(this.shown)), 'a write replaces a later save')
     this.history.push(mark)
     if (isReplicated) this.replicated = this.history.length
     return undefined
@@ -168,7 +170,7 @@ function checkRecovery(world: World, { swaps }: Variant): void {
     check(world.outcome === 'done', `the session ends with ${world.outcome}`)
     const wanted = world.isClosing ? LAST : world.wanted
     check(world.history.includes(wanted.mark.text), 'the wanted save is missing')
-    check(world.shown === wanted.mark.text || world.shown === FOREIGN, 'the wanted save is replaced')
+    check(saveOf(world.shown) === wanted.mark.text || world.shown === FOREIGN, 'the wanted save is replaced')
   }
 }
 
@@ -213,6 +215,14 @@ t.test('the guess about a restore does not depend on callbackTimeoutMs', async (
     }
 })
 
+t.test('nothing is written back over a session whose saves all share one mark', async (t) => {
+  const world = new World(SWAPPING).run('log-out', 'unanswered')
+  world.history.push(makeSaveMark({ ...markOf(0, false), kind: 'remote', position: 0 }).text)
+  const { length } = world.history
+  world.replicated = length
+  t.same([world.run('stored').outcome, world.history.length], ['done', length])
+})
+
 t.test('a store that refuses a write which changes nothing still gets past a lost answer', async (t) => {
   const conflicting = new World({ ...SWAPPING, refusesSame: 'conflict' })
   t.equal(conflicting.run('log-out', 'unanswered', 'stored').outcome, 'done')
@@ -223,6 +233,7 @@ t.test('a store that refuses a write which changes nothing still gets past a los
     'stored',
   )
   t.same([rejecting.outcome, rejecting.shown], ['done', OPEN[2]!.mark.text])
+  t.equal(rejecting.run('log-out', 'unanswered', 'stored').outcome, 'done', 'and so does its logout')
 })
 
 t.test(

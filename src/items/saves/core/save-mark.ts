@@ -82,6 +82,16 @@ export function fenced(mark: SaveMark): SaveMark {
   return mark.kind === 'embedded' && !mark.isClean ? makeSaveMark({ ...mark, session: NO_SESSION }) : mark
 }
 
+/**
+ * The mark of the same save under another text, for a store that refuses a write which changes nothing. The twin's twin is the
+ * mark itself.
+ */
+export function twinOf(mark: SaveMark): SaveMark {
+  if (mark.kind !== 'embedded') return mark
+  const lastDigit = Number.parseInt(mark.session.slice(-1), 16) ^ 1
+  return makeSaveMark({ ...mark, session: mark.session.slice(0, -1) + lastDigit.toString(16) })
+}
+
 export function isFenced(mark: SaveMark): boolean {
   return isOfSession(mark, NO_SESSION)
 }

@@ -1,4 +1,4 @@
-import { isOfSession, MOVED, parseSaveMark, type SaveMark } from './save-mark.js'
+import { isOfSession, MOVED, parseSaveMark, type SaveMark, twinOf } from './save-mark.js'
 
 /** What a session knows when it reads its store before a write. */
 export interface WriterKnowledge {
@@ -39,7 +39,7 @@ export function judgeStored(
     return { kind: sent?.isClean && storedText === MOVED + sent.text ? 'landed' : 'moved' }
   if (sent?.isClean && storedText === undefined) return { kind: 'unknown' }
   const stored = parseSaveMark(storedText)
-  if (sent && stored?.text === sent.text) return { kind: 'landed' }
+  if (sent && stored && [sent.text, twinOf(sent).text].includes(stored.text)) return { kind: 'landed' }
   if (!stored || isOfSession(stored, session) || stored.text === loaded?.text) return { kind: 'unchanged' }
   // A carried mark stays until its owner has answered a fence, which it does only after this session has ended.
   const own = carried.find((mark) => isOfSession(mark, session))

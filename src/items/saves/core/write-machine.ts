@@ -12,7 +12,7 @@
 
 import { assertInvariant } from '../../../base/model/errors.js'
 import { afterFailedAttempt, afterRequest, withNewAttempt } from './last-save-rules.js'
-import { MOVED } from './save-mark.js'
+import { parseSaveMark, twinOf } from './save-mark.js'
 import { judgeStored, type Replacement, type StoreVerdict } from './stored-save.js'
 import type {
   Failure,
@@ -172,17 +172,22 @@ function afterSighting<Save extends Marked>(
   sighting: 'landed' | 'followed',
 ): WriteStep<Save> {
   const { save } = read
-  // Without a swap, writing back could replace the next session's save. A save that has moved is in another store by now.
-  if (!before.policy.swaps || found.startsWith(MOVED)) return confirm(before)
+  const mark = parseSaveMark(found)
+  // Writing back could replace the next session's save if the store does not swap, or if all saves of that session share a mark.
+  // A save that has moved has no intact mark, and is in another store by now.
+  if (!before.policy.swaps || mark?.kind !== 'embedded') return confirm(before)
   // The mark that the other copies require is gone, and one of them has landed whatever the store has answered.
   const unrefusedCleanCopies = Math.max(before.unrefusedCleanCopies, Number(save.mark.isClean))
   const state = { ...withStall(before, false), missingSinceMs: undefined, unrefusedCleanCopies }
   if (read.kind !== 'explain' || read.write.kind === 'send')
-    return calling(state, { kind: 'write-back', save, replaces: found })
+    return calling(state, { kind: 'write-back', save, replaces: found, mark: found })
   if (found !== read.write.replaces) return fail(state, read.failure)
 
   // Some stores refuse a write that changes nothing. A conflict says so, whereas any other error may have cut a wait short.
   if (read.failure.kind === 'conflict') return confirm(state)
+  // No later save can be the further write of a last one, so it is written under another text.
+  if (sighting === 'landed' && save.mark.isClean && read.write.mark === found)
+    return calling(state, { kind: 'write-back', save, replaces: found, mark: twinOf(mark).text })
   if (mayLand(state)) return fail(state, read.failure)
   if (sighting === 'followed') return replaced(state, { kind: 'unknown' })
   if (save.mark.isClean || save === state.request?.save) return fail(state, read.failure)

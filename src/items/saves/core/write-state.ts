@@ -30,8 +30,8 @@ export type StoreWrite<Save> =
       readonly replaces: string | null
       readonly isBlind: boolean
     }
-  /** Writes what the previous read has shown over itself, to prove that `save` is durable. */
-  | { readonly kind: 'write-back'; readonly save: Save; readonly replaces: string }
+  /** Writes what the previous read has shown over itself under `mark`, to prove that `save` is durable. */
+  | { readonly kind: 'write-back'; readonly save: Save; readonly replaces: string; readonly mark: string }
 
 /** A read of the store on behalf of `save`. */
 export type StoreRead<Save> =
