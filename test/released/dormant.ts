@@ -84,3 +84,27 @@ export async function checkPack(t: Test, release: Build, today: Build): Promise<
   await t.rejects(servers.start(release, 'hub', options), { code: 'JOURNAL_FORMAT_UNKNOWN' })
   t.equal(totalOf(await servers.start(today, 'hub', options)), BigInt(VAULTS * KINDS * 10 - 20 + CHANGED))
 }
+
+/** A stack of packs that the release has written opens whole, and its upper pack hides what the lower one has of a storage. */
+export async function checkStack(t: Test, release: Build, today: Build): Promise<void> {
+  const servers = new Servers(t)
+  await fill(await servers.start(release, 'hub', options))
+  await servers.stop()
+  const old = await servers.start(release, 'hub', options)
+  await until(() => hasFile(servers, '.pack') && hasFile(servers, '.snap'))
+  await old.ready
+  for (let vault = 0; vault < CHANGED; vault++) old.storage(`vault-${vault}`).deposit(item(0), 1)
+  for (let kind = 0; kind < KINDS; kind++) await old.storage('vault-9000').take(item(kind), 64, PATIENT)
+  await servers.stop()
+  t.equal(packsIn(servers, 'hub').length, 2)
+
+  const upgraded = await servers.start(today, 'hub', options)
+  await upgraded.ready
+  t.equal(totalOf(upgraded), BigInt((VAULTS - 1) * KINDS * 10 + CHANGED))
+  const taken = (vault: string) =>
+    upgraded
+      .storage(vault)
+      .take(item(0), 64, PATIENT)
+      .then(({ amount }) => amount)
+  t.strictSame([await taken('vault-7'), await taken('vault-8000'), await taken('vault-9000')], [11n, 10n, 0n])
+}

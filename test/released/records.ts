@@ -80,3 +80,44 @@ export async function checkRollback(t: Test, release: Build, today: Build): Prom
   t.equal(await quantityAfter({ by: 'steve' }), 100n)
   t.equal(await quantityAfter({ undo: recorded[0]!.id }), 107n)
 }
+
+/** The release stores a logout only after its store has returned. That save has the last move, which is not undone. */
+export async function checkHeldLogout(t: Test, release: Build, today: Build): Promise<void> {
+  const servers = new Servers(t)
+  const store = { isDown: false, refused: 0 }
+  const logIn = async (build: Build) => {
+    const node = await servers.start(build, 'hub', { found: true })
+    await node.ready
+    const file = build.library.saveFile(join(servers.directory, 'steve.json'))
+    const write: typeof file.write = (...call) => {
+      if (!store.isDown) return file.write(...call)
+      store.refused++
+      throw new build.library.SaveCallbackError('the store is down')
+    }
+    const bag = new Bag()
+    const session = await node.saves.open<Items>(
+      { player: 'steve' },
+      {
+        ...file,
+        ...PATIENT,
+        write,
+        inventory: bag,
+        apply: (saved) => Object.assign(bag.items, saved ?? { [DIAMOND]: 64 }),
+        snapshot: () => bag.items,
+      },
+    )
+    return { bag, session, vault: session.storage('vault') }
+  }
+
+  const old = await logIn(release)
+  store.isDown = true
+  old.vault.insert(DIAMOND, 10)
+  const closed = old.session.close()
+  await until(() => store.refused > 1)
+  store.isDown = false
+  await closed
+  await servers.stop()
+
+  const { bag, vault } = await logIn(today)
+  t.strictSame([bag.items, vault.quantity(DIAMOND)], [{ [DIAMOND]: 54 }, 10n])
+}

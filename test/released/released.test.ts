@@ -9,30 +9,32 @@ import { join } from 'node:path'
 import t from 'tap'
 import { checkBackend, SERVICES } from './backends.js'
 import { checkDirectories } from './directories.js'
-import { checkDormancy, checkPack } from './dormant.js'
+import { checkDormancy, checkPack, checkStack } from './dormant.js'
 import { checkExamples } from './examples.js'
 import { checkJava, checkJavaSave, checkStamp } from './java.js'
+import { checkBackup, checkOpenRetirement } from './lost-servers.js'
 import { checkMixedMesh, checkNewerKeys, checkSaves } from './mixed-mesh.js'
-import { checkDebts, checkRollback } from './records.js'
-import { buildRelease, FIFTH, FIRST, FOURTH, SECOND, THIRD, today } from './releases.js'
+import { checkDebts, checkHeldLogout, checkRollback } from './records.js'
+import { buildRelease, FIFTH, FIRST, FOURTH, SECOND, SIXTH, THIRD, today } from './releases.js'
 import { checkStoredSaves, STORE_KINDS } from './stored-saves.js'
 import { surfaceOf } from './surface.js'
 import { checkTakeOver } from './take-over.js'
 
 const scratch = mkdtempSync(join(tmpdir(), 'silo-mesh-releases-'))
 process.once('exit', () => rmSync(scratch, { recursive: true, force: true }))
-const [first, second, third, fourth, fifth, current] = await Promise.all([
+const [first, second, third, fourth, fifth, sixth, current] = await Promise.all([
   buildRelease(FIRST, scratch),
   buildRelease(SECOND, scratch),
   buildRelease(THIRD, scratch),
   buildRelease(FOURTH, scratch),
   buildRelease(FIFTH, scratch),
+  buildRelease(SIXTH, scratch),
   today(),
 ])
 
 t.test("today's surface contains that of each release", async (t) => {
   const names = await surfaceOf(current)
-  for (const release of [first, second, third, fourth, fifth]) {
+  for (const release of [first, second, third, fourth, fifth, sixth]) {
     const released = await surfaceOf(release)
     for (const kind of ['export', 'member', 'choice', 'code', 'command', 'flag', 'config'])
       t.ok(
@@ -52,7 +54,7 @@ t.test('programs and data', async (t) => {
   // A busy disk can need over a minute for these 20,000 files, which is longer than the runner waits for an exit.
   t.teardown(() => rm(scratch, { recursive: true, force: true }))
   t.jobs = 3
-  for (const release of [fifth, fourth, third, second, first]) {
+  for (const release of [sixth, fifth, fourth, third, second, first]) {
     t.test(`the examples of ${release.name} run unchanged`, (t) => checkExamples(t, release))
     t.test(`the data directories of ${release.name} open whole`, (t) => checkDirectories(t, release, current))
   }
@@ -96,6 +98,14 @@ t.test('programs and data', async (t) => {
     )
   t.test(`a pack of ${FOURTH} opens whole`, (t) => checkPack(t, fourth, current))
   t.test(`a pack of ${FIFTH} opens whole`, (t) => checkPack(t, fifth, current))
+  t.test(`a stack of packs of ${SIXTH} opens whole`, (t) => checkStack(t, sixth, current))
+  for (const founder of ['old', 'new'] as const)
+    t.test(`a server of ${SIXTH} works in one mesh with today's, led by the ${founder} one`, (t) =>
+      checkMixedMesh(t, sixth, current, founder),
+    )
+  t.test(`a retirement that ${SIXTH} has left open ends`, (t) => checkOpenRetirement(t, sixth, current))
+  t.test(`a backup of ${SIXTH} restores the mesh`, (t) => checkBackup(t, sixth, current))
+  t.test(`the save of a logout that ${SIXTH} has held opens whole`, (t) => checkHeldLogout(t, sixth, current))
   t.test(`a save of ${FOURTH} keeps its debts`, (t) => checkDebts(t, fourth, current))
   t.test(`a rollback of ${FOURTH} stays recorded`, (t) => checkRollback(t, fourth, current))
   t.test(`a server of ${SECOND} neither misreads nor erases newer strong keys`, (t) =>

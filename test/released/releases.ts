@@ -12,6 +12,7 @@ export const SECOND = '1eb3c35'
 export const THIRD = '1b639c13'
 export const FOURTH = 'a0ff3de7'
 export const FIFTH = 'd6dca699'
+export const SIXTH = 'f31561ce'
 
 /** A built package. An earlier release is typed as today's, so a test must use only what that release has. */
 export interface Build {

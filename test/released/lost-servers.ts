@@ -1,0 +1,89 @@
+import { rmSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { pathToFileURL } from 'node:url'
+import type { Test } from 'tap'
+import type { MeshNode } from '../../src/index.js'
+import { until } from '../until.js'
+import { type Build, importFrom, run } from './releases.js'
+import { LOOPBACK, listenAgain, PATIENT, Servers } from './servers.js'
+
+const DIAMOND = 'minecraft:diamond'
+const FOUNDER = { found: true, listen: LOOPBACK }
+
+/** Starts a member that has deposited `amount` diamonds, and so holds their rights. */
+async function depositor(
+  servers: Servers,
+  build: Build,
+  hub: MeshNode,
+  name: string,
+  amount: number,
+): Promise<MeshNode> {
+  const node = await servers.start(build, name, { peers: [hub.address], role: 'member' })
+  await node.ready
+  await node.storage('vault').deposit(DIAMOND, amount).reached('QUORUM', PATIENT)
+  return node
+}
+
+const takeAll = (node: MeshNode, amount: number) =>
+  until(
+    () =>
+      node
+        .storage('vault')
+        .withdraw(DIAMOND, amount, { mode: 'backed' })
+        .catch(() => undefined),
+    { what: `all ${amount} diamonds can be taken` },
+  )
+
+/** The release has fenced a lost server and collected one report, while it waited for a stopped member. */
+export async function checkOpenRetirement(t: Test, release: Build, today: Build): Promise<void> {
+  const servers = new Servers(t)
+  const old = await servers.start(release, 'hub', FOUNDER)
+  const weekend = await depositor(servers, release, old, 'weekend', 1)
+  const lost = await depositor(servers, release, old, 'lost', 10)
+  await weekend.stop()
+  await lost.stop()
+  await until(() =>
+    old.members.retire(['lost']).then(
+      () => true,
+      () => false,
+    ),
+  )
+  await until(() => old.status().retiring, {
+    is: [{ serverId: 'lost', phase: 'fenced', waitsFor: ['weekend'] }],
+  })
+  const listen = listenAgain(old)
+  await servers.stop()
+
+  const hub = await servers.start(today, 'hub', { ...FOUNDER, listen })
+  await until(() => hub.status().retiring.length > 0)
+  await servers.start(today, 'weekend', { peers: [hub.address], role: 'member' })
+  await until(() => hub.status().retiring, { is: [] })
+  await takeAll(hub, 11)
+  t.equal(hub.storage('vault').quantity(DIAMOND), 0n)
+}
+
+/** Today's command restores a whole mesh from a backup that the release has made. */
+export async function checkBackup(t: Test, release: Build, today: Build): Promise<void> {
+  const servers = new Servers(t)
+  const silo = ({ folder }: Build, ...words: string[]) => {
+    // The package's own launcher needs a bundle, which a release lacks here.
+    const launcher = join(servers.directory, 'silo-mesh.mjs')
+    const program = JSON.stringify(pathToFileURL(join(folder, 'dist/src/cli/main.js')))
+    writeFileSync(launcher, `(await import(${program})).main()`)
+    return run(process.execPath, [launcher, 'backup', ...words, '--data-dir', 'hub'], servers.directory)
+  }
+  const old = await servers.start(release, 'hub', FOUNDER)
+  await old.storage('vault').deposit(DIAMOND, 1).durable
+  await depositor(servers, release, old, 'mine', 10)
+  const { serveAdmin } = await importFrom<typeof import('../../src/admin.js')>(release.folder, 'admin.js')
+  const admin = await serveAdmin(old)
+  await silo(release, 'create', 'backup')
+  await admin.close()
+  await servers.stop()
+  rmSync(join(servers.directory, 'hub'), { recursive: true })
+
+  await silo(today, 'restore', 'backup', '--whole-mesh', '--yes')
+  const hub = await servers.start(today, 'hub', { listen: LOOPBACK })
+  await takeAll(hub, 11)
+  t.equal(hub.storage('vault').quantity(DIAMOND), 0n)
+}
