@@ -4,7 +4,7 @@
  */
 export const FIRST_SEEDS: Readonly<Record<string, number>> = {
   'a-backed-withdrawal-may-overdraw': 4,
-  'a-closed-link-is-taken-for-a-crash': 27,
+  'a-closed-link-is-taken-for-a-crash': 6,
   'a-fold-asks-nobody': 21,
   'a-founder-without-a-disk-hands-over-in-two-steps': 39,
   'a-founder-without-a-disk-keeps-its-vote': 14,

@@ -15,6 +15,8 @@ const LOGOUT_SHARE = 0.5
 /** With take-over, the share of moves before which the traveller's server is cut off, stalled or killed, and for how long. */
 const AMBUSH_SHARE = 0.3
 const AWAY_MS = { least: 500, most: 4_000 } as const
+/** The share of moves with a long limit before which the server's links are closed, and for how long. */
+const CLOSED_LINKS = { share: 0.8, forMs: 1_500 } as const
 /** In a healed mesh, every save can be opened and closed within this time. */
 const LEFT_WITHIN_MS = 20_000
 
@@ -73,7 +75,15 @@ export const takeOvers: Workload = {
     for (let number = 0; number < count; number++) {
       const takeOverAfterMs = random.pick([100, 300, 1_000])
       // The short limits take many saves from owners that live, and the long ones must take none.
-      const silentMs = random.pick([0, takeOverAfterMs, takeOverAfterMs, takeOverAfterMs, 15_000, 60_000])
+      const silentMs = random.pick([
+        0,
+        takeOverAfterMs,
+        takeOverAfterMs,
+        takeOverAfterMs,
+        15_000,
+        60_000,
+        60_000,
+      ])
       const traveller = {
         scope: { player: `traveller-${number}` },
         stored: undefined,
@@ -111,13 +121,18 @@ export function ambush(
   else if (kind < 0.7) {
     const others = cluster.servers.filter((other) => other !== server)
     cluster.after(awayMs, cutBetween(run, [server], others))
-    // A firewall or a proxy may also close the links, which is no sign that the process has ended.
-    if (random.chance(0.5))
-      for (const { number } of others) cluster.network.breakConnections(server.number, number, 'reset')
   } else {
     server.kill()
     cluster.after(awayMs, () => server.start())
   }
+}
+
+/** A firewall or a proxy closes the links of a server that plays on, which is no sign that its process has ended. */
+function closeLinks(run: Run, { server }: Visit, untilUs: number): void {
+  if (run.nowUs + CLOSED_LINKS.forMs * 1_000 >= untilUs) return
+  const others = run.cluster.servers.filter((other) => other !== server)
+  run.cluster.after(CLOSED_LINKS.forMs, cutBetween(run, [server], others))
+  for (const { number } of others) run.cluster.network.breakConnections(number, server.number, 'reset')
 }
 
 function travel(
@@ -138,7 +153,10 @@ function travel(
       ambush(run, visit, draw, untilUs)
       if (draw.chance(0.5)) visit.loseStore(draw.integer(AWAY_MS.least, AWAY_MS.most))
     }
-    if (visit?.isOpening || draw.chance(LOGOUT_SHARE)) visit?.leave()
+    // A limit that no ambush outlasts protects the session, even when its links close while the next login waits.
+    const isProtected = (traveller.takeOverSilentAfterMs ?? 0) > AWAY_MS.most && visit?.isPlaying
+    if (visit && isProtected && draw.fork('links').chance(CLOSED_LINKS.share)) closeLinks(run, visit, untilUs)
+    else if (visit?.isOpening || draw.chance(LOGOUT_SHARE)) visit?.leave()
     // Without compare-and-swap the game has to ensure that one server at a time opens a save.
     if (visit?.isOpening && !store.isConditional) return
     visit = new Visit(run, traveller, draw.pick(run.cluster.servers), store, draw.fork('visit'))
