@@ -4,6 +4,7 @@ import t from 'tap'
 import { markText } from '../../../src/durable/checkpoints/mark.js'
 import { makeSaveMark, type SaveMark, twinOf } from '../../../src/items/saves/core/save-mark.js'
 import { policyOf } from '../../../src/items/saves/core/save-policy.js'
+import { judgeStored } from '../../../src/items/saves/core/stored-save.js'
 import { isWrite, RESTORE_SUSPECTED_AFTER_MS, step } from '../../../src/items/saves/core/write-machine.js'
 import {
   type Failure,
@@ -213,6 +214,12 @@ t.test('the guess about a restore does not depend on callbackTimeoutMs', async (
         .pass(ms)
       t.equal(world.run('arrive', 'log-in', 'stored').outcome, outcome)
     }
+})
+
+t.test('a session goes on if the twin of the save that it has loaded arrives late', async (t) => {
+  const mark = markOf(0, true, 'b'.repeat(12))
+  const known = { session: SESSION, loaded: mark, sent: OPEN[0]!.mark }
+  t.same(judgeStored(known, twinOf(mark).text, []), { kind: 'unchanged' })
 })
 
 t.test('nothing is written back over a session whose saves all share one mark', async (t) => {

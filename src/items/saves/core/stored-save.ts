@@ -39,8 +39,10 @@ export function judgeStored(
     return { kind: sent?.isClean && storedText === MOVED + sent.text ? 'landed' : 'moved' }
   if (sent?.isClean && storedText === undefined) return { kind: 'unknown' }
   const stored = parseSaveMark(storedText)
-  if (sent && stored && [sent.text, twinOf(sent).text].includes(stored.text)) return { kind: 'landed' }
-  if (!stored || isOfSession(stored, session) || stored.text === loaded?.text) return { kind: 'unchanged' }
+  const shows = (mark: SaveMark | undefined) =>
+    mark && [mark.text, twinOf(mark).text].includes(String(storedText))
+  if (shows(sent)) return { kind: 'landed' }
+  if (!stored || isOfSession(stored, session) || shows(loaded)) return { kind: 'unchanged' }
   // A carried mark stays until its owner has answered a fence, which it does only after this session has ended.
   const own = carried.find((mark) => isOfSession(mark, session))
   if (own) return { kind: 'taken-over', by: stored, carried: own }
