@@ -156,19 +156,23 @@ for (const meanwhile of ['runs', 'is stopped', 'is restored'])
     },
   )
 
-t.test(
-  'a former host has handed its rights to a server that is lost before it has written in that world',
-  async (t) => {
-    const worlds = ['nether']
-    const { keeper, mesh } = await ChangingMesh.found(t)
-    const former = await mesh.ready('former', { ...MEMBER, worlds })
-    await mesh.ready('lost', { ...MEMBER, worlds })
-    former.storage('chest', { world: 'nether' }).deposit(DIRT, 16)
-    await mesh.passUntil(former.worlds.drop('nether'))
-    const host = await mesh.ready('host', { ...MEMBER, worlds })
-    await mesh.lose('lost', keeper)
-    await mesh.pass(30_000)
-    t.equal(coreOf(keeper).retirements.get('lost')?.phase, 'over')
-    t.equal((await mesh.passUntil(host.storage('chest', { world: 'nether' }).take(DIRT, 64))).amount, 16n)
-  },
-)
+for (const isStopped of [false, true])
+  t.test(
+    `a former host has handed its rights to a server that is lost before it has written there, beside a ${isStopped ? 'stopped' : 'running'} host`,
+    async (t) => {
+      const worlds = ['nether']
+      const { keeper, mesh } = await ChangingMesh.found(t)
+      const former = await mesh.ready('former', { ...MEMBER, worlds })
+      await mesh.ready('lost', { ...MEMBER, worlds })
+      former.storage('chest', { world: 'nether' }).deposit(DIRT, 16)
+      await mesh.passUntil(former.worlds.drop('nether'))
+      const options = { ...MEMBER, standingReport: true, worlds }
+      let host = await mesh.ready('host', options)
+      if (isStopped) await mesh.passUntil(host.stop())
+      await mesh.lose('lost', keeper)
+      if (isStopped) host = await mesh.ready('host', options)
+      await mesh.pass(30_000)
+      t.equal(coreOf(keeper).retirements.get('lost')?.phase, 'over')
+      t.equal((await mesh.passUntil(host.storage('chest', { world: 'nether' }).take(DIRT, 64))).amount, 16n)
+    },
+  )

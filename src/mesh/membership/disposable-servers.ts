@@ -7,7 +7,7 @@ import type { StrongStatus } from '../../consensus/group/strong-status.js'
 import { change } from '../../consensus/registry/attempts.js'
 import type { GoneServers } from '../../state/model/gone-servers.js'
 import { isBefore } from '../../version.js'
-import { FIRST_DISPOSING_VERSION, Silences } from './core/silences.js'
+import { Silences } from './core/silences.js'
 import type { MemberDirectory } from './members.js'
 import { MAX_RETIRED_AT_ONCE, planFences, type RetireParts } from './retire.js'
 
@@ -21,6 +21,8 @@ export interface DisposableServersOptions extends RetireParts {
 }
 
 const LOOK_EVERY_MS = 1_000
+/** Earlier versions would choose a disposable server to inherit or to relay what must last. */
+const FIRST_VERSION = '0.6.0'
 
 /**
  * Retires disposable servers that have fallen silent. A silent server may still run, which is harmless only because a disposable
@@ -49,9 +51,7 @@ export class DisposableServers {
   /** The members whose version keeps the option from taking effect. */
   olderMembers(): string[] {
     const members = [...this.options.directory.members()]
-    return members.flatMap(([server, { version }]) =>
-      isBefore(version, FIRST_DISPOSING_VERSION) ? [server] : [],
-    )
+    return members.flatMap(([server, { version }]) => (isBefore(version, FIRST_VERSION) ? [server] : []))
   }
 
   private look(): void {

@@ -15,9 +15,8 @@ import { incarnationOfReplica, type ReplicaId, serverOfReplica } from '../../bas
 import { sameBytes } from '../../base/util/same-bytes.js'
 import type { ServerView } from '../../consensus/group/membership-manager.js'
 import type { RaftLinks } from '../../consensus/group/raft-transport.js'
-import { SHARED_PARTITION, worldOfPartition } from '../../durable/commit/partitions.js'
+import { partitionOfWorld, SHARED_PARTITION, worldOfPartition } from '../../durable/commit/partitions.js'
 import { GoneServers } from '../../state/model/gone-servers.js'
-import { isBefore } from '../../version.js'
 import type { Membership } from '../gossip/core/membership.js'
 import { LEAST_TIME_MS } from '../gossip/core/mesh-time.js'
 import type { Admission } from '../gossip/core/quorum.js'
@@ -27,7 +26,6 @@ import { KEY_BYTES, type ServerRole } from '../trust/core/entries.js'
 import type { TrustStore } from '../trust/trust-store.js'
 import type { Holding } from './core/retirement.js'
 import type { SeenMember, SeenMesh } from './core/retiring.js'
-import { FIRST_DISPOSING_VERSION } from './core/silences.js'
 import { FormerWritesBarrier } from './former-writes-barrier.js'
 import type { MemberDirectory, MemberRecord } from './members.js'
 import type { StoppedMembers } from './stopped-members.js'
@@ -101,15 +99,11 @@ export class MeshView {
 
   /**
    * Whether the server has bound its name in the strong store. One that has joined on this side of a split cannot have, and is
-   * unknown to the leader's retirements. An earlier version leaves its invitation's binding as it is, but nobody is retired beside it.
+   * unknown to the leader's retirements.
    */
   isBound(server: string): boolean {
     const binding = this.bindings()?.binding(server)
-    const version = this.directory.get(server)?.version
-    return (
-      binding !== undefined &&
-      (!binding.isOnlyInvited || (version !== undefined && isBefore(version, FIRST_DISPOSING_VERSION)))
-    )
+    return binding !== undefined && !binding.isOnlyInvited
   }
 
   /** Earlier versions count every joiner. Their quorums would not meet ours, so all do that while one of them is a member. */
@@ -205,6 +199,7 @@ export class MeshView {
     return {
       self: this.self,
       members,
+      worldsOf: (server) => this.directory.get(server)?.worlds.map(partitionOfWorld) ?? [],
       hasLeft: (server) => this.hasDeparted(server) || this.isObserver(server),
     }
   }

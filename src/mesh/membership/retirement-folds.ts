@@ -156,13 +156,6 @@ function searchFor(
   return { rows: rows(), unnamed }
 }
 
-/** Scans the whole partition at once. */
-export function hasGrantsTo(partition: Partition, last: ReplicaId): boolean {
-  const search = searchFor(partition, [last], () => undefined)
-  while (!advance(search));
-  return search.unnamed.size === 0
-}
-
 /** Returns whether the search has ended. */
 function advance({ rows }: Search): boolean {
   for (let left = ROWS_PER_TURN; left > 0; left--) if (rows.next().done) return true

@@ -14,7 +14,7 @@ import { MAX_RESTORES } from '../link/restores.js'
 import { hasAll } from './core/host-entry.js'
 import type { HeldShare, Holding, Retirement, Share } from './core/retirement.js'
 import { hasMet, isAlive, Retiring, type SeenMesh } from './core/retiring.js'
-import { type DueFold, hasGrantsTo, type Succession } from './retirement-folds.js'
+import type { DueFold, Succession } from './retirement-folds.js'
 import { put, type RetirementRecords } from './retirement-records.js'
 import { RetirementSteps } from './retirement-steps.js'
 import { RetirementWrites } from './retirement-writes.js'
@@ -307,7 +307,7 @@ export class Retirements implements Succession {
           void this.writes.send(
             server,
             step.do,
-            this.steps.report(server, serverId, this.withTraits(this.withGrants(holding, entry))),
+            this.steps.report(server, serverId, this.withTraits(holding)),
           )
         return
       }
@@ -372,7 +372,10 @@ export class Retirements implements Succession {
       })
       if (rows.some(({ number, replica }) => durable(partition.name, replica) < number)) return undefined
       const released = partition.folds.lastReleased(server)
-      if (rows.length === 0 && released === undefined && this.known.mayEnd(server, partition.name)) continue
+      // A host may have been granted rights without ever writing, and their giver may no longer be there to take them back.
+      const hasNoPart =
+        rows.length === 0 && released === undefined && !mesh.worldsOf?.(server).includes(partition.name)
+      if (hasNoPart && this.known.mayEnd(server, partition.name)) continue
       shares.push({ partition: partition.name, rows, released })
     }
     let bytes = 0
@@ -381,18 +384,6 @@ export class Retirements implements Succession {
       return bytes <= MAX_NAME_BYTES
     })
     return { replica: mesh.members.get(mesh.self)!.replica, knows, shares }
-  }
-
-  /** Adds the worlds in which the server has never written, but was granted rights. Their givers may no longer be there to take them back. */
-  private withGrants(holding: Holding, { last }: Retirement): Holding {
-    const isReported = ({ name }: Partition) => holding.shares.some(({ partition }) => partition === name)
-    const granted = [...this.options.partitions.byName.values()].filter(
-      (partition) => !isReported(partition) && hasGrantsTo(partition, last),
-    )
-    return {
-      ...holding,
-      shares: [...holding.shares, ...granted.map(({ name }) => ({ partition: name, rows: [] }))],
-    }
   }
 
   /** Adds what the choice of a successor needs. This visits every awake storage, so it waits until a report is sent. */

@@ -24,6 +24,8 @@ export interface SeenMesh {
   readonly members: ReadonlyMap<string, SeenMember>
   /** Whether the server was a member and has left the mesh permanently. */
   hasLeft(server: string): boolean
+  /** The partitions of the worlds that the server's member cell lists. */
+  worldsOf?(server: string): readonly string[]
 }
 
 /** The next step that this server takes in another server's retirement. */
@@ -70,13 +72,23 @@ export class Retiring {
 
   /**
    * The members that have yet to report on a fenced server, including those that only another report names. A standing
-   * report serves instead, unless it has writes that no running member has reported.
+   * report serves instead, unless it has writes or a world of the server that no running member has reported.
    */
   missing(server: string, mesh: SeenMesh): string[] {
     return this.unreported(server, mesh).filter((member) => {
       const standing = mesh.members.get(member)?.standing
-      return standing === undefined || this.addsWrites(server, standing, mesh)
+      return (
+        standing === undefined ||
+        this.addsWrites(server, standing, mesh) ||
+        this.addsWorld(server, standing, mesh)
+      )
     })
+  }
+
+  private addsWorld(server: string, { shares }: Holding, mesh: SeenMesh): boolean {
+    const isReported = (world: string) =>
+      this.present(server, mesh).some(([, report]) => shareIn(report.shares, world))
+    return (mesh.worldsOf?.(server) ?? []).some((world) => shareIn(shares, world) && !isReported(world))
   }
 
   private unreported(server: string, mesh: SeenMesh): string[] {

@@ -1,8 +1,5 @@
 import type { ReplicaId } from '../../../base/model/identity.js'
 
-/** Earlier versions would choose a disposable server to inherit or to relay what must last. */
-export const FIRST_DISPOSING_VERSION = '0.6.0'
-
 /** What one look at the disposable servers finds. */
 export interface SilenceLook {
   readonly nowMs: number
