@@ -59,7 +59,7 @@ async function buyLot(buyer: SaveSession, lot: string, item: string, seller: str
     { item: 'shop:coins', insert: prices.get(lot)!, storage: `mailbox:${seller}` },
     { item, take: 1 },
   ])
-  await buyer.save() // Until now, a crash would put the item back into the lot.
+  await buyer.save() // Until now, a crash may undo the sale.
   prices.delete(lot)
 }
 

@@ -289,8 +289,10 @@ export function checkSaveOptions<State>(given: SessionOptions<State>): CheckedSa
 }
 
 function checkIdentity({ identityComponent, inventory }: SessionOptions<unknown>): void {
-  if (typeof identityComponent !== 'string' || identityComponent === '')
-    refuse("identityComponent must be the name of a component, such as 'serial'")
+  if (typeof identityComponent !== 'string' || !/^[^\s.]+$/.test(identityComponent))
+    refuse(
+      "identityComponent must be the name of a component at the top level of an item's data, such as 'serial', and not a path",
+    )
   if (inventory === undefined)
     refuse('identityComponent needs an inventory, from which debts take their items')
 }

@@ -34,6 +34,8 @@ const CASES: [name: string, holds: Items, owed: Items, left: Items, open: Items]
     { [sword(0)]: -1 },
   ],
   ['an item that is due in an earlier state', {}, { [sword(0)]: 1, [sword(1)]: -1 }, {}, {}],
+  ['a box with empty slots', { [box('items:[{},{}]')]: 1 }, { [box('color:1')]: -1 }, {}, {}],
+  ['a reforged item', { [modified(0).replace('amount:9', 'amount:10')]: 1 }, { [modified(0)]: -1 }, {}, {}],
   ['an empty box', { [box('container:[]')]: 1 }, { [box('color:1')]: -1 }, {}, {}],
 ]
 const UNTOUCHED: [holds: string, owed: string][] = [

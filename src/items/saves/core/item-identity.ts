@@ -42,7 +42,7 @@ function holdsItems(held: PreparedItem['components'], owed: PreparedItem['compon
 
 /**
  * Item data has no type for a stack, so this guesses, and a false alarm only leaves a debt open. What the owed item has too is
- * skipped, since much ordinary data looks like a stack, such as an attribute modifier.
+ * skipped, since much ordinary data looks like a stack, and so are Minecraft's attribute modifiers.
  */
 function hasOtherStacks(value: ItemValue, owed: ItemValue | undefined): boolean {
   if (Array.isArray(value))
@@ -52,6 +52,7 @@ function hasOtherStacks(value: ItemValue, owed: ItemValue | undefined): boolean 
   return Object.entries(value).some(([name, each]) => {
     const before = owed !== undefined && isCompound(owed) ? owed[name] : undefined
     if (before !== undefined && printCompound({ each }) === printCompound({ each: before })) return false
+    if (name.endsWith('attribute_modifiers')) return false
     return name === 'item' || namesContents(name, each) || hasOtherStacks(each, before)
   })
 }
@@ -66,6 +67,7 @@ function hasField(value: ItemValue, pattern: RegExp): boolean {
 
 /** A game may also keep the contents as a string or as bytes. */
 function isFilled(value: ItemValue): boolean {
+  if (Array.isArray(value)) return value.some((slot) => !isCompound(slot) || isFilled(slot))
   if (isCompound(value)) return Object.keys(value).length > 0
   return (
     (typeof value === 'string' || typeof value === 'object') &&
