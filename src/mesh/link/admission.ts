@@ -49,6 +49,8 @@ export class Admission {
    * `MAX_GREETINGS` bounds them.
    */
   private readonly pending = new Map<PendingClaim, string>()
+  /** A greeting may end while `admit` waits. Each entry goes with its claim. */
+  private readonly ended = new WeakSet<PendingClaim>()
 
   constructor(private readonly options: AdmissionOptions) {}
 
@@ -61,7 +63,7 @@ export class Admission {
       this.refusalByFacts(hello, channel) ?? (await this.refusalByOldLink(hello, channel, newcomer))
     if (refusal?.reason === 'name-in-use' && !isConfirmed)
       return { ...refusal, detail: UNCONFIRMED + refusal.detail }
-    if (refusal === undefined) {
+    if (refusal === undefined && !this.ended.has(claim)) {
       claim.instanceId = hello.instanceId
       this.pending.set(claim, hello.serverId)
     }
@@ -71,6 +73,7 @@ export class Admission {
   /** The greeting is over, whatever its outcome. */
   greetingOver(claim: PendingClaim): void {
     this.pending.delete(claim)
+    this.ended.add(claim)
   }
 
   /** Repeats the checks synchronously as the link opens, to catch anything that changed since `admit`. */
