@@ -67,6 +67,15 @@ t.test('a mesh whose directories are all destroyed comes back from one backup', 
   await until(async () => (await restored.run(['audit'])).exitCode, { is: 0 })
 })
 
+t.test('a disposable server can be backed up', async (t) => {
+  const { a, mesh } = await servedThree(t)
+  const match = await serve(await mesh.start('match', { disposable: true, peers: [a.node.address] }))
+  await match.node.ready
+  await fill(match)
+  const backup = join(await temporaryDirectory(t), 'backup')
+  t.match(await match.run(['backup', 'create', backup]), { exitCode: 0, stdout: /17 items/ })
+})
+
 t.test('a backup holds every pack of a stack', async (t) => {
   const identity = { clusterId: 'test', serverId: 'a', secret: new Uint8Array(32), onlyCopy: true }
   const server = await serve(await MeshNode.start({ ...identity, dataDir: copyOfFixture(t, 2) }))

@@ -1,4 +1,5 @@
 import t, { type Test } from 'tap'
+import { recoveryOf } from '../../src/chaos/servers/recovery.js'
 import { serveGameApi } from '../../src/game-api.js'
 import { memorySaves, PLAYER_OPTIONS, plainInventory } from '../../src/index.js'
 import { answerDoctor } from '../../src/node/health/mesh-health.js'
@@ -35,8 +36,11 @@ t.test('a lost disposable server is retired without an operator, and no other ki
   mesh.crash('match')
   await mesh.pass(15_000)
   t.strictSame(membersOf(keeper), ['keeper', 'match', 'weekend'])
+  const locked = async () => (await mesh.passUntil(recoveryOf(keeper))).locked
+  t.equal(await locked(), 60, 'the chaos judge sees what is locked')
   await mesh.pass(25_000)
   t.strictSame(membersOf(keeper), ['keeper', 'weekend'])
+  t.equal(await locked(), 0)
   t.equal(await mesh.takeAll(keeper), 60n)
   t.equal(await dirtOf('ann'), 4)
   t.ok(mesh.hasLogged(/^keeper: server match cannot reconcile the save of player:ann/))
@@ -248,3 +252,17 @@ for (const ending of ['stops', 'crashes'])
       await t.rejects(logIn(match, 'cy'), { code: 'NO_LASTING_SERVER', message: /host of the world arena/ })
     },
   )
+
+t.test('doctor accepts a disposable server, and names a world that no lasting one hosts', async (t) => {
+  const { keeper, mesh } = await network(t)
+  const findings = async (node: MeshNode) =>
+    JSON.stringify(await mesh.passUntil(answerDoctor(coreOf(node), false)))
+  const typo = await mesh.ready('typo', { ...DISPOSABLE, worlds: ['arnea'] })
+  t.notMatch(await findings(typo), /run_transfers/)
+  t.match(await findings(typo), /only disposable servers host arnea/)
+  await mesh.depart(typo)
+  await mesh.ready('match', DISPOSABLE)
+  mesh.crash('match')
+  await mesh.pass(12_000)
+  t.match(await findings(keeper), /match is disposable, so the mesh retires it/)
+})

@@ -5,6 +5,7 @@ import { writeTextFile } from '../../base/util/text-file.js'
 import { MOVED_FILE } from '../../durable/commit/copied-directory.js'
 import { findSecrets, ROTATED_NAME } from '../../mesh/trust/key-files.js'
 import type { MeshNodeOptions } from '../../node/config/config.js'
+import { StillDisposableError } from '../../node/lifecycle/disposable.js'
 import { MeshNode } from '../../node/mesh-node.js'
 import { makeTemporaryDirectory, removeTree } from '../../platform/temporary-directory.js'
 import { copyFiles } from './copy-files.js'
@@ -58,7 +59,11 @@ export async function withBackupNode<Result>(
     await copyFiles(disk, backup, scratch, names)
     // The copy is thrown away, so packing it at the stop would only cost time.
     const tuning = { dormancy: { ...DEFAULT_TUNING.dormancy, stopMs: 0 } }
-    const node = await startOffline({ ...environment, tuning }, scratch, identity)
+    const start = (options = {}) => startOffline({ ...environment, tuning }, scratch, identity, options)
+    const node = await start().catch((error: unknown) => {
+      if (!(error instanceof StillDisposableError)) throw error
+      return start({ disposable: true })
+    })
     return await use(node).finally(() => node.stop())
   } catch (error) {
     if (!(error instanceof DiskFullError)) throw error

@@ -32,8 +32,10 @@ function meshSettingsOf(config: Required<MeshSettings>): MeshSettings {
 }
 
 /** The settings for a server that joins, or undefined if all have their default. */
-export function meshSettingsJson(config: Required<MeshSettings>): string | undefined {
-  const json = JSON.stringify(meshSettingsOf(config))
+export function meshSettingsJson(
+  config: Required<MeshSettings> & { readonly disposable?: boolean },
+): string | undefined {
+  const json = JSON.stringify(meshSettingsOf(config.disposable ? { ...config, runTransfers: true } : config))
   return json === '{}' ? undefined : json
 }
 
@@ -54,10 +56,16 @@ export function summarizeSettings(config: Required<MeshSettings>): string | unde
 export function findSettingSkews(members: ReadonlyMap<string, MemberRecord>): SettingSkew[] {
   const summaries = [...members]
     .filter(([, { version }]) => !isBefore(version, '0.3.0'))
-    .map(([server, { settings }]) => ({ server, summary: parseObject(settings) }))
+    .map(([server, { retireAfterMs, settings }]) => ({
+      server,
+      isDisposable: retireAfterMs !== undefined,
+      summary: parseObject(settings),
+    }))
   return MESH_SETTINGS.flatMap((name) => {
     const serversByValue = new Map<string, string[]>()
-    for (const { server, summary } of summaries) {
+    for (const { isDisposable, server, summary } of summaries) {
+      // A disposable server runs no transfers, whatever the others do.
+      if (isDisposable && name === 'runTransfers') continue
       const value = String(summary[name] ?? shown(NODE_OPTIONS[name].default))
       serversByValue.set(value, [...(serversByValue.get(value) ?? []), server].sort())
     }

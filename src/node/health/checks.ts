@@ -49,6 +49,9 @@ const about = (topic: string, problem: Problem): Problem => ({ ...problem, topic
 const names = (servers: readonly { serverId: string }[]) => servers.map(({ serverId }) => serverId).join(', ')
 const bringBack = (facts: HealthFacts, server: PeerFacts) =>
   explainAbsence(facts, server) ??
+  (server.isDisposable
+    ? `${server.serverId} is disposable, so the mesh retires it unless it returns in time.`
+    : undefined) ??
   `Start ${server.serverId}${server.status === 'left' ? '' : ' or repair the network'}. If it is gone for good, run \`silo-mesh members retire ${server.serverId}\`${lostMajorities(facts).voters ? ' once there is a majority again' : ''}.`
 
 /** The absent voters and the absent writers, each with the size of their group if it lacks a majority without them. */
@@ -107,7 +110,7 @@ export const CHECKS = {
     if (status.nameRefused !== undefined)
       yield failure(
         `the name of this server is refused by ${status.nameRefused}`,
-        `Stop the other process of that name, or run \`silo-mesh release ${status.serverId}\` on another server.`,
+        `Stop the other process of that name, or run \`silo-mesh release ${status.serverId}\` on another server. The name of a lost disposable server becomes free by itself.`,
       )
     if (writesRefused !== undefined)
       yield failure(
@@ -219,7 +222,12 @@ export const CHECKS = {
     }
   },
 
-  *retirements({ notDisposed, status }) {
+  *retirements({ notDisposed, orphanedWorlds = [], status }) {
+    for (const world of orphanedWorlds)
+      yield failure(
+        `only disposable servers host ${world}, so its items can be lost, and no save is stored here once it is used`,
+        `Run \`silo-mesh world add ${world}\` on a lasting server.`,
+      )
     if (notDisposed !== undefined)
       yield warning(
         `this server is disposable, but will not be retired by itself, because ${notDisposed}`,
@@ -315,7 +323,7 @@ export const CHECKS = {
     if (problem !== undefined)
       yield warning(
         `${saves.failing} of ${saves.sessions} sessions cannot save; ${unsavedMs > 0 ? oldest : `one is ${scope}`}, and ${problem}`,
-        'Repair the store of the saves, or the value that the error names. The sessions then save again, whereas a restart loses what is unsaved.',
+        'Repair what the error names, which is usually the store of the saves. The sessions then save again, whereas a restart loses what is unsaved.',
       )
     else if (unsavedMs >= THRESHOLDS.unsavedMoveMs)
       yield warning(

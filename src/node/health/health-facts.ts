@@ -18,6 +18,7 @@ export interface PeerFacts extends MemberStatus {
   readonly hasSilentLink: boolean
   /** The servers that it is linked with, if this server can know. */
   readonly linkedWith: readonly string[] | undefined
+  readonly isDisposable?: boolean
 }
 
 /** What the verdict, the metrics and the dashboard are all derived from, so that they cannot disagree. */
@@ -29,6 +30,8 @@ export interface HealthFacts {
   readonly awaitsMajority?: boolean
   /** Why the mesh would not retire this server although it is disposable. */
   readonly notDisposed?: string | undefined
+  /** The worlds of this disposable server that no lasting one hosts. */
+  readonly orphanedWorlds?: readonly string[] | undefined
   /** See `PeerProcesses.unwatchable`. */
   readonly unwatchable?: readonly string[]
   readonly refusals: readonly LastingRefusal[]

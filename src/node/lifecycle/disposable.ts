@@ -31,8 +31,11 @@ export class DisposableRules {
 
   constructor(private readonly parts: DisposableParts) {
     const { durableState, environment, gossip, view } = parts
+    // A server that is still loading may have a number without all the cells below it.
     const holders = (partition: string) =>
-      view.lastingHosts(partition).filter((server) => view.isBound(server))
+      view
+        .lastingHosts(partition)
+        .filter((server) => view.isBound(server) && view.admissionOf(server) === 'admitted')
     this.copies = new LastingCopies({
       environment,
       reads: gossip.reads,
@@ -72,11 +75,22 @@ export class DisposableRules {
     )
   }
 
+  /** The worlds of this server that no lasting one hosts. No save is stored once such a world has been used. */
+  orphanedWorlds(): string[] {
+    const { durableState, view } = this.parts
+    return durableState.partitions
+      .worlds()
+      .filter((world) => view.lastingHosts(partitionOfWorld(world)).length === 0)
+  }
+
   /** @throws DisposableError */
   refuse(what: string): never {
     throw new DisposableError(what, ON_LASTING_SERVER)
   }
 }
+
+/** The directory of a disposable server was opened without the option. */
+export class StillDisposableError extends ConfigError {}
 
 /**
  * A server that is cut off could not tell the mesh that it has stopped being disposable, and would then be retired although its
@@ -87,7 +101,7 @@ export function requireStillDisposable(
   directory: MemberDirectory,
 ): void {
   if (disposable || directory.get(serverId)?.retireAfterMs === undefined) return
-  throw new ConfigError(
+  throw new StillDisposableError(
     `disposable: ${dataDir} belongs to a disposable server, which the mesh may retire at any time. Start it with the option and let it leave; it can then join again without the option`,
   )
 }

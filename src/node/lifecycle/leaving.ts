@@ -61,6 +61,12 @@ export async function requireMayLeave(core: LeavingParts): Promise<void> {
   })
   if (isBeingRetired(core)) throw new DepartureRefusedError('retiring', BEING_RETIRED)
   for (const world of durableState.partitions.worlds()) {
+    // A disposable server could not use a world without a lasting host, and has then nothing to hand over.
+    if (
+      core.config.disposable &&
+      durableState.partitions.byName.get(partitionOfWorld(world))!.table.storages.count === 0
+    )
+      continue
     const hosts = view
       .knownServers(partitionOfWorld(world))
       .filter((server) => server !== core.config.serverId && !view.isDisposable(server))

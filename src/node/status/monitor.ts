@@ -74,6 +74,7 @@ export class Monitor {
       writesRefused: core.membershipError?.message,
       awaitsMajority: core.standingReport.mayStand && !core.stopping,
       notDisposed: whyNotDisposed(core),
+      orphanedWorlds: core.readiness.reached ? core.disposable?.orphanedWorlds() : undefined,
       unwatchable: core.links.processes.unwatchable(),
       refusals: core.links.refusals.current(),
       settingSkews: findSettingSkews(core.directory.members()),
@@ -113,6 +114,7 @@ export class Monitor {
         clockOffsetMs: linked ? this.clockOffsets.get(serverId) : undefined,
         outOfReach: this.canReach(member) ? 0n : (this.census?.outOfReach.get(serverId) ?? 0n),
         hasSilentLink: !linked && links.links.has(serverId),
+        ...(view.isDisposable(serverId) && { isDisposable: true }),
         linkedWith: self ? ownLinks : reported && [...reported],
       }
     })
