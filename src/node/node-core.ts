@@ -401,7 +401,11 @@ export class NodeCore implements StorageHost, DurableStateOwner {
       crowdedOut: () => this.readiness.crowdedOut,
       restores: () => this.retirements.restores(),
       // A server that stops no longer follows the retirements.
-      areNamesStale: () => Boolean(this.stopping) || !this.groups.knowsRetirements,
+      // A server that has just started without a group has only the member cells of its last run.
+      areNamesStale: () =>
+        Boolean(this.stopping) ||
+        !this.groups.knowsRetirements ||
+        !(this.groups.knowsOfGroup || this.readiness.reached),
       knowsOfGroup: () => this.groups.knowsOfGroup,
       barrier: (options) => this.home.store.barrier(options),
       relays: [this.swarm.relay, ...this.backends].filter((relay) => relay !== undefined),
