@@ -265,7 +265,8 @@ function keepsQuorum(
   current: ReadonlyMap<ReplicaId, ServerView>,
 ): boolean {
   if ((kind !== 'demote' && kind !== 'remove') || !voters.includes(node)) return true
-  const active = new Set(members.flatMap((member) => (member.active ? [member.node] : [])))
+  // A new leader takes every member for active during its first election timeout.
+  const active = new Set(members.flatMap(({ active, match, node }) => (active && match > 0 ? [node] : [])))
   const isThere = (voter: NodeId) => voter === id || (active.has(voter) && current.get(voter)?.alive === true)
   return quorumActive(
     voters.filter((voter) => voter !== node),

@@ -147,3 +147,13 @@ t.test('in a mass start the group gets its voters before it admits the other ser
   t.same(next(['a@1', 'b@1'], ['c@1']), { kind: 'promote', node: 'c@1' })
   t.same(next(['a@1', 'b@1', 'c@1'], []), { kind: 'add-learner', node: 'd@1' })
 })
+
+t.test('a new leader lets a voter go only once the remaining majority has answered it', async (t) => {
+  const manager = new MembershipManager({ maxVoters: 3, voterGraceMs: GRACE_MS })
+  const voters = ['a@1', 'b@1', 'c@1']
+  const servers = [server('a@1'), server('b@1'), { ...server('c@1'), departed: true, isLeaving: true }]
+  const answered = statusOf(voters, [], voters)
+  const members = answered.members.map((member) => (member.node === 'b@1' ? { ...member, match: 0 } : member))
+  t.equal(manager.next({ ...answered, members }, servers, 0), undefined)
+  t.same(manager.next(answered, servers, 0), { kind: 'demote', node: 'c@1' })
+})
