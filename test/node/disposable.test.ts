@@ -2,6 +2,7 @@ import t, { type Test } from 'tap'
 import { recoveryOf } from '../../src/chaos/servers/recovery.js'
 import { serveGameApi } from '../../src/game-api.js'
 import { memorySaves, PLAYER_OPTIONS, plainInventory } from '../../src/index.js'
+import { adminAccess } from '../../src/node/access/admin.js'
 import { answerDoctor } from '../../src/node/health/mesh-health.js'
 import { coreOf } from '../../src/node/internals.js'
 import type { MeshNode } from '../../src/node/mesh-node.js'
@@ -62,11 +63,13 @@ t.test(
     await t.rejects(logIn(match, 'bob'), { code: 'NO_LASTING_SERVER' })
     await mesh.pass(40_000)
     t.equal(await mesh.takeAll(keeper), 60n)
+    t.equal(adminAccess(match).isDisposed(), false)
     mesh.heal()
     await mesh.pass(40_000)
     t.match(session.signal.reason, { code: 'SERVER_RETIRED' })
     t.ok(mesh.hasLogged(/^match: this disposable server was retired.*player:ann/))
     t.equal(await dirtOf('ann'), 4)
+    t.equal(adminAccess(match).isDisposed(), true, 'so /livez has it restarted')
   },
 )
 
@@ -240,6 +243,7 @@ for (const ending of ['stops', 'crashes'])
       const weekend = await mesh.ready('weekend', { ...MEMBER, standingReport: true, worlds })
       weekend.storage('chest', { world: 'arena' }).deposit(DIRT, 1)
       const match = await mesh.ready('match', { ...DISPOSABLE, worlds })
+      match.storage('chest', { world: 'arena' }).deposit(DIRT, 1)
       await mesh.pass(3_000)
       if (ending === 'stops') await mesh.passUntil(weekend.stop())
       else {
@@ -265,4 +269,32 @@ t.test('doctor accepts a disposable server, and names a world that no lasting on
   mesh.crash('match')
   await mesh.pass(12_000)
   t.match(await findings(keeper), /match is disposable, so the mesh retires it/)
+})
+
+t.test('a server that has never linked logs nobody in', async (t) => {
+  const { logIn, mesh } = await network(t)
+  const match = await mesh.start('match', DISPOSABLE)
+  mesh.cut('match', 'keeper')
+  await t.rejects(logIn(match, 'ann'), { code: 'NO_LASTING_SERVER' })
+  mesh.heal()
+  await mesh.passUntil(match.ready)
+  await t.resolves(logIn(match, 'ann'))
+})
+
+t.test('a world in which the server has moved nothing holds up no save', async (t) => {
+  const { logIn, mesh } = await network(t)
+  const worlds = ['arena']
+  ;(await mesh.ready('host', { ...MEMBER, worlds })).storage('chest', { world: 'arena' }).deposit(DIRT, 1)
+  const match = await mesh.ready('match', { ...DISPOSABLE, worlds })
+  mesh.crash('host')
+  await t.resolves(logIn(match, 'ann'))
+})
+
+t.test('a running server that nobody has heard of keeps its saves as long as a silent one', async (t) => {
+  const { keeper, logIn, mesh } = await network(t)
+  await mesh.pass(120_000)
+  const unheard = await mesh.start('unheard', MEMBER)
+  mesh.cut('unheard', 'keeper')
+  await logIn(unheard, 'ann')
+  await t.rejects(logIn(keeper, 'ann'), { code: 'SAVE_OWNER_UNAVAILABLE' })
 })

@@ -84,11 +84,12 @@ function addOpenRoutes(app: FastifyInstance, served: ServedNode): ReadonlySet<st
   const metrics = new Metrics(served)
   // A failed journal is the one condition that only a restart mends.
   app.get('/livez', async (_, reply) => {
-    const hasFailed = served.node.status().journal === 'failed'
+    const failure =
+      served.node.status().journal === 'failed' ? 'journal' : served.access.isDisposed() && 'retired'
     return reply
-      .code(hasFailed ? 503 : 200)
+      .code(failure ? 503 : 200)
       .type(TEXT)
-      .send(hasFailed ? 'failure: journal\n' : 'ok\n')
+      .send(failure ? `failure: ${failure}\n` : 'ok\n')
   })
   // Anyone may ask, so the answer names the checks and leaves their details to `doctor`.
   app.get('/readyz', async (_, reply) => {

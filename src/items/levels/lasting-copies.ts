@@ -1,5 +1,5 @@
 import { NoLastingServerError } from '../../base/model/errors.js'
-import type { ReplicaId } from '../../base/model/identity.js'
+import { type ReplicaId, serverOfReplica } from '../../base/model/identity.js'
 import type { Environment } from '../../base/ports/environment.js'
 import { armLimit, Deadline, type Limit, pause } from '../../base/util/deadline.js'
 import { SHARED_PARTITION, worldOfPartition } from '../../durable/commit/partitions.js'
@@ -69,16 +69,23 @@ export class LastingCopies {
     const { environment, groupOf, lastingHosts } = this.ports
     await deadline.wait(groupOf(partition).numbered.wait())
     let wanted = heldRows(partition)
-    for (let attempt = 0; wanted.length > 0; attempt++) {
+    const isShared = partition.name === SHARED_PARTITION
+    const server = serverOfReplica(partition.ownReplica.replica)
+    const hasWritten = () => wanted.some(({ replica }) => serverOfReplica(replica) === server)
+    // No save depends on a world in which this server has moved nothing.
+    if (!isShared && !hasWritten()) return
+    for (let attempt = 0; ; attempt++) {
       // A lasting server drops a folded replica, and holds its writes as part of the successor's from then on.
-      if (wanted.some(({ replica }) => partition.replica(replica) === undefined)) wanted = heldRows(partition)
+      const isFolded = wanted.some(({ replica }) => partition.replica(replica) === undefined)
+      // A new server writes its member cell only at its first link, and the mesh could not retire a server that it does not know.
+      if (isFolded || !hasWritten()) wanted = heldRows(partition)
       // Always asking about the shared partition keeps a server that is cut off from taking over a player's save.
-      if (partition.name !== SHARED_PARTITION && this.isKnownToBeHeld(partition, wanted)) return
+      if (!isShared && this.isKnownToBeHeld(partition, wanted)) return
       const hosts = lastingHosts(partition.name)
       const host = hosts[attempt % hosts.length]
       const positions =
         host === undefined ? undefined : await deadline.wait(this.positionsOf(host, partition))
-      if (positions && covers(positions, wanted)) {
+      if (positions && covers(positions, wanted) && (hasWritten() || !isShared)) {
         this.confirmed.set(partition, positions)
         return
       }

@@ -74,6 +74,8 @@ export class OwnerWatch {
     const isClosing = reason === 'busy' || (goesOn && before.isClosing)
     remember(this.waits, scope, { mark, sinceMs, lastMs: nowMs, isClosing }, MAX_WAITS)
 
+    // A server that this one has not heard of may have started a moment ago.
+    if (reason === 'unknown') return nowMs - sinceMs
     const heardMs = nowMs - (this.ports.silentMs(mark.owner) ?? nowMs - this.startedMs)
     const silentSinceMs = Math.max(heardMs, this.savedMs.get(mark.owner) ?? heardMs)
     return nowMs - Math.min(sinceMs, silentSinceMs)

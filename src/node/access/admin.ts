@@ -1,3 +1,4 @@
+import { ServerRetiredError } from '../../base/model/errors.js'
 import type { StrongOptions } from '../../consensus/group/strong-store.js'
 import type { Ledger } from '../../durable/ledger/ledger.js'
 import { judgeMesh } from '../health/mesh-health.js'
@@ -15,6 +16,8 @@ export interface AdminAccess extends Pick<NodeCore, 'config' | 'environment' | '
   readonly storages: ScannedNode
   readonly ledger: Pick<Ledger, 'counts' | 'reach'> | undefined
   isWritable(): boolean
+  /** Whether this server is disposable and has been retired, so that it can only begin anew. */
+  isDisposed(): boolean
   /** Resolves to false if a pack was due but could not be written. */
   packImport(): Promise<boolean>
   /** Undefined while the node runs. The promise gives the reason if a departure has remained incomplete. */
@@ -44,6 +47,7 @@ export function adminAccess(node: MeshNode): AdminAccess {
     storages: core,
     ledger: core.durableState.ledger,
     isWritable: () => core.isWritable,
+    isDisposed: () => core.config.disposable && core.membershipError instanceof ServerRetiredError,
     packImport: () => core.durableState.packImport(),
     stopping: () => core.stopping,
     isHandOverUnfinished: () => core.keepers.wasCutShort,
