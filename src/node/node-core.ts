@@ -460,6 +460,7 @@ export class NodeCore implements StorageHost, DurableStateOwner {
     return createStructure({
       ...parts,
       isFirstRun: this.start.isFirstRun,
+      isOnFirstLoad: () => this.start.hasNeverLoaded && !this.readiness.reached,
       onWritten: () => this.presence.strongWritten(),
       links: this.links,
       overlay: this.overlay,

@@ -117,4 +117,8 @@ export const PAST_SEEDS: readonly (readonly [seed: number, workload: string, wha
   ],
   [18879656787968, 'long-lives', 'reports of duplicate operations, which must stay, are taken for growth'],
   [56494307934208, 'membership', 'a returned server acknowledges an unsent compensation as its own'],
+  [113882849345536, 'ageing', 'a server that has started without a group refuses a freed name'],
+  [80087513300992, 'ageing', 'a new leader demotes a leaving voter while another one is cut off'],
+  [47197526753280, 'ageing', 'a server that is still loading ends a retirement on its own empty report'],
+  [7781574508544, 'ageing', 'a start keeps the member records of retired servers'],
 ]

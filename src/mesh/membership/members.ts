@@ -183,9 +183,7 @@ export class MemberDirectory {
    */
   changed(entry: EntryRow, writer: ReplicaState | undefined): void {
     if (writer === undefined) {
-      const server = this.shared.table.keyOf(entry)
-      for (const records of [this.records, this.present, this.presentKeepers, this.presentBeforeAdmission])
-        records.delete(server)
+      this.forget(this.shared.table.keyOf(entry))
       this.read(entry)
       return
     }
@@ -221,9 +219,18 @@ export class MemberDirectory {
     }
   }
 
-  /** Marks newly retired servers as departed. */
+  /** Marks newly retired servers as departed. A start drops the cells of retired ones before anybody listens for changes. */
   refresh(): void {
-    for (const [server, record] of this.records) this.set(server, record)
+    const { shared } = this
+    for (const [server, record] of this.records) {
+      if (shared.folds.gone.isRetired(record.replica) && !shared.replica(record.replica)) this.forget(server)
+      else this.set(server, record)
+    }
+  }
+
+  private forget(server: string): void {
+    for (const records of [this.records, this.present, this.presentKeepers, this.presentBeforeAdmission])
+      records.delete(server)
   }
 
   private set(server: string, said: MemberRecord): void {

@@ -174,7 +174,10 @@ export class MeshView {
   }
 
   /** The view of the membership that retirement decisions use. */
-  seen(replica: ReplicaId): SeenMesh {
+  seen(
+    replica: ReplicaId,
+    { isLoading, voters }: Pick<SeenMember, 'isLoading'> & Pick<SeenMesh, 'voters'> = {},
+  ): SeenMesh {
     const members = new Map<string, SeenMember>()
     const traitsOf = (server: string) => {
       const { keeper, memoryOnly = true, usesStandingReports = false } = this.directory.get(server) ?? {}
@@ -191,14 +194,16 @@ export class MeshView {
       members.set(server, {
         replica: record.replica,
         isAlive,
+        isLoading: record.admission === 'loading',
         standing: this.standingReportOf(server),
         ...traitsOf(server),
       })
     }
-    members.set(this.self, { replica, isAlive: true, ...traitsOf(this.self) })
+    members.set(this.self, { replica, isAlive: true, isLoading: isLoading === true, ...traitsOf(this.self) })
     return {
       self: this.self,
       members,
+      voters: voters ?? [],
       worldsOf: (server) => this.directory.get(server)?.worlds.map(partitionOfWorld) ?? [],
       hasLeft: (server) => this.hasDeparted(server) || this.isObserver(server),
     }

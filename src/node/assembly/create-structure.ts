@@ -39,6 +39,8 @@ import type { NodeParts } from './node-parts.js'
 
 export interface StructureOptions extends NodeParts {
   readonly isFirstRun: boolean
+  /** Whether this server has yet to load the mesh for the first time. */
+  readonly isOnFirstLoad: () => boolean
   /** The strong group has written to the journal. */
   readonly onWritten: () => void
   readonly links: LinkManager
@@ -166,7 +168,11 @@ export function createStructure(options: StructureOptions): Structure {
     serverId,
     partitions: durableState.partitions,
     durable: (partition, replica) => gossip.replicator.acknowledgements.get(serverId, partition, replica),
-    mesh: () => view.seen(durableState.incarnation.replica),
+    mesh: () =>
+      view.seen(durableState.incarnation.replica, {
+        isLoading: options.isOnFirstLoad(),
+        voters: strong.status()?.raft.configuration.voters.map(serverOfReplica) ?? [],
+      }),
     isHostedElsewhere: (partition) => view.knownServers(partition).length > 1,
     isFirstRun: options.isFirstRun,
     onGone: () => {

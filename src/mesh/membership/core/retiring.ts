@@ -12,6 +12,8 @@ export interface SeenMember {
   /** Keepers, and after them voters, are the servers that stay up and that have the fewest players to disturb. */
   readonly keeper?: 'keeping' | 'handing-over' | undefined
   readonly mayVote?: boolean
+  /** It may not know all members yet. */
+  readonly isLoading?: boolean
   /** It expects to be stopped without holding anybody up. */
   readonly usesStandingReports?: boolean
   /** All that it holds, if it has stopped cleanly and has not run since. */
@@ -22,6 +24,8 @@ export interface SeenMesh {
   readonly self: string
   /** All that belong to the mesh, this server included. */
   readonly members: ReadonlyMap<string, SeenMember>
+  /** The voters of the Raft group, which are members even if their member cells have not arrived. */
+  readonly voters?: readonly string[]
   /** Whether the server was a member and has left the mesh permanently. */
   hasLeft(server: string): boolean
   /** The partitions of the worlds that the server's member cell lists. */
@@ -92,7 +96,7 @@ export class Retiring {
   }
 
   private unreported(server: string, mesh: SeenMesh): string[] {
-    const awaited = this.named(server)
+    const awaited = new Set([...this.named(server), ...(mesh.voters ?? [])])
     for (const [member, { standing }] of mesh.members) {
       awaited.add(member)
       for (const other of standing?.knows ?? []) awaited.add(other)
@@ -167,9 +171,12 @@ export class Retiring {
     if (entry?.phase === 'taken') return this.isLost(server, entry, mesh) ? { do: 'report-again' } : undefined
     if (entry?.phase !== 'fenced') return undefined
     if (!this.hasReported(server, mesh.self, mesh)) return { do: 'report' }
-    // Only the first live member by name proposes the takeover. If it fails, the next one does.
+    // A server that is loading may know no other member, and would take its own empty report for all of them.
+    const mayPropose = (member: string) => isAlive(member, mesh) && !mesh.members.get(member)?.isLoading
+    if (!mayPropose(mesh.self)) return undefined
+    // Only the first of the others by name proposes the takeover. If it fails, the next one does.
     const present = this.present(server, mesh)
-    if (present.some(([member]) => member < mesh.self && isAlive(member, mesh))) return undefined
+    if (present.some(([member]) => member < mesh.self && mayPropose(member))) return undefined
     if (this.missing(server, mesh).length > 0) return undefined
     const passesStopped = this.unreported(server, mesh).length > 0
     return { do: 'take-over', shares: this.share(server, present, mesh), passesStopped }

@@ -222,3 +222,14 @@ t.test('the reports of the largest mesh name each member once, and fit into the 
   )
   t.match(retiring.next('x', meshOf(names[0]!)), { do: 'take-over' })
 })
+
+t.test('a server that knows no other member does not take its own report for all of them', async (t) => {
+  const entry = { last: 'lost@1', by: 'lost', phase: 'fenced', before: '', shares: [] } as const
+  const report = { replica: 'new@1', knows: ['new'], shares: [] }
+  const retiring = new Retiring(new Map([['lost', entry]]), new Map([['lost', new Map([['new', report]])]]))
+  const next = (isLoading: boolean, voters: string[]) => {
+    const members = new Map([['new', { replica: 'new@1', isAlive: true, memoryOnly: false, isLoading }]])
+    return retiring.next('lost', { self: 'new', members, voters, hasLeft: () => false })?.do
+  }
+  t.same([next(true, []), next(false, ['keeper']), next(false, ['new'])], [undefined, undefined, 'take-over'])
+})
