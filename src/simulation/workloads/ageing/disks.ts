@@ -44,9 +44,11 @@ export class Disks {
     const { cluster, members } = this.run
     const { number } = server
     // A voter that has lost its power counts fully again only once a majority without it has answered.
-    const areConfirmed = members
-      .slice(0, VOTERS)
-      .every(({ node }) => node && strongOf(node).status()?.raft.isConfirmed)
+    // A young group may not have promoted all three yet, and two voters cannot lose one.
+    const areConfirmed = members.slice(0, VOTERS).every(({ node }) => {
+      const raft = node && strongOf(node).status()?.raft
+      return raft?.isConfirmed && raft.configuration.voters.includes(raft.id)
+    })
     return this.isDispensable(server) && (number >= VOTERS || (areConfirmed && cluster.mayLoseDisk(number)))
   }
 }
