@@ -393,6 +393,11 @@ export class NodeCore implements StorageHost, DurableStateOwner {
   }
 
   private buildLinks(opened: OpenParts): LinkManager {
+    // A server that has just started without a group has only the member cells of its last run.
+    const mayYetJoinGroup = () =>
+      !this.groups.knowsOfGroup &&
+      !this.readiness.reached &&
+      this.environment.clock.monotonicMs() - this.startedMs < this.config.rejoinGraceMs
     return createLinks({
       ...this.baseParts(),
       ...opened,
@@ -401,11 +406,7 @@ export class NodeCore implements StorageHost, DurableStateOwner {
       crowdedOut: () => this.readiness.crowdedOut,
       restores: () => this.retirements.restores(),
       // A server that stops no longer follows the retirements.
-      // A server that has just started without a group has only the member cells of its last run.
-      areNamesStale: () =>
-        Boolean(this.stopping) ||
-        !this.groups.knowsRetirements ||
-        !(this.groups.knowsOfGroup || this.readiness.reached),
+      areNamesStale: () => Boolean(this.stopping) || !this.groups.knowsRetirements || mayYetJoinGroup(),
       knowsOfGroup: () => this.groups.knowsOfGroup,
       barrier: (options) => this.home.store.barrier(options),
       relays: [this.swarm.relay, ...this.backends].filter((relay) => relay !== undefined),

@@ -289,7 +289,7 @@ export function checkSaveOptions<State>(given: SessionOptions<State>): CheckedSa
 }
 
 function checkIdentity({ identityComponent, inventory }: SessionOptions<unknown>): void {
-  if (typeof identityComponent !== 'string' || !/^[^\s.]+$/.test(identityComponent))
+  if (typeof identityComponent !== 'string' || !/^([^\s:]+:)?[^\s.]+$/.test(identityComponent))
     refuse(
       "identityComponent must be the name of a component at the top level of an item's data, such as 'serial', and not a path",
     )

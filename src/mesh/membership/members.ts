@@ -11,6 +11,7 @@ import { incarnationOfReplica, type ReplicaId, serverOfReplica } from '../../bas
 import type { Logger } from '../../base/model/logger.js'
 import { intern } from '../../base/util/intern.js'
 import { CellKind, type ObjectValue } from '../../state/model/cell.js'
+import { isUpTo } from '../../state/model/fold.js'
 import type { CellRow, EntryRow } from '../../state/model/rows.js'
 import type { Partition, ReplicaState } from '../../state/partition/partition.js'
 import { isBefore } from '../../version.js'
@@ -208,15 +209,31 @@ export class MemberDirectory {
   }
 
   private add(server: string, value: ObjectValue): void {
+    const record = this.parse(server, value)
+    const other = this.records.get(server)
+    if (!record || (other && incarnationOfReplica(other.replica) > incarnationOfReplica(record.replica)))
+      return
+    this.set(intern(server), record)
+  }
+
+  private parse(server: string, value: ObjectValue): MemberRecord | undefined {
     try {
-      const record = memberFromValue(value)
-      const other = this.records.get(server)
-      if (other && incarnationOfReplica(other.replica) > incarnationOfReplica(record.replica)) return
-      this.set(intern(server), record)
+      return memberFromValue(value)
     } catch (error) {
       if (!(error instanceof FrameError)) throw error
       this.logger.warn({ serverId: server, error }, 'a member cell cannot be read')
+      return undefined
     }
+  }
+
+  /** The worlds in the cells of `last` and of its server's earlier replicas, also once a later server has the name. */
+  worldsUpTo(last: ReplicaId): string[] {
+    const { table } = this.shared
+    const entry = table.findNamespace(CellKind.member, '')?.entries.get(serverOfReplica(last))
+    return (entry === undefined ? [] : [...table.cellsOf(entry)]).flatMap((cell) => {
+      if (!isUpTo(this.shared.replicaAt(table.replicaOf(cell)), last)) return []
+      return this.parse(serverOfReplica(last), table.objectValue(cell))?.worlds ?? []
+    })
   }
 
   /** Marks newly retired servers as departed. A start drops the cells of retired ones before anybody listens for changes. */

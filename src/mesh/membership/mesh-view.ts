@@ -204,7 +204,7 @@ export class MeshView {
       self: this.self,
       members,
       voters: voters ?? [],
-      worldsOf: (server) => this.directory.get(server)?.worlds.map(partitionOfWorld) ?? [],
+      worldsOf: (last) => this.directory.worldsUpTo(last).map(partitionOfWorld),
       hasLeft: (server) => this.hasDeparted(server) || this.isObserver(server),
     }
   }

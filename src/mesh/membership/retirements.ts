@@ -374,7 +374,7 @@ export class Retirements implements Succession {
       const released = partition.folds.lastReleased(server)
       // A host may have been granted rights without ever writing, and their giver may no longer be there to take them back.
       const hasNoPart =
-        rows.length === 0 && released === undefined && !mesh.worldsOf?.(server).includes(partition.name)
+        rows.length === 0 && released === undefined && !mesh.worldsOf?.(last).includes(partition.name)
       if (hasNoPart && this.known.mayEnd(server, partition.name)) continue
       shares.push({ partition: partition.name, rows, released })
     }

@@ -28,8 +28,8 @@ export interface SeenMesh {
   readonly voters?: readonly string[]
   /** Whether the server was a member and has left the mesh permanently. */
   hasLeft(server: string): boolean
-  /** The partitions of the worlds that the server's member cell lists. */
-  worldsOf?(server: string): readonly string[]
+  /** The partitions of the worlds that a retired server has hosted. */
+  worldsOf?(last: ReplicaId): readonly string[]
 }
 
 /** The next step that this server takes in another server's retirement. */
@@ -92,7 +92,9 @@ export class Retiring {
   private addsWorld(server: string, { shares }: Holding, mesh: SeenMesh): boolean {
     const isReported = (world: string) =>
       this.present(server, mesh).some(([, report]) => shareIn(report.shares, world))
-    return (mesh.worldsOf?.(server) ?? []).some((world) => shareIn(shares, world) && !isReported(world))
+    return (mesh.worldsOf?.(this.entries.get(server)!.last) ?? []).some(
+      (world) => rowsIn(shares, world).length > 0 && !isReported(world),
+    )
   }
 
   private unreported(server: string, mesh: SeenMesh): string[] {
