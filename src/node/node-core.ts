@@ -408,6 +408,7 @@ export class NodeCore implements StorageHost, DurableStateOwner {
       // A server that stops no longer follows the retirements.
       areNamesStale: () => Boolean(this.stopping) || !this.groups.knowsRetirements || mayYetJoinGroup(),
       knowsOfGroup: () => this.groups.knowsOfGroup,
+      isReady: () => this.readiness.reached,
       barrier: (options) => this.home.store.barrier(options),
       relays: [this.swarm.relay, ...this.backends].filter((relay) => relay !== undefined),
       onLinksChanged: () => {
