@@ -297,4 +297,6 @@ t.test('a running server that nobody has heard of keeps its saves as long as a s
   mesh.cut('unheard', 'keeper')
   await logIn(unheard, 'ann')
   await t.rejects(logIn(keeper, 'ann'), { code: 'SAVE_OWNER_UNAVAILABLE' })
+  await mesh.pass(180_000)
+  await t.resolves(logIn(keeper, 'ann'), 'and no longer, however rarely the player tries')
 })

@@ -68,7 +68,8 @@ export class OwnerWatch {
     const nowMs = this.ports.clock.monotonicMs()
     const before = this.waits.get(scope)
     const gapMs = askedMs - (before?.lastMs ?? askedMs)
-    const isLongGap = gapMs > mostGapMs
+    // Nothing but this wait measures the silence of an unknown server, so a gap must not end it.
+    const isLongGap = gapMs > mostGapMs && reason !== 'unknown'
     const goesOn = before?.mark.text === mark.text && (before.isClosing || !isLongGap)
     const sinceMs = goesOn ? before.sinceMs + (isLongGap ? gapMs : 0) : askedMs
     const isClosing = reason === 'busy' || (goesOn && before.isClosing)
