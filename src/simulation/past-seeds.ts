@@ -121,4 +121,6 @@ export const PAST_SEEDS: readonly (readonly [seed: number, workload: string, wha
   [80087513300992, 'ageing', 'a new leader demotes a leaving voter while another one is cut off'],
   [47197526753280, 'ageing', 'a server that is still loading ends a retirement on its own empty report'],
   [7781574508544, 'ageing', 'a start keeps the member records of retired servers'],
+  [93151998541824, 'ageing', 'the dropped cells of a retired server are taken for lost after a restart'],
+  [108082900107264, 'ageing', "the next server of a name does not know its predecessor's save"],
 ]

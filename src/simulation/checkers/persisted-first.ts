@@ -58,7 +58,12 @@ function compare(
     const vector = status.partitions.find((candidate) => candidate.partition === partition)?.versionVector
     const kept = vector?.[replica] ?? 0
     const isFolded = inspect(node).partitions.get(partition)?.folds.isReleased(replica) ?? false
-    if (kept >= number || isFolded) continue
+    // A server drops a retired replica once it learns that the retirement is over, which a restart may have to learn again.
+    const isRetired = () =>
+      run.cluster.servers.some(
+        (other) => other.node && inspect(other.node).partitions.get('')?.folds.gone.isRetired(replica),
+      )
+    if (kept >= number || isFolded || isRetired()) continue
     run.fail(
       'J3',
       `${server.name} acknowledged ${replica} up to ${number} and has ${kept} after a restart`,

@@ -79,6 +79,11 @@ export class Ledger {
     this.#losses.at(-1)!.isDeparture = true
   }
 
+  /** Whether an earlier server of this name has left the mesh. */
+  hasDeparted(server: number): boolean {
+    return this.#losses.some((loss) => loss.server === server && loss.isDeparture)
+  }
+
   /** The running servers agree, and have heard from the chosen ones. What must stand now must stand for ever. */
   secure(isHeard: (server: number) => boolean): void {
     for (const entry of this.entries) if (isHeard(entry.server)) entry.isSecured = this.mustStand(entry)

@@ -3,6 +3,7 @@ import {
   SaveCallbackError,
   SaveOwnerRetiredError,
   SaveOwnerUnavailableError,
+  SaveUnverifiableError,
 } from '../../base/model/errors.js'
 import type { SeededRandom } from '../../base/util/seeded-random.js'
 import { takeOverFactsOf } from '../../items/saves/core/save-envelope.js'
@@ -430,7 +431,11 @@ export class Visit implements Stay {
           server.number,
         )
       // A server leaves only if no stored save lacks its moves, so the operator may accept the saves that it has left open.
-      if (error instanceof SaveOwnerRetiredError) traveller.accepted = error.mark
+      // If its name is in use again, the new server answers that it does not know the save.
+      const isOfNamesake =
+        error instanceof SaveUnverifiableError &&
+        run.ledger.hasDeparted(run.options.names.indexOf(error.serverId))
+      if (error instanceof SaveOwnerRetiredError || isOfNamesake) traveller.accepted = error.mark
       else if (error !== undefined && !hasCode(error, REFUSALS))
         run.fail('U2', `${traveller.scope.player} cannot ${what}: ${textOf(error)}`, server.number)
     })
