@@ -1,6 +1,7 @@
 import { type AdminServer, serveAdmin } from '../admin/serve-admin.js'
 import { ConfigError, LinkRefusedError, type RefusalReason } from '../base/model/errors.js'
 import type { Logger } from '../base/model/logger.js'
+import { SUPERVISED_STOP_MS } from '../base/model/timings.js'
 import { whenAborted } from '../base/util/abort.js'
 import { RETIRED_FILE } from '../durable/commit/set-aside.js'
 import type { GameApiOptions } from '../game-api/serve.js'
@@ -41,7 +42,7 @@ export async function runInForeground(
   options: ForegroundOptions,
 ): Promise<{ readonly hasLeft: boolean }> {
   const { dataDir, config, logger } = options
-  const { signal, release } = context.interruption(options.isSupervised)
+  const { signal, release } = context.interruption(options.isSupervised ? SUPERVISED_STOP_MS : undefined)
   try {
     const nodeConfig = nodeOptions(dataDir, config)
     const node = await startNode(context, dataDir, {

@@ -22,8 +22,8 @@ export interface CommandContext {
   readonly stdin: AsyncIterable<Uint8Array | string> & { readonly isTTY?: boolean | undefined }
   readonly variables: Readonly<Record<string, string | undefined>>
   readonly environment: Environment
-  /** Begins to listen for the operator's wish that the command ends, or for that of a supervising parent. */
-  readonly interruption: (isSupervised?: boolean) => Interruption
+  /** Begins to listen for the operator's wish that the command ends, or for that of a supervising parent, which allows `supervisedStopMs` for it. */
+  readonly interruption: (supervisedStopMs?: number) => Interruption
 }
 
 export function processContext(): CommandContext {
@@ -34,7 +34,9 @@ export function processContext(): CommandContext {
     stdin: process.stdin,
     variables: process.env,
     environment,
-    interruption: (isSupervised) =>
-      isSupervised ? endOfSupervision(environment.scheduler) : interruption(environment.clock),
+    interruption: (supervisedStopMs) =>
+      supervisedStopMs === undefined
+        ? interruption(environment.clock)
+        : endOfSupervision(environment.scheduler, supervisedStopMs),
   }
 }

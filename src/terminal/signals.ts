@@ -1,4 +1,3 @@
-import { SUPERVISED_STOP_MS } from '../base/model/timings.js'
 import type { Clock, Scheduler } from '../base/ports/environment.js'
 
 /** SIGHUP means that the terminal was closed. SIGBREAK is Ctrl-Break on Windows, which never sends SIGTERM. */
@@ -41,14 +40,14 @@ export function interruption(clock: Clock): Interruption {
  * Fires when standard input ends, and ignores the signals. A hosting panel signals the whole process group, while the game
  * still needs its node for the last saves. The operating system closes the pipe however the parent ends.
  */
-export function endOfSupervision(scheduler: Scheduler): Interruption {
+export function endOfSupervision(scheduler: Scheduler, stopMs: number): Interruption {
   const abort = new AbortController()
   for (const name of SIGNALS) process.on(name, () => undefined)
   // Once the parent is gone, nobody reads the log.
   process.stderr.on('error', () => undefined)
   const onEnd = () => {
     abort.abort('end of standard input')
-    scheduler.after(SUPERVISED_STOP_MS, () => process.kill(process.pid, 'SIGKILL'))
+    scheduler.after(stopMs, () => process.kill(process.pid, 'SIGKILL'))
   }
   process.stdin.on('end', onEnd).on('error', onEnd).resume()
   return { signal: abort.signal, release: () => void process.stdin.destroy() }

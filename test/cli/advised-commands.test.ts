@@ -7,8 +7,8 @@ import { sources } from '../layout/source.js'
 /** A command line in backquotes, after a colon or "See", or indented on a line of its own. Two spaces begin its explanation. */
 const ADVICE = /(?:`|: |See |\\n {2}|^ {2}|` {2})silo-mesh ([a-z].*?)(?=\\?`|\\n|'| {2}| [>|] |$)/gm
 const PLACEHOLDER = /\$\{.*?\}|<.*?>/g
-/** The title of a simulator's report. */
-const NO_ADVICE = /^simulation,/
+/** The title of a simulator's report, and the warning about an untested driver. */
+const NO_ADVICE = /^(simulation,|is tested with )/
 
 const silent = { write: () => true }
 

@@ -102,6 +102,6 @@ t.test('what refers to a row that is gone finds a free one', async (t) => {
   t.equal(table.ownRights(entry), 0)
   t.same(table.cellsOf(entry), [])
   t.ok(table.isUnused(entry))
-  t.equal(table.keyOf(entry), '')
-  t.ok(table.namespaceOf(entry))
+  t.throws(() => table.keyOf(entry), /D8 violated/)
+  t.throws(() => table.namespaceOf(entry), /D8 violated/)
 })
