@@ -5,7 +5,9 @@
 export const FIRST_SEEDS: Readonly<Record<string, number>> = {
   'a-backed-withdrawal-may-overdraw': 4,
   'a-closed-link-is-taken-for-a-crash': 6,
+  'a-compensation-returns-one-item-more': 11,
   'a-fold-asks-nobody': 21,
+  'a-fold-misses-dormant-storages': 7,
   'a-founder-without-a-disk-hands-over-in-two-steps': 39,
   'a-founder-without-a-disk-keeps-its-vote': 14,
   'a-line-is-written-before-its-operation-is-durable': 29,
