@@ -78,7 +78,7 @@ export function HistorySums({
   const offset = Number(pages.after ?? 0)
   const polled = usePoll<Given<'ledger_sums'>>(
     'ledger/sums',
-    { ...filter, ...ASKED, timeout_ms: SUM_MS, group_by: groupBy, offset },
+    { ...filter, ...ASKED, timeout_ms: SUM_MS, group_by: groupBy.replace('by', 'player'), offset },
     5_000,
   )
   const linesOf = ({ by, item, storage }: Sum) =>
@@ -153,6 +153,8 @@ function describe(entry: Entry): JSX.Element | string {
   if (entry.type === 'gap') return <span class="warning">lines are missing ({entry.reason})</span>
   const { code, kind, outcome, type, undoes } = entry
   const undo = undoes && `undoes an operation${undoes.by === null ? '' : ` of ${undoes.by}`}`
+  const scopes = entry.scopes?.filter((scope) => scope !== entry.by && scope !== undoes?.by) ?? []
   const parts = [type, kind === 'provisional' && kind, outcome !== 'durable' && outcome, code, undo]
+  if (scopes.length > 0) parts.push(`for ${scopes.join(', ')}`)
   return <Name text={parts.filter(Boolean).join(', ')} />
 }

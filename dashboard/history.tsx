@@ -6,7 +6,7 @@ import { Choice, Search } from './parts.js'
 const FIELDS = { by: 'Player', item: 'Item', storage: 'Storage' } as const
 const ENDS = { since_ms: 'From', until_ms: 'Before' } as const
 const PERIODS = { 'Last hour': 3_600_000, 'Last day': 86_400_000, 'Any time': undefined } as const
-/** The keys of the sums are values of the route's `group_by`. */
+/** The keys of the sums list what they are kept apart by. */
 const SHOWN = {
   lines: 'Single lines',
   by: 'Sums by player',

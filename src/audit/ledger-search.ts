@@ -19,7 +19,9 @@ export async function searchLedger(
   const { entries, isTruncated, ...found } = search.groupBy
     ? await sumsOf(pacing, ledger, search, search.groupBy)
     : await pageOf(ledger, search)
-  const details = { ...found, keptSinceMs: await ledger.keptSinceMs(search.by) }
+  const { by, scope } = search
+  const keptSinceMs = await (scope === undefined ? ledger.keptSinceMs(by) : ledger.scopeKeptSinceMs(scope))
+  const details = { ...found, keptSinceMs, hasScopes: true }
   return { type: 'ledger', lines: encodeLines(entries), isTruncated, details }
 }
 

@@ -24,7 +24,10 @@ export interface LedgerSource {
    * - 'silent': it did not answer in time, or runs a version that does not know the question.
    */
   readonly state: 'answered' | 'truncated' | 'no-ledger' | 'unreachable' | 'silent'
-  /** Set if the search reaches back further than its ledger: the time before which it has removed its lines. */
+  /**
+   * Set if the search reaches back further than its ledger: the time before which it has removed its lines. In a search by scope,
+   * the lines of earlier versions count as removed.
+   */
   readonly keptSinceMs?: number
 }
 
@@ -68,6 +71,7 @@ export function readReply(
 ): ServerLedger {
   if (!reply?.lines) return { serverId, state: reply ? 'no-ledger' : 'silent', entries: [] }
   const { details } = reply
+  if (search.scope !== undefined && !details?.hasScopes) return { serverId, state: 'silent', entries: [] }
   const read = [...linesIn(reply.lines)].map(({ line }) => decodeLine(line))
   const isEntry = (line: (typeof read)[number] | undefined) => typeof line === 'object' && 'timeMs' in line
   const entries = read.filter(isEntry)

@@ -207,7 +207,8 @@ export class NodeCore implements StorageHost, DurableStateOwner {
     this.joining = this.buildJoining()
 
     // Items and shared values.
-    this.recorder = durableState.ledger && new LedgerRecorder(durableState.ledger, environment)
+    this.recorder =
+      durableState.ledger && new LedgerRecorder(durableState.ledger, durableState.checkpoints, environment)
     const parts = this.nodeParts(names)
     this.settlements = createWithdrawalDrivers(parts, this.presence)
     this.keepers = createKeepers(parts, this.settlements, this.presence)

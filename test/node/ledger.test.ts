@@ -169,7 +169,11 @@ t.test(
       record: ({ item }: LedgerLine) => recorded.push(item),
       miss: (reason: string, lines: number) => recorded.push(`${reason} ${lines}`),
     }
-    const recorder = new LedgerRecorder(ledger as unknown as Ledger, new FakeWorld().environment())
+    const recorder = new LedgerRecorder(
+      ledger as unknown as Ledger,
+      { markBefore: () => undefined },
+      new FakeWorld().environment(),
+    )
     const turn = () => new Promise((resolve) => setImmediate(resolve))
     const operation = (item: string) =>
       ({ type: 'deposit', storage: 'vault', world: undefined, item, amount: 1 }) as const

@@ -194,6 +194,8 @@ const ledgerLine = {
   outcome: v.string(),
   code: nullableText,
   undoes: v.nullish(v.object({ by: nullableText, time_ms: v.number() })),
+  scopes: v.nullish(v.array(v.string())),
+  marks: v.nullish(v.array(v.string())),
 }
 
 const ledgerSource = v.object({
@@ -329,7 +331,7 @@ export const reportRoutes = {
   ),
   ledger_sums: call(
     'GET /v1/ledger/sums',
-    'Add up the ledgers of all servers for each item; group_by adds `by`, `storage` or `by,storage`',
+    'Add up the ledgers of all servers for each item; group_by adds `by` or `player`, `storage`, or a list like `by,storage`',
     { ...ledgerFilter, group_by: optionalText, offset: optionalNumber, timeout_ms: timeoutMs },
     v.object({
       sums: v.array(

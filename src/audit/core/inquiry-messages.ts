@@ -44,6 +44,8 @@ export interface LedgerDetails {
   readonly sums: readonly Omit<LedgerSum, 'net'>[]
   /** The number of gaps among the summed entries. */
   readonly gaps: number
+  /** Whether the server knows scopes. One of version 0.5 or earlier ignores the scope in a search. */
+  readonly hasScopes: boolean
 }
 
 /** A question that one message answers. */
@@ -79,9 +81,12 @@ export function inquiryToTuple(id: number, inquiry: Inquiry): WireTuple {
   const { by = null, item = null, loose = false, sinceMs = 0, storage = null, untilMs } = inquiry
   if (inquiry.type === 'cut')
     return [MessageType.audit, id, CUT, item, storage, by, timeToWire(sinceMs), timeToWire(untilMs), loose]
-  const { before = null, groupBy, limit, withUndos = false } = inquiry
-  const groups = groupBy ? groupBy.map((group) => GROUPS.indexOf(group)) : null
-  const added = [timeToWire(untilMs), withUndos, before, groups]
+  const { before = null, groupBy, limit, scope = null, withUndos = false } = inquiry
+  // Earlier versions refuse a further group, and their lines have no player besides the actor.
+  const isByPlayer = groupBy?.includes('player') === true
+  const known = groupBy && new Set(groupBy.map((group) => GROUPS.indexOf(group === 'player' ? 'by' : group)))
+  const scoped = scope !== null || isByPlayer ? [scope, isByPlayer] : []
+  const added = [timeToWire(untilMs), withUndos, before, known ? [...known] : null, ...scoped]
   return [MessageType.audit, id, LEDGER, item, storage, by, timeToWire(sinceMs), loose, limit, ...added]
 }
 
@@ -98,6 +103,9 @@ export function inquiryFromTuple(tuple: WireTuple): { id: number; inquiry: Inqui
   if (tuple[2] === CLOCK) return { id, inquiry: { type: 'clock' } }
   const [, , , item, storage, by, sinceMs, loose, limit] = expectTuple(tuple, 9, 'inquiry')
   const [untilMs = null, withUndos = false, before = null, groups = null] = tuple.slice(9)
+  const [scope = null, isByPlayer = false] = tuple.slice(13)
+  const groupBy =
+    groups === null ? undefined : expectArray(groups, GROUPS.length, 'inquiry.groups').map(groupOf)
   const inquiry = {
     type: 'ledger',
     item: nameOf(item),
@@ -109,7 +117,8 @@ export function inquiryFromTuple(tuple: WireTuple): { id: number; inquiry: Inqui
     untilMs: numberOf(untilMs),
     withUndos: expectBoolean(withUndos, 'inquiry.undos'),
     before: numberOf(before),
-    groupBy: groups === null ? undefined : expectArray(groups, GROUPS.length, 'inquiry.groups').map(groupOf),
+    groupBy: groupBy?.map((group) => (group === 'by' && isByPlayer === true ? 'player' : group)),
+    scope: nameOf(scope),
   } as const
   return { id, inquiry }
 }
@@ -164,7 +173,7 @@ export function replyFromTuple(tuple: WireTuple): { id: number; reply: Reply } |
 
 function detailsToWire(details: LedgerDetails | undefined): WireValue {
   if (!details) return null
-  const { gaps, hasOlder, keptSinceMs, positions } = details
+  const { gaps, hasOlder, hasScopes, keptSinceMs, positions } = details
   const sums = details.sums.map(({ by = null, deposited, item, storage = null, withdrawn, world = null }) => [
     by,
     storage,
@@ -173,12 +182,12 @@ function detailsToWire(details: LedgerDetails | undefined): WireValue {
     String(deposited),
     String(withdrawn),
   ])
-  return [[...positions], hasOlder, timeToWire(keptSinceMs), sums, gaps]
+  return [[...positions], hasOlder, timeToWire(keptSinceMs), sums, gaps, hasScopes]
 }
 
 function detailsOf(value: WireValue): LedgerDetails | undefined {
   if (value === null) return undefined
-  const [positions, hasOlder, keptSinceMs, sums, gaps] = expectTuple(value, 5, 'reply.details')
+  const [positions, hasOlder, keptSinceMs, sums, gaps, hasScopes] = expectTuple(value, 5, 'reply.details')
   return {
     positions: expectArray(positions, MAX_LINES_ASKED, 'reply.positions').map((each) =>
       expectUint(each, 'reply.position'),
@@ -187,6 +196,7 @@ function detailsOf(value: WireValue): LedgerDetails | undefined {
     keptSinceMs: numberOf(keptSinceMs),
     sums: expectArray(sums, MAX_SUMS_SENT, 'reply.sums').map(sumOf),
     gaps: expectUint(gaps, 'reply.gaps'),
+    hasScopes: hasScopes === true,
   }
 }
 

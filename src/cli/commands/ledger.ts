@@ -34,7 +34,7 @@ type Query = ReturnType<typeof ledgerFilterOf> & { readonly limit: number }
 
 const DEFAULT_LIMIT = 100
 const GROUPS = new Map([
-  ['player', 'by'],
+  ['player', 'player'],
   ['by', 'by'],
   ['item', 'item'],
   ['storage', 'storage'],

@@ -75,7 +75,7 @@ export async function showSums(
       options,
       sums.map(({ item }) => item),
     )
-    const isShown = [groups.includes('by'), groups.includes('storage')]
+    const isShown = [groups.includes('by') || groups.includes('player'), groups.includes('storage')]
     const shown = (cells: string[]) => cells.filter((_, column) => isShown[column] ?? true)
     const rows = sums.map(({ by, deposited, item, net, storage, withdrawn, world }) => [
       by ?? '-',

@@ -334,6 +334,11 @@ export class CheckpointLog {
     return this.scopes.get(scope)?.marks.at(-1)
   }
 
+  /** The latest mark whose save lacks the operation with this number. By default that is the next operation. */
+  markBefore(scope: string, number = this.next): Mark | undefined {
+    return this.scopes.get(scope)?.marks.findLast(({ at }) => at <= number)
+  }
+
   /** The mark of the session that a game in another process has open. Any later mark has ended that session. */
   remoteMark(scope: string): Mark | undefined {
     const newest = this.newestMark(scope)

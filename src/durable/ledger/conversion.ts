@@ -13,7 +13,7 @@ import type { Disk } from '../../base/ports/environment.js'
 import { writeTextFile } from '../../base/util/text-file.js'
 import { type BinarySegment, decodeBinarySegment } from './binary-format.js'
 import type { LedgerEntry } from './entry.js'
-import { encodeLines, encodeMark } from './lines.js'
+import { encodeLines, encodeMark, SCOPED_VERSION } from './lines.js'
 import { segmentNumbers, segmentPath } from './segments.js'
 
 const UNCONVERTED = /^(ledger-\d{16})\.(?:log|staged)$/
@@ -82,7 +82,7 @@ function asNdjson({ createdMs, entries, endsCleanly }: BinarySegment, isNewest: 
   const timeMs = entries.at(-1)?.timeMs ?? createdMs
   const crash = { type: 'gap', timeMs, reason: 'crash', missing: undefined } as const
   return Buffer.concat([
-    encodeMark({ type: 'header', runningMs: 0 }, createdMs),
+    encodeMark({ type: 'header', runningMs: 0 }, createdMs, SCOPED_VERSION - 1),
     encodeLines(isNewest && !endsCleanly ? [...entries, crash] : entries),
     encodeMark({ type: 'end', runningMs: 0 }, timeMs),
   ])

@@ -46,6 +46,16 @@ export interface LedgerLine {
   readonly code: string | undefined
   /** On the lines of an undo: the actor and the time of the operation that a save has forgotten. */
   readonly undoes?: { readonly by: string | undefined; readonly timeMs: number }
+  /**
+   * The scopes that the operation named, such as `player:steve` or `world:overworld`. An undo has those of the operation
+   * that it reverses. Lines that a version before 0.6.0 wrote have none.
+   */
+  readonly scopes?: readonly string[]
+  /**
+   * For each of those scopes that had a checkpoint on this server, the mark that the operation follows: the latest one whose
+   * save does not contain the operation. Settlements have none.
+   */
+  readonly marks?: readonly string[]
 }
 
 /** Marks a place where ledger lines are missing. */
@@ -71,8 +81,10 @@ export interface LedgerGap {
 /** One entry of the ledger: a line, or a gap where lines are missing. */
 export type LedgerEntry = LedgerLine | LedgerGap
 
-/** A field by which lines are summed. */
-export type LedgerGroup = 'by' | 'item' | 'storage'
+/** What lines are summed by. 'player' is like 'by', except that a line with a player's scope counts for that player. */
+export type LedgerGroup = 'by' | 'player' | 'item' | 'storage'
+
+export const LEDGER_GROUPS: readonly LedgerGroup[] = ['by', 'player', 'item', 'storage']
 
 /**
  * What was deposited and withdrawn in one group of lines. Refused operations do not count, and an undo or a compensation
@@ -100,6 +112,8 @@ export interface LedgerFilter {
   readonly item?: string | undefined
   readonly storage?: string | undefined
   readonly by?: string | undefined
+  /** The key of a scope, which always matches exactly. */
+  readonly scope?: string | undefined
   /** Wall time. */
   readonly sinceMs?: number | undefined
   /** Wall time, exclusive. */
@@ -111,13 +125,14 @@ export interface LedgerFilter {
 }
 
 /** The fields of a line that a filter looks at. */
-type SearchedLine = Pick<LedgerLine, 'type' | 'timeMs' | 'item' | 'storage' | 'by' | 'undoes'>
+type SearchedLine = Pick<LedgerLine, 'type' | 'timeMs' | 'item' | 'storage' | 'by' | 'undoes' | 'scopes'>
 
 export function passes(entry: SearchedLine | LedgerGap, filter: LedgerFilter): boolean {
-  const { item, storage, by, sinceMs, untilMs, loose, withUndos } = filter
+  const { item, storage, by, scope, sinceMs, untilMs, loose, withUndos } = filter
   if (sinceMs !== undefined && entry.timeMs < sinceMs) return false
   if (untilMs !== undefined && entry.timeMs >= untilMs) return false
   if (entry.type === 'gap') return true
+  if (scope !== undefined && !entry.scopes?.includes(scope)) return false
   if (loose)
     return SEARCHED_FIELDS.every((field) => {
       const wanted = filter[field]
@@ -135,14 +150,27 @@ export function folded(name: string): string {
   return name.toLowerCase().replaceAll('"', '')
 }
 
-/** The folded texts under which a loose search finds a line: an item also by its id, and an actor without its prefix. */
+/**
+ * The folded texts under which a loose search finds a line: an item also by its id, and an actor also without its prefix. The
+ * players among its scopes count as actors, because `by` may name one of a player's bags.
+ */
 export function searchTerms(line: SearchedLine, field: (typeof SEARCHED_FIELDS)[number]): string[] {
-  const whole = line[field]
-  if (whole === undefined) return []
-  if (field === 'storage') return [folded(whole)]
-  if (field === 'item') return termsOf(whole, whole.slice(0, endOfItemId(whole)))
-  const undone = line.undoes?.by
-  return undone === undefined ? actorTerms(whole) : [...actorTerms(whole), ...actorTerms(undone)]
+  const { by, item, scopes = [], storage, undoes } = line
+  if (field === 'storage') return [folded(storage)]
+  if (field === 'item') return termsOf(item, item.slice(0, endOfItemId(item)))
+  return [by, undoes?.by, ...scopes.filter(isPlayer)].flatMap((actor) =>
+    actor === undefined ? [] : actorTerms(actor),
+  )
+}
+
+/** The player whose save holds the other side of a line, or else its actor. An undo counts for the operation that it reverses. */
+export function playerOf(line: Pick<LedgerLine, 'by' | 'scopes' | 'undoes'>): string | undefined {
+  const players = line.scopes?.filter(isPlayer) ?? []
+  return players.length === 1 ? players[0] : (line.undoes ?? line).by
+}
+
+function isPlayer(scope: string): boolean {
+  return scope.startsWith('player:')
 }
 
 function actorTerms(by: string): string[] {

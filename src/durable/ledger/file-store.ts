@@ -41,6 +41,7 @@ export class FileStore implements LedgerStore {
   /** Running time of all starts before this one, as far as it was recorded. */
   private readonly ranMs: number
   private readonly startedMs: number
+  readonly scopedSinceMs: number | undefined
 
   private constructor(
     private readonly options: FileStoreOptions,
@@ -55,6 +56,7 @@ export class FileStore implements LedgerStore {
     const began = [...main.segments, ...machines.segments].map(({ beganRunningMs }) => beganRunningMs)
     this.ranMs = Math.max(0, main.end?.runningMs ?? 0, ...began.filter(Number.isFinite))
     this.startedMs = options.clock.monotonicMs()
+    this.scopedSinceMs = main.unscoped && (main.unscoped.untilMs ?? options.clock.wallMs())
   }
 
   /** @throws DiskError, JournalFormatError */

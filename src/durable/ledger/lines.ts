@@ -7,7 +7,9 @@ import { LineWriter } from './line-writer.js'
  * The first line is a header with the version of the format. The last field of every line is `crc`, the crc32 of the
  * bytes before `,"crc"`. With it a reader detects a line that memory or a disk has altered.
  */
-export const FORMAT_VERSION = 1
+export const FORMAT_VERSION = 2
+/** The first version whose lines have their scopes and marks. */
+export const SCOPED_VERSION = 2
 /** Longest line; what is longer is damage. An item key of 1,024 characters fits, escaped. */
 export const MAX_LINE_BYTES = 32 * 1024
 
@@ -43,12 +45,16 @@ export function encodeLines(entries: readonly LedgerEntry[], positions?: readonl
   return writer.finish()
 }
 
-export function encodeMark({ type, runningMs }: SegmentMark, wallMs: number): Uint8Array {
+export function encodeMark(
+  { type, runningMs }: SegmentMark,
+  wallMs: number,
+  version = FORMAT_VERSION,
+): Uint8Array {
   const writer = new LineWriter(USUAL_LINE_BYTES)
   writer.field('type', type)
   if (type === 'header') {
     writer.field('format', 'silo-mesh-ledger')
-    writer.field('version', FORMAT_VERSION)
+    writer.field('version', version)
   }
   writer.field('time_ms', Math.floor(wallMs))
   writer.field('running_ms', Math.floor(runningMs))
@@ -75,12 +81,14 @@ export function statedPosition(line: Uint8Array): number | undefined {
   return digits === undefined ? undefined : Number(digits)
 }
 
-/** Returns the format version in the header with which these bytes begin, or 0 if there is no intact header. */
-export function versionOf(bytes: Uint8Array): number {
+/** The format version and the wall time in the header with which these bytes begin, or undefined if it is not intact. */
+export function headerOf(
+  bytes: Uint8Array,
+): { readonly version: number; readonly timeMs: number } | undefined {
   const [first] = linesIn(bytes)
-  if (!first || decodeLine(first.line) === 'damaged') return 0
-  const { type, version } = JSON.parse(Buffer.from(first.line).toString('utf8'))
-  return type === 'header' && typeof version === 'number' ? version : 0
+  if (!first || decodeLine(first.line) === 'damaged') return undefined
+  const { time_ms: timeMs, type, version } = JSON.parse(Buffer.from(first.line).toString('utf8'))
+  return type === 'header' && typeof version === 'number' ? { version, timeMs } : undefined
 }
 
 /** Yields each complete line in the bytes, with the offset just after it. */
@@ -97,8 +105,12 @@ export function entryBytes(entry: LedgerEntry): number {
   if (entry.type === 'gap') return 96
   const { amount, storage, world, item, by, operationId, withdrawalId } = entry
   const texts = [storage, world, item, by, operationId, withdrawalId, entry.undoes?.by]
-  const length = texts.reduce((sum, text) => sum + (text?.length ?? 0), 0)
+  const length = lengthOf(texts) + lengthOf(entry.scopes) + lengthOf(entry.marks)
   return 3 * length + (amount > Number.MAX_SAFE_INTEGER ? 384 : 192)
+}
+
+function lengthOf(texts: readonly (string | undefined)[] | undefined): number {
+  return texts?.reduce((sum, text) => sum + (text?.length ?? 0), 0) ?? 0
 }
 
 function writeLine(writer: LineWriter, line: LedgerLine): void {
@@ -114,6 +126,8 @@ function writeLine(writer: LineWriter, line: LedgerLine): void {
   writer.field('group', line.group)
   writer.field('code', line.code)
   writer.field('undoes', line.undoes && { by: line.undoes.by, time_ms: line.undoes.timeMs })
+  writer.field('scopes', line.scopes)
+  writer.field('marks', line.marks)
 }
 
 type Fields = Readonly<Record<string, never>>
@@ -122,7 +136,7 @@ function fromJson(fields: Fields): ReadLine {
   const { type, time_ms: timeMs } = fields as Readonly<Record<string, unknown>>
   if (typeof type !== 'string' || typeof timeMs !== 'number') return 'damaged'
   if (type === 'header' || type === 'end') {
-    if (type === 'header' && fields.version !== FORMAT_VERSION) return 'unknown'
+    if (type === 'header' && !(fields.version! <= FORMAT_VERSION)) return 'unknown'
     return { type, runningMs: Number(fields.running_ms) }
   }
   if (type === 'gap') return gapFrom(timeMs, fields)
@@ -135,6 +149,7 @@ function gapFrom(timeMs: number, { reason, missing }: Fields): LedgerGap | 'unkn
 
 function lineFrom(timeMs: number, fields: Fields): LedgerLine {
   const undoes = fields.undoes as Fields | undefined
+  const { marks, scopes } = fields as Pick<LedgerLine, 'marks' | 'scopes'>
   return {
     type: fields.type!,
     timeMs,
@@ -150,5 +165,7 @@ function lineFrom(timeMs: number, fields: Fields): LedgerLine {
     group: fields.group!,
     code: fields.code,
     ...(undoes && { undoes: { by: undoes.by, timeMs: undoes.time_ms! } }),
+    ...(scopes && { scopes }),
+    ...(marks && { marks }),
   }
 }

@@ -1,6 +1,7 @@
 import { InvalidArgumentError } from '../../base/model/errors.js'
 import { canonicalItemKey, type ItemKey } from '../../base/model/items/item-key.js'
 import { checkStorageId } from '../../base/model/names.js'
+import { type CheckpointScope, scopeKey } from '../checkpoints/scope.js'
 import { checkActor, type LedgerFilter } from './entry.js'
 
 /** Most entries that may be asked for as the newest: they are held in memory. */
@@ -16,9 +17,11 @@ export interface LedgerOptions {
   readonly storage?: string
   /** Only lines with exactly this `by`. */
   readonly by?: string
+  /** Only lines of operations that named this scope, such as `{ player: 'steve' }`, whatever their `by`. */
+  readonly scope?: CheckpointScope
   /**
    * Searches as a person would: names match in any case, an item without data matches all of its variants, and the
-   * actor `steve` also matches `player:Steve`. Default false.
+   * actor `steve` also matches `player:Steve`, as an actor or as a scope. Default false.
    */
   readonly loose?: boolean
   /** Only entries from this wall time on, in milliseconds since the Unix epoch. */
@@ -42,7 +45,7 @@ export interface LedgerQuery extends LedgerFilter {
 
 /** @throws InvalidArgumentError */
 export function checkQuery(options: LedgerOptions, itemNamespace?: string): LedgerQuery {
-  const { item, storage, by, sinceMs, untilMs, limit, follow = false, loose = false, signal } = options
+  const { item, storage, by, scope, sinceMs, untilMs, limit, follow = false, loose = false, signal } = options
   if (sinceMs !== undefined && !Number.isFinite(sinceMs))
     throw new InvalidArgumentError('ledger: sinceMs is a time in milliseconds')
   if (untilMs !== undefined && !Number.isFinite(untilMs))
@@ -57,6 +60,7 @@ export function checkQuery(options: LedgerOptions, itemNamespace?: string): Ledg
     item: item === undefined ? undefined : canonicalItemKey(item, itemNamespace),
     storage: storage === undefined ? undefined : checkStorageId(storage),
     by: by === undefined ? undefined : checkActor(by),
+    scope: scope === undefined ? undefined : scopeKey(scope),
     sinceMs,
     untilMs,
     loose,

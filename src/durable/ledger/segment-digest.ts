@@ -1,5 +1,12 @@
 import { hashString } from '../../base/util/text-hash.js'
-import { folded, type LedgerEntry, type LedgerFilter, SEARCHED_FIELDS, searchTerms } from './entry.js'
+import {
+  folded,
+  type LedgerEntry,
+  type LedgerFilter,
+  type LedgerLine,
+  SEARCHED_FIELDS,
+  searchTerms,
+} from './entry.js'
 
 /**
  * The Bloom filter's size, 16 KiB per file. With 5,000 names in a file, about one query in a hundred or fewer is a
@@ -10,7 +17,7 @@ const HASHES = 4
 /** The most names of one field that a growing digest remembers. It then forgets them all, and hashes them again. */
 const MAX_SEEN_NAMES = 4_096
 
-type Field = (typeof SEARCHED_FIELDS)[number]
+type Field = (typeof SEARCHED_FIELDS)[number] | 'scope'
 
 /**
  * Answers, without reading a file of the ledger, whether no entry in it can pass a filter. A Bloom filter holds the
@@ -26,6 +33,7 @@ export class SegmentDigest {
     item: new Set(),
     storage: new Set(),
     by: new Set(),
+    scope: new Set(),
   }
   private readonly bits = new Uint32Array(FILTER_BITS / 32)
 
@@ -44,20 +52,32 @@ export class SegmentDigest {
       // The terms of a loose search include the whole folded name, so they serve exact searches too.
       for (const term of searchTerms(entry, field)) this.put(field, term)
     }
+    for (const scope of entry.scopes ?? []) this.addScope(entry, scope)
+  }
+
+  private addScope(line: LedgerLine, scope: string): void {
+    const seen = this.seen.scope
+    if (seen.has(scope)) return
+    if (seen.size >= MAX_SEEN_NAMES) seen.clear()
+    seen.add(scope)
+    this.put('scope', folded(scope))
+    for (const term of searchTerms(line, 'by')) this.put('by', term)
   }
 
   /** Frees what only `add` needs, once the file no longer grows. */
   complete(): void {
-    for (const field of SEARCHED_FIELDS) this.seen[field].clear()
+    for (const seen of Object.values(this.seen)) seen.clear()
   }
 
   /** Returns false only if no entry in the file can match. */
-  mayHold({ item, storage, by, sinceMs, untilMs }: LedgerFilter): boolean {
+  mayHold({ item, storage, by, scope, sinceMs, untilMs }: LedgerFilter): boolean {
     if (sinceMs !== undefined && this.latestMs < sinceMs) return false
     if (untilMs !== undefined && this.earliestMs >= untilMs) return false
     // Gaps match every filter.
     if (this.hasGaps) return true
-    return this.has('item', item) && this.has('storage', storage) && this.has('by', by)
+    return (
+      this.has('item', item) && this.has('storage', storage) && this.has('by', by) && this.has('scope', scope)
+    )
   }
 
   private put(field: string, name: string): void {

@@ -1,6 +1,14 @@
 import { JournalFormatError } from '../../base/model/errors.js'
 import type { Disk } from '../../base/ports/environment.js'
-import { decodeLine, FORMAT_VERSION, linesIn, MAX_LINE_BYTES, type SegmentMark, versionOf } from './lines.js'
+import {
+  decodeLine,
+  FORMAT_VERSION,
+  headerOf,
+  linesIn,
+  MAX_LINE_BYTES,
+  SCOPED_VERSION,
+  type SegmentMark,
+} from './lines.js'
 
 /** The positions that each file of the main series has for its own entries and for the machines' lines between them. */
 export const POSITIONS_A_FILE = 2 ** 24
@@ -38,6 +46,8 @@ export interface FoundSegments {
   readonly names: readonly string[]
   /** How the last one ends; undefined when it does not end properly: its process crashed. */
   readonly end: SegmentMark | undefined
+  /** Set if some files are too old to have scopes, with the wall time at which the next one began, if there is one yet. */
+  readonly unscoped: { readonly untilMs?: number } | undefined
 }
 
 export function segmentPath(directory: string, number: number, series = MAIN_SERIES): string {
@@ -61,14 +71,17 @@ export async function listSegments(
   const names = listed ?? (await disk.list(directory))
   const segments: (Segment & { beganRunningMs: number })[] = []
   let end: SegmentMark | undefined
+  let unscoped: FoundSegments['unscoped']
   for (const number of segmentNumbers(names, series)) {
     const path = segmentPath(directory, number, series)
     const file = await disk.openRead(path)
     try {
       const head = await file.read(0, Math.min(file.size, MAX_LINE_BYTES))
-      const version = versionOf(head)
-      if (version > FORMAT_VERSION)
-        throw new JournalFormatError({ file: path, version, known: FORMAT_VERSION })
+      const header = headerOf(head)
+      if (header && header.version > FORMAT_VERSION)
+        throw new JournalFormatError({ file: path, version: header.version, known: FORMAT_VERSION })
+      if (header && header.version < SCOPED_VERSION) unscoped = {}
+      else if (header && unscoped) unscoped = { untilMs: header.timeMs, ...unscoped }
       const first = markIn(head, 'first')
       const tail = Math.max(0, file.size - MAX_LINE_BYTES)
       end = markIn(await file.read(tail, file.size - tail), 'last')
@@ -79,7 +92,7 @@ export async function listSegments(
       await file.close()
     }
   }
-  return { segments, names, end: end?.type === 'end' ? end : undefined }
+  return { segments, names, end: end?.type === 'end' ? end : undefined, unscoped }
 }
 
 /**

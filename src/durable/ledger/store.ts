@@ -14,6 +14,8 @@ export interface PlacedEntry {
 
 /** Where a ledger keeps its entries. One `append` at a time. */
 export interface LedgerStore {
+  /** The wall time before which lines lack their scopes, if an earlier version wrote some of them. */
+  readonly scopedSinceMs?: number | undefined
   /** @throws DiskFullError, DiskError: the caller then appends the same entries again, and each is kept once. */
   append(entries: readonly LedgerEntry[], options: { readonly durable: boolean }): Promise<void>
   /** What has been appended survives a power cut. @throws DiskError */

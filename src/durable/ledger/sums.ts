@@ -1,5 +1,5 @@
 import { type Pacing, sortInSlices } from '../../base/util/slices.js'
-import type { LedgerEntry, LedgerGroup, LedgerLine, LedgerSum } from './entry.js'
+import { type LedgerEntry, type LedgerGroup, type LedgerLine, type LedgerSum, playerOf } from './entry.js'
 
 /** The most sums that one search holds in memory. Lines that would need another are left out, and the result says so. */
 export const MAX_SUMS = 200_000
@@ -31,12 +31,13 @@ export class LedgerSums {
     }
     const effect = effectOf(entry)
     const { item, storage, world } = entry
-    if (effect) this.add({ by: (entry.undoes ?? entry).by, storage, world, item, ...effect })
+    const by = this.groupBy.includes('player') ? playerOf(entry) : (entry.undoes ?? entry).by
+    if (effect) this.add({ by, storage, world, item, ...effect })
   }
 
   add(sum: Omit<LedgerSum, 'net'>): void {
     const { item } = sum
-    const by = this.groupBy.includes('by') ? sum.by : undefined
+    const by = this.groupBy.includes('by') || this.groupBy.includes('player') ? sum.by : undefined
     const { storage, world }: Partial<LedgerSum> = this.groupBy.includes('storage') ? sum : {}
     const key = `${by ?? ''}\n${storage ?? ''}\n${world ?? ''}\n${item}`
     const known = this.sums.get(key)

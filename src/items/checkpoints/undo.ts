@@ -109,8 +109,8 @@ export class Undo {
     for (const { entry } of prepared) host.changedHere(partition, entry)
     const group = host.groupOf(partition)
     this.unsynced.push(group)
-    const undoes = { by: operation.by, timeMs: operation.madeAtMs }
-    recorder?.madeTogether(operationsOf(place, writes), { by: `undo:${operation.id}`, undoes }, group)
+    const who = { by: `undo:${operation.id}`, undoes: operation }
+    recorder?.madeTogether(operationsOf(place, writes), who, group)
     return true
   }
 

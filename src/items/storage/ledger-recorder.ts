@@ -1,6 +1,9 @@
 import { InvalidArgumentError, SiloMeshError } from '../../base/model/errors.js'
 import { canonicalItemKey } from '../../base/model/items/item-key.js'
 import type { Environment } from '../../base/ports/environment.js'
+import type { CheckpointLog } from '../../durable/checkpoints/checkpoint-log.js'
+import { scopeKeys } from '../../durable/checkpoints/scope.js'
+import type { ScopedOperation } from '../../durable/checkpoints/scoped-operation.js'
 import type { WriteGroup } from '../../durable/commit/write-group.js'
 import type { LedgerLine } from '../../durable/ledger/entry.js'
 import type { Ledger } from '../../durable/ledger/ledger.js'
@@ -23,7 +26,8 @@ export interface Attribution {
   readonly by?: string | undefined
   readonly operationId?: string | undefined
   readonly scope?: ScopeOption['scope'] | undefined
-  readonly undoes?: LedgerLine['undoes']
+  /** The operation that an undo reverses. */
+  readonly undoes?: Pick<ScopedOperation, 'by' | 'madeAtMs' | 'number' | 'scopes'>
 }
 
 /** The ledger's view of an operation on one item. */
@@ -66,6 +70,7 @@ export class LedgerRecorder {
 
   constructor(
     private readonly ledger: Ledger,
+    private readonly checkpoints: Pick<CheckpointLog, 'markBefore'>,
     private readonly environment: Pick<Environment, 'clock' | 'scheduler'>,
   ) {
     this.sums = new MoveSums(this.nowUs())
@@ -126,10 +131,10 @@ export class LedgerRecorder {
   }
 
   /** Records a state change of a provisional withdrawal. The change is already durable. */
-  settled({ id, storage, item, amount, state, by }: WithdrawalCase, world: string | undefined): void {
+  settled({ id, storage, item, amount, state, by, scope }: WithdrawalCase, world: string | undefined): void {
     if (state !== 'confirmed' && state !== 'compensated' && state !== 'kept' && state !== 'parked') return
     const operation = { type: 'settlement', storage, world, item, amount } as const
-    this.ledger.record(this.line(operation, { by }, { outcome: state, withdrawalId: id }))
+    this.ledger.record(this.line(operation, { by, scope }, { outcome: state, withdrawalId: id }))
   }
 
   private takeMoves(group: WriteGroup): readonly Move[] {
@@ -172,6 +177,9 @@ export class LedgerRecorder {
     who: Attribution | undefined,
     rest: Pick<LedgerLine, 'outcome'> & Partial<Pick<LedgerLine, 'withdrawalId' | 'kind' | 'group' | 'code'>>,
   ): LedgerLine {
+    const undoes = who?.undoes
+    const scopes = undoes?.scopes ?? scopesOf(who)
+    const marks = scopes && type !== 'settlement' ? this.marksBefore(scopes, undoes?.number) : undefined
     return {
       type,
       timeMs: this.environment.clock.wallMs(),
@@ -186,8 +194,19 @@ export class LedgerRecorder {
       group: rest.group ?? 0,
       outcome: rest.outcome,
       code: rest.code,
-      ...(who?.undoes && { undoes: who.undoes }),
+      ...(undoes && { undoes: { by: undoes.by, timeMs: undoes.madeAtMs } }),
+      ...(scopes && { scopes }),
+      ...(marks && { marks }),
     }
+  }
+
+  private marksBefore(scopes: readonly string[], number: number | undefined): string[] | undefined {
+    const marks: string[] = []
+    for (const scope of scopes) {
+      const mark = this.checkpoints.markBefore(scope, number)
+      if (mark) marks.push(mark.text)
+    }
+    return marks.length > 0 ? marks : undefined
   }
 
   private wait(group: WriteGroup, line: LedgerLine): void {
@@ -219,6 +238,17 @@ export class LedgerRecorder {
     this.underWay.delete(group)
     this.linesUnderWay -= lines.length
     return lines
+  }
+}
+
+/** An operation may have been refused before its scope was checked. */
+function scopesOf(who: Attribution | undefined): readonly string[] | undefined {
+  if (who?.scope === undefined) return undefined
+  try {
+    return scopeKeys(who.scope)
+  } catch (error) {
+    if (error instanceof InvalidArgumentError) return undefined
+    throw error
   }
 }
 

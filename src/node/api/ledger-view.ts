@@ -14,7 +14,7 @@ import type { Limit } from '../../base/util/deadline.js'
 import { jsonSafe } from '../../base/util/json-safe.js'
 import { inSlices } from '../../base/util/slices.js'
 import type { LedgerGroup } from '../../durable/ledger/entry.js'
-import { type LedgerEntry, SEARCHED_FIELDS } from '../../durable/ledger/entry.js'
+import { LEDGER_GROUPS, type LedgerEntry } from '../../durable/ledger/entry.js'
 import { checkQuery, type LedgerOptions } from '../../durable/ledger/query.js'
 import { askLedger } from '../ask-ledger.js'
 import type { NodeCore } from '../node-core.js'
@@ -43,6 +43,7 @@ const FILTERS = {
   item: true,
   storage: true,
   by: true,
+  scope: true,
   sinceMs: true,
   untilMs: true,
   loose: true,
@@ -114,8 +115,8 @@ export class LedgerView {
   async sums(options: LedgerSumOptions = {}): Promise<MeshLedgerSums> {
     requireKnownOptions('ledger.sums', options, { ...FILTERS, timeoutMs: true, groupBy: true, offset: true })
     const { groupBy: asked = [], limit = 100, offset = 0 } = options
-    if (!Array.isArray(asked) || !asked.every((group) => SEARCHED_FIELDS.includes(group)))
-      throw new InvalidArgumentError("ledger: groupBy is a list of 'by', 'item' and 'storage'")
+    if (!Array.isArray(asked) || !asked.every((group) => LEDGER_GROUPS.includes(group)))
+      throw new InvalidArgumentError("ledger: groupBy is a list of 'by', 'player', 'item' and 'storage'")
     if (!(Number.isSafeInteger(offset) && offset >= 0))
       throw new InvalidArgumentError('ledger: offset is a whole number')
     const groupBy = [...new Set(asked)]

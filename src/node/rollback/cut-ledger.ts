@@ -26,10 +26,10 @@ export async function cutLedger(core: RollbackAccess, filter: LedgerFilter): Pro
     const known = found.get(key)
     if (known ? each.sinceMs < known.sinceMs : found.size <= MAX_UNSETTLED) found.set(key, each)
   }
-  const addIfWanted = (each: Omit<Unsettled, 'operationId'>) => {
+  const addIfWanted = (each: Omit<Unsettled, 'operationId'>, scopes: readonly string[] = []) => {
     if (
       passes(
-        { ...each, item: core.itemNames.current(each.item), type: 'deposit', timeMs: each.sinceMs },
+        { ...each, scopes, item: core.itemNames.current(each.item), type: 'deposit', timeMs: each.sinceMs },
         wanted,
       )
     )
@@ -39,14 +39,10 @@ export async function cutLedger(core: RollbackAccess, filter: LedgerFilter): Pro
     if (partition.takes !== 'everything') continue
     const world = worldOfPartition(partition.name)
     for (const { caller, item, madeAtMs, storage } of core.settlements.of(partition).open())
-      addIfWanted({
-        reason: 'withdrawal',
-        storage,
-        world,
-        item,
-        by: caller?.by,
-        sinceMs: Math.floor(madeAtMs),
-      })
+      addIfWanted(
+        { reason: 'withdrawal', storage, world, item, by: caller?.by, sinceMs: Math.floor(madeAtMs) },
+        caller?.scopes,
+      )
   }
   for (const { operationId, state, storage, world } of core.duplicates.list())
     if (state === 'reversing')
@@ -54,10 +50,10 @@ export async function cutLedger(core: RollbackAccess, filter: LedgerFilter): Pro
   await inSlices(core.environment, core.durableState.checkpoints.unsealed(), (operation) => {
     if (operation.isCompensation || isUndone(operation) || core.durableState.checkpoints.isFinal(operation))
       return
-    const { by, changes, madeAtMs: sinceMs, partition } = operation
+    const { by, changes, madeAtMs: sinceMs, partition, scopes } = operation
     const world = worldOfPartition(partition)
     for (const { item, storage } of changes)
-      addIfWanted({ reason: 'save', storage, world, item, by, sinceMs })
+      addIfWanted({ reason: 'save', storage, world, item, by, sinceMs }, scopes)
   })
   if (core.isWritable) await core.flush('LOCAL', {})
   await nextTurn(scheduler)

@@ -81,7 +81,7 @@ async function takersOf(
   const { sums } = await node.ledger.sums({
     storage,
     sinceMs,
-    groupBy: ['by', 'storage'],
+    groupBy: ['player', 'storage'],
     limit: 100_000,
     timeoutMs,
     ...(signal && { signal }),

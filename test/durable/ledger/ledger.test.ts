@@ -263,12 +263,34 @@ t.test('a stored segment keeps what its undos undo, and is written the same way 
   t.ok(bytes.includes(Buffer.from(encodeLines(lines))))
 })
 
+t.test('stored segments of both versions open together, and say since when lines have scopes', async (t) => {
+  const home = new Home()
+  const stored = ['with-undos/ledger-0000000000000001.ndjson', 'with-scopes/ledger-0000000000000002.ndjson']
+  for (const path of stored) {
+    const bytes = readFileSync(join(ROOT, 'test/durable/ledger', path))
+    home.storage.files.set(path.split('/')[1]!, { bytes, synced: bytes })
+  }
+  await home.open()
+  const marks = ['mark1:lobby:k3f9:9f3a7c21b04e:player:steve']
+  const lines = [
+    line(0, { timeMs: 5_000, by: 'backpack', scopes: ['player:steve'], marks }),
+    line(0, { timeMs: 5_000, scopes: ['player:0', 'world:nether'] }),
+  ]
+  t.strictSame((await home.all()).slice(4), lines)
+  t.ok(readFileSync(join(ROOT, 'test/durable/ledger', stored[1]!)).includes(Buffer.from(encodeLines(lines))))
+  t.strictSame(await home.all({ scope: { world: 'nether' }, limit: 9 }), [lines[1]])
+  t.strictSame(await home.all({ by: 'Steve', loose: true, limit: 9 }), [lines[0]])
+  t.strictSame(await home.all({ by: 'player:steve', limit: 9 }), [], 'an exact actor is still only `by`')
+  t.equal(await home.run(home.ledger.scopeKeptSinceMs('player:0')), 5_000)
+  t.equal(await home.run(home.ledger.keptSinceMs('player:0')), undefined)
+})
+
 t.test('a segment of a newer format is refused', async (t) => {
   const home = new Home()
-  const header = '{"type":"header","format":"silo-mesh-ledger","version":2,"time_ms":1,"running_ms":0'
+  const header = '{"type":"header","format":"silo-mesh-ledger","version":3,"time_ms":1,"running_ms":0'
   const bytes = Buffer.from(`${header},"crc":${crc32(header)}}\n`)
   home.storage.files.set('ledger-0000000000000001.ndjson', { bytes, synced: bytes })
-  await t.rejects(home.open(), { code: 'JOURNAL_FORMAT_UNKNOWN', version: 2, message: /start the newer/ })
+  await t.rejects(home.open(), { code: 'JOURNAL_FORMAT_UNKNOWN', version: 3, message: /start the newer/ })
 })
 
 t.test('who did something is text that a terminal can show', async (t) => {

@@ -9,15 +9,15 @@ const UNDO_BY = 'undo:'
  * Pairs the undos and compensations in one ledger with the lines that they reverse, so that a time range selects both or
  * neither. One whose original line is missing does not count, since it would stand for an operation that never happened.
  */
-export class Reversals {
-  private readonly held: LedgerLine[] = []
+export class Reversals<Line extends LedgerLine = LedgerLine> {
+  private readonly held: Line[] = []
   /** The time of each withdrawal that a held line may name, once it is found. */
   private readonly withdrawals = new Map<string | undefined, number | undefined>()
   /** For each actor, storage and direction with an undo, the times of its operations. */
   private readonly times = new Map<string, number[]>()
 
   /** Takes lines from the newest to the oldest, and returns whether it has kept this one for `paired`. */
-  holds(line: LedgerLine): boolean {
+  holds(line: Line): boolean {
     const { outcome, timeMs, undoes, withdrawalId } = line
     if (undoes || outcome === 'compensated') {
       this.held.push(line)
@@ -33,7 +33,7 @@ export class Reversals {
   }
 
   /** The held lines whose originals were found, each with the time of its original. */
-  *paired(): IterableIterator<LedgerLine> {
+  *paired(): IterableIterator<Line> {
     // A clock may have stepped back.
     for (const times of this.times.values()) times.sort((left, right) => left - right)
     for (const line of this.held) {

@@ -2,7 +2,7 @@ import type { Unsettled } from '../../../audit/core/unsettled.js'
 import { ConflictError } from '../../../base/model/errors.js'
 import { idOfKey } from '../../../base/model/items/item-names.js'
 import { Reversals } from '../../../durable/ledger/core/reversals.js'
-import { type LedgerLine, passes } from '../../../durable/ledger/entry.js'
+import { type LedgerLine, passes, playerOf } from '../../../durable/ledger/entry.js'
 import type { ItemHistory } from './item-history.js'
 import { addRow, isInPiece, Piece, type Row } from './piece.js'
 import { placeKey, type Restore, Restores, restoreOf } from './restores.js'
@@ -48,6 +48,8 @@ export interface Reach {
   readonly restores?: readonly Restore[]
   /** See `Piece.endsBefore`. */
   readonly endsBefore?: string
+  /** Whether its loose actor has also matched the players among the scopes of lines. Earlier versions did not do so. */
+  readonly matchesScopes?: boolean
 }
 
 /** A recorded plan, and how much of its effect remains. */
@@ -82,6 +84,8 @@ export class Planner {
   readonly actors = new Set<string>()
   /** Whether the selection has matched any operation. */
   hasMatched = false
+  /** Whether the plan has a line that only its scope has selected, which an earlier version would not know to be taken. */
+  hasMatchedByScope = false
   /** The sides of trades that stay although the plan reverses the other side. A piece's worth of them is listed. */
   readonly halves = new Piece()
   /** What the plan leaves out. */
@@ -165,7 +169,7 @@ export class Planner {
         this.piece.add(row)
         if (dividesTrades && !written.undoes) trades.add(line)
         if (allowance !== undefined) allowedFor.add(key)
-        if (line.by !== undefined && this.selection.by !== undefined) this.actors.add(line.by)
+        this.noteActor(line)
       }
     }
     return {
@@ -194,6 +198,7 @@ export class Planner {
     return {
       yieldsTo: [...yieldsTo],
       namesAsOfMs: history.asOfMs,
+      matchesScopes: true,
       restores: [...restoresMet],
       ...(piece.endsBefore !== undefined && { endsBefore: piece.endsBefore }),
       ...(selection.item !== undefined && { itemIds: [...itemIds] }),
@@ -206,6 +211,15 @@ export class Planner {
 
   skippedChanges(): SkippedRow[] {
     return [...this.skipped.values()]
+  }
+
+  private noteActor(line: LedgerLine): void {
+    const { by, loose } = this.selection
+    if (by === undefined) return
+    const isNamed = passes(withoutScopes(line), { by, loose })
+    this.hasMatchedByScope ||= !isNamed
+    const actor = isNamed ? line.by : playerOf(line)
+    if (actor !== undefined) this.actors.add(actor)
   }
 
   private yieldTo({ effect, id }: EarlierPlan): void {
@@ -272,6 +286,7 @@ function selectedItem({ itemIds, selection: { item, loose } }: Reach, line: Ledg
 /** Decides which lines of one server a plan accounts for. */
 class CoveredLines {
   private readonly filter: Selection
+  private readonly matchesScopes: boolean
   /** The earliest unsettled operation of each actor or id that one plan has skipped. */
   private readonly skipped = new Map<string, Unsettled>()
   private readonly restores = new Restores()
@@ -280,8 +295,10 @@ class CoveredLines {
     selection: Selection,
     { skipped, untilMs }: Cover,
     history: ItemHistory,
-    { namesAsOfMs, restores = [] }: Pick<Reach, 'namesAsOfMs' | 'restores'> = {},
+    reach: Pick<Reach, 'matchesScopes' | 'namesAsOfMs' | 'restores'> = { matchesScopes: true },
   ) {
+    const { matchesScopes = false, namesAsOfMs, restores = [] } = reach
+    this.matchesScopes = matchesScopes
     const presentKey = (item: string) => history.present(item, namesAsOfMs)
     for (const restore of restores) this.restores.add({ ...restore, item: presentKey(restore.item) })
     this.filter = { ...selection, untilMs, item: selection.item && presentKey(selection.item) }
@@ -293,7 +310,7 @@ class CoveredLines {
   }
 
   selects(line: LedgerLine): boolean {
-    return passes(line, this.filter)
+    return passes(this.matchesScopes ? line : withoutScopes(line), this.filter)
   }
 
   /** Lines do not say which save they belong to, so an actor's later lines at the same place wait as well. */
@@ -307,6 +324,10 @@ class CoveredLines {
   includes(line: LedgerLine): boolean {
     return this.selects(line) && !this.unsettled(line) && !this.restores.covering(line, line.timeMs)
   }
+}
+
+function withoutScopes({ scopes: _, ...line }: LedgerLine): LedgerLine {
+  return line
 }
 
 /** An undo takes the actor of its operation, as it has its time, so the two are selected together and cancel out. */
