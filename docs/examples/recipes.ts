@@ -150,6 +150,9 @@ await session.close()
 await changeId('steve', 'alex')
 log('the vault of alex has', node.storage('vault:alex').totals().items)
 
+node.storage('bank:imported').deposit('emerald', 1_000)
+node.storage('museum').deposit('elytra', 1)
+
 async function empty(id: string) {
   await node.storage(id).readItems({ level: 'STRONG' }) // This fails unless every server has been heard.
   const { interruptedBy, remaining } = await node.storage(id).drain()
@@ -164,9 +167,11 @@ async function deletePlayer(id: string) {
 }
 
 for await (const id of players.list()) await deletePlayer(id)
-for (const id of ['guild', 'shop', 'till']) await empty(id)
+// An imported account may belong to no save, so go by the storages and not by the players.
+for (const { id, world } of node.storageIds()) if (world === undefined && id !== 'museum') await empty(id)
 
 log('after the wipe:', await players.of('alex').read(), node.storage('vault:alex').totals().items)
+for (const id of ['bank:imported', 'museum']) log(id, 'has', node.storage(id).totals().items)
 
 await node.stop() // Saves everybody who is still logged in.
 rmSync(directory, { recursive: true })

@@ -62,6 +62,31 @@ t.test('a JSON number with decimals is read as the same text in a CSV file is', 
   t.match(await a.json([...words, '--decimals', '--decimal-mark', ',']), { items: /^1264$/ })
 })
 
+t.test(
+  '--round takes the balances of floating-point sums, and says by how much it changes them',
+  async (t) => {
+    const a = await servedAlone(t, { itemScales: { 'shop:coins': 2 } })
+    const balances = ['250.0', '12.3600000000000358', '900.7099999999999992', '0.0050', '3.5E-15', '0E-16']
+    const rows = balances.map((text, index) => `bank:${index},shop:coins,${text}`)
+    const file = await saved(t, ['storage,item,quantity', ...rows, 'chest,dirt,1.4'].join('\n'))
+    const words = ['storage', 'import', file, '--decimals']
+    const refused = await a.run(words)
+    t.equal(refused.stderr.match(/pass --round/g)?.length, 6)
+    t.strictSame((await a.json([...words, '--round', '--dry-run'])).rounded, [
+      { item: 'shop:coins', rows: 4, net: '0.0049999999999615', largest: '0.005' },
+      { item: 'minecraft:dirt', rows: 1, net: '-0.4', largest: '0.4' },
+    ])
+    t.match(
+      (await a.run([...words, '--round'])).stderr,
+      /4 of the rows of shop:coins.* 0\.005, .* 0\.00499+615\n/,
+    )
+    t.strictSame(
+      balances.map((_, index) => a.node.storage(`bank:${index}`).quantity('shop:coins')),
+      [25_000n, 1_236n, 90_071n, 1n, 0n, 0n],
+    )
+  },
+)
+
 t.test('the same rows are the same import, however the file was saved', async (t) => {
   const a = await servedAlone(t, { worlds: ['Höhle'] })
   const plain = 'storage,item,quantity,world\nvault,diamond,1000,\nchest,dirt,64,Höhle\n'

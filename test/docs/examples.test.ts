@@ -27,6 +27,7 @@ export type TypeChecked = [
   typeof import('../../docs/examples/items.js'),
   typeof import('../../docs/examples/joining.js'),
   typeof import('../../docs/examples/money.js'),
+  typeof import('../../docs/examples/network-rules.js'),
   typeof import('../../docs/examples/operable.js'),
   typeof import('../../docs/examples/persistence.js'),
   typeof import('../../docs/examples/provider.js'),
@@ -95,6 +96,8 @@ const EXPECTED: Readonly<Record<string, readonly RegExp[]>> = {
   ],
   'joining.ts': [/^mine-1 sees 100n$/m, /^refused: used-up$/m],
   'money.ts': [/^balance: 12.30$/m, /^lost: 0n$/m],
+  // test/docs/recipes.test.ts calls its functions.
+  'network-rules.ts': [],
   'operable.ts': [/^alive: ok$/m],
   'persistence.ts': [
     /^at first: none$/m,
@@ -114,6 +117,8 @@ const EXPECTED: Readonly<Record<string, readonly RegExp[]>> = {
     /^kicked: .*player:steve/m,
     /^the vault of alex has 96n$/m,
     /^after the wipe: undefined 0n$/m,
+    /^bank:imported has 0n$/m,
+    /^museum has 1n$/m,
   ],
   'registries.ts': [
     /^lobby-1 draws a block at 1,64,1$/m,

@@ -30,6 +30,7 @@ export function addInventory(storage: Command, context: CommandContext): void {
       '--decimals',
       'quantities of items with a scale are amounts like 12.34, not counts of the smallest unit',
     )
+    .option('--round', 'round quantities that have too many decimals, and say by how much')
     .option('--escaped', 'the file has backslash escapes, as mysql -e and psql \\copy write them')
     .option('--literal', 'accept names that look altered by a database client or a spreadsheet, such as NULL')
     .option('--encoding <name>', 'for a file that is neither UTF-8 nor UTF-16, like windows-1252')

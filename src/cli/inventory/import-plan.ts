@@ -10,6 +10,7 @@ import { MAX_IMPORTED_AT_ONCE } from '../../node/imports.js'
 import { CellReader } from './cell-reader.js'
 import { type DecimalMark, readQuantity } from './quantity-text.js'
 import { COLUMNS, openRows, type RawRow } from './read-rows.js'
+import { type RoundedItem, Roundings } from './rounding.js'
 
 /** A batch ends before this many characters, so that its request fits whatever needs escaping. It is part of the record. */
 const BATCH_CHARACTERS = 128 * 1024
@@ -21,6 +22,8 @@ export type Row = [storage: string, item: string, amount: string]
 export interface PlanOptions {
   readonly decimalMark?: DecimalMark
   readonly decimals?: boolean
+  /** Quantities with too many decimals are rounded, and not refused. */
+  readonly round?: boolean
   /** The file has the backslash escapes of a database client. */
   readonly escaped?: boolean
   /** Names that look altered by a database client or a spreadsheet are meant as they are. */
@@ -46,6 +49,7 @@ export interface ImportPlan {
   readonly rows: number
   readonly items: bigint
   readonly problems: readonly { readonly line: number; readonly problem: string }[]
+  readonly rounded: readonly RoundedItem[]
   readonly ignoredColumns: readonly string[]
   /** The first id like Bukkit's `DIAMOND_SWORD`, if the file has any. */
   readonly upperCaseId: string | undefined
@@ -60,7 +64,8 @@ export function planImport(
 ): ImportPlan {
   const source = openRows(text, options.escaped ?? false)
   const cells = new CellReader(source.delimiter, options, server.worlds)
-  const check = rowChecker(server, options, source.delimiter)
+  const roundings = new Roundings()
+  const check = rowChecker(server, options, source.delimiter, roundings)
   const names = new RenamedIds()
   names.replace([], server.item_namespace)
   const byWorld = new Map<string, Row[]>()
@@ -97,6 +102,7 @@ export function planImport(
     rows,
     items,
     problems: problems.concat(cells.problemsOfFile()).sort((one, other) => one.line - other.line),
+    rounded: roundings.list(),
     ignoredColumns: [...source.ignored],
     upperCaseId,
   }
@@ -137,7 +143,12 @@ function cutIntoBatches(rows: readonly Row[]): Row[][] {
   return batches
 }
 
-function rowChecker(server: Given<'inventory_rules'>, options: PlanOptions, delimiter: string | undefined) {
+function rowChecker(
+  server: Given<'inventory_rules'>,
+  options: PlanOptions,
+  delimiter: string | undefined,
+  roundings: Roundings,
+) {
   const scales = new Map(server.item_scales)
   const hosted = new Set(server.worlds)
   const rules = {
@@ -169,7 +180,9 @@ function rowChecker(server: Given<'inventory_rules'>, options: PlanOptions, deli
       )
     }
     const { scale, text } = checked.get(raw.item) ?? checkItem(raw.item)
-    const quantity = readQuantity(raw.quantity, raw.hasPoint ? { ...rules, mark: '.' } : rules, scale)
+    const onRounded = options.round ? (change: bigint) => roundings.add(text, change) : undefined
+    const mark = raw.hasPoint ? '.' : rules.mark
+    const quantity = readQuantity(raw.quantity, { ...rules, mark, onRounded }, scale)
     return { world, row: [storage, text, quantity] }
   }
 }

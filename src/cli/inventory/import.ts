@@ -51,6 +51,7 @@ export async function importFile(
   if (plan.problems.length > 0) refuse(context, path, plan, options)
   if (plan.ignoredColumns.length > 0)
     context.stderr.write(`ignored columns: ${plain(plan.ignoredColumns.join(', '))}\n`)
+  if (!options.json) reportRounded(context, plan)
   await hintAtUpperCase(context, client, plan)
   const dryRun = options.dryRun ?? false
   using binding =
@@ -68,6 +69,7 @@ export async function importFile(
       items: plan.items.toString(),
       rows_added: added,
       rows_imported_before: before,
+      ...(options.round && { rounded: plan.rounded.map((item) => ({ ...item })) }),
       ...(doubled.length > 0 && { doubled }),
     }
     printJson(context.stdout, { id: batching.id, dry_run: dryRun, ...counts })
@@ -227,6 +229,14 @@ async function doubledRows(client: ControlClient<Routes>, { batches, id }: Batch
       doubled.push({ storage, item, quantity: String(BigInt(amount) * BigInt(attempts.length - 1)), world })
   }
   return doubled
+}
+
+function reportRounded({ stderr }: CommandContext, { rounded }: ImportPlan): void {
+  for (const { item, largest, net, rows } of rounded.slice(0, LINES_SHOWN))
+    stderr.write(
+      `rounded ${rows} of the rows of ${plain(item)}, each by at most ${largest}, which changes their total by ${net}\n`,
+    )
+  if (rounded.length > LINES_SHOWN) stderr.write('and those of more items, of which --json lists all\n')
 }
 
 function reportDoubled(

@@ -157,3 +157,24 @@ t.test('a move that meets the limit of one move says so', async (t) => {
     ['move-limit', 'move-limit', undefined, 'move-limit', undefined].map((reason) => [most, reason]),
   )
 })
+
+t.test('a result of spaceFor that is no number is blamed on spaceFor, and nothing moves', async (t) => {
+  await using world = await game()
+  const { mesh, node } = world
+  const blame = { message: /^spaceFor\(\) returned NaN for minecraft:coin.*Infinity/ }
+  node.storage('stash').deposit('coin', 100)
+  let space = Number.NaN
+  const items = {}
+  const stash = (await world.logIn(items, { spaceFor: () => space })).storage('stash')
+  await t.rejects(mesh.passUntil(stash.take('coin', 100)), blame)
+  await t.rejects(mesh.passUntil(stash.trade([{ item: 'coin', take: 1 }])), blame)
+
+  const inventory = { contents: () => [], extract: () => 0, insert: () => space, spaceFor: () => space }
+  const own = { ...memorySaves().of('alex'), inventory, snapshot: () => ({}), apply: () => undefined }
+  const session = await mesh.passUntil(node.saves.open({ player: 'alex' }, own))
+  await t.rejects(mesh.passUntil(session.storage('stash').take('coin', 100)), blame)
+
+  space = Number.POSITIVE_INFINITY
+  await mesh.passUntil(stash.take('coin', 100))
+  t.strictSame(items, { 'minecraft:coin': 100 })
+})

@@ -1,0 +1,25 @@
+import { type ItemCounts, type MeshNode, plainInventory, type SaveSession, saveFile } from 'silo-mesh'
+
+export async function moveIn(node: MeshNode, id: string, oldFile: string) {
+  const items: ItemCounts = {}
+  const scope = { player: `${id}@${node.identity.serverId}` }
+  await using old = await node.saves.open(scope, { ...saveFile(oldFile), ...plainInventory(items) })
+  for (const item of Object.keys(items)) old.storage(`mailbox:${id}`).insert(item, Infinity)
+}
+
+export function limitedChest(session: SaveSession, id: string) {
+  const chest = session.storage(id)
+  const [free, used] = [`free:${id}`, `used:${id}`]
+  return {
+    put: (item: string, amount: number) =>
+      chest.trade([
+        { item, insert: amount },
+        { item: 'game:space', insert: amount, from: free, storage: used },
+      ]),
+    take: (item: string, amount: number) =>
+      chest.trade([
+        { item, take: amount },
+        { item: 'game:space', insert: amount, from: used, storage: free },
+      ]),
+  }
+}
