@@ -12,6 +12,7 @@ export const SLOW = [
   'backends/driver/message-network',
   'backends/nats/nats-backend',
   'backends/redis/redis-backend',
+  'backends/sql/earlier-saves',
   'backends/sql/mariadb',
   'backends/sql/postgres',
   'backends/sql/postgres-order',

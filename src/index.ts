@@ -282,6 +282,7 @@ export { saveFile } from './game-files/save-file.js'
 export type { PersistenceProvider, SavedState, StateCodec, StateVersion } from './game-files/saved-state.js'
 export { type StateFileOptions, stateFile } from './game-files/state-file.js'
 export type { SaveStoresOptions } from './game-files/stores/creation.js'
+export type { KeepEarlierOptions } from './game-files/stores/earlier/retention.js'
 export { folderSaves } from './game-files/stores/folder-saves.js'
 export type { MariadbSavesPool } from './game-files/stores/mariadb-pool.js'
 export { mariadbSaves } from './game-files/stores/mariadb-saves.js'
@@ -290,6 +291,7 @@ export type { PostgresSavesPool } from './game-files/stores/postgres-pool.js'
 export { postgresSaves } from './game-files/stores/postgres-saves.js'
 export type {
   AnyStateStore,
+  ArchivingSaveStores,
   ManagedSaveStores,
   SaveStoreOptions,
   SaveStores,
@@ -328,11 +330,13 @@ export {
   type PlainInventoryOptions,
   plainInventory,
 } from './items/saves/plain-inventory.js'
+export type { EarlierSave, IdentifiedSave, SaveArchive } from './items/saves/save-archive.js'
 export type {
   NewSave,
   SaveApplyContext,
   SaveCallContext,
   SaveFailure,
+  SaveMoment,
   SaveOptions,
   SaveStore,
   SaveWriteContext,

@@ -2,13 +2,13 @@ import { join, resolve } from 'node:path'
 import { FileNotFoundError, InvalidArgumentError, SaveDamagedError } from '../../base/model/errors.js'
 import { contentHash } from '../../base/util/content-hash.js'
 import { parseSaveMark } from '../../items/saves/core/save-mark.js'
-import type { StoredSave } from '../../items/saves/save-options.js'
 import { createRealEnvironment } from '../../platform/real-environment.js'
 import { saveFile } from '../save-file.js'
-import { Creation, type SaveStoresOptions } from './creation.js'
+import { Creation, type SaveStoresOptions, settingsOf } from './creation.js'
+import { FolderShelf } from './earlier/folder-shelf.js'
 import { FileSlot, SAVE_FILE } from './file-slot.js'
 import { isMoved, type ListedSave, type SaveSlot } from './save-slot.js'
-import { type ManagedSaveStores, saveStores } from './save-stores.js'
+import { type ArchivingSaveStores, saveStores } from './save-stores.js'
 
 const MAX_FILE_NAME_BYTES = 255
 const DIRECTORY_NAME = /^([\w-]{1,40})-[0-9a-f]{32}$/
@@ -19,13 +19,16 @@ const FORMER_SUFFIX = '.json'
  * a local file system, and not on NFS or SMB. A file `<id>.json` that `saveFile` has left in that folder is carried over.
  * @throws InvalidArgumentError
  */
-export function folderSaves(path: string, options: SaveStoresOptions = {}): ManagedSaveStores {
+export function folderSaves(path: string, options: SaveStoresOptions = {}): ArchivingSaveStores {
   if (typeof path !== 'string' || path === '') throw new InvalidArgumentError('folderSaves: a path expected')
   const root = resolve(path)
-  const folder = new SaveFolder(root, new Creation('folderSaves', `the folder ${root}`, options))
+  const { create, retention } = settingsOf('folderSaves', options)
+  const folder = new SaveFolder(root, new Creation(`the folder ${root}`, create))
   return saveStores({
     slotOf: (id) => folder.slotOf(id),
     list: () => folder.list(),
+    shelf: new FolderShelf(createRealEnvironment(), join(root, 'earlier'), directoryNameOf),
+    retention,
     formerStoresOf: (id) => formerFileNamesOf(id).map((name) => saveFile(join(root, name))),
   })
 }
@@ -82,7 +85,7 @@ class SaveFolder {
     const id = candidates.find(
       (each): each is string => typeof each === 'string' && directoryNameOf(each) === name,
     )
-    if (id !== undefined) return { id, mark: save.mark }
+    if (id !== undefined) return { id, mark: save.mark, state: save.state }
     if (!isMoved(save))
       this.environment.warn?.(
         `The save in ${join(this.root, name)} does not name its id, and is listed only after its next write.`,
@@ -93,16 +96,20 @@ class SaveFolder {
   private async inFormerFile(name: string): Promise<ListedSave | undefined> {
     const id = decodeName(name.slice(0, -FORMER_SUFFIX.length))
     const save = id && formerFileNamesOf(id).includes(name) ? await this.peek(name) : undefined
-    return save && { id: id!, mark: save.mark }
+    return save && { id: id!, mark: save.mark, state: save.state }
   }
 
   /** A damaged save is still a player's. */
-  private async peek(path: string): Promise<(StoredSave<unknown> & { id?: unknown }) | undefined> {
+  private async peek(path: string): Promise<(Omit<ListedSave, 'id'> & { id?: unknown }) | undefined> {
     try {
-      return await saveFile(join(this.root, path)).read<unknown>()
+      const save = await saveFile(join(this.root, path)).read<unknown>()
+      return save && { ...save, state: () => save.state }
     } catch (error) {
-      if (error instanceof SaveDamagedError) return { state: null, mark: null }
-      throw error
+      if (!(error instanceof SaveDamagedError)) throw error
+      const state = () => {
+        throw error
+      }
+      return { state, mark: null }
     }
   }
 

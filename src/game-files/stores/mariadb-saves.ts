@@ -3,11 +3,12 @@ import type { StoredSave } from '../../items/saves/save-options.js'
 import { warnIfUntested } from '../../platform/driver-versions.js'
 import { parseJsonBytes } from '../save-format.js'
 import type { Borrower } from './borrower.js'
-import { Creation, type SaveStoresOptions } from './creation.js'
+import { Creation, type SaveStoresOptions, settingsOf } from './creation.js'
+import { MariadbShelf } from './earlier/mariadb-shelf.js'
 import { borrowerOf, type Execute, type MariadbSavesPool, type RunCall } from './mariadb-pool.js'
 import { type ListedSave, pagesOf, type ReadContext, type SerialisedSave } from './save-slot.js'
-import { type ManagedSaveStores, saveStores } from './save-stores.js'
-import { quoteTableName } from './table-name.js'
+import { type ArchivingSaveStores, saveStores } from './save-stores.js'
+import { earlierTableOf, quoteTableName } from './table-name.js'
 
 /** Binary columns, because even the `_bin` collations ignore trailing spaces. */
 const COLUMN_TYPES = { id: 'varbinary(765)', state: 'longblob', mark: 'blob' }
@@ -36,7 +37,7 @@ export function mariadbSaves(
   pool: MariadbSavesPool | { promise(): MariadbSavesPool },
   table: string,
   options: SaveStoresOptions = {},
-): ManagedSaveStores {
+): ArchivingSaveStores {
   if (
     typeof (pool as Partial<MariadbSavesPool>)?.getConnection !== 'function' ||
     !('promise' in pool || 'pool' in pool)
@@ -46,18 +47,21 @@ export function mariadbSaves(
     )
   warnIfUntested('mysql2')
   const name = quoteTableName('mariadbSaves', table, '`')
-  const saves = new SaveTable(
-    borrowerOf('promise' in pool ? pool.promise() : pool),
-    name,
-    new Creation('mariadbSaves', `table ${name}`, options),
-  )
+  const { create, retention } = settingsOf('mariadbSaves', options)
+  const borrower = borrowerOf('promise' in pool ? pool.promise() : pool)
+  const saves = new SaveTable(borrower, name, new Creation(`table ${name}`, create))
+  const earlier = earlierTableOf('mariadbSaves', table, retention !== undefined)
   return saveStores({
     slotOf: (id) => ({
       read: (context) => saves.read(id, context),
       swap: (expected, save, signal) => saves.swap(id, expected, save, signal),
       remove: (expected, signal) => saves.remove(id, expected, signal),
     }),
-    list: (signal) => saves.list(signal),
+    list: (signal, withStates) => saves.list(signal, withStates),
+    shelf: earlier
+      ? new MariadbShelf(borrower, quoteTableName('mariadbSaves', earlier, '`'), create)
+      : undefined,
+    retention,
   })
 }
 
@@ -116,11 +120,17 @@ class SaveTable {
     )
   }
 
-  list(signal: AbortSignal): AsyncIterable<ListedSave> {
-    return pagesOf(async (after, limit) => {
-      const sql = `SELECT id, mark FROM ${this.name} WHERE id > ? ORDER BY id LIMIT ${limit}`
-      const rows = await this.run(signal, (execute) => execute<[Buffer, Buffer | null][]>(sql, [after]))
-      return rows.map(([id, mark]) => ({ id: id.toString(), mark: mark?.toString() ?? null }))
+  list(signal: AbortSignal, withStates: boolean): AsyncIterable<ListedSave> {
+    return pagesOf(withStates, async (after, limit) => {
+      const sql = `SELECT id, mark${withStates ? ', state' : ''} FROM ${this.name} WHERE id > ? ORDER BY id LIMIT ${limit}`
+      const rows = await this.run(signal, (execute) =>
+        execute<[Buffer, Buffer | null, Buffer][]>(sql, [after]),
+      )
+      return rows.map(([id, mark, state]) => ({
+        id: id.toString(),
+        mark: mark?.toString() ?? null,
+        state: () => parseJsonBytes(state, id.toString()),
+      }))
     })
   }
 

@@ -1,11 +1,15 @@
+import { type SaveStoresOptions, settingsOf } from './creation.js'
+import { memoryShelf } from './earlier/shelf.js'
 import type { SaveSlot, SerialisedSave } from './save-slot.js'
-import { type ManagedSaveStores, saveStores } from './save-stores.js'
+import { type ArchivingSaveStores, saveStores } from './save-stores.js'
 
 /**
- * Keeps saves in this process, for tests. It uses no timer and no file, so it works in the virtual time of a `TestMesh`,
+ * Keeps saves in this process, for tests. It waits for no timer and no file, so it works in the virtual time of a `TestMesh`,
  * and it outlives the crashes of that mesh's servers. States pass through JSON, as in the other stores.
+ * @throws InvalidArgumentError
  */
-export function memorySaves(): ManagedSaveStores {
+export function memorySaves(options: SaveStoresOptions = {}): ArchivingSaveStores {
+  const { retention } = settingsOf('memorySaves', options)
   /** One entry for each id that was written and not deleted, for as long as the test keeps the stores. */
   const saves = new Map<string, SerialisedSave>()
   const slotOf = (id: string): SaveSlot => ({
@@ -20,5 +24,11 @@ export function memorySaves(): ManagedSaveStores {
     },
     remove: async (expected) => saves.get(id)?.mark === expected && saves.delete(id),
   })
-  return saveStores({ slotOf, list: () => [...saves].map(([id, { mark }]) => ({ id, mark })) })
+  function* list() {
+    for (const id of [...saves.keys()]) {
+      const save = saves.get(id)
+      if (save) yield { id, mark: save.mark, state: () => JSON.parse(save.json) }
+    }
+  }
+  return saveStores({ slotOf, list, shelf: memoryShelf(), retention })
 }

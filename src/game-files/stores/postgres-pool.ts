@@ -9,6 +9,10 @@ import {
 import { Borrower, type Loan, type PoolDriver } from './borrower.js'
 
 export const READ_ONLY_TRANSACTION = '25006'
+/** How `CREATE TABLE IF NOT EXISTS` fails when another server commits the same table meanwhile. */
+export const CREATED_BY_ANOTHER: ReadonlySet<unknown> = new Set(['23505', '42P07', '42710'])
+/** Bypasses the type parsers that the game has installed. */
+export const AS_TEXT = { getTypeParser: () => String }
 
 /** What `postgresSaves` needs of a `Pool` of the package `pg`. */
 export interface PostgresSavesPool {

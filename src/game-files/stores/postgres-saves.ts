@@ -4,23 +4,26 @@ import { warnIfUntested } from '../../platform/driver-versions.js'
 import { UnconfirmedCommitError } from '../../platform/postgres-client.js'
 import { parseJson } from '../save-format.js'
 import type { Borrower } from './borrower.js'
-import { Creation, type SaveStoresOptions } from './creation.js'
-import { borrowerOf, type PostgresSavesPool, READ_ONLY_TRANSACTION } from './postgres-pool.js'
+import { Creation, type SaveStoresOptions, settingsOf } from './creation.js'
+import { PostgresShelf } from './earlier/postgres-shelf.js'
+import {
+  AS_TEXT,
+  borrowerOf,
+  CREATED_BY_ANOTHER,
+  type PostgresSavesPool,
+  READ_ONLY_TRANSACTION,
+} from './postgres-pool.js'
 import { escapeText, isAscii, toAsciiJson, unescapeText } from './postgres-text.js'
 import { type ListedSave, pagesOf, type ReadContext, type SerialisedSave } from './save-slot.js'
-import { type ManagedSaveStores, saveStores } from './save-stores.js'
-import { quoteTableName } from './table-name.js'
+import { type ArchivingSaveStores, saveStores } from './save-stores.js'
+import { earlierTableOf, quoteTableName } from './table-name.js'
 
 const UNDEFINED_TABLE = '42P01'
 const NO_MATCHING_KEY = '42P10'
 const SERIALIZATION_FAILURE = '40001'
 const UNTRANSLATABLE_CHARACTER = '22P05'
-/** How `CREATE TABLE IF NOT EXISTS` fails when another server commits the same table meanwhile. */
-const CREATED_BY_ANOTHER: ReadonlySet<unknown> = new Set(['23505', '42P07', '42710'])
 const MAX_ATTEMPTS = 10
 
-/** Bypasses the type parsers that the game has installed. */
-const AS_TEXT = { getTypeParser: () => String }
 /**
  * Makes this one commit durable on a connection that commits asynchronously, and keeps any stronger setting. It also
  * lets the warning through that is the only sign of a commit which no standby has confirmed.
@@ -48,19 +51,26 @@ export function postgresSaves(
   pool: PostgresSavesPool,
   table: string,
   options: SaveStoresOptions = {},
-): ManagedSaveStores {
+): ArchivingSaveStores {
   if (typeof pool?.query !== 'function' || 'getConnection' in pool)
     throw new InvalidArgumentError('postgresSaves: the first argument must be a Pool of the package pg')
   warnIfUntested('pg')
   const name = quoteTableName('postgresSaves', table, '"')
-  const saves = new SaveTable(borrowerOf(pool), name, new Creation('postgresSaves', `table ${name}`, options))
+  const { create, retention } = settingsOf('postgresSaves', options)
+  const borrower = borrowerOf(pool)
+  const saves = new SaveTable(borrower, name, new Creation(`table ${name}`, create))
+  const earlier = earlierTableOf('postgresSaves', table, retention !== undefined)
   return saveStores({
     slotOf: (id) => ({
       read: (context) => saves.read(id, context),
       swap: (expected, save, signal) => saves.swap(id, expected, save, signal),
       remove: (expected, signal) => saves.remove(id, expected, signal),
     }),
-    list: (signal) => saves.list(signal),
+    list: (signal, withStates) => saves.list(signal, withStates),
+    shelf: earlier
+      ? new PostgresShelf(borrower, quoteTableName('postgresSaves', earlier, '"'), create)
+      : undefined,
+    retention,
   })
 }
 
@@ -108,12 +118,13 @@ class SaveTable {
     return (await this.run({ text, names: [id, expected] }, signal)).length === 1
   }
 
-  async *list(signal: AbortSignal): AsyncIterable<ListedSave> {
-    const pages = pagesOf(async (after, limit) => {
-      const text = `SELECT id::text, mark FROM ${this.name} WHERE id::text > $1 ORDER BY 1 LIMIT ${limit}`
-      return (await this.run({ text, names: [], values: [after] }, signal)) as unknown as ListedSave[]
+  async *list(signal: AbortSignal, withStates: boolean): AsyncIterable<ListedSave> {
+    const pages = pagesOf(withStates, async (after, limit) => {
+      const text = `SELECT id::text, mark${withStates ? ', state::text' : ''} FROM ${this.name} WHERE id::text > $1 ORDER BY 1 LIMIT ${limit}`
+      return (await this.run({ text, names: [], values: [after] }, signal)) as (Row & { id: string })[]
     })
-    for await (const { id, mark } of pages) yield { id: unescapeText(id), mark: unescapeText(mark) }
+    for await (const { id, mark = null, state } of pages)
+      yield { id: unescapeText(id), mark: unescapeText(mark), state: () => parseJson(state!, id) }
   }
 
   /** The table is created only once it is missed, so that a role without that privilege can use an existing one. */

@@ -7,6 +7,8 @@ import type { StoredSave } from '../../items/saves/save-options.js'
  */
 export const DELETED = { state: null, mark: `${MOVED}deleted` } as const
 const PAGE_SIZE = 1_000
+/** Receiving a page of whole saves must not hold up the game's tick. */
+const PAGE_SIZE_WITH_STATES = 200
 
 /** A save with its state as JSON, in which NUL and lone surrogates are escaped. */
 export interface SerialisedSave {
@@ -17,6 +19,8 @@ export interface SerialisedSave {
 export interface ListedSave {
   readonly id: string
   readonly mark: string | null
+  /** Parses the state, if the listing was asked for states. @throws SaveDamagedError */
+  readonly state: () => unknown
 }
 
 export interface ReadContext {
@@ -40,13 +44,15 @@ export function isMoved(save: Pick<ListedSave, 'mark'> | undefined): boolean {
 }
 
 /** Walks a table in the order of its ids, and holds no connection while the caller works. */
-export async function* pagesOf(
-  pageAfter: (id: string, limit: number) => Promise<readonly ListedSave[]>,
-): AsyncIterable<ListedSave> {
+export async function* pagesOf<Row extends Pick<ListedSave, 'id'>>(
+  withStates: boolean,
+  pageAfter: (id: string, limit: number) => Promise<readonly Row[]>,
+): AsyncIterable<Row> {
+  const limit = withStates ? PAGE_SIZE_WITH_STATES : PAGE_SIZE
   for (let after = ''; ; ) {
-    const page = await pageAfter(after, PAGE_SIZE)
+    const page = await pageAfter(after, limit)
     yield* page
-    if (page.length < PAGE_SIZE) return
+    if (page.length < limit) return
     after = page.at(-1)!.id
   }
 }

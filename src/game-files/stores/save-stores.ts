@@ -1,6 +1,7 @@
-import { ConflictError, InvalidArgumentError } from '../../base/model/errors.js'
+import { ConflictError, InvalidArgumentError, SaveDamagedError } from '../../base/model/errors.js'
 import { requireKnownOptions } from '../../base/model/options.js'
 import { strictJson } from '../../base/util/strict-json.js'
+import type { SaveArchive } from '../../items/saves/save-archive.js'
 import type {
   NewSave,
   SaveCallContext,
@@ -10,6 +11,9 @@ import type {
 } from '../../items/saves/save-options.js'
 import { carryingOver } from './carry-over.js'
 import { deleteSave } from './delete-save.js'
+import { EarlierSaves } from './earlier/earlier-saves.js'
+import type { Retention } from './earlier/retention.js'
+import { memoryShelf, type Shelf } from './earlier/shelf.js'
 import { DELETED, isMoved, type ListedSave, type ReadContext, type SaveSlot } from './save-slot.js'
 
 /** In UTF-8 these fit into the 767 bytes that every row format of InnoDB allows for a key. */
@@ -67,7 +71,7 @@ export interface ManagedSaveStores extends SaveStores {
    */
   list(options?: Partial<SaveCallContext>): AsyncIterable<string>
   /**
-   * Deletes a save with its debts and its former copies, so that the next login is a first one. Pass the same `from` as
+   * Deletes a save with its debts, its earlier saves and its former copies, so that the next login is a first one. Pass the same `from` as
    * to `of`. Resolves to false if there was nothing to delete.
    * @throws SaveInUseError if the save was not closed; ConflictError if it carries the mark of a server that has yet to
    * reconcile it; SaveDamagedError, InvalidArgumentError
@@ -75,18 +79,33 @@ export interface ManagedSaveStores extends SaveStores {
   delete(id: string, options?: SaveStoreOptions & Partial<SaveCallContext>): Promise<boolean>
 }
 
+/** The stores of the package, which also serve a support desk. */
+export interface ArchivingSaveStores extends ManagedSaveStores, Omit<SaveArchive, 'of'> {}
+
 /** All that a kind of store has to implement. */
 interface StoreKind {
   slotOf(id: string): SaveSlot
-  list(signal: AbortSignal): AsyncIterable<ListedSave> | Iterable<ListedSave>
+  readonly shelf: Shelf | undefined
+  readonly retention: Retention | undefined
+  list(signal: AbortSignal, withStates: boolean): AsyncIterable<ListedSave> | Iterable<ListedSave>
   /** Where to look for an earlier save if the game names no place. */
   formerStoresOf?(id: string): SaveStore<unknown>[]
 }
 
 const signalOf = (context?: Partial<SaveCallContext>) => context?.signal ?? new AbortController().signal
 
-/** Adds what all stores have in common to their slots: the checks of arguments, JSON and the carry-over. */
-export function saveStores({ formerStoresOf = () => [], list, slotOf }: StoreKind): ManagedSaveStores {
+/** Adds what all stores have in common to their slots: the checks of arguments, JSON, the carry-over and earlier saves. */
+export function saveStores(kind: StoreKind): ArchivingSaveStores {
+  const { formerStoresOf = () => [], list, retention, shelf = memoryShelf(), slotOf } = kind
+  const earlier = new EarlierSaves(shelf, slotOf, retention)
+  async function* present(call: string, options: Partial<SaveCallContext>, withStates: boolean) {
+    requireKnownOptions(call, options, { signal: true })
+    const signal = signalOf(options)
+    for await (const save of list(signal, withStates)) {
+      signal.throwIfAborted()
+      if (!isMoved(save)) yield save
+    }
+  }
   const slotWith = (id: string, formerStores: readonly SaveStore<unknown>[]) =>
     formerStores.length > 0 ? carryingOver(id, slotOf(id), formerStores) : slotOf(id)
   return {
@@ -94,22 +113,45 @@ export function saveStores({ formerStoresOf = () => [], list, slotOf }: StoreKin
       checkId(id)
       requireKnownOptions('of', options, { from: true })
       const from = checkFrom('of', options)
-      return storeOf(id, slotWith(id, from ? [from] : formerStoresOf(id)))
+      return storeOf(id, slotWith(id, from ? [from] : formerStoresOf(id)), earlier)
     },
     async *list(options = {}) {
-      requireKnownOptions('list', options, { signal: true })
-      const signal = signalOf(options)
-      for await (const save of list(signal)) {
-        signal.throwIfAborted()
-        if (!isMoved(save)) yield save.id
-      }
+      for await (const { id } of present('list', options, false)) yield id
+    },
+    async *readAll(options = {}) {
+      for await (const listed of present('readAll', options, true))
+        yield { id: listed.id, save: unlessDamaged(listed) }
+    },
+    async earlier(id, options = {}) {
+      checkId(id)
+      requireKnownOptions('earlier', options, { signal: true })
+      return earlier.read(id, signalOf(options))
+    },
+    async keepBeforeRestore(id, { mark, state, timeMs }) {
+      checkId(id)
+      return earlier.keepBeforeRestore(id, { json: strictJson(state), mark }, timeMs)
     },
     async delete(id, options = {}) {
       checkId(id)
       requireKnownOptions('delete', options, { from: true, signal: true })
       const from = checkFrom('delete', options)
-      return deleteSave(slotWith(id, [...(from ? [from] : []), ...formerStoresOf(id)]), signalOf(options))
+      const signal = signalOf(options)
+      const wasThere = await deleteSave(
+        slotWith(id, [...(from ? [from] : []), ...formerStoresOf(id)]),
+        signal,
+      )
+      await earlier.remove(id, signal)
+      return wasThere
     },
+  }
+}
+
+function unlessDamaged({ mark, state }: ListedSave): StoredSave<unknown> | undefined {
+  try {
+    return { state: state(), mark }
+  } catch (error) {
+    if (error instanceof SaveDamagedError) return undefined
+    throw error
   }
 }
 
@@ -119,7 +161,7 @@ function checkFrom(caller: string, { from }: SaveStoreOptions): SaveStore<unknow
   return from
 }
 
-function storeOf(id: string, slot: SaveSlot): SwappingStore {
+function storeOf(id: string, slot: SaveSlot, earlier: EarlierSaves): SwappingStore {
   // A session always passes a context. A tool that passes none may well read from a replica.
   const read = (context?: Partial<ReadContext>) =>
     slot.read({ signal: signalOf(context), needsPrimary: context?.needsPrimary ?? context !== undefined })
@@ -142,6 +184,7 @@ function storeOf(id: string, slot: SaveSlot): SwappingStore {
         throw new ConflictError(
           `the save of ${id} has been replaced since it was read, so this write had no effect`,
         )
+      if (context.moment) await earlier.stored(id, { json, mark }, context.moment)
     },
   }
 }

@@ -14,3 +14,17 @@ export function quoteTableName(caller: string, name: unknown, quote: '"' | '`'):
     .map((part) => quote + part + quote)
     .join('.')
 }
+
+const EARLIER_SUFFIX = '_silo_earlier'
+
+/**
+ * The name of the table for earlier saves, or undefined if that would be too long and none are to be kept.
+ * @throws InvalidArgumentError
+ */
+export function earlierTableOf(caller: string, name: string, isNeeded: boolean): string | undefined {
+  if (TABLE_NAME.test(name + EARLIER_SUFFIX)) return name + EARLIER_SUFFIX
+  if (!isNeeded) return undefined
+  throw new InvalidArgumentError(
+    `${caller}: keepEarlier needs a table whose name has at most ${63 - EARLIER_SUFFIX.length} characters`,
+  )
+}

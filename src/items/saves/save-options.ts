@@ -65,6 +65,16 @@ export interface SaveWriteContext {
    * should throw when it holds another mark, which rules out two servers opening one save at the same instant.
    */
   readonly replaces: string | null
+  /** When the state was captured, for a store that keeps earlier saves. It is absent if the write stores an old state again. */
+  readonly moment?: SaveMoment | undefined
+}
+
+/** When a session took a snapshot. */
+export interface SaveMoment {
+  /** By the wall clock of its server, in milliseconds since the Unix epoch. */
+  readonly timeMs: number
+  /** Whether it is the session's last one, as at a logout. */
+  readonly isLast: boolean
 }
 
 /** Where a save is kept. docs/guide/save-stores.md lists the stores of the package, such as `folderSaves(path).of(id)`. */

@@ -1,0 +1,66 @@
+import { join } from 'node:path'
+import { FileNotFoundError } from '../../../base/model/errors.js'
+import type { Environment } from '../../../base/ports/environment.js'
+import { removeIfThere, writeTextFile } from '../../../base/util/text-file.js'
+import { encodeSaveFile, readSaveFile } from '../../save-format.js'
+import { type Copy, newestFirst, type Shelf } from './shelf.js'
+
+/** Also matches the temporary file that a crash has left, so that it goes the way of the copies. */
+const FILE_NAME = /^(\d+)-([0-9a-f]+)\.json(.*)$/
+
+/** Keeps each copy in a file `<time>-<id>.json`, in one directory for each save. */
+export class FolderShelf implements Shelf {
+  constructor(
+    private readonly environment: Pick<Environment, 'disk'>,
+    private readonly root: string,
+    private readonly directoryNameOf: (id: string) => string,
+  ) {}
+
+  async add(id: string, copy: Copy): Promise<void> {
+    const { disk } = this.environment
+    const [directory, name] = [this.directoryOf(id), `${copy.timeMs}-${copy.id}.json`]
+    await disk.makeDirectory(directory)
+    await writeTextFile(disk, { directory, name }, encodeSaveFile(copy.json, join(directory, name)))
+  }
+
+  async trim(id: string, most: number): Promise<void> {
+    const surplus = newestFirst(await this.filesIn(this.directoryOf(id))).slice(most)
+    for (const { path } of surplus) await removeIfThere(this.environment.disk, path)
+    if (surplus.length > 0) await this.environment.disk.syncDirectory(this.directoryOf(id))
+  }
+
+  async expire(beforeMs: number, signal: AbortSignal): Promise<void> {
+    for (const name of await this.namesIn(this.root)) {
+      signal.throwIfAborted()
+      for (const { path, timeMs } of await this.filesIn(join(this.root, name)))
+        if (timeMs < beforeMs) await removeIfThere(this.environment.disk, path)
+    }
+  }
+
+  async read(id: string): Promise<Copy[]> {
+    const copies: Copy[] = []
+    for (const { isWhole, path, ...copy } of await this.filesIn(this.directoryOf(id))) {
+      const bytes = isWhole && (await readSaveFile(this.environment.disk, path))
+      if (bytes) copies.push({ ...copy, json: Buffer.from(bytes).toString() })
+    }
+    return copies
+  }
+
+  private directoryOf(id: string): string {
+    return join(this.root, this.directoryNameOf(id))
+  }
+
+  private async filesIn(directory: string) {
+    return (await this.namesIn(directory)).flatMap((name) => {
+      const [, time, id, rest] = FILE_NAME.exec(name) ?? []
+      return id ? [{ id, timeMs: Number(time), isWhole: rest === '', path: join(directory, name) }] : []
+    })
+  }
+
+  private namesIn(directory: string): Promise<string[]> {
+    return this.environment.disk.list(directory).catch((error: unknown) => {
+      if (error instanceof FileNotFoundError) return []
+      throw error
+    })
+  }
+}

@@ -1,0 +1,62 @@
+import type { Borrower } from '../borrower.js'
+import type { Execute, RunCall } from '../mariadb-pool.js'
+import { type Copy, newestFirst, type Shelf } from './shelf.js'
+
+const NO_SUCH_TABLE = 1146
+/** A user whose grants name single tables gets this for any other table, whether or not it exists. */
+const TABLE_DENIED = 1142
+const COLUMNS = 'id varbinary(765), copy varbinary(12), time_ms bigint NOT NULL, save longblob NOT NULL'
+
+const errnoOf = (error: unknown) => (error as { errno?: number })?.errno
+
+/** Keeps the copies in a table beside that of the saves. */
+export class MariadbShelf implements Shelf {
+  constructor(
+    private readonly borrower: Borrower<RunCall>,
+    private readonly name: string,
+    private readonly mayCreate: boolean,
+  ) {}
+
+  add(id: string, copy: Copy, signal: AbortSignal): Promise<void> {
+    const sql = `INSERT INTO ${this.name} (id, copy, time_ms, save) VALUES (?, ?, ${copy.timeMs}, ?)
+      ON DUPLICATE KEY UPDATE copy = copy`
+    return this.run(signal, async (execute) => {
+      const insert = () => execute(sql, [id, copy.id, copy.json])
+      await insert().catch(async (error: unknown) => {
+        if (errnoOf(error) !== NO_SUCH_TABLE || !this.mayCreate) throw error
+        await execute(
+          `CREATE TABLE IF NOT EXISTS ${this.name} (${COLUMNS}, PRIMARY KEY (id, copy), KEY (time_ms)) ENGINE = InnoDB`,
+        )
+        await insert()
+      })
+    })
+  }
+
+  trim(id: string, most: number, signal: AbortSignal): Promise<void> {
+    return this.run(signal, async (execute) => {
+      for (const copy of newestFirst(await this.select(execute, id, "''")).slice(most))
+        await execute(`DELETE FROM ${this.name} WHERE id = ? AND copy = ?`, [id, copy.id])
+    })
+  }
+
+  async expire(beforeMs: number, signal: AbortSignal): Promise<void> {
+    await this.run(signal, (execute) => execute(`DELETE FROM ${this.name} WHERE time_ms < ${beforeMs}`))
+  }
+
+  read(id: string, signal: AbortSignal): Promise<Copy[]> {
+    return this.run(signal, (execute) => this.select(execute, id, 'save'))
+  }
+
+  private async select(execute: Execute, id: string, content: string): Promise<Copy[]> {
+    const sql = `SELECT copy, CAST(time_ms AS BINARY), ${content} FROM ${this.name} WHERE id = ?`
+    const rows = await execute<Buffer[][]>(sql, [id]).catch((error: unknown) => {
+      if (errnoOf(error) === NO_SUCH_TABLE || errnoOf(error) === TABLE_DENIED) return []
+      throw error
+    })
+    return rows.map(([copy, time, json]) => ({ id: `${copy}`, timeMs: Number(`${time}`), json: `${json}` }))
+  }
+
+  private run<Result>(signal: AbortSignal, work: (execute: Execute) => Promise<Result>): Promise<Result> {
+    return this.borrower.run(signal, (runCall) => runCall(work))
+  }
+}

@@ -1,0 +1,41 @@
+/** An earlier save as a store holds it. */
+export interface Copy {
+  readonly id: string
+  readonly timeMs: number
+  /** `{ reason, mark, state }`. */
+  readonly json: string
+}
+
+/** The place where a kind of store keeps its earlier saves. Until the first `add`, that place may not exist. */
+export interface Shelf {
+  /** Has no effect if the save already has a copy with that id. */
+  add(id: string, copy: Copy, signal: AbortSignal): Promise<void>
+  /** Removes all copies of a save but the newest `most`. */
+  trim(id: string, most: number, signal: AbortSignal): Promise<void>
+  /** Removes the copies of all saves from before that time. */
+  expire(beforeMs: number, signal: AbortSignal): Promise<void>
+  /** In any order. */
+  read(id: string, signal: AbortSignal): Promise<Copy[]>
+}
+
+export function newestFirst<Dated extends Pick<Copy, 'timeMs'>>(copies: readonly Dated[]): Dated[] {
+  return copies.toSorted((one, other) => other.timeMs - one.timeMs)
+}
+
+export function memoryShelf(): Shelf {
+  /** One entry for each save that has copies, until they are trimmed or expire. */
+  const copies = new Map<string, Copy[]>()
+  const set = (id: string, kept: Copy[]) => void (kept.length > 0 ? copies.set(id, kept) : copies.delete(id))
+  const of = (id: string) => copies.get(id) ?? []
+  return {
+    async add(id, copy) {
+      if (!of(id).some((each) => each.id === copy.id)) set(id, [copy, ...of(id)])
+    },
+    trim: async (id, most) => set(id, newestFirst(of(id)).slice(0, most)),
+    async expire(beforeMs) {
+      const isKept = ({ timeMs }: Copy) => timeMs >= beforeMs
+      for (const [id, all] of copies) set(id, all.filter(isKept))
+    },
+    read: async (id) => of(id),
+  }
+}

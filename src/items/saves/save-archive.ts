@@ -1,0 +1,36 @@
+import type { SaveCallContext, StoredSave } from './save-options.js'
+
+/** A copy of a save that a store has kept. Its `state` is as it was stored, which may be a `SaveEnvelope`. */
+export interface EarlierSave extends StoredSave<unknown> {
+  /** Twelve hexadecimal digits that tell it from the other copies of the same save. */
+  readonly id: string
+  /** When its snapshot was taken, by the wall clock of the server that took it. */
+  readonly timeMs: number
+  /** It was kept at a logout, at the interval during play, or just before a restore changed the inventory. */
+  readonly reason: 'logout' | 'play' | 'restore'
+  /** The mark that was stored with the state. */
+  readonly mark: string
+}
+
+/** One of all the saves in a store. */
+export interface IdentifiedSave {
+  /** The id under which the store has it. */
+  readonly id: string
+  /** Undefined if the save is damaged. */
+  readonly save: StoredSave<unknown> | undefined
+}
+
+/** What the tools of a support desk need of a store. The four stores of the package provide it. */
+export interface SaveArchive {
+  /** Returns the store of one save. */
+  of(id: string): { read(): Promise<unknown> }
+  /** Yields every save once, as `list` yields their ids. A database is read in pages. */
+  readAll(options?: Partial<SaveCallContext>): AsyncIterable<IdentifiedSave>
+  /** Returns the copies that the option `keepEarlier` has kept of a save, newest first. A damaged one is left out with a warning. */
+  earlier(id: string, options?: Partial<SaveCallContext>): Promise<EarlierSave[]>
+  /**
+   * Keeps a copy of a save that a restore is about to change, and resolves to the id of that copy once it is stored.
+   * @throws InvalidArgumentError without the option `keepEarlier`; what the store throws
+   */
+  keepBeforeRestore(id: string, save: Pick<EarlierSave, 'mark' | 'state' | 'timeMs'>): Promise<string>
+}

@@ -1,0 +1,62 @@
+import type { Test } from 'tap'
+import type { ArchivingSaveStores, EarlierSave, SaveStoresOptions } from '../../../src/index.js'
+import { makeSaveMark } from '../../../src/items/saves/core/save-mark.js'
+import { until } from '../../until.js'
+
+const MINUTE_MS = 60_000
+const START_MS = 1_800_000_000_000
+
+/** Writes the saves of one player as a session does, at chosen minutes. */
+export function playerIn(stores: ArchivingSaveStores, id: string) {
+  let replaces: string | null = null
+  return async (minute: number, isLast = false) => {
+    const scope = `player:${id}`
+    const checkpoint = { text: `mark1:a:${minute}:${'0'.repeat(12)}:${scope}`, scope, madeMs: minute }
+    const session = '1'.repeat(12)
+    const mark = makeSaveMark({ kind: 'embedded', owner: 'a', session, isClean: isLast, checkpoint }).text
+    const moment = { isLast, timeMs: START_MS + minute * MINUTE_MS }
+    await stores.of(id).write({ state: { minute, name: '界\0' }, mark }, { replaces, moment })
+    replaces = mark
+  }
+}
+
+/** What every kind of store does with earlier saves. Each call of `open` gives a store of the same place. */
+export async function checkEarlierSaves(t: Test, open: (options: SaveStoresOptions) => ArchivingSaveStores) {
+  const plain = open({})
+  const describe = ({ reason, state }: EarlierSave) => `${reason} ${(state as { minute: number }).minute}`
+  const keptOf = async (id: string) => (await plain.earlier(id)).map(describe).join()
+  await playerIn(plain, 'nobody')(0, true)
+  t.equal(await keptOf('nobody'), '', 'nothing is kept by default')
+  t.equal(await plain.delete('nobody'), true)
+
+  const stores = open({ keepEarlier: { everyMs: 10 * MINUTE_MS, forMs: 1_000 * MINUTE_MS, most: 4 } })
+  const [steve, jörg] = [playerIn(stores, 'steve'), playerIn(stores, 'Jörg 界')]
+  await jörg(0, true)
+  for (const minute of [0, 1, 9, 10, 11, 19, 25]) await steve(minute)
+  await steve(26, true)
+  await until(() => keptOf('steve'), { is: 'logout 26,play 25,play 10' })
+  const [newest] = await plain.earlier('steve')
+  t.strictSame([newest!.timeMs, newest!.state], [START_MS + 26 * MINUTE_MS, { minute: 26, name: '界\0' }])
+
+  for (const minute of [100, 200]) {
+    await steve(minute)
+    await steve(minute + 1, true)
+  }
+  await until(() => keptOf('steve'), { is: 'logout 201,logout 101,logout 26,play 25' })
+  t.equal(await keptOf('Jörg 界'), 'logout 0')
+  await steve(1_050, true)
+  await until(() => keptOf('steve'), { is: 'logout 1050,logout 201,logout 101' })
+  await until(() => keptOf('Jörg 界'), { is: '' })
+
+  const all = []
+  for await (const { id, save } of plain.readAll()) all.push([id, save?.state])
+  t.strictSame(all.sort(), [
+    ['Jörg 界', { minute: 0, name: '界\0' }],
+    ['steve', { minute: 1_050, name: '界\0' }],
+  ])
+
+  await plain.delete('steve')
+  t.equal(await keptOf('steve'), '', 'a store without the option deletes the copies too')
+  await stores.keepBeforeRestore('steve', newest!)
+  t.equal(await keptOf('steve'), '', 'a copy that arrives after the deletion is removed')
+}
