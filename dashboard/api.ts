@@ -6,7 +6,7 @@ export type { Given }
 const TOKEN_KEY = 'silo-mesh token'
 const ANSWER_MS = 8_000
 /** These routes may have to read whole ledgers or all storages. */
-const LONG_READS = /^v1\/(ledger|supply)/
+const LONG_READS = /^v1\/(ledger|player|supply)/
 const LONG_ANSWER_MS = 120_000
 /** An answer is followed by a pause at least this many times as long, so that an open page costs a server little. */
 const REST = 5

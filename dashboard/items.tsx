@@ -4,7 +4,7 @@ import { type Given, request } from './api.js'
 import { count, Name } from './parts.js'
 
 interface OfItem {
-  readonly of: { readonly item: string }
+  readonly of: { readonly item: string; readonly label?: string | null }
 }
 
 /** The end of the key of a large item, which stands for its data. */
@@ -36,14 +36,19 @@ export function MixedUnits(): JSX.Element | null {
 }
 
 /** An item's key, or for a large item its id with its name. The start of the hash tells equal names apart. */
-export function ItemName({ of: { item } }: OfItem): JSX.Element {
+export function ItemName({ of: { item, label = null } }: OfItem): JSX.Element {
   const hash = HASH.exec(item)?.[1]
-  return hash === undefined ? <Name text={item} /> : <LargeItem key={item} item={item} hash={hash} />
+  return hash === undefined ? (
+    <Name text={item} />
+  ) : (
+    <LargeItem key={item} item={item} hash={hash} label={label} />
+  )
 }
 
-function LargeItem({ hash, item }: { readonly item: string; readonly hash: string }): JSX.Element {
-  const [name, setName] = useState<string | null>(null)
-  useEffect(() => void nameOf(item).then(setName), [])
+/** The server can look a name up only for an item in a storage, so one in a save comes with its `label`. */
+function LargeItem({ hash, item, label }: Required<OfItem['of']> & { readonly hash: string }): JSX.Element {
+  const [name, setName] = useState(label)
+  useEffect(() => void (label ?? nameOf(item).then(setName)), [])
   return (
     <>
       <Name text={item.replace(HASH, '')} />{' '}

@@ -7,6 +7,7 @@ import { HistoryView } from './history.js'
 import { Scales } from './items.js'
 import { OverviewView, type Sample } from './overview.js'
 import { link, Message } from './parts.js'
+import { PlayerView } from './player.js'
 import { StoragesView } from './storages.js'
 import { SupplyView } from './supply.js'
 
@@ -14,6 +15,7 @@ const VIEWS = {
   overview: 'Overview',
   storages: 'Storages',
   supply: 'Supply',
+  player: 'Players',
   history: 'History',
   conflicts: 'Conflicts',
   anchors: 'Anchors',
@@ -74,6 +76,7 @@ function Dashboard({ place }: { readonly place: URLSearchParams }): JSX.Element 
         {view === 'overview' && overview && <OverviewView overview={overview} samples={samples} />}
         {view === 'storages' && scales && <StoragesView place={place} />}
         {view === 'supply' && scales && <SupplyView key={place.toString()} place={place} />}
+        {view === 'player' && scales && <PlayerView key={place.toString()} place={place} />}
         {view === 'history' && scales && <HistoryView key={place.toString()} place={place} />}
         {view === 'conflicts' && scales && <ConflictsView />}
         {view === 'anchors' && <AnchorsView />}

@@ -107,6 +107,7 @@ export const SLOW = [
   'node/locks-order-writes',
   'node/mesh-node',
   'node/operation-ids',
+  'node/players/restore',
   'node/other-identity',
   'node/provider/sync-config',
   'node/disposable',

@@ -454,6 +454,7 @@ export type { Probe, ProbeEventName, ProbeEvents } from './base/ports/probe.js'
 export type { NodeHandOverOptions } from './items/keepers/keepers.js'
 export type { HandOverProgress, HandOverResult } from './items/withdrawals/hand-over.js'
 export type { HubWish } from './mesh/overlay/core/ranking.js'
+export type { Players, RestoreOptions, RestorePlanOptions } from './node/api/players.js'
 export {
   ControlProtocolError,
   type DeprecatedNodeMethods,
@@ -466,3 +467,8 @@ export {
   UsageError,
 } from './node/deprecated.js'
 export type { StopReport } from './node/lifecycle/shut-down.js'
+export type { HolderOptions, HolderRanking, RankedHolder } from './node/players/holders.js'
+export type { LentSaves, SavedStack } from './node/players/lent-saves.js'
+export type { RestoreResult } from './node/players/restore.js'
+export type { NetMove, RestorePlan } from './node/players/restore-plan.js'
+export type { ItemAmount } from './node/players/save-reader.js'

@@ -7,6 +7,7 @@ import { million } from './million.js'
 import { network } from './network.js'
 import { paced } from './paced.js'
 import { propagation } from './propagation.js'
+import { ranking } from './ranking.js'
 import { rights } from './rights.js'
 import { scale } from './scale.js'
 import { search } from './search.js'
@@ -25,6 +26,7 @@ export const BENCHMARKS: ReadonlyMap<string, Benchmark> = new Map([
   ['network', network],
   ['paced', paced],
   ['propagation', propagation],
+  ['ranking', ranking],
   ['rights', rights],
   ['scale', scale],
   ['search', search],

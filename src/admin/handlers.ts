@@ -6,6 +6,7 @@ import { healthHandlers } from './handlers/health.js'
 import { homeHandlers } from './handlers/home.js'
 import { inventoryHandlers } from './handlers/inventory.js'
 import { itemHandlers } from './handlers/items.js'
+import { playerHandlers } from './handlers/players.js'
 import { reportHandlers } from './handlers/reports.js'
 import { rollbackHandlers } from './handlers/rollback.js'
 import { saveHandlers } from './handlers/saves.js'
@@ -34,6 +35,7 @@ export function nodeHandlers(
     ...browseHandlers(node),
     ...inventoryHandlers(node),
     ...supplyHandlers(served),
+    ...playerHandlers(served),
     ...rollbackHandlers(node),
     ...saveHandlers(node.saves),
   }

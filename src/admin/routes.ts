@@ -4,6 +4,7 @@ import { healthRoutes } from './routes/health.js'
 import { homeRoutes } from './routes/home.js'
 import { inventoryRoutes } from './routes/inventory.js'
 import { itemRoutes } from './routes/items.js'
+import { playerRoutes } from './routes/players.js'
 import { reportRoutes } from './routes/reports.js'
 import { rollbackRoutes } from './routes/rollback.js'
 import { saveRoutes } from './routes/saves.js'
@@ -24,6 +25,7 @@ export const routes = {
   ...browseRoutes,
   ...inventoryRoutes,
   ...supplyRoutes,
+  ...playerRoutes,
   ...rollbackRoutes,
   ...saveRoutes,
 }

@@ -3,6 +3,7 @@ import { requireKnownOptions } from '../base/model/options.js'
 import { ADDRESS_EXAMPLES, readHostAndPort } from '../base/util/host-and-port.js'
 import { adminAccess } from '../node/access/admin.js'
 import type { MeshNode } from '../node/mesh-node.js'
+import { checkLentSaves, type LentSaves } from '../node/players/lent-saves.js'
 import { nodeHandlers } from './handlers.js'
 import { checkMetricItems } from './http/metric-items.js'
 import { dashboardToken } from './http/token.js'
@@ -26,6 +27,8 @@ export interface AdminOptions {
   readonly metricItems?: readonly string[] | undefined
   /** Called by `silo-mesh stop`. Without it the command is refused, because the node belongs to the game. */
   readonly onStop?: () => unknown
+  /** Lends the game's saves to the operator's commands. Give it on every server that has sessions. */
+  readonly saves?: LentSaves | undefined
 }
 
 /** The operator's ways into a node. They close by themselves when the node stops. */
@@ -46,7 +49,13 @@ export interface AdminServer extends AsyncDisposable {
  * @throws ConfigError, AddressInUseError, DirectoryInUseError, DiskError, NotRunningError
  */
 export async function serveAdmin(node: MeshNode, options: AdminOptions = {}): Promise<AdminServer> {
-  requireKnownOptions('serveAdmin', options, { http: true, directory: true, metricItems: true, onStop: true })
+  requireKnownOptions('serveAdmin', options, {
+    http: true,
+    directory: true,
+    metricItems: true,
+    onStop: true,
+    saves: true,
+  })
   const { config, environment, stopping } = adminAccess(node)
   const { directory = config.dataDir, http, onStop } = options
   const address = http === undefined ? undefined : readHostAndPort(http)
@@ -56,8 +65,9 @@ export async function serveAdmin(node: MeshNode, options: AdminOptions = {}): Pr
     throw new ConfigError('serveAdmin: a node without a dataDir needs the option directory or http')
 
   const metricItems = checkMetricItems(options.metricItems ?? [], config.itemNamespace)
+  const saves = checkLentSaves('serveAdmin', options.saves ?? {})
 
-  const served = new ServedNode(node, onStop, metricItems)
+  const served = new ServedNode(node, onStop, metricItems, saves)
   const { keepProcessAlive: keepsProcessAlive, logger } = config
   const handlers = nodeHandlers(node, environment, served)
   const app = { routes, handlers, logger, scheduler: environment.scheduler, keepsProcessAlive }

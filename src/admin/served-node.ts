@@ -2,6 +2,7 @@ import type { Environment } from '../base/ports/environment.js'
 import { itemSettings } from '../items/storage/amounts.js'
 import { type AdminAccess, adminAccess } from '../node/access/admin.js'
 import type { MeshNode } from '../node/mesh-node.js'
+import type { LentSaves } from '../node/players/lent-saves.js'
 import type { Monitor } from '../node/status/monitor.js'
 
 /** Running totals, from which readers compute rates. */
@@ -26,6 +27,7 @@ export class ServedNode {
     /** Handles `silo-mesh stop`. Without it the command is refused. */
     readonly onStop?: () => unknown,
     private readonly metricItems: readonly string[] = [],
+    readonly saves: LentSaves = {},
   ) {
     this.access = adminAccess(node)
     const { config, environment } = this.access

@@ -5,6 +5,7 @@ import type { ConsistencyLevel } from '../base/model/consistency.js'
 import { NotRunningError, ObserverError, type SiloMeshError } from '../base/model/errors.js'
 import { type ReplicaId, serverOfReplica } from '../base/model/identity.js'
 import { RenamedIds } from '../base/model/items/item-names.js'
+import type { ItemVocabulary } from '../base/model/items/item-search.js'
 import { lostWritesPatienceMs, nameFreedMs } from '../base/model/timings.js'
 import type { Environment } from '../base/ports/environment.js'
 import { Coalesced } from '../base/util/coalesced.js'
@@ -478,6 +479,11 @@ export class NodeCore implements StorageHost, DurableStateOwner {
       membersChanged: () => this.membersChanged(),
       onTaken: (entry) => this.returned.taken(entry),
     })
+  }
+
+  get vocabulary(): ItemVocabulary {
+    const { definitions } = this.durableState.partitions
+    return { namespace: this.config.itemNamespace, names: this.itemNames, definitionOf: definitions.textOf }
   }
 
   private buildAuditor(): MeshAuditor {

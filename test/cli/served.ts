@@ -2,7 +2,7 @@ import type { Test } from 'tap'
 import { nodeHandlers } from '../../src/admin/handlers.js'
 import { routes } from '../../src/admin/routes.js'
 import { serveControl } from '../../src/admin/server.js'
-import { type AdminServer, serveAdmin } from '../../src/admin.js'
+import { type AdminServer, type LentSaves, serveAdmin } from '../../src/admin.js'
 import { silentLogger } from '../../src/base/model/logger.js'
 import type { MeshNode, MeshNodeOptions } from '../../src/index.js'
 import { coreOf } from '../../src/node/internals.js'
@@ -21,9 +21,9 @@ export interface Served {
   json(words: readonly string[]): Promise<any>
 }
 
-export async function serve(node: MeshNode): Promise<Served> {
+export async function serve(node: MeshNode, saves?: LentSaves): Promise<Served> {
   const dataDir = coreOf(node).config.dataDir!
-  const admin = await serveAdmin(node, { http: '127.0.0.1:0' })
+  const admin = await serveAdmin(node, { http: '127.0.0.1:0', saves })
   const run: Served['run'] = (words, options) => silo([...words, '--data-dir', dataDir], options)
   const json: Served['json'] = async (words) => {
     const { stderr, stdout } = await run([...words, '--json'])

@@ -24,7 +24,7 @@ t.test('storage supply prints totals, holders, depositors and what is missing', 
   t.match(await json(['storage', 'supply', 'shop:coins', '--sort', 'day']), {
     items: [{ total: /^123456$/, scale: 2, depositors: [{ net: /^123456$/ }] }],
   })
-  t.match(await run(['storage', 'supply', 'diamond[damage=1]']), { stdout: /^$/, stderr: /end of the id/ })
+  t.match(await run(['storage', 'supply', 'diamond[damage=']), { exitCode: 64, stdout: /^$/ })
   t.notMatch(
     await (await fetch(`${admin.url}/metrics`)).text(),
     /item_supply/,

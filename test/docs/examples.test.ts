@@ -39,6 +39,7 @@ export type TypeChecked = [
   typeof import('../../docs/examples/shared-state.js'),
   typeof import('../../docs/examples/storage-network.js'),
   typeof import('../../docs/examples/strong.js'),
+  typeof import('../../docs/examples/support.js'),
   typeof import('../../docs/examples/testing.js'),
   typeof import('../../docs/examples/trading.js'),
   typeof import('../../docs/examples/two-worlds.js'),
@@ -143,6 +144,12 @@ const EXPECTED: Readonly<Record<string, readonly RegExp[]>> = {
     /^transfer \[ 'minecraft:\*_ore' \] 64$/m,
     /^sold: true$/m,
     /^transfers left: 0$/m,
+  ],
+  'support.ts': [
+    /^storage bank:steve 70n$/m,
+    /^player steve 30n$/m,
+    /^restored minecraft:sword 1n$/m,
+    /^level then: 3$/m,
   ],
   'testing.ts': [/^# pass 3$/m, /^# fail 0$/m],
   'trading.ts': [

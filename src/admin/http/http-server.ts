@@ -25,6 +25,7 @@ export const DASHBOARD_ROUTES = [
   'storages_page',
   'storage_rights',
   'supply',
+  'player',
   'item_label',
   'ledger_mesh',
   'ledger_sums',

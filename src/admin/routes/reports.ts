@@ -179,7 +179,7 @@ const serverAudit = {
 
 const ledgerGap = { type: v.literal('gap'), time_ms: v.number(), reason: v.string(), missing: nullableNumber }
 
-const ledgerLine = {
+export const ledgerLine = {
   type: v.picklist(['deposit', 'withdraw', 'settlement']),
   time_ms: v.number(),
   storage: v.string(),

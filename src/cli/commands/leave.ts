@@ -4,6 +4,7 @@ import type { CommandContext } from '../../terminal/context.js'
 import { printJson, printTable } from '../../terminal/output.js'
 import { confirm } from '../confirm.js'
 import { addClientOptions, ask, askAll, type CommonOptions } from './common.js'
+import { addPlayerCommands } from './player.js'
 import { addSaveDecisions } from './save-decisions.js'
 
 const LEAVING = `The server settles what it owes and hands over its rights. The others take over what it wrote, and majorities no longer
@@ -31,6 +32,7 @@ export function addLeave(program: Command, context: CommandContext): void {
     .addHelpText('after', `\n${LEAVING}`)
     .action((options: LeaveOptions) => leave(context, options))
   const saves = program.command('saves').description('List the saves that only this server can reconcile')
+  addPlayerCommands(saves, context)
   addSaveDecisions(saves, context)
   addClientOptions(saves)
     .addHelpText('after', `\n${SAVES}`)

@@ -1,6 +1,6 @@
 import { InvalidArgumentError } from '../../base/model/errors.js'
 import { inPresentNotation } from '../../base/model/items/former-notation.js'
-import { DEFAULT_NAMESPACE, endOfItemId } from '../../base/model/items/item-id.js'
+import { DEFAULT_NAMESPACE, endOfItemId, matchesIdPattern } from '../../base/model/items/item-id.js'
 import { canonicalItemKey, MAX_ITEM_KEY_LENGTH } from '../../base/model/items/item-key.js'
 import type { ItemNames } from '../../base/model/items/item-names.js'
 
@@ -107,7 +107,7 @@ function matchesOne(pattern: ItemPattern, key: string): boolean {
   if (!isPattern(pattern)) return pattern === key || isRespelling(pattern, key)
   const id = key.slice(0, endOfItemId(key))
   // A key has an id with capitals in quotes, which a pattern with capitals does not spell out.
-  return matchesId(pattern, id.endsWith('"') && /[A-Z]/.test(pattern) ? id.replaceAll('"', '') : id)
+  return matchesIdPattern(pattern, id.endsWith('"') && /[A-Z]/.test(pattern) ? id.replaceAll('"', '') : id)
 }
 
 /** A transfer may have stored its key in an earlier notation than the storage's key, or the other way round. */
@@ -125,21 +125,4 @@ export function matchesUnderAnyName(
   if (names.isEmpty) return matchesItem(patterns, itemKey)
   const current = names.current(itemKey)
   return selects(patterns, [current, ...names.former(current)])
-}
-
-/**
- * Matches each literal part at its leftmost position. This is linear, whereas a regular expression could backtrack.
- */
-function matchesId(pattern: string, id: string): boolean {
-  const parts = pattern.split('*')
-  const first = parts[0]!
-  const last = parts[parts.length - 1]!
-  if (id.length < first.length + last.length || !id.startsWith(first) || !id.endsWith(last)) return false
-  let at = first.length
-  for (const part of parts.slice(1, -1)) {
-    const found = id.indexOf(part, at)
-    if (found < 0) return false
-    at = found + part.length
-  }
-  return at <= id.length - last.length
 }

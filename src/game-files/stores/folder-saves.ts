@@ -133,7 +133,7 @@ function legiblePartOf(id: string): string {
 }
 
 /** The first part is for people. The hash keeps ids apart on file systems that fold case or normalise accents. */
-function directoryNameOf(id: string): string {
+export function directoryNameOf(id: string): string {
   return `${legiblePartOf(id)}-${contentHash(id).slice(0, 32)}`
 }
 

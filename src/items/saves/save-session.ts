@@ -2,6 +2,7 @@ import { InvalidArgumentError } from '../../base/model/errors.js'
 import type { CheckpointScope } from '../../durable/checkpoints/scope.js'
 import type { Container } from '../containers/container.js'
 import type { GuardedContainer } from '../containers/guarded-container.js'
+import type { Tally } from '../containers/tally.js'
 import type { Amount } from '../storage/amounts.js'
 import type { SaveDebt } from './core/save-envelope.js'
 import type { SaveParts } from './save-parts.js'
@@ -58,6 +59,22 @@ export class SaveSession implements AsyncDisposable {
     const inventory = this.#inventory('containers.attach')
     const by = inventory.nameOf(container)
     return { by, guarded: inventory.attached(by) }
+  }
+
+  /** @internal The mark of the save that the session has loaded. */
+  get loadedMark(): string | undefined {
+    return this.#driver.loadedMark?.text
+  }
+
+  /** @internal What each container holds. @throws InvalidArgumentError, ScopeClosedError */
+  count(): ReadonlyMap<string | undefined, Tally> {
+    this.signal.throwIfAborted()
+    return this.#inventory('players.restore').count()
+  }
+
+  /** @internal Gives and takes items within this turn. Whatever is not possible yet becomes a debt. */
+  correct(corrections: readonly SaveDebt[]): void {
+    this.#driver.correctLate(corrections)
   }
 
   #inventory(call: string): SessionInventory {

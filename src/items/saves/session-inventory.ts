@@ -6,7 +6,7 @@ import { checkActor, MAX_ACTOR_LENGTH } from '../../durable/ledger/entry.js'
 import { isUndecided } from '../../state/partition/provisional.js'
 import { type Container, checkContainer } from '../containers/container.js'
 import { type ContainerAudit, GuardedContainer, type Method } from '../containers/guarded-container.js'
-import { ContainerCounter, forOneMove } from '../containers/tally.js'
+import { ContainerCounter, forOneMove, type Tally } from '../containers/tally.js'
 import type { Amount } from '../storage/amounts.js'
 import { otherStatesOf } from './core/item-identity.js'
 import type { SaveDebt } from './core/save-envelope.js'
@@ -90,9 +90,14 @@ export class SessionInventory {
 
   /** Counts all containers, for a snapshot of the same moment. */
   stock(): SavedStock {
+    return new SavedStock(this.count())
+  }
+
+  /** A single container has the name undefined. */
+  count(): Map<string | undefined, Tally> {
     const { containers } = this
     const names: (string | undefined)[] = containers instanceof Map ? [...containers.keys()] : [undefined]
-    return new SavedStock(new Map(names.map((by) => [by, this.require(by).count()])))
+    return new Map(names.map((by) => [by, this.require(by).count()]))
   }
 
   /** The container as its transfers call it. It refuses to move once the game has taken it out of the save. */

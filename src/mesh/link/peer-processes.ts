@@ -119,6 +119,12 @@ export class PeerProcesses {
         process.directAddress = directAddress
   }
 
+  /** Whether this server has a link to the process whose instance id begins with `tag`. */
+  isLinked(server: string, tag: string): boolean {
+    const process = this.latest.get(server)
+    return process?.link !== undefined && process.instanceId.startsWith(tag)
+  }
+
   /** Whether the process whose instance id begins with `tag` is known to have ended. If not, a later call may know more. */
   hasEnded(server: string, tag: string): boolean {
     const process = this.latest.get(server)

@@ -73,11 +73,11 @@ export interface Holding {
 }
 
 /** Walks every item in transit, and in the storages that can be read. A caller may spread the walk over many turns. */
-export function* scanHoldings(core: ScannedNode): IterableIterator<Holding> {
+export function* scanHoldings(core: ScannedNode, onDamaged?: () => void): IterableIterator<Holding> {
   for (const partition of hostedPartitions(core)) {
     const world = worldOfPartition(partition.name)
     const { entries } = core.settlements.of(partition)
-    for (const storage of storageContents(partition)) {
+    for (const storage of storageContents(partition, onDamaged)) {
       const place = { storage: storage.name, world }
       if ('totals' in storage)
         for (const [item, quantity] of entries.underPresentKeys(storage.totals))

@@ -80,3 +80,21 @@ export function endOfItemId(key: string): number {
   scanner.string()
   return scanner.offset
 }
+
+/**
+ * Whether an id matches a pattern with `*`. Each literal part is matched at its leftmost position,
+ * which is linear, whereas a regular expression could backtrack.
+ */
+export function matchesIdPattern(pattern: string, id: string): boolean {
+  const parts = pattern.split('*')
+  const first = parts[0]!
+  const last = parts[parts.length - 1]!
+  if (id.length < first.length + last.length || !id.startsWith(first) || !id.endsWith(last)) return false
+  let at = first.length
+  for (const part of parts.slice(1, -1)) {
+    const found = id.indexOf(part, at)
+    if (found < 0) return false
+    at = found + part.length
+  }
+  return at <= id.length - last.length
+}

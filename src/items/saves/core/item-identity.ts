@@ -1,13 +1,9 @@
 import { shortName } from '../../../base/model/items/component-names.js'
+import { COUNTS_STACK, isNameOfContents, NAMES_STACK } from '../../../base/model/items/item-contents.js'
 import type { PreparedItem } from '../../../base/model/items/item-key.js'
 import { printCompound } from '../../../base/model/items/item-printer.js'
 import type { ItemValue } from '../../../base/model/items/item-value.js'
 import { isCompound } from '../../../base/model/items/nbt-type.js'
-
-/** The names under which Minecraft keeps the items within an item, as components and as tags, and those that other games tend to use. */
-const HOLDS_ITEMS = /^(container|bundle_contents|charged_?projectiles|items|contents|inventory)$/i
-const NAMES_STACK = /^(id|item)$/i
-const COUNTS_STACK = /^(count|amount|quantity)$/i
 
 /**
  * The held items that are the owed one in another state: they have its id, and the same value of the identifying component.
@@ -58,7 +54,7 @@ function hasOtherStacks(value: ItemValue, owed: ItemValue | undefined): boolean 
 }
 
 function namesContents(name: string, value: ItemValue): boolean {
-  return HOLDS_ITEMS.test(name.replace(/^.*:/, '')) && isFilled(value)
+  return isNameOfContents(name) && isFilled(value)
 }
 
 function hasField(value: ItemValue, pattern: RegExp): boolean {

@@ -1,0 +1,160 @@
+import type { JSX } from 'preact'
+import { useState } from 'preact/hooks'
+import { type Given, usePoll } from './api.js'
+import { Amount, ItemName } from './items.js'
+import { type Column, Loaded, link, Name, Search, StorageLink, Table, time, Warnings } from './parts.js'
+
+type Page = Given<'player'>
+type Held = Page['items'][number]
+type Earlier = Page['earlier'][number]
+
+const REASONS = { logout: 'logout', play: 'during play', restore: 'before a restore' } as const
+
+export function PlayerView({ place }: { readonly place: URLSearchParams }): JSX.Element {
+  const player = place.get('player') ?? ''
+  const [typed, setTyped] = useState(player)
+  const show = (event: Event) => {
+    event.preventDefault()
+    location.hash = link({ view: 'player', player: typed })
+  }
+  return (
+    <>
+      <section class="wide">
+        <form class="controls" onSubmit={show}>
+          <Search label="Player's exact id" value={typed} onChange={setTyped} />
+          <button type="submit">Show</button>
+        </form>
+      </section>
+      {player !== '' && <PlayerPage player={player} />}
+    </>
+  )
+}
+
+function PlayerPage({ player }: { readonly player: string }): JSX.Element {
+  const polled = usePoll<Page>('player', { player, timeout_ms: 2_000 }, 5_000)
+  const page = polled.answer
+  return (
+    <>
+      <section class="wide">
+        <h2>
+          <Name text={player} /> <span class="dim">{page && statusOf(page)}</span>
+        </h2>
+        <Loaded polled={polled}>
+          {({ awaited_servers: awaited, items, notes }) => (
+            <>
+              <Warnings
+                texts={[
+                  awaited.length > 0 &&
+                    `Awaited servers, which have yet to reconcile this save: ${awaited.join(', ')}`,
+                  ...notes.map((note) => `Note: ${note}.`),
+                ]}
+              />
+              <Table
+                label="Inventory"
+                rows={items}
+                empty="The stored inventory is empty."
+                columns={columnsOf(items)}
+              />
+            </>
+          )}
+        </Loaded>
+      </section>
+      {page && page.debts.length > 0 && (
+        <section class="wide">
+          <h2>
+            Debts <span class="dim">a positive amount is due to the player</span>
+          </h2>
+          <Table label="Debts" rows={page.debts} empty="" columns={columnsOf(page.debts, true)} />
+        </section>
+      )}
+      {page && <EarlierSaves saves={page.earlier} />}
+      {page && <LatestMoves player={player} moves={page.moves} />}
+    </>
+  )
+}
+
+function EarlierSaves({ saves }: { readonly saves: readonly Earlier[] }): JSX.Element {
+  const serverOf = ({ awaited_servers: awaited, server_id }: Earlier) =>
+    awaited.length > 0 ? `${server_id}, awaiting ${awaited.join(', ')}` : server_id
+  return (
+    <section class="wide">
+      <h2>Earlier saves</h2>
+      <Table
+        label="Earlier saves"
+        rows={saves}
+        empty="There is none. A store keeps them with the option keepEarlier."
+        columns={[
+          ['Time', ({ time_ms }) => time(time_ms)],
+          ['Kept', ({ reason }) => REASONS[reason]],
+          ['Server', serverOf],
+          ['Id', ({ id }) => <code>{id}</code>],
+          ['Changed after it', ({ changes_after }) => <Changes changes={changes_after} />],
+        ]}
+      />
+      {saves.length > 0 && (
+        <p class="dim">
+          <code>silo-mesh saves restore</code> puts the items back to one of them.
+        </p>
+      )}
+    </section>
+  )
+}
+
+function Changes({ changes }: { readonly changes: Earlier['changes_after'] }): JSX.Element {
+  if (!changes?.length) return <span class="dim">{changes ? 'nothing' : 'unknown'}</span>
+  return (
+    <div>
+      {changes.map((change) => (
+        <div key={change.item}>
+          <Amount of={change} value={change.amount} isChange /> <ItemName of={change} />
+        </div>
+      ))}
+    </div>
+  )
+}
+
+function LatestMoves({ moves, player }: { readonly player: string } & Pick<Page, 'moves'>): JSX.Element {
+  const describe = ({ outcome, type, undoes }: Page['moves'][number]) =>
+    `${type}${undoes ? ', undoing a move' : ''}${outcome === 'durable' ? '' : `, ${outcome}`}`
+  return (
+    <section class="wide">
+      <h2>
+        Latest moves{' '}
+        <a class="dim" href={link({ view: 'history', by: `player:${player}` })}>
+          history
+        </a>
+      </h2>
+      <Table
+        label="Latest moves"
+        rows={moves}
+        empty="The ledgers that answered have none."
+        columns={[
+          ['Time', ({ time_ms }) => time(time_ms)],
+          ['Server', ({ server_id }) => server_id],
+          ['What', describe],
+          ['Amount', (move) => <Amount of={move} value={move.amount} />, 'number'],
+          ['Item', (move) => <ItemName of={move} />],
+          ['Storage', (move) => <StorageLink {...move} />],
+        ]}
+      />
+    </section>
+  )
+}
+
+function columnsOf(rows: readonly Held[], isChange = false): Column<Held>[] {
+  const container: Column<Held> = ['Container', ({ by }) => <Name text={by} />]
+  return [
+    ['Item', (row) => <ItemName of={row} />],
+    ...(rows.some(({ by }) => by !== null) ? [container] : []),
+    ['Amount', (row) => <Amount of={row} value={row.amount} isChange={isChange} />, 'number'],
+  ]
+}
+
+function statusOf({ server_id: server, status }: Page): string {
+  return {
+    offline: 'is offline',
+    online: `is online on ${server}`,
+    unreconciled: `is not reconciled since a session on ${server} ended without a last save`,
+    unconfirmed: `has an open save on ${server}, which may no longer run`,
+  }[status]
+}

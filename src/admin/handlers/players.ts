@@ -1,0 +1,57 @@
+import { InvalidArgumentError } from '../../base/model/errors.js'
+import { labelOf } from '../../base/model/items/item-label.js'
+import type { RestorePlan } from '../../node/players/restore-plan.js'
+import type { ItemAmount } from '../../node/players/save-reader.js'
+import type { Handlers } from '../handler.js'
+import type { HandlerInput } from '../route.js'
+import type { playerRoutes } from '../routes/players.js'
+import type { ServedNode } from '../served-node.js'
+import { toWire } from '../wire.js'
+
+type Choice = HandlerInput<typeof playerRoutes.player_restore_plan>
+
+export function playerHandlers({ node, saves }: ServedNode): Handlers<typeof playerRoutes> {
+  const optionsOf = ({ at_ms: atMs, save, timeout_ms: timeoutMs }: Choice) => {
+    if ((save === undefined) === (atMs === undefined))
+      throw new InvalidArgumentError('exactly one of save and at_ms expected')
+    return { to: (save ?? atMs)!, saves, timeoutMs }
+  }
+  return {
+    holders: async ({ pattern, ...options }) =>
+      toWire({
+        ...(await node.holders(pattern, { ...options, saves })),
+        hasSaves: saves.store !== undefined,
+      }),
+    player: async ({ player, timeout_ms: timeoutMs }) => {
+      const { debts, earlier, items, ...page } = await node.players.page(player, saves, timeoutMs)
+      return toWire({
+        ...page,
+        items: items.map(labelled),
+        debts: debts.map(labelled),
+        earlier: earlier.map((save) => ({ ...save, changesAfter: save.changesAfter?.map(labelled) })),
+      })
+    },
+    player_restore_plan: async (choice) =>
+      describePlan(await node.players.planRestore(choice.player, optionsOf(choice))),
+    player_restore: async ({ accept_doubling: acceptDoubling, revision, ...choice }) => {
+      const options = { ...optionsOf(choice), acceptDoubling, revision }
+      const { undo = null, ...plan } = await node.players.restore(choice.player, options)
+      return { ...describePlan(plan), undo }
+    },
+  }
+}
+
+/** The game's state stays in its process, since it may hold more than an operator should see. */
+function describePlan({ changes, moves, save: { id, reason, timeMs }, unpaid, ...plan }: RestorePlan) {
+  return toWire({
+    ...plan,
+    save: { id, timeMs, reason },
+    changes: changes.map(labelled),
+    moves: moves.map(labelled),
+    unpaid: unpaid.map(labelled),
+  })
+}
+
+function labelled<Amount extends ItemAmount>({ text, ...amount }: Amount) {
+  return { ...amount, label: text === amount.item ? undefined : labelOf(text) }
+}

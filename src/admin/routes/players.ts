@@ -1,0 +1,80 @@
+import * as v from 'valibot'
+import { call } from '../route.js'
+import { MAX_BROWSED } from './browse.js'
+import { flag, nullableText, optionalNumber, optionalText, quantity, timeoutMs } from './fields.js'
+import { ledgerLine } from './reports.js'
+
+const texts = v.array(v.string())
+/** `label` is the short name of a large item, whose key has only a hash. */
+const itemAmount = { item: v.string(), label: nullableText, amount: quantity }
+const amounts = v.array(v.object(itemAmount))
+const held = v.array(v.object({ ...itemAmount, by: nullableText }))
+const earlierSave = { id: v.string(), time_ms: v.number(), reason: v.picklist(['logout', 'play', 'restore']) }
+/** Exactly one of `save` and `at_ms` chooses the earlier save. */
+const choice = { player: v.string(), save: optionalText, at_ms: optionalNumber, timeout_ms: timeoutMs }
+const plan = {
+  save: v.object(earlierSave),
+  revision: v.string(),
+  changes: amounts,
+  moves: v.array(v.object({ ...itemAmount, storage: v.string(), world: nullableText })),
+  unpaid: amounts,
+  uncovered: texts,
+  skipped: texts,
+  needs_consent: v.boolean(),
+}
+
+/** The support desk. All but `holders` need the saves that a game lends. */
+export const playerRoutes = {
+  holders: call(
+    'GET /v1/holders',
+    "Rank the storages, and the players' saves if they are lent, by the items that match a pattern",
+    {
+      pattern: v.string(),
+      prefix: optionalText,
+      limit: v.exactOptional(v.pipe(v.number(), v.integer(), v.minValue(1), v.maxValue(MAX_BROWSED))),
+    },
+    v.object({
+      holders: v.array(
+        v.object({ kind: v.picklist(['storage', 'player']), id: v.string(), world: nullableText, quantity }),
+      ),
+      count: v.number(),
+      total: quantity,
+      unreadable: v.number(),
+      has_saves: v.boolean(),
+    }),
+  ),
+  player: call(
+    'GET /v1/player',
+    "Get a player's status, stored inventory, debts, earlier saves and latest moves",
+    { player: v.string(), timeout_ms: timeoutMs },
+    v.object({
+      status: v.picklist(['offline', 'online', 'unreconciled', 'unconfirmed']),
+      server_id: nullableText,
+      items: held,
+      debts: held,
+      awaited_servers: texts,
+      earlier: v.array(
+        v.object({
+          ...earlierSave,
+          server_id: v.string(),
+          awaited_servers: texts,
+          changes_after: v.nullable(amounts),
+        }),
+      ),
+      moves: v.array(v.object({ ...ledgerLine, server_id: v.string() })),
+      notes: texts,
+    }),
+  ),
+  player_restore_plan: call(
+    'GET /v1/player/restore',
+    "Work out what restoring a player's items to an earlier save would do",
+    choice,
+    v.object(plan),
+  ),
+  player_restore: call(
+    'POST /v1/player/restore',
+    "Restore a player's items to an earlier save",
+    { ...choice, revision: optionalText, accept_doubling: flag },
+    v.object({ ...plan, undo: nullableText }),
+  ),
+}

@@ -1,0 +1,42 @@
+import { type Command, InvalidArgumentError as CommanderArgumentError } from 'commander'
+import type { CommandContext } from '../../terminal/context.js'
+import { type Moment, parseMoment } from '../moment.js'
+import { type RestoreCommandOptions, restorePlayer } from '../players/restore-player.js'
+import { type PlayerOptions, showPlayer } from '../players/show-player.js'
+import { addClientOptions, addTimeout } from './common.js'
+
+const SAVE_ID = /^[0-9a-f]{12}$/
+
+const RESTORING = `
+The player gets the items of the earlier save, together with every move through a storage since. What was lost outside
+storages returns, and what was gained outside them goes. The rest of the save stays. The player must be offline.
+Saves that the Java client stores are not covered.`
+
+/** Below `silo-mesh saves`: the support desk. */
+export function addPlayerCommands(saves: Command, context: CommandContext): void {
+  const subcommand = (name: string, description: string) =>
+    addTimeout(addClientOptions(saves.command(name).description(description))).requiredOption(
+      '--player <id>',
+      'the player, as the game names it',
+    )
+  subcommand('show', "Show a player's inventory, earlier saves and latest moves").action(
+    (options: PlayerOptions) => showPlayer(context, options),
+  )
+  subcommand('restore', "Put a player's items back to an earlier save")
+    .requiredOption(
+      '--to <save>',
+      'the id of an earlier save, or a time like 18:00 or 2h, which chooses the last save until then',
+      saveOrMoment,
+    )
+    .option('--dry-run', 'only show the plan')
+    .option('--accept-doubling', 'go ahead although the plan says that items will probably be doubled')
+    .option('-y, --yes', 'do not ask')
+    .addHelpText('after', RESTORING)
+    .action((options: RestoreCommandOptions) => restorePlayer(context, options))
+}
+
+function saveOrMoment(text: string): string | Moment {
+  const chosen = SAVE_ID.test(text) ? text : parseMoment(text)
+  if (chosen) return chosen
+  throw new CommanderArgumentError('an id from `silo-mesh saves show`, or a time like 18:00 or 2h expected.')
+}

@@ -1,0 +1,91 @@
+import { ConflictError, InvalidArgumentError } from '../../base/model/errors.js'
+import { requireKnownOptions } from '../../base/model/options.js'
+import type { NodeCore } from '../node-core.js'
+import { checkLentSaves, type LentSaves } from '../players/lent-saves.js'
+import { type PlayerPage, playerPage } from '../players/player-page.js'
+import { applyRestore, outdatedPlanError, type RestoreResult } from '../players/restore.js'
+import { draftRestore, type PlanRequest, type RestorePlan } from '../players/restore-plan.js'
+import type { LedgerView } from './ledger-view.js'
+
+/** The largest time that a `Date` holds. */
+const MAX_TIME_MS = 8.64e15
+const PLAN_OPTIONS = { to: true, saves: true, timeoutMs: true, signal: true } as const
+
+/** Options of `node.players.planRestore()`. */
+export interface RestorePlanOptions {
+  /** The id of an earlier save, or a time in milliseconds since the Unix epoch, which chooses the last one until then. */
+  readonly to: string | number
+  /** The same as for `serveAdmin`. A plan needs its `store`, and a restore also its `open`. */
+  readonly saves: LentSaves
+  /** How long to wait for the ledgers of the other servers, in milliseconds. The default is 5,000. */
+  readonly timeoutMs?: number | undefined
+  /** Aborts the call, unless the inventory has been changed by then. */
+  readonly signal?: AbortSignal | undefined
+}
+
+/** Options of `node.players.restore()`. */
+export interface RestoreOptions extends RestorePlanOptions {
+  /** The owner's consent to a plan with `needsConsent`, which may double items. */
+  readonly acceptDoubling?: boolean | undefined
+  /** The `revision` of a plan that the owner has seen. The restore is refused if the player has been saved since. */
+  readonly revision?: string | undefined
+}
+
+/** `node.players`: gives a player back what was lost outside storages. See docs/operations/support.md. */
+export class Players {
+  readonly #core: NodeCore
+  readonly #ledger: LedgerView
+
+  /** @internal */
+  constructor(core: NodeCore, ledger: LedgerView) {
+    this.#core = core
+    this.#ledger = ledger
+  }
+
+  /** @internal */
+  page(id: string, saves: LentSaves, timeoutMs: number): Promise<PlayerPage> {
+    return playerPage(this.#core, this.#ledger, { id, saves, timeoutMs })
+  }
+
+  /**
+   * Works out what `restore` would do, and changes nothing.
+   * @throws SaveInUseError if the player is online; ConflictError if the player is not reconciled, or the earlier save carries
+   * marks; NotFoundError, SaveDamagedError, ConfigError, InvalidArgumentError, AbortedError, and what the store throws
+   */
+  async planRestore(id: string, options: RestorePlanOptions): Promise<RestorePlan> {
+    requireKnownOptions('players.planRestore', options, PLAN_OPTIONS)
+    return (await draftRestore(this.#core, this.#ledger, requestOf('players.planRestore', id, options))).plan
+  }
+
+  /**
+   * Gives a player the items of an earlier save, together with every move through a storage since. The difference is applied as
+   * corrections, so what does not fit becomes a debt. The rest of the state stays, and a repetition changes nothing.
+   * @throws ConflictError if the plan needs consent, or the player has played meanwhile; as `planRestore`, `Saves.open` and
+   * `SaveSession.close`. Only after a failure of `close` may the restore still be stored.
+   */
+  async restore(id: string, options: RestoreOptions): Promise<RestoreResult> {
+    requireKnownOptions('players.restore', options, { ...PLAN_OPTIONS, acceptDoubling: true, revision: true })
+    const request = requestOf('players.restore', id, options)
+    const draft = await draftRestore(this.#core, this.#ledger, request)
+    const { needsConsent, revision, uncovered, unpaid } = draft.plan
+    if ((options.revision ?? revision) !== revision) throw outdatedPlanError(draft.player.scope)
+    if (needsConsent && options.acceptDoubling !== true) {
+      const reason =
+        uncovered[0] ?? `the earlier inventory cannot pay for the ${unpaid[0]!.item} that went into storages`
+      throw new ConflictError(
+        `this restore may double items, because ${reason}; nothing has changed. Consent with acceptDoubling, or --accept-doubling`,
+      )
+    }
+    return applyRestore(this.#core, draft, request)
+  }
+}
+
+/** @throws InvalidArgumentError */
+function requestOf(call: string, id: string, options: RestorePlanOptions): PlanRequest {
+  const { saves, signal, timeoutMs = 5_000, to } = options
+  if (typeof to !== 'string' && !(typeof to === 'number' && Math.abs(to) <= MAX_TIME_MS))
+    throw new InvalidArgumentError(
+      `${call}: to must be the id of an earlier save, or a time such as Date.now() - 3_600_000`,
+    )
+  return { id, to, saves: checkLentSaves(call, saves), timeoutMs, signal }
+}

@@ -1,0 +1,88 @@
+/** The arithmetic of a restore. Items are named by their keys after all renames. */
+
+/** So many of an item. */
+export interface Count {
+  readonly item: string
+  readonly amount: bigint
+}
+
+/** What one container has of an item, or with a debt is due or owes. */
+export interface Share extends Count {
+  readonly by: string | undefined
+}
+
+interface Span {
+  readonly earlier: readonly Count[]
+  readonly current: readonly Count[]
+  /** What has come out of storages since the earlier save. What has gone into them is negative. */
+  readonly taken: readonly Count[]
+}
+
+interface Restoration {
+  /** What the player has to get, or if negative to give up. */
+  readonly changes: Count[]
+  /** What has gone into storages beyond what the earlier inventory and the takes since can pay for. */
+  readonly unpaid: Count[]
+}
+
+/**
+ * The player ends with the earlier inventory and every move through a storage since, so only what happened outside storages
+ * is reversed. The goal does not depend on what the player has now, which is why a second restore changes nothing.
+ */
+export function restoration({ current, earlier, taken }: Span): Restoration {
+  const [then, now, goals] = [totalsOf(earlier), totalsOf(current), totalsOf([...earlier, ...taken])]
+  const result: Restoration = { changes: [], unpaid: [] }
+  for (const item of [...new Set([...goals.keys(), ...now.keys()])].sort()) {
+    const [held, goal] = [now.get(item) ?? 0n, goals.get(item) ?? 0n]
+    // A restore makes no debt of what was found or made since, and forgives none that is due.
+    const floor = least(0n, least(then.get(item) ?? 0n, held))
+    if (goal < floor) result.unpaid.push({ item, amount: floor - goal })
+    const amount = (goal < floor ? floor : goal) - held
+    if (amount !== 0n) result.changes.push({ item, amount })
+  }
+  return result
+}
+
+/** What has to be added to `from` to give `to`. */
+export function difference(from: readonly Count[], to: readonly Count[]): Count[] {
+  const sums = totalsOf([...to, ...from.map(({ amount, item }) => ({ item, amount: -amount }))])
+  return [...sums].flatMap(([item, amount]) => (amount === 0n ? [] : [{ item, amount }]))
+}
+
+/**
+ * Divides a change among the containers that a save has now, of which there is at least one. Items return to the containers
+ * that have lost them, and leave those that have gained them before any other that has them.
+ */
+export function sharesOf(
+  { amount, item }: Count,
+  containers: readonly (string | undefined)[],
+  { current, earlier }: Readonly<Record<'current' | 'earlier', readonly Share[]>>,
+): Share[] {
+  const heldIn = (shares: readonly Share[], by: string | undefined) =>
+    totalsOf(shares.filter((share) => share.item === item && share.by === by)).get(item) ?? 0n
+  const sign = amount < 0n ? -1n : 1n
+  const sizes = new Map(containers.map((by) => [by, 0n]))
+  let left = sign * amount
+  const fill = (limitOf: (by: string | undefined) => bigint) => {
+    for (const [by, size] of sizes) {
+      const more = least(left, limitOf(by) - size)
+      if (more <= 0n) continue
+      sizes.set(by, size + more)
+      left -= more
+    }
+  }
+  fill((by) => sign * (heldIn(earlier, by) - heldIn(current, by)))
+  if (sign < 0n) fill((by) => heldIn(current, by))
+  fill((by) => sizes.get(by)! + left)
+  return [...sizes].flatMap(([by, size]) => (size === 0n ? [] : [{ by, item, amount: sign * size }]))
+}
+
+function totalsOf(counts: readonly Count[]): Map<string, bigint> {
+  const totals = new Map<string, bigint>()
+  for (const { amount, item } of counts) totals.set(item, (totals.get(item) ?? 0n) + amount)
+  return totals
+}
+
+function least(one: bigint, other: bigint): bigint {
+  return one < other ? one : other
+}

@@ -1,0 +1,160 @@
+import { AbortedError, InvalidArgumentError, NotRunningError } from '../../base/model/errors.js'
+import { ItemSearch } from '../../base/model/items/item-search.js'
+import { requireKnownOptions } from '../../base/model/options.js'
+import { jsonSafe } from '../../base/util/json-safe.js'
+import { nextTurn } from '../../base/util/next-turn.js'
+import { inSlices, SLICE_MS } from '../../base/util/slices.js'
+import type { NodeCore } from '../node-core.js'
+import { type Holding, scanHoldings } from '../status/storage-scan.js'
+import { checkLentSaves, type LentSaves, type SavedStack } from './lent-saves.js'
+import { allOf, SaveReader } from './save-reader.js'
+
+export const MAX_HOLDERS = 1_000
+
+/** Options of `MeshNode.holders()`. */
+export interface HolderOptions {
+  /** Only the storages whose id begins with this text. It does not limit the saves. */
+  readonly prefix?: string | undefined
+  /** How many holders to return, from 1 to 1,000. The default is 10. */
+  readonly limit?: number | undefined
+  /** If this has a `store`, the players' stored saves are ranked too. */
+  readonly saves?: LentSaves | undefined
+  /** Ends the search, which then rejects with AbortedError. */
+  readonly signal?: AbortSignal | undefined
+}
+
+/** A storage or a player that has items which match a pattern. */
+export interface RankedHolder {
+  /** Whether the items are in a storage or in a player's save. */
+  readonly kind: 'storage' | 'player'
+  /** The id of the storage or of the player. */
+  readonly id: string
+  /** The world of a storage that belongs to one. */
+  readonly world: string | undefined
+  /** How many, including those inside other items, and after a player's debts. */
+  readonly quantity: bigint
+}
+
+/** The result of `MeshNode.holders()`. */
+export interface HolderRanking {
+  /** The largest first, and equal ones by their ids. */
+  readonly holders: readonly RankedHolder[]
+  /** How many holders there are, whatever the limit. */
+  readonly count: number
+  /** What all of them have together. */
+  readonly total: bigint
+  /** How many storages and saves are missing because they are damaged, or because `itemsOf` has thrown. */
+  readonly unreadable: number
+}
+
+/** Keeps only the leading holders, so that a ranking needs no memory for the others. */
+class Ranking implements HolderRanking {
+  readonly holders: RankedHolder[] = []
+  count = 0
+  total = 0n
+  unreadable = 0
+
+  constructor(private readonly limit: number) {}
+
+  add(holder: RankedHolder): void {
+    const { id, quantity } = holder
+    if (quantity <= 0n) return
+    this.count += 1
+    this.total += quantity
+    const isAhead = (other: RankedHolder) =>
+      other.quantity > quantity || (other.quantity === quantity && other.id <= id)
+    const position = this.holders.findLastIndex(isAhead) + 1
+    if (position >= this.limit) return
+    this.holders.splice(position, 0, holder)
+    this.holders.splice(this.limit)
+  }
+}
+
+/** @throws as `MeshNode.holders` */
+export async function rankHolders(
+  core: NodeCore,
+  pattern: string,
+  options: HolderOptions,
+): Promise<HolderRanking> {
+  requireKnownOptions('holders', options, { prefix: true, limit: true, saves: true, signal: true })
+  const { limit = 10, prefix = '', saves = {}, signal } = options
+  if (typeof prefix !== 'string')
+    throw new InvalidArgumentError("holders: prefix must be a text, such as 'bank:'")
+  if (!(Number.isInteger(limit) && limit >= 1 && limit <= MAX_HOLDERS))
+    throw new InvalidArgumentError(`holders: a limit of 1 to ${MAX_HOLDERS} expected`)
+  checkLentSaves('holders', saves)
+  const search = new ItemSearch(pattern, core.vocabulary)
+  const ranking = new Ranking(limit)
+  const requireWanted = () => {
+    if (signal?.aborted) throw new AbortedError('the search for holders was aborted')
+    if (core.stopping) throw new NotRunningError('the node has stopped')
+  }
+  requireWanted()
+  await rankStorages(core, { ranking, search, requireWanted }, prefix)
+  await rankSaves(core, { ranking, search, requireWanted }, saves)
+  const { count, holders, total, unreadable } = ranking
+  return jsonSafe({ holders: holders.map(jsonSafe), count, total, unreadable })
+}
+
+interface Scan {
+  readonly ranking: Ranking
+  readonly search: ItemSearch
+  /** @throws AbortedError, NotRunningError */
+  requireWanted(): void
+}
+
+async function rankStorages(
+  core: NodeCore,
+  { ranking, requireWanted, search }: Scan,
+  prefix: string,
+): Promise<void> {
+  let place: Holding['place']
+  let quantity = 0n
+  const turnTo = (next: Holding['place']) => {
+    requireWanted()
+    if (place) ranking.add({ kind: 'storage', id: place.storage, world: place.world, quantity })
+    place = next
+    quantity = 0n
+  }
+  const onDamaged = () => {
+    ranking.unreadable += 1
+  }
+  await inSlices(core.environment, scanHoldings(core, onDamaged), (holding) => {
+    if (holding.place !== place) turnTo(holding.place)
+    if (holding.quantity > 0 && place?.storage.startsWith(prefix))
+      quantity += search.countIn(holding.item) * BigInt(holding.quantity)
+  })
+  turnTo(undefined)
+}
+
+async function rankSaves(
+  core: NodeCore,
+  { ranking, requireWanted, search }: Scan,
+  saves: LentSaves,
+): Promise<void> {
+  const { clock, scheduler } = core.environment
+  const reader = new SaveReader(core.saves.itemParts, saves)
+  const isWanted = ({ item }: SavedStack) => typeof item !== 'string' || search.mayBeIn(item)
+  let hasReadOne = false
+  let failure: unknown
+  let untilMs = clock.monotonicMs() + SLICE_MS
+  for await (const { id, save } of saves.store?.readAll() ?? []) {
+    requireWanted()
+    try {
+      if (save) {
+        const held = allOf(reader.read(save.state, `player:${id}`, isWanted))
+        const quantity = held.reduce((sum, { amount, text }) => sum + search.countIn(text) * amount, 0n)
+        ranking.add({ kind: 'player', id, world: undefined, quantity })
+        hasReadOne = true
+      } else ranking.unreadable += 1
+    } catch (error) {
+      failure ??= error
+      ranking.unreadable += 1
+    }
+    if (clock.monotonicMs() < untilMs) continue
+    await nextTurn(scheduler)
+    untilMs = clock.monotonicMs() + SLICE_MS
+  }
+  // If no save can be read, the fault is in `itemsOf` and not in the saves.
+  if (failure !== undefined && !hasReadOne) throw failure
+}

@@ -1,0 +1,57 @@
+import { ConfigError, InvalidArgumentError } from '../../base/model/errors.js'
+import { requireKnownOptions } from '../../base/model/options.js'
+import type { CheckpointScope } from '../../durable/checkpoints/scope.js'
+import type { ContainerStack } from '../../items/containers/container.js'
+import type { SaveArchive } from '../../items/saves/save-archive.js'
+import type { SaveSession } from '../../items/saves/save-session.js'
+import type { Amount } from '../../items/storage/amounts.js'
+
+/** Items of one kind in a saved state. */
+export interface SavedStack extends ContainerStack<Amount> {
+  /** The name of their container, if the session's inventory is a map of containers. */
+  readonly by?: string | undefined
+}
+
+/** What a game lends to the operator's commands and to `node.players`, which cannot reach its saves otherwise. */
+export interface LentSaves {
+  /**
+   * Opens the save of a player or world that is offline, on a state that is not part of the running game. Spread `options`
+   * into those of `Saves.open()`. The caller closes the session. A backup uses it to reconcile the saves that a crash has
+   * left behind, and a restore to correct an inventory.
+   */
+  readonly open?:
+    | ((
+        scope: CheckpointScope,
+        options: { readonly ifOffline: true; readonly signal: AbortSignal },
+      ) => Promise<SaveSession>)
+    | undefined
+  /** The store of the players' saves, in which each has the id of its player. */
+  readonly store?: SaveArchive | undefined
+  /**
+   * Lists the items in a state that `snapshot` has returned, as the session's inventory would. A state that `plainInventory`
+   * has saved needs no such function.
+   */
+  itemsOf?(state: unknown): Iterable<SavedStack>
+}
+
+/** @throws InvalidArgumentError */
+export function checkLentSaves(call: string, saves: LentSaves): LentSaves {
+  requireKnownOptions(`${call}: saves`, saves, { open: true, store: true, itemsOf: true })
+  for (const name of ['open', 'itemsOf'] as const)
+    if (saves[name] !== undefined && typeof saves[name] !== 'function')
+      throw new InvalidArgumentError(`${call}: saves.${name} must be a function`)
+  if (saves.store !== undefined && typeof saves.store?.earlier !== 'function')
+    throw new InvalidArgumentError(
+      `${call}: saves.store must be the store of all players, such as postgresSaves(pool, table)`,
+    )
+  return saves
+}
+
+/** @throws ConfigError */
+export function requireLent<Name extends 'open' | 'store'>(saves: LentSaves, name: Name) {
+  const lent = saves[name]
+  if (lent) return lent
+  throw new ConfigError(
+    `this needs saves.${name}, which the game has not lent here; ask a server whose game passes it to serveAdmin (docs/operations/support.md)`,
+  )
+}

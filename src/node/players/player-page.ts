@@ -1,0 +1,89 @@
+import type { MeshLedgerEntry } from '../../audit/mesh-ledger.js'
+import type { Limit } from '../../base/util/deadline.js'
+import { jsonSafe } from '../../base/util/json-safe.js'
+import { nextTurn } from '../../base/util/next-turn.js'
+import type { LedgerLine } from '../../durable/ledger/entry.js'
+import { parseSaveMark } from '../../items/saves/core/save-mark.js'
+import type { EarlierSave } from '../../items/saves/save-archive.js'
+import type { LedgerView } from '../api/ledger-view.js'
+import type { NodeCore } from '../node-core.js'
+import { difference } from './core/restoration.js'
+import { type LentSaves, requireLent } from './lent-saves.js'
+import { allOf, type HeldItems, type ItemAmount, SaveReader } from './save-reader.js'
+import { type PlayerStatus, readPlayer, serversAwaitedBy, shortfallOf } from './stored-player.js'
+
+const LATEST_MOVES = 20
+
+/** An earlier save as a player's page lists it. */
+export interface ListedEarlierSave extends Pick<EarlierSave, 'id' | 'reason' | 'timeMs'> {
+  /** The server that wrote it. */
+  readonly serverId: string
+  /** The servers whose marks it carries. A save with any cannot be restored. */
+  readonly awaitedServers: readonly string[]
+  /** What the player had more or less in the next save, or for the newest one has now. Undefined if either cannot be read. */
+  readonly changesAfter: readonly ItemAmount[] | undefined
+}
+
+/** What a support desk sees of a player. */
+export interface PlayerPage {
+  readonly status: PlayerStatus
+  /** The server that wrote the stored save, which is where an online player is. */
+  readonly serverId: string | undefined
+  readonly items: readonly HeldItems[]
+  readonly debts: readonly HeldItems[]
+  readonly awaitedServers: readonly string[]
+  /** Newest first, as are the moves. */
+  readonly earlier: readonly ListedEarlierSave[]
+  readonly moves: readonly Extract<MeshLedgerEntry, LedgerLine>[]
+  /** What the page lacks. */
+  readonly notes: readonly string[]
+}
+
+/** @throws NotFoundError, SaveDamagedError, ConfigError, and what the store and `itemsOf` throw */
+export async function playerPage(
+  core: NodeCore,
+  ledger: LedgerView,
+  { id, saves, timeoutMs }: { readonly id: string; readonly saves: LentSaves } & Pick<Limit, 'timeoutMs'>,
+): Promise<PlayerPage> {
+  const store = requireLent(saves, 'store')
+  const { awaitedServers, mark, scope, state, status } = await readPlayer(core, store, id)
+  const reader = new SaveReader(core.saves.itemParts, saves)
+  const current = reader.read(state, scope)
+  const notes = current.uncounted.map((item) => `the amount of ${item} is no whole number, and is left out`)
+
+  const earlier: ListedEarlierSave[] = []
+  let next: HeldItems[] | undefined = allOf(current)
+  for (const save of await store.earlier(id)) {
+    await nextTurn(core.environment.scheduler)
+    let held: HeldItems[] | undefined
+    try {
+      held = allOf(reader.read(save.state, scope))
+    } catch (error) {
+      notes.push(`the earlier save ${save.id} cannot be read (${String(error)})`)
+    }
+    earlier.push({ ...listed(save, scope), changesAfter: held && next && changesBetween(held, next) })
+    next = held
+  }
+
+  const { entries, servers } = await ledger.search({ scope: { player: id }, limit: LATEST_MOVES, timeoutMs })
+  notes.push(...servers.filter((server) => server.state !== 'answered').map(shortfallOf))
+  const moves = entries.filter((entry) => entry.type !== 'gap').reverse()
+  if (moves.length < entries.length) notes.push('the ledgers have gaps, so moves may be missing')
+  const { debts, items } = current
+  return { status, serverId: mark?.owner, items, debts, awaitedServers, earlier, moves, notes }
+}
+
+function listed({ id, mark, reason, state, timeMs }: EarlierSave, scope: string) {
+  return {
+    id,
+    timeMs,
+    reason,
+    serverId: parseSaveMark(mark)!.owner,
+    awaitedServers: serversAwaitedBy(state, scope),
+  }
+}
+
+function changesBetween(from: readonly HeldItems[], to: readonly HeldItems[]): ItemAmount[] {
+  const texts = new Map([...from, ...to].map(({ item, text }) => [item, text]))
+  return difference(from, to).map((change) => jsonSafe({ ...change, text: texts.get(change.item)! }))
+}

@@ -1,0 +1,182 @@
+import { ConflictError, NotFoundError, SaveInUseError } from '../../base/model/errors.js'
+import { idOfKey } from '../../base/model/items/item-names.js'
+import { definitionHash } from '../../base/model/items/large-item.js'
+import { contentHash } from '../../base/util/content-hash.js'
+import type { Limit } from '../../base/util/deadline.js'
+import { jsonSafe } from '../../base/util/json-safe.js'
+import { isoTime } from '../../base/util/time-text.js'
+import { effectOf } from '../../durable/ledger/sums.js'
+import { unwrapState } from '../../items/saves/core/save-envelope.js'
+import { markOfStored } from '../../items/saves/core/save-mark.js'
+import type { EarlierSave } from '../../items/saves/save-archive.js'
+import type { LedgerView } from '../api/ledger-view.js'
+import { type LinesAfterMark, linesAfterMark } from '../lines-after-mark.js'
+import type { NodeCore } from '../node-core.js'
+import type { ItemHistory } from '../rollback/core/item-history.js'
+import { itemHistoryOf } from '../rollback/item-history-of.js'
+import { type Count, restoration } from './core/restoration.js'
+import { type LentSaves, requireLent } from './lent-saves.js'
+import { allOf, type Belongings, type HeldItems, type ItemAmount, SaveReader } from './save-reader.js'
+import { readPlayer, type StoredPlayer, serversAwaitedBy, shortfallOf } from './stored-player.js'
+
+const REVISION_DIGITS = 16
+
+/** What has moved between a player and one storage. */
+export interface NetMove extends ItemAmount {
+  /** The id of the storage. A positive `amount` has come out of it, and a negative one has gone into it. */
+  readonly storage: string
+  /** The storage's world, or undefined if all servers share it. */
+  readonly world: string | undefined
+}
+
+/** What a restore would do. Whatever it gives back may exist twice, if the player has dropped it or handed it over. */
+export interface RestorePlan {
+  /** The earlier save. Its `state` is the game's own, so that the game can copy more than items from it. */
+  readonly save: Omit<EarlierSave, 'mark'>
+  /** Identifies the player's present save. See `RestoreOptions.revision`. */
+  readonly revision: string
+  /** What the player gets, or with a negative amount gives up. */
+  readonly changes: readonly ItemAmount[]
+  /** The moves through storages since the earlier save, which stay as they are. */
+  readonly moves: readonly NetMove[]
+  /** What has gone into storages although the earlier inventory lacks it. It stays there, and its ingredients return. */
+  readonly unpaid: readonly ItemAmount[]
+  /** Why `moves` may be incomplete or wrong. It is empty if the ledgers cover the span. */
+  readonly uncovered: readonly string[]
+  /** The keys of the items that stay as they are, because their amount is no whole number or their text is not known. */
+  readonly skipped: readonly string[]
+  /** Whether the restore would change something although `unpaid` or `uncovered` has entries. */
+  readonly needsConsent: boolean
+}
+
+export interface PlanRequest extends Limit {
+  readonly id: string
+  readonly to: string | number
+  readonly saves: LentSaves
+}
+
+/** A plan with what it rests on. */
+export interface Draft {
+  readonly plan: RestorePlan
+  readonly player: StoredPlayer
+  readonly current: Belongings
+  readonly earlier: Belongings
+  readonly reader: SaveReader
+}
+
+/** @throws as `Players.planRestore` */
+export async function draftRestore(core: NodeCore, ledger: LedgerView, request: PlanRequest): Promise<Draft> {
+  const { id, saves, to } = request
+  const store = requireLent(saves, 'store')
+  const player = await readPlayer(core, store, id)
+  const { scope } = player
+  requireAtRest(player)
+  const save = chosenSave(await store.earlier(id), to, scope)
+  const reader = new SaveReader(core.saves.itemParts, saves)
+  const history = itemHistoryOf(core)
+  const earlier = underPresentNames(reader.read(save.state, scope), history, save.timeMs)
+  const current = reader.read(player.state, scope)
+
+  const mark = markOfStored(save, scope)!.checkpoint.text
+  const found = await linesAfterMark(ledger, { mark, savedAtMs: save.timeMs }, request)
+  const texts = new Map([...allOf(earlier), ...allOf(current)].map(({ item, text }) => [item, text]))
+  const withText = <Some extends Count>(count: Some) =>
+    jsonSafe({ ...count, text: texts.get(count.item) ?? core.saves.itemParts.describeItem(count.item).text })
+  const moves = netMovesOf(found, history)
+  const result = restoration({ earlier: allOf(earlier), current: allOf(current), taken: moves })
+
+  const wanted = result.changes.map(withText)
+  const unknown = wanted.filter(({ text }) => definitionHash(text) !== undefined).map(({ item }) => item)
+  const skipped = new Set([...earlier.uncounted, ...current.uncounted, ...unknown])
+  const changes = wanted.filter(({ item }) => !skipped.has(item))
+  const uncovered = doubtsAbout(found)
+  const plan = {
+    save: {
+      id: save.id,
+      timeMs: save.timeMs,
+      reason: save.reason,
+      state: unwrapState(save.state, scope).state,
+    },
+    revision: contentHash(player.mark?.text ?? '').slice(0, REVISION_DIGITS),
+    changes,
+    moves: moves.map(withText),
+    unpaid: result.unpaid.map(withText),
+    uncovered,
+    skipped: [...skipped],
+    needsConsent: changes.length > 0 && result.unpaid.length + uncovered.length > 0,
+  }
+  return { plan, player, current, earlier, reader }
+}
+
+/** Only then does the stored save contain every move that the ledgers have. @throws SaveInUseError, ConflictError */
+function requireAtRest({ awaitedServers, mark, scope, status }: StoredPlayer): void {
+  if (status === 'online') throw new SaveInUseError(scope, mark!.owner)
+  if (status !== 'offline')
+    throw new ConflictError(
+      `the save of ${scope} was not closed on server ${mark!.owner}, so the player is online or not reconciled; try again after a login and a logout`,
+    )
+  if (awaitedServers.length > 0)
+    throw new ConflictError(
+      `server ${awaitedServers.join(', ')} has yet to reconcile the save of ${scope}; once it is back or retired, try again after a login and a logout`,
+    )
+}
+
+/** @throws NotFoundError, ConflictError */
+function chosenSave(newestFirst: readonly EarlierSave[], to: string | number, scope: string): EarlierSave {
+  const save = newestFirst.find(({ id, timeMs }) => (typeof to === 'number' ? timeMs <= to : id === to))
+  if (!save) {
+    const which =
+      typeof to === 'number' ? `from ${isoTime(to)} or before` : `with the id ${JSON.stringify(to)}`
+    const oldest = newestFirst.at(-1)
+    const hint = oldest
+      ? `the oldest is from ${isoTime(oldest.timeMs)}`
+      : 'a store keeps them only with keepEarlier'
+    throw new NotFoundError(`${scope} has no earlier save ${which}; ${hint}`)
+  }
+  const awaited = serversAwaitedBy(save.state, scope)
+  if (awaited.length === 0) return save
+  throw new ConflictError(
+    `the earlier save ${save.id} carries the mark of server ${awaited.join(', ')}, so it lacks moves that came before it; choose another`,
+  )
+}
+
+/** A session knows only the renames that are in force, and some may have ended since the save. */
+function underPresentNames(
+  { debts, items, uncounted }: Belongings,
+  history: ItemHistory,
+  timeMs: number,
+): Belongings {
+  const renamed = (held: HeldItems): HeldItems => {
+    const item = history.present(held.item, timeMs)
+    return { ...held, item, text: idOfKey(item) + held.text.slice(idOfKey(held.item).length) }
+  }
+  return { items: items.map(renamed), debts: debts.map(renamed), uncounted }
+}
+
+/** A rollback names no scope, so its lines are never among these. */
+function netMovesOf({ lines }: LinesAfterMark, history: ItemHistory): Omit<NetMove, 'text'>[] {
+  const sums = new Map<string, Omit<NetMove, 'text'>>()
+  for (const line of lines) {
+    const { deposited = 0n, withdrawn = 0n } = effectOf(line) ?? {}
+    const { storage, world } = line
+    const item = history.present(line.item, line.timeMs)
+    const key = `${storage}\n${world ?? ''}\n${item}`
+    sums.set(key, { storage, world, item, amount: (sums.get(key)?.amount ?? 0n) + withdrawn - deposited })
+  }
+  return [...sums.values()].filter(({ amount }) => amount !== 0n)
+}
+
+function doubtsAbout({ byClock, gaps, incomplete, lines }: LinesAfterMark): string[] {
+  const isShared = ({ scopes = [] }: (typeof lines)[number]) =>
+    scopes.filter((scope) => scope.startsWith('player:')).length > 1
+  const doubts = [
+    ...incomplete.map(shortfallOf),
+    ...gaps.map(({ reason, serverId }) => `the ledger of server ${serverId} has a gap (${reason})`),
+    ...byClock.map(
+      ({ serverId }) =>
+        `a move on server ${serverId} is so close to the save that only the clocks say which came first`,
+    ),
+    ...(lines.some(isShared) ? ['an operation names several players, and counts wholly for this one'] : []),
+  ]
+  return [...new Set(doubts)]
+}

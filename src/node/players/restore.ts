@@ -1,0 +1,63 @@
+import { ConfigError, ConflictError } from '../../base/model/errors.js'
+import type { SaveSession } from '../../items/saves/save-session.js'
+import type { NodeCore } from '../node-core.js'
+import { difference, sharesOf } from './core/restoration.js'
+import { requireLent } from './lent-saves.js'
+import type { Draft, PlanRequest, RestorePlan } from './restore-plan.js'
+import { allOf } from './save-reader.js'
+
+/** The result of `Players.restore()`. */
+export interface RestoreResult extends RestorePlan {
+  /** The earlier save that has the inventory from before this restore. Restore to it to take this one back. Undefined if nothing has changed. */
+  readonly undo: string | undefined
+}
+
+/** Applies a plan in one save, so that a crash leaves all of it or none. @throws as `Players.restore` */
+export async function applyRestore(
+  core: NodeCore,
+  draft: Draft,
+  request: PlanRequest,
+): Promise<RestoreResult> {
+  const { plan, player } = draft
+  const { id, saves, signal = new AbortController().signal } = request
+  if (plan.changes.length === 0) return { ...plan, undo: undefined }
+  const { mark, scope, state } = player
+  if (!mark)
+    throw new ConflictError(`the save of ${scope} has lost its mark; try again after a login and a logout`)
+  const open = requireLent(saves, 'open')
+  const before = { state, mark: mark.text, timeMs: core.environment.clock.wallMs() }
+  const undo = await requireLent(saves, 'store').keepBeforeRestore(id, before)
+  await using session = await open({ player: id }, { ifOffline: true, signal })
+  if (session.loadedMark !== mark.text) throw outdatedPlanError(scope)
+  correct(session, draft)
+  await session.close()
+  return { ...plan, undo }
+}
+
+export function outdatedPlanError(scope: string): ConflictError {
+  return new ConflictError(
+    `the save of ${scope} has changed since the plan was made, so nothing was restored; try again`,
+  )
+}
+
+/** @throws ConfigError if the plan rests on other items than the session has */
+function correct(session: SaveSession, { current: listed, earlier, plan, player, reader }: Draft): void {
+  const tallies = session.count()
+  const counted = reader.belongingsOf(tallies, session.debts)
+  const [mismatch] = difference(allOf(listed), allOf(counted))
+  if (mismatch || tallies.size === 0)
+    throw new ConfigError(
+      `the session of ${player.scope} has ${mismatch ? `another amount of ${mismatch.item} than its stored save lists` : 'no container'}, so nothing was restored. ` +
+        'saves.itemsOf must list exactly what the inventory holds. If apply() has changed the items, try again',
+    )
+  const shares = { current: allOf(counted), earlier: allOf(earlier) }
+  session.correct(
+    plan.changes.flatMap((change) =>
+      sharesOf(change, [...tallies.keys()], shares).map(({ amount, by }) => ({
+        text: change.text,
+        amount,
+        by,
+      })),
+    ),
+  )
+}

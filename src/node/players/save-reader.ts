@@ -1,0 +1,115 @@
+import { ConfigError } from '../../base/model/errors.js'
+import type { ItemKey, PreparedItem } from '../../base/model/items/item-key.js'
+import { ContainerCounter, type Tally } from '../../items/containers/tally.js'
+import { type SaveDebt, unwrapState } from '../../items/saves/core/save-envelope.js'
+import type { SaveParts } from '../../items/saves/save-parts.js'
+import type { LentSaves, SavedStack } from './lent-saves.js'
+
+/** A reader forgets the texts that it has parsed when they have this many characters in all. */
+const MAX_PARSED_CHARACTERS = 4_000_000
+
+/** So many of an item, under its present name. */
+export interface ItemAmount {
+  /** The item's key. */
+  readonly item: string
+  /** Its canonical text, which differs from the key only for a large item. */
+  readonly text: string
+  /** How many. In a difference or a debt it may be negative. */
+  readonly amount: bigint
+}
+
+/** The items of one kind in one of a player's containers. */
+export interface HeldItems extends ItemAmount {
+  /** The name of the container, if the save has several. */
+  readonly by: string | undefined
+}
+
+export interface Belongings {
+  readonly items: HeldItems[]
+  readonly debts: HeldItems[]
+  /** The keys of the kinds whose amount is no whole number, so that no session moves them. They are not among `items`. */
+  readonly uncounted: string[]
+}
+
+export type ItemParts = Pick<SaveParts, 'prepare' | 'renamed' | 'settings'>
+
+/** Counts the items in stored saves as a session would count them after a login. */
+export class SaveReader {
+  private readonly parsed = new Map<string, PreparedItem>()
+  private parsedCharacters = 0
+
+  constructor(
+    private readonly parts: ItemParts,
+    private readonly saves: LentSaves,
+  ) {}
+
+  /** @throws SaveDamagedError, InvalidArgumentError, ConfigError, and what `itemsOf` throws */
+  read(stored: unknown, scope: string, isWanted?: (stack: SavedStack) => boolean): Belongings {
+    const { debts, state } = unwrapState(stored, scope)
+    const containers = new Map<string | undefined, SavedStack[]>()
+    for (const stack of this.saves.itemsOf ? this.saves.itemsOf(state) : plainStacksOf(state, scope)) {
+      if (isWanted?.(stack) === false) continue
+      if (!containers.has(stack.by)) containers.set(stack.by, [])
+      containers.get(stack.by)!.push(stack)
+    }
+    const tallies = [...containers].map(([by, stacks]) => [by, this.count(stacks)] as const)
+    return this.belongingsOf(tallies, debts)
+  }
+
+  belongingsOf(
+    tallies: Iterable<readonly [by: string | undefined, Tally]>,
+    debts: readonly SaveDebt[],
+  ): Belongings {
+    const held = (found: PreparedItem, amount: bigint, by: string | undefined): HeldItems => {
+      const { key, text } = this.parts.renamed(found)
+      return { item: key, text, amount, by }
+    }
+    const items: HeldItems[] = []
+    const uncounted: string[] = []
+    for (const [by, { kinds }] of tallies)
+      for (const { count, flaw, item } of kinds.values()) {
+        if (flaw !== undefined) uncounted.push(this.parts.renamed(item).key)
+        else if (count) items.push(held(item, count, by))
+      }
+    return {
+      items,
+      uncounted,
+      debts: debts.map(({ amount, by, text }) => held(this.prepare(text), amount, by)),
+    }
+  }
+
+  private count(stacks: readonly SavedStack[]): Tally {
+    const container = { contents: () => stacks, extract: () => 0, insert: () => 0 }
+    const { itemScales } = this.parts.settings
+    return new ContainerCounter(container, { prepare: this.prepare, itemScales }).count()
+  }
+
+  private readonly prepare = (item: string | ItemKey): PreparedItem => {
+    if (typeof item !== 'string') return this.parts.prepare(item)
+    const known = this.parsed.get(item)
+    if (known) return known
+    this.parsedCharacters += item.length
+    if (this.parsedCharacters > MAX_PARSED_CHARACTERS) {
+      this.parsed.clear()
+      this.parsedCharacters = 0
+    }
+    const prepared = this.parts.prepare(item)
+    this.parsed.set(item, prepared)
+    return prepared
+  }
+}
+
+/** A debt counts as part of its container. */
+export function allOf({ debts, items }: Belongings): HeldItems[] {
+  return [...items, ...debts]
+}
+
+/** @throws ConfigError */
+function plainStacksOf(state: unknown, scope: string): SavedStack[] {
+  const isRecord = typeof state === 'object' && state !== null && !Array.isArray(state)
+  const stacks = isRecord ? Object.entries(state).map(([item, amount]) => ({ item, amount })) : undefined
+  if (stacks?.every(({ amount }) => typeof amount === 'number')) return stacks
+  throw new ConfigError(
+    `the save of ${scope} is no plain inventory, so the game must lend saves.itemsOf, which lists the items of a saved state`,
+  )
+}

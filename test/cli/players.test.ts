@@ -1,0 +1,109 @@
+import t, { type Test } from 'tap'
+import { memorySaves } from '../../src/index.js'
+import { withoutChromium } from '../chaos/chromium.js'
+import { LoopbackMesh } from '../node/loopback-mesh.js'
+import { gameOn, storedItems } from '../node/players/game.js'
+import { openPage, PHONE } from './browser.js'
+import { serve } from './served.js'
+
+const PLAYER = '<img src=x>'
+const SWORD = 'minecraft:sword{custom_name:"<img src=y>\u202eevil",serial:17}'
+const BOOK = `minecraft:book{text:"${'x'.repeat(2_000)}",title:"Diary"}`
+
+/** The player has logged out with a kit, has since banked coins and lost the sword, and is online on b. */
+async function robbed(t: Test) {
+  const store = memorySaves({ keepEarlier: {} })
+  const options = { ledger: {}, itemScales: { 'shop:coins': 2 } }
+  const nodes = await new LoopbackMesh(t).linked({ a: options, b: options })
+  const [desk, game] = [gameOn(nodes.a, store), gameOn(nodes.b, store)]
+  await (await game.logIn(PLAYER, { 'shop:coins': 10_000, [SWORD]: 1, [BOOK]: 1 })).session.close()
+  const { items, session } = await game.logIn(PLAYER, {}, { autosaveMs: undefined })
+  session.storage('bank:ann').insert('shop:coins', '12.50')
+  delete items[SWORD]
+  await session.save()
+  return { store, session, game, served: await serve(nodes.a, desk.saves), plain: await serve(nodes.b) }
+}
+
+t.test('the commands show a player, rank holders, restore, and take the restore back', async (t) => {
+  const { game, plain, served, session, store } = await robbed(t)
+  const { json, run } = served
+  const before = await store.of(PLAYER).read()
+  const { stdout } = await run(['saves', 'show', '--player', PLAYER])
+  t.match(stdout, /^<img src=x> is online on b.*coins\W+87\.50.*\(Diary\).*logout.*-12\.50 shop:coins/s)
+  t.match(stdout, /-1 minecraft:sword.*latest moves:\n.* b +deposit +bank:ann +shop:coins +12\.50/s)
+  t.notMatch(stdout, /\u202e/)
+  t.strictSame(
+    [session.signal.aborted, await store.of(PLAYER).read()],
+    [false, before],
+    'looking changes nothing',
+  )
+  t.match(await run(['saves', 'show', '--player', 'nobody']), { exitCode: 77, stderr: /no save with the id/ })
+  t.match(await plain.run(['saves', 'show', '--player', PLAYER]), { exitCode: 78, stderr: /saves\.store/ })
+
+  await game.node.flush('STRONG')
+  t.match(
+    (await run(['storage', 'supply', 'shop:coins'])).stdout,
+    /holders, of 2\W+quantity, of 100\.00.*<img src=x>\W+87\.50\W+player.*bank:ann\W+12\.50\W+storage/s,
+  )
+  t.match((await plain.run(['storage', 'supply', 'shop:coins'])).stderr, /inventories are not included/)
+  t.match(await json(['storage', 'supply', '*{title:"Diary"}']), { ranking: { holders: [{ id: PLAYER }] } })
+
+  const { earlier } = await json(['saves', 'show', '--player', PLAYER])
+  const restore = (to: string, ...more: string[]) =>
+    run(['saves', 'restore', '--player', PLAYER, '--to', to, ...more])
+  t.match(await restore(earlier[0].id, '--yes'), { exitCode: 75, stderr: /is online on server b/ })
+  await session.close()
+  t.match(await restore(new Date(earlier[0].time_ms).toISOString(), '--dry-run'), {
+    exitCode: 0,
+    stdout: /sword.*\+1.*shop:coins\W+-12\.50\W+bank:ann/s,
+    stderr: /dropped or handed over .* may then exist twice/,
+  })
+  t.match(await restore(earlier[0].id), { exitCode: 77, stderr: /not confirmed/ })
+  t.notOk(SWORD in (await storedItems(store, PLAYER)))
+  const [, undo] = /--player '<img src=x>' --to (\w+)/.exec((await restore(earlier[0].id, '--yes')).stderr)!
+  t.equal((await json(['storage', 'supply', '*{serial:17}'])).ranking.total, '1')
+  t.match(await restore(earlier[0].id), { exitCode: 0, stdout: /nothing changes/ })
+  await restore(undo!, '--yes')
+  t.equal((await json(['storage', 'supply', '*{serial:17}'])).ranking.total, '0')
+
+  await game.node.stop()
+  t.match(await restore(earlier[0].id, '--yes'), { exitCode: 77, stderr: /server b.*--accept-doubling/s })
+  t.match(await restore(earlier[0].id, '--yes', '--accept-doubling'), {
+    exitCode: 0,
+    stdout: /restored the items/,
+  })
+})
+
+t.test(
+  "the dashboard has a player's page, on which names stay text",
+  { skip: withoutChromium },
+  async (t) => {
+    const { served, session } = await robbed(t)
+    session.correct([{ text: 'minecraft:gem', amount: -3n, by: undefined }])
+    await session.save()
+    const { complaints, illegible, open, page, picture, row } = await openPage(t)
+    await page.goto(served.admin.dashboardUrl!)
+    await open('Players')
+    await page.getByLabel("Player's exact id").fill(PLAYER)
+    await page.keyboard.press('Enter')
+    await page.getByRole('heading', { name: `${PLAYER} is online on b` }).waitFor()
+    await row('Inventory', /shop:coins\s*87\.50/)
+    await row('Inventory', /book\s*Diary/)
+    await row('Debts', /gem\s*-3/)
+    await row('Earlier saves', /logout.*-1 minecraft:sword.*<img src=y>\\u/)
+    await row('Latest moves', /b\s*deposit\s*12\.50\s*shop:coins\s*bank:ann/)
+    t.equal(await page.locator('img').count(), 0)
+    t.notOk(session.signal.aborted)
+    await picture('player')
+    await page.setViewportSize(PHONE)
+    t.strictSame(await illegible('nav a, h2, button, .amount'), [])
+    await picture('player-phone')
+    await session.close()
+    await page.getByRole('heading', { name: `${PLAYER} is offline` }).waitFor()
+    t.strictSame(complaints, [])
+
+    const token = new URL(served.admin.dashboardUrl!).hash.replace('#token=', '')
+    const request = { method: 'POST', headers: { authorization: `Bearer ${token}` } }
+    t.equal((await fetch(`${served.admin.url}/v1/player/restore`, request)).status, 404)
+  },
+)
