@@ -18,10 +18,12 @@ import {
 
 type Entry = Given<'ledger_mesh'>['entries'][number]
 type Line = Exclude<Entry, { type: 'gap' }>
+type Source = Given<'ledger_mesh'>['servers'][number]
 type Sum = Given<'ledger_sums'>['sums'][number]
 
 const PAGE = 50
 const ASKED = { loose: true, limit: PAGE, timeout_ms: 2_000 }
+const NAMES_SHOWN = 10
 const SUM_MS = 15_000
 const NOTHING = 'No matching line on the servers that answered. Names must be complete, in any case.'
 const SHORTFALLS = {
@@ -135,18 +137,53 @@ export function HistorySums({
   )
 }
 
-function shortfallsOf(servers: Given<'ledger_mesh'>['servers']): (string | false)[] {
-  const byState = Object.entries(SHORTFALLS).map(([wanted, text]) => {
-    const names = servers.filter(({ state }) => state === wanted).map(({ server_id }) => server_id)
-    return names.length > 0 && `${text}: ${names.join(', ')}.`
-  })
+function shortfallsOf(servers: readonly Source[]): (string | false)[] {
+  const byState = Object.entries(SHORTFALLS).map(([wanted, text]) =>
+    naming(
+      text,
+      servers.filter(({ state }) => state === wanted),
+    ),
+  )
+  const ofCopies = [
+    naming(
+      "Lines of these servers come from a keeper's copy, which may lack the latest",
+      servers.filter(({ copied_by, state }) => copied_by && (state === 'unreachable' || state === 'silent')),
+    ),
+    naming(
+      'Some lines of servers that are gone, or were replaced, may have reached no keeper',
+      servers.filter(({ missing, state }) => missing && (state === 'gone' || state === 'answered')),
+      ({ missing }) => ` (${missing!.map(describePeriod).join(', ')})`,
+    ),
+    naming(
+      'The lines of machines are not copied, and are missing from',
+      servers.filter(({ lacks_machines }) => lacks_machines),
+    ),
+    naming(
+      'Lines are missing in worlds that the keeper does not host',
+      servers.filter(({ lacks_worlds }) => lacks_worlds),
+      ({ lacks_worlds }) => ` (${lacks_worlds!.join(', ')})`,
+    ),
+  ]
   const shortened = servers.filter(({ kept_since_ms }) => kept_since_ms !== undefined)
   const names = shortened.map(({ server_id }) => server_id).join(', ')
   const keptSinceMs = Math.max(...shortened.map(({ kept_since_ms }) => kept_since_ms!))
   return [
     ...byState,
+    ...ofCopies,
     names !== '' && `Lines from before ${time(keptSinceMs)} may have been removed on ${names}.`,
   ]
+}
+
+function naming(text: string, servers: readonly Source[], detail = (_: Source) => ''): string | false {
+  const names = servers.slice(0, NAMES_SHOWN).map((source) => source.server_id + detail(source))
+  const more = servers.length > NAMES_SHOWN ? ` and ${count(servers.length - NAMES_SHOWN)} more` : ''
+  return names.length > 0 && `${text}: ${names.join(', ')}${more}.`
+}
+
+function describePeriod({ since_ms, until_ms }: NonNullable<Source['missing']>[number]): string {
+  return [since_ms > 0 && `from ${time(since_ms)}`, until_ms && `until ${time(until_ms)}`]
+    .filter(Boolean)
+    .join(' ')
 }
 
 function describe(entry: Entry): JSX.Element | string {

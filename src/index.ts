@@ -363,6 +363,7 @@ export type { SyncBackendType, SyncConfig, SyncNodeOptions } from './node/provid
 
 // Operating a mesh: status, members, invites, audits and the ledger
 
+export type { LedgerPeriod } from './audit/copies/core/server-history.js'
 export type { AuditOutcome, ComparisonOutcome } from './audit/core/report.js'
 export type { AuditEntry } from './audit/item-audit.js'
 export type {

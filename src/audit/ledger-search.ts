@@ -1,33 +1,75 @@
+import { definitionHash } from '../base/model/items/large-item.js'
 import { inSlices, type Pacing } from '../base/util/slices.js'
+import type { CopyStore } from '../durable/ledger/copy-store.js'
 import { LINE_LAG_MS, Reversals } from '../durable/ledger/core/reversals.js'
-import type { LedgerEntry, LedgerGroup, LedgerSum } from '../durable/ledger/entry.js'
+import type { LedgerEntry, LedgerGroup, LedgerSum, StoredEntry } from '../durable/ledger/entry.js'
 import type { Ledger } from '../durable/ledger/ledger.js'
 import { encodeLines, entryBytes } from '../durable/ledger/lines.js'
 import { newestOf } from '../durable/ledger/store.js'
 import { LedgerSums } from '../durable/ledger/sums.js'
+import { MAX_SPANS } from './core/copy-messages.js'
 import { type LedgerSearch, MAX_ANSWER_BYTES, MAX_SUMS_SENT, type Reply } from './core/inquiry-messages.js'
 
 type LedgerReply = Extract<Reply, { type: 'ledger' }>
+type Searchable = Pick<Ledger | CopyStore, 'backwards'>
 
-/** Answers a search from this server's ledger. @throws DiskError */
+const NOTHING = { positions: [], isTruncated: false, hasOlder: false, sums: [], gaps: 0 }
+
+/** Answers a search from this server's ledger, or from its copies of other ledgers. @throws DiskError */
 export async function searchLedger(
   pacing: Pacing,
   ledger: Ledger | undefined,
   search: LedgerSearch,
 ): Promise<LedgerReply> {
-  if (!ledger) return { type: 'ledger', lines: undefined, isTruncated: false }
-  const { entries, isTruncated, ...found } = search.groupBy
-    ? await sumsOf(pacing, ledger, search, search.groupBy)
-    : await pageOf(ledger, search)
-  const { by, scope } = search
-  const keptSinceMs = await (scope === undefined ? ledger.keptSinceMs(by) : ledger.scopeKeptSinceMs(scope))
-  const details = { ...found, keptSinceMs, hasScopes: true }
+  const { by, definitions, groupBy, ranges, scope, withSpans } = search
+  const copies = ranges || definitions || withSpans === 'all' ? await ledger?.copies() : undefined
+  const searched = ranges ? copies : ledger
+  if (!ledger || !searched) return { type: 'ledger', lines: undefined, isTruncated: false }
+  const { entries, isTruncated, ...found } = definitions
+    ? await definitionsIn(copies ? [ledger, copies] : [ledger], definitions)
+    : groupBy
+      ? await sumsOf(pacing, searched, search, groupBy)
+      : await pageOf(searched, search)
+  // The spans say what the copies lack.
+  const keptSinceMs =
+    ranges || definitions
+      ? undefined
+      : await (scope === undefined ? ledger.keptSinceMs(by) : ledger.scopeKeptSinceMs(scope))
+  const spans = withSpans && {
+    runs: ledger.written.runs(),
+    copies: [...(copies?.spans().values() ?? [])]
+      .flat()
+      .sort((left, right) => left.untilMs - right.untilMs)
+      .slice(-MAX_SPANS),
+  }
+  const details = { ...found, keptSinceMs, hasScopes: true, ...spans }
   return { type: 'ledger', lines: encodeLines(entries), isTruncated, details }
 }
 
-async function pageOf(ledger: Ledger, search: LedgerSearch) {
+/** One line for each of these definitions that is found, as far as they fit into an answer. */
+async function definitionsIn(sources: readonly Searchable[], definitions: readonly string[]) {
+  const found = new Map<string | undefined, StoredEntry>()
+  let bytes = 0
+  for (const source of sources) {
+    for await (const run of source.backwards({ definitions })) {
+      for (const { entry } of run) {
+        const hash = entry.type === 'gap' ? undefined : definitionHash(entry.item)
+        if (found.has(hash) || bytes + entryBytes(entry) > MAX_ANSWER_BYTES) continue
+        bytes += entryBytes(entry)
+        found.set(hash, entry)
+      }
+      if (found.size === definitions.length) return { ...NOTHING, entries: [...found.values()] }
+    }
+  }
+  return { ...NOTHING, entries: [...found.values()] }
+}
+
+async function pageOf(ledger: Searchable, search: LedgerSearch) {
   const found = await newestOf(ledger.backwards(search, search.before), search.limit + 1)
-  const wanted = found.slice(-search.limit)
+  const wanted = found.slice(-search.limit).map(({ entry, position }) => ({
+    entry: entry.definition === undefined ? entry : { ...entry, definition: undefined },
+    position,
+  }))
   let bytes = 0
   const lastLeftOut = wanted.findLastIndex(({ entry }) => {
     bytes += entryBytes(entry)
@@ -44,7 +86,12 @@ async function pageOf(ledger: Ledger, search: LedgerSearch) {
   }
 }
 
-async function sumsOf(pacing: Pacing, ledger: Ledger, search: LedgerSearch, groupBy: readonly LedgerGroup[]) {
+async function sumsOf(
+  pacing: Pacing,
+  ledger: Searchable,
+  search: LedgerSearch,
+  groupBy: readonly LedgerGroup[],
+) {
   const all = new LedgerSums(groupBy)
   const { sinceMs = 0, untilMs = Number.POSITIVE_INFINITY } = search
   const add = (entry: LedgerEntry) => {

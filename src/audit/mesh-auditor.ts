@@ -11,6 +11,7 @@ import type { PeerLink } from '../mesh/gossip/core/peer.js'
 import type { GossipDriver } from '../mesh/gossip/gossip-driver.js'
 import { PeerRequests } from '../mesh/link/peer-requests.js'
 import type { MeshView } from '../mesh/membership/mesh-view.js'
+import { LineKeeper } from './copies/line-keeper.js'
 import { Comparison } from './core/comparison.js'
 import type { AuditSources } from './core/item-sums.js'
 import { answerFromTuple, answerToTuple, askFromTuple, askToTuple } from './core/messages.js'
@@ -42,9 +43,10 @@ export interface AuditProgress {
 }
 
 export interface MeshAuditorOptions
-  extends Pick<ReportRequestsOptions, 'cutLedger' | 'findings' | 'writeSums'> {
+  extends Pick<ReportRequestsOptions, 'cutLedger' | 'findings' | 'logger' | 'writeSums'> {
   readonly environment: Environment
   readonly serverId: string
+  readonly keeper: boolean
   readonly durableState: DurableState
   readonly settlements: WithdrawalDrivers
   readonly duplicates: Pick<DuplicateWatch, 'list'>
@@ -108,6 +110,14 @@ export class MeshAuditor {
       writeSums: options.writeSums,
       findings: options.findings,
       cutLedger: options.cutLedger,
+      logger: options.logger,
+      keeper: new LineKeeper({
+        environment: options.environment,
+        partitions: durableState.partitions.byName,
+        durable: (partition, replica) =>
+          options.gossip.replicator.acknowledgements.get(options.serverId, partition, replica),
+        copies: async () => (options.keeper ? durableState.ledger?.copies() : undefined),
+      }),
       linkTo: (server) => this.linkTo(server),
     })
   }

@@ -1,12 +1,14 @@
 import { InvalidArgumentError } from '../base/model/errors.js'
 import { inSlices, type Pacing } from '../base/util/slices.js'
+import { serverOfRun } from '../durable/ledger/core/spans.js'
 import type { LedgerGroup, LedgerSum } from '../durable/ledger/entry.js'
-import { type LedgerEntry, passes } from '../durable/ledger/entry.js'
+import { type LedgerEntry, passes, type StoredEntry, shownEntry } from '../durable/ledger/entry.js'
 import { decodeLine, linesIn } from '../durable/ledger/lines.js'
 import { LedgerSums } from '../durable/ledger/sums.js'
+import type { LedgerPeriod } from './copies/core/server-history.js'
 import type { LedgerDetails, LedgerSearch, Reply } from './core/inquiry-messages.js'
 
-/** A ledger entry, with the server whose ledger holds it. */
+/** A ledger entry, with the server that wrote it. */
 export type MeshLedgerEntry = LedgerEntry & {
   /** Name of that server. */
   readonly serverId: string
@@ -22,8 +24,17 @@ export interface LedgerSource {
    * - 'no-ledger': it keeps no ledger.
    * - 'unreachable': this server has no link to it.
    * - 'silent': it did not answer in time, or runs a version that does not know the question.
+   * - 'gone': it has left or was retired. It is listed only if it has lines, or may have had some, in the time range.
    */
-  readonly state: 'answered' | 'truncated' | 'no-ledger' | 'unreachable' | 'silent'
+  readonly state: 'answered' | 'truncated' | 'no-ledger' | 'unreachable' | 'silent' | 'gone'
+  /** The keepers from whose copies some of its lines come, or those of an earlier server of that name. */
+  readonly copiedBy?: readonly string[]
+  /** The periods within the search of which neither its ledger nor a copy is known to have all lines. */
+  readonly missing?: readonly LedgerPeriod[]
+  /** Set if those copies lack the lines of its machines, which are never copied. */
+  readonly lacksMachines?: boolean
+  /** The worlds whose lines those copies lack, because the keeper does not host them. */
+  readonly lacksWorlds?: readonly string[]
   /**
    * Set if the search reaches back further than its ledger: the time before which it has removed its lines. In a search by scope,
    * the lines of earlier versions count as removed.
@@ -35,7 +46,7 @@ export interface LedgerSource {
 export interface MeshLedger {
   /** The newest matching entries, oldest first by the wall clocks of their servers. */
   readonly entries: readonly MeshLedgerEntry[]
-  /** Every server that can write, this one included. */
+  /** Every server that can write, this one included, and those that are gone. */
   readonly servers: readonly LedgerSource[]
   /** Set if there are older entries. The same search with this value as `before` returns them. */
   readonly next: string | undefined
@@ -49,12 +60,12 @@ export interface MeshLedgerSums {
   readonly total: number
   /** How many gaps the ledgers have in the time range. The sums lack whatever those hide. */
   readonly gaps: number
-  /** Every server that can write, this one included. */
+  /** Every server that can write, this one included, and those that are gone. */
   readonly servers: readonly LedgerSource[]
 }
 
 export interface ServerLedger extends LedgerSource {
-  readonly entries: readonly LedgerEntry[]
+  readonly entries: readonly StoredEntry[]
   readonly details?: LedgerDetails | undefined
 }
 
@@ -63,6 +74,13 @@ export type PageCursor = ReadonlyMap<string, number>
 
 /** In a cursor, marks a server of version 0.2 that has older lines but cannot page. */
 export const UNPAGED = -1
+/** In a cursor, marks a server whose lines come from copies, and must go on doing so although it may have returned. */
+export const AWAY = -2
+
+/** Whether a source may lack lines of players, apart from those that its ledger has removed. */
+export function lacksLines({ lacksWorlds, missing, state }: LedgerSource): boolean {
+  return (state !== 'answered' && state !== 'gone') || missing !== undefined || lacksWorlds !== undefined
+}
 
 export function readReply(
   serverId: string,
@@ -105,7 +123,11 @@ export function mergeLedgers(
   while (page.length < limit) {
     const pile = piles.reduce((newest, each) => (topMs(each) >= topMs(newest) ? each : newest))
     if (pile.left === 0) break
-    page.push({ ...pile.entries[--pile.left]!, serverId: pile.serverId })
+    const entry = pile.entries[--pile.left]!
+    page.push({
+      ...shownEntry(entry),
+      serverId: entry.origin ? serverOfRun(entry.origin.run) : pile.serverId,
+    })
     // That server's next line may be newer than all that are left here.
     if (pile.left === 0 && pile.details?.hasOlder) break
   }
@@ -131,7 +153,7 @@ export function readCursor(text: string | undefined): PageCursor {
   if (text === undefined) return new Map()
   try {
     const cursor = new Map<string, number>(JSON.parse(Buffer.from(text, 'base64url').toString()))
-    if ([...cursor.values()].every((each) => Number.isSafeInteger(each) && each >= UNPAGED)) return cursor
+    if ([...cursor.values()].every((each) => Number.isSafeInteger(each) && each >= AWAY)) return cursor
   } catch {
     // Refused below, like a cursor with bad positions.
   }

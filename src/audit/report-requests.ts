@@ -1,12 +1,16 @@
 import { encodeMessage } from '../base/codec/encode.js'
 import { MessageType } from '../base/codec/message-type.js'
 import { MAX_PARTED_BYTES, type WireTuple } from '../base/codec/wire-value.js'
+import { SiloMeshError } from '../base/model/errors.js'
+import type { Logger } from '../base/model/logger.js'
 import type { Environment } from '../base/ports/environment.js'
 import type { Limit } from '../base/util/deadline.js'
 import type { LedgerFilter } from '../durable/ledger/entry.js'
 import type { Ledger } from '../durable/ledger/ledger.js'
 import type { PeerLink } from '../mesh/gossip/core/peer.js'
 import { PeerRequests } from '../mesh/link/peer-requests.js'
+import type { LineKeeper } from './copies/line-keeper.js'
+import type { LineBatch } from './core/copy-messages.js'
 import {
   type HealthAnswer,
   type Inquiry,
@@ -20,9 +24,11 @@ import {
 import type { LedgerCut } from './core/unsettled.js'
 import { searchLedger } from './ledger-search.js'
 
-/** The most ledger searches that run for other servers at once, and one for each. Further askers repeat their question. */
+/** The most ledger searches that run for other servers at once, and for each one of the ledger and one of the copies. Further askers repeat their question. */
 export const MAX_SEARCHES = 4
 const REASK_MS = 1_000
+/** A longer question must not delay heartbeats. */
+const CONTROL_BYTES = 16 * 1024
 
 export interface ReportRequestsOptions {
   readonly environment: Pick<Environment, 'clock' | 'scheduler'>
@@ -31,17 +37,23 @@ export interface ReportRequestsOptions {
   readonly writeSums: () => void
   /** Runs this server's health checks. */
   readonly findings: (isRoutine: boolean) => Promise<HealthAnswer>
-  readonly cutLedger: (filter: LedgerFilter) => Promise<LedgerCut>
+  /** Resolves to undefined if that planner must not have this server's lines. */
+  readonly cutLedger: (filter: LedgerFilter, knowsScopes: boolean) => Promise<LedgerCut | undefined>
+  readonly keeper: LineKeeper
+  readonly logger: Logger
   readonly linkTo: (server: string) => PeerLink | undefined
 }
 
-/** Asks other servers for their clock, their health or their ledger, and answers the same questions. */
+/** Asks other servers for their clock, their health or their ledger, passes them lines, and answers the same questions. */
 export class ReportRequests {
   private readonly requests: PeerRequests<Reply | undefined>
   /** The servers for which a search runs, at most `MAX_SEARCHES`. Each is removed when its search ends. */
   private readonly searchingFor = new Set<string>()
   /** The health check under way, which answers every question that arrives meanwhile. */
   private checking: Promise<HealthAnswer> | undefined
+  /** The servers whose batch of lines is being stored. Each is removed when that ends. */
+  private readonly storingFor = new Set<string>()
+  private isStoreFailing = false
   private lastId = 0
 
   constructor(private readonly options: ReportRequestsOptions) {
@@ -58,9 +70,12 @@ export class ReportRequests {
     // The time keeps a restarted server from taking a late answer to its previous run for one of its own.
     const id = Math.max(this.lastId + 1, Math.floor(environment.clock.wallMs()))
     this.lastId = id
-    const message = encodeMessage(inquiryToTuple(id, inquiry))
-    const send = () => linkTo(server)?.sendControl(message)
-    const reply = await this.requests.ask({ ...limit, server, key: id, send, repeatMs: REASK_MS })
+    const message = encodeMessage(inquiryToTuple(id, inquiry), MAX_PARTED_BYTES)
+    const isBulk = inquiry.type === 'pass' || message.length > CONTROL_BYTES
+    const send = () => linkTo(server)?.[isBulk ? 'sendBulk' : 'sendControl'](message)
+    // The sender of lines repeats them itself, within its budget.
+    const repeat = inquiry.type === 'pass' ? {} : { repeatMs: REASK_MS }
+    const reply = await this.requests.ask({ ...limit, server, key: id, send, ...repeat })
     return reply?.type === inquiry.type ? (reply as Extract<Reply, Pick<Asked, 'type'>>) : undefined
   }
 
@@ -75,6 +90,7 @@ export class ReportRequests {
     if (!asked) return false
     const { id, inquiry } = asked
     if (inquiry.type === 'ledger' || inquiry.type === 'cut') void this.search(server, id, inquiry)
+    else if (inquiry.type === 'pass') void this.store(server, id, inquiry.batch)
     else if (inquiry.type === 'health') void this.checkHealth(server, id, inquiry.isRoutine === true)
     else {
       const reply = { type: 'clock', wallMs: this.options.environment.clock.wallMs() } as const
@@ -104,23 +120,44 @@ export class ReportRequests {
     this.options.linkTo(server)?.sendBulk(encodeMessage(reply, MAX_PARTED_BYTES))
   }
 
+  private async store(server: string, id: number, batch: LineBatch | undefined): Promise<void> {
+    if (this.storingFor.has(server)) return
+    this.storingFor.add(server)
+    const { keeper, linkTo, logger } = this.options
+    try {
+      const held = await keeper.take(server, batch)
+      linkTo(server)?.sendControl(encodeMessage(replyToTuple(id, { type: 'pass', held })))
+      if (batch) this.isStoreFailing = false
+    } catch (error) {
+      if (!(error instanceof SiloMeshError)) throw error
+      if (!this.isStoreFailing) logger.warn({ error }, "other servers' ledger lines cannot be stored for now")
+      this.isStoreFailing = true
+    } finally {
+      this.storingFor.delete(server)
+    }
+  }
+
   private async search(
     server: string,
     id: number,
     search: Extract<Inquiry, { type: 'ledger' | 'cut' }>,
   ): Promise<void> {
-    if (this.searchingFor.has(server) || this.searchingFor.size >= MAX_SEARCHES) return
-    this.searchingFor.add(server)
+    const asker = search.ranges ? `${server} copies` : server
+    if (this.searchingFor.has(asker) || this.searchingFor.size >= MAX_SEARCHES) return
+    this.searchingFor.add(asker)
     try {
-      const reply: Reply =
-        search.type === 'cut'
-          ? { type: 'cut', ...(await this.options.cutLedger(search)) }
-          : await this.searchHere(search)
-      this.options.linkTo(server)?.sendBulk(encodeMessage(replyToTuple(id, reply), MAX_PARTED_BYTES))
+      const reply = search.type === 'cut' ? await this.cut(search) : await this.searchHere(search)
+      if (reply)
+        this.options.linkTo(server)?.sendBulk(encodeMessage(replyToTuple(id, reply), MAX_PARTED_BYTES))
     } catch {
       // The files cannot be read. The asker names this server as one that did not answer.
     } finally {
-      this.searchingFor.delete(server)
+      this.searchingFor.delete(asker)
     }
+  }
+
+  private async cut(inquiry: Extract<Inquiry, { type: 'cut' }>): Promise<Reply | undefined> {
+    const cut = await this.options.cutLedger(inquiry, inquiry.knowsScopes)
+    return cut && { type: 'cut', ...cut }
   }
 }

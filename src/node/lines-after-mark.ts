@@ -1,5 +1,6 @@
+import { overlaps } from '../audit/copies/core/server-history.js'
 import { MAX_LINES_ASKED } from '../audit/core/inquiry-messages.js'
-import type { LedgerSource, MeshLedgerEntry } from '../audit/mesh-ledger.js'
+import { type LedgerSource, lacksLines, type MeshLedgerEntry } from '../audit/mesh-ledger.js'
 import { InvalidArgumentError } from '../base/model/errors.js'
 import type { Limit } from '../base/util/deadline.js'
 import { parseMark } from '../durable/checkpoints/mark.js'
@@ -66,12 +67,15 @@ export async function linesAfterMark(
   }
   return {
     lines: lines.reverse().sort((left, right) => left.timeMs - right.timeMs),
-    incomplete: servers.filter(
-      ({ keptSinceMs = 0, state }) => state !== 'answered' || keptSinceMs > savedAtMs,
-    ),
+    incomplete: servers.filter((source) => lacksLinesSince(source, savedAtMs)),
     gaps: entries.filter((entry) => entry.type === 'gap').filter(({ timeMs }) => timeMs >= savedAtMs),
     byClock,
   }
+}
+
+function lacksLinesSince({ missing = [], ...source }: LedgerSource, sinceMs: number): boolean {
+  const isShort = (source.keptSinceMs ?? 0) > sinceMs
+  return isShort || lacksLines(source) || missing.some((period) => overlaps(period, { sinceMs }))
 }
 
 function isReversal({ outcome, undoes }: LedgerLine): boolean {

@@ -1,3 +1,4 @@
+import type { LineSender } from '../audit/copies/line-sender.js'
 import { MeshAuditor } from '../audit/mesh-auditor.js'
 import type { BackendDriver } from '../backends/driver/backend-driver.js'
 import type { JournalPosition } from '../base/model/brand.js'
@@ -63,6 +64,7 @@ import { createDuplicateWatch } from './assembly/create-duplicate-watch.js'
 import { createEvents, type EventParts } from './assembly/create-events.js'
 import { createGarbageCollector, type GarbageCollector } from './assembly/create-garbage-collector.js'
 import { createGossip } from './assembly/create-gossip.js'
+import { createLineSender } from './assembly/create-line-sender.js'
 import { createDuplicateServerCheck, createLinks } from './assembly/create-links.js'
 import { createStructure, type Structure } from './assembly/create-structure.js'
 import { NodeSwarm } from './assembly/create-swarm.js'
@@ -82,6 +84,7 @@ import { StandingReport } from './lifecycle/standing-report.js'
 import { reportUnsentItems } from './lifecycle/unsent-items.js'
 import { NodeEmitter, type NodeEvents } from './node-events.js'
 import { cutLedger } from './rollback/cut-ledger.js'
+import { hasPlanByScope } from './rollback/plan-index.js'
 import type { Monitor } from './status/monitor.js'
 import { StorageHandles } from './storage-handles.js'
 
@@ -115,6 +118,7 @@ export class NodeCore implements StorageHost, DurableStateOwner {
   readonly auditor: MeshAuditor
   /** Undefined if the node keeps no ledger. */
   readonly recorder: LedgerRecorder | undefined
+  readonly lineSender: LineSender | undefined
   readonly emitter: NodeEmitter
   readonly gossip: GossipDriver
   readonly directory: MemberDirectory
@@ -209,7 +213,13 @@ export class NodeCore implements StorageHost, DurableStateOwner {
 
     // Items and shared values.
     this.recorder =
-      durableState.ledger && new LedgerRecorder(durableState.ledger, durableState.checkpoints, environment)
+      durableState.ledger &&
+      new LedgerRecorder(
+        durableState.ledger,
+        durableState.checkpoints,
+        durableState.partitions.definitions,
+        environment,
+      )
     const parts = this.nodeParts(names)
     this.settlements = createWithdrawalDrivers(parts, this.presence)
     this.keepers = createKeepers(parts, this.settlements, this.presence)
@@ -231,6 +241,7 @@ export class NodeCore implements StorageHost, DurableStateOwner {
     this.startStrong = structure.start
 
     this.auditor = this.buildAuditor()
+    this.lineSender = createLineSender(parts, this.directory, this.auditor.reportRequests)
     durableState.serve(this)
 
     // What a game holds: storages and save sessions.
@@ -302,6 +313,7 @@ export class NodeCore implements StorageHost, DurableStateOwner {
       () => this.groups.knowsRetirements,
       () => this.trust.parts.entries,
       () => this.stoppedMembers,
+      () => Math.max(0, this.gossip.time.nowMs()),
     )
   }
 
@@ -499,7 +511,8 @@ export class NodeCore implements StorageHost, DurableStateOwner {
       view,
       writeSums: () => this.recorder?.writeSums(),
       findings: (isRoutine) => answerDoctor(this, isRoutine),
-      cutLedger: (filter) => cutLedger(this, filter),
+      cutLedger: async (filter, knowsScopes) =>
+        knowsScopes || !hasPlanByScope(this.registry.parts.store) ? cutLedger(this, filter) : undefined,
     })
   }
 
@@ -544,6 +557,7 @@ export class NodeCore implements StorageHost, DurableStateOwner {
       view.isCurrent(replica) && gossip.linkTo(serverOfReplica(replica)) !== undefined
     this.settlements.setReachable({ has })
     this.keepers.membersChanged()
+    this.lineSender?.membersChanged()
     this.joining.advance()
     this.consistency.membersMayDiffer()
   }

@@ -157,6 +157,25 @@ t.test('the map names every server legibly at any size', { skip: withoutChromium
 })
 
 t.test(
+  'History shows a server that has left, and names what its copy lacks',
+  { skip: withoutChromium },
+  async (t) => {
+    const { a, c } = await servedThree(t, (name) => ({ keeper: name === 'b' }))
+    c.node.storage('guild').deposit('diamond', 5, { by: 'backpack', scope: { player: 'oscar' } })
+    c.node.storage('pipe').deposit('dirt', 1, { by: 'machine:pump' })
+    await c.node.stop({ depart: true })
+    const { complaints, open, page, picture, row } = await openPage(t)
+    await page.goto(a.admin.dashboardUrl!)
+    await open('History')
+    await row('History', /c\s*backpack\s*deposit, for player:oscar\s*5/)
+    await page.getByText('The lines of machines are not copied, and are missing from: c.').waitFor()
+    await picture('history-gone')
+    t.same(complaints, [])
+    await page.close()
+  },
+)
+
+t.test(
   'History has ranges, pages and sums, and shows money and large items',
   { skip: withoutChromium },
   async (t) => {

@@ -1,10 +1,11 @@
 import { writeFile } from 'node:fs/promises'
 import t from 'tap'
 import { labelOf } from '../../src/base/model/items/item-label.js'
+import { coreOf } from '../../src/node/internals.js'
 import { until } from '../until.js'
 import { temporaryDirectory } from './harness.js'
 import { Running } from './running.js'
-import { servedAlone } from './served.js'
+import { servedAlone, servedThree } from './served.js'
 
 const STEVE = { by: 'player:steve' }
 const FILLING = `lore=["${'x'.repeat(2_000)}"]`
@@ -105,6 +106,40 @@ t.test('rollback: shows, asks, acts, lists and undoes; an import goes by its id'
     ['--undo', id, '--by', 'steve'],
   ])
     t.match(await run(['rollback', ...bad]), { exitCode: 64 })
+})
+
+t.test('a theft on a server that has left is shown, and rolled back into a mailbox', async (t) => {
+  const { a, b, c } = await servedThree(t, (name) => ({ keeper: name === 'a' }))
+  c.node.storage('mule').deposit('diamond', 5, STEVE)
+  c.node.storage('pipe').deposit('dirt', 1, { by: 'machine:pump' })
+  const left = await c.run(['leave', '--yes'])
+  t.match(left, { exitCode: 0 })
+  t.notMatch(left.stderr, /ledger/)
+  await until(() => coreOf(b.node).durableState.partitions.gone.retired.has('c'))
+  const shown = await b.run(['ledger', '--all', '--by', 'steve'])
+  t.match(shown, {
+    exitCode: 0,
+    stdout: /^\S+ {2}c +deposit +mule.*\n$/,
+    stderr: /^c had machines, whose lines/,
+  })
+  const words = ['rollback', '--by', 'steve', '--since', '1h']
+  t.match(
+    (await b.run([...words, '--dry-run'])).stdout,
+    /This destroys 5 minecraft:diamond\. No inventory.*--into/,
+  )
+  const done = await b.run([...words, '--into', 'mailbox', '--yes'])
+  t.match(done, { exitCode: 0, stdout: /Made 2 of 2/ })
+  t.notMatch(done.stdout, /destroys/)
+  t.same(
+    ['mule', 'mailbox'].map((id) => b.node.storage(id).quantity('diamond')),
+    [0n, 5n],
+  )
+
+  await b.node.stop()
+  t.match(await a.run(['ledger', '--all']), {
+    exitCode: 75,
+    stderr: /b did not answer.*copy on a\nb may have written further lines since/,
+  })
 })
 
 t.test('rollback: skips what a save can undo, or waits for the save', async (t) => {

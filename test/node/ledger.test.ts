@@ -172,6 +172,7 @@ t.test(
     const recorder = new LedgerRecorder(
       ledger as unknown as Ledger,
       { markBefore: () => undefined },
+      new Map(),
       new FakeWorld().environment(),
     )
     const turn = () => new Promise((resolve) => setImmediate(resolve))

@@ -207,7 +207,8 @@ t.test('a run that was cut off is resumed only once its server is back, or retir
   await mesh.passUntil(b.members.retire(['a']))
   await mesh.pass(120_000)
   const later = { ...BY_STEVE, sinceMs: Number.MAX_SAFE_INTEGER - 1 }
-  t.match((await draft(c, later)).doubts, [{ serverId: 'a', cause: 'departed' }])
+  t.match((await draft(c)).doubts, [{ serverId: 'a', cause: 'departed' }])
+  t.same((await draft(c, later)).doubts, [], 'it can have no lines after its retirement')
   t.match(await rollBack(c, later), [{ action: 'resume' }], 'also when --since has moved past the operations')
   t.same(inChests(b), [10])
 })
@@ -615,9 +616,12 @@ t.test('a run whose command is interrupted can be undone elsewhere without its s
   t.same(inChests(b), [15])
 })
 
-t.test('a large item whose data the mesh has forgotten is listed, and the rest is done', async (t) => {
+t.test('a large item whose data is in no line and no storage is listed, and the rest is done', async (t) => {
   const { mesh, a, b, rollBack } = await threeServers(t)
   const book = `book[pages="${'x'.repeat(2_000)}"]`
+  // Version 0.5 wrote such lines.
+  const recorder = coreOf(a).recorder as unknown as { withDefinition(line: LedgerLine): LedgerLine }
+  t.capture(recorder, 'withDefinition', (line: LedgerLine) => line)
   for (const item of [book, DIAMOND]) {
     a.storage('shelf').deposit(item, 1, ALEX)
     a.storage('shelf').tryWithdraw(item, 1, STEVE)

@@ -47,13 +47,18 @@ export function reportHandlers(node: MeshNode, scheduler: Scheduler): Handlers<t
       const { serverId } = node.identity
       // The command has warned of the saves that were stranded before, and a player may never return to close one.
       node.saves.giveUpUnreconciled(true)
-      const { notLeft } = await node
+      const { lostLines, notLeft } = await node
         .stop({ depart: true })
         .finally(() => node.saves.giveUpUnreconciled(false))
       if (notLeft)
         throw new RefusedError(`${serverId} has stopped, but its departure is not complete: ${notLeft}`)
       const { length } = node.saves.unreconciled()
-      return { server_id: serverId, left: true, ...(length > 0 && { unreconciled_saves: length }) }
+      return {
+        server_id: serverId,
+        left: true,
+        ...(length > 0 && { unreconciled_saves: length }),
+        ...(lostLines !== undefined && { lost_lines: lostLines }),
+      }
     },
     members_take_over: async () => {
       const { serverId, writtenElsewhere } = node.status()

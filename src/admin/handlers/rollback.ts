@@ -16,6 +16,7 @@ type PlanLine = Exclude<Output<Routes['rollback_run']>, { type: 'progress' }>
 
 /** They share one line of the answer. */
 const HALVES_LISTED = 50
+const DESTROYED_LISTED = 50
 
 export function rollbackHandlers(node: MeshNode): Handlers<Routes> {
   const rollbacks = new Rollbacks(node)
@@ -35,8 +36,12 @@ export function rollbackHandlers(node: MeshNode): Handlers<Routes> {
       for (const place of draft.overfull) await send({ type: 'overfull', ...toWire(place) })
       for (const plan of draft.earlier) await send({ type: 'earlier', ...plan })
       for (const restore of draft.restores) await send({ type: 'restore', ...toWire(restore) })
-      for (const { cause, serverId, timeMs } of draft.doubts)
-        await send({ type: 'doubt', ...toWire({ serverId, cause, timeMs }) })
+      for (const { cause, offsetMs, serverId, timeMs } of draft.doubts)
+        await send({
+          type: 'doubt',
+          ...toWire({ serverId, cause, timeMs }),
+          ...(offsetMs !== undefined && { offset_ms: offsetMs }),
+        })
       for (const row of draft.skipped) await send({ type: 'skipped', ...toWire(row) })
       const id = uuidV7(adminAccess(node).environment)
       drafts.set(id, draft)
@@ -73,9 +78,17 @@ function requestOf(asked: Omit<HandlerInput<Routes['rollback_draft']>, 'timeout_
 }
 
 async function sendPlans(plans: readonly PlanReport[], send: Send<PlanLine>): Promise<void> {
-  for (const { created, rows, ...plan } of plans) {
-    await send({ type: 'plan', ...toWire(plan) })
-    for (const { done: _, sinceMs: __, ...row } of rows) await send({ type: 'row', ...toWire(row) })
+  for (const { created, destroyed, rows, ...plan } of plans) {
+    await send({
+      type: 'plan',
+      ...toWire({
+        ...plan,
+        destroyed: destroyed.slice(0, DESTROYED_LISTED),
+        destroyedKinds: destroyed.length,
+      }),
+    })
+    for (const { done: _, sinceMs: __, paidFirst: ___, ...row } of rows)
+      await send({ type: 'row', ...toWire(row) })
     for (const item of created) await send({ type: 'created', ...toWire(item) })
   }
 }

@@ -200,8 +200,12 @@ export const ledgerLine = {
 
 const ledgerSource = v.object({
   server_id: v.string(),
-  state: v.picklist(['answered', 'truncated', 'no-ledger', 'unreachable', 'silent']),
+  state: v.picklist(['answered', 'truncated', 'no-ledger', 'unreachable', 'silent', 'gone']),
   kept_since_ms: v.nullish(v.number()),
+  copied_by: v.nullish(v.array(v.string())),
+  missing: v.nullish(v.array(v.object({ since_ms: v.number(), until_ms: v.nullish(v.number()) }))),
+  lacks_machines: v.nullish(v.boolean()),
+  lacks_worlds: v.nullish(v.array(v.string())),
 })
 
 const ledgerFilter = {
@@ -281,6 +285,7 @@ export const reportRoutes = {
     v.object({
       server_id: v.string(),
       left: v.boolean(),
+      lost_lines: v.optional(v.string()),
       /** How many saves only this server could have reconciled, if any. */
       unreconciled_saves: v.optional(v.number()),
     }),

@@ -31,6 +31,9 @@ const planLines = [
     action: v.picklist(['new', 'resume', 'undo']),
     selection,
     other_worlds: v.array(v.string()),
+    /** The first of the items that it destroys, and their number. They are no lines of their own, which an earlier client would misread. */
+    destroyed: v.optional(v.array(v.object({ item: v.string(), amount: quantity }))),
+    destroyed_kinds: v.optional(v.number()),
   }),
   v.object({
     type: v.literal('row'),
@@ -68,6 +71,7 @@ export const rollbackRoutes = {
       loose: flag,
       since_ms: optionalNumber,
       until_ms: optionalNumber,
+      into: optionalText,
       resume: optionalText,
       undo: optionalText,
       timeout_ms: timeoutMs,
@@ -89,6 +93,7 @@ export const rollbackRoutes = {
         server_id: v.string(),
         cause: v.string(),
         time_ms: nullableNumber,
+        offset_ms: v.optional(v.number()),
       }),
       v.object({
         type: v.literal('skipped'),

@@ -57,6 +57,11 @@ export function notesOnLedgers({ gaps, servers, sums, total }: MeshLedgerSums): 
       'the servers that did not answer',
       ({ state }) => state === 'silent' || state === 'unreachable',
     ),
+    'ledgers-gone': lack(
+      'lines of servers that are gone, which no keeper has',
+      ({ lacksMachines, lacksWorlds, missing, state }) =>
+        state === 'gone' && (missing ?? lacksMachines ?? lacksWorlds) !== undefined,
+    ),
     'ledgers-off': lack('the servers that keep no ledger', ({ state }) => state === 'no-ledger'),
     'ledgers-truncated': lack(
       'part of the servers that had too much to report',

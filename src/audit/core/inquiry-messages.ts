@@ -9,8 +9,23 @@ import {
 import { MessageType } from '../../base/codec/message-type.js'
 import type { WireTuple, WireValue } from '../../base/codec/wire-value.js'
 import { FrameError } from '../../base/model/errors.js'
+import type { CopiedSpan, OwnRun } from '../../durable/ledger/core/spans.js'
 import type { LedgerFilter, LedgerGroup, LedgerSum } from '../../durable/ledger/entry.js'
 import { MAX_KEY_LENGTH } from '../../state/model/limits.js'
+import type { HeldRun } from '../copies/core/passing.js'
+import {
+  batchFromWire,
+  batchToWire,
+  heldFromWire,
+  heldToWire,
+  type LineBatch,
+  ownRunsFromWire,
+  ownRunsToWire,
+  rangesFromWire,
+  rangesToWire,
+  spansFromWire,
+  spansToWire,
+} from './copy-messages.js'
 import { cutFromWire, cutToWire, type LedgerCut } from './unsettled.js'
 
 /** The most ledger lines that one server sends to another. Encoding them takes a few milliseconds. */
@@ -19,20 +34,27 @@ export const MAX_LINES_ASKED = 2_000
 export const MAX_ANSWER_BYTES = 2 * 1024 * 1024
 /** The most sums that one server sends to another. Those nearest to zero are left out beyond it. */
 export const MAX_SUMS_SENT = 20_000
+/** The most definitions of large items that one search asks for. */
+export const MAX_DEFINITIONS_ASKED = 64
 
 /** Inquiries travel as audit messages, under question numbers that servers of earlier versions ignore. */
 const CLOCK = 16
 const LEDGER = 17
 const HEALTH = 18
 const CUT = 19
+const PASS = 20
+const SPANS = [undefined, 'own', 'all'] as const
 const GROUPS: readonly LedgerGroup[] = ['by', 'item', 'storage']
 
+/** With `ranges` it searches a keeper's copies instead of its ledger, and with `definitions` both. */
 export interface LedgerSearch extends LedgerFilter {
   readonly limit: number
   /** Only entries before this position. */
   readonly before?: number | undefined
   /** Asks for sums instead of lines. */
   readonly groupBy?: readonly LedgerGroup[] | undefined
+  /** Also asks for the runs in the server's ledger, and with 'all' for its copies as well. */
+  readonly withSpans?: (typeof SPANS)[number]
 }
 
 /** What a server of version 0.2 leaves out of its answer. It ignores `untilMs`, `before` and `groupBy` as well. */
@@ -46,6 +68,9 @@ export interface LedgerDetails {
   readonly gaps: number
   /** Whether the server knows scopes. One of version 0.5 or earlier ignores the scope in a search. */
   readonly hasScopes: boolean
+  /** See `LedgerSearch.withSpans`. */
+  readonly runs?: readonly OwnRun[] | undefined
+  readonly copies?: readonly CopiedSpan[] | undefined
 }
 
 /** A question that one message answers. */
@@ -54,7 +79,10 @@ export type Inquiry =
   /** A routine question is repeated every few seconds, and content with the latest measurements. */
   | { readonly type: 'health'; readonly isRoutine?: boolean }
   | ({ readonly type: 'ledger' } & LedgerSearch)
-  | ({ readonly type: 'cut' } & LedgerFilter)
+  /** The planners of version 0.5 and earlier know no scopes. */
+  | ({ readonly type: 'cut'; readonly knowsScopes: boolean } & LedgerFilter)
+  /** Without a batch, it only asks what the keeper holds. */
+  | { readonly type: 'pass'; readonly batch: LineBatch | undefined }
 
 export interface HealthAnswer {
   /** What the server's own health checks have found, as JSON. */
@@ -64,6 +92,8 @@ export interface HealthAnswer {
 }
 
 export type Reply =
+  /** `held` is undefined if the server keeps no copies. */
+  | { readonly type: 'pass'; readonly held: readonly HeldRun[] | undefined }
   | ({ readonly type: 'cut' } & LedgerCut)
   | { readonly type: 'clock'; readonly wallMs: number }
   | ({ readonly type: 'health' } & HealthAnswer)
@@ -78,14 +108,35 @@ export type Reply =
 export function inquiryToTuple(id: number, inquiry: Inquiry): WireTuple {
   if (inquiry.type === 'clock') return [MessageType.audit, id, CLOCK]
   if (inquiry.type === 'health') return [MessageType.audit, id, HEALTH, ...(inquiry.isRoutine ? [true] : [])]
+  if (inquiry.type === 'pass')
+    return [MessageType.audit, id, PASS, inquiry.batch ? batchToWire(inquiry.batch) : null]
   const { by = null, item = null, loose = false, sinceMs = 0, storage = null, untilMs } = inquiry
   if (inquiry.type === 'cut')
-    return [MessageType.audit, id, CUT, item, storage, by, timeToWire(sinceMs), timeToWire(untilMs), loose]
+    return [
+      MessageType.audit,
+      id,
+      CUT,
+      item,
+      storage,
+      by,
+      timeToWire(sinceMs),
+      timeToWire(untilMs),
+      loose,
+      ...(inquiry.knowsScopes ? [true] : []),
+    ]
   const { before = null, groupBy, limit, scope = null, withUndos = false } = inquiry
   // Earlier versions refuse a further group, and their lines have no player besides the actor.
   const isByPlayer = groupBy?.includes('player') === true
   const known = groupBy && new Set(groupBy.map((group) => GROUPS.indexOf(group === 'player' ? 'by' : group)))
-  const scoped = scope !== null || isByPlayer ? [scope, isByPlayer] : []
+  const { definitions, ranges, withSpans } = inquiry
+  const later = [
+    scope,
+    isByPlayer,
+    SPANS.indexOf(withSpans),
+    ranges ? rangesToWire(ranges) : null,
+    definitions ? [...definitions] : null,
+  ]
+  const scoped = later.some(Boolean) ? later : []
   const added = [timeToWire(untilMs), withUndos, before, known ? [...known] : null, ...scoped]
   return [MessageType.audit, id, LEDGER, item, storage, by, timeToWire(sinceMs), loose, limit, ...added]
 }
@@ -97,13 +148,17 @@ export function inquiryFromTuple(tuple: WireTuple): { id: number; inquiry: Inqui
       id: expectUint(tuple[1], 'inquiry.id'),
       inquiry: { type: 'health', ...(tuple[3] === true && { isRoutine: true }) },
     }
+  if (tuple[2] === PASS) {
+    const batch = tuple[3] === null ? undefined : batchFromWire(tuple[3])
+    return { id: expectUint(tuple[1], 'inquiry.id'), inquiry: { type: 'pass', batch } }
+  }
   if (tuple[2] === CUT) return { id: expectUint(tuple[1], 'inquiry.id'), inquiry: cutInquiryOf(tuple) }
   if (tuple[2] !== CLOCK && tuple[2] !== LEDGER) return undefined
   const id = expectUint(tuple[1], 'inquiry.id')
   if (tuple[2] === CLOCK) return { id, inquiry: { type: 'clock' } }
   const [, , , item, storage, by, sinceMs, loose, limit] = expectTuple(tuple, 9, 'inquiry')
   const [untilMs = null, withUndos = false, before = null, groups = null] = tuple.slice(9)
-  const [scope = null, isByPlayer = false] = tuple.slice(13)
+  const [scope = null, isByPlayer = false, spans = 0, ranges = null, definitions = null] = tuple.slice(13)
   const groupBy =
     groups === null ? undefined : expectArray(groups, GROUPS.length, 'inquiry.groups').map(groupOf)
   const inquiry = {
@@ -119,15 +174,24 @@ export function inquiryFromTuple(tuple: WireTuple): { id: number; inquiry: Inqui
     before: numberOf(before),
     groupBy: groupBy?.map((group) => (group === 'by' && isByPlayer === true ? 'player' : group)),
     scope: nameOf(scope),
+    withSpans: SPANS[expectUint(spans, 'inquiry.spans')],
+    ranges: ranges === null ? undefined : rangesFromWire(ranges),
+    definitions:
+      definitions === null
+        ? undefined
+        : expectArray(definitions, MAX_DEFINITIONS_ASKED, 'inquiry.definitions').map(
+            (hash) => nameOf(hash) ?? '',
+          ),
   } as const
   return { id, inquiry }
 }
 
 function cutInquiryOf(tuple: WireTuple): Inquiry {
-  const [, , , item, storage, by, sinceMs, untilMs, loose] = expectTuple(tuple, 9, 'inquiry')
+  const [, , , item, storage, by, sinceMs, untilMs, loose, knowsScopes] = expectTuple(tuple, 9, 'inquiry')
   const names = { item: nameOf(item), storage: nameOf(storage), by: nameOf(by) }
   return {
     type: 'cut',
+    knowsScopes: knowsScopes === true,
     ...names,
     sinceMs: numberOf(sinceMs),
     untilMs: numberOf(untilMs),
@@ -138,6 +202,8 @@ function cutInquiryOf(tuple: WireTuple): Inquiry {
 export function replyToTuple(id: number, reply: Reply): WireTuple {
   if (reply.type === 'health')
     return [MessageType.auditAnswer, id, HEALTH, reply.findings, ...(reply.sessions ? [reply.sessions] : [])]
+  if (reply.type === 'pass')
+    return [MessageType.auditAnswer, id, PASS, reply.held ? heldToWire(reply.held) : null]
   if (reply.type === 'cut') return [MessageType.auditAnswer, id, CUT, ...cutToWire(reply)]
   return reply.type === 'clock'
     ? [MessageType.auditAnswer, id, CLOCK, Math.max(0, Math.floor(reply.wallMs))]
@@ -161,6 +227,10 @@ export function replyFromTuple(tuple: WireTuple): { id: number; reply: Reply } |
       reply: { type: 'health', findings, ...(sessions && { sessions }) },
     }
   }
+  if (tuple[2] === PASS) {
+    const held = tuple[3] === null ? undefined : heldFromWire(tuple[3])
+    return { id: expectUint(tuple[1], 'reply.id'), reply: { type: 'pass', held } }
+  }
   if (tuple[2] === CUT)
     return { id: expectUint(tuple[1], 'reply.id'), reply: { type: 'cut', ...cutFromWire(tuple.slice(3)) } }
   if (tuple[2] !== CLOCK && tuple[2] !== LEDGER) return undefined
@@ -173,7 +243,7 @@ export function replyFromTuple(tuple: WireTuple): { id: number; reply: Reply } |
 
 function detailsToWire(details: LedgerDetails | undefined): WireValue {
   if (!details) return null
-  const { gaps, hasOlder, hasScopes, keptSinceMs, positions } = details
+  const { copies = [], gaps, hasOlder, hasScopes, keptSinceMs, positions, runs } = details
   const sums = details.sums.map(({ by = null, deposited, item, storage = null, withdrawn, world = null }) => [
     by,
     storage,
@@ -182,12 +252,17 @@ function detailsToWire(details: LedgerDetails | undefined): WireValue {
     String(deposited),
     String(withdrawn),
   ])
-  return [[...positions], hasOlder, timeToWire(keptSinceMs), sums, gaps, hasScopes]
+  const spans = runs ? [ownRunsToWire(runs), spansToWire(copies)] : []
+  return [[...positions], hasOlder, timeToWire(keptSinceMs), sums, gaps, hasScopes, ...spans]
 }
 
 function detailsOf(value: WireValue): LedgerDetails | undefined {
   if (value === null) return undefined
-  const [positions, hasOlder, keptSinceMs, sums, gaps, hasScopes] = expectTuple(value, 5, 'reply.details')
+  const [positions, hasOlder, keptSinceMs, sums, gaps, hasScopes, runs, copies] = expectTuple(
+    value,
+    5,
+    'reply.details',
+  )
   return {
     positions: expectArray(positions, MAX_LINES_ASKED, 'reply.positions').map((each) =>
       expectUint(each, 'reply.position'),
@@ -197,6 +272,7 @@ function detailsOf(value: WireValue): LedgerDetails | undefined {
     sums: expectArray(sums, MAX_SUMS_SENT, 'reply.sums').map(sumOf),
     gaps: expectUint(gaps, 'reply.gaps'),
     hasScopes: hasScopes === true,
+    ...(runs !== undefined && { runs: ownRunsFromWire(runs), copies: spansFromWire(copies) }),
   }
 }
 

@@ -71,6 +71,10 @@ async function leave(context: CommandContext, options: LeaveOptions): Promise<vo
     context.stderr.write(
       `warning: it has left with ${done.unreconciled_saves} of the game's saves not closed cleanly, which have to be accepted as they are\n`,
     )
+  if (done.lost_lines !== undefined)
+    context.stderr.write(
+      `warning: some of its ledger lines remain only in its data directory, because ${done.lost_lines}\n`,
+    )
   if (options.json) printJson(context.stdout, done)
   else context.stdout.write(`${done.server_id} has left the mesh\n`)
 }

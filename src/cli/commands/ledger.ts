@@ -73,7 +73,7 @@ export function addLedger(
   addClientOptions(addTimeout(command)).addHelpText(
     'after',
     `
-Each server keeps the ledger of what was done through it (config.json: "ledger"); it is not replicated. A line is
+Each server keeps the ledger of what was done through it (config.json: "ledger"); keepers hold copies. A line is
 written when its operation is durable. Where lines are missing (a crash, an overload, a full disk) a gap says so.
 Without a running server the files in the data directory are read. With --json one object a line.
 With --all or --sum, whatever an answer leaves out is named on stderr,

@@ -11,12 +11,13 @@ import { addLedgerFilter, type LedgerFilterOptions, ledgerFilterOf } from './led
 
 interface RollbackOptions extends RunOptions, LedgerFilterOptions {
   readonly import?: string
+  readonly into?: string
   readonly resume?: string
   readonly undo?: string
   readonly list?: boolean
 }
 
-const SELECTION = ['by', 'item', 'storage', 'import', 'since', 'until', 'exact', 'wait']
+const SELECTION = ['by', 'item', 'storage', 'import', 'since', 'until', 'exact', 'wait', 'into']
 const PROGRESS = { unfinished: 'unfinished', short: 'done, but items were gone', done: 'done' } as const
 
 export function addRollback(
@@ -31,6 +32,10 @@ export function addRollback(
       '--wait <span>',
       'wait this long for operations that a save can still undo, instead of skipping them',
       span,
+    )
+    .option(
+      '--into <storage>',
+      'put the items that it would destroy into this storage, such as the mailbox of a victim',
     )
     .addOption(new Option('--resume <id>', 'do the rest of that rollback').conflicts(SELECTION))
     .addOption(new Option('--undo <id>', 'reverse that rollback').conflicts([...SELECTION, 'resume']))
@@ -79,7 +84,7 @@ function requestOf(context: CommandContext, options: RollbackOptions) {
     throw new UsageError(
       `--since ${isoTime(filter.since_ms)} is in the future. A time without a zone is UTC: add yours, like +01:00`,
     )
-  return filter
+  return { ...filter, into: options.into }
 }
 
 async function listRollbacks(context: CommandContext, options: RollbackOptions): Promise<void> {

@@ -1,27 +1,18 @@
 import type { ClientInput } from '../../admin/route.js'
 import type { Given, Routes } from '../../admin/routes.js'
-import { isoTime } from '../../base/util/time-text.js'
 import type { CommandContext } from '../../terminal/context.js'
 import { printJson, printTable } from '../../terminal/output.js'
 import { ask, type TimedOptions } from '../commands/common.js'
-import { ExitCode } from '../exit-codes.js'
 import { displayOf, placeName } from '../item-display.js'
 import { printEntry } from './print-entry.js'
+import { reportSources } from './report-sources.js'
 
 type Query = ClientInput<Routes['ledger_mesh']> & { readonly limit: number }
-type Source = Given<'ledger_mesh'>['servers'][number]
 
 /** The most lines that a server returns at once. */
 const PAGE = 2_000
 /** This server's own ledger is read to its end, whatever the timeout. */
 const OWN_LEDGER_MS = 120_000
-
-const SHORTFALLS = {
-  unreachable: 'did not answer: this server cannot reach it, so its lines are missing',
-  silent: 'did not answer in time (see --timeout-ms) or runs an earlier version, so its lines are missing',
-  'no-ledger': 'keeps no ledger',
-  truncated: 'has more than fits into its answer: narrow the search',
-} as const
 
 /** Prints the newest lines of all servers, and returns the exit code. */
 export async function showAllLedgers(
@@ -44,7 +35,7 @@ export async function showAllLedgers(
   const servers = pages.flatMap((page, index) =>
     page.servers.filter(({ state }) => index === 0 || state !== 'truncated'),
   )
-  const width = Math.max(...servers.map(({ server_id }) => server_id.length)) + 2
+  const width = servers.reduce((most, { server_id }) => Math.max(most, server_id.length), 0) + 2
   const display = json ? undefined : await displayOf(context, options)
   for (const entry of entries) await printEntry(context, display, entry, entry.server_id.padEnd(width))
   if (entries.every(({ type }) => type === 'gap'))
@@ -94,14 +85,4 @@ export async function showSums(
       `the ledgers have ${gaps} gap${gaps === 1 ? '' : 's'} in this time, so lines may be missing\n`,
     )
   return reportSources(context, servers)
-}
-
-function reportSources({ stderr }: CommandContext, servers: readonly Source[]): number {
-  const notices = servers.flatMap(({ kept_since_ms: keptMs, server_id, state }) => [
-    ...(state === 'answered' ? [] : [`${server_id} ${SHORTFALLS[state]}`]),
-    ...(keptMs ? [`${server_id} has removed lines from before ${isoTime(keptMs)}`] : []),
-  ])
-  for (const notice of new Set(notices)) stderr.write(`${notice}\n`)
-  const isMissing = servers.some(({ state }) => state === 'unreachable' || state === 'silent')
-  return isMissing ? ExitCode.tryAgain : ExitCode.ok
 }

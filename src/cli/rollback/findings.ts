@@ -1,4 +1,5 @@
 import type { Given } from '../../admin/routes.js'
+import { isLeftForLater } from '../../node/rollback/doubts.js'
 
 type Line = Given<'rollback_draft'>
 type Of<Type extends Line['type']> = Omit<Extract<Line, { type: Type }>, 'type'>
@@ -47,10 +48,7 @@ export function addFinding(findings: Findings, line: Exclude<Line, { type: 'read
 
 /** Whether operations were left out that a later plan can find. */
 export function isPartial({ doubts, skipped }: Findings): boolean {
-  return (
-    skipped.length > 0 ||
-    doubts.some(({ cause }) => cause === 'unreachable' || cause === 'silent' || cause === 'unsettled')
-  )
+  return skipped.length > 0 || doubts.some(isLeftForLater)
 }
 
 /** Whether a repeat can do more: later, or on another server. */

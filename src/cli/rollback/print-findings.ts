@@ -1,3 +1,4 @@
+import { describeSpan } from '../../base/util/span.js'
 import { isoTime } from '../../base/util/time-text.js'
 import type { TextSink } from '../../terminal/context.js'
 import { printTable } from '../../terminal/output.js'
@@ -13,6 +14,13 @@ const DOUBTS: Readonly<Record<string, string>> = {
   silent: `did not answer in time (see --timeout-ms) or runs an earlier version, ${LEFT_OUT}`,
   unsettled: `has too many operations that are not saved yet, ${LEFT_OUT}`,
   'no-ledger': 'keeps no ledger, so its operations are missing',
+  retiring: `is gone, but its retirement is not over (see \`silo-mesh status\`), ${LEFT_OUT}`,
+  'copy-away': `is gone, and a keeper that may have more of its lines is away, ${LEFT_OUT}`,
+  'copy-only':
+    'has lost ledger lines that only a keeper has. `ledger --all` shows them, but they are not rolled back',
+  uncopied:
+    'is gone, and its copy lacks the lines of its machines, or of worlds that the keeper does not host',
+  provisional: 'is gone, and its provisional withdrawals that were still open are left out',
 }
 const SKIPPED = {
   save: 'a save can still undo it',
@@ -49,6 +57,7 @@ export function printDraft(sink: TextSink, findings: Findings, display: ItemDisp
       plan.action === 'undo' ? 'which the rollback took' : 'because whoever withdrew them still holds them'
     for (const { amount, item } of plan.created)
       sink.write(`This creates ${display.amount(item, amount)} ${display.item(item)}, ${why}.\n`)
+    printDestroyed(sink, plan, display)
     printShortfalls(sink, plan, display, 'It cannot reverse:')
   }
   if (halves.length > 0)
@@ -95,20 +104,36 @@ export function printDraft(sink: TextSink, findings: Findings, display: ItemDisp
     )
 }
 
+function printDestroyed(sink: TextSink, plan: Plan, display: ItemDisplay): void {
+  const { action, destroyed = [], destroyed_kinds: kinds = 0 } = plan
+  if (kinds === 0) return
+  const listed = destroyed.map(({ amount, item }) => `${display.amount(item, amount)} ${display.item(item)}`)
+  const more = kinds > listed.length ? ` and ${kinds - listed.length} other kinds of item` : ''
+  const remedy = action === 'new' ? ' No inventory gets them back; to keep them, add --into <storage>.' : ''
+  sink.write(`This destroys ${listed.join(', ')}${more}.${remedy}\n`)
+}
+
+function describeClock(offsetMs: number): string {
+  const span = describeSpan(Math.abs(offsetMs))
+  const [side, lost, flag] = offsetMs < 0 ? ['behind', 'first', '--since'] : ['ahead', 'last', '--until']
+  return `has a clock that is ${span} ${side}, so the time range is shifted there and misses its ${lost} ${span}. Widen ${flag}, after a look at \`silo-mesh ledger --all\``
+}
+
 export function printDoubts(sink: TextSink, { doubts }: Findings): void {
   const departed = doubts.filter(({ cause }) => cause === 'departed').map(({ server_id }) => server_id)
   if (departed.length > 0)
     sink.write(
-      `warning: the ledgers of servers that have left or were retired are missing: ${departed.join(', ')}\n`,
+      `warning: servers that have left or were retired may have had lines in this time that no keeper has: ${departed.join(', ')}\n`,
     )
-  for (const { cause, server_id, time_ms: timeMs } of doubts) {
+  for (const { cause, offset_ms: offsetMs, server_id, time_ms: timeMs } of doubts) {
     if (cause === 'departed') continue
     const when = isoTime(timeMs ?? 0)
     const gap =
       cause === 'removed'
         ? `has removed lines from before ${when}`
         : `has a gap in its ledger (${cause}, noticed at ${when})`
-    sink.write(`warning: ${server_id} ${DOUBTS[cause] ?? `${gap}, so operations may be missing`}\n`)
+    const known = offsetMs === undefined ? DOUBTS[cause] : describeClock(offsetMs)
+    sink.write(`warning: ${server_id} ${known ?? `${gap}, so operations may be missing`}\n`)
   }
 }
 

@@ -82,7 +82,7 @@ function asNdjson({ createdMs, entries, endsCleanly }: BinarySegment, isNewest: 
   const timeMs = entries.at(-1)?.timeMs ?? createdMs
   const crash = { type: 'gap', timeMs, reason: 'crash', missing: undefined } as const
   return Buffer.concat([
-    encodeMark({ type: 'header', runningMs: 0 }, createdMs, SCOPED_VERSION - 1),
+    encodeMark({ type: 'header', runningMs: 0 }, createdMs, { version: SCOPED_VERSION - 1 }),
     encodeLines(isNewest && !endsCleanly ? [...entries, crash] : entries),
     encodeMark({ type: 'end', runningMs: 0 }, timeMs),
   ])

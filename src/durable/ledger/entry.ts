@@ -1,5 +1,7 @@
 import { InvalidArgumentError } from '../../base/model/errors.js'
 import { endOfItemId } from '../../base/model/items/item-id.js'
+import { definitionHash } from '../../base/model/items/large-item.js'
+import { isWithin, type Origin, type RunRanges } from './core/spans.js'
 
 /** Longest text that says who did something. */
 export const MAX_ACTOR_LENGTH = 128
@@ -81,6 +83,24 @@ export interface LedgerGap {
 /** One entry of the ledger: a line, or a gap where lines are missing. */
 export type LedgerEntry = LedgerLine | LedgerGap
 
+/** What a store knows of an entry beyond what readers are given. */
+interface Stored {
+  /** The packed data of a large item that was withdrawn. */
+  readonly definition?: string | undefined
+  /** Set in a keeper's copy, and for a rollback. */
+  readonly origin?: Origin | undefined
+}
+
+export type StoredLine = LedgerLine & Stored
+export type StoredEntry = LedgerEntry & Stored
+
+/** The entry as readers are given it. */
+export function shownEntry(stored: StoredEntry): LedgerEntry {
+  if (stored.definition === undefined && stored.origin === undefined) return stored
+  const { definition: _, origin: __, ...entry } = stored
+  return entry
+}
+
 /** What lines are summed by. 'player' is like 'by', except that a line with a player's scope counts for that player. */
 export type LedgerGroup = 'by' | 'player' | 'item' | 'storage'
 
@@ -122,16 +142,23 @@ export interface LedgerFilter {
   readonly loose?: boolean | undefined
   /** Whether `by` also finds the undos of that actor's operations. A loose search always does. */
   readonly withUndos?: boolean | undefined
+  /** Among a keeper's copies, only the entries in these ranges. */
+  readonly ranges?: RunRanges | undefined
+  /** Only lines that hold the definition of a large item with one of these hashes. */
+  readonly definitions?: readonly string[] | undefined
 }
 
 /** The fields of a line that a filter looks at. */
 type SearchedLine = Pick<LedgerLine, 'type' | 'timeMs' | 'item' | 'storage' | 'by' | 'undoes' | 'scopes'>
 
-export function passes(entry: SearchedLine | LedgerGap, filter: LedgerFilter): boolean {
+export function passes(entry: (SearchedLine | LedgerGap) & Stored, filter: LedgerFilter): boolean {
   const { item, storage, by, scope, sinceMs, untilMs, loose, withUndos } = filter
   if (sinceMs !== undefined && entry.timeMs < sinceMs) return false
   if (untilMs !== undefined && entry.timeMs >= untilMs) return false
-  if (entry.type === 'gap') return true
+  if (filter.ranges && entry.origin && !isWithin(entry.origin, filter.ranges)) return false
+  if (entry.type === 'gap') return filter.definitions === undefined
+  if (filter.definitions && !(entry.definition && filter.definitions.includes(definitionHash(entry.item)!)))
+    return false
   if (scope !== undefined && !entry.scopes?.includes(scope)) return false
   if (loose)
     return SEARCHED_FIELDS.every((field) => {
@@ -173,7 +200,7 @@ function isPlayer(scope: string): boolean {
   return scope.startsWith('player:')
 }
 
-function actorTerms(by: string): string[] {
+export function actorTerms(by: string): string[] {
   const terms = termsOf(by, by.slice(by.indexOf(':') + 1))
   return by.startsWith(RESTORE_BY) ? [...terms, RESTORE_BY] : terms
 }

@@ -1,8 +1,9 @@
 import { DiskError } from '../../base/model/errors.js'
-import type { Logger } from '../../base/model/logger.js'
-import type { Disk } from '../../base/ports/environment.js'
+import type { Disk, Scheduler } from '../../base/ports/environment.js'
 import { binaryEntries, convertBinaryFiles, unconvertedFiles } from './conversion.js'
-import { type LedgerEntry, type LedgerFilter, passes } from './entry.js'
+import { CopyStore } from './copy-store.js'
+import { type OwnRun, type Run, UNNAMED_RUN } from './core/spans.js'
+import { type LedgerEntry, type LedgerFilter, passes, shownEntry } from './entry.js'
 import { encodeLines, encodeMark } from './lines.js'
 import type { Machines } from './machines.js'
 import {
@@ -13,12 +14,12 @@ import {
   POSITIONS_A_FILE,
   type Series,
 } from './segments.js'
-import { SeriesReader } from './series-reader.js'
+import { entriesAfter, SeriesReader } from './series-reader.js'
 import { type SeriesOptions, SeriesWriter } from './series-writer.js'
 import { type LedgerCursor, type LedgerStore, newestOf, type PlacedEntry } from './store.js'
 
 export interface FileStoreOptions extends SeriesOptions {
-  readonly logger: Logger
+  readonly scheduler: Scheduler
   readonly machines: Machines
 }
 
@@ -34,8 +35,9 @@ export class FileStore implements LedgerStore {
   private readonly machines: SeriesWriter
   private readonly reader: SeriesReader
   private lastPosition = 0
-  /** Set once the entries of the open main file no longer have consecutive positions, and have to state them. */
-  private statesPositions = false
+  private run: Run | undefined
+  /** The number of the first main file of this run. */
+  private firstFile: number | undefined
   /** The entries that a failed append has written all the same. The next append that succeeds clears them. */
   private readonly written = new Set<LedgerEntry>()
   /** Running time of all starts before this one, as far as it was recorded. */
@@ -81,7 +83,6 @@ export class FileStore implements LedgerStore {
     const done: PlacedEntry[] = []
     try {
       if (ofMachines.length > 0) {
-        this.statesPositions = true
         if (!machines.isOpen)
           await machines.begin(machines.segments.length === 0 ? 1 : ofMachines[0]!.position)
         await this.write(machines, ofMachines, durable)
@@ -125,6 +126,51 @@ export class FileStore implements LedgerStore {
     return this.reader.hasMachineLine(filter)
   }
 
+  begin(run: Omit<Run, 'previous'>): void {
+    const last = this.main.segments.at(-1)
+    this.run = { ...run, previous: last && (last.writer?.run.id ?? UNNAMED_RUN) }
+  }
+
+  runs(): OwnRun[] {
+    const runs = new Map<string, OwnRun>()
+    for (const { lastPosition: upTo, number, writer } of this.main.segments) {
+      if (!writer) continue
+      const { firstFile, run } = writer
+      const first = { ...run, start: MAIN_SERIES.startOf(number), isShortened: number > firstFile }
+      runs.set(run.id, { ...(runs.get(run.id) ?? first), upTo, isCurrent: run.id === this.run?.id })
+    }
+    if (this.run && !runs.has(this.run.id)) {
+      const start = MAIN_SERIES.startOf((this.main.segments.at(-1)?.number ?? 0) + 1)
+      runs.set(this.run.id, { ...this.run, start, isShortened: false, upTo: start, isCurrent: true })
+    }
+    return [...runs.values()]
+  }
+
+  get hasMachines(): boolean {
+    return this.machines.segments.length > 0
+  }
+
+  async after(position: number): Promise<readonly PlacedEntry[]> {
+    const file = this.main.segments.find(
+      ({ lastPosition, number }) => lastPosition > Math.max(position, MAIN_SERIES.startOf(number)),
+    )
+    return file ? entriesAfter(this.main, file, position) : []
+  }
+
+  positionBefore(bytes: number): number {
+    let total = 0
+    const first = this.main.segments.findLast((segment) => {
+      total += segment.bytes
+      return total >= bytes
+    })
+    return first ? MAIN_SERIES.startOf(first.number) : 0
+  }
+
+  /** Opens the copies of other servers' lines in the same directory. @throws DiskError, JournalFormatError */
+  openCopies(maxBytes: number): Promise<CopyStore> {
+    return CopyStore.open({ ...this.options, maxBytes, runningMs: () => this.runningMs })
+  }
+
   async close(): Promise<void> {
     // With nothing written, the previous process's end marker is still the last line.
     if (this.lastPosition === 0) return
@@ -148,15 +194,16 @@ export class FileStore implements LedgerStore {
     // The machines' files are ahead only if somebody has deleted the main ones.
     const ofMachines = Math.floor((machines.segments.at(-1)?.number ?? 0) / POSITIONS_A_FILE)
     const number = Math.max(main.segments.at(-1)?.number ?? 0, ofMachines) + 1
-    await main.begin(number)
+    const firstFile = this.firstFile ?? number
+    await main.begin(number, this.run && { run: this.run, firstFile })
+    this.firstFile = firstFile
     this.lastPosition = MAIN_SERIES.startOf(number)
-    this.statesPositions = false
   }
 
   private write(series: SeriesWriter, placed: readonly PlacedEntry[], durable: boolean): Promise<void> {
     const entries = placed.map(({ entry }) => entry)
-    const positions = this.statesPositions ? placed.map(({ position }) => position) : undefined
-    return series.write(encodeLines(entries, positions), durable, entries)
+    const positions = placed.map(({ position }) => position)
+    return series.write(encodeLines(entries, positions), durable, placed)
   }
 }
 
@@ -196,7 +243,7 @@ export async function readLedger(
   const older = wantedOf(binaryEntries(disk, directory), filter)
   if (limit === undefined) return joined(older, wantedOf(entriesOf(reader.cursor('oldest')), filter))
   const placed = await newestOf(reader.backwards(filter), limit)
-  const newest = placed.map(({ entry }) => entry)
+  const newest = placed.map(({ entry }) => shownEntry(entry))
   return joined(newest.length < limit ? await lastOf(older, limit - newest.length) : [], newest)
 }
 
@@ -208,7 +255,7 @@ async function* wantedOf(
   entries: AsyncIterable<LedgerEntry>,
   filter: LedgerFilter,
 ): AsyncGenerator<LedgerEntry> {
-  for await (const entry of entries) if (passes(entry, filter)) yield entry
+  for await (const entry of entries) if (passes(entry, filter)) yield shownEntry(entry)
 }
 
 async function lastOf<T>(values: AsyncIterable<T>, count: number): Promise<T[]> {

@@ -10,8 +10,10 @@ export class LineCounts {
     withdraw: { durable: 0, refused: 0 },
     settlement: { confirmed: 0, compensated: 0, kept: 0, parked: 0 },
   } as Record<Kind['type'], Partial<Record<Kind['outcome'], number>>>
+  total = 0
 
   add({ outcome, type }: Kind): void {
+    this.total += 1
     const ofType = this.counts[type]
     ofType[outcome] = (ofType[outcome] ?? 0) + 1
   }

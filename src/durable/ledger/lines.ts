@@ -1,5 +1,6 @@
 import { crc32 } from 'node:zlib'
-import type { LedgerEntry, LedgerGap, LedgerLine } from './entry.js'
+import type { CopiedSpan, Run } from './core/spans.js'
+import type { LedgerGap, StoredEntry, StoredLine } from './entry.js'
 import { LineWriter } from './line-writer.js'
 
 /**
@@ -10,13 +11,14 @@ import { LineWriter } from './line-writer.js'
 export const FORMAT_VERSION = 2
 /** The first version whose lines have their scopes and marks. */
 export const SCOPED_VERSION = 2
-/** Longest line; what is longer is damage. An item key of 1,024 characters fits, escaped. */
-export const MAX_LINE_BYTES = 32 * 1024
+/** Longest line; what is longer is damage. The largest item's definition fits, even if it cannot be compressed. */
+export const MAX_LINE_BYTES = 384 * 1024
 
 const TYPES = new Set(['deposit', 'withdraw', 'settlement'])
 const OUTCOMES = new Set(['durable', 'confirmed', 'compensated', 'kept', 'parked', 'refused'])
 const REASONS = new Set(['crash', 'overload', 'disk', 'damage', 'journal', 'removed'])
 const LINE_FEED = 0x0a
+const SPAN_START = '{"type":"span"'
 const LAST_FIELDS_BYTES = 48
 const USUAL_LINE_BYTES = 256
 
@@ -26,11 +28,17 @@ export interface SegmentMark {
   readonly runningMs: number
 }
 
+/** The run that has written a file of the main series, and the number of its first one. */
+export interface FileWriter {
+  readonly run: Run
+  readonly firstFile: number
+}
+
 /** One line of a segment. 'unknown': of a later version of this program. */
-export type ReadLine = LedgerEntry | SegmentMark | 'unknown' | 'damaged'
+export type ReadLine = StoredEntry | SegmentMark | 'unknown' | 'damaged'
 
 /** Without `positions`, each entry directly follows the one before it. */
-export function encodeLines(entries: readonly LedgerEntry[], positions?: readonly number[]): Uint8Array {
+export function encodeLines(entries: readonly StoredEntry[], positions?: readonly number[]): Uint8Array {
   const writer = new LineWriter(entries.length * USUAL_LINE_BYTES)
   for (const [index, entry] of entries.entries()) {
     writer.field('type', entry.type)
@@ -39,6 +47,7 @@ export function encodeLines(entries: readonly LedgerEntry[], positions?: readonl
       writer.field('reason', entry.reason)
       writer.field('missing', entry.missing)
     } else writeLine(writer, entry)
+    writer.field('origin', entry.origin && [entry.origin.run, entry.origin.position])
     writer.field('position', positions?.[index])
     writer.endLine()
   }
@@ -48,30 +57,97 @@ export function encodeLines(entries: readonly LedgerEntry[], positions?: readonl
 export function encodeMark(
   { type, runningMs }: SegmentMark,
   wallMs: number,
-  version = FORMAT_VERSION,
+  header: Partial<Pick<Header, 'version' | 'writer'>> = {},
 ): Uint8Array {
   const writer = new LineWriter(USUAL_LINE_BYTES)
   writer.field('type', type)
   if (type === 'header') {
     writer.field('format', 'silo-mesh-ledger')
-    writer.field('version', version)
+    writer.field('version', header.version ?? FORMAT_VERSION)
   }
   writer.field('time_ms', Math.floor(wallMs))
   writer.field('running_ms', Math.floor(runningMs))
+  writer.field('run', header.writer && runToJson(header.writer.run))
+  writer.field('first_file', header.writer?.firstFile)
   writer.endLine()
   return writer.finish()
 }
 
 /** The bytes of a line, without its line feed. */
 export function decodeLine(bytes: Uint8Array): ReadLine {
-  const text = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length).toString('utf8')
-  const [, content, crc] = /^(\{.*),"crc":(\d{1,10})\}$/s.exec(text) ?? []
-  if (content === undefined || crc32(content) !== Number(crc)) return 'damaged'
   try {
-    return fromJson(JSON.parse(`${content}}`))
+    const fields = fieldsOf(bytes)
+    return fields ? fromJson(fields) : 'damaged'
   } catch {
     return 'damaged'
   }
+}
+
+/** Undefined unless the line is intact. */
+function fieldsOf(bytes: Uint8Array): Fields | undefined {
+  const text = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length).toString('utf8')
+  const [, content, crc] = /^(\{.*),"crc":(\d{1,10})\}$/s.exec(text) ?? []
+  if (content === undefined || crc32(content) !== Number(crc)) return undefined
+  try {
+    return JSON.parse(`${content}}`)
+  } catch {
+    return undefined
+  }
+}
+
+/** The line with which a keeper ends a batch of copied lines. */
+export function encodeSpan(span: CopiedSpan, wallMs: number): Uint8Array {
+  const writer = new LineWriter(2 * USUAL_LINE_BYTES)
+  writer.field('type', 'span')
+  writer.field('time_ms', Math.floor(wallMs))
+  writer.field('run', runToJson(span.run))
+  writer.field('after', span.after)
+  writer.field('up_to', span.upTo)
+  writer.field('since_ms', span.sinceMs)
+  writer.field('until_ms', span.untilMs)
+  writer.field('end', span.end)
+  writer.field('lacks', { machines: span.lacksMachines, worlds: span.lacksWorlds })
+  writer.field('clock_offset_ms', span.clockOffsetMs)
+  writer.endLine()
+  return writer.finish()
+}
+
+/** Finds the lines of spans without decoding the others. A quote within a text is escaped, so no name can imitate one. */
+export function* spanLinesIn(
+  file: Uint8Array,
+): Generator<{ readonly line: Uint8Array; readonly end: number }> {
+  const bytes = Buffer.from(file.buffer, file.byteOffset, file.length)
+  for (let start = bytes.indexOf(SPAN_START); start >= 0; start = bytes.indexOf(SPAN_START, start + 1)) {
+    const end = bytes.indexOf(LINE_FEED, start)
+    if (end < 0) return
+    yield { line: bytes.subarray(start, end), end: end + 1 }
+  }
+}
+
+/** Undefined if the line is damaged. */
+export function decodeSpan(line: Uint8Array): CopiedSpan | undefined {
+  const fields = fieldsOf(line)
+  if (!fields) return undefined
+  const lacks: Fields = fields.lacks!
+  return {
+    run: runFrom(fields.run!),
+    after: fields.after!,
+    upTo: fields.up_to!,
+    sinceMs: fields.since_ms!,
+    untilMs: fields.until_ms!,
+    end: fields.end,
+    lacksMachines: lacks.machines!,
+    lacksWorlds: lacks.worlds!,
+    clockOffsetMs: fields.clock_offset_ms!,
+  }
+}
+
+function runToJson({ beganMs, id, previous, replica }: Run): object {
+  return { id, replica, began_ms: beganMs, previous }
+}
+
+function runFrom(fields: Fields): Run {
+  return { id: fields.id!, replica: fields.replica!, beganMs: fields.began_ms!, previous: fields.previous }
 }
 
 /** The position that an intact line states, which is its last field before the checksum. */
@@ -81,14 +157,22 @@ export function statedPosition(line: Uint8Array): number | undefined {
   return digits === undefined ? undefined : Number(digits)
 }
 
-/** The format version and the wall time in the header with which these bytes begin, or undefined if it is not intact. */
-export function headerOf(
-  bytes: Uint8Array,
-): { readonly version: number; readonly timeMs: number } | undefined {
+/** What the first line of a file says. */
+export interface Header {
+  readonly version: number
+  readonly timeMs: number
+  readonly runningMs: number
+  readonly writer: FileWriter | undefined
+}
+
+/** The header with which these bytes begin, or undefined if it is not intact. */
+export function headerOf(bytes: Uint8Array): Header | undefined {
   const [first] = linesIn(bytes)
-  if (!first || decodeLine(first.line) === 'damaged') return undefined
-  const { time_ms: timeMs, type, version } = JSON.parse(Buffer.from(first.line).toString('utf8'))
-  return type === 'header' && typeof version === 'number' ? { version, timeMs } : undefined
+  const fields = first && fieldsOf(first.line)
+  if (fields?.type !== 'header' || typeof fields.version !== 'number') return undefined
+  const run = fields.run as Fields | undefined
+  const writer = run && { run: runFrom(run), firstFile: fields.first_file! }
+  return { version: fields.version, timeMs: fields.time_ms!, runningMs: Number(fields.running_ms), writer }
 }
 
 /** Yields each complete line in the bytes, with the offset just after it. */
@@ -101,19 +185,19 @@ export function* linesIn(bytes: Uint8Array): Generator<{ readonly line: Uint8Arr
 }
 
 /** An approximate upper bound on an entry's encoded size. */
-export function entryBytes(entry: LedgerEntry): number {
+export function entryBytes(entry: StoredEntry): number {
   if (entry.type === 'gap') return 96
   const { amount, storage, world, item, by, operationId, withdrawalId } = entry
   const texts = [storage, world, item, by, operationId, withdrawalId, entry.undoes?.by]
   const length = lengthOf(texts) + lengthOf(entry.scopes) + lengthOf(entry.marks)
-  return 3 * length + (amount > Number.MAX_SAFE_INTEGER ? 384 : 192)
+  return 3 * length + (entry.definition?.length ?? 0) + (amount > Number.MAX_SAFE_INTEGER ? 384 : 192)
 }
 
 function lengthOf(texts: readonly (string | undefined)[] | undefined): number {
   return texts?.reduce((sum, text) => sum + (text?.length ?? 0), 0) ?? 0
 }
 
-function writeLine(writer: LineWriter, line: LedgerLine): void {
+function writeLine(writer: LineWriter, line: StoredLine): void {
   writer.field('outcome', line.outcome)
   writer.field('storage', line.storage)
   writer.field('world', line.world)
@@ -128,6 +212,7 @@ function writeLine(writer: LineWriter, line: LedgerLine): void {
   writer.field('undoes', line.undoes && { by: line.undoes.by, time_ms: line.undoes.timeMs })
   writer.field('scopes', line.scopes)
   writer.field('marks', line.marks)
+  writer.field('definition', line.definition)
 }
 
 type Fields = Readonly<Record<string, never>>
@@ -139,17 +224,19 @@ function fromJson(fields: Fields): ReadLine {
     if (type === 'header' && !(fields.version! <= FORMAT_VERSION)) return 'unknown'
     return { type, runningMs: Number(fields.running_ms) }
   }
-  if (type === 'gap') return gapFrom(timeMs, fields)
-  return TYPES.has(type) && OUTCOMES.has(fields.outcome!) ? lineFrom(timeMs, fields) : 'unknown'
+  const isLine = TYPES.has(type) && OUTCOMES.has(fields.outcome!)
+  const entry = isLine ? lineFrom(timeMs, fields) : type === 'gap' ? gapFrom(timeMs, fields) : 'unknown'
+  const origin = fields.origin as [string, number] | undefined
+  return origin && entry !== 'unknown' ? { ...entry, origin: { run: origin[0], position: origin[1] } } : entry
 }
 
 function gapFrom(timeMs: number, { reason, missing }: Fields): LedgerGap | 'unknown' {
   return REASONS.has(reason!) ? { type: 'gap', timeMs, reason: reason!, missing } : 'unknown'
 }
 
-function lineFrom(timeMs: number, fields: Fields): LedgerLine {
+function lineFrom(timeMs: number, fields: Fields): StoredLine {
   const undoes = fields.undoes as Fields | undefined
-  const { marks, scopes } = fields as Pick<LedgerLine, 'marks' | 'scopes'>
+  const { definition, marks, scopes } = fields as Partial<StoredLine>
   return {
     type: fields.type!,
     timeMs,
@@ -167,5 +254,6 @@ function lineFrom(timeMs: number, fields: Fields): LedgerLine {
     ...(undoes && { undoes: { by: undoes.by, timeMs: undoes.time_ms! } }),
     ...(scopes && { scopes }),
     ...(marks && { marks }),
+    ...(definition && { definition }),
   }
 }

@@ -35,6 +35,6 @@ export class Machines {
   }
 }
 
-function isMachineName(by: string | undefined): boolean {
+export function isMachineName(by: string | undefined): boolean {
   return by !== undefined && !by.startsWith(PLAYER) && MACHINE_NAME.test(by)
 }

@@ -1,9 +1,12 @@
+import type { OwnRun, Run } from './core/spans.js'
 import { type LedgerEntry, type LedgerFilter, passes } from './entry.js'
 import type { Machines } from './machines.js'
 import type { LedgerCursor, LedgerStore, PlacedEntry } from './store.js'
 
 /** Entries that a server without a disk keeps, and as many again of machines. */
 export const MAX_ENTRIES_IN_MEMORY = 10_000
+/** The definitions of large items in those entries take at most this much. */
+const MAX_DEFINITION_BYTES = 16 * 1024 * 1024
 const ENTRIES_A_READ = 256
 
 /** The entries under one budget, oldest first. */
@@ -11,10 +14,19 @@ class Series {
   /** At most `MAX_ENTRIES_IN_MEMORY` after each `trim`. */
   readonly kept: PlacedEntry[] = []
   lastRemoved: PlacedEntry | undefined
+  private definitionBytes = 0
+
+  add(placed: PlacedEntry): void {
+    this.kept.push(placed)
+    this.definitionBytes += placed.entry.definition?.length ?? 0
+  }
 
   /** Removes what exceeds the budget, and everything up to a position. */
   trim(upTo = 0): void {
-    const count = Math.max(this.kept.length - MAX_ENTRIES_IN_MEMORY, this.countUpTo(upTo))
+    const least = Math.max(this.kept.length - MAX_ENTRIES_IN_MEMORY, this.countUpTo(upTo))
+    let count = 0
+    while (count < least || this.definitionBytes > MAX_DEFINITION_BYTES)
+      this.definitionBytes -= this.kept[count++]!.entry.definition?.length ?? 0
     this.lastRemoved = this.kept.splice(0, count).at(-1) ?? this.lastRemoved
   }
 
@@ -39,13 +51,14 @@ export class MemoryStore implements LedgerStore {
   private readonly main = new Series()
   private readonly ofMachines = new Series()
   private lastPosition = 0
+  private run: Run | undefined
 
   constructor(private readonly machines: Machines) {}
 
   async append(entries: readonly LedgerEntry[]): Promise<void> {
     for (const entry of entries) {
       const series = this.machines.wrote(entry) ? this.ofMachines : this.main
-      series.kept.push({ entry, position: ++this.lastPosition })
+      series.add({ entry, position: ++this.lastPosition })
     }
     this.main.trim()
     // A machine's line must not outlast its undo, which may be in the main series.
@@ -55,7 +68,7 @@ export class MemoryStore implements LedgerStore {
   async sync(): Promise<void> {}
 
   oldest(): LedgerCursor {
-    return this.cursorAfter(this.after(0))
+    return this.cursorAfter(this.allAfter(0))
   }
 
   atEnd(): LedgerCursor {
@@ -63,7 +76,7 @@ export class MemoryStore implements LedgerStore {
   }
 
   async *backwards(filter: LedgerFilter, before: number): AsyncGenerator<PlacedEntry[]> {
-    yield this.after(0).filter(({ entry, position }) => position < before && passes(entry, filter))
+    yield this.allAfter(0).filter(({ entry, position }) => position < before && passes(entry, filter))
   }
 
   async keptSinceMs(withMachines: boolean): Promise<number | undefined> {
@@ -76,9 +89,32 @@ export class MemoryStore implements LedgerStore {
     return this.ofMachines.kept.some(({ entry }) => passes(entry, filter))
   }
 
+  begin(run: Omit<Run, 'previous'>): void {
+    this.run = { ...run, previous: undefined }
+  }
+
+  runs(): OwnRun[] {
+    const { kept, lastRemoved } = this.main
+    const start = lastRemoved?.position ?? 0
+    const held = { start, isShortened: start > 0, upTo: kept.at(-1)?.position ?? start, isCurrent: true }
+    return this.run ? [{ ...this.run, ...held }] : []
+  }
+
+  get hasMachines(): boolean {
+    return this.ofMachines.kept.length > 0
+  }
+
+  async after(position: number): Promise<readonly PlacedEntry[]> {
+    return this.main.after(position, ENTRIES_A_READ)
+  }
+
+  positionBefore(): number {
+    return 0
+  }
+
   async close(): Promise<void> {}
 
-  private after(position: number, most = Number.POSITIVE_INFINITY): PlacedEntry[] {
+  private allAfter(position: number, most = Number.POSITIVE_INFINITY): PlacedEntry[] {
     return [...this.main.after(position, most), ...this.ofMachines.after(position, most)]
       .sort((one, other) => one.position - other.position)
       .slice(0, most)
@@ -91,7 +127,7 @@ export class MemoryStore implements LedgerStore {
       next: async () => {
         if (past.length > 0) return past.splice(0, ENTRIES_A_READ).map(({ entry }) => entry)
         const read: LedgerEntry[] = []
-        for (const { entry, position } of this.after(readTo, ENTRIES_A_READ)) {
+        for (const { entry, position } of this.allAfter(readTo, ENTRIES_A_READ)) {
           const missing = position - readTo - 1
           if (missing > 0) read.push({ type: 'gap', timeMs: entry.timeMs, reason: 'removed', missing })
           read.push(entry)

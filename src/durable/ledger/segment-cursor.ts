@@ -2,11 +2,12 @@ import { FileNotFoundError } from '../../base/model/errors.js'
 import type { ReadFile } from '../../base/ports/environment.js'
 import type { LedgerGap } from './entry.js'
 import { decodeLine, linesIn, MAX_LINE_BYTES, statedPosition } from './lines.js'
+import type { SegmentDigest, Stretch } from './segment-digest.js'
 import { type Segment, type SeriesPlace, segmentPath } from './segments.js'
 import type { PlacedEntry } from './store.js'
 
-/** Read at once. Any whole line fits. */
-const READ_BYTES = 4 * MAX_LINE_BYTES
+/** Read at once, unless a line is longer. */
+const READ_BYTES = 128 * 1024
 
 /** Reads segments one after the other, and continues as they grow. Each position is read once. */
 export class SegmentCursor {
@@ -19,6 +20,8 @@ export class SegmentCursor {
   private isInDamage = false
   /** The time of the last entry read, which approximates the time of a gap. */
   private timeMs = 0
+  /** Is given every entry that is read. */
+  digest: SegmentDigest | undefined
 
   /** `segments`: what there is now, ascending, with the bytes that may be read. */
   constructor(
@@ -34,6 +37,15 @@ export class SegmentCursor {
     const last = segments().at(-1)
     const cursor = new SegmentCursor(place, segments, last?.number)
     if (last) cursor.offset = last.bytes
+    return cursor
+  }
+
+  /** A cursor over one stretch of a file. */
+  static over(place: SeriesPlace, number: number, { end, offset, position, timeMs }: Stretch): SegmentCursor {
+    const cursor = new SegmentCursor(place, () => [{ number, bytes: end }], number)
+    cursor.offset = offset
+    cursor.position = position
+    cursor.timeMs = timeMs
     return cursor
   }
 
@@ -71,7 +83,9 @@ export class SegmentCursor {
 
   /** The entries of the next piece of a segment. */
   private async read(segment: Segment): Promise<readonly PlacedEntry[]> {
-    const bytes = await this.bytesAt(segment)
+    let bytes = await this.bytesAt(segment, READ_BYTES)
+    if (bytes?.length === READ_BYTES && linesIn(bytes).next().done)
+      bytes = await this.bytesAt(segment, MAX_LINE_BYTES + 1)
     if (bytes === undefined) {
       this.begin(segment.number + 1)
       return [this.gap('removed')]
@@ -80,37 +94,41 @@ export class SegmentCursor {
     let read = 0
     for (const { line, end } of linesIn(bytes)) {
       read = end
-      this.take(line, entries)
+      this.note(this.take(line), end, entries)
     }
     this.offset += read
     if (read > 0) return entries
     // The bytes contain no line feed. At the end of the file that is a line torn by a crash, and elsewhere it is
     // damage.
-    if (this.offset + bytes.length < segment.bytes) this.damaged(entries)
+    if (this.offset + bytes.length < segment.bytes) this.note(this.damaged(), bytes.length, entries)
     this.offset += bytes.length
     return entries
   }
 
-  private take(line: Uint8Array, entries: PlacedEntry[]): void {
-    const read = line.length > MAX_LINE_BYTES ? 'damaged' : decodeLine(line)
-    if (read === 'damaged') {
-      this.damaged(entries)
-      return
-    }
-    this.isInDamage = false
-    if (read === 'unknown' || 'runningMs' in read) return
-    this.timeMs = read.timeMs
-    this.position = statedPosition(line) ?? this.position + 1
-    entries.push({ entry: read, position: this.position })
+  private note(placed: PlacedEntry | undefined, end: number, entries: PlacedEntry[]): void {
+    if (!placed) return
+    entries.push(placed)
+    this.digest?.add(placed.entry, placed.position, this.offset + end)
   }
 
-  private damaged(entries: PlacedEntry[]): void {
-    if (!this.isInDamage) entries.push(this.gap('damage'))
+  private take(line: Uint8Array): PlacedEntry | undefined {
+    const read = line.length > MAX_LINE_BYTES ? 'damaged' : decodeLine(line)
+    if (read === 'damaged') return this.damaged()
+    this.isInDamage = false
+    if (read === 'unknown' || 'runningMs' in read) return undefined
+    this.timeMs = read.timeMs
+    this.position = statedPosition(line) ?? this.position + 1
+    return { entry: read, position: this.position }
+  }
+
+  private damaged(): PlacedEntry | undefined {
+    if (this.isInDamage) return undefined
     this.isInDamage = true
+    return this.gap('damage')
   }
 
   /** Undefined when the file is gone. */
-  private async bytesAt({ number, bytes }: Segment): Promise<Uint8Array | undefined> {
+  private async bytesAt({ number, bytes }: Segment, most: number): Promise<Uint8Array | undefined> {
     let file: ReadFile
     try {
       const { directory, disk, series } = this.place
@@ -120,7 +138,7 @@ export class SegmentCursor {
       throw error
     }
     try {
-      return await file.read(this.offset, Math.min(READ_BYTES, bytes - this.offset))
+      return await file.read(this.offset, Math.min(most, bytes - this.offset))
     } finally {
       await file.close()
     }

@@ -1,98 +1,178 @@
+import { definitionHash } from '../../base/model/items/large-item.js'
 import { hashString } from '../../base/util/text-hash.js'
 import {
+  actorTerms,
   folded,
-  type LedgerEntry,
   type LedgerFilter,
-  type LedgerLine,
   SEARCHED_FIELDS,
+  type StoredEntry,
   searchTerms,
 } from './entry.js'
 
-/**
- * The Bloom filter's size, 16 KiB per file. With 5,000 names in a file, about one query in a hundred or fewer is a
- * false positive.
- */
-const FILTER_BITS = 1 << 17
+/** A block ends with the line that makes it this long, so a search decodes about 150 lines for each one that it finds. */
+const BLOCK_BYTES = 32 * 1024
+/** The Bloom filter's size, 1 KiB per block. With 800 names in a block, about one query in a hundred is a false positive. */
+const FILTER_BITS = 1 << 13
 const HASHES = 4
+/** An encoded block is so many doubles, followed by its filter. */
+const BLOCK_NUMBERS = 7
+const ENCODED_BLOCK_BYTES = 8 * BLOCK_NUMBERS + FILTER_BITS / 8
 /** The most names of one field that a growing digest remembers. It then forgets them all, and hashes them again. */
 const MAX_SEEN_NAMES = 4_096
 
-type Field = (typeof SEARCHED_FIELDS)[number] | 'scope'
+type Field = (typeof SEARCHED_FIELDS)[number] | 'scope' | 'run' | 'definition'
+
+/** Consecutive lines of a file. */
+export interface Stretch {
+  readonly offset: number
+  end: number
+  /** The position and the time of the entry before it. */
+  readonly position: number
+  readonly timeMs: number
+}
+
+interface Block extends Stretch {
+  earliestMs: number
+  latestMs: number
+  hasGaps: boolean
+  readonly bits: Uint8Array
+}
 
 /**
- * Answers, without reading a file of the ledger, whether no entry in it can pass a filter. A Bloom filter holds the
- * names in its lines (Bloom 1970). All its hashes derive from two (Kirsch and Mitzenmacher 2006). An error of the
- * filter only causes an unnecessary read.
+ * Answers, without reading a file of the ledger, which of its blocks can hold an entry that passes a filter. For each block,
+ * a Bloom filter holds the names in its lines (Bloom 1970). All its hashes derive from two (Kirsch and Mitzenmacher 2006). An
+ * error of the filter only causes an unnecessary read.
  */
 export class SegmentDigest {
-  private earliestMs = Number.POSITIVE_INFINITY
-  private latestMs = Number.NEGATIVE_INFINITY
-  private hasGaps = false
-  /** Most lines repeat names, which need not be hashed again. Each set holds up to `MAX_SEEN_NAMES`, until `complete`. */
-  private readonly seen: Record<Field, Set<string | undefined>> = {
-    item: new Set(),
-    storage: new Set(),
-    by: new Set(),
-    scope: new Set(),
-  }
-  private readonly bits = new Uint32Array(FILTER_BITS / 32)
+  private readonly blocks: Block[] = []
+  /** Most lines repeat names, which need not be hashed again. Each map holds up to `MAX_SEEN_NAMES`, until `complete`. */
+  private readonly seen = new Map<Field, Map<string, readonly number[]>>()
+  private timeMs = 0
 
-  add(entry: LedgerEntry): void {
-    this.earliestMs = Math.min(this.earliestMs, entry.timeMs)
-    this.latestMs = Math.max(this.latestMs, entry.timeMs)
+  /** `position` is the one before the file's first entry. */
+  constructor(private position: number) {}
+
+  /** The digest of a finished file, from what `encode` has returned. */
+  static decode(bytes: Buffer): SegmentDigest {
+    const digest = new SegmentDigest(0)
+    for (let at = 0; at < bytes.length; at += ENCODED_BLOCK_BYTES) {
+      const number = (index: number) => bytes.readDoubleLE(at + 8 * index)
+      digest.blocks.push({
+        offset: number(0),
+        end: number(1),
+        position: number(2),
+        timeMs: number(3),
+        earliestMs: number(4),
+        latestMs: number(5),
+        hasGaps: number(6) === 1,
+        bits: bytes.subarray(at + 8 * BLOCK_NUMBERS, at + ENCODED_BLOCK_BYTES),
+      })
+    }
+    return digest
+  }
+
+  encode(): Buffer {
+    const bytes = Buffer.alloc(this.blocks.length * ENCODED_BLOCK_BYTES)
+    let at = 0
+    for (const { bits, earliestMs, end, hasGaps, latestMs, offset, position, timeMs } of this.blocks) {
+      for (const number of [offset, end, position, timeMs, earliestMs, latestMs, Number(hasGaps)])
+        at = bytes.writeDoubleLE(number, at)
+      bytes.set(bits, at)
+      at += bits.length
+    }
+    return bytes
+  }
+
+  /** Takes the entries in their order, each with the offset behind its line. */
+  add(entry: StoredEntry, position: number, end: number): void {
+    const block = this.openBlock()
+    block.end = end
+    block.earliestMs = Math.min(block.earliestMs, entry.timeMs)
+    block.latestMs = Math.max(block.latestMs, entry.timeMs)
+    this.position = position
+    this.timeMs = entry.timeMs
     if (entry.type === 'gap') {
-      this.hasGaps = true
+      block.hasGaps = true
       return
     }
-    for (const field of SEARCHED_FIELDS) {
-      const seen = this.seen[field]
-      if (seen.has(entry[field]) && !entry.undoes) continue
-      if (seen.size >= MAX_SEEN_NAMES) seen.clear()
-      seen.add(entry[field])
-      // The terms of a loose search include the whole folded name, so they serve exact searches too.
-      for (const term of searchTerms(entry, field)) this.put(field, term)
+    const { by, definition, item, origin, scopes, undoes } = entry
+    // The terms of a loose search include the whole folded name, so they serve exact searches too.
+    for (const field of ['item', 'storage'] as const)
+      this.put(block, field, entry[field], () => searchTerms(entry, field))
+    for (const actor of [by, undoes?.by])
+      if (actor !== undefined) this.put(block, 'by', actor, () => actorTerms(actor))
+    for (const scope of scopes ?? []) {
+      this.put(block, 'scope', scope, () => [folded(scope)])
+      this.put(block, 'by', scope, () => actorTerms(scope))
     }
-    for (const scope of entry.scopes ?? []) this.addScope(entry, scope)
-  }
-
-  private addScope(line: LedgerLine, scope: string): void {
-    const seen = this.seen.scope
-    if (seen.has(scope)) return
-    if (seen.size >= MAX_SEEN_NAMES) seen.clear()
-    seen.add(scope)
-    this.put('scope', folded(scope))
-    for (const term of searchTerms(line, 'by')) this.put('by', term)
+    if (origin) this.put(block, 'run', origin.run, () => [folded(origin.run)])
+    if (definition !== undefined) this.put(block, 'definition', item, () => [definitionHash(item) ?? ''])
   }
 
   /** Frees what only `add` needs, once the file no longer grows. */
   complete(): void {
-    for (const seen of Object.values(this.seen)) seen.clear()
+    this.seen.clear()
   }
 
-  /** Returns false only if no entry in the file can match. */
-  mayHold({ item, storage, by, scope, sinceMs, untilMs }: LedgerFilter): boolean {
-    if (sinceMs !== undefined && this.latestMs < sinceMs) return false
-    if (untilMs !== undefined && this.earliestMs >= untilMs) return false
-    // Gaps match every filter.
-    if (this.hasGaps) return true
-    return (
-      this.has('item', item) && this.has('storage', storage) && this.has('by', by) && this.has('scope', scope)
-    )
+  /** The stretches that can hold a matching entry before a position, in their order. */
+  stretchesFor(filter: LedgerFilter, before: number): Stretch[] {
+    const { definitions, ranges, sinceMs, untilMs } = filter
+    // A line must have one name of each of these lists.
+    const wanted = [...SEARCHED_FIELDS, 'scope' as const].flatMap((field) => {
+      const name = filter[field]
+      return name === undefined ? [] : [[bitsOf(field, folded(name))]]
+    })
+    if (ranges) wanted.push([...ranges.keys()].map((run) => bitsOf('run', folded(run))))
+    if (definitions) wanted.push(definitions.map((hash) => bitsOf('definition', hash)))
+    const stretches: Stretch[] = []
+    for (const { bits, earliestMs, end, hasGaps, latestMs, offset, position, timeMs } of this.blocks) {
+      if (position >= before) break
+      if ((sinceMs !== undefined && latestMs < sinceMs) || (untilMs !== undefined && earliestMs >= untilMs))
+        continue
+      const has = (name: readonly number[]) =>
+        name.every((bit) => (bits[bit >>> 3]! & (1 << (bit & 7))) !== 0)
+      // Gaps match every filter.
+      if (!hasGaps && !wanted.every((names) => names.some(has))) continue
+      const last = stretches.at(-1)
+      if (last?.end === offset) last.end = end
+      else stretches.push({ offset, end, position, timeMs })
+    }
+    return stretches
   }
 
-  private put(field: string, name: string): void {
-    for (const bit of bitsOf(field, name)) this.bits[bit >>> 5]! |= 1 << (bit & 31)
+  /** The block from which on all entries behind a position lie, or undefined if the file has no entry. */
+  blockAfter(position: number): Stretch | undefined {
+    return this.blocks.findLast((block) => block.position <= position) ?? this.blocks[0]
   }
 
-  private has(field: string, name: string | undefined): boolean {
-    if (name === undefined) return true
-    for (const bit of bitsOf(field, folded(name)))
-      if ((this.bits[bit >>> 5]! & (1 << (bit & 31))) === 0) return false
-    return true
+  private openBlock(): Block {
+    const last = this.blocks.at(-1)
+    if (last && last.end - last.offset < BLOCK_BYTES) return last
+    const offset = last?.end ?? 0
+    const { position, timeMs } = this
+    const times = { earliestMs: Number.POSITIVE_INFINITY, latestMs: Number.NEGATIVE_INFINITY }
+    const bits = new Uint8Array(FILTER_BITS / 8)
+    const block = { offset, end: offset, position, timeMs, ...times, hasGaps: false, bits }
+    this.blocks.push(block)
+    return block
+  }
+
+  private put({ bits }: Block, field: Field, name: string, termsOf: () => readonly string[]): void {
+    let seen = this.seen.get(field)
+    if (!seen || seen.size >= MAX_SEEN_NAMES) {
+      seen = new Map()
+      this.seen.set(field, seen)
+    }
+    let ofName = seen.get(name)
+    if (!ofName) {
+      ofName = termsOf().flatMap((term) => bitsOf(field, term))
+      seen.set(name, ofName)
+    }
+    for (const bit of ofName) bits[bit >>> 3]! |= 1 << (bit & 7)
   }
 }
 
-function bitsOf(field: string, name: string): number[] {
+function bitsOf(field: Field, name: string): number[] {
   const first = hashString(hashString(0, field), name)
   // An odd step is coprime to the filter size, so it can reach every bit.
   const second = hashString(first, name) | 1

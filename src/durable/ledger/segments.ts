@@ -1,17 +1,21 @@
 import { JournalFormatError } from '../../base/model/errors.js'
-import type { Disk } from '../../base/ports/environment.js'
+import type { Disk, ReadFile } from '../../base/ports/environment.js'
 import {
   decodeLine,
+  type FileWriter,
   FORMAT_VERSION,
   headerOf,
   linesIn,
   MAX_LINE_BYTES,
   SCOPED_VERSION,
   type SegmentMark,
+  statedPosition,
 } from './lines.js'
 
 /** The positions that each file of the main series has for its own entries and for the machines' lines between them. */
 export const POSITIONS_A_FILE = 2 ** 24
+/** So much is read at each end of a file, which nearly always holds a whole line. */
+const ENDS_BYTES = 8 * 1024
 
 /** A sequence of files with a budget of its own. */
 export interface Series {
@@ -23,6 +27,8 @@ export interface Series {
 export const MAIN_SERIES: Series = { prefix: 'ledger', startOf: (number) => number * POSITIONS_A_FILE }
 /** The first file has the number 1, and each later one the position of its first line. */
 export const MACHINE_SERIES: Series = { prefix: 'ledger-machines', startOf: (number) => number - 1 }
+/** A keeper's copies of the lines of other servers. */
+export const COPY_SERIES: Series = { prefix: 'ledger-copies', startOf: MAIN_SERIES.startOf }
 
 /** Where the files of a series lie. */
 export interface SeriesPlace {
@@ -38,10 +44,18 @@ export interface Segment {
   readonly bytes: number
 }
 
+export interface FoundSegment extends Segment {
+  /** The server's running time when the file was started. */
+  readonly beganRunningMs: number
+  readonly writer: FileWriter | undefined
+  /** The position of its last entry. It is exact only in a file that names its writer. */
+  readonly lastPosition: number
+}
+
 /** What lies in a directory. */
 export interface FoundSegments {
   /** Ascending. */
-  readonly segments: readonly (Segment & { readonly beganRunningMs: number })[]
+  readonly segments: readonly FoundSegment[]
   /** The names of all files in the directory. */
   readonly names: readonly string[]
   /** How the last one ends; undefined when it does not end properly: its process crashed. */
@@ -69,44 +83,45 @@ export async function listSegments(
   listed?: readonly string[],
 ): Promise<FoundSegments> {
   const names = listed ?? (await disk.list(directory))
-  const segments: (Segment & { beganRunningMs: number })[] = []
+  const segments: FoundSegment[] = []
   let end: SegmentMark | undefined
   let unscoped: FoundSegments['unscoped']
   for (const number of segmentNumbers(names, series)) {
     const path = segmentPath(directory, number, series)
     const file = await disk.openRead(path)
     try {
-      const head = await file.read(0, Math.min(file.size, MAX_LINE_BYTES))
-      const header = headerOf(head)
+      const header = headerOf(await file.read(0, Math.min(file.size, ENDS_BYTES)))
       if (header && header.version > FORMAT_VERSION)
         throw new JournalFormatError({ file: path, version: header.version, known: FORMAT_VERSION })
       if (header && header.version < SCOPED_VERSION) unscoped = {}
       else if (header && unscoped) unscoped = { untilMs: header.timeMs, ...unscoped }
-      const first = markIn(head, 'first')
-      const tail = Math.max(0, file.size - MAX_LINE_BYTES)
-      end = markIn(await file.read(tail, file.size - tail), 'last')
+      let last = await endOf(file, ENDS_BYTES)
+      if (header?.writer && last.position === undefined && file.size > ENDS_BYTES)
+        last = await endOf(file, 2 * MAX_LINE_BYTES)
+      end = last.mark
       // A segment with a damaged header has an unknown age, so it counts as new and is kept longer.
-      const beganRunningMs = first?.type === 'header' ? first.runningMs : Number.POSITIVE_INFINITY
-      segments.push({ number, bytes: file.size, beganRunningMs })
+      const beganRunningMs = header?.runningMs ?? Number.POSITIVE_INFINITY
+      const lastPosition = last.position ?? series.startOf(number)
+      segments.push({ number, bytes: file.size, beganRunningMs, writer: header?.writer, lastPosition })
     } finally {
       await file.close()
     }
   }
-  return { segments, names, end: end?.type === 'end' ? end : undefined, unscoped }
+  return { segments, names, end, unscoped }
 }
 
-/**
- * The marker on the first or last complete line. Undefined if that line is no marker, or if bytes follow the last
- * line.
- */
-function markIn(bytes: Uint8Array, which: 'first' | 'last'): SegmentMark | undefined {
-  let found: SegmentMark | undefined
-  let ended = 0
-  for (const { line, end } of linesIn(bytes)) {
+/** Finds, within so many last bytes of a file, the end marker unless anything follows it, and the last stated position. */
+async function endOf(file: ReadFile, length: number): Promise<{ mark?: SegmentMark; position?: number }> {
+  const offset = Math.max(0, file.size - length)
+  const bytes = await file.read(offset, file.size - offset)
+  const found: { mark?: SegmentMark; position?: number } = {}
+  for (const { line, end } of [...linesIn(bytes)].reverse()) {
     const read = decodeLine(line)
-    found = typeof read === 'object' && 'runningMs' in read ? read : undefined
-    if (which === 'first') return found
-    ended = end
+    if (typeof read === 'string') continue
+    if (read.type === 'end' && end === bytes.length) found.mark = read
+    if ('runningMs' in read) continue
+    const position = statedPosition(line)
+    return position === undefined ? found : { ...found, position }
   }
-  return ended === bytes.length ? found : undefined
+  return found
 }

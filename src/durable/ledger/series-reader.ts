@@ -1,3 +1,4 @@
+import { readDigest } from './digest-file.js'
 import { type LedgerFilter, passes } from './entry.js'
 import { mergedRuns, type RunSource } from './merged-runs.js'
 import { SegmentCursor } from './segment-cursor.js'
@@ -11,6 +12,8 @@ export interface SeriesFiles {
   readonly segments: readonly Segment[]
   /** By file number, for the files that this process has written or fully read. Each is removed with its file. */
   readonly digests: Map<number, SegmentDigest>
+  /** Only the process that owns the directory writes there. */
+  storeDigest?(segment: Segment, digest: SegmentDigest): Promise<void>
 }
 
 /** Reads both series of files as one ledger. */
@@ -58,32 +61,74 @@ export class SeriesReader {
 }
 
 /**
- * Yields the matching entries of each file, beginning with the newest file. It skips files whose digest rules out a
+ * Yields the matching entries of each file, beginning with the newest file. It skips the blocks whose digest rules out a
  * match, and each file that it reads to its end gets a digest.
  */
-async function* filesBackwards(
-  { digests, place, segments }: SeriesFiles,
+export async function* filesBackwards(
+  files: SeriesFiles,
   filter: LedgerFilter,
   before: number,
 ): AsyncGenerator<PlacedEntry[], undefined> {
+  const { digests, place, segments } = files
   // The digests are taken now, because busy machines may remove a file before the search gets to it.
-  const files = segments.map((segment) => ({ ...segment, known: digests.get(segment.number) }))
-  for (const file of files.reverse()) {
-    const { known, number } = file
-    if (place.series.startOf(number) >= before || known?.mayHold(filter) === false) continue
-    const digest = known ? undefined : new SegmentDigest()
+  const listed = segments.map(({ bytes, number }) => ({ bytes, number, known: digests.get(number) }))
+  for (const { bytes, known: inMemory, number } of listed.reverse()) {
+    if (place.series.startOf(number) >= before) continue
     const found: PlacedEntry[] = []
-    const cursor = new SegmentCursor(place, () => [file], number)
-    for (let run = await cursor.next(); run; run = await cursor.next()) {
-      for (const placed of run) {
-        digest?.add(placed.entry)
+    const keep = (run: readonly PlacedEntry[]) => {
+      for (const placed of run)
         if (placed.position < before && passes(placed.entry, filter)) found.push(placed)
-      }
-      if (known && run.at(-1)!.position >= before) break
     }
-    // A file without a digest was written by an earlier process, so it no longer grows.
-    digest?.complete()
-    if (digest && number >= segments[0]!.number) digests.set(number, digest)
-    yield found
+    const known = inMemory ?? (await storedDigest(files, { bytes, number }))
+    if (!known) await digestOf(files, { bytes, number }, keep)
+    for (const stretch of known?.stretchesFor(filter, before) ?? []) {
+      const cursor = SegmentCursor.over(place, number, { ...stretch, end: Math.min(stretch.end, bytes) })
+      for (let run = await cursor.next(); run; run = await cursor.next()) keep(run)
+    }
+    if (found.length > 0) yield found
   }
+}
+
+async function storedDigest({ digests, place, segments }: SeriesFiles, file: Segment) {
+  const digest = await readDigest(place, file)
+  if (digest && file.number >= segments[0]!.number) digests.set(file.number, digest)
+  return digest
+}
+
+/** Reads a whole file of an earlier process, which therefore no longer grows, and keeps its digest. */
+async function digestOf(
+  files: SeriesFiles,
+  file: Segment,
+  visit?: (run: readonly PlacedEntry[]) => void,
+): Promise<SegmentDigest> {
+  const { digests, place, segments } = files
+  const digest = new SegmentDigest(place.series.startOf(file.number))
+  const cursor = new SegmentCursor(place, () => [file], file.number)
+  cursor.digest = digest
+  for (let run = await cursor.next(); run; run = await cursor.next()) visit?.(run)
+  digest.complete()
+  if (file.number < segments[0]!.number || digests.has(file.number)) return digest
+  digests.set(file.number, digest)
+  await files.storeDigest?.(file, digest)
+  return digest
+}
+
+/** The next entries behind a position in one file, at most those of one read. */
+export async function entriesAfter(
+  files: SeriesFiles,
+  { bytes, number }: Segment,
+  position: number,
+): Promise<readonly PlacedEntry[]> {
+  const digest =
+    files.digests.get(number) ??
+    (await storedDigest(files, { bytes, number })) ??
+    (await digestOf(files, { bytes, number }))
+  const block = digest.blockAfter(position)
+  if (!block) return []
+  const cursor = SegmentCursor.over(files.place, number, { ...block, end: bytes })
+  for (let run = await cursor.next(); run; run = await cursor.next()) {
+    const later = run.filter((placed) => placed.position > position)
+    if (later.length > 0) return later
+  }
+  return []
 }

@@ -1,15 +1,26 @@
+import { DiskError } from '../../base/model/errors.js'
+import type { Logger } from '../../base/model/logger.js'
 import type { AppendFile, Clock, Disk } from '../../base/ports/environment.js'
-import type { LedgerEntry } from './entry.js'
-import { encodeMark } from './lines.js'
+import { removeDigest, writeDigest } from './digest-file.js'
+import { encodeMark, type FileWriter } from './lines.js'
 import { SegmentCursor } from './segment-cursor.js'
 import { SegmentDigest } from './segment-digest.js'
-import { type FoundSegments, type Series, type SeriesPlace, segmentPath } from './segments.js'
+import {
+  type FoundSegment,
+  type FoundSegments,
+  type Segment,
+  type Series,
+  type SeriesPlace,
+  segmentPath,
+} from './segments.js'
 import type { SeriesFiles } from './series-reader.js'
+import type { PlacedEntry } from './store.js'
 
 export interface SeriesOptions {
   readonly disk: Disk
   readonly clock: Clock
   readonly directory: string
+  readonly logger: Logger
   /**
    * A file is removed once all its entries are older than this. Only the server's running time counts, so this is a
    * minimum, and a jump of the wall clock removes nothing.
@@ -25,12 +36,11 @@ export const MAX_SEGMENT_BYTES = 4 * 1024 * 1024
 export const MAX_SEGMENTS = 1_000
 /** `maxBytes` is spread over at least this many files, so that removing one loses little. */
 const SEGMENTS_IN_MAX_BYTES = 8
+const LINE_FEED = 0x0a
 
-interface Written {
-  readonly number: number
-  /** The server's running time when the file was started. */
-  readonly beganRunningMs: number
+interface Written extends FoundSegment {
   bytes: number
+  lastPosition: number
 }
 
 /** Appends to one series of files, and removes its oldest. Each start begins a new file, so nothing is ever changed. */
@@ -74,20 +84,30 @@ export class SeriesWriter implements SeriesFiles {
     await this.current?.append([], { durable: true })
   }
 
-  /** Appends to the file that `begin` has opened. */
-  async write(lines: Uint8Array, durable: boolean, entries: readonly LedgerEntry[]): Promise<void> {
+  /** Appends to the file that `begin` has opened. The first of the lines are those of `placed`. */
+  async write(lines: Uint8Array, durable: boolean, placed: readonly PlacedEntry[]): Promise<void> {
     const file = this.current!
     const segment = this.segments.at(-1)!
-    // Update the digest first, or a concurrent reader could skip a file that already holds matching lines.
-    const digest = this.digests.get(segment.number)
-    for (const entry of entries) digest?.add(entry)
     try {
       await file.append([lines], { durable })
     } catch (error) {
       await this.takeBack(file, segment.bytes)
       throw error
     }
+    // The digest and the length change in one turn, or a concurrent reader could skip matching lines.
+    const digest = this.digests.get(segment.number)
+    let end = 0
+    for (const { entry, position } of placed) {
+      end = lines.indexOf(LINE_FEED, end) + 1
+      digest?.add(entry, position, segment.bytes + end)
+      segment.lastPosition = position
+    }
     segment.bytes += lines.length
+  }
+
+  /** Whether the open file was begun longer ago than lines are kept, so that only its end lets older ones go. */
+  get hasExpired(): boolean {
+    return this.isOpen && this.segments.at(-1)!.beganRunningMs < this.runningMs() - this.options.retentionMs
   }
 
   get isFull(): boolean {
@@ -96,7 +116,6 @@ export class SeriesWriter implements SeriesFiles {
 
   /** Ends the open file, and removes those that are beyond the limits. */
   async rotate(): Promise<void> {
-    this.digests.get(this.segments.at(-1)!.number)?.complete()
     await this.sync()
     await this.close()
     await this.removeOld()
@@ -105,7 +124,22 @@ export class SeriesWriter implements SeriesFiles {
   async close(): Promise<void> {
     const file = this.current
     this.current = undefined
-    await file?.close()
+    if (!file) return
+    await file.close()
+    const segment = this.segments.at(-1)!
+    const digest = this.digests.get(segment.number)!
+    digest.complete()
+    await this.storeDigest(segment, digest)
+  }
+
+  /** A digest that cannot be stored costs only the time to build it again. */
+  async storeDigest(segment: Segment, digest: SegmentDigest): Promise<void> {
+    try {
+      await writeDigest(this.place, segment, digest)
+    } catch (error) {
+      if (!(error instanceof DiskError)) throw error
+      this.options.logger.debug({ error }, 'the digest of a ledger file was not stored')
+    }
   }
 
   /** Truncates a partial write, so that the next lines follow the last complete one. */
@@ -119,14 +153,15 @@ export class SeriesWriter implements SeriesFiles {
     }
   }
 
-  async begin(number: number): Promise<void> {
+  async begin(number: number, writer?: FileWriter): Promise<void> {
     const { clock, disk, directory } = this.options
     const beganRunningMs = this.runningMs()
-    const header = encodeMark({ type: 'header', runningMs: beganRunningMs }, clock.wallMs())
+    const header = encodeMark({ type: 'header', runningMs: beganRunningMs }, clock.wallMs(), { writer })
     const path = segmentPath(directory, number, this.place.series)
     const file = await disk.openAppend(path)
     try {
-      // Discard what a failed earlier attempt left in the file.
+      // Discard what a failed earlier attempt, or a file of this number that somebody deleted, has left.
+      await removeDigest(this.place, number)
       if (file.size > 0) await file.truncate(0)
       await file.append([header], { durable: true })
       await disk.syncDirectory(directory)
@@ -136,8 +171,9 @@ export class SeriesWriter implements SeriesFiles {
       await disk.remove(path).catch(() => undefined)
       throw error
     }
-    this.segments.push({ number, beganRunningMs, bytes: header.length })
-    this.digests.set(number, new SegmentDigest())
+    const lastPosition = this.place.series.startOf(number)
+    this.segments.push({ number, beganRunningMs, bytes: header.length, writer, lastPosition })
+    this.digests.set(number, new SegmentDigest(lastPosition))
     this.current = file
   }
 
@@ -154,6 +190,7 @@ export class SeriesWriter implements SeriesFiles {
       // Every entry of a file is older than the start of the next file.
       const isOld = following.beganRunningMs < beforeMs
       if (!isOld && total <= maxBytes && this.segments.length <= MAX_SEGMENTS) return
+      await removeDigest(this.place, oldest.number)
       await disk.remove(segmentPath(directory, oldest.number, this.place.series))
       this.segments.shift()
       this.digests.delete(oldest.number)

@@ -1,4 +1,5 @@
-import type { LedgerEntry, LedgerFilter } from './entry.js'
+import type { OwnRun, Run } from './core/spans.js'
+import type { LedgerEntry, LedgerFilter, StoredEntry } from './entry.js'
 
 /** Goes over what a ledger holds, from old to new. */
 export interface LedgerCursor {
@@ -8,7 +9,7 @@ export interface LedgerCursor {
 
 /** An entry with its position, a positive number that grows along the ledger and never changes. */
 export interface PlacedEntry {
-  readonly entry: LedgerEntry
+  readonly entry: StoredEntry
   readonly position: number
 }
 
@@ -30,6 +31,16 @@ export interface LedgerStore {
   keptSinceMs(withMachines: boolean): Promise<number | undefined>
   /** Whether a line that passes the filter is kept under the budget of machines. */
   hasMachineLine(filter: LedgerFilter): Promise<boolean>
+  /** Names the present run, before the first append. */
+  begin(run: Omit<Run, 'previous'>): void
+  /** The named runs that have lines here, oldest first, and the present one in any case. */
+  runs(): OwnRun[]
+  /** Whether any line is kept under the budget of machines. */
+  readonly hasMachines: boolean
+  /** The next entries behind a position, without those of machines. They belong to one run, and are about one read long. */
+  after(position: number): Promise<readonly PlacedEntry[]>
+  /** A position behind which the entries take up at least so many bytes, and few more. 0 if all of them take less. */
+  positionBefore(bytes: number): number
   /** Marks a proper end. */
   close(): Promise<void>
 }

@@ -55,7 +55,7 @@ export const ledgerOperations = {
       entries: v.array(entryOutput),
       servers: described(
         v.array(v.object({ serverId: v.string(), state: v.string() })),
-        'The lines of a server are missing if its state is unreachable, silent or no-ledger.',
+        'Lines of a server may be missing if its state is unreachable, silent, no-ledger or gone.',
       ),
       next: v.optional(described(v.string(), 'As before, it returns the older entries.')),
     },
@@ -72,7 +72,12 @@ export const ledgerOperations = {
           const moved = { item: writeItem(entry.item, node), amount: String(amount) }
           return { type, serverId, timeMs, storage, world, ...moved, by, outcome, undoes }
         }),
-        servers: servers.map(({ serverId, state }) => ({ serverId, state })),
+        servers: servers
+          .filter(
+            ({ lacksMachines, lacksWorlds, missing, state }) =>
+              state !== 'gone' || (missing ?? lacksMachines ?? lacksWorlds),
+          )
+          .map(({ serverId, state }) => ({ serverId, state })),
         next,
       }
     },

@@ -1,13 +1,16 @@
 import { InvalidArgumentError, SiloMeshError } from '../../base/model/errors.js'
 import { canonicalItemKey } from '../../base/model/items/item-key.js'
+import { definitionHash } from '../../base/model/items/large-item.js'
 import type { Environment } from '../../base/ports/environment.js'
 import type { CheckpointLog } from '../../durable/checkpoints/checkpoint-log.js'
 import { scopeKeys } from '../../durable/checkpoints/scope.js'
 import type { ScopedOperation } from '../../durable/checkpoints/scoped-operation.js'
 import type { WriteGroup } from '../../durable/commit/write-group.js'
-import type { LedgerLine } from '../../durable/ledger/entry.js'
+import type { LedgerLine, StoredLine } from '../../durable/ledger/entry.js'
+import { packDefinition } from '../../durable/ledger/item-text.js'
 import type { Ledger } from '../../durable/ledger/ledger.js'
 import type { Quantity } from '../../state/model/rights.js'
+import type { Definitions } from '../../state/partition/definitions.js'
 import type { ScopeOption } from '../checkpoints/scoped-writes.js'
 import type { Move } from '../transfers/core/transfer-run.js'
 import type { WithdrawalCase } from '../withdrawals/withdrawal.js'
@@ -71,6 +74,7 @@ export class LedgerRecorder {
   constructor(
     private readonly ledger: Ledger,
     private readonly checkpoints: Pick<CheckpointLog, 'markBefore'>,
+    private readonly definitions: Pick<Definitions, 'get'>,
     private readonly environment: Pick<Environment, 'clock' | 'scheduler'>,
   ) {
     this.sums = new MoveSums(this.nowUs())
@@ -209,6 +213,12 @@ export class LedgerRecorder {
     return marks.length > 0 ? marks : undefined
   }
 
+  private withDefinition(line: LedgerLine): StoredLine {
+    const hash = line.type === 'withdraw' ? definitionHash(line.item) : undefined
+    const definition = hash === undefined ? undefined : this.definitions.get(hash)
+    return definition ? { ...line, definition: packDefinition(definition) } : line
+  }
+
   private wait(group: WriteGroup, line: LedgerLine): void {
     if (this.linesUnderWay >= MAX_LINES_UNDER_WAY) {
       this.ledger.miss('overload', 1)
@@ -217,10 +227,10 @@ export class LedgerRecorder {
     this.linesUnderWay += 1
     const lines = this.underWay.get(group)
     if (lines) {
-      lines.push(line)
+      lines.push(this.withDefinition(line))
       return
     }
-    this.underWay.set(group, [line])
+    this.underWay.set(group, [this.withDefinition(line)])
     this.follow(group)
   }
 

@@ -83,7 +83,7 @@ export class DisposableServers {
   }
 
   private async retire(replicas: readonly ReplicaId[]): Promise<void> {
-    const { logger, serverId, store } = this.options
+    const { logger, serverId } = this.options
     let fenced: ReplicaId[] = []
     this.isRetiring = true
     try {
@@ -91,7 +91,7 @@ export class DisposableServers {
         // A server may be heard again between two attempts.
         const silent = this.silent()
         fenced = replicas.filter((replica) => silent.has(replica))
-        return planFences(store, serverId, fenced)
+        return planFences(this.options, serverId, fenced)
       })
       if (written)
         logger.warn({ servers: fenced.map(serverOfReplica) }, 'silent disposable servers have been retired')

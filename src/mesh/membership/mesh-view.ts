@@ -56,6 +56,8 @@ export class MeshView {
     /** The bindings of names in the strong store. */
     private readonly bindings: () => Pick<TrustStore, 'binding' | 'role'> | undefined = () => undefined,
     private readonly stopped: () => StoppedMembers | undefined = () => undefined,
+    /** The time on which the servers agree, whatever their wall clocks say. */
+    readonly timeMs: () => number | undefined = () => undefined,
   ) {
     this.formerWrites = new FormerWritesBarrier(
       self,

@@ -45,20 +45,22 @@ export async function retire(
  * Plans the write that fences the servers and frees their names. Returns undefined if they are already retired.
  * @throws RetirementRefusedError
  */
-export function planRetirement(
-  { serverId, store, view }: RetireParts,
-  servers: readonly string[],
-): Plan | undefined {
+export function planRetirement(parts: RetireParts, servers: readonly string[]): Plan | undefined {
+  const { serverId, store, view } = parts
   const replicas = servers.flatMap((server) => {
     const last = view.lastReplicaOf(server)
     if (last === undefined && !store.get(RETIREMENT_PREFIX + server)) throw unknown(server)
     return last ?? []
   })
-  return planFences(store, serverId, replicas)
+  return planFences(parts, serverId, replicas)
 }
 
 /** Plans the write that fences replicas and frees their names. Returns undefined if retirements cover all of them already. */
-export function planFences(store: StrongStore, by: string, replicas: readonly ReplicaId[]): Plan | undefined {
+export function planFences(
+  { store, view }: Pick<RetireParts, 'store' | 'view'>,
+  by: string,
+  replicas: readonly ReplicaId[],
+): Plan | undefined {
   const due = replicas.flatMap((last) => {
     const server = serverOfReplica(last)
     const stored = store.get(RETIREMENT_PREFIX + server)
@@ -66,8 +68,9 @@ export function planFences(store: StrongStore, by: string, replicas: readonly Re
     return earlier && last <= earlier.last ? [] : [{ server, last, earlier }]
   })
   if (due.length === 0) return undefined
+  const atMs = view.timeMs()
   const operations = due.flatMap(({ earlier, last, server }) => [
-    putEntry(server, fencedEntry(last, by, earlier)),
+    putEntry(server, { ...fencedEntry(last, by, earlier), ...(atMs !== undefined && { atMs }) }),
     { kind: 'delete', key: BINDING_PREFIX + server } as const,
     // The reports on an earlier server of this name say nothing about the later one.
     ...(earlier && earlier.phase !== 'over' ? [deleteReports(server)] : []),

@@ -78,6 +78,8 @@ export class Retirements implements Succession {
   private readonly look: Coalesced
   /** When this server first had to report in a round of reports. It goes with that round's entry. */
   private readonly dueSinceMs = new WeakMap<Retirement, number>()
+  /** When this process learned of each retirement that has no time. An entry with one removes it. */
+  private readonly undatedMs = new Map<string, number>()
   private isStarted = false
   private timer: Timer | undefined
   private unwatch: (() => void) | undefined
@@ -117,6 +119,11 @@ export class Retirements implements Succession {
 
   get(server: string): Retirement | undefined {
     return this.options.records.get(server)
+  }
+
+  /** For a retirement that an earlier version has recorded, a wall time by which it had begun. */
+  firstSeenMs(server: string): number | undefined {
+    return this.undatedMs.get(server)
   }
 
   /** The retirements that somebody still waits for. */
@@ -252,7 +259,9 @@ export class Retirements implements Succession {
     const { onGone, onTaken, partitions, serverId } = this.options
     const { fenced, retired } = partitions.gone
     let isNews = false
-    for (const [server, { before, last, phase }] of changed) {
+    for (const [server, { atMs, before, last, phase }] of changed) {
+      if (atMs !== undefined) this.undatedMs.delete(server)
+      else this.undatedMs.set(server, Math.floor(this.options.environment.clock.wallMs()))
       this.writes.forget(server)
       const isOver = phase === 'over'
       const over = isOver ? last : before

@@ -12,8 +12,9 @@ export interface RollbackAccess
   readonly directory: Pick<NodeCore['directory'], 'all' | 'get'>
   readonly duplicates: Pick<NodeCore['duplicates'], 'list'>
   readonly durableState: Pick<NodeCore['durableState'], 'checkpoints' | 'partitions'>
-  readonly gossip: Pick<NodeCore['gossip'], 'linkTo'>
+  readonly gossip: Pick<NodeCore['gossip'], 'linkTo' | 'time'>
   readonly registry: Pick<NodeCore['registry'], 'parts'>
+  readonly retirements: Pick<NodeCore['retirements'], 'firstSeenMs' | 'get'>
   readonly settlements: Pick<NodeCore['settlements'], 'of'>
   readonly view: Pick<NodeCore['view'], 'hasDeparted' | 'isKnown' | 'knownServers'>
 }

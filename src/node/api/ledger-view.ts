@@ -1,22 +1,20 @@
-import { MAX_LINES_ASKED } from '../../audit/core/inquiry-messages.js'
+import { type LedgerSearch, MAX_LINES_ASKED } from '../../audit/core/inquiry-messages.js'
 import {
   type MeshLedger,
   type MeshLedgerSums,
   mergeLedgers,
   mergeSums,
+  type PageCursor,
   readCursor,
-  type ServerLedger,
-  UNPAGED,
 } from '../../audit/mesh-ledger.js'
-import { AbortedError, ConfigError, InvalidArgumentError } from '../../base/model/errors.js'
+import { ConfigError, InvalidArgumentError } from '../../base/model/errors.js'
 import { requireKnownOptions } from '../../base/model/options.js'
-import type { Limit } from '../../base/util/deadline.js'
 import { jsonSafe } from '../../base/util/json-safe.js'
 import { inSlices } from '../../base/util/slices.js'
 import type { LedgerGroup } from '../../durable/ledger/entry.js'
 import { LEDGER_GROUPS, type LedgerEntry } from '../../durable/ledger/entry.js'
 import { checkQuery, type LedgerOptions } from '../../durable/ledger/query.js'
-import { askLedger } from '../ask-ledger.js'
+import { type AllLedgers, searchAll } from '../history/search-all.js'
 import type { NodeCore } from '../node-core.js'
 
 /** Options of `node.ledger.search()`. */
@@ -84,8 +82,8 @@ export class LedgerView {
   }
 
   /**
-   * Searches the ledgers of all servers, and merges their newest matching entries by time. The result says which
-   * servers did not answer or keep no ledger, since their lines are then missing, and whether older entries follow.
+   * Searches the ledgers of all servers, and merges their newest matching entries by time. The lines of a server that is
+   * away or gone come from the keepers' copies. The result says which lines are missing, and whether older entries follow.
    * @throws InvalidArgumentError, AbortedError, DiskError
    */
   async search(options: LedgerSearchOptions = {}): Promise<MeshLedger> {
@@ -96,15 +94,9 @@ export class LedgerView {
         `ledger: a search of all servers has a limit of at most ${MAX_LINES_ASKED}`,
       )
     const query = { ...checkQuery(options, this.#itemNamespace), limit }
-    const cursor = readCursor(options.before)
-    const ledgers = await this.#askAll(options, async (serverId, wait) => {
-      const before = cursor.get(serverId)
-      if (before === UNPAGED) return { serverId, state: 'truncated', entries: [] }
-      if (before === 0) return { serverId, state: 'answered', entries: [] }
-      return askLedger(this.#core, serverId, { ...query, before }, wait)
-    })
-    const { entries, ...rest } = mergeLedgers(ledgers, limit, cursor)
-    return { entries: entries.map(jsonSafe), ...rest }
+    const { cursor, describe, ledgers } = await this.#askAll(query, options, readCursor(options.before))
+    const { entries, next, servers } = mergeLedgers(ledgers, limit, cursor)
+    return { entries: entries.map(jsonSafe), servers: describe(servers), next }
   }
 
   /**
@@ -127,28 +119,24 @@ export class LedgerView {
       groupBy,
       withUndos: true,
     }
-    const ledgers = await this.#askAll(options, (serverId, wait) =>
-      askLedger(this.#core, serverId, search, wait),
-    )
+    const { describe, ledgers } = await this.#askAll(search, options)
     const { environment, itemNames } = this.#core
     const { sums, ...rest } = await mergeSums(environment, ledgers, groupBy, (item) =>
       itemNames.current(item),
     )
     const page = sums.slice(offset, offset + limit)
     await inSlices(environment, page, jsonSafe)
-    return { sums: page, ...rest }
+    return { sums: page, ...rest, servers: describe(rest.servers) }
   }
 
-  async #askAll(
+  #askAll(
+    search: LedgerSearch,
     { signal, timeoutMs = 5_000 }: Pick<LedgerSearchOptions, 'signal' | 'timeoutMs'>,
-    ask: (serverId: string, wait: Limit) => Promise<ServerLedger>,
-  ): Promise<ServerLedger[]> {
+    cursor: PageCursor = new Map(),
+  ): Promise<AllLedgers> {
     if (!(Number.isFinite(timeoutMs) && timeoutMs > 0))
       throw new InvalidArgumentError('ledger: timeoutMs is above 0')
-    const servers = this.#core.view.knownServers().sort()
-    const ledgers = await Promise.all(servers.map((serverId) => ask(serverId, { timeoutMs, signal })))
-    if (signal?.aborted) throw new AbortedError('the search of the ledgers was aborted')
-    return ledgers
+    return searchAll(this.#core, search, cursor, { timeoutMs, signal })
   }
 }
 

@@ -237,6 +237,11 @@ export interface LedgerConfigOptions {
    * deleted first. The lines of machines have a separate budget of the same size.
    */
   readonly maxBytes?: number
+  /**
+   * On a keeper, the approximate size limit of its copies of all other servers' lines, at least 65,536. Default 268,435,456.
+   * The copies that arrived first are deleted first.
+   */
+  readonly maxCopiedBytes?: number
 }
 
 /** Timings and size of the strong group. Use the same values on all servers. */

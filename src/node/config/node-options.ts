@@ -155,6 +155,13 @@ export const LEDGER_OPTIONS = {
     meaning:
       'approximate size limit of the ledger files, with as much again for the lines of machines; the oldest lines are deleted first',
   },
+  maxCopiedBytes: {
+    schema: v.pipe(v.number(), v.safeInteger(), v.minValue(64 * 1024)),
+    default: 256 * 1024 * 1024,
+    unit: 'bytes',
+    inFile: true,
+    meaning: "on a keeper, approximate size limit of its copies of all other servers' lines",
+  },
 } as const satisfies OptionTable<LedgerConfigOptions>
 
 /** All options of a node. A row here and a line in `MeshNodeOptions` are all that a new option takes. */

@@ -80,8 +80,11 @@ export async function requireMayLeave(core: LeavingParts): Promise<void> {
 }
 
 /** The retirement of an earlier server of this name does not count, since a departure extends it. */
-function isBeingRetired({ config, durableState, registry }: LeavingParts): boolean {
-  return planFences(registry.parts.store, config.serverId, [durableState.incarnation.replica]) === undefined
+function isBeingRetired({ config, durableState, registry, view }: LeavingParts): boolean {
+  return (
+    planFences({ store: registry.parts.store, view }, config.serverId, [durableState.incarnation.replica]) ===
+    undefined
+  )
 }
 
 /** Checks that the strong group can still form a majority without this server. */
@@ -145,7 +148,7 @@ export async function leaveMesh(core: LeavingParts): Promise<string | undefined>
     if (directory !== undefined) await noteLeaving(environment.disk, directory, replica)
     const limits = { timeoutMs: Math.max(QUORUM_MS, restMs()), signal: core.returned.signal }
     await change(registry.parts, 'departure', limits, () =>
-      planFences(registry.parts.store, serverId, [replica]),
+      planFences({ store: registry.parts.store, view: core.view }, serverId, [replica]),
     )
     if (directory !== undefined)
       await writeTextFile(environment.disk, { directory, name: RETIRED_FILE }, `${replica}\n`)

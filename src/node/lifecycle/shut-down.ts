@@ -1,3 +1,4 @@
+import type { LineSender } from '../../audit/copies/line-sender.js'
 import type { MeshAuditor } from '../../audit/mesh-auditor.js'
 import { NotRunningError } from '../../base/model/errors.js'
 import type { Coalesced } from '../../base/util/coalesced.js'
@@ -44,6 +45,7 @@ export interface ShutDownParts extends LeavingParts {
   readonly home: StoreMigrator
   readonly keepers: Keepers
   readonly keepsRightsAtStop: boolean
+  readonly lineSender: LineSender | undefined
   readonly membershipError: Error | undefined
   readonly presence: Presence
   readonly reachable: Coalesced
@@ -77,6 +79,8 @@ export interface StopReport {
   readonly keptRights: boolean
   /** With `depart`, why the server has stopped without leaving, and the remedy. Undefined if it has left. */
   readonly notLeft: string | undefined
+  /** With `depart`, set if ledger lines leave the mesh with this server: why no keeper holds them. */
+  readonly lostLines?: string
 }
 
 /** Stops the parts of a node in order, each before the parts that it depends on. Returns why it has not left the mesh, unless it has. */
@@ -117,6 +121,13 @@ export async function shutDown(core: ShutDownParts, options: ShutDownOptions): P
     await Promise.all([isLeaving && presence.depart(others), settlements.stop(isLeaving)])
     const mayGrant = !core.membershipError && !core.config.observer
     if (!isLeaving && !keepRights && mayGrant) await core.keepers.handOverAtStop()
+    await core.lineSender?.finish(isLeaving)
+    const unheld = core.lineSender?.whyLost
+    if (unheld && isLeaving)
+      core.config.logger[depart || core.view.hasOtherKeepers() ? 'warn' : 'info'](
+        {},
+        `the mesh loses ledger lines with this server, because ${unheld}`,
+      )
   }
   const leavesGroup = depart && durableState.raftDisk.belongsTo !== ''
   let unfinished = staysBecause

@@ -1,4 +1,5 @@
 import type { MeshLedgerEntry } from '../../audit/mesh-ledger.js'
+import { lacksLines } from '../../audit/mesh-ledger.js'
 import type { Limit } from '../../base/util/deadline.js'
 import { jsonSafe } from '../../base/util/json-safe.js'
 import { nextTurn } from '../../base/util/next-turn.js'
@@ -66,7 +67,7 @@ export async function playerPage(
   }
 
   const { entries, servers } = await ledger.search({ scope: { player: id }, limit: LATEST_MOVES, timeoutMs })
-  notes.push(...servers.filter((server) => server.state !== 'answered').map(shortfallOf))
+  notes.push(...servers.filter(lacksLines).map(shortfallOf))
   const moves = entries.filter((entry) => entry.type !== 'gap').reverse()
   if (moves.length < entries.length) notes.push('the ledgers have gaps, so moves may be missing')
   const { debts, items } = current

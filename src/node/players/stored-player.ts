@@ -57,6 +57,9 @@ function statusOf({ config, links, saves, view }: NodeCore, mark: SaveMark | und
 /** Says in a sentence what a search of the ledgers lacks of one server. */
 export function shortfallOf({ keptSinceMs, serverId, state }: LedgerSource): string {
   if (state === 'no-ledger') return `server ${serverId} keeps no ledger`
-  if (state === 'answered') return `the ledger of server ${serverId} begins at ${isoTime(keptSinceMs ?? 0)}`
+  if (state === 'answered' && keptSinceMs !== undefined)
+    return `the ledger of server ${serverId} begins at ${isoTime(keptSinceMs)}`
+  if (state === 'answered' || state === 'gone')
+    return `server ${serverId} has left or was replaced, and some of its lines may have reached no keeper`
   return `lines of server ${serverId} are missing (${state})`
 }

@@ -1,3 +1,4 @@
+import { InvalidArgumentError } from '../../base/model/errors.js'
 import { contentHash } from '../../base/util/content-hash.js'
 import type { Limit } from '../../base/util/deadline.js'
 import { sortInSlices } from '../../base/util/slices.js'
@@ -16,10 +17,12 @@ import {
 } from './core/plan.js'
 import { compareRows, type EarlierPlan, Planner, type Selection, type SkippedRow } from './core/planner.js'
 import { placeKey, type Restore } from './core/restores.js'
+import { withSalvage } from './core/salvage.js'
+import { type Doubt, isLeftForLater } from './doubts.js'
 import { itemHistoryOf } from './item-history-of.js'
 import { ROLLBACK_REACH_MS } from './plan-index.js'
 import { PlanWork } from './plan-work.js'
-import { type Doubt, isLeftForLater, readLedgers, readRestores } from './read-ledgers.js'
+import { readLedgers, readRestores } from './read-ledgers.js'
 
 export interface RecordedPlan {
   readonly plan: Plan
@@ -85,11 +88,11 @@ export class Drafting {
       sinceMs: Math.max(sinceMs, reachMs),
       item: item && itemHistoryOf(this.core).present(item, plan.namesAsOfMs),
     }
-    work.isSupplemented = await this.select(selection, true)
+    work.isSupplemented = await this.select(selection, plan.into, true)
   }
 
   /** Adds a plan for the selected operations, if they need one. Returns whether it has left none of them for later. */
-  async select(asked: Selection, isSupplement = false): Promise<boolean> {
+  async select(asked: Selection, into: string | undefined, isSupplement = false): Promise<boolean> {
     if (this.hasMore) return false
     const { core } = this
     const { clock, random } = core.environment
@@ -101,7 +104,12 @@ export class Drafting {
     this.doubts.push(...doubts)
     this.hasMore = piece.endsBefore !== undefined
     const isWhole = !this.hasMore && planner.skippedChanges().length === 0 && !doubts.some(isLeftForLater)
-    const batches = batchesOf(await sortInSlices(core.environment, planner.changes(), compareRows))
+    if (into !== undefined && this.hasMore)
+      throw new InvalidArgumentError(
+        'into: this rollback has several parts, and no part can tell which items another gives back. Select fewer operations',
+      )
+    const rows = await sortInSlices(core.environment, planner.changes(), compareRows)
+    const batches = batchesOf(into === undefined ? rows : withSalvage(rows, into))
     // Even a piece whose operations cancel out is recorded, or the next one would be the same.
     if (batches.length === 0 && !this.hasMore) return isWhole
     const madeAtMs = Math.floor(clock.wallMs())
@@ -113,6 +121,8 @@ export class Drafting {
       worlds: batches.map(([first]) => first!.world ?? SHARED),
       // The plan that is being supplemented stays unfinished instead.
       isPartial: !isWhole && !isSupplement,
+      ...(into !== undefined && { into }),
+      ...(planner.hasMatchedByScope && { isByScope: true }),
       ...planner.bounds(),
     }
     this.plans.push({ ...plan, effect: 'standing' })

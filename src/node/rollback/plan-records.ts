@@ -14,7 +14,7 @@ const PREFIX = 'rollback '
 const NAMESPACE = 'silo-mesh:rollbacks'
 const DAY_MS = 24 * 60 * 60 * 1000
 
-type StoredRow = [storage: string, item: string, change: string, sinceMs: number]
+type StoredRow = [storage: string, item: string, change: string, sinceMs: number, paidFirst?: string]
 
 /**
  * The records of one rollback in one partition. Its plan and rows lie in the shared partition, and the changes that each
@@ -35,15 +35,18 @@ export class PlanRecords {
     return this.read('plan')
   }
 
-  rows({ worlds }: Plan, batch: number): Row[] | undefined {
+  rows({ into, worlds }: Plan, batch: number): Row[] | undefined {
     const world = worlds[batch] || undefined
-    return this.read<StoredRow[]>(`rows-${batch}`)?.map(([storage, item, change, sinceMs]) => ({
-      storage,
-      world,
-      item,
-      change: BigInt(change),
-      sinceMs,
-    }))
+    return this.read<StoredRow[]>(rowsName(batch, into))?.map(
+      ([storage, item, change, sinceMs, paidFirst]) => ({
+        storage,
+        world,
+        item,
+        change: BigInt(change),
+        sinceMs,
+        ...(paidFirst !== undefined && { paidFirst: BigInt(paidFirst) }),
+      }),
+    )
   }
 
   /** For each run that has changed something in a batch, the change of each row. */
@@ -73,11 +76,15 @@ export class PlanRecords {
     for (const record of this.recordsOf('plan', plan)) this.writes.write([], [record], this.by)
   }
 
-  writeRows(batch: number, rows: readonly Row[]): void {
+  writeRows({ into }: Plan, batch: number, rows: readonly Row[]): void {
     const stored = rows.map(
-      ({ storage, item, change, sinceMs }): StoredRow => [storage, item, `${change}`, sinceMs],
+      ({ storage, item, change, sinceMs, paidFirst }): StoredRow =>
+        paidFirst === undefined
+          ? [storage, item, `${change}`, sinceMs]
+          : [storage, item, `${change}`, sinceMs, `${paidFirst}`],
     )
-    for (const record of this.recordsOf(`rows-${batch}`, stored)) this.writes.write([], [record], this.by)
+    for (const record of this.recordsOf(rowsName(batch, into), stored))
+      this.writes.write([], [record], this.by)
   }
 
   /** Makes the changes, and records them in the same atomic write. */
@@ -123,6 +130,11 @@ export function begunRollbacks(node: MeshNode, nowMs: number): string[] {
   for (let day = dayOf(nowMs - ROLLBACK_REACH_MS); day <= dayOf(nowMs) + 1; day++)
     ids.push(...begunOn(writes, day))
   return ids
+}
+
+/** An earlier version would put items into the storage that it has failed to take, so it must not find such rows. */
+function rowsName(batch: number, into: string | undefined): string {
+  return `${into === undefined ? 'rows' : 'salvaging-rows'}-${batch}`
 }
 
 function begunOn(writes: RecordedWrites, day: number): string[] {

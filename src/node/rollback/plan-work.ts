@@ -7,6 +7,7 @@ import type { FreshRead } from '../../items/levels/fresh-reads.js'
 import type { BatchWrite } from '../../items/storage/batch.js'
 import { Room } from '../../items/storage/room.js'
 import { rollbackAccess } from '../access/rollback.js'
+import { LargeItemTexts } from '../history/large-item-texts.js'
 import type { MeshNode } from '../mesh-node.js'
 import type { ItemHistory } from './core/item-history.js'
 import type { Row } from './core/piece.js'
@@ -21,8 +22,12 @@ import {
   stepsOf,
 } from './core/plan.js'
 import { placeKey, type Restore, Restores } from './core/restores.js'
+import { salvageable } from './core/salvage.js'
 import { itemHistoryOf } from './item-history-of.js'
 import { PlanRecords } from './plan-records.js'
+
+/** By key, the texts of the large items in a batch that the mesh has freed. */
+type Texts = ReadonlyMap<string, string>
 
 /** Does one rollback's work in the storages that this server hosts. */
 export class PlanWork {
@@ -36,6 +41,7 @@ export class PlanWork {
   private history: ItemHistory
   private readonly core
   private readonly shared: PlanRecords
+  private readonly largeItems: LargeItemTexts
   /** One for each hosted partition that the rollback touches. */
   private readonly records = new Map<string, PlanRecords>()
 
@@ -48,6 +54,7 @@ export class PlanWork {
   ) {
     this.core = rollbackAccess(node)
     this.history = itemHistoryOf(this.core)
+    this.largeItems = new LargeItemTexts(this.core)
     this.shared = new PlanRecords(node, plan.id)
     const hosted = new Set([SHARED, ...node.worlds.list()])
     this.worlds = [...new Set(plan.worlds)].filter((world) => hosted.has(world))
@@ -90,7 +97,7 @@ export class PlanWork {
   /** Writes a new plan, which takes effect only once the index lists it. */
   async record(): Promise<void> {
     for (const [batch, rows] of this.newBatches?.entries() ?? []) {
-      this.shared.writeRows(batch, rows)
+      this.shared.writeRows(this.plan, batch, rows)
       await nextTurn(this.core.environment.scheduler)
     }
     if (this.newBatches) this.shared.writePlan(this.plan)
@@ -105,7 +112,7 @@ export class PlanWork {
    * What a run would do now, for every row whose progress this server knows. `overfull` receives the storages that would
    * then exceed their capacity.
    */
-  async foresee(overfull: (step: Step) => void): Promise<Outcome[]> {
+  async foresee(limit: Limit, overfull: (step: Step) => void): Promise<Outcome[]> {
     const outcomes: Outcome[] = []
     const rooms = new Map<string, Room>()
     for (const [batch, world] of this.plan.worlds.entries()) {
@@ -115,7 +122,8 @@ export class PlanWork {
           outcomes.push(blocked({ ...row, done: 0n }, 'world'))
         continue
       }
-      for (const outcome of this.judge(records, batch, 'quantity')) {
+      const texts = await this.textsFor(records, batch, limit)
+      for (const outcome of this.judge(records, batch, 'quantity', texts)) {
         outcomes.push(outcome)
         const { item, storage } = outcome
         const { capacity } = this.storageOf(outcome).totals()
@@ -138,14 +146,15 @@ export class PlanWork {
   async apply(batch: number, limit: Limit, fence: AbortSignal): Promise<Outcome[]> {
     const records = this.records.get(this.plan.worlds[batch]!)
     if (!records) return (this.newBatches?.[batch] ?? []).map((row) => blocked({ ...row, done: 0n }, 'world'))
+    const texts = await this.textsFor(records, batch, limit)
     const write = () => {
       fence.throwIfAborted()
       if (limit.signal?.aborted) throw new AbortedError('the rollback was interrupted')
-      const outcomes = this.judge(records, batch, 'takeable')
-      const writes = writesOf(outcomes)
+      const outcomes = this.judge(records, batch, 'takeable', texts)
+      const writes = writesOf(outcomes, texts)
       return { outcomes, receipt: writes.length > 0 && records.writeRun(batch, outcomes.map(madeOf), writes) }
     }
-    const writes = writesOf(this.judge(records, batch, 'quantity'))
+    const writes = writesOf(this.judge(records, batch, 'quantity', texts), texts)
     const { outcomes, receipt } =
       writes.length > 0
         ? await records.writes.storage.withRights({ writes, acceptsFewer: true }, limit, write)
@@ -154,18 +163,60 @@ export class PlanWork {
     return outcomes
   }
 
-  /** Limits each take to what the storage holds, or to what this server may withdraw at this moment. */
-  private judge(records: PlanRecords, batch: number, measure: 'quantity' | 'takeable'): Outcome[] {
+  /** Fetches the texts for one batch only, since each may take 256 KiB. */
+  private async textsFor(records: PlanRecords, batch: number, limit: Limit): Promise<Texts> {
+    if (!this.rowsOf(batch).some(({ item }) => definitionHash(item) !== undefined)) return new Map()
+    const lacking = this.judge(records, batch, 'quantity', new Map()).filter(
+      ({ obstacle }) => obstacle === 'data',
+    )
+    return this.largeItems.find(
+      lacking.map(({ item }) => item),
+      limit,
+    )
+  }
+
+  private rowsOf(batch: number): readonly Row[] {
     const rows = this.newBatches?.[batch] ?? this.shared.rows(this.plan, batch)
     if (!rows) throw new NotFoundError(`the mesh has lost a part of the plan of rollback ${this.plan.id}`)
+    return rows
+  }
+
+  /** Limits each take to what the storage holds, or to what this server may withdraw at this moment. */
+  private judge(
+    records: PlanRecords,
+    batch: number,
+    measure: 'quantity' | 'takeable',
+    texts: Texts,
+  ): Outcome[] {
+    const outcomes = this.judgeEach(records, batch, measure, texts)
+    return outcomes.map((outcome, index) => {
+      if (outcome.paidFirst === undefined || outcome.change <= 0n) return outcome
+      const take = outcomes[index - 1]!
+      const amount = salvageable(outcome, outcome.done, -take.done - madeOf(take))
+      const short = amount < outcome.change ? outcome.change - amount : 0n
+      // The take's own row reports what it lacks.
+      return { ...outcome, change: outcome.change - short, short: 0n, obstacle: undefined }
+    })
+  }
+
+  private judgeEach(
+    records: PlanRecords,
+    batch: number,
+    measure: 'quantity' | 'takeable',
+    texts: Texts,
+  ): Outcome[] {
     // A rename since the plan may have made one item of two rows.
     const taken = new Map<string, bigint>()
-    return stepsOf(rows, records.runs(batch), this.isUndone).map((planned) => {
+    return stepsOf(this.rowsOf(batch), records.runs(batch), this.isUndone).map((planned) => {
       const step = this.asOfNow(records, planned)
       const { change, item } = step
       if (change === 0n) return { ...step, short: 0n, obstacle: undefined }
       const hash = definitionHash(item)
-      if (hash !== undefined && !records.writes.partition.definitions.has(hash))
+      if (
+        hash !== undefined &&
+        !records.writes.partition.definitions.has(hash) &&
+        !(change > 0n && texts.has(item))
+      )
         return blocked(step, change > 0n ? 'data' : 'gone')
       if (change > 0n) return { ...step, short: 0n, obstacle: undefined }
       const storage = this.storageOf(step)
@@ -188,7 +239,9 @@ export class PlanWork {
     const place = { ...step, item: history.present(key) }
     // A row is one sum, so a backup from the middle of its range leaves out all of it rather than take honest items.
     const lastMs = isUndone ? plan.madeAtMs : Math.min(plan.selection.untilMs, plan.madeAtMs)
-    const restore = this.restores.covering(place, lastMs, plan.madeAtMs)
+    // A salvage row follows its take, and reverses no operation of its own.
+    const isSalvage = planned.paidFirst !== undefined && !isUndone
+    const restore = isSalvage ? undefined : this.restores.covering(place, lastMs, plan.madeAtMs)
     if (!restore || step.change === 0n) return step
     this.restoresMet.add(restore)
     return { ...step, change: 0n }
@@ -207,11 +260,15 @@ function blocked(step: Step, obstacle: Obstacle): Outcome {
   return { ...step, short: step.change < 0n ? -step.change : step.change, obstacle }
 }
 
-function writesOf(outcomes: readonly Outcome[]): BatchWrite[] {
+function writesOf(outcomes: readonly Outcome[], texts: Texts): BatchWrite[] {
   return outcomes.flatMap((outcome): BatchWrite[] => {
     const { item, storage } = outcome
     const made = madeOf(outcome)
     if (made === 0n) return []
-    return [made > 0n ? { storage, item, deposit: made } : { storage, item, withdraw: -made }]
+    return [
+      made > 0n
+        ? { storage, item: texts.get(item) ?? item, deposit: made }
+        : { storage, item, withdraw: -made },
+    ]
   })
 }

@@ -3,7 +3,7 @@ import { nextTurn } from '../../base/util/next-turn.js'
 import { passes } from '../../durable/ledger/entry.js'
 import { rollbackAccess } from '../access/rollback.js'
 import type { MeshNode } from '../mesh-node.js'
-import { createdBy, type Outcome, type PlanState } from './core/plan.js'
+import { createdBy, destroyedBy, type Outcome, type PlanState } from './core/plan.js'
 import { ROLLBACK_BY, type Selection } from './core/planner.js'
 import type { PlanWork } from './plan-work.js'
 
@@ -25,6 +25,8 @@ export interface PlanReport {
   readonly rows: readonly ReportedRow[]
   /** The items of which it gives back more than it takes. */
   readonly created: readonly { readonly item: string; readonly amount: bigint }[]
+  /** The items of which it takes more than it gives back. */
+  readonly destroyed: readonly { readonly item: string; readonly amount: bigint }[]
   /** The worlds in which a server that hosts them has yet to do its part. */
   readonly otherWorlds: readonly string[]
 }
@@ -63,6 +65,7 @@ export async function reportOn(
     selection: plan.selection,
     rows,
     created: [...createdBy(outcomes, isUndone)].map(([item, amount]) => ({ item, amount })),
+    destroyed: [...destroyedBy(outcomes, isUndone)].map(([item, amount]) => ({ item, amount })),
     otherWorlds: [...new Set(plan.worlds)].filter((world) => !worlds.includes(world) && !ended.has(world)),
   }
 }

@@ -1,5 +1,6 @@
 import { InvalidArgumentError, NotFoundError } from '../../base/model/errors.js'
 import type { Lock } from '../../base/model/lock.js'
+import { checkStorageId } from '../../base/model/names.js'
 import type { Limit } from '../../base/util/deadline.js'
 import { SHARED_PARTITION } from '../../durable/commit/partitions.js'
 import { checkQuery, type LedgerOptions } from '../../durable/ledger/query.js'
@@ -21,7 +22,10 @@ type Named = { readonly resume: string } | { readonly undo: string }
 
 /** Selects operations in the ledgers, or names a recorded rollback. */
 export type RollbackRequest =
-  | Pick<LedgerOptions, 'by' | 'storage' | 'item' | 'loose' | 'sinceMs' | 'untilMs'>
+  | (Pick<LedgerOptions, 'by' | 'storage' | 'item' | 'loose' | 'sinceMs' | 'untilMs'> & {
+      /** The storage that gets the items which would otherwise be destroyed. */
+      readonly into?: string
+    })
   | Named
 
 /** What a request would do. Nothing is recorded until it is run. */
@@ -56,15 +60,16 @@ export class Rollbacks {
   /** @throws InvalidArgumentError, NotFoundError, NoQuorumError, ReadLevelNotReachedError, AbortedError */
   async draft(request: RollbackRequest, limit: Limit): Promise<Draft> {
     const asked = 'resume' in request || 'undo' in request ? request : this.selectionOf(request)
+    const into = 'into' in request && request.into !== undefined ? checkStorageId(request.into) : undefined
     const index = await this.index(limit)
-    const drafting = await this.gather(asked, index, limit)
+    const drafting = await this.gather(asked, into, index, limit)
     const { works } = drafting
     const overfull = new Map<string, Draft['overfull'][number]>()
     const plans: PlanReport[] = []
     for (const work of works) {
       const state = index.states.get(work.plan.id)
       await work.catchUp(state, limit)
-      const outcomes = await work.foresee(({ storage, world }) =>
+      const outcomes = await work.foresee(limit, ({ storage, world }) =>
         overfull.set(`${world}\n${storage}`, { storage, world }),
       )
       plans.push(await reportOn(this.node, work, state, outcomes, limit))
@@ -103,13 +108,18 @@ export class Rollbacks {
     }
   }
 
-  private async gather(asked: Selection | Named, index: PlanIndex, limit: Limit): Promise<Drafting> {
+  private async gather(
+    asked: Selection | Named,
+    into: string | undefined,
+    index: PlanIndex,
+    limit: Limit,
+  ): Promise<Drafting> {
     const recorded = this.plansOf(index)
     const drafting = new Drafting(this.node, recorded, limit, this.pieceRows)
     if ('sinceMs' in asked) {
       for (const each of recorded)
         if (isResumedBy(asked, each.plan, each.state)) await drafting.resume(each, false)
-      await drafting.select(asked)
+      await drafting.select(asked, into)
       return drafting
     }
     const id = 'undo' in asked ? asked.undo : asked.resume
@@ -167,6 +177,7 @@ export class Rollbacks {
     const state = {
       ...before,
       madeAtMs: plan.madeAtMs,
+      ...(plan.isByScope && { isByScope: true }),
       isUndone,
       ended: wasUndone === isUndone ? ended.filter(([world]) => !worlds.includes(world)) : [],
       actors: [...actors.filter((actor) => actor !== own), { replica, worlds }],

@@ -18,6 +18,7 @@ import {
 } from '../../../src/durable/ledger/lines.js'
 import { MAX_ENTRIES_IN_MEMORY } from '../../../src/durable/ledger/memory-store.js'
 import { checkQuery, type LedgerOptions } from '../../../src/durable/ledger/query.js'
+import { SegmentCursor } from '../../../src/durable/ledger/segment-cursor.js'
 import { newestOf, type PlacedEntry } from '../../../src/durable/ledger/store.js'
 import { ROOT } from '../../project.js'
 import { FakeDisk, Storage, seededUniform, Turns } from '../journal/fake-disk.js'
@@ -71,6 +72,7 @@ class Home {
         },
         directory: 'directory' in settings ? settings.directory : 'data',
         maxBytes,
+        maxCopiedBytes: maxBytes,
         retentionMs,
         logger: { ...silentLogger, warn: (_fields, text) => this.warnings.push(String(text)) },
       }),
@@ -102,7 +104,9 @@ class Home {
   }
 
   names(): string[] {
-    return [...this.storage.files.keys()].filter((name) => name.includes('ledger-')).sort()
+    return [...this.storage.files.keys()]
+      .filter((name) => name.includes('ledger-') && !name.endsWith('.digest'))
+      .sort()
   }
 }
 
@@ -283,6 +287,60 @@ t.test('stored segments of both versions open together, and say since when lines
   t.strictSame(await home.all({ by: 'player:steve', limit: 9 }), [], 'an exact actor is still only `by`')
   t.equal(await home.run(home.ledger.scopeKeptSinceMs('player:0')), 5_000)
   t.equal(await home.run(home.ledger.keptSinceMs('player:0')), undefined)
+})
+
+t.test('a search reads only the blocks that may hold its lines, also after a start', async (t) => {
+  const home = new Home()
+  await home.open()
+  for (let number = 0; number < 20_000; number++)
+    home.ledger.record(line(number, { storage: number % 5_000 === 0 ? 'Quiet' : `chest-${number % 900}` }))
+  await home.run(home.ledger.close())
+  const read = t.capture(SegmentCursor, 'over', SegmentCursor.over)
+  const search = async () => {
+    await home.open()
+    t.same(told(await home.all({ storage: 'quiet', loose: true, limit: 9 })), [0, 5_000, 10_000, 15_000])
+    return read().reduce((sum, { args: [, , { end, offset }] }) => sum + end - offset, 0)
+  }
+  const bytes = await search()
+  t.ok(bytes > 0 && bytes < 8 * 33 * KIB, `${bytes} bytes of 3 MiB`)
+  const [, digest] = [...home.storage.files].find(([name]) => name.endsWith('.digest'))!
+  digest.bytes.fill(0, 100, 1_000)
+  await search()
+  t.equal(await search(), bytes, 'a damaged digest is built again')
+})
+
+t.test("a keeper's batch that a crash has cut off is not held, and its repeat counts once", async (t) => {
+  const home = new Home()
+  const run = { id: 'zone/1', replica: 'zone@1', beganMs: 0, previous: undefined }
+  const lacks = { lacksMachines: false, lacksWorlds: ['nether'], clockOffsetMs: -3 }
+  const spanOf = (after: number, upTo: number) => ({
+    run,
+    after,
+    upTo,
+    sinceMs: 1,
+    untilMs: 2,
+    end: undefined,
+    ...lacks,
+  })
+  const open = () => home.open().then(async () => (await home.run(home.ledger.copies()))!)
+  let copies = await open()
+  const append = (after: number) => {
+    const lines = [1, 2].map((step) => ({
+      ...line(after + step),
+      origin: { run: run.id, position: after + step },
+    }))
+    return home.run(copies.append(spanOf(after, after + 2), lines, () => true))
+  }
+  await append(0)
+  await append(2)
+  home.crash(false)
+  const [, file] = [...home.storage.files].find(([name]) => name.includes('copies'))!
+  file.bytes = file.bytes.slice(0, -10)
+  copies = await open()
+  t.strictSame(copies.spans().get(run.id), [spanOf(0, 2)])
+  await append(2)
+  const found = await home.run(newestOf(copies.backwards({}), 9))
+  t.same(told(found.map(({ entry }) => entry)), [1, 2, 3, 4])
 })
 
 t.test('a segment of a newer format is refused', async (t) => {

@@ -1,24 +1,27 @@
-import type { LedgerLine } from '../entry.js'
+import type { LedgerLine, StoredLine } from '../entry.js'
 
 /** How much later than its entry in the undo log an operation's line may be dated. */
 export const LINE_LAG_MS = 1_000
 
 const UNDO_BY = 'undo:'
 
+/** What a reversal takes over from its original. */
+type Original = Pick<StoredLine, 'timeMs' | 'origin'>
+
 /**
  * Pairs the undos and compensations in one ledger with the lines that they reverse, so that a time range selects both or
  * neither. One whose original line is missing does not count, since it would stand for an operation that never happened.
  */
-export class Reversals<Line extends LedgerLine = LedgerLine> {
+export class Reversals<Line extends StoredLine = StoredLine> {
   private readonly held: Line[] = []
-  /** The time of each withdrawal that a held line may name, once it is found. */
-  private readonly withdrawals = new Map<string | undefined, number | undefined>()
-  /** For each actor, storage and direction with an undo, the times of its operations. */
-  private readonly times = new Map<string, number[]>()
+  /** Each withdrawal that a held line may name, once it is found. */
+  private readonly withdrawals = new Map<string | undefined, Original | undefined>()
+  /** For each actor, storage and direction with an undo, its operations. */
+  private readonly times = new Map<string, Original[]>()
 
   /** Takes lines from the newest to the oldest, and returns whether it has kept this one for `paired`. */
   holds(line: Line): boolean {
-    const { outcome, timeMs, undoes, withdrawalId } = line
+    const { origin, outcome, timeMs, undoes, withdrawalId } = line
     if (undoes || outcome === 'compensated') {
       this.held.push(line)
       this.withdrawals.set(withdrawalOf(line), undefined)
@@ -26,27 +29,28 @@ export class Reversals<Line extends LedgerLine = LedgerLine> {
       return true
     }
     if (outcome !== 'durable' || this.held.length === 0) return false
+    const original = { timeMs, ...(origin && { origin }) }
     if (withdrawalId !== undefined && this.withdrawals.has(withdrawalId))
-      this.withdrawals.set(withdrawalId, timeMs)
-    this.times.get(originalKey(line))?.push(timeMs)
+      this.withdrawals.set(withdrawalId, original)
+    this.times.get(originalKey(line))?.push(original)
     return false
   }
 
-  /** The held lines whose originals were found, each with the time of its original. */
+  /** The held lines whose originals were found, each with the time and the origin of its original. */
   *paired(): IterableIterator<Line> {
     // A clock may have stepped back.
-    for (const times of this.times.values()) times.sort((left, right) => left - right)
+    for (const times of this.times.values()) times.sort((left, right) => left.timeMs - right.timeMs)
     for (const line of this.held) {
-      const timeMs = this.withdrawals.get(withdrawalOf(line)) ?? this.timeOfUndone(line)
-      if (timeMs !== undefined) yield { ...line, timeMs }
+      const original = this.withdrawals.get(withdrawalOf(line)) ?? this.undoneBy(line)
+      if (original) yield { ...line, ...(line.origin && { origin: undefined }), ...original }
     }
   }
 
-  private timeOfUndone(line: LedgerLine): number | undefined {
+  private undoneBy(line: LedgerLine): Original | undefined {
     if (!line.undoes) return undefined
     const { timeMs } = line.undoes
     const found = firstFrom(this.times.get(originalKey(line))!, timeMs)
-    return found !== undefined && found - timeMs <= LINE_LAG_MS ? found : undefined
+    return found !== undefined && found.timeMs - timeMs <= LINE_LAG_MS ? found : undefined
   }
 }
 
@@ -62,11 +66,11 @@ function originalKey(line: LedgerLine): string {
   return `${(undoes ?? line).by ?? ''}\n${world}\n${storage}\n${isDeposit}`
 }
 
-function firstFrom(ascending: readonly number[], least: number): number | undefined {
+function firstFrom(ascending: readonly Original[], least: number): Original | undefined {
   let [low, high] = [0, ascending.length]
   while (low < high) {
     const middle = (low + high) >>> 1
-    if (ascending[middle]! < least) low = middle + 1
+    if (ascending[middle]!.timeMs < least) low = middle + 1
     else high = middle
   }
   return ascending[low]

@@ -32,6 +32,8 @@ export interface Retirement {
    * one.
    */
   readonly shares: readonly Share[]
+  /** The mesh's time at the fence, which bounds the ledger lines that may be missing. Versions before 0.6.0 omit it. */
+  readonly atMs?: number
 }
 
 /** One partition of a server that is taken over. */
@@ -98,7 +100,7 @@ const MAX_SHARES = 1_025
 const MAX_KNOWN = 1_024
 const PHASES = ['fenced', 'taken', 'over'] as const
 
-export function encodeRetirement({ before, by, last, phase, shares }: Retirement): Uint8Array {
+export function encodeRetirement({ atMs, before, by, last, phase, shares }: Retirement): Uint8Array {
   const wire = shares.map(({ chosenAs, grantor, isDone, isSettled = false, partition, rows, successor }) => [
     partition,
     successor,
@@ -107,7 +109,7 @@ export function encodeRetirement({ before, by, last, phase, shares }: Retirement
     // The entry of a finished retirement stays for ever, and has no use for these.
     ...(phase === 'over' ? [] : [chosenAs ?? null, isSettled, grantor ?? null]),
   ])
-  return encodeMessage([PHASES.indexOf(phase), last, by, before, wire])
+  return encodeMessage([PHASES.indexOf(phase), last, by, before, wire, ...(atMs === undefined ? [] : [atMs])])
 }
 
 /** @throws FrameError */
@@ -119,6 +121,7 @@ export function decodeRetirement(value: Uint8Array): Retirement {
     last: replicaFromWire(fields[1]),
     by: expectString(fields[2], MAX_SERVER_ID_LENGTH, 'retirement.by'),
     before: before === '' ? '' : replicaFromWire(before),
+    ...(fields[5] !== undefined && { atMs: expectUint(fields[5], 'retirement.at') }),
     shares: expectArray(fields[4], MAX_SHARES, 'retirement.shares').map((share) => {
       const [partition, successor, rows, isDone, chosenAs, isSettled, grantor] = expectTuple(
         share,

@@ -14,6 +14,8 @@ export interface Row {
   readonly change: bigint
   /** The time of the first operation that it reverses. */
   readonly sinceMs: number
+  /** Set on a salvage row: how many items of the take before it pay for what the plan gives back. */
+  readonly paidFirst?: bigint
 }
 
 /**

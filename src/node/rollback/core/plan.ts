@@ -17,6 +17,10 @@ export interface Plan extends Reach {
   readonly worlds: readonly string[]
   /** Set if it has left out skipped operations, those of a server that was away, or storages that did not fit. */
   readonly isPartial?: boolean
+  /** The storage that gets the items which it would otherwise destroy. */
+  readonly into?: string
+  /** See `PlanState.isByScope`. */
+  readonly isByScope?: boolean
 }
 
 /** The part of a rollback that changes. */
@@ -32,6 +36,8 @@ export interface PlanState {
   readonly wasLost?: boolean
   /** Set once later plans have covered all that a partial one left out. */
   readonly isSupplemented?: boolean
+  /** Set if only their scopes have selected some of its lines. An earlier version would reverse those again. */
+  readonly isByScope?: boolean
 }
 
 /**
@@ -66,13 +72,14 @@ export interface Outcome extends Step {
   readonly obstacle: Obstacle | undefined
 }
 
-/** Divides rows into batches that each lie in one world. */
+/** Divides rows into batches that each lie in one world. A salvage row stays with its take. */
 export function batchesOf(rows: readonly Row[]): Row[][] {
   const batches: Row[][] = []
   const open = new Map<string | undefined, Row[]>()
-  for (const row of rows) {
+  for (const [index, row] of rows.entries()) {
     const batch = open.get(row.world)
-    if (batch && batch.length < MAX_ROWS_AT_ONCE) batch.push(row)
+    const length = rows[index + 1]?.paidFirst === undefined ? 1 : 2
+    if (batch && batch.length + length <= MAX_ROWS_AT_ONCE) batch.push(row)
     else {
       batches.push([row])
       open.set(row.world, batches.at(-1)!)
@@ -112,6 +119,12 @@ export function createdBy(outcomes: readonly Outcome[], isUndone: boolean): Map<
     if (made > 0n) given.add(item)
   }
   return new Map([...net].filter(([item, amount]) => amount > 0n && given.has(item)))
+}
+
+/** For each item that the steps take, how many more a rollback takes than it gives. */
+export function destroyedBy(outcomes: readonly Outcome[], isUndone: boolean): Map<string, bigint> {
+  const mirrored = outcomes.map((outcome) => ({ ...outcome, change: -outcome.change, done: -outcome.done }))
+  return createdBy(mirrored, isUndone)
 }
 
 /** Whether the range of a rollback has operations that are still to be planned. */

@@ -2,7 +2,8 @@ import type { Unsettled } from '../../../audit/core/unsettled.js'
 import { ConflictError } from '../../../base/model/errors.js'
 import { idOfKey } from '../../../base/model/items/item-names.js'
 import { Reversals } from '../../../durable/ledger/core/reversals.js'
-import { type LedgerLine, passes, playerOf } from '../../../durable/ledger/entry.js'
+import { isWithin, type Positions, type RunRanges } from '../../../durable/ledger/core/spans.js'
+import { passes, playerOf, type StoredLine } from '../../../durable/ledger/entry.js'
 import type { ItemHistory } from './item-history.js'
 import { addRow, isInPiece, Piece, type Row } from './piece.js'
 import { placeKey, type Restore, Restores, restoreOf } from './restores.js'
@@ -31,6 +32,10 @@ export interface Cover {
   readonly skipped: readonly Unsettled[]
   /** The duplicate deposits that the mesh had taken back, and whose amounts the plan has allowed for. */
   readonly takenBack?: readonly string[]
+  /** The runs of which it has read lines. Earlier versions omit them, and read no copies. */
+  readonly runs?: readonly (readonly [run: string, ranges: readonly Positions[]])[]
+  /** Set if it has read only copies, and no ledger of a member. */
+  readonly isCopyOnly?: boolean
 }
 
 /** A plan accounts for the lines that its selection matches within its covers, unless it yields them to another. */
@@ -65,14 +70,14 @@ export interface SkippedRow extends Row {
 /** Takes the lines of one server's ledger. */
 export interface LedgerIntake {
   /** Takes the lines from the newest to the oldest, so that a compensation precedes its withdrawal. */
-  add(line: LedgerLine): void
+  add(line: StoredLine): void
   /** The undos, which are passed to `addUndo` once all lines were added. */
-  undos(): Iterable<LedgerLine>
-  addUndo(line: LedgerLine): void
+  undos(): Iterable<StoredLine>
+  addUndo(line: StoredLine): void
   cover(): Cover
   /** The times whose lines, of any item and storage, are passed to `addNeighbour` at the end, if any are needed. */
   tradeRange(): Trades['range']
-  addNeighbour(line: LedgerLine): void
+  addNeighbour(line: StoredLine): void
 }
 
 /**
@@ -106,7 +111,7 @@ export class Planner {
   ) {}
 
   /** Takes the lines of `restore-storage` in one server's ledger, before any ledger is begun. */
-  addRestores(serverId: string, lines: readonly LedgerLine[]): void {
+  addRestores(serverId: string, lines: readonly StoredLine[]): void {
     const { history, selection } = this
     const own = new CoveredLines(selection, { serverId, untilMs: selection.untilMs, skipped: [] }, history)
     const earlier = new EarlierLines(this.earlier, serverId, history)
@@ -122,7 +127,7 @@ export class Planner {
    * Begins one server's ledger. `takenBack` holds the lines that have reversed its duplicate deposits.
    * The intake throws a ConflictError for a line whose rollback is partly undone, since no plan could tell what remains of it.
    */
-  server(offered: Cover, takenBack: readonly LedgerLine[]): LedgerIntake {
+  server(offered: Cover, takenBack: readonly StoredLine[]): LedgerIntake {
     const { history } = this
     const { serverId } = offered
     const own = new CoveredLines(this.selection, offered, history)
@@ -135,7 +140,7 @@ export class Planner {
     const trades = new Trades()
     // All lines of a batch have one actor, so only an item or a storage can divide it.
     const dividesTrades = (this.selection.item ?? this.selection.storage) !== undefined
-    const count = (written: LedgerLine) => {
+    const count = (written: StoredLine) => {
       if (written.outcome !== 'durable' || written.by?.startsWith(ROLLBACK_BY)) return
       if (written.kind === 'provisional' && compensated.delete(written.withdrawalId)) return
       if (written.by === 'duplicate' && duplicates.has(operationKey(written))) return
@@ -213,7 +218,7 @@ export class Planner {
     return [...this.skipped.values()]
   }
 
-  private noteActor(line: LedgerLine): void {
+  private noteActor(line: StoredLine): void {
     const { by, loose } = this.selection
     if (by === undefined) return
     const isNamed = passes(withoutScopes(line), { by, loose })
@@ -254,7 +259,7 @@ class EarlierLines {
   }
 
   /** Returns the plan that has reversed the line and is still in effect. `written` is the line as the ledger has it. */
-  ownerOf(line: LedgerLine, written: LedgerLine): EarlierPlan | undefined {
+  ownerOf(line: StoredLine, written: StoredLine): EarlierPlan | undefined {
     const keyFor = ({ namesAsOfMs = 0 }: Reach) =>
       this.history.throughEnded(written.item, written.timeMs, namesAsOfMs)
     const matching = this.plans
@@ -276,7 +281,7 @@ class EarlierLines {
 }
 
 /** Whether a plan matched the item of a line when it was made. A rename changes an item's id and keeps its data. */
-function selectedItem({ itemIds, selection: { item, loose } }: Reach, line: LedgerLine): boolean {
+function selectedItem({ itemIds, selection: { item, loose } }: Reach, line: StoredLine): boolean {
   if (item === undefined || itemIds === undefined) return true
   const id = idOfKey(line.item)
   if (!itemIds.includes(id)) return false
@@ -287,18 +292,22 @@ function selectedItem({ itemIds, selection: { item, loose } }: Reach, line: Ledg
 class CoveredLines {
   private readonly filter: Selection
   private readonly matchesScopes: boolean
+  private readonly runs: RunRanges | undefined
+  private readonly isCopyOnly: boolean
   /** The earliest unsettled operation of each actor or id that one plan has skipped. */
   private readonly skipped = new Map<string, Unsettled>()
   private readonly restores = new Restores()
 
   constructor(
     selection: Selection,
-    { skipped, untilMs }: Cover,
+    { isCopyOnly = false, runs, skipped, untilMs }: Cover,
     history: ItemHistory,
     reach: Pick<Reach, 'matchesScopes' | 'namesAsOfMs' | 'restores'> = { matchesScopes: true },
   ) {
     const { matchesScopes = false, namesAsOfMs, restores = [] } = reach
     this.matchesScopes = matchesScopes
+    this.runs = runs && new Map(runs)
+    this.isCopyOnly = isCopyOnly
     const presentKey = (item: string) => history.present(item, namesAsOfMs)
     for (const restore of restores) this.restores.add({ ...restore, item: presentKey(restore.item) })
     this.filter = { ...selection, untilMs, item: selection.item && presentKey(selection.item) }
@@ -309,29 +318,37 @@ class CoveredLines {
     }
   }
 
-  selects(line: LedgerLine): boolean {
+  selects(line: StoredLine): boolean {
     return passes(this.matchesScopes ? line : withoutScopes(line), this.filter)
   }
 
   /** Lines do not say which save they belong to, so an actor's later lines at the same place wait as well. */
-  unsettled(line: LedgerLine): Unsettled | undefined {
+  unsettled(line: StoredLine): Unsettled | undefined {
     if (this.skipped.size === 0) return undefined
     return [this.skipped.get(actorKey(line)), this.skipped.get(operationKey(line))].find(
       (each) => each && each.sinceMs <= line.timeMs,
     )
   }
 
-  includes(line: LedgerLine): boolean {
-    return this.selects(line) && !this.unsettled(line) && !this.restores.covering(line, line.timeMs)
+  includes(line: StoredLine): boolean {
+    if (!this.selects(line) || !this.hasRead(line)) return false
+    return !this.unsettled(line) && !this.restores.covering(line, line.timeMs)
+  }
+
+  /** A name and a time do not tell, because the name may have had another server, whose copy was not available. */
+  private hasRead({ origin }: StoredLine): boolean {
+    const isOwn = origin === undefined || origin.isOwn === true
+    if (!this.runs || (isOwn && !this.isCopyOnly)) return true
+    return origin !== undefined && isWithin(origin, this.runs)
   }
 }
 
-function withoutScopes({ scopes: _, ...line }: LedgerLine): LedgerLine {
+function withoutScopes({ scopes: _, ...line }: StoredLine): StoredLine {
   return line
 }
 
 /** An undo takes the actor of its operation, as it has its time, so the two are selected together and cancel out. */
-function asOriginal({ undoes, ...line }: LedgerLine, history: ItemHistory): LedgerLine {
+function asOriginal({ undoes, ...line }: StoredLine, history: ItemHistory): StoredLine {
   return { ...line, by: (undoes ?? line).by, item: history.present(line.item, line.timeMs) }
 }
 
@@ -347,11 +364,11 @@ export function compareRows(left: Row, right: Row): number {
   )
 }
 
-function actorKey(place: Pick<LedgerLine, 'storage' | 'world' | 'item' | 'by'>): string {
+function actorKey(place: Pick<StoredLine, 'storage' | 'world' | 'item' | 'by'>): string {
   return `actor\n${place.by ?? ''}\n${placeKey(place)}`
 }
 
-function operationKey(place: Pick<LedgerLine, 'storage' | 'world' | 'operationId'>): string {
+function operationKey(place: Pick<StoredLine, 'storage' | 'world' | 'operationId'>): string {
   return `id\n${place.world ?? ''}\n${place.storage}\n${place.operationId ?? ''}`
 }
 

@@ -1,0 +1,55 @@
+import type { Given } from '../../admin/routes.js'
+import { isoTime } from '../../base/util/time-text.js'
+import type { CommandContext } from '../../terminal/context.js'
+import { ExitCode } from '../exit-codes.js'
+
+type Source = Given<'ledger_mesh'>['servers'][number]
+type Period = NonNullable<Source['missing']>[number]
+
+/** A network of disposable servers has thousands that are gone. */
+const GONE_NAMED = 20
+
+const SHORTFALLS = {
+  unreachable: 'did not answer: this server cannot reach it',
+  silent: 'did not answer in time (see --timeout-ms) or runs an earlier version',
+  'no-ledger': 'keeps no ledger',
+  truncated: 'has more than fits into its answer: narrow the search',
+} as const
+
+/** Names whatever the answer lacks, and returns the exit code. */
+export function reportSources({ stderr }: CommandContext, servers: readonly Source[]): number {
+  const noticesOf = (isGone: boolean) => [
+    ...new Set(servers.filter(({ state }) => (state === 'gone') === isGone).flatMap(noticesOn)),
+  ]
+  const ofGone = noticesOf(true)
+  for (const notice of [...noticesOf(false), ...ofGone.slice(0, GONE_NAMED)]) stderr.write(`${notice}\n`)
+  if (ofGone.length > GONE_NAMED)
+    stderr.write(`and ${ofGone.length - GONE_NAMED} more such notes on servers that are gone: give --since\n`)
+  return servers.some(isAway) ? ExitCode.tryAgain : ExitCode.ok
+}
+
+function noticesOn(source: Source): string[] {
+  const { copied_by: keepers, kept_since_ms: keptMs, lacks_worlds: worlds, server_id, state } = source
+  const rest = keepers
+    ? `, so its lines come from the copy on ${keepers.join(', ')}`
+    : ', so its lines are missing'
+  const periods = source.missing?.map(describePeriod).join(', and ')
+  const notices = [
+    state !== 'answered' && state !== 'gone' && SHORTFALLS[state] + (isAway(source) ? rest : ''),
+    keptMs && `has removed lines from before ${isoTime(keptMs)}`,
+    periods && state === 'gone' && `is gone, and its lines may be missing ${periods}`,
+    periods && state !== 'gone' && `may have written further lines ${periods}`,
+    source.lacks_machines && 'had machines, whose lines are not copied',
+    worlds && `had lines in worlds that its keeper does not host, which are missing: ${worlds.join(', ')}`,
+  ]
+  return notices.flatMap((notice) => (notice ? [`${server_id} ${notice}`] : []))
+}
+
+function describePeriod({ since_ms: sinceMs, until_ms: untilMs }: Period): string {
+  if (!untilMs) return `since ${isoTime(sinceMs)}`
+  return sinceMs === 0 ? `before ${isoTime(untilMs)}` : `from ${isoTime(sinceMs)} until ${isoTime(untilMs)}`
+}
+
+function isAway({ state }: Source): boolean {
+  return state === 'unreachable' || state === 'silent'
+}

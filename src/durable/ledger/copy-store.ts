@@ -1,0 +1,134 @@
+import { inSlices, type Pacing } from '../../base/util/slices.js'
+import { addSpan, type CopiedSpan } from './core/spans.js'
+import type { LedgerFilter, StoredEntry } from './entry.js'
+import { decodeSpan, encodeLines, encodeSpan, spanLinesIn } from './lines.js'
+import { COPY_SERIES, listSegments, segmentPath } from './segments.js'
+import { filesBackwards } from './series-reader.js'
+import { type SeriesOptions, SeriesWriter } from './series-writer.js'
+import type { PlacedEntry } from './store.js'
+
+export interface CopyStoreOptions extends SeriesOptions, Pacing {
+  /** The server's running time in all its starts, by which files are removed. */
+  readonly runningMs: () => number
+}
+
+/**
+ * A keeper's copies of other servers' lines. All lie in one series of files in the order of their arrival, so that one budget
+ * covers any number of servers, and the oldest go first. Each batch of lines ends with a line that describes its span, and
+ * counts only once that line is complete.
+ */
+export class CopyStore {
+  /** By file number and run. Each file's spans are removed with it. */
+  private readonly byFile = new Map<number, Map<string, CopiedSpan[]>>()
+  /** The spans of all files, joined. Undefined after a file has been removed. */
+  private joined: Map<string, CopiedSpan[]> | undefined
+  private lastPosition = 0
+  /** Settles, and never rejects, when the changes that were begun so far are over. */
+  private tail: Promise<unknown> = Promise.resolve()
+
+  private constructor(
+    private readonly options: CopyStoreOptions,
+    private readonly series: SeriesWriter,
+  ) {}
+
+  /** @throws DiskError, JournalFormatError */
+  static async open(options: CopyStoreOptions): Promise<CopyStore> {
+    const found = await listSegments(options.disk, options.directory, COPY_SERIES)
+    const series = new SeriesWriter(options, COPY_SERIES, found, options.runningMs)
+    await series.removeOld()
+    const store = new CopyStore(options, series)
+    for (const segment of series.segments) segment.bytes = await store.readSpans(segment.number)
+    return store
+  }
+
+  /** What this keeper holds, by run, with the earliest span first. */
+  spans(): ReadonlyMap<string, readonly CopiedSpan[]> {
+    if (this.joined) return this.joined
+    this.joined = new Map()
+    for (const byRun of this.byFile.values())
+      for (const span of [...byRun.values()].flat()) addSpan(this.joined, span)
+    return this.joined
+  }
+
+  /**
+   * Appends the lines of a span, unless `isDue` denies it once the earlier appends are over. The end of a run is synced,
+   * because its server will not be there to repeat it.
+   * @throws DiskError
+   */
+  append(span: CopiedSpan, entries: readonly StoredEntry[], isDue: () => boolean): Promise<void> {
+    return this.inTurn(async () => {
+      if (isDue()) await this.write(span, entries)
+    })
+  }
+
+  backwards(filter: LedgerFilter, before = Number.POSITIVE_INFINITY): AsyncIterable<readonly PlacedEntry[]> {
+    return filesBackwards(this.series, filter, before)
+  }
+
+  /** @throws DiskError */
+  close(): Promise<void> {
+    return this.inTurn(async () => {
+      await this.series.sync()
+      await this.series.close()
+    })
+  }
+
+  private inTurn(change: () => Promise<void>): Promise<void> {
+    const done = this.tail.then(change)
+    this.tail = done.catch(() => undefined)
+    return done
+  }
+
+  private async write(span: CopiedSpan, entries: readonly StoredEntry[]): Promise<void> {
+    const { series } = this
+    if (!series.isOpen) {
+      const number = (series.segments.at(-1)?.number ?? 0) + 1
+      await series.begin(number)
+      this.lastPosition = COPY_SERIES.startOf(number)
+    }
+    const placed = entries.map((entry) => ({ entry, position: ++this.lastPosition }))
+    const lines = encodeLines(
+      entries,
+      placed.map(({ position }) => position),
+    )
+    const described = encodeSpan(span, this.options.clock.wallMs())
+    await series.write(Buffer.concat([lines, described]), span.end !== undefined, placed)
+    this.note(series.segments.at(-1)!.number, span)
+    if (!series.isFull && !series.hasExpired) return
+    try {
+      await series.rotate()
+    } finally {
+      this.forgetRemoved()
+    }
+  }
+
+  private forgetRemoved(): void {
+    for (const number of this.byFile.keys()) {
+      if (number >= this.series.segments[0]!.number) return
+      this.byFile.delete(number)
+      this.joined = undefined
+    }
+  }
+
+  private note(number: number, span: CopiedSpan): void {
+    const byRun = this.byFile.get(number) ?? new Map<string, CopiedSpan[]>()
+    this.byFile.set(number, byRun)
+    addSpan(byRun, span)
+    if (this.joined) addSpan(this.joined, span)
+  }
+
+  /** Returns the length of the file without a batch that a crash has cut off, whose lines will be sent again. */
+  private async readSpans(number: number): Promise<number> {
+    const { directory, disk } = this.options
+    const file = await disk.openRead(segmentPath(directory, number, COPY_SERIES))
+    const bytes = await file.read(0, file.size).finally(() => file.close())
+    let length = 0
+    await inSlices(this.options, spanLinesIn(bytes), ({ end, line }) => {
+      const span = decodeSpan(line)
+      if (!span) return
+      this.note(number, span)
+      length = end
+    })
+    return length
+  }
+}

@@ -1,0 +1,136 @@
+import { type CopyPart, overlaps, type ServerHistory } from '../../audit/copies/core/server-history.js'
+import type { LedgerSearch } from '../../audit/core/inquiry-messages.js'
+import {
+  AWAY,
+  type LedgerSource,
+  type PageCursor,
+  type ServerLedger,
+  UNPAGED,
+} from '../../audit/mesh-ledger.js'
+import { AbortedError } from '../../base/model/errors.js'
+import type { Limit } from '../../base/util/deadline.js'
+import { LINE_LAG_MS } from '../../durable/ledger/core/reversals.js'
+import type { Positions, RunRanges } from '../../durable/ledger/core/spans.js'
+import type { RollbackAccess } from '../access/rollback.js'
+import { askLedger } from '../ask-ledger.js'
+import { historiesOf } from './survey.js'
+
+/** Follows a keeper's name to name its copies, in a cursor and among the answers. No server's name has a slash. */
+const COPIES = '/copies'
+const UNREAD = Number.MAX_SAFE_INTEGER
+
+/** The answers to one search, in which no line occurs twice. */
+export interface AllLedgers {
+  readonly ledgers: readonly ServerLedger[]
+  /** The given cursor, with the choices to which later pages must keep. */
+  readonly cursor: PageCursor
+  /** Turns the sources of the merged answers into one for each server whose lines are included or missing. */
+  describe(sources: readonly LedgerSource[]): LedgerSource[]
+}
+
+/**
+ * Searches the ledger of each member, and then the keepers' copies of whatever those answers could not contain.
+ * @throws AbortedError, DiskError
+ */
+export async function searchAll(
+  core: RollbackAccess,
+  search: LedgerSearch,
+  before: PageCursor,
+  limit: Limit,
+): Promise<AllLedgers> {
+  const members = core.view.knownServers().sort()
+  const answers = await Promise.all(members.map((id) => askMember(core, id, search, before.get(id), limit)))
+  const keepers = keepersFor(answers, before)
+  const histories = historiesOf(core, answers, keepers)
+  const cursor = new Map(before)
+  for (const { serverId } of keepers) cursor.set(serverId + COPIES, before.get(serverId + COPIES) ?? UNREAD)
+  for (const { serverId, state } of answers) {
+    if (!isAway(state) || !histories.get(serverId)?.parts.length) continue
+    // Its own ledger has supplied the earlier pages, and a copy would repeat them.
+    if ((before.get(serverId) ?? AWAY) !== AWAY) histories.delete(serverId)
+    else cursor.set(serverId, AWAY)
+  }
+  // Sums also need the undos that follow the range.
+  const range = {
+    sinceMs: (search.sinceMs ?? 0) - LINE_LAG_MS,
+    untilMs: search.groupBy ? undefined : search.untilMs,
+  }
+  const parts = [...histories.values()].flatMap((each) =>
+    each.parts.filter(({ span }) => overlaps(span, range)),
+  )
+  const copies = await Promise.all(
+    [...new Set(parts.map(({ keeper }) => keeper))].map(async (keeper) => {
+      const ranges = rangesOf(parts.filter((part) => part.keeper === keeper))
+      const asked = { ...search, ranges, before: cursor.get(keeper + COPIES) }
+      return { ...(await askLedger(core, keeper, asked, limit)), serverId: keeper + COPIES }
+    }),
+  )
+  if (limit.signal?.aborted) throw new AbortedError('the search of the ledgers was aborted')
+  return { ledgers: [...answers, ...copies], cursor, describe: (all) => describe(all, histories, search) }
+}
+
+export function rangesOf(parts: readonly CopyPart[]): RunRanges {
+  const ranges = new Map<string, Positions[]>()
+  for (const { positions, span } of parts)
+    ranges.set(span.run.id, [...(ranges.get(span.run.id) ?? []), positions])
+  return ranges
+}
+
+async function askMember(
+  core: RollbackAccess,
+  serverId: string,
+  search: LedgerSearch,
+  before: number | undefined,
+  limit: Limit,
+): Promise<ServerLedger> {
+  if (before === UNPAGED) return { serverId, state: 'truncated', entries: [] }
+  if (before === AWAY) return { serverId, state: 'unreachable', entries: [] }
+  const answer = await askLedger(core, serverId, { ...search, before, withSpans: 'all' }, limit)
+  // Its lines are exhausted, and only its spans were of interest.
+  return before === 0 && !answer.details ? { serverId, state: 'answered', entries: [] } : answer
+}
+
+/** Later pages use the keepers of the first. If one of those is away, any other would repeat or skip lines. */
+function keepersFor(answers: readonly ServerLedger[], before: PageCursor): ServerLedger[] {
+  const keepers = answers.filter(({ details }) => details?.copies?.length)
+  if (before.size === 0) return keepers
+  const chosen = keepers.filter(({ serverId }) => before.has(serverId + COPIES))
+  return chosen.length === [...before.keys()].filter((id) => id.endsWith(COPIES)).length ? chosen : []
+}
+
+function describe(
+  sources: readonly LedgerSource[],
+  histories: ReadonlyMap<string, ServerHistory>,
+  search: LedgerSearch,
+): LedgerSource[] {
+  const servers = new Map(sources.map((source) => [source.serverId, source]))
+  const failed = new Set<string>()
+  for (const { serverId, state } of sources.filter((source) => source.serverId.endsWith(COPIES))) {
+    const keeper = serverId.slice(0, -COPIES.length)
+    servers.delete(serverId)
+    if (state !== 'answered') servers.set(keeper, { ...servers.get(keeper)!, state })
+    if (state !== 'answered' && state !== 'truncated') failed.add(keeper)
+  }
+  for (const [serverId, history] of histories) {
+    const parts = history.parts.filter(({ span }) => overlaps(span, search))
+    const read = parts.filter(({ keeper }) => !failed.has(keeper))
+    const unread = parts.flatMap(({ keeper, span: { sinceMs, untilMs } }) =>
+      failed.has(keeper) ? [{ sinceMs, untilMs }] : [],
+    )
+    const missing = [...history.missing.filter((period) => overlaps(period, search)), ...unread]
+    if (read.length === 0 && missing.length === 0) continue
+    const lacksWorlds = [...new Set(read.flatMap(({ span }) => span.lacksWorlds))].sort()
+    servers.set(serverId, {
+      ...(servers.get(serverId) ?? { serverId, state: 'gone' }),
+      ...(read.length > 0 && { copiedBy: [...new Set(read.map(({ keeper }) => keeper))].sort() }),
+      ...(missing.length > 0 && { missing }),
+      ...(read.some(({ span }) => span.lacksMachines) && { lacksMachines: true }),
+      ...(lacksWorlds.length > 0 && { lacksWorlds }),
+    })
+  }
+  return [...servers.values()].sort((left, right) => (left.serverId < right.serverId ? -1 : 1))
+}
+
+function isAway(state: LedgerSource['state']): boolean {
+  return state === 'unreachable' || state === 'silent'
+}

@@ -1,0 +1,47 @@
+import { type Departure, historyOf, type ServerHistory } from '../../audit/copies/core/server-history.js'
+import type { ServerLedger } from '../../audit/mesh-ledger.js'
+import type { ReplicaId } from '../../base/model/identity.js'
+import { type CopiedSpan, serverOfRun } from '../../durable/ledger/core/spans.js'
+import type { RollbackAccess } from '../access/rollback.js'
+
+/**
+ * Works out, from the servers' answers to a search with `withSpans`, where the lines lie that no answering server has in its own
+ * ledger. It covers each name that has copies or has ever left. Only the copies of `keepers` count.
+ */
+export function historiesOf(
+  core: RollbackAccess,
+  answers: readonly ServerLedger[],
+  keepers: readonly ServerLedger[] = answers,
+): Map<string, ServerHistory> {
+  const copies = new Map<string, Map<string, CopiedSpan[]>>()
+  for (const { details, serverId: keeper } of keepers) {
+    for (const span of details?.copies ?? []) {
+      const serverId = serverOfRun(span.run.id)
+      const byKeeper = copies.get(serverId) ?? new Map<string, CopiedSpan[]>()
+      copies.set(serverId, byKeeper.set(keeper, [...(byKeeper.get(keeper) ?? []), span]))
+    }
+  }
+  const own = new Map(answers.map(({ details, serverId }) => [serverId, details?.runs]))
+  const departures = departuresOf(core)
+  const histories = new Map<string, ServerHistory>()
+  for (const serverId of new Set([...copies.keys(), ...departures.keys()])) {
+    const facts = { own: own.get(serverId), copies: copies.get(serverId) ?? new Map() }
+    histories.set(serverId, historyOf({ ...facts, departure: departures.get(serverId) }))
+  }
+  return histories
+}
+
+function departuresOf(core: RollbackAccess): Map<string, Departure> {
+  const { directory, durableState, environment, retirements } = core
+  const { fenced, retired } = durableState.partitions.gone
+  const last = new Map<string, ReplicaId>([...retired, ...fenced])
+  for (const [serverId, { departed, replica }] of directory.all()) if (departed) last.set(serverId, replica)
+  const nowMs = Math.floor(environment.clock.wallMs())
+  return new Map(
+    [...last].map(([serverId, replica]) => {
+      const entry = retirements.get(serverId)
+      const atMs = entry?.last === replica ? (entry.atMs ?? retirements.firstSeenMs(serverId)) : undefined
+      return [serverId, { replica, atMs: atMs ?? nowMs }]
+    }),
+  )
+}

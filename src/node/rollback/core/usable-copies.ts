@@ -1,0 +1,40 @@
+import { type CopyPart, overlaps, type ServerHistory } from '../../../audit/copies/core/server-history.js'
+import type { ReplicaId } from '../../../base/model/identity.js'
+import type { OwnRun } from '../../../durable/ledger/core/spans.js'
+
+export interface CopyFacts {
+  readonly history: ServerHistory
+  /** The runs in the ledger of the member that has this name, if it has answered. */
+  readonly own: readonly OwnRun[] | undefined
+  readonly isKeeperAway: boolean
+  readonly standingOf: (replica: ReplicaId) => 'member' | 'retiring' | 'retired'
+}
+
+export type CopyDoubt = 'retiring' | 'copy-away' | 'copy-only' | 'departed'
+
+/**
+ * Chooses the copies on which a rollback may act (invariant G5). Until a server's retirement is over, it may return and undo a
+ * move that a save lacks, and the rollback would have reversed the same move.
+ */
+export function usableCopies(
+  { history, isKeeperAway, own, standingOf }: CopyFacts,
+  range: { readonly sinceMs: number; readonly untilMs?: number },
+): { parts: CopyPart[]; doubts: CopyDoubt[] } {
+  const { sinceMs } = range
+  const doubts = new Set<CopyDoubt>()
+  const parts: CopyPart[] = []
+  // An undo may follow the range.
+  for (const part of history.parts.filter(({ span }) => overlaps(span, { sinceMs }))) {
+    const { id, replica } = part.span.run
+    const standing = standingOf(replica)
+    if (standing === 'retired' && !own?.some((run) => run.id === id)) parts.push(part)
+    else if (standing === 'retiring') doubts.add('retiring')
+    else if (own && overlaps(part.span, range)) doubts.add('copy-only')
+  }
+  // The undo of a line that is here may be among those that are not.
+  const lacksLater = history.missing.some((period) => overlaps(period, { sinceMs }))
+  if (lacksLater && isKeeperAway && parts.length > 0) doubts.add('copy-away')
+  const isLater = doubts.has('retiring') || doubts.has('copy-away')
+  if (!isLater && history.missing.some((period) => overlaps(period, range))) doubts.add('departed')
+  return { parts: doubts.has('copy-away') ? [] : parts, doubts: [...doubts] }
+}

@@ -1,0 +1,195 @@
+import type { CopyPart } from '../../audit/copies/core/server-history.js'
+import { type LedgerSearch, MAX_LINES_ASKED } from '../../audit/core/inquiry-messages.js'
+import type { LedgerCut } from '../../audit/core/unsettled.js'
+import type { ServerLedger } from '../../audit/mesh-ledger.js'
+import { NotRunningError } from '../../base/model/errors.js'
+import type { Limit } from '../../base/util/deadline.js'
+import { inSlices } from '../../base/util/slices.js'
+import { LINE_LAG_MS } from '../../durable/ledger/core/reversals.js'
+import { originIn, type Positions } from '../../durable/ledger/core/spans.js'
+import { type LedgerLine, RESTORE_BY, type StoredEntry, type StoredLine } from '../../durable/ledger/entry.js'
+import { isMachineName } from '../../durable/ledger/machines.js'
+import { TAKEN_BACK_BY } from '../../items/retries/take-back.js'
+import type { RollbackAccess } from '../access/rollback.js'
+import { askLedger } from '../ask-ledger.js'
+import { THRESHOLDS } from '../health/checks.js'
+import { rangesOf } from '../history/search-all.js'
+import type { Cover, Planner, Selection } from './core/planner.js'
+import { cutLedger } from './cut-ledger.js'
+import type { Doubt } from './doubts.js'
+
+export interface ReadingParts {
+  readonly core: RollbackAccess
+  readonly sinceMs: number
+  readonly limit: Limit
+  /** Searches a keeper's copies. */
+  readonly askKeeper: (keeper: string, search: LedgerSearch) => Promise<ServerLedger>
+}
+
+type Visit = (line: StoredLine) => unknown
+
+/** Reads the history of one server name for a plan: the ledger of the member that has it, and the copies of retired ones. */
+export class LedgerReading {
+  /** One for each cause for which this history is incomplete. */
+  readonly doubts = new Map<Doubt['cause'], Doubt>()
+  /** The runs of the own ledger that have supplied lines. A later plan may meet the same lines in a copy. */
+  private readonly ownRanges = new Map<string, readonly Positions[]>()
+
+  constructor(
+    private readonly parts: ReadingParts,
+    readonly serverId: string,
+    /** Whether a member of that name answers. */
+    private readonly hasLedger: boolean,
+    private readonly copies: readonly CopyPart[],
+  ) {}
+
+  /** Returns undefined if the server gave no lines. */
+  async restoreLines(): Promise<StoredLine[] | undefined> {
+    const lines: StoredLine[] = []
+    const search = { by: RESTORE_BY, loose: true, sinceMs: this.parts.sinceMs, limit: MAX_LINES_ASKED }
+    return (await this.walk(search, (line) => lines.push(line))) ? lines : undefined
+  }
+
+  /** Returns undefined if the server has no part in the plan. */
+  async feed(planner: Planner, selection: Selection): Promise<Cover | undefined> {
+    const { copies, serverId } = this
+    const cut = await this.cut(selection)
+    if (!cut?.unsettled) return this.doubt(cut ? 'unsettled' : 'silent')
+    // Undos and compensations come after the end of the range, so the search has none.
+    const search = { ...selection, untilMs: undefined, withUndos: true, limit: MAX_LINES_ASKED }
+    const takenBack: LedgerLine[] = []
+    const duplicates = { ...search, by: TAKEN_BACK_BY, item: undefined }
+    const isTakenBack = ({ by, operationId }: LedgerLine) => by === TAKEN_BACK_BY && operationId !== undefined
+    if (!(await this.walk(duplicates, (line) => isTakenBack(line) && takenBack.push(line)))) return undefined
+    const ledger = planner.server({ serverId, untilMs: cut.untilMs, skipped: cut.unsettled }, takenBack)
+    // Lines keep the name that their item had at the time, so after a rename only the planner can tell which match.
+    const item = planner.history.isUnchangedSince(selection.sinceMs) ? selection.item : undefined
+    const sinceMs = Math.max(0, selection.sinceMs - LINE_LAG_MS)
+    if (!(await this.walk({ ...search, item, sinceMs }, this.withKnownOutcome(ledger.add)))) return undefined
+    await inSlices(this.parts.core.environment, ledger.undos(), ledger.addUndo)
+    const range = ledger.tradeRange()
+    const neighbours = { ...search, ...range, item: undefined, storage: undefined }
+    if (range) await this.walk(neighbours, ledger.addNeighbour)
+    await this.checkClock()
+    const mayBeMachine = selection.by === undefined || isMachineName(selection.by)
+    if (copies.some(({ span }) => span.lacksWorlds.length > 0 || (span.lacksMachines && mayBeMachine)))
+      this.doubt('uncopied')
+    const runs = [...this.ownRanges, ...rangesOf(copies)]
+    return { ...ledger.cover(), runs, ...(!this.hasLedger && { isCopyOnly: true }) }
+  }
+
+  doubt(cause: Doubt['cause'], facts: Pick<Doubt, 'offsetMs' | 'timeMs'> = {}): undefined {
+    if (!this.doubts.has(cause)) this.doubts.set(cause, { serverId: this.serverId, cause, ...facts })
+  }
+
+  private async cut(selection: Selection): Promise<LedgerCut | undefined> {
+    const { core, limit } = this.parts
+    if (!this.hasLedger) {
+      const lastMs = Math.max(...this.copies.map(({ span }) => span.untilMs))
+      return { untilMs: Math.min(selection.untilMs, lastMs + 1), unsettled: [] }
+    }
+    if (this.serverId === core.config.serverId) return cutLedger(core, selection)
+    return core.auditor.reportRequests.ask(
+      this.serverId,
+      { type: 'cut', knowsScopes: true, ...selection },
+      limit,
+    )
+  }
+
+  /** The successor of a retired server settles its open withdrawals, and may have given the items back already. */
+  private withKnownOutcome(visit: Visit): Visit {
+    const settled = new Set<string | undefined>()
+    return (line) => {
+      if (line.origin === undefined || line.origin.isOwn) return visit(line)
+      if (line.type === 'settlement' && line.outcome !== 'parked') settled.add(line.withdrawalId)
+      const isOpen = line.kind === 'provisional' && !settled.has(line.withdrawalId)
+      return isOpen ? this.doubt('provisional') : visit(line)
+    }
+  }
+
+  /** A time range is applied by each server's own clock. A copy has the offset from the mesh's time. */
+  private async checkClock(): Promise<void> {
+    const { core, limit } = this.parts
+    const { clock } = core.environment
+    const ownOffsetMs = clock.wallMs() - core.gossip.time.nowMs()
+    const offsets = this.copies.map(({ span }) => span.clockOffsetMs - ownOffsetMs)
+    if (this.hasLedger && this.serverId !== core.config.serverId) {
+      const sentMs = clock.wallMs()
+      const reply = await core.auditor.reportRequests.ask(this.serverId, { type: 'clock' }, limit)
+      // Only what the round trip cannot explain counts.
+      if (reply) offsets.unshift(reply.wallMs - Math.min(Math.max(reply.wallMs, sentMs), clock.wallMs()))
+    }
+    const offsetMs = offsets.find((each) => Math.abs(each) >= THRESHOLDS.clockOffsetMs)
+    if (offsetMs !== undefined) this.doubt('clock', { offsetMs: Math.round(offsetMs) })
+  }
+
+  /** Visits lines from the newest to the oldest. Returns false if the server gave none. */
+  private async walk(search: LedgerSearch, visit: Visit): Promise<boolean> {
+    const { askKeeper, core, limit } = this.parts
+    const { copies, serverId } = this
+    if (this.hasLedger) {
+      const ask = (before: number | undefined) =>
+        askLedger(core, serverId, { ...search, before, withSpans: 'own' }, limit)
+      if (!(await this.walkPages(ask, visit))) return false
+    }
+    for (const parts of byKeeper(copies.toReversed())) {
+      const { keeper } = parts[0]!
+      const ask = (before: number | undefined) =>
+        askKeeper(keeper, { ...search, before, ranges: rangesOf(parts) })
+      if (!(await this.walkPages(ask, visit, keeper))) return false
+    }
+    return this.hasLedger || copies.length > 0
+  }
+
+  private async walkPages(
+    ask: (before: number | undefined) => Promise<ServerLedger>,
+    visit: Visit,
+    keeper?: string,
+  ): Promise<boolean> {
+    const { core, sinceMs } = this.parts
+    const take = (entry: StoredEntry) =>
+      entry.type === 'gap'
+        ? entry.timeMs >= sinceMs && this.doubt(entry.reason, { timeMs: entry.timeMs })
+        : visit(entry)
+    for (let before: number | undefined; ; ) {
+      const answer = await ask(before)
+      const { details, keptSinceMs, state } = answer
+      if (!details) {
+        // The planner cannot give back the lines that it has been fed.
+        if (before !== undefined || keeper !== undefined)
+          throw new NotRunningError(
+            `${keeper ?? this.serverId} stopped answering while its ledger was read: repeat the command`,
+          )
+        return this.doubt(state === 'no-ledger' || state === 'unreachable' ? state : 'silent') ?? false
+      }
+      if (keptSinceMs !== undefined && keptSinceMs > sinceMs) this.doubt('removed', { timeMs: keptSinceMs })
+      await inSlices(core.environment, this.withOrigins(answer).reverse(), take)
+      before = details.positions[0]
+      if (!details.hasOlder || before === undefined) return true
+    }
+  }
+
+  /** The lines of a copy state their origins themselves. */
+  private withOrigins({ details, entries }: ServerLedger): StoredEntry[] {
+    const { positions, runs = [] } = details!
+    return entries.map((entry, index) => {
+      const origin = originIn(runs, positions[index]!)
+      if (origin && !this.ownRanges.has(origin.run)) {
+        const { isCurrent, upTo } = runs.find(({ id }) => id === origin.run)!
+        this.ownRanges.set(origin.run, [[0, isCurrent ? Number.MAX_SAFE_INTEGER : upTo]])
+      }
+      return origin ? { ...entry, origin } : entry
+    })
+  }
+}
+
+/** Groups the parts that follow each other and have the same keeper. */
+function byKeeper(parts: readonly CopyPart[]): CopyPart[][] {
+  const groups: CopyPart[][] = []
+  for (const part of parts) {
+    const last = groups.at(-1)
+    if (last?.[0]?.keeper === part.keeper) last.push(part)
+    else groups.push([part])
+  }
+  return groups
+}
