@@ -12,6 +12,7 @@ import { expiryMutants } from './expiry.js'
 import { foldMutants } from './folds.js'
 import { founderMutants } from './founders.js'
 import { freeingMutants } from './freeing.js'
+import { historyMutants } from './histories.js'
 import { joinMutants } from './joins.js'
 import { keeperMutants } from './keepers.js'
 import { leaseMutants } from './leases.js'
@@ -62,6 +63,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...containerMutants,
   ...ledgerMutants,
   ...rollbackMutants,
+  ...historyMutants,
   ...longLivesMutants,
   ...ageingMutants,
   ...disposableMutants,

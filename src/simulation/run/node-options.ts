@@ -6,6 +6,8 @@ import { judgingLogger } from './swallowed-errors.js'
 
 const SECRET = new Uint8Array(32).fill(7)
 const PORT = 7000
+/** These workloads check the ledgers by themselves. */
+const READ_LEDGERS: ReadonlySet<string> = new Set(['rollbacks', 'histories'])
 
 /** What a server of the run is started with. */
 export function nodeOptions(run: Run, server: number, generation: number): MeshNodeOptions {
@@ -26,7 +28,7 @@ export function nodeOptions(run: Run, server: number, generation: number): MeshN
       disposable: true,
       retireAfterMs: options.disposables.retireAfterMs,
     }),
-    ...((options.ledgers[server] || options.workload === 'rollbacks') && { ledger: {} }),
+    ...((options.ledgers[server] || READ_LEDGERS.has(options.workload)) && { ledger: {} }),
     ...(options.workload === 'ageing' && { logger: judgingLogger(run, server) }),
     ...options.node,
     resolver: RESOLVERS[options.resolvers[server]!],

@@ -10,6 +10,7 @@ import { forBackends, forMoves } from './for-backends.js'
 import { forDisposables } from './for-disposables.js'
 import { forFounders } from './for-founders.js'
 import { forFreeing } from './for-freeing.js'
+import { forHistories } from './for-histories.js'
 import { forIds } from './for-ids.js'
 import { forJoins, JOINS_SERVERS } from './for-joins.js'
 import { forMembership, MEMBERSHIP_SERVERS } from './for-membership.js'
@@ -81,6 +82,7 @@ export const WORKLOAD_SHAPES: Readonly<Record<string, Shape>> = {
   founders: { adjust: using('founders', forFounders) },
   freeing: { adjust: forFreeing },
   'grant-hunt': { adjust: using('withdrawals', forGrantHunt) },
+  histories: { servers: 3, adjust: steps(strong, using('histories', forHistories)) },
   items: {
     adjust: (options, random) =>
       random.fork('renames').chance(0.5) ? forFreeing(strong(options, random)) : options,

@@ -17,6 +17,7 @@ import { formerHunt } from './former-hunt.js'
 import { founders } from './founders.js'
 import { freeing } from './freeing.js'
 import { grantHunt } from './grant-hunt.js'
+import { histories } from './histories.js'
 import { inventories } from './inventories.js'
 import { items } from './items.js'
 import { joins } from './joins.js'
@@ -125,5 +126,6 @@ export const WORKLOADS: ReadonlyMap<string, Workload> = new Map(
     rollbacks,
     ageing,
     disposables,
+    histories,
   ].map((workload) => [workload.name, workload]),
 )
