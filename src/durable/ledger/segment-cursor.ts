@@ -1,6 +1,7 @@
 import { FileNotFoundError } from '../../base/model/errors.js'
 import type { ReadFile } from '../../base/ports/environment.js'
 import type { LedgerGap } from './entry.js'
+import type { LineSieve } from './line-sieve.js'
 import { decodeLine, linesIn, MAX_LINE_BYTES, statedPosition } from './lines.js'
 import type { SegmentDigest, Stretch } from './segment-digest.js'
 import { type Segment, type SeriesPlace, segmentPath } from './segments.js'
@@ -20,8 +21,12 @@ export class SegmentCursor {
   private isInDamage = false
   /** The time of the last entry read, which approximates the time of a gap. */
   private timeMs = 0
+  /** Set while the last line was left out, so that `timeMs` is older. */
+  private leftOut: Uint8Array | undefined
   /** Is given every entry that is read. */
   digest: SegmentDigest | undefined
+  /** Says which lines to leave out. */
+  sieve: LineSieve | undefined
 
   /** `segments`: what there is now, ascending, with the bytes that may be read. */
   constructor(
@@ -112,11 +117,18 @@ export class SegmentCursor {
   }
 
   private take(line: Uint8Array): PlacedEntry | undefined {
+    if (this.sieve?.(line)) {
+      this.isInDamage = false
+      this.position += 1
+      this.leftOut = line
+      return undefined
+    }
     const read = line.length > MAX_LINE_BYTES ? 'damaged' : decodeLine(line)
     if (read === 'damaged') return this.damaged()
     this.isInDamage = false
     if (read === 'unknown' || 'runningMs' in read) return undefined
     this.timeMs = read.timeMs
+    this.leftOut = undefined
     this.position = statedPosition(line) ?? this.position + 1
     return { entry: read, position: this.position }
   }
@@ -145,7 +157,9 @@ export class SegmentCursor {
   }
 
   private gap(reason: LedgerGap['reason']): PlacedEntry {
-    const entry = { type: 'gap', timeMs: this.timeMs, reason, missing: undefined } as const
+    const before = this.leftOut && decodeLine(this.leftOut)
+    const timeMs = typeof before === 'object' && 'timeMs' in before ? before.timeMs : this.timeMs
+    const entry = { type: 'gap', timeMs, reason, missing: undefined } as const
     return { entry, position: ++this.position }
   }
 }

@@ -18,7 +18,7 @@ const HASHES = 4
 const BLOCK_NUMBERS = 7
 const ENCODED_BLOCK_BYTES = 8 * BLOCK_NUMBERS + FILTER_BITS / 8
 /** The most names of one field that a growing digest remembers. It then forgets them all, and hashes them again. */
-const MAX_SEEN_NAMES = 4_096
+const MAX_SEEN_NAMES = 8_192
 
 type Field = (typeof SEARCHED_FIELDS)[number] | 'scope' | 'run' | 'definition'
 
@@ -165,19 +165,21 @@ export class SegmentDigest {
     }
     let ofName = seen.get(name)
     if (!ofName) {
-      ofName = termsOf().flatMap((term) => bitsOf(field, term))
-      seen.set(name, ofName)
+      const added: number[] = []
+      for (const term of termsOf()) bitsOf(field, term, added)
+      seen.set(name, added)
+      ofName = added
     }
     for (const bit of ofName) bits[bit >>> 3]! |= 1 << (bit & 7)
   }
 }
 
-function bitsOf(field: Field, name: string): number[] {
+/** Appends the bits of a name to a list. */
+function bitsOf(field: Field, name: string, bits: number[] = []): number[] {
   const first = hashString(hashString(0, field), name)
   // An odd step is coprime to the filter size, so it can reach every bit.
   const second = hashString(first, name) | 1
-  const bits: number[] = []
   for (let count = 0; count < HASHES; count++)
-    bits.push(((first + Math.imul(count, second)) >>> 0) % FILTER_BITS)
+    bits.push((first + Math.imul(count, second)) & (FILTER_BITS - 1))
   return bits
 }

@@ -1,5 +1,6 @@
 import { readDigest } from './digest-file.js'
 import { type LedgerFilter, passes } from './entry.js'
+import { sieveFor } from './line-sieve.js'
 import { mergedRuns, type RunSource } from './merged-runs.js'
 import { SegmentCursor } from './segment-cursor.js'
 import { SegmentDigest } from './segment-digest.js'
@@ -70,6 +71,7 @@ export async function* filesBackwards(
   before: number,
 ): AsyncGenerator<PlacedEntry[], undefined> {
   const { digests, place, segments } = files
+  const sieve = sieveFor(filter)
   // The digests are taken now, because busy machines may remove a file before the search gets to it.
   const listed = segments.map(({ bytes, number }) => ({ bytes, number, known: digests.get(number) }))
   for (const { bytes, known: inMemory, number } of listed.reverse()) {
@@ -83,6 +85,7 @@ export async function* filesBackwards(
     if (!known) await digestOf(files, { bytes, number }, keep)
     for (const stretch of known?.stretchesFor(filter, before) ?? []) {
       const cursor = SegmentCursor.over(place, number, { ...stretch, end: Math.min(stretch.end, bytes) })
+      cursor.sieve = sieve
       for (let run = await cursor.next(); run; run = await cursor.next()) keep(run)
     }
     if (found.length > 0) yield found

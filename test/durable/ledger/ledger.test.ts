@@ -309,6 +309,21 @@ t.test('a search reads only the blocks that may hold its lines, also after a sta
   t.equal(await search(), bytes, 'a damaged digest is built again')
 })
 
+t.test(
+  'a search by name still reports damage in its blocks, and finds names in other spellings',
+  async (t) => {
+    const home = new Home()
+    await home.open()
+    const storages = ['a.b+c', 'other', 'A."B"+c', 'axbbc', 'damaged']
+    for (const [number, storage] of storages.entries()) home.ledger.record(line(number, { storage }))
+    await home.run(home.ledger.flush())
+    const { bytes } = home.storage.files.get(home.names()[0]!)!
+    bytes[Buffer.from(bytes).indexOf('damaged')]! ^= 1
+    t.same(told(await home.all({ storage: 'a.b+c', loose: true, limit: 9 })), [0, 2, 'damage'])
+    t.same(told(await home.all({ storage: 'a.b+c', sinceMs: 1_003, limit: 9 })), ['damage'])
+  },
+)
+
 t.test("a keeper's batch that a crash has cut off is not held, and its repeat counts once", async (t) => {
   const home = new Home()
   const run = { id: 'zone/1', replica: 'zone@1', beganMs: 0, previous: undefined }
