@@ -69,6 +69,7 @@ export const SLOW = [
   'durable/dormant/sleeping',
   'durable/dormant/stack',
   'durable/journal/journal',
+  'items/hold/hold',
   'game-api/event-feed',
   'game-api/requests',
   'game-api/sessions',

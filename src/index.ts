@@ -48,6 +48,7 @@ export type { NodeEvents } from './node/node-events.js'
 
 export type { ConsistencyLevel, ReadLevel } from './base/model/consistency.js'
 export type { NewStorageCapacity, StorageCapacity } from './consensus/registry/capacity.js'
+export type { BackupHold } from './items/hold/server-hold.js'
 export type { ReadOptions } from './items/levels/fresh-reads.js'
 export type { ReachOptions } from './items/levels/levels.js'
 export type { CheckOperationOptions } from './items/retries/check-operation.js'

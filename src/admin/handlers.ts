@@ -1,6 +1,7 @@
 import type { Environment } from '../base/ports/environment.js'
 import type { MeshNode } from '../node/mesh-node.js'
 import type { Handlers } from './handler.js'
+import { backupHandlers } from './handlers/backup.js'
 import { browseHandlers } from './handlers/browse.js'
 import { healthHandlers } from './handlers/health.js'
 import { homeHandlers } from './handlers/home.js'
@@ -38,5 +39,6 @@ export function nodeHandlers(
     ...playerHandlers(served),
     ...rollbackHandlers(node),
     ...saveHandlers(node.saves),
+    ...backupHandlers(served),
   }
 }

@@ -1,4 +1,5 @@
 import type { Output } from './route.js'
+import { backupRoutes } from './routes/backup.js'
 import { browseRoutes } from './routes/browse.js'
 import { healthRoutes } from './routes/health.js'
 import { homeRoutes } from './routes/home.js'
@@ -28,6 +29,7 @@ export const routes = {
   ...playerRoutes,
   ...rollbackRoutes,
   ...saveRoutes,
+  ...backupRoutes,
 }
 
 export type Routes = typeof routes

@@ -56,7 +56,7 @@ export async function serveAdmin(node: MeshNode, options: AdminOptions = {}): Pr
     onStop: true,
     saves: true,
   })
-  const { config, environment, stopping } = adminAccess(node)
+  const { config, environment, lendSaves, stopping } = adminAccess(node)
   const { directory = config.dataDir, http, onStop } = options
   const address = http === undefined ? undefined : readHostAndPort(http)
   if (http !== undefined && !address)
@@ -75,6 +75,7 @@ export async function serveAdmin(node: MeshNode, options: AdminOptions = {}): Pr
   let closing: Promise<unknown> | undefined
   const close = async () => {
     served.monitor.stop()
+    if (saves.open && !closing) lendSaves(undefined)
     node.off('stopped', close)
     closing ??= Promise.all(opened.map((server) => server.close()))
     await closing
@@ -105,6 +106,7 @@ export async function serveAdmin(node: MeshNode, options: AdminOptions = {}): Pr
     if (control) opened.push(control)
     if (stopping()) throw new NotRunningError('the node has stopped')
     node.on('stopped', close)
+    if (saves.open) lendSaves(saves.open)
     const { dashboardUrl } = served
     return { socketPath: control?.path, url, dashboardUrl, close, [Symbol.asyncDispose]: close }
   } catch (error) {

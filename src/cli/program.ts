@@ -107,7 +107,7 @@ function withCommands(context: CommandContext, setExitCode: (code: number) => vo
   addAudit(program, context, setExitCode)
   addLedger(program, context, setExitCode)
   addRollback(program, context, setExitCode)
-  addBackup(program, context)
+  addBackup(program, context, setExitCode)
   addRaft(program, context)
   addWatch(program, context)
   addDht(program, context)

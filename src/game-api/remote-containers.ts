@@ -63,6 +63,8 @@ export class RemoteContainers {
   /** Moves what the transfer allows now. @throws what the storage throws; nothing has moved */
   visit(resolved: ResolvedTransfer, { container, options }: Visit): RunState | 'disabled' {
     if (!resolved.transfer.enabled) return 'disabled'
+    // The game visits a transfer in this state again soon.
+    if (this.core.moveGate.isClosed) return 'moving'
     const nowMs = this.core.environment.clock.monotonicMs()
     const nowUs = Math.floor(nowMs * 1_000)
     const { x, y, z } = resolved.transfer.position

@@ -23,6 +23,9 @@ import { worldOfPartition } from '../durable/commit/partitions.js'
 import type { WriteGroup } from '../durable/commit/write-group.js'
 import type { JournalStatus } from '../durable/journal/journal.js'
 import type { Checkpoints } from '../items/checkpoints/checkpoints.js'
+import type { MeshHold } from '../items/hold/mesh-hold.js'
+import { MoveGate } from '../items/hold/move-gate.js'
+import type { ServerHold } from '../items/hold/server-hold.js'
 import type { Keepers } from '../items/keepers/keepers.js'
 import { Consistency } from '../items/levels/consistency.js'
 import type { ReadOptions } from '../items/levels/fresh-reads.js'
@@ -64,6 +67,7 @@ import { createDuplicateWatch } from './assembly/create-duplicate-watch.js'
 import { createEvents, type EventParts } from './assembly/create-events.js'
 import { createGarbageCollector, type GarbageCollector } from './assembly/create-garbage-collector.js'
 import { createGossip } from './assembly/create-gossip.js'
+import { createHold } from './assembly/create-hold.js'
 import { createLineSender } from './assembly/create-line-sender.js'
 import { createDuplicateServerCheck, createLinks } from './assembly/create-links.js'
 import { createStructure, type Structure } from './assembly/create-structure.js'
@@ -96,6 +100,9 @@ export class NodeCore implements StorageHost, DurableStateOwner {
   readonly storages: StorageHandles
   readonly checkpoints: Checkpoints
   readonly saves: Saves
+  readonly moveGate: MoveGate
+  readonly serverHold: ServerHold
+  readonly meshHold: MeshHold
   private readonly capacityAlarm: CapacityAlarm
   readonly state: SharedState
   readonly events: EventParts
@@ -159,6 +166,7 @@ export class NodeCore implements StorageHost, DurableStateOwner {
     const names = this.itemNames
     this.startedMs = environment.clock.monotonicMs()
     this.emitter = new NodeEmitter(config.logger)
+    this.moveGate = new MoveGate(environment.clock, config.holdAllWrites)
     this.readiness = new Readiness(this.emitter, {
       serverId: config.serverId,
       hasDisk: config.dataDir !== undefined,
@@ -250,6 +258,9 @@ export class NodeCore implements StorageHost, DurableStateOwner {
     const { checkpoints, saves } = createCheckpoints(this)
     this.checkpoints = checkpoints
     this.saves = saves
+    const { meshHold, serverHold } = createHold(this)
+    this.serverHold = serverHold
+    this.meshHold = meshHold
     this.capacityAlarm = createCapacityAlarm(this)
     durableState.partitions.isFollowed = (partition, storage) =>
       this.storages.watched(partition, storage) !== undefined || this.hasCapacity(partition, storage)
@@ -288,6 +299,7 @@ export class NodeCore implements StorageHost, DurableStateOwner {
       onBorrowMessage: (server, type, tuple) => this.settlements.receive(server, type, tuple),
       onAuditMessage: (server, type, tuple) => this.auditor.receive(server, type, tuple),
       onSaveMessage: (server, type, tuple) => this.saves.receive(server, type, tuple),
+      onHoldMessage: (server, type, tuple) => this.meshHold.receive(server, type, tuple),
       knownServers: (partition) => this.view.knownServers(partition),
       admissionOf: (server) => this.view.admissionOf(server),
       lasting: () => this.view,
@@ -476,6 +488,7 @@ export class NodeCore implements StorageHost, DurableStateOwner {
     return createStructure({
       ...parts,
       isFirstRun: this.start.isFirstRun,
+      isHeld: () => this.moveGate.isClosed,
       isOnFirstLoad: () => this.start.hasNeverLoaded && !this.readiness.reached,
       onWritten: () => this.presence.strongWritten(),
       links: this.links,
@@ -652,6 +665,7 @@ export class NodeCore implements StorageHost, DurableStateOwner {
 
   stop(options: ShutDownOptions = {}): ReturnType<typeof shutDown> {
     this.joining.stop()
+    this.serverHold.stop()
     this.stopping ??= shutDown(this, options)
     return this.stopping
   }

@@ -3,6 +3,7 @@ import type { RefusalReason, SiloMeshError } from '../base/model/errors.js'
 import type { SyncEvent } from '../base/model/event.js'
 import type { Logger } from '../base/model/logger.js'
 import { callHost } from '../base/util/host-callback.js'
+import type { BackupHold } from '../items/hold/server-hold.js'
 import type { DuplicateOperation } from '../items/retries/duplicate-operation.js'
 import type { CapacityExcess } from '../items/storage/capacity-alarm.js'
 import type { WithdrawalCase } from '../items/withdrawals/withdrawal.js'
@@ -97,6 +98,11 @@ export interface NodeEvents {
       serverId: string | undefined
     },
   ]
+  /**
+   * A backup is about to hold the moves of this server. The game can pause the jobs that write outside sessions, or to its
+   * own tables, until the hold is released.
+   */
+  hold: [hold: BackupHold]
   /** The journal has stopped or resumed accepting writes. */
   journal: [
     {

@@ -90,6 +90,7 @@ export class StorageHandles {
       withdrawals: core.settlements.of(partition),
       operations: core.operations(partition),
       requireSession: disposable && ((scope) => disposable.requireSession(scope)),
+      moveGate: core.moveGate,
       awaitsDisk: this.awaitsDisk,
       recorder: core.recorder,
       settings,

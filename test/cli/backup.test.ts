@@ -67,13 +67,21 @@ t.test('a mesh whose directories are all destroyed comes back from one backup', 
   await until(async () => (await restored.run(['audit'])).exitCode, { is: 0 })
 })
 
-t.test('a disposable server can be backed up', async (t) => {
+t.test('a disposable server can be backed up, but no mesh is restored from it', async (t) => {
   const { a, mesh } = await servedThree(t)
   const match = await serve(await mesh.start('match', { disposable: true, peers: [a.node.address] }))
   await match.node.ready
   await fill(match)
   const backup = join(await temporaryDirectory(t), 'backup')
   t.match(await match.run(['backup', 'create', backup]), { exitCode: 0, stdout: /17 items/ })
+  for (const flag of ['--whole-mesh', '--rehearsal'])
+    t.match(await silo(['backup', 'restore', backup, flag, '-d', `${backup}-restored`]), {
+      exitCode: 77,
+      stderr: /^[^?]*backup of a lasting server/,
+    })
+  t.match(await match.run(['backup', 'create', `${backup}-2`, '--saves-command', 'true']), {
+    stderr: /no mesh can be restored from it/,
+  })
 })
 
 t.test('a backup holds every pack of a stack', async (t) => {

@@ -16,6 +16,7 @@ const TIMEOUT_MS = 600_000
  */
 export type TypeChecked = [
   typeof import('../../docs/examples/backend.js'),
+  typeof import('../../docs/examples/backups.js'),
   typeof import('../../docs/examples/batches.js'),
   typeof import('../../docs/examples/checkpoints.js'),
   typeof import('../../docs/examples/chest.js'),
@@ -50,6 +51,7 @@ export type TypeChecked = [
 /** What each example must say, in this order, whatever else it says. */
 const EXPECTED: Readonly<Record<string, readonly RegExp[]>> = {
   'backend.ts': [/^mine-1 takes 30n confirmed$/m],
+  'backups.ts': [/^the taxes pause for backups$/m],
   'batches.ts': [
     /^left: \[ \{ item: 'minecraft:iron_ingot', quantity: 5n, attainable: 5n \} \]$/m,
     /^made: 1n$/m,

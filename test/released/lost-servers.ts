@@ -3,6 +3,7 @@ import { join } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import type { Test } from 'tap'
 import type { MeshNode } from '../../src/index.js'
+import { silo as siloHere } from '../cli/harness.js'
 import { until } from '../until.js'
 import { type Build, importFrom, run } from './releases.js'
 import { LOOPBACK, listenAgain, PATIENT, Servers } from './servers.js'
@@ -86,4 +87,17 @@ export async function checkBackup(t: Test, release: Build, today: Build): Promis
   const hub = await servers.start(today, 'hub', { listen: LOOPBACK })
   await takeAll(hub, 11)
   t.equal(hub.storage('vault').quantity(DIAMOND), 0n)
+}
+
+/** A backup with saves goes on without a server of the release, names it, and still gets its writes. */
+export async function checkMissedByHold(t: Test, release: Build, today: Build): Promise<void> {
+  const servers = new Servers(t)
+  const hub = await servers.start(today, 'hub', FOUNDER)
+  await depositor(servers, release, hub, 'old', 10)
+  await (await importFrom<typeof import('../../src/admin.js')>(today.folder, 'admin.js')).serveAdmin(hub)
+  const [backup, dataDir] = [join(servers.directory, 'backup'), join(servers.directory, 'hub')]
+  t.match(await siloHere(['backup', 'create', backup, '--saves-command', 'true', '--data-dir', dataDir]), {
+    exitCode: 1,
+    stdout: /10 items in 1 storages\nNOT consistent.*\n {2}old runs a version before 0\.6\.0/,
+  })
 }

@@ -11,23 +11,34 @@ const TRANSIENT = /^(lock|run-.*|control\..*|moved|dashboard\.token|.*\.tmp)$/
 
 type OnProgress = (bytes: number, total: number) => void
 
+/** A data directory as it was at one moment. */
+export interface FixedDirectory {
+  /** Returns the names of the files. @throws DiskError */
+  copyTo(to: string, onProgress: OnProgress): Promise<string[]>
+  close(): Promise<void>
+}
+
 /**
- * Copies a data directory while its server may be running, and returns the names of the files. The result is what a
- * crash at one moment would have left. Two facts make that possible without the server's help: an open file stays
- * readable after a compaction removes it, and the journal only ever grows at the end of its last segment.
+ * Fixes the content of a data directory while its server may be running. A copy is then what a crash at this moment would
+ * have left. Two facts make that possible without the server's help: an open file stays readable after a compaction
+ * removes it, and the journal only ever grows at the end of its last segment.
  * @throws DiskError
  */
-export async function copyLiveDirectory(
-  disk: Disk,
-  from: string,
-  to: string,
-  onProgress: OnProgress,
-): Promise<string[]> {
+export async function fixLiveDirectory(disk: Disk, from: string): Promise<FixedDirectory> {
   const files = await openTogether(disk, from)
+  const close = async () => {
+    for (const file of files.values()) await file.close()
+  }
+  const last = segmentName(classifyNames([...files.keys()]).segments.at(-1) ?? 0)
+  let end = 0
   try {
-    const last = segmentName(classifyNames([...files.keys()]).segments.at(-1) ?? 0)
     // The server overwrites the zeros that it has reserved. Reading them later could put new writes behind a hole.
-    const end = files.has(last) ? await new FileWindow(files.get(last)!).endOfData(0) : 0
+    if (files.has(last)) end = await new FileWindow(files.get(last)!).endOfData(0)
+  } catch (error) {
+    await close()
+    throw error
+  }
+  const copyTo = async (to: string, onProgress: OnProgress) => {
     const total = [...files.values()].reduce((sum, { size }) => sum + size, 0)
     let copied = 0
     for (const [name, file] of files)
@@ -37,9 +48,8 @@ export async function copyLiveDirectory(
       })
     await disk.syncDirectory(to)
     return [...files.keys()]
-  } finally {
-    for (const file of files.values()) await file.close()
   }
+  return { copyTo, close }
 }
 
 /** Copies files that nothing writes to, durably. @throws DiskError */

@@ -1,31 +1,41 @@
 import { ControlClient } from '../../admin/client.js'
 import { ControlProtocolError, NoNodeError } from '../../admin/errors.js'
+import { DEFAULT_HOLD_MS } from '../../admin/routes/backup.js'
 import { routes } from '../../admin/routes.js'
-import { FileNotFoundError } from '../../base/model/errors.js'
+import { AbortedError, FileNotFoundError } from '../../base/model/errors.js'
 import type { Disk } from '../../base/ports/environment.js'
+import { onAbort } from '../../base/util/abort.js'
 import { isoTime } from '../../base/util/time-text.js'
 import { adminAccess } from '../../node/access/admin.js'
 import type { MeshNode } from '../../node/mesh-node.js'
 import { countInTransit, listStorages } from '../../node/status/storage-scan.js'
 import { hashFile } from '../../platform/file-listing.js'
 import { emptyDirectory } from '../../platform/temporary-directory.js'
+import { digestTree } from '../../platform/tree-digest.js'
 import type { CommandContext } from '../../terminal/context.js'
 import { ProgressBar } from '../../terminal/progress-bar.js'
 import { VERSION } from '../../version.js'
 import { hasData, loadConfig } from '../config-file.js'
 import { RefusedError } from '../errors.js'
-import { copyLiveDirectory } from './copy-files.js'
-import { FORMAT, type Manifest, readIntactBackup, writeManifest } from './manifest.js'
+import { type FixedDirectory, fixLiveDirectory } from './copy-files.js'
+import { HoldingServer } from './hold-mesh.js'
+import { FORMAT, type Manifest, readIntactBackup, requireIntactSaves, writeManifest } from './manifest.js'
 import { type Identity, withBackupNode } from './offline-node.js'
+import { chooseDump, type SaveFlags } from './saves/choose-dump.js'
+import { type DumpPlace, SAVES_FOLDER, type SaveDump } from './saves/save-dump.js'
 
-/** Copies a data directory, replays the copy, and only then writes the manifest. */
+/** Copies a data directory and the game's saves, replays the copy, and only then writes the manifest. */
 export async function createBackup(
   context: CommandContext,
   dataDir: string,
   target: string,
+  flags: SaveFlags = {},
 ): Promise<Manifest> {
   const { environment } = context
   const { disk } = environment
+  const ending = new AbortController()
+  const place = { context, directory: `${target}/${SAVES_FOLDER}`, signal: ending.signal }
+  const dump = chooseDump(flags, place)
   const { cluster_id, server_id } = await identify(context, dataDir)
   if (!(await hasData(disk, dataDir)))
     throw new RefusedError(
@@ -33,12 +43,19 @@ export async function createBackup(
     )
   await requireEmpty(disk, target, 'name a new directory for each backup')
   await disk.makeDirectory(target)
-  const made_at = isoTime(environment.clock.wallMs())
-  const progress = new ProgressBar(context, 'copying', 1)
+  let fixed: FixedDirectory | undefined
+  let made_at = ''
+  const fixMesh = async () => {
+    made_at = isoTime(environment.clock.wallMs())
+    fixed = await fixLiveDirectory(disk, dataDir)
+  }
   try {
-    const names = await copyLiveDirectory(disk, dataDir, target, (bytes, total) =>
-      progress.update(bytes / total),
-    )
+    const server = new HoldingServer(context, dataDir, server_id)
+    const saves = dump
+      ? await dumpUnderHold(dump, place, { server, holdMs: flags.holdMs ?? DEFAULT_HOLD_MS, fixMesh, ending })
+      : await fixMesh()
+    const progress = new ProgressBar(context, 'copying', 1)
+    const names = await fixed!.copyTo(target, (bytes, total) => progress.update(bytes / total))
     progress.end()
     const contents = await withBackupNode(environment, target, { cluster_id, server_id }, async (node) =>
       contentsOf(node),
@@ -53,18 +70,65 @@ export async function createBackup(
       server_id,
       ...contents,
       files,
+      ...(saves && { saves }),
     }
     await writeManifest(disk, target, manifest)
     return manifest
   } catch (error) {
+    ending.abort()
     await emptyDirectory(target, ['lost+found'])
     throw error
+  } finally {
+    await fixed?.close()
+  }
+}
+
+interface Holding {
+  readonly server: HoldingServer
+  readonly holdMs: number
+  readonly fixMesh: () => Promise<void>
+  /** Controls the signal of the dump. */
+  readonly ending: AbortController
+}
+
+/** Fixes both copies during one hold, and completes that of the saves. An interruption releases the mesh at once. */
+async function dumpUnderHold(
+  dump: SaveDump,
+  { context, directory, signal }: DumpPlace,
+  { ending, fixMesh, holdMs, server }: Holding,
+): Promise<Manifest['saves']> {
+  const interruption = context.interruption()
+  onAbort(interruption.signal, () =>
+    ending.abort(new AbortedError('the backup was interrupted, and is removed')),
+  )
+  const progress = new ProgressBar(context, 'checking the saves', 1)
+  try {
+    await context.environment.disk.makeDirectory(directory)
+    await dump.prepare()
+    await server.reconcile(signal)
+    const outcome = await server.during(holdMs, async () => {
+      await fixMesh()
+      await dump.fix()
+    })
+    await dump.finish()
+    interruption.release()
+    const digest = await digestTree(directory, { sync: true, onProgress: (share) => progress.update(share) })
+    // A command may keep its snapshot elsewhere, as that of a volume does.
+    if (digest.files === 0)
+      context.stderr.write(`${directory} is empty, so this backup holds no saves itself.\n`)
+    return { kind: dump.kind, consistent: outcome.gaps.length === 0, ...outcome, ...digest }
+  } catch (error) {
+    throw signal.aborted ? signal.reason : error
+  } finally {
+    progress.end()
+    interruption.release()
   }
 }
 
 /** Checks the hashes, replays the journal, and checks that the sums of every item add up. @throws RefusedError */
 export async function verifyBackup({ environment }: CommandContext, backup: string): Promise<Manifest> {
   const manifest = await readIntactBackup(environment.disk, backup)
+  await requireIntactSaves(backup, manifest)
   await withBackupNode(environment, backup, manifest, async (node) => {
     for await (const {
       compensated,

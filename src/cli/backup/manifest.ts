@@ -1,8 +1,12 @@
 import * as v from 'valibot'
+import { verdictFields } from '../../admin/routes/backup.js'
+import { FileNotFoundError } from '../../base/model/errors.js'
 import { RefusedError } from '../../base/model/program-errors.js'
 import type { Disk } from '../../base/ports/environment.js'
 import { readTextFile, writeTextFile } from '../../base/util/text-file.js'
 import { hashFile, listFiles } from '../../platform/file-listing.js'
+import { digestTree } from '../../platform/tree-digest.js'
+import { SAVES_FOLDER } from './saves/save-dump.js'
 
 export const MANIFEST_NAME = 'backup.json'
 const MAX_MANIFEST_BYTES = 4 * 1024 * 1024
@@ -24,6 +28,18 @@ const schema = v.object({
   worlds_elsewhere: v.array(v.string()),
   /** Names only, so that no manifest can lead outside its directory. */
   files: v.array(v.object({ name: v.pipe(v.string(), v.regex(/^(?!\.\.?$)[^/\\]+$/)), sha256: v.string() })),
+  /** The dump of the game's saves, in the folder `saves`. Earlier versions ignore it, and restore the mesh alone. */
+  saves: v.exactOptional(
+    v.object({
+      kind: v.string(),
+      consistent: v.boolean(),
+      held_ms: v.number(),
+      ...verdictFields,
+      files: v.number(),
+      bytes: v.number(),
+      sha256: v.string(),
+    }),
+  ),
 })
 
 export type Manifest = v.InferOutput<typeof schema>
@@ -58,4 +74,16 @@ export async function readIntactBackup(disk: Disk, directory: string): Promise<M
   if (faults.length > 0)
     throw new RefusedError(`the backup ${directory} is damaged: ${faults.join(', ')}. Use another one`)
   return result.output
+}
+
+/** Checks the dump of the saves, if the backup has one. @throws RefusedError, DiskError */
+export async function requireIntactSaves(directory: string, { saves }: Manifest): Promise<void> {
+  if (!saves || saves.files === 0) return
+  const found = await digestTree(`${directory}/${SAVES_FOLDER}`, { sync: false }).catch((error: unknown) => {
+    if (!(error instanceof FileNotFoundError)) throw error
+  })
+  if (found?.sha256 !== saves.sha256)
+    throw new RefusedError(
+      `the backup ${directory} is damaged: its folder ${SAVES_FOLDER} ${found ? 'has changed' : 'is missing'}. Use another one`,
+    )
 }

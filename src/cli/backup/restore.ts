@@ -13,8 +13,9 @@ import { homeOf } from '../data-directory.js'
 import { RefusedError, UsageError } from '../errors.js'
 import { copyFiles } from './copy-files.js'
 import { requireEmpty } from './create.js'
-import { type Manifest, readIntactBackup } from './manifest.js'
+import { type Manifest, readIntactBackup, requireIntactSaves } from './manifest.js'
 import { startOffline, withBackupNode } from './offline-node.js'
+import { filesOfRehearsal, markRehearsal, writeRehearsalConfig } from './rehearsal.js'
 
 /** Several times what taking over a cell needs. */
 const TAKEOVER_MS_A_CELL = 1
@@ -29,6 +30,8 @@ export interface RestoreOptions {
   readonly wholeMesh?: boolean
   /** With `wholeMesh`: the servers that will be restored from their own backups, and so are not retired. */
   readonly keep?: readonly string[]
+  /** Restores the whole mesh beside the live one, which it can never reach. */
+  readonly rehearsal?: boolean
   readonly yes?: boolean
 }
 
@@ -50,27 +53,24 @@ export async function restoreBackup(
   const { environment } = context
   const { disk } = environment
   if (options.keep && !options.wholeMesh) throw new UsageError('--keep goes with --whole-mesh')
+  const { rehearsal = false, wholeMesh = rehearsal } = options
+  if (rehearsal && (options.keep || options.dataDir === undefined))
+    throw new UsageError('--rehearsal needs a --data-dir of its own, and does not go with --keep')
   const manifest = await readIntactBackup(disk, backup)
+  if (wholeMesh) await requireIntactSaves(backup, manifest)
   const dataDir = homeOf(manifest.server_id, options.dataDir, context)
   await requireEmpty(disk, dataDir, 'move it aside, or give another --data-dir')
-  const retired = options.wholeMesh ? await confirmLoss(context, backup, manifest, options) : []
+  const retired = wholeMesh ? await confirmLoss(context, backup, manifest, options) : []
   await disk.makeDirectory(dataDir)
   try {
     // The config file goes last, so that `up` cannot start an interrupted restore.
     const names = manifest.files.map(({ name }) => name)
-    await copyFiles(
-      disk,
-      backup,
-      dataDir,
-      names.filter((name) => name !== CONFIG_NAME),
-    )
-    if (options.wholeMesh) await recoverMesh(environment, dataDir, manifest, retired, !options.keep?.length)
-    await copyFiles(
-      disk,
-      backup,
-      dataDir,
-      names.filter((name) => name === CONFIG_NAME),
-    )
+    const copy = (some: readonly string[]) => copyFiles(disk, backup, dataDir, some)
+    if (rehearsal) await markRehearsal(environment, dataDir)
+    await copy(rehearsal ? filesOfRehearsal(names) : names.filter((name) => name !== CONFIG_NAME))
+    if (wholeMesh) await recoverMesh(environment, dataDir, manifest, retired, !options.keep?.length)
+    if (rehearsal) await writeRehearsalConfig(environment, backup, dataDir)
+    else await copy(names.filter((name) => name === CONFIG_NAME))
   } catch (error) {
     await emptyDirectory(dataDir, ['lost+found'])
     throw error
@@ -81,10 +81,15 @@ export async function restoreBackup(
 /** The members that a backup knows, and the end of its Raft log if it has one. */
 export function surveyBackup(environment: Environment, backup: string, manifest: Manifest) {
   return withBackupNode(environment, backup, manifest, async (node) => {
-    const { raftDisk } = restoreAccess(node).durableState
+    const { config, durableState } = restoreAccess(node)
+    const { raftDisk } = durableState
     raftDisk.resumeFormer()
-    const hasGroup = node.home.view().place === 'mesh' && raftDisk.belongsTo !== ''
-    return { members: node.members.list(), log: hasGroup ? raftDisk.stamp : undefined }
+    const hasGroup = !config.disposable && node.home.view().place === 'mesh' && raftDisk.belongsTo !== ''
+    return {
+      members: node.members.list(),
+      log: hasGroup ? raftDisk.stamp : undefined,
+      isDisposable: config.disposable,
+    }
   })
 }
 
@@ -93,12 +98,21 @@ async function confirmLoss(
   context: CommandContext,
   backup: string,
   manifest: Manifest,
-  { keep = [], yes }: RestoreOptions,
+  { keep = [], rehearsal, yes }: RestoreOptions,
 ): Promise<string[]> {
   const { environment, stderr } = context
-  const { members, log } = await surveyBackup(environment, backup, manifest)
+  const { isDisposable, members, log } = await surveyBackup(environment, backup, manifest)
+  if (isDisposable)
+    throw new RefusedError(
+      `${manifest.server_id} is disposable, and cannot carry a mesh on. Restore the whole mesh from the backup of a lasting server`,
+    )
+  if (!log && rehearsal)
+    throw new UsageError(
+      'this backup has no Raft group, and a rehearsal must not use the backend that holds its strong keys',
+    )
   if (!log) throw new UsageError(`this backup has no Raft group to recover. ${WITHOUT_GROUP}`)
   const others = members.filter(({ self }) => !self)
+  if (rehearsal) return others.map(({ serverId }) => serverId)
   const answers = await Promise.all(others.map(({ address }) => isAnswering(environment, address)))
   const alive = others.find((_, index) => answers[index])
   if (alive && keep.includes(alive.serverId))
@@ -120,11 +134,15 @@ async function confirmLoss(
     stderr.write(
       `The worlds ${plain(lost.join(', '))} are lost, unless you --keep a server that hosts them and restore its backup too.\n`,
     )
+  const hasSaves = manifest.saves !== undefined && keep.length === 0
+  const consequence = hasSaves
+    ? 'The saves must go back to the dump in this backup too'
+    : 'Items that players have withdrawn since then exist twice'
   stderr.write(
-    `The mesh ${manifest.cluster_id} goes back to ${manifest.made_at}${keep.length > 0 ? ', or to a later backup of a kept server' : ''}. Items that players have withdrawn since then exist twice.\n` +
+    `The mesh ${manifest.cluster_id} goes back to ${manifest.made_at}${keep.length > 0 ? ', or to a later backup of a kept server' : ''}. ${consequence}.\n` +
       `${manifest.server_id} takes over the items of the servers that are retired: ${names.join(', ') || 'none'}.\n`,
   )
-  if (names.length > 0)
+  if (names.length > 0 && !hasSaves)
     stderr.write(
       'If you have backups of those, give them all to this one command instead. A second restore with --whole-mesh makes a second mesh with the same items, which refuses links with this one.\n',
     )
@@ -132,7 +150,8 @@ async function confirmLoss(
     stderr.write(
       `The backups of ${plain(keep.join(', '))} add the deposits and withdrawals that they hold. Anchors, capacities and transfers come from this backup alone.\n`,
     )
-  stderr.write(`Note that ${RESTORED_SAVES.message}. Once the server runs, ${RESTORED_SAVES.remedy}\n`)
+  if (!(hasSaves && manifest.saves?.consistent))
+    stderr.write(`Note that ${RESTORED_SAVES.message}. Once the server runs, ${RESTORED_SAVES.remedy}\n`)
   await confirm(context, 'Are all servers of this mesh gone for good?', yes)
   return names
 }
@@ -179,6 +198,9 @@ async function recoverMesh(
     // wait for the retired servers.
     const { durableState, retirements } = restoreAccess(recovering)
     await retirements.markRestored(durableState.incarnation.replica, RECOVERY_MS)
+    // The backup of a kept server is from another moment than the saves.
+    if (staysAlone && manifest.saves?.consistent)
+      await recovering.saves.acceptances.declareConsistent({ timeoutMs: RECOVERY_MS })
     const isDone = () => recovering.status().retiring.length === 0
     const cells = recovering.status().partitions.reduce((sum, partition) => sum + partition.cells, 0)
     const limitMs = RECOVERY_MS + cells * TAKEOVER_MS_A_CELL

@@ -1,17 +1,36 @@
 import type { Command } from 'commander'
+import { DEFAULT_HOLD_MS, MAX_HOLD_MS, MIN_HOLD_MS } from '../../admin/routes/backup.js'
 import type { CommandContext } from '../../terminal/context.js'
 import { printJson } from '../../terminal/output.js'
 import { plain } from '../../terminal/visible.js'
 import type { Manifest } from '../backup/manifest.js'
+import { exitCodeOf, printVerdict, stepsForSaves } from '../backup/print-verdict.js'
 import type { Restored } from '../backup/restore.js'
 import type { RestoreSeveralOptions } from '../backup/restore-several.js'
 import type { RestoreStorageOptions } from '../backup/restore-storage.js'
+import type { SaveFlags } from '../backup/saves/choose-dump.js'
 import { findDataDir } from '../data-directory.js'
-import { addClientOptions, addDataDir, addJson, addTimeout, appended, type CommonOptions } from './common.js'
+import { UsageError } from '../errors.js'
+import {
+  addClientOptions,
+  addDataDir,
+  addJson,
+  addTimeout,
+  appended,
+  type CommonOptions,
+  wholeNumber,
+} from './common.js'
 
 const CREATING = `
 The server may be running or stopped. The backup is a new directory with the journal, the ledger, the keys and the
-config file, so keep it as secret as the server. It holds all shared storages and the worlds that this server hosts.`
+config file, so keep it as secret as the server. It holds all shared storages and the worlds that this server hosts.
+
+With --saves, it also holds the game's saves from the same moment. All servers hold their moves until both copies are
+fixed. A database is dumped whole by its own programs, which take the password from ~/.pgpass or PGPASSWORD, and from
+~/.my.cnf or MYSQL_PWD. A command of your own writes into the directory $SILO_MESH_SAVES, and may end the hold early by
+printing the line "snapshot fixed". The exit code is 1 if the backup was made, but is not consistent.
+
+  silo-mesh backup create /backups/monday --saves postgres://game@db.internal/game`
 
 const RESTORING = `
 Without --whole-mesh the server rejoins its peers and gets from them what happened since. With it, every server is taken
@@ -19,24 +38,43 @@ to be lost: this one becomes the only member, with all items of the backup, and 
 Given one backup of each of several servers, it works out which of them recovers the Raft group, and keeps the others.
 Restore each server where it will run: give every machine the same backups, and name its server with --server.`
 
-export function addBackup(program: Command, context: CommandContext): void {
+export function addBackup(
+  program: Command,
+  context: CommandContext,
+  setExitCode: (code: number) => void,
+): void {
   const backup = program.command('backup').description('Create, verify and restore backups')
   const create = backup
     .command('create')
     .description('Create a backup, also of a running server')
     .argument('<directory>')
+    .option('--saves <place>', "the game's saves too: a postgres:// or mariadb:// URL, or a folder")
+    .option('--saves-command <command>', 'a shell command that copies the saves instead')
+    .option(
+      '--hold-ms <ms>',
+      `when a hold ends by itself; default: ${DEFAULT_HOLD_MS}`,
+      wholeNumber(MIN_HOLD_MS, MAX_HOLD_MS),
+    )
   addClientOptions(create)
     .addHelpText('after', CREATING)
-    .action(async (target: string, options: CommonOptions) => {
+    .action(async (target: string, options: CommonOptions & SaveFlags) => {
       const { createBackup } = await import('../backup/create.js')
-      const manifest = await createBackup(context, await findDataDir(options.dataDir, context), target)
+      const manifest = await createBackup(
+        context,
+        await findDataDir(options.dataDir, context),
+        target,
+        options,
+      )
       describe(context, options, `created ${target}`, manifest)
+      setExitCode(exitCodeOf(manifest))
     })
 
   const verify = backup.command('verify').description('Check a backup by replaying it').argument('<backup>')
   addJson(verify).action(async (path: string, options: CommonOptions) => {
     const { verifyBackup } = await import('../backup/create.js')
-    describe(context, options, `${path} can be restored`, await verifyBackup(context, path))
+    const manifest = await verifyBackup(context, path)
+    describe(context, options, `${path} can be restored`, manifest)
+    setExitCode(exitCodeOf(manifest))
   })
 
   const restore = backup
@@ -44,6 +82,7 @@ export function addBackup(program: Command, context: CommandContext): void {
     .description('Make a data directory from a backup')
     .argument('<backup...>')
     .option('--whole-mesh', 'all servers are lost: continue the mesh from these backups alone')
+    .option('--rehearsal', 'restore the whole mesh beside the live one, with a new secret and no way to it')
     .option('--server <name>', 'with several backups: restore only this server here; default: all')
     .option(
       '--keep <server>',
@@ -81,9 +120,11 @@ async function restoreServers(
   if (paths.length === 1 && options.server === undefined) {
     const { restoreBackup } = await import('../backup/restore.js')
     const restored = await restoreBackup(context, paths[0]!, options)
-    describeRestored(context, options, restored, options.wholeMesh ?? false)
+    const isWhole = options.wholeMesh ?? options.rehearsal ?? false
+    describeRestored(context, options, restored, isWhole, isWhole && !options.keep ? paths[0] : undefined)
     return
   }
+  if (options.rehearsal) throw new UsageError('--rehearsal takes one backup, and no --server')
   const { restoreSeveral } = await import('../backup/restore-several.js')
   for await (const restored of restoreSeveral(context, paths, options))
     describeRestored(context, options, restored, restored.hasGroup)
@@ -94,6 +135,8 @@ function describeRestored(
   options: CommonOptions,
   { dataDir, manifest, retired }: Restored,
   hasGroup: boolean,
+  /** The backup whose saves go with this restore. */
+  backup?: string,
 ): void {
   describe(context, options, `restored ${dataDir}`, manifest, { data_dir: dataDir, retired: [...retired] })
   if (!hasGroup)
@@ -103,8 +146,9 @@ function describeRestored(
   const then = hasGroup
     ? `silo-mesh invite --data-dir ${dataDir}       a token for each server that joins again, with an empty directory`
     : `silo-mesh reclaim --data-dir ${dataDir}    once it is linked, if the original directory is gone for good`
+  const saves = backup === undefined ? [] : stepsForSaves(backup, dataDir, manifest)
   context.stderr.write(
-    `Next:\n  silo-mesh up --data-dir ${dataDir}           or start the game that embeds it\n  ${then}\n`,
+    `Next:\n${saves.map((step) => `  ${step}\n`).join('')}  silo-mesh up --data-dir ${dataDir}           or start the game that embeds it\n  ${then}\n`,
   )
 }
 
@@ -128,7 +172,8 @@ function describe(
   const summary = `${outcome}: ${server_id} of ${cluster_id} at ${made_at}, ${items} items in ${storages} storages${transit}`
   if (json) printJson(context.stdout, { ...manifest, ...more })
   else context.stdout.write(`${plain(summary)}\n`)
-  if (elsewhere.length > 0)
+  if (manifest.saves) printVerdict(context, manifest.saves, json === true)
+  else if (elsewhere.length > 0)
     context.stderr.write(
       `not in this backup, because only other servers host them: the worlds ${plain(elsewhere.join(', '))}\n`,
     )

@@ -121,6 +121,7 @@ export const saveOperations = {
       const save = mark === undefined ? undefined : { mark, position, closed, carried }
       const session = node.saves.remote.open(scope, save, { ...options, request })
       if (!session) return { pending: true as const }
+      node.saves.remote.usedBy(session.mark, request.client!)
       return {
         mark: session.mark,
         position: session.position,
@@ -196,12 +197,36 @@ export const saveOperations = {
         }),
         'All sessions whose saves fail, with the age of the oldest unsaved move and a clause that gives the cause.',
       ),
+      held: v.exactOptional(
+        described(
+          v.strictObject({
+            id: v.string(),
+            stored: reported(
+              v.string(),
+              'The sessions whose snapshots are stored and confirmed, and carry no mark.',
+            ),
+            storing: described(v.boolean(), 'Whether further sessions may follow.'),
+          }),
+          'The progress of the hold that the previous answer has named.',
+        ),
+      ),
     },
-    output: { recalled: described(v.array(v.string()), 'Close these sessions, or list them as ended.') },
-    run({ ended = [], failing = [], holder }, { node }) {
-      const recalled = node.saves.remote.attend(holder, ended, failing)
+    output: {
+      recalled: described(v.array(v.string()), 'Close these sessions, or list them as ended.'),
+      hold: v.optional(
+        described(
+          v.object({ id: v.string(), leftMs: v.number() }),
+          'A backup is under way. Let the moves in flight end, and save all sessions in one turn. Begin no move and store no later save until an answer lacks this field, or the time is up.',
+        ),
+      ),
+    },
+    run({ ended = [], failing = [], held, holder }, { core, node }) {
+      const { remote } = node.saves
+      const recalled = remote.attend(holder, ended, failing)
       if (!recalled) throw fencedInstance(holder.client)
-      return { recalled }
+      const stored = held?.stored?.map((session) => remote.scopeOf(session)) ?? []
+      const report = held && { id: held.id, stored, isStoring: held.storing }
+      return { recalled, hold: core.serverHold.attend(holder.client, report) }
     },
   }),
 
@@ -249,8 +274,9 @@ export const saveOperations = {
       ),
     },
     output: {},
-    run({ closed = false, position, session, settled }, { node }) {
+    run({ closed = false, position, session, settled }, { node }, request) {
       node.saves.remote.confirm(session, position, closed, settled)
+      node.saves.remote.usedBy(session, request.client!)
       return {}
     },
   }),

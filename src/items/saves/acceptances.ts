@@ -11,6 +11,8 @@ const MAX_ACCEPTED = 4_096
 const REMOVED_AT_ONCE = 100
 const VALID_MS = 7 * 24 * 60 * 60 * 1000
 const RESTORE_KEY = 'accepted-restore'
+/** Names the latest restore whose backup was made together with the saves. */
+const CONSISTENT_KEY = 'consistent-restore'
 const PREFIX = 'accepted-save/'
 /** Takes the place of a scope, whose key begins with `player:` or `world:`. */
 const ALL_OF_SERVER = 'server:'
@@ -52,6 +54,20 @@ export class Acceptances {
         'this mesh was never restored with --whole-mesh: accept saves by their player, world or server',
       )
     await this.write(RESTORE_KEY, restore, options)
+  }
+
+  /** Declares that the saves from before the latest restore match the storages. @throws as `acceptBeforeRestore` */
+  async declareConsistent(options: StrongOptions): Promise<void> {
+    await this.acceptBeforeRestore(options)
+    await this.write(CONSISTENT_KEY, this.parts.latestRestore()!, options)
+  }
+
+  /** Whether the mark is that of a save which was restored together with the mesh, so that no move has followed it. */
+  isOfConsistentBackup(mark: MarkFacts): boolean {
+    const restore = this.parts.latestRestore()
+    return (
+      restore !== undefined && this.read<string>(CONSISTENT_KEY) === restore && predatesRestore(mark, restore)
+    )
   }
 
   /** @throws OverloadedError, and what a write of the strong store throws */

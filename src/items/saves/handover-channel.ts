@@ -7,6 +7,8 @@ import {
   afterReply,
   type Handover,
   type HandoverRequest,
+  isOfOutdatedSave,
+  isPending,
   nextRequest,
   type PendingHandover,
 } from './core/handover.js'
@@ -43,7 +45,9 @@ export class HandoverChannel {
     const { checkpoint, owner } = handover.mark
     const answer = await this.ask(nextRequest(handover), limit)
     if (answer?.status !== 'done')
-      return afterReply(handover, answer ?? { status: 'silent', standing: standingOf(owner) })
+      return this.unlessRestored(
+        afterReply(handover, answer ?? { status: 'silent', standing: standingOf(owner) }),
+      )
     const lagging = freedIds.lagging(answer.awaited)
     if (lagging !== undefined) {
       const world = worldOfPartition(lagging)
@@ -52,6 +56,14 @@ export class HandoverChannel {
     }
     freedIds.inherit(checkpoint.scope, answer.awaited)
     return afterReply(handover, answer)
+  }
+
+  /** No server knows the marks of a restored mesh, but a consistent backup has left nothing to reconcile. */
+  private unlessRestored(handover: Handover): Handover {
+    if (isPending(handover) || isOfOutdatedSave(handover)) return handover
+    const { mark } = handover
+    const isRestored = this.parts.acceptances.isOfConsistentBackup(mark.checkpoint)
+    return isRestored ? { state: 'reconciled', mark, corrections: [], undone: [] } : handover
   }
 
   /** Resolves with undefined if the owner is not linked, does not answer in time, or the signal fires. */

@@ -34,7 +34,7 @@ export class OperationGate {
     return this.running === 0
   }
 
-  private get allowsSnapshot(): boolean {
+  get allowsSnapshot(): boolean {
     return this.isIdle && (this.unheard === 0 || this.ending.aborted)
   }
 

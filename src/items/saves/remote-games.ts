@@ -1,4 +1,5 @@
 import { remember } from '../../base/util/remember.js'
+import { MAX_SCOPES } from '../../durable/checkpoints/checkpoint-log.js'
 import type { Holder } from './core/handover.js'
 import type { SaveMark } from './core/save-mark.js'
 import type { SaveParts } from './save-parts.js'
@@ -35,6 +36,11 @@ export class RemoteGames {
   private readonly recalls = new Map<string, Recall>()
   /** By the name of the client. */
   private readonly reports = new Map<string, { failing: readonly SaveLag[]; untilMs: number }>()
+  /** By scope, the game that has last opened or saved its session during this run. At most `MAX_SCOPES`. */
+  private readonly users = new Map<
+    string,
+    { readonly client: string; readonly instance: string | undefined }
+  >()
 
   constructor(
     private readonly parts: Pick<SaveParts, 'host' | 'log'>,
@@ -54,6 +60,19 @@ export class RemoteGames {
   /** Whether a later instance has claimed the game's name, as after its restart. */
   isReplaced({ client, instance }: Holder): boolean {
     return (this.instanceOf(client) ?? instance) !== instance
+  }
+
+  used(scope: string, client: string): void {
+    remember(this.users, scope, { client, instance: this.instanceOf(client) }, MAX_SCOPES)
+  }
+
+  /**
+   * Whether a game may still be playing an open session. One that shuts down or crashes leaves its sessions open here. This
+   * guesses that a session which has not been saved since this node's start has ended with the earlier run.
+   */
+  mayBePlayed(scope: string): boolean {
+    const user = this.users.get(scope)
+    return user !== undefined && this.instanceOf(user.client) === user.instance
   }
 
   /** Takes a game's report, and returns the marks of the sessions that it has to close. */

@@ -8,6 +8,8 @@ import type { SaveParts } from './save-parts.js'
 
 /** The most saves whose wait is remembered. The one that a login has asked for least recently is forgotten first. */
 const MAX_WAITS = 16_384
+/** When a login that has met the hold of a backup asks again. */
+const HELD_MS = 100
 
 /** A login that has found its save open in a game which closes sessions on request. */
 export interface WaitingLogin extends TakeOverLimits {
@@ -20,8 +22,9 @@ export interface WaitingLogin extends TakeOverLimits {
 
 interface Wait {
   readonly revision: string
-  /** When a login on this server first found that revision. */
-  readonly sinceMs: number
+  /** When a login on this server first found that revision, or last found a backup's hold, in which no game can save. */
+  sinceMs: number
+  wasHeld: boolean
   isAsking: boolean
   hasEnded: boolean
 }
@@ -51,13 +54,20 @@ export class RemoteRecalls {
     const nowMs = this.parts.host.environment.clock.monotonicMs()
     const known = this.waits.get(scope)
     const wait =
-      known?.revision === revision ? known : { revision, sinceMs: nowMs, isAsking: false, hasEnded: false }
+      known?.revision === revision
+        ? known
+        : { revision, sinceMs: nowMs, wasHeld: false, isAsking: false, hasEnded: false }
     remember(this.waits, scope, wait, MAX_WAITS)
+    if (this.parts.moveGate.isClosing) {
+      Object.assign(wait, { sinceMs: nowMs, wasHeld: true })
+      return HELD_MS
+    }
+    wait.hasEnded ||= this.parts.acceptances.isOfConsistentBackup(mark.checkpoint)
     if (!wait.isAsking) void this.ask(mark, holder, wait)
 
     const unchangedMs = nowMs - wait.sinceMs
     const waitedMs = Math.min(login.waitedMs, unchangedMs)
-    const isLate = login.waitedMs >= timeoutMs
+    const isLate = (wait.wasHeld ? waitedMs : login.waitedMs) >= timeoutMs
     // Only a game with the longer limit saves often enough for an unchanged save to mean silence between two logins.
     const withheldMs = takeOverSilentAfterMs === undefined ? waitedMs : unchangedMs
     const leftMs = untilTakeOver(login, { hasEnded: wait.hasEnded, waitedMs, withheldMs, isLate })

@@ -164,6 +164,16 @@ export class RemoteSessions {
     })
   }
 
+  /** A client has opened or saved this session. @throws InvalidArgumentError */
+  usedBy(session: string, client: string): void {
+    this.parts.games.used(this.scopeOf(session), client)
+  }
+
+  /** @throws InvalidArgumentError */
+  scopeOf(session: string): string {
+    return this.parse(session).checkpoint.scope
+  }
+
   /** Reports what the stored save of a session that was taken over has or lacks. @throws InvalidArgumentError */
   outlived(session: string, surplus: ReadonlyMap<string, bigint>): void {
     const { scope } = this.parse(session).checkpoint
@@ -195,6 +205,7 @@ export class RemoteSessions {
     this.parts.requireAccepted()
     if (this.neighbours.isEmbedded(key))
       throw new ConflictError(`${key} has a session in the process of the node; close that first`)
+    if (this.parts.moveGate.isClosing) return undefined
     const { outdated } = this.parts
     const isOutdated = mark !== undefined && mark.kind !== 'manual' && outdated.has(mark)
     const facts: OpeningFacts = {
@@ -262,6 +273,7 @@ export class RemoteSessions {
         `no save of ${checkpoint.scope} names this session yet, so a crash could not undo its moves; save, and send saves.confirm`,
       )
     this.parts.requireAccepted()
+    this.parts.moveGate.requireOpen()
     const scope = scopeOfKey(checkpoint.scope)
     const before = log.nextNumber
     // The fence is up at all other times, because the game would not count an operation that merely names the scope.

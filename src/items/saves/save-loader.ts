@@ -95,6 +95,7 @@ export class SaveLoader {
     let handover: Handover | undefined
     let returned: Handover | undefined
     for (;;) {
+      if (this.parts.moveGate.isClosing) await this.outwaitHold()
       const stored = await this.read()
       const mark = markOfStored(stored, this.scope)
       this.parts.owners.sawStored(this.scope, mark)
@@ -129,6 +130,12 @@ export class SaveLoader {
       if (isTakeOver) carried.push(mark)
       return { state: stored?.state, mark, handover, returned, carried, isTakeOver }
     }
+  }
+
+  /** An owner that a backup holds cannot write its last save, which must not count towards a take-over or a timeout. */
+  private async outwaitHold(): Promise<void> {
+    this.untilMs += await this.parts.moveGate.whenOpen(this.options.signal)
+    this.waiting = undefined
   }
 
   private async read(): Promise<StoredSave<unknown> | undefined> {

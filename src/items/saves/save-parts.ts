@@ -5,6 +5,7 @@ import type { Pacer } from '../../base/util/pacer.js'
 import type { PeerLink } from '../../mesh/gossip/core/peer.js'
 import type { ProvisionalWithdrawal } from '../../state/partition/provisional.js'
 import type { CheckpointParts } from '../checkpoints/checkpoint-parts.js'
+import type { MoveGate } from '../hold/move-gate.js'
 import type { Storage } from '../storage/storage.js'
 import type { Acceptances } from './acceptances.js'
 import type { Standing } from './core/handover.js'
@@ -45,6 +46,7 @@ export interface SaveParts extends CheckpointParts {
   /** See `PeerProcesses.askToBeWatched`. */
   readonly askToBeWatched: () => void
   readonly freedIds: FreedIds
+  readonly moveGate: MoveGate
   readonly storeTurns: StoreTurns
   /** Spreads a rush of logins or autosaves over several turns. */
   readonly pacer: Pacer

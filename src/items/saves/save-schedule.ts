@@ -69,6 +69,11 @@ export class SaveSchedule {
     return { scope: session.key, unsavedMs, problem: failure || isOverdue ? this.problem() : undefined }
   }
 
+  /** Whether the latest save has failed. One that is merely slow has not. */
+  get isFailing(): boolean {
+    return this.failure !== undefined
+  }
+
   start(): void {
     if (this.options.autosaveMs !== undefined) void this.autosave(this.options.autosaveMs)
   }

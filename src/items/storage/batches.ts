@@ -42,6 +42,7 @@ export class Batches implements TransactionPorts {
     checkOperationOptions('batch', options)
     try {
       this.parts.host.requireWritable()
+      if (!simulate) this.parts.moveGate.admitSynchronous()
       if (this.parts.requireSession && this.takesOut(writes)) this.parts.requireSession(options.scope)
       return this.writeTogether(writes, options, simulate)
     } catch (error) {
@@ -84,15 +85,16 @@ export class Batches implements TransactionPorts {
     write: () => Result,
   ): Promise<Result> {
     const { acquisitions, load } = this.parts.withdrawals
-    return load.before(
-      limit,
-      () => lacksRights(this.place, writes, this.spendable),
-      (rest) =>
-        acquisitions.acquire(
-          { items: rightsNeeded(this.place, writes, acceptsFewer), acceptsFewer },
-          rest,
-          write,
-        ),
+    const { moveGate } = this.parts
+    const borrow = (rest: Limit) => {
+      const items = rightsNeeded(this.place, writes, acceptsFewer)
+      return acquisitions.acquire({ items, acceptsFewer }, rest, () => {
+        moveGate.requireOpen()
+        return write()
+      })
+    }
+    return moveGate.whileOpen(limit.signal, () =>
+      load.before(limit, () => lacksRights(this.place, writes, this.spendable), borrow),
     )
   }
 
@@ -156,6 +158,7 @@ export class Batches implements TransactionPorts {
       host.changedHere(partition, entry)
     }
     const group = host.groupOf(partition)
+    this.parts.moveGate.wrote(this.place.storage, options.by)
     recorder?.madeTogether(operationsOf(this.place, writes), options, group)
     return new Receipt(host, group, 0)
   }

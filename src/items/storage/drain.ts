@@ -53,13 +53,14 @@ export async function drain(
   options: DrainOptions,
   takeHeld: (key: string, most: Quantity, options: OperationOptions) => Receipt,
 ): Promise<DrainResult> {
-  const { host, id, partition, withdrawals } = parts
+  const { host, id, moveGate, partition, withdrawals } = parts
   requireKnownOptions('drain', options, { by: true, scope: true, timeoutMs: true, signal: true })
   const { limit, operation } = checkBorrowOptions('drain', options)
   if (operation.scope !== undefined) parts.awaitedWithScope('drain', operation.scope)
   host.requireWritable()
   parts.requireSession?.(operation.scope)
   const { clock, scheduler } = host.environment
+  if (moveGate.isClosed) await moveGate.whenOpen(limit.signal)
   const untilMs = clock.monotonicMs() + limit.timeoutMs
   if (withdrawals.load.isLoading())
     await withdrawals.load.before(
@@ -84,6 +85,7 @@ export async function drain(
     })
     const timeoutMs = Math.max(0, untilMs - clock.monotonicMs())
     return withdrawals.acquisitions.acquire({ items, acceptsFewer: true }, { ...limit, timeoutMs }, () => {
+      moveGate.requireOpen()
       for (const { item, amount } of items) {
         const text = view.textOf(item)
         const taken = takeHeld(item, amount, operation)
@@ -97,7 +99,7 @@ export async function drain(
   try {
     for (let first = 0; first < keys.length; first += KINDS_PER_ROUND) {
       if (first > 0) await nextTurn(scheduler)
-      await drainSome(keys.slice(first, first + KINDS_PER_ROUND))
+      await moveGate.whileOpen(limit.signal, () => drainSome(keys.slice(first, first + KINDS_PER_ROUND)))
     }
   } catch (error) {
     if (removed.length === 0) throw error

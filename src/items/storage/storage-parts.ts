@@ -2,6 +2,7 @@ import type { StorageCapacity } from '../../consensus/registry/capacity.js'
 import type { CheckpointLog } from '../../durable/checkpoints/checkpoint-log.js'
 import type { CheckpointScope } from '../../durable/checkpoints/scope.js'
 import type { Partition } from '../../state/partition/partition.js'
+import type { MoveGate } from '../hold/move-gate.js'
 import type { WithdrawalDriver } from '../withdrawals/withdrawal-driver.js'
 import type { ItemSettings } from './amounts.js'
 import type { IdempotencyStore } from './idempotency-store.js'
@@ -31,6 +32,7 @@ export interface PartitionParts {
   readonly requireSession:
     | ((scope: CheckpointScope | readonly CheckpointScope[] | undefined) => void)
     | undefined
+  readonly moveGate: MoveGate
   /** True with durability 'sync', where asynchronous calls resolve only once the journal holds their writes. */
   readonly awaitsDisk: boolean
   /** Undefined if the node keeps no ledger. */

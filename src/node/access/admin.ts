@@ -1,6 +1,7 @@
 import { ServerRetiredError } from '../../base/model/errors.js'
 import type { StrongOptions } from '../../consensus/group/strong-store.js'
 import type { Ledger } from '../../durable/ledger/ledger.js'
+import type { OpenOffline } from '../../items/hold/offline-reconciler.js'
 import { judgeMesh } from '../health/mesh-health.js'
 import { MeshWatch } from '../health/mesh-watch.js'
 import { coreOf } from '../internals.js'
@@ -11,11 +12,13 @@ import { Monitor } from '../status/monitor.js'
 import type { ScannedNode } from '../status/storage-scan.js'
 
 /** What the control API needs of a node beyond its public API. */
-export interface AdminAccess extends Pick<NodeCore, 'config' | 'environment' | 'itemNames'> {
+export interface AdminAccess extends Pick<NodeCore, 'config' | 'environment' | 'itemNames' | 'meshHold'> {
   /** The argument of the read-only scans and searches in `node/status`. */
   readonly storages: ScannedNode
   readonly ledger: Pick<Ledger, 'counts' | 'reach'> | undefined
   isWritable(): boolean
+  /** Gives backups the game's way of opening a save, or takes it back. */
+  lendSaves(open: OpenOffline | undefined): void
   /** Whether this server is disposable and has been retired, so that it can only begin anew. */
   isDisposed(): boolean
   /** Resolves to false if a pack was due but could not be written. */
@@ -44,9 +47,13 @@ export function adminAccess(node: MeshNode): AdminAccess {
     config,
     environment,
     itemNames,
+    meshHold: core.meshHold,
     storages: core,
     ledger: core.durableState.ledger,
     isWritable: () => core.isWritable,
+    lendSaves: (open) => {
+      core.serverHold.reconciler.open = open
+    },
     isDisposed: () => core.config.disposable && core.membershipError instanceof ServerRetiredError,
     packImport: () => core.durableState.packImport(),
     stopping: () => core.stopping,

@@ -9,7 +9,16 @@ export interface GameApiAccess
     Readonly<
       Pick<
         NodeCore,
-        'config' | 'disposable' | 'environment' | 'off' | 'on' | 'partition' | 'partitions' | 'stopping'
+        | 'config'
+        | 'disposable'
+        | 'environment'
+        | 'moveGate'
+        | 'off'
+        | 'on'
+        | 'partition'
+        | 'partitions'
+        | 'serverHold'
+        | 'stopping'
       >
     > {
   readonly durableState: Pick<NodeCore['durableState'], 'ledger' | 'partitions' | 'requests'>

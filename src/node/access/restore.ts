@@ -4,6 +4,7 @@ import type { NodeCore } from '../node-core.js'
 
 /** What a restore does to the offline node that it starts on a backup. */
 export interface RestoreAccess {
+  readonly config: Pick<NodeCore['config'], 'disposable'>
   readonly durableState: Pick<
     NodeCore['durableState'],
     'committer' | 'incarnation' | 'raftDisk' | 'takeNewIncarnation'

@@ -85,6 +85,7 @@ function saveParts(core: NodeCore, parts: CheckpointParts): SaveParts {
     logger: config.logger,
     alert,
     storage: (id, world) => core.storages.open(id, world),
+    moveGate: core.moveGate,
     storeTurns: new StoreTurns(environment.scheduler),
     pacer: new Pacer(environment.scheduler, SNAPSHOTS_PER_TURN),
     hasDisk: config.dataDir !== undefined,

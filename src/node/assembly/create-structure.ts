@@ -39,6 +39,8 @@ import type { NodeParts } from './node-parts.js'
 
 export interface StructureOptions extends NodeParts {
   readonly isFirstRun: boolean
+  /** Whether a backup holds all moves. */
+  readonly isHeld: () => boolean
   /** Whether this server has yet to load the mesh for the first time. */
   readonly isOnFirstLoad: () => boolean
   /** The strong group has written to the journal. */
@@ -263,7 +265,7 @@ function createTransfers(options: StructureOptions, registry: Registry): Transfe
     crossings: new Crossings({ shared, joined, groupOf, changed, probe: environment.probe }),
     run: config.runTransfers,
     withdrawals: (partition) => options.withdrawals.of(partition),
-    canWrite: options.canWrite,
+    canWrite: () => options.canWrite() && !options.isHeld(),
     canHandOver: () => durableState.journalStatus === 'ok' && !durableState.committer.numberingHeld,
     receiver: (world) => {
       const servers = new Set([...gossip.replicator.peers.keys(), ...view.liveServers()])

@@ -57,6 +57,11 @@ export interface MeshNodeOptions {
   readonly disposable?: boolean
   /** The silence after which a `disposable` server is retired. Keep it above `takeOverSilentAfterMs`. Default 120,000. */
   readonly retireAfterMs?: number
+  /**
+   * Lets the hold of a backup refuse synchronous writes outside sessions, with a retryable OverloadedError. By default they
+   * go through, and the backup names them.
+   */
+  readonly holdAllWrites?: boolean
   /** The highest protocol version that this server offers. Default 6; below that it neither routes nor forms tiers. */
   readonly protocolVersion?: number
   /** A mesh with more members than this forms two tiers, hubs and edges. Give all servers the same value. Default 16. */

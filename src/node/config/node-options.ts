@@ -234,6 +234,13 @@ export const NODE_OPTIONS = {
     meaning: 'the silence after which the mesh retires this server if it is disposable',
     tooLow: "a server that only lags is retired, and its players' unsaved moves stay doubled or lost",
   },
+  holdAllWrites: {
+    schema: v.boolean(),
+    default: false,
+    inFile: true,
+    meaning:
+      'true to refuse synchronous writes outside sessions while a backup holds the mesh; otherwise they go through, and the backup names them',
+  },
   protocolVersion: {
     schema: v.pipe(
       v.number(),

@@ -23,11 +23,13 @@ export const MAX_ROUTED_BYTES = 5 * 1024 * 1024
 const MAX_CONTROL_BYTES = 32 * 1024
 const SIGNATURE_BYTES = 64
 
-/** The messages that move rights or undo operations. Their sender signs them, so that a relay cannot forge one. */
+/** The messages that move rights, undo operations or hold them. Their sender signs them, so that a relay cannot forge one. */
 const SIGNED: ReadonlySet<unknown> = new Set([
   MessageType.borrow,
   MessageType.saveRequest,
   MessageType.saveAnswer,
+  MessageType.hold,
+  MessageType.holdAnswer,
 ])
 
 export interface RouterPorts extends Pick<Signatures, 'sign' | 'verify'> {

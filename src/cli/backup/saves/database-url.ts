@@ -1,0 +1,25 @@
+import { UsageError } from '../../errors.js'
+
+/** Parses the URL of a database. `passwordPlaces` says where its programs look for a password. @throws UsageError */
+export function readDatabaseUrl(text: string, passwordPlaces: string): { url: URL; database: string } {
+  // No message repeats the text, which may hold a password.
+  if (!URL.canParse(text))
+    throw new UsageError('--saves: a URL such as postgres://user@host:5432/game expected')
+  const url = new URL(text)
+  if (url.password !== '' || [...url.searchParams.keys()].some((name) => /password/i.test(name)))
+    throw new UsageError(
+      `--saves: other users of this machine can read a password in a flag. Put it into ${passwordPlaces}`,
+    )
+  const database = decodePart(url.pathname.slice(1))
+  if (database === '') throw new UsageError('--saves: the URL must end with the name of the database')
+  return { url, database }
+}
+
+/** @throws UsageError */
+export function decodePart(part: string): string {
+  try {
+    return decodeURIComponent(part)
+  } catch {
+    throw new UsageError('--saves: write a percent sign in the URL as %25')
+  }
+}

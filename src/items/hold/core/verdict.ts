@@ -1,0 +1,96 @@
+import { type Finding, type HoldAnswer, MAX_NAMED } from './hold-messages.js'
+
+/** Why a server has given no answer. */
+export type Absence = 'older' | 'unreachable' | 'silent'
+
+/** What one server has answered to the hold, and to its release. */
+export interface Participation {
+  readonly server: string
+  readonly held: HoldAnswer | Absence
+  readonly released: HoldAnswer | Absence
+}
+
+export interface Gap extends Finding {
+  readonly server: string
+}
+
+export interface UnheldWrites {
+  readonly server: string
+  readonly count: number
+  readonly names: readonly string[]
+}
+
+/** A backup is consistent if it has no gaps. */
+export interface Verdict {
+  readonly gaps: readonly Gap[]
+  readonly unheld: readonly UnheldWrites[]
+}
+
+/** What the copied server knows after the release. */
+export interface CopyFacts {
+  readonly server: string
+  readonly members: readonly string[]
+  /** The worlds that it does not host, by a server that does. */
+  readonly worldsElsewhere: ReadonlyMap<string, string>
+  /** Why it may lack writes that were made before the hold. */
+  readonly lag: string | undefined
+}
+
+const ABSENCES: Readonly<Record<Absence, string>> = {
+  older: 'runs a version before 0.6.0, which cannot hold its moves',
+  unreachable: 'is down or cut off',
+  silent: 'did not hold in time',
+}
+const PLAYERS_MAY_BE_OFF = 'so its latest moves may be doubled or lost'
+
+export function judgeHold(participations: readonly Participation[], copy: CopyFacts): Verdict {
+  const asked = new Set(participations.map(({ server }) => server))
+  const joined = copy.members.filter((server) => !asked.has(server))
+  const gaps: Gap[] = [
+    ...participations.flatMap((each) => findingsOf(each).map((found) => ({ ...found, server: each.server }))),
+    ...joined.map((server) => ({ server, ...missed('joined during the hold') })),
+    ...[...copy.worldsElsewhere].map(([world, server]) => ({
+      server,
+      kind: 'world',
+      detail: `hosts the world ${world} and ${copy.server} does not, so the backup lacks its storages`,
+    })),
+  ]
+  if (copy.lag !== undefined)
+    gaps.push({ server: copy.server, kind: 'copy', detail: `did not catch up before its copy: ${copy.lag}` })
+  const unheld = participations.flatMap(({ released, server }) =>
+    typeof released !== 'string' && released.count > 0
+      ? [{ server, count: released.count, names: released.names }]
+      : [],
+  )
+  return { gaps, unheld }
+}
+
+function findingsOf({ held, released }: Participation): readonly Finding[] {
+  if (typeof held === 'string') return [missed(ABSENCES[held])]
+  if (held.standing === 'busy') return [missed('was held for another backup')]
+  if (held.standing !== 'held') return [missed('could not store its saves and writes in time')]
+  if (typeof released === 'string')
+    return [...held.findings, lapsed('did not confirm that its hold had lasted')]
+  if (released.instance !== held.instance) return [...held.findings, lapsed('restarted during the hold')]
+  if (released.standing === 'lasted') return held.findings
+  return [...held.findings, lapsed('ended its hold early, because its time was up or it was stopped')]
+}
+
+function missed(why: string): Finding {
+  return { kind: 'server', detail: `${why}, ${PLAYERS_MAY_BE_OFF}` }
+}
+
+function lapsed(why: string): Finding {
+  return { kind: 'lapsed', detail: `${why}, ${PLAYERS_MAY_BE_OFF}` }
+}
+
+/** A finding about some saves, or none if there are none. */
+export function aboutSaves(
+  kind: string,
+  scopes: readonly string[],
+  describe: (names: string) => string,
+): Finding[] {
+  if (scopes.length === 0) return []
+  const more = scopes.length > MAX_NAMED ? ` and ${scopes.length - MAX_NAMED} more` : ''
+  return [{ kind, detail: describe(scopes.slice(0, MAX_NAMED).join(', ') + more) }]
+}

@@ -1,0 +1,171 @@
+import { encodeMessage } from '../../base/codec/encode.js'
+import { MessageType } from '../../base/codec/message-type.js'
+import type { WireTuple } from '../../base/codec/wire-value.js'
+import { NotFoundError, OverloadedError, SiloMeshError } from '../../base/model/errors.js'
+import type { Environment } from '../../base/ports/environment.js'
+import { pause } from '../../base/util/deadline.js'
+import { uuidV7 } from '../../base/util/uuid.js'
+import type { PeerLink } from '../../mesh/gossip/core/peer.js'
+import { PeerRequests } from '../../mesh/link/peer-requests.js'
+import {
+  answerFromTuple,
+  answerToTuple,
+  type HoldAnswer,
+  type HoldRequest,
+  requestFromTuple,
+  requestToTuple,
+} from './core/hold-messages.js'
+import { type Absence, judgeHold, type Participation, type Verdict } from './core/verdict.js'
+import type { ServerHold } from './server-hold.js'
+
+const REPEAT_MS = 250
+/** How long a server may leave a request to reconcile, or a release, unanswered. */
+const PATIENCE_MS = 3_000
+/** The shares of a hold's time after which the backup goes on without a server, and without its writes. */
+const HOLDING_SHARE = 0.6
+const CATCHING_UP_SHARE = 0.8
+
+export interface MeshHoldParts {
+  readonly serverId: string
+  readonly environment: Pick<Environment, 'clock' | 'random' | 'scheduler'>
+  readonly here: ServerHold
+  /** The servers that may write, this one included. */
+  readonly members: () => readonly string[]
+  readonly cannotHold: (server: string) => boolean
+  readonly linkTo: (server: string) => PeerLink | undefined
+  /** The worlds that this server does not host, by a server that does. */
+  readonly worldsElsewhere: () => ReadonlyMap<string, string>
+  /** Resolves when this server's journal has all that these servers and the strong store hold. */
+  readonly catchUp: (servers: readonly string[], timeoutMs: number) => Promise<void>
+  /** @throws unless this server knows its mesh and may write */
+  readonly requireReady: () => void
+}
+
+interface Attempt {
+  readonly request: HoldRequest
+  readonly beganMs: number
+  held?: readonly Omit<Participation, 'released'>[]
+  lag?: string
+}
+
+/** Holds the moves of all servers for a backup of this one, and carries the messages of both sides. */
+export class MeshHold {
+  private readonly requests: PeerRequests<HoldAnswer>
+  /** The latest hold that this server has asked for, until its release. */
+  private attempt: Attempt | undefined
+
+  constructor(private readonly parts: MeshHoldParts) {
+    this.requests = new PeerRequests(parts.environment.scheduler)
+  }
+
+  /** Has every server reconcile its saves, and yields how many are left until none is. The hold names what has failed. */
+  async *reconcile(): AsyncGenerator<number> {
+    const { environment, members, requireReady } = this.parts
+    requireReady()
+    const request = { step: 'reconcile', id: uuidV7(environment), limitMs: 0 } as const
+    for (let working = members(); working.length > 0; ) {
+      const untilMs = this.nowMs() + PATIENCE_MS
+      const answers = await Promise.all(working.map((server) => this.ask(server, request, untilMs)))
+      const counts = answers.map((answer) => (typeof answer === 'string' ? 0 : answer.count))
+      working = working.filter((_, index) => counts[index]! > 0)
+      yield counts.reduce((sum, count) => sum + count, 0)
+      if (working.length > 0) await pause(environment.scheduler, REPEAT_MS)
+    }
+  }
+
+  /**
+   * Resolves with the id of a hold once this server's journal and the game's store may be copied. It goes on without the
+   * servers that it cannot hold.
+   * @throws OverloadedError while an earlier hold lasts, NotRunningError
+   */
+  async begin(limitMs: number): Promise<string> {
+    const { catchUp, environment, members, requireReady } = this.parts
+    requireReady()
+    const beganMs = this.nowMs()
+    if (this.attempt && beganMs < this.attempt.beganMs + this.attempt.request.limitMs)
+      throw new OverloadedError('another backup holds the mesh; try again when it has ended')
+    const request = { step: 'hold', id: uuidV7(environment), limitMs } as const
+    const attempt: Attempt = { request, beganMs }
+    this.attempt = attempt
+    const held = await Promise.all(
+      members().map(async (server) => ({
+        server,
+        held: await this.ask(server, request, beganMs + HOLDING_SHARE * limitMs),
+      })),
+    )
+    const reachable = held.filter((each) => each.held !== 'unreachable' && each.held !== 'silent')
+    try {
+      const timeoutMs = Math.max(1, Math.ceil(beganMs + CATCHING_UP_SHARE * limitMs - this.nowMs()))
+      await catchUp(
+        reachable.map(({ server }) => server),
+        timeoutMs,
+      )
+    } catch (error) {
+      if (!(error instanceof SiloMeshError)) throw error
+      attempt.lag = error.message
+    }
+    attempt.held = held
+    return request.id
+  }
+
+  /** Ends the hold, once both copies are fixed. @throws NotFoundError */
+  async release(id: string): Promise<Verdict> {
+    const { members, serverId, worldsElsewhere } = this.parts
+    const { attempt } = this
+    if (attempt?.request.id !== id || !attempt.held)
+      throw new NotFoundError(
+        'this server does not know that hold: it has restarted, or another backup has begun',
+      )
+    this.attempt = undefined
+    const request = { ...attempt.request, step: 'release' } as const
+    const participations = await Promise.all(
+      attempt.held.map(async ({ held, server }) => {
+        const untilMs = this.nowMs() + (held === 'unreachable' ? 0 : PATIENCE_MS)
+        return { server, held, released: await this.ask(server, request, untilMs) }
+      }),
+    )
+    const copy = {
+      server: serverId,
+      members: members(),
+      worldsElsewhere: worldsElsewhere(),
+      lag: attempt.lag,
+    }
+    return judgeHold(participations, copy)
+  }
+
+  /** @throws FrameError */
+  receive(server: string, type: number, tuple: WireTuple): void {
+    const request = requestFromTuple(tuple)
+    if (type === MessageType.holdAnswer)
+      this.requests.answered(server, keyOf(request), answerFromTuple(tuple))
+    else
+      this.parts.here.answer(request, (answer) =>
+        this.parts.linkTo(server)?.sendControl(encodeMessage(answerToTuple(request, answer))),
+      )
+  }
+
+  /** Repeats a request until it is answered. Only a release waits for a lost link, since moves are held until it arrives. */
+  private async ask(server: string, request: HoldRequest, untilMs: number): Promise<HoldAnswer | Absence> {
+    const { cannotHold, here, linkTo, serverId } = this.parts
+    if (cannotHold(server)) return 'older'
+    const key = keyOf(request)
+    const send = () => {
+      if (server === serverId) here.answer(request, (answer) => this.requests.answered(server, key, answer))
+      else linkTo(server)?.sendControl(encodeMessage(requestToTuple(request)))
+    }
+    do {
+      if (request.step !== 'release' && server !== serverId && !linkTo(server)) return 'unreachable'
+      const answer = await this.requests.ask({ server, key, send, timeoutMs: REPEAT_MS })
+      if (answer) return answer
+    } while (this.nowMs() < untilMs)
+    return 'silent'
+  }
+
+  private nowMs(): number {
+    return this.parts.environment.clock.monotonicMs()
+  }
+}
+
+function keyOf({ id, step }: HoldRequest): string {
+  return `${step} ${id}`
+}

@@ -1,0 +1,77 @@
+import { NotRunningError } from '../../base/model/errors.js'
+import { partitionOfWorld } from '../../durable/commit/partitions.js'
+import { MeshHold } from '../../items/hold/mesh-hold.js'
+import { ServerHold } from '../../items/hold/server-hold.js'
+import { isBefore, VERSION } from '../../version.js'
+import type { NodeCore } from '../node-core.js'
+
+const FIRST_VERSION_THAT_HOLDS = '0.6.0'
+
+/** Creates both sides of the hold of a backup. */
+export function createHold(core: NodeCore): { serverHold: ServerHold; meshHold: MeshHold } {
+  const { config, directory, durableState, environment, gossip, view } = core
+  const serverHold = new ServerHold({
+    environment,
+    logger: config.logger,
+    instanceId: core.links.instanceId,
+    gate: core.moveGate,
+    saves: core.saves,
+    log: durableState.checkpoints,
+    scopesInDoubt: () => core.settlements.unfinished().flatMap(({ caller }) => caller?.scopes ?? []),
+    publishWrites: () => publishWrites(core),
+    announce: (hold) => core.emitter.emit('hold', hold),
+  })
+  const meshHold = new MeshHold({
+    serverId: config.serverId,
+    environment,
+    here: serverHold,
+    members: () => view.knownServers(),
+    cannotHold: (server) => isBefore(directory.get(server)?.version ?? VERSION, FIRST_VERSION_THAT_HOLDS),
+    linkTo: (server) => gossip.linkTo(server),
+    worldsElsewhere: () => worldsElsewhere(core),
+    catchUp: (servers, timeoutMs) => catchUp(core, servers, timeoutMs),
+    requireReady: () => {
+      core.requireWritable()
+      core.disposable?.refuse(
+        'be the one that a backup with saves copies, since no mesh can be restored from it',
+      )
+      if (!core.readiness.reached)
+        throw new NotRunningError(
+          'this server has yet to meet its mesh, so it cannot hold it; try again shortly',
+        )
+    },
+  })
+  return { serverHold, meshHold }
+}
+
+/** Peers can ask only for writes that have a number, which a server that has just started withholds. */
+async function publishWrites(core: NodeCore): Promise<void> {
+  const { committer } = core.durableState
+  await core.flush('LOCAL', {})
+  const unnumbered = [...core.partitions()].filter((partition) => committer.unnumberedEntries(partition) > 0)
+  await Promise.all(unnumbered.map((partition) => core.groupOf(partition).numbered.wait()))
+}
+
+/** With all servers, these reads add up to one at STRONG. Asking each by itself lets a backup go on without one. */
+async function catchUp(core: NodeCore, servers: readonly string[], timeoutMs: number): Promise<void> {
+  const { config, durableState, groups, registry, view } = core
+  const reads = [...core.partitions()].flatMap((partition) =>
+    servers
+      .filter(
+        (from) =>
+          from !== config.serverId && partition.takes === 'everything' && view.isKnown(from, partition.name),
+      )
+      .map((from) => core.consistency.read(partition, { level: 'STRONG', from, timeoutMs }, () => undefined)),
+  )
+  const barrier = groups.knowsOfGroup && registry.parts.store.barrier({ timeoutMs })
+  const results = await Promise.allSettled([...reads, barrier])
+  await durableState.whenAllDurable()
+  for (const result of results) if (result.status === 'rejected') throw result.reason
+}
+
+function worldsElsewhere(core: NodeCore): Map<string, string> {
+  const hosted = [...core.directory.members()].flatMap(([server, { worlds }]) =>
+    worlds.map((world) => [world, server] as const),
+  )
+  return new Map(hosted.filter(([world]) => core.partition(partitionOfWorld(world))?.takes !== 'everything'))
+}

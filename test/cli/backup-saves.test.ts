@@ -1,0 +1,339 @@
+import { execFileSync } from 'node:child_process'
+import { randomBytes } from 'node:crypto'
+import { cpSync, existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { createPool } from 'mysql2/promise'
+import pg from 'pg'
+import t, { type Test } from 'tap'
+import { serveAdmin } from '../../src/admin.js'
+import {
+  folderSaves,
+  type MeshNode,
+  mariadbSaves,
+  PLAYER_OPTIONS,
+  plainInventory,
+  postgresSaves,
+  type SaveStores,
+} from '../../src/index.js'
+import { coreOf } from '../../src/node/internals.js'
+import { SHARED_URL as MARIADB_URL, withoutMaria } from '../backends/sql/mariadb-server.js'
+import { SHARED_URL as POSTGRES_URL, withoutPostgres } from '../backends/sql/postgres-server.js'
+import { type Items, warningsOf } from '../items/saves/carrier.js'
+import { LoopbackMesh, RAFT, SECRET } from '../node/loopback-mesh.js'
+import { until } from '../until.js'
+import { silo } from './harness.js'
+
+const GEM = 'minecraft:gem'
+const HOLD = ['--hold-ms', '60000']
+const variables = process.env as Record<string, string>
+
+/** A place for saves, and the documented way of bringing a dump of it back into another one. */
+interface Place {
+  readonly flag: string
+  readonly stores: SaveStores
+  readonly variables?: Record<string, string>
+  restore(saves: string): Promise<SaveStores>
+}
+
+function inFolder(mesh: LoopbackMesh): Place {
+  const [flag, copy] = ['saves', 'restored-saves'].map((name) => join(mesh.directory, name)) as [
+    string,
+    string,
+  ]
+  return {
+    flag,
+    stores: folderSaves(flag),
+    async restore(saves) {
+      cpSync(saves, copy, { recursive: true })
+      return folderSaves(copy)
+    },
+  }
+}
+
+const newNames = () => ['live', 'copy'].map((name) => `backup_${name}_${randomBytes(4).toString('hex')}`)
+
+async function inPostgres(t: Test): Promise<Place> {
+  const server = new pg.Pool({ connectionString: POSTGRES_URL })
+  const names = newNames()
+  for (const name of names) await server.query(`create database ${name}`)
+  const urls = names.map((name) => new URL(`/${name}`, POSTGRES_URL))
+  const [live, copy] = urls.map(({ href }) => new pg.Pool({ connectionString: href })) as [pg.Pool, pg.Pool]
+  t.teardown(async () => {
+    await Promise.all([live.end(), copy.end()])
+    for (const name of names) await server.query(`drop database ${name}`)
+    await server.end()
+  })
+  await live.query("create table guilds as select 'miners' as name")
+  return {
+    ...withoutPassword(urls[0]!, 'PGPASSWORD'),
+    stores: postgresSaves(live, 'saves'),
+    async restore(saves) {
+      execFileSync('pg_restore', [
+        '--single-transaction',
+        '--dbname',
+        urls[1]!.href,
+        `${saves}/postgres.dump`,
+      ])
+      t.same(
+        (await copy.query('select name from guilds')).rows,
+        [{ name: 'miners' }],
+        "the game's other tables",
+      )
+      return postgresSaves(copy, 'saves')
+    },
+  }
+}
+
+async function inMariadb(t: Test): Promise<Place> {
+  const server = createPool(MARIADB_URL)
+  const names = newNames()
+  for (const name of names) await server.query(`create database ${name}`)
+  const urls = names.map((name) => new URL(`/${name}`, MARIADB_URL))
+  const [live, copy] = urls.map(({ href }) => createPool(href))
+  t.teardown(async () => {
+    await Promise.all([live!.end(), copy!.end()])
+    for (const name of names) await server.query(`drop database ${name}`)
+    await server.end()
+  })
+  await live!.query("create table guilds as select 'miners' as name")
+  const place = withoutPassword(urls[0]!, 'MYSQL_PWD')
+  return {
+    ...place,
+    stores: mariadbSaves(live!, 'saves'),
+    async restore(saves) {
+      const { hostname, port, username } = urls[1]!
+      execFileSync('mariadb', ['-h', hostname, '-P', port, '-u', username, names[1]!], {
+        input: readFileSync(`${saves}/mariadb.sql`),
+        env: place.variables,
+      })
+      t.same(
+        (await copy!.query('select name from guilds'))[0],
+        [{ name: 'miners' }],
+        "the game's other tables",
+      )
+      return mariadbSaves(copy!, 'saves')
+    },
+  }
+}
+
+function withoutPassword(url: URL, variable: string) {
+  const flag = Object.assign(new URL(url), { password: '' }).href
+  return { flag, variables: { ...variables, ...(url.password && { [variable]: url.password }) } }
+}
+
+/** The copied server `a` and the server `b`, on which Ann plays. */
+async function game(
+  mesh: LoopbackMesh,
+  { stores, variables: given = variables }: Omit<Place, 'flag' | 'restore'>,
+) {
+  const { a, b } = await mesh.linked({ a: { found: true, raft: RAFT, ledger: {} }, b: { raft: RAFT } })
+  await serveAdmin(a)
+  await a.storages.create({ id: 'vault' }, { timeoutMs: 60_000 })
+  const items: Items = { [GEM]: 64 }
+  const ann = await b.saves.open(
+    { player: 'ann' },
+    { ...stores.of('ann'), ...PLAYER_OPTIONS, ...plainInventory(items) },
+  )
+  const backup = join(mesh.directory, 'backup')
+  const create = (words: readonly string[], options = {}) =>
+    silo(['backup', 'create', backup, '-d', join(mesh.directory, 'a'), ...words], {
+      variables: given,
+      ...options,
+    })
+  return { a, b, ann, backup, create }
+}
+
+/** Logs Ann in without take-over, which would hide a save that needs acceptance, and counts all gems. */
+async function gemsOn(node: MeshNode, stores: SaveStores): Promise<number> {
+  await node.ready
+  const items: Items = {}
+  const options = { ...stores.of('ann'), ...plainInventory(items), refuseOutdated: true }
+  await (await node.saves.open({ player: 'ann' }, options)).close()
+  return (items[GEM] ?? 0) + Number(node.storage('vault').quantity(GEM))
+}
+
+const PLACES = [
+  ['a folder', false, async (_: Test, mesh: LoopbackMesh) => inFolder(mesh)],
+  ['PostgreSQL', withoutPostgres, inPostgres],
+  ['MariaDB', withoutMaria, inMariadb],
+] as const
+
+for (const [name, skip, open] of PLACES)
+  t.test(
+    `a backup under play with saves in ${name} is rehearsed and restored exactly`,
+    { skip },
+    async (t) => {
+      const mesh = new LoopbackMesh(t)
+      const place = await open(t, mesh)
+      const { a, ann, b, backup, create } = await game(mesh, place)
+      const vault = ann.storage('vault')
+      let isPlaying = true
+      const playing = (async () => {
+        for (let turn = 0; isPlaying; turn++) {
+          await vault
+            .trade([turn % 2 === 0 ? { item: GEM, insert: 7 } : { item: GEM, take: 7 }])
+            .catch(() => undefined)
+          await ann.save()
+        }
+      })()
+      t.match(await create(['--saves', place.flag, ...HOLD]), { exitCode: 0, stdout: /\nconsistent: / })
+      isPlaying = false
+      await playing
+      t.match(await silo(['backup', 'verify', backup]), { exitCode: 0, stdout: /\nconsistent: / })
+      const restoredSaves = await place.restore(join(backup, 'saves'))
+
+      const dataDir = join(mesh.directory, 'restored')
+      await Promise.all([a.stop(), b.stop()])
+      const restored = await silo(['backup', 'restore', backup, '--whole-mesh', '--yes', '-d', dataDir])
+      t.match(restored, { exitCode: 0, stderr: /Next:\n {2}(cp -R|pg_restore|mariadb) / })
+      t.notMatch(restored.stderr, /accept/)
+      const { logger, warnings } = warningsOf()
+      const node = await mesh.start('a', { dataDir, raft: RAFT, logger })
+      t.equal(await gemsOn(node, restoredSaves), 64)
+      t.notMatch(warnings.join(), /doubled or lost/)
+      await node.stop()
+    },
+  )
+
+t.test(
+  'a rehearsal has its own secret, and ignores the peers and the backend that its game passes',
+  async (t) => {
+    const mesh = new LoopbackMesh(t)
+    const place = inFolder(mesh)
+    const { a, b, backup, create } = await game(mesh, place)
+    const live = {
+      secret_file: 'mesh.key',
+      peers: [b.address],
+      listen: { host: '127.0.0.1', port: 7 },
+      http: '127.0.0.1:8',
+    }
+    writeFileSync(
+      join(mesh.directory, 'a/config.json'),
+      JSON.stringify({ cluster_id: 'test', server_id: 'a', ...live }),
+    )
+    writeFileSync(join(mesh.directory, 'a/mesh.key'), Buffer.from(SECRET).toString('hex'))
+    await create(['--saves', place.flag, ...HOLD])
+    t.match(await silo(['backup', 'restore', backup, '--rehearsal']), { exitCode: 64, stderr: /--data-dir/ })
+    const dataDir = join(mesh.directory, 'rehearsal')
+    t.match(await silo(['backup', 'restore', backup, '--rehearsal', '-d', dataDir]), { exitCode: 0 })
+    t.notOk(existsSync(join(dataDir, 'mesh.key')))
+    t.same(JSON.parse(readFileSync(join(dataDir, 'config.json'), 'utf8')), {
+      cluster_id: 'test',
+      server_id: 'a',
+      secret_file: 'rehearsal.key',
+      listen: { host: '127.0.0.1', port: 0 },
+    })
+
+    const touches: unknown[] = []
+    for (const node of [a, b])
+      for (const event of ['linkUp', 'linkRefused'] as const) node.on(event, (it) => touches.push(it))
+    const database = join(mesh.directory, 'live.db')
+    const backend = { type: 'sqlite', url: `sqlite:${database}` } as const
+    const rehearsal = await mesh.start('a', {
+      dataDir,
+      raft: RAFT,
+      peers: [b.address],
+      backend,
+      strongKeys: 'mesh',
+    })
+    t.equal(await gemsOn(rehearsal, await place.restore(join(backup, 'saves'))), 64)
+    t.same([touches, existsSync(database), coreOf(rehearsal).config.peers], [[], false, []])
+
+    const stray = await mesh.start('stray', { peers: [rehearsal.address] })
+    const refusal = await new Promise((resolve) => stray.on('linkRefused', resolve))
+    t.match(refusal, { reason: 'wrong-secret' }, 'a server with the live secret cannot link with it')
+  },
+)
+
+t.test("the owner's command ends the hold by saying so, or by its exit", async (t) => {
+  const mesh = new LoopbackMesh(t)
+  const { b, backup, create } = await game(mesh, inFolder(mesh))
+  const signal = join(mesh.directory, 'released')
+  b.on('hold', ({ released }) => released.then(() => writeFileSync(signal, '')))
+  const command = `echo snapshot fixed; until [ -e ${signal} ]; do sleep 0.1; done; echo all > "$SILO_MESH_SAVES/dump"`
+  const made = await create(['--saves-command', command, '--json', ...HOLD])
+  t.match(JSON.parse(made.stdout).saves, { kind: 'command', consistent: true, files: 1, bytes: 4, gaps: [] })
+  writeFileSync(join(backup, 'saves/dump'), 'not\n')
+  t.match(await silo(['backup', 'verify', backup]), { exitCode: 77, stderr: /saves has changed/ })
+  rmSync(backup, { recursive: true })
+
+  t.match(await create(['--saves-command', 'echo no room >&2; exit 3', ...HOLD]), {
+    exitCode: 77,
+    stderr: /exit code 3: no room/,
+  })
+  t.same([readdirSync(backup), coreOf(b).moveGate.isClosing], [[], false])
+
+  const interrupt = new AbortController()
+  const waiting = create(['--saves-command', `touch ${signal}2; sleep 600`, ...HOLD], {
+    signal: interrupt.signal,
+  })
+  await until(() => existsSync(`${signal}2`))
+  interrupt.abort()
+  t.match(await waiting, { stderr: /interrupted/ })
+  t.same([readdirSync(backup), coreOf(b).moveGate.isClosing], [[], false])
+})
+
+t.test('a backup that is not consistent says why, and its restore needs a decision', async (t) => {
+  const mesh = new LoopbackMesh(t)
+  const place = inFolder(mesh)
+  const { a, backup, create } = await game(mesh, place)
+  const made = await create([
+    '--saves-command',
+    `cp -R ${place.flag}/. "$SILO_MESH_SAVES"; sleep 1`,
+    '--hold-ms',
+    '500',
+  ])
+  t.match(made, { exitCode: 1, stdout: /NOT consistent.*\n {2}a .* may be doubled or lost\n {2}b / })
+  t.match(await silo(['backup', 'verify', backup]), { exitCode: 1 })
+  const dataDir = join(mesh.directory, 'rehearsal')
+  t.match(await silo(['backup', 'restore', backup, '--rehearsal', '-d', dataDir]), {
+    stderr: /saves accept --before-restore/,
+  })
+  const rehearsal = await mesh.start('a', { dataDir, raft: RAFT })
+  await t.rejects(gemsOn(rehearsal, await place.restore(join(backup, 'saves'))), {
+    code: 'SAVE_OWNER_RETIRED',
+  })
+
+  rmSync(backup, { recursive: true })
+  a.on('hold', ({ released }) => {
+    void until(() => coreOf(a).moveGate.isClosed, { stepMs: 1 }).then(() =>
+      a.storage('till').deposit(GEM, 1, { by: 'taxes' }),
+    )
+    return released
+  })
+  t.match(await create(['--saves-command', 'sleep 0.5', ...HOLD]), {
+    exitCode: 0,
+    stdout: /not held: 1 synchronous write .* on a, to till by taxes/,
+  })
+})
+
+t.test('wrong flags hold nobody, and neither does a plain backup', async (t) => {
+  const mesh = new LoopbackMesh(t)
+  const place = inFolder(mesh)
+  const { b, create } = await game(mesh, place)
+  b.on('hold', () => t.fail('a hold has begun'))
+  const refusals = [
+    [['--saves', 'postgres://game:hunter2@127.0.0.1/game'], /PGPASSWORD/],
+    [['--saves', 'postgres://127.0.0.1/game?password=hunter2'], /PGPASSWORD/],
+    [['--saves', 'mariadb://game:hunter2@127.0.0.1/game'], /MYSQL_PWD/],
+    [['--saves', 'mariadb://127.0.0.1'], /name of the database/],
+    [['--saves', 'redis://127.0.0.1'], /--saves-command/],
+    [['--saves', join(mesh.directory, 'nowhere')], /no folder/],
+    [['--saves', mesh.directory], /must not be inside/],
+    [['--saves', ''], /is empty/],
+    [['--saves', place.flag, '--saves-command', 'true'], /either/],
+    [HOLD, /goes with --saves/],
+  ] as const
+  for (const [words, stderr] of refusals) {
+    const ran = await create(words)
+    t.match(ran, { exitCode: 64, stderr })
+    t.notMatch(ran.stderr, /hunter2/)
+  }
+  const empty = join(mesh.directory, 'no-programs')
+  mkdirSync(empty)
+  t.match(await create(['--saves', 'postgres://127.0.0.1/game'], { variables: { PATH: empty } }), {
+    exitCode: 77,
+    stderr: /pg_dump cannot be started/,
+  })
+  t.match(await create([]), { exitCode: 0 })
+})
