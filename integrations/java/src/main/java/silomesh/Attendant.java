@@ -11,11 +11,14 @@ import java.util.Map;
 import java.util.Set;
 
 /**
- * Asks the node which sessions a login elsewhere is waiting for, and tells it whose saves fail. Its thread runs only while
- * there are sessions to attend to, and its requests have no number, so they neither wait for moves nor reach the journal.
+ * Asks the node which sessions a login elsewhere is waiting for and whether a backup holds them, and tells it whose saves fail.
+ * Its thread runs only while there are sessions to attend to, and its requests have no number, so they neither wait for
+ * moves nor reach the journal.
  */
 final class Attendant {
     private static final long ASK_EVERY_MS = 250;
+    /** Players wait during a hold. */
+    private static final long ASK_IN_HOLD_MS = 10;
     /** A node of 0.4.0 refuses the request until it is upgraded. */
     private static final long AFTER_REFUSAL_MS = 5_000;
     /** The node's limit on a list, and few enough for its limit on a request. */
@@ -32,6 +35,8 @@ final class Attendant {
     private boolean isRunning;
     /** Whether the node holds a report of failures, which only a later one withdraws. */
     private boolean hasReportedFailures;
+    /** The hold that the node's latest answer has named, or null. */
+    private volatile BackupHold hold;
 
     Attendant(String client, String instance, Transport transport, Workers workers) {
         this.holder = Json.fields("client", client, "instance", instance);
@@ -46,6 +51,9 @@ final class Attendant {
 
     synchronized void add(String mark, Saver saver) {
         savers.put(mark, saver);
+        if (hold != null) {
+            hold.admit(saver);
+        }
         if (!isRunning) {
             isRunning = true;
             workers.start("attendant", this::run);
@@ -62,7 +70,7 @@ final class Attendant {
     private void run() {
         try {
             do {
-                Thread.sleep(ASK_EVERY_MS);
+                Thread.sleep(hold == null || hold.isOver() ? ASK_EVERY_MS : ASK_IN_HOLD_MS);
             } while (!stopsIfIdle() && attend());
         } catch (InterruptedException closed) {
             // The client closes the sessions itself.
@@ -70,7 +78,7 @@ final class Attendant {
     }
 
     private synchronized boolean stopsIfIdle() {
-        isRunning = !savers.isEmpty() || !ended.isEmpty() || hasReportedFailures;
+        isRunning = !savers.isEmpty() || !ended.isEmpty() || hasReportedFailures || hold != null && !hold.isOver();
         return !isRunning;
     }
 
@@ -82,10 +90,12 @@ final class Attendant {
             over = List.copyOf(ended);
             savers.forEach((mark, saver) -> saver.describeFailure(mark).ifPresent(failing::add));
         }
+        Map<String, Object> held = hold == null || hold.isOver() ? null : hold.report();
         Map<String, Object> operation = Json.fields(
                 "op", "saves.attend",
                 "holder", holder,
                 "ended", over,
+                "held", held,
                 "failing", failing.subList(0, Math.min(failing.size(), MOST_FAILING)));
         try {
             byte[] body = Json.write(Map.of("operations", List.of(operation))).getBytes(StandardCharsets.UTF_8);
@@ -98,6 +108,10 @@ final class Attendant {
                 throw SiloMeshException.fromJson(result.get("error"));
             }
             Json.strings(result.get("recalled")).forEach(this::recall);
+            if (held != null) {
+                hold.reported(held);
+            }
+            follow(result.containsKey("hold") ? Json.object(result.get("hold")) : null);
         } catch (IOException away) {
             Workers.LOG.log(Level.DEBUG, "the node cannot be asked for recalled sessions", away);
         } catch (RuntimeException failure) {
@@ -110,6 +124,23 @@ final class Attendant {
             Thread.sleep(AFTER_REFUSAL_MS);
         }
         return true;
+    }
+
+    /** Begins, advances or ends a hold, as the node's answer says. */
+    private void follow(Map<String, Object> named) {
+        if (hold != null && (named == null || !hold.id.equals(named.get("id")))) {
+            hold.release();
+            hold = null;
+        }
+        if (named == null) {
+            return;
+        }
+        synchronized (this) {
+            if (hold == null) {
+                hold = new BackupHold((String) named.get("id"), (Long) named.get("leftMs"), savers.values());
+            }
+        }
+        hold.advance();
     }
 
     private synchronized List<Saver> all() {

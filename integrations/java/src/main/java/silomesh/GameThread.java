@@ -56,6 +56,11 @@ final class GameThread implements Executor {
         return other == executor ? this : new GameThread(other);
     }
 
+    /** Another queue for the same executor. */
+    GameThread sibling() {
+        return new GameThread(executor);
+    }
+
     /** Whether this is the thread on which the executor has last run a task. */
     boolean isCurrent() {
         return Thread.currentThread() == lastRunner || running.isHeldByCurrentThread();

@@ -78,7 +78,8 @@ public final class InventorySession implements AutoCloseable {
         this.client = client;
         this.scope = scope;
         this.thread = new SessionThread(client, options.executor());
-        this.context = new SessionContext(client, scope, options, thread, () -> !hasEnded(), this::fail, this::close);
+        this.context = new SessionContext(
+                client, scope, options, thread, () -> !hasEnded(), this::isIdle, this::fail, this::close);
         this.guard = new ThreadGuard(context);
         this.saver = saverOf.apply(context);
         this.account = new Account(scope, inventory, this::keep);
@@ -235,6 +236,10 @@ public final class InventorySession implements AutoCloseable {
         return phase.get() == SessionPhase.ENDED;
     }
 
+    private boolean isIdle() {
+        return hasEnded() || inFlight == 0 && keptBookings == bookings && !account.isMoving();
+    }
+
     private void noteIdle() {
         if (inFlight == 0 || hasEnded()) {
             idle.complete(null);
@@ -298,6 +303,9 @@ public final class InventorySession implements AutoCloseable {
     private <T> CompletableFuture<T> attemptHere(Collection<Item> items, Supplier<CompletableFuture<T>> move) {
         if (!isReady() || account.isMoving()) {
             return CompletableFuture.failedFuture(refusal());
+        }
+        if (saver.holdsMoves()) {
+            return saver.afterHold().thenCompose(released -> attemptHere(items, move));
         }
         if (!items.stream().allMatch(Item::isComplete)) {
             return describe(items).thenCompose(described -> attempt(items, move));

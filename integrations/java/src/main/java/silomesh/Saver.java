@@ -22,6 +22,8 @@ abstract class Saver {
     /** The stamp that matches the inventory, or null until the node has opened the session. */
     Stamp kept;
     int savesInFlight;
+    /** The result of the latest {@link #save}. */
+    CompletableFuture<?> latestSave = CompletableFuture.completedFuture(null);
     /** The reconciliations that the inventory contains and the stored save lacks. */
     private final List<Map<String, Object>> unsaved = new ArrayList<>();
     /** Null unless it watches over this session. */
@@ -56,6 +58,16 @@ abstract class Saver {
     /** Whether the stamp could hold a debt of this item too. */
     boolean hasRoomFor(Item item) {
         return true;
+    }
+
+    /** Whether a backup holds this session's moves. */
+    boolean holdsMoves() {
+        return false;
+    }
+
+    /** Completes on the session's thread when that hold has ended, in the order of the calls. */
+    CompletableFuture<Void> afterHold() {
+        return CompletableFuture.completedFuture(null);
     }
 
     /** Throws if no further move may begin for now. */
@@ -100,7 +112,7 @@ abstract class Saver {
         Stamp stamp = kept;
         List<Map<String, Object>> contained = List.copyOf(unsaved);
         savesInFlight++;
-        return CompletableFuture.completedFuture(stamp)
+        CompletableFuture<?> saving = CompletableFuture.completedFuture(stamp)
                 .thenCompose(same -> write().thenApply(done -> same))
                 .whenCompleteAsync((done, failure) -> {
                     savesInFlight--;
@@ -112,6 +124,8 @@ abstract class Saver {
                     }
                 }, session.thread())
                 .thenCompose(stored -> confirm(stamp, contained));
+        latestSave = saving;
+        return saving;
     }
 
     /** Tells the node, and at intervals the game, which could otherwise spin by saving again from its listener. */

@@ -7,7 +7,7 @@ import java.util.function.Consumer;
 
 /**
  * What the parts of an {@link InventorySession} share. {@code end} ends the session with a failure, and {@code close} does
- * so with a closed save.
+ * so with a closed save. {@code isIdle} says that the stamp includes every move that has begun.
  */
 record SessionContext(
         SiloMeshClient client,
@@ -15,6 +15,7 @@ record SessionContext(
         SessionBuilder.Options options,
         SessionThread thread,
         BooleanSupplier isLive,
+        BooleanSupplier isIdle,
         Consumer<Throwable> end,
         Consumer<Throwable> close) {
 

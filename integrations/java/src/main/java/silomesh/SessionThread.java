@@ -6,6 +6,7 @@ import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
 import java.util.concurrent.TimeUnit;
+import java.util.function.BooleanSupplier;
 
 /**
  * Runs the tasks of one session in order, on an executor that may change. The tasks stay here and the executor gets only
@@ -55,6 +56,27 @@ final class SessionThread implements Executor {
 
     synchronized GameThread target() {
         return target;
+    }
+
+    /**
+     * Runs a test as a task of this session, from within a task of {@code current}. Returns false without running it if the
+     * session has moved to another executor.
+     */
+    boolean testOn(GameThread current, BooleanSupplier test) {
+        try {
+            synchronized (running) {
+                runner = null;
+                return target().hasExecutorOf(current) && test.getAsBoolean();
+            }
+        } finally {
+            if (hasTasks()) {
+                target().offer();
+            }
+        }
+    }
+
+    private synchronized boolean hasTasks() {
+        return !tasks.isEmpty();
     }
 
     boolean isInTask() {

@@ -1,6 +1,8 @@
 package silomesh;
 
 import java.time.Duration;
+import java.util.ArrayDeque;
+import java.util.Deque;
 import java.util.LinkedHashMap;
 import java.util.Map;
 import java.util.Objects;
@@ -14,6 +16,7 @@ final class StoreSaver extends Saver {
     /** The login has already waited in the store, so an owner that is there gets only the time to answer. */
     private static final long OWNER_SILENT_MS = 500;
     private static final long REPLICATION_WAIT_MS = 250;
+    private static final int MOST_HELD_MOVES = 10_000;
 
     private final StoredInventory inventory;
     private final ScopeStore store;
@@ -35,6 +38,11 @@ final class StoreSaver extends Saver {
     /** Whether the game has thrown in place of that snapshot. */
     private boolean lacksLastSnapshot;
     private boolean isWatching;
+    /** Completes with the latest hold of a backup. */
+    private volatile CompletableFuture<?> released = CompletableFuture.completedFuture(null);
+    /** The moves that wait for it, oldest first. */
+    private final Deque<CompletableFuture<Void>> heldMoves = new ArrayDeque<>();
+    private boolean isResuming;
     /** Completes once the session has ended, and the client knows what has become of its last save. */
     private final CompletableFuture<Void> over = new CompletableFuture<>();
 
@@ -82,6 +90,50 @@ final class StoreSaver extends Saver {
     void keep(Stamp stamp) {
         super.keep(stamp);
         attend();
+    }
+
+    /** Any thread may call it. */
+    void holdMoves(CompletableFuture<?> hold) {
+        released = hold;
+        hold.thenRunAsync(this::resumeMoves, session.thread());
+    }
+
+    /** Keeps all snapshots from now on out of the store until the hold ends. */
+    void holdWrites(CompletableFuture<?> hold) {
+        writer.holdUntil(hold);
+    }
+
+    /** Takes the snapshot of a backup, unless the last one is taken, and completes once the node knows that it is stored. */
+    CompletableFuture<?> fixSnapshot(CompletableFuture<?> hold) {
+        if (!session.isLive().getAsBoolean()) {
+            return latestSave;
+        }
+        CompletableFuture<?> saved = save();
+        holdWrites(hold);
+        return saved;
+    }
+
+    @Override
+    boolean holdsMoves() {
+        return !released.isDone() || !heldMoves.isEmpty() && !isResuming;
+    }
+
+    @Override
+    CompletableFuture<Void> afterHold() {
+        if (heldMoves.size() >= MOST_HELD_MOVES) {
+            String message = MOST_HELD_MOVES + " moves of " + session.scope() + " are waiting for a backup";
+            return CompletableFuture.failedFuture(new SiloMeshException("OVERLOADED", message, true, false));
+        }
+        heldMoves.add(new CompletableFuture<>());
+        return heldMoves.getLast();
+    }
+
+    private void resumeMoves() {
+        isResuming = true;
+        while (released.isDone() && !heldMoves.isEmpty()) {
+            heldMoves.poll().complete(null);
+        }
+        isResuming = false;
     }
 
     @Override

@@ -34,6 +34,9 @@ final class StoreWriter {
     private CompletableFuture<Void> tail = CompletableFuture.completedFuture(null);
     private boolean isTailWaiting;
     private Snapshot newest;
+    /** Until this completes, a backup needs {@code fixed} in the store and no later snapshot. */
+    private CompletableFuture<?> released = CompletableFuture.completedFuture(null);
+    private Snapshot fixed;
     /** The snapshot that was stored last. */
     private volatile Snapshot written;
 
@@ -61,9 +64,16 @@ final class StoreWriter {
         }
         if (!isTailWaiting) {
             isTailWaiting = true;
-            tail = CompletableFuture.allOf(tail, after.exceptionally(late -> null)).thenCompose(turn -> begin());
+            tail = CompletableFuture.allOf(tail, released, after.exceptionally(late -> null)).thenCompose(turn -> begin());
         }
         return tail;
+    }
+
+    /** Lets the writes so far finish with the present snapshot, and has later ones wait for the end of a hold. */
+    synchronized void holdUntil(CompletableFuture<?> hold) {
+        fixed = newest;
+        isTailWaiting = false;
+        released = hold.thenRun(() -> progressNanos = System.nanoTime());
     }
 
     /** Lets the writes that are under way send a later snapshot. */
@@ -87,7 +97,7 @@ final class StoreWriter {
     /** Why the write that is under way has not been stored, or null if it is too early to say. */
     SiloMeshException problem() {
         SiloMeshException known = failure;
-        return known == null && System.nanoTime() - progressNanos > STALL_NANOS
+        return known == null && !isHeld() && System.nanoTime() - progressNanos > STALL_NANOS
                 ? store.explained(new TimeoutException("it has not answered"))
                 : known;
     }
@@ -99,7 +109,11 @@ final class StoreWriter {
     }
 
     private synchronized Snapshot newest() {
-        return newest;
+        return released.isDone() ? newest : fixed;
+    }
+
+    private synchronized boolean isHeld() {
+        return !released.isDone() && written == fixed;
     }
 
     /** The attempts to store the newest snapshot. */
