@@ -1,5 +1,6 @@
 import { ageingMutants } from './ageing.js'
 import { backendMutants } from './backends.js'
+import { backupMutants } from './backups.js'
 import { checkpointMutants } from './checkpoints.js'
 import { chestMutants } from './chests.js'
 import { containerMutants } from './containers.js'
@@ -71,6 +72,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...checkpointMutants,
   ...saveMutants,
   ...takeOverMutants,
+  ...backupMutants,
   ...worldMutants,
   ...trustMutants,
   ...backendMutants,

@@ -33,7 +33,7 @@ export interface Traveller {
 
 /** The items in a traveller's stored save, and the sum of its debts. */
 export function savedItems({ scope, stored }: Traveller): { items: number; owed: number } {
-  const { debts, state } = unwrapState(stored?.state ?? STARTING_ITEMS, scope.player)
+  const { debts, state } = unwrapState(stored?.state ?? STARTING_ITEMS, `player:${scope.player}`)
   return { items: state as number, owed: debts.reduce((sum, { amount }) => sum + Number(amount), 0) }
 }
 

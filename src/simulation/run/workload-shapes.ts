@@ -110,6 +110,7 @@ export const WORKLOAD_SHAPES: Readonly<Record<string, Shape>> = {
   saves: ofSaves,
   strong: { adjust: strong },
   'take-overs': ofSaves,
+  backups: ofSaves,
   transfers: { adjust: steps(withoutForgetting, withLedgers, strong) },
   'upper-case': { adjust: ofRenames },
   withdrawals: { weather: withSplits, adjust: withdrawing },

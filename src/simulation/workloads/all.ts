@@ -2,6 +2,7 @@ import { ageing } from './ageing/ageing.js'
 import { alone } from './alone.js'
 import { alteredCells } from './altered-cells.js'
 import { backends } from './backends.js'
+import { backups } from './backups.js'
 import { checkpoints } from './checkpoints.js'
 import { chests } from './chests.js'
 import { claimedSaves } from './claimed-saves.js'
@@ -127,5 +128,6 @@ export const WORKLOADS: ReadonlyMap<string, Workload> = new Map(
     ageing,
     disposables,
     histories,
+    backups,
   ].map((workload) => [workload.name, workload]),
 )

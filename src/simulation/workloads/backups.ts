@@ -1,0 +1,120 @@
+import type { SeededRandom } from '../../base/util/seeded-random.js'
+import type { Verdict } from '../../items/hold/core/verdict.js'
+import { coreOf } from '../../node/internals.js'
+import type { MeshNode } from '../../node/mesh-node.js'
+import type { Server } from '../cluster/server.js'
+import type { Run } from '../run/run.js'
+import {
+  STARTING_ITEMS,
+  savedItems,
+  TRAVELLERS_DEN,
+  TRAVELLERS_ITEM,
+  TRAVELLERS_STORAGES,
+  travellersOf,
+} from '../run/travellers.js'
+import { attempt, pauseOf } from './attempt.js'
+import { saves, takeOvers } from './saves.js'
+import { scatter, type Workload } from './workload.js'
+
+const BACKUPS_A_SECOND = 0.5
+const LIMITS_MS = [400, 1_500, 3_000]
+/** The share of backups whose command dies before its release. */
+const KILLED_SHARE = 0.15
+/** The longest time that the dump takes for one save. */
+const MOST_READ_MS = 120
+/** A hold's timer is a few milliseconds late on purpose. */
+const LATE_MS = 50
+/** What a healed mesh may still report: nobody lends its saves here, and a server need not host every world. */
+const OF_A_HEALED_MESH = new Set(['unreconciled', 'world', 'carried', 'unsaved'])
+const EXPECTED_ERRORS = new Set([
+  'NOT_RUNNING',
+  'DISK_FULL',
+  'JOURNAL_FAILED',
+  'OVERLOADED',
+  'NOT_FOUND',
+  'SERVER_RETIRED',
+])
+
+/** An operator backs up the mesh and the saves while the travellers of `saves` or `take-overs` play (U11 and U12). */
+export const backups: Workload = {
+  name: 'backups',
+  begin(run) {
+    const random = run.cluster.kernel.random.fork('workload-backups')
+    random.pick([saves, takeOvers]).begin(run)
+    run.onRunning((server) => run.cluster.within(server, (node) => requireHoldsToEnd(run, server, node)))
+    scatter(run, random, BACKUPS_A_SECOND, (_, draw) => {
+      const server = draw.pick(run.cluster.servers)
+      const limitMs = draw.pick(LIMITS_MS)
+      attempt(run, server, 'back up', (node) => backUp(run, server, node, draw, limitMs), EXPECTED_ERRORS)
+    })
+  },
+  finish(run) {
+    saves.finish!(run)
+    const random = run.cluster.kernel.random.fork('last-backup')
+    const server = random.pick(run.members)
+    attempt(
+      run,
+      server,
+      'back up a healed mesh',
+      async (node) => {
+        await pauseOf(node, Math.max(...LIMITS_MS) + LATE_MS)
+        const verdict = await backUp(run, server, node, random, 10_000, 0)
+        const gap = verdict?.gaps.find(({ kind }) => !OF_A_HEALED_MESH.has(kind))
+        if (gap) run.fail('U12', `a healed mesh cannot be held: ${gap.server} ${gap.detail}`, server.number)
+      },
+      new Set(),
+    )
+  },
+}
+
+/** Counts what a restore would bring back. The saves are read one by one, as those of a folder are. */
+async function backUp(
+  run: Run,
+  server: Server<MeshNode>,
+  node: MeshNode,
+  random: SeededRandom,
+  limitMs: number,
+  killedShare = KILLED_SHARE,
+): Promise<Verdict | undefined> {
+  const { meshHold } = coreOf(node)
+  for await (const _ of meshHold.reconcile());
+  const id = await meshHold.begin(limitMs)
+  if (random.chance(killedShare)) return undefined
+  const travellers = travellersOf(run)
+  const meshTurn = random.integer(0, travellers.length - 1)
+  let [saved, stored] = [0, 0]
+  for (const [turn, traveller] of travellers.entries()) {
+    if (turn === meshTurn) stored = inStorages(node)
+    await pauseOf(node, random.uniform() * MOST_READ_MS)
+    const { items, owed } = savedItems(traveller)
+    saved += items + owed
+  }
+  const verdict = await meshHold.release(id)
+  if (verdict.gaps.length > 0) return verdict
+  run.checked('U11')
+  const expected = travellers.length * STARTING_ITEMS
+  if (saved + stored !== expected)
+    run.fail(
+      'U11',
+      `a backup that is called consistent has ${saved} items in saves and ${stored} in storages, but ${expected} exist`,
+      server.number,
+    )
+  return verdict
+}
+
+function inStorages(node: MeshNode): number {
+  const { storage, world } = TRAVELLERS_DEN
+  const dens = node.worlds.list().includes(world) ? [node.storage(storage, { world })] : []
+  const storages = [...TRAVELLERS_STORAGES.map((id) => node.storage(id)), ...dens]
+  return storages.reduce((sum, each) => sum + Number(each.quantity(TRAVELLERS_ITEM)), 0)
+}
+
+/** The wait runs in the server's process, so a stall delays it as it does the hold's own timer. */
+function requireHoldsToEnd(run: Run, server: Server<MeshNode>, node: MeshNode): void {
+  node.on('hold', async ({ limitMs, released }) => {
+    const late = pauseOf(node, limitMs + LATE_MS).then(() => pauseOf(node, LATE_MS))
+    const hasEnded = await Promise.race([released.then(() => true), late.then(() => false)])
+    run.checked('U12')
+    if (!hasEnded) run.fail('U12', `a hold has outlasted its limit of ${limitMs} ms`, server.number)
+  })
+}
