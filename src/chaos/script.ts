@@ -84,6 +84,17 @@ export interface Chaos {
   backUp(server: string): Promise<void>
   /** Kills the server and restores its data from the last `backUp`. It restarts when the fault ends. */
   restoreDisk(server: string): Fault
+  /**
+   * Runs `backup create --saves` for this server, and restores the result as a rehearsal, whose items the judge counts. This
+   * and the next three need `Scenario.takesBackups`.
+   */
+  backUpWithSaves(server: string): Promise<void>
+  /** Kills the server while it has unsaved moves, and restarts it at once. Its players stay offline until the fault ends. */
+  crashAndStayAway(server: string): Fault
+  /** Kills the command of a backup of this server during its hold. The run fails unless the hold ends by itself. */
+  killBackup(server: string): Fault
+  /** Kills `victim` during the hold of a backup of `server`, which has to name it. It restarts when the fault ends. */
+  killDuringBackup(server: string, victim: string): Fault
   /** Shifts the server's wall clock by `offsetMs`. */
   setClock(server: string, offsetMs: number): Fault
   /**
@@ -158,6 +169,8 @@ export interface Scenario {
   readonly oldVaults?: number
   /** Whether the old vaults are packed however few they are. The run then fails if a successor does not copy the packs. */
   readonly copiesPacks?: boolean
+  /** Whether the servers answer the `silo-mesh` command, and lend it their saves. */
+  readonly takesBackups?: boolean
   /** Plays the script. When this is called, the mesh is running and its clients are working. */
   run(chaos: Chaos): Promise<void>
 }

@@ -91,6 +91,7 @@ export async function collectHistory(
     ...stage.crashes,
     ...logs.flat().sort((left, right) => timeOf(left) - timeOf(right)),
     ...stage.recoveries,
+    ...stage.backups,
     ...inventories,
     ...reads,
   ]

@@ -1,6 +1,8 @@
 import { SeededRandom } from '../../base/util/seeded-random.js'
 import type { AddedKind, Chaos, Fault, StepOptions } from '../script.js'
+import { backUpWithSaves } from './backups.js'
 import { catchUp } from './catch-up.js'
+import * as backups from './faults/backups.js'
 import * as containers from './faults/containers.js'
 import * as disks from './faults/disks.js'
 import * as network from './faults/network.js'
@@ -148,6 +150,24 @@ export class MeshChaos implements Chaos {
 
   downgrade(server: string): Fault {
     return this.fault(processes.changeVersion(this.stage, server, 'downgraded'))
+  }
+
+  backUpWithSaves(server: string): Promise<void> {
+    return this.stage.progress.step('a backup is made and restored', () =>
+      backUpWithSaves(this.stage, server),
+    )
+  }
+
+  crashAndStayAway(server: string): Fault {
+    return this.fault(backups.crashAndStayAway(this.stage, server))
+  }
+
+  killBackup(server: string): Fault {
+    return this.fault(backups.killBackup(this.stage, server))
+  }
+
+  killDuringBackup(server: string, victim: string): Fault {
+    return this.fault(backups.killDuringBackup(this.stage, server, victim))
   }
 
   setClock(server: string, offsetMs: number): Fault {

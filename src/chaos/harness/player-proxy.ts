@@ -35,6 +35,8 @@ export class PlayerProxy {
   private readonly stays = new Map<string, Stay>()
   /** The players who do not leave their server for now. */
   private readonly held = new Set<string>()
+  /** The players who do not log in for now. */
+  private readonly away = new Set<string>()
   private roaming: Promise<unknown> = Promise.resolve()
   private isResting = false
   private errands = 0
@@ -55,6 +57,11 @@ export class PlayerProxy {
     const { saves = 'folder' } = this.stage.options
     const names = this.everybody.map(({ name }) => name)
     return { names, saves, created, silentMs: RECOMMENDED.takeOverSilentAfterMs }
+  }
+
+  /** What each player gets at the first login. */
+  get kits(): Record<string, Items> {
+    return Object.fromEntries(this.everybody.map(({ kit, name }) => [name, kit]))
   }
 
   private get everybody(): Character[] {
@@ -85,6 +92,16 @@ export class PlayerProxy {
     for (const name of names) this.held.add(name)
     return () => {
       for (const name of names) this.held.delete(name)
+    }
+  }
+
+  /** As `hold`, and if their server crashes, they log in nowhere else. */
+  keepAway(names: readonly string[]): () => void {
+    const release = this.hold(names)
+    for (const name of names) this.away.add(name)
+    return () => {
+      release()
+      for (const name of names) this.away.delete(name)
     }
   }
 
@@ -146,6 +163,7 @@ export class PlayerProxy {
       if (former) await this.logOut(former)
       if (stay) await this.linger(name, stay, random.integer(SHORTEST_STAY_MS, LONGEST_STAY_MS))
       else await this.pause(IMPATIENCE_MS)
+      while (this.away.has(name) && !this.isResting) await this.pause(LOOK_MS)
     }
     if (stay) await this.logOut(stay)
   }

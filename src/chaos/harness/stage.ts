@@ -5,9 +5,10 @@ import { holdsWithin, pause } from '../../base/util/deadline.js'
 import { ProcessFailure } from '../../platform/forked-program.js'
 import { machineMs } from '../../platform/machine-time.js'
 import type { Crash } from '../core/history/plays.js'
-import type { Fault, Recovery } from '../core/history/records.js'
+import type { Backup, Fault, Recovery } from '../core/history/records.js'
 import { MIN_OPERATIONS } from '../core/judge/evidence.js'
 import type { DatabaseType } from '../players/database-pools.js'
+import { createDatabase } from '../players/database-pools.js'
 import type { StorePlace } from '../players/player-store.js'
 import type { ProgressReport } from '../processes/progress.js'
 import { areEqual } from '../processes/server-state.js'
@@ -20,6 +21,8 @@ import type { RunDirectory } from './run-directory.js'
 
 const SECRET_BYTES = 32
 const KEEPERS = 2
+/** A backup dumps a whole database, and the one that a new server has is its own. */
+const GAME_DATABASE = 'game'
 const LOOK_MS = 50
 const DETAIL_MS = 100
 /**
@@ -46,6 +49,7 @@ export interface Cast {
   readonly callbackTimeoutMs?: number | undefined
   readonly oldVaults?: number | undefined
   readonly copiesPacks?: boolean | undefined
+  readonly takesBackups?: boolean | undefined
 }
 
 export interface StageOptions {
@@ -72,6 +76,7 @@ export class Stage {
   /** The servers that the script has added, even if they are gone. */
   readonly added = new Map<string, AddedKind>()
   readonly recoveries: Recovery[] = []
+  readonly backups: Backup[] = []
   readonly faults: Fault[] = []
   readonly crashes: Crash[] = []
   /** This includes the keepers that have departed. */
@@ -83,7 +88,7 @@ export class Stage {
   backend: ChaosBackend | undefined
   /** The database of saves. */
   database: ChaosBackend | undefined
-  private readonly secret: string
+  readonly secret: string
   private lastNumber: number
   private readonly ended = new AbortController()
 
@@ -183,6 +188,7 @@ export class Stage {
           routes,
           isKeeper: this.keepers.includes(serverId),
           ...(this.players && name === serverId && { saves: this.savesBy(toDatabase) }),
+          ...(this.cast.takesBackups && { lentKits: this.requirePlayers().kits }),
           ...(this.backend && { backend: this.backend.settingsBy(routes[Links.advertised(BACKEND)]!) }),
         }
       },
@@ -196,7 +202,19 @@ export class Stage {
   private savesBy(proxy: string | undefined): StorePlace {
     const { database, directory, options } = this
     if (!database) return { type: 'folder', at: `${directory.path}/saves` }
-    return { type: options.saves!, at: String(database.settingsBy(proxy!).url) }
+    const url = new URL(String((proxy ? database.settingsBy(proxy) : database.settings).url))
+    if (this.cast.takesBackups) url.pathname = GAME_DATABASE
+    return { type: options.saves!, at: url.href }
+  }
+
+  /** The store of saves, without a proxy. */
+  get saves(): StorePlace {
+    return this.savesBy(undefined)
+  }
+
+  /** Fires when the run is over. */
+  get signal(): AbortSignal {
+    return this.ended.signal
   }
 
   /** Makes every step of the run fail for this reason. */
@@ -240,6 +258,8 @@ export class Stage {
     if (saves) this.database = await ChaosBackend.make(environment, directory, 'saves', saves)
     await this.backend?.start()
     await this.database?.start()
+    if (saves && this.cast.takesBackups)
+      await createDatabase(saves, String(this.database!.settings.url), GAME_DATABASE)
     await this.network.open(names, [...(backend ? [BACKEND] : names), ...(saves ? [DATABASE] : [])])
     const [first, ...others] = [...this.servers.values()]
     await this.orEnd(first!.start({ found: true }))

@@ -12,3 +12,11 @@ export async function openMariadb(url: string) {
   const { createPool } = await import('mysql2')
   return createPool(url).promise()
 }
+
+/** Makes a database on the server of `url`, and returns its URL. */
+export async function createDatabase(type: DatabaseType, url: string, name: string): Promise<string> {
+  const pool: { query(text: string): Promise<unknown>; end(): Promise<void> } =
+    type === 'postgres' ? await openPostgres(url) : await openMariadb(url)
+  await pool.query(`CREATE DATABASE ${name}`).finally(() => pool.end())
+  return new URL(`/${name}`, url).href
+}

@@ -1,9 +1,21 @@
 import { holdsWithin, pause } from '../../base/util/deadline.js'
 import { SeededRandom } from '../../base/util/seeded-random.js'
+import type { LentSaves } from '../../node/players/lent-saves.js'
 import { addItems, type Inventory, type Items } from '../core/history/plays.js'
 import { PendingWork } from '../servers/pending-work.js'
 import type { WorkloadContext } from '../servers/workload.js'
-import { buy, type Character, COIN, chooseMove, PRICE, SHOP, SHOP_STOCK, WARE, type Wish } from './habits.js'
+import {
+  buy,
+  type Character,
+  COIN,
+  chooseMove,
+  PRICE,
+  SHOP,
+  SHOP_STOCK,
+  TILL,
+  WARE,
+  type Wish,
+} from './habits.js'
 import { type LoggedIn, logIn, type PlayerState, RECOMMENDED } from './log-in.js'
 import { fillOldVaults, pickOldVault } from './old-vaults.js'
 import { PlayLog } from './play-log.js'
@@ -88,6 +100,31 @@ export class HostedPlayers {
       .get(login)
       ?.session.close()
       .catch(() => undefined)
+  }
+
+  /** Cuts this server off from the store, and has these players put coins into the till. Returns false if none of them is here. */
+  async strandMoves(names: readonly string[]): Promise<boolean> {
+    const visits = [...this.visits.values()].filter(({ character }) => names.includes(character.name))
+    if (visits.length === 0) return false
+    this.store.cutOff()
+    await Promise.all(
+      visits.map((visit) => this.move(visit, { kind: 'insert', storage: TILL, item: COIN, amount: 1 })),
+    )
+    await this.context.node.flush()
+    return true
+  }
+
+  /** The game's way of opening a save for the operator's commands. */
+  lend(kits: Readonly<Record<string, Items>>): LentSaves {
+    return {
+      open: async (scope, options) => {
+        const { player } = scope as { player: string }
+        const tuning = { ...RECOMMENDED, ...options }
+        return (
+          await logIn(this.context.node, player, { ...this.store.of(player), kit: kits[player], tuning })
+        ).session
+      },
+    }
   }
 
   /** Has half of the players give something to the other half, and returns the names of those who got it. */

@@ -20,7 +20,9 @@ export interface PlayerState {
 
 export interface LoginOptions extends SaveStore<PlayerState> {
   readonly kit: Items | undefined
-  readonly tuning: Partial<Pick<SessionOptions<PlayerState>, keyof typeof RECOMMENDED | 'callbackTimeoutMs'>>
+  readonly tuning: Partial<
+    Pick<SessionOptions<PlayerState>, keyof typeof RECOMMENDED | 'callbackTimeoutMs' | 'ifOffline' | 'signal'>
+  >
   /** Receives the loaded state before the session saves it for the first time. */
   readonly onLoaded?: (state: PlayerState) => Promise<void>
 }

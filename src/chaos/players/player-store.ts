@@ -33,16 +33,27 @@ export class PlayerStore {
     private readonly stores: SaveStores,
     /** Keeps one connection of the game's pool busy for a moment. */
     private readonly occupy?: () => Promise<unknown>,
+    readonly close: () => Promise<void> = () => Promise.resolve(),
   ) {}
 
   static async open(scheduler: Scheduler, { type, at }: StorePlace): Promise<PlayerStore> {
     if (type === 'folder') return new PlayerStore(scheduler, folderSaves(at))
     if (type === 'postgres') {
       const pool = await openPostgres(at)
-      return new PlayerStore(scheduler, postgresSaves(pool, TABLE), () => pool.query('SELECT pg_sleep(0.1)'))
+      return new PlayerStore(
+        scheduler,
+        postgresSaves(pool, TABLE),
+        () => pool.query('SELECT pg_sleep(0.1)'),
+        () => pool.end(),
+      )
     }
     const pool = await openMariadb(at)
-    return new PlayerStore(scheduler, mariadbSaves(pool, TABLE), () => pool.query('SELECT SLEEP(0.1)'))
+    return new PlayerStore(
+      scheduler,
+      mariadbSaves(pool, TABLE),
+      () => pool.query('SELECT SLEEP(0.1)'),
+      () => pool.end(),
+    )
   }
 
   of<State>(player: string): SaveStore<State> {
@@ -64,6 +75,11 @@ export class PlayerStore {
     if (!this.occupy) this.condition = condition
     this.calls = 0
     return calls
+  }
+
+  /** Makes every further call hang, also that of a database, for a server that is about to be killed. */
+  cutOff(): void {
+    this.condition = 'silent'
   }
 
   /** Opens all connections of the pool, as the game's own queries do at a busy time. */

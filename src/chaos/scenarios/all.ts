@@ -1,4 +1,5 @@
 import type { Scenario } from '../script.js'
+import { backups } from './backups.js'
 import { bridge } from './bridge.js'
 import { clone } from './clone.js'
 import { damagedJournal } from './damaged-journal.js'
@@ -61,5 +62,6 @@ export const SCENARIOS: readonly Scenario[] = [
   silentStore,
   readOnlyStore,
   lostStore,
+  backups,
   random,
 ]

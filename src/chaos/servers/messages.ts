@@ -1,5 +1,5 @@
 import type { BackendSettings } from '../../node/config/backend-settings.js'
-import type { Inventory } from '../core/history/plays.js'
+import type { Inventory, Items } from '../core/history/plays.js'
 import type { FinalRead, Recovery } from '../core/history/records.js'
 import type { Character } from '../players/habits.js'
 import type { Errand } from '../players/hosted-players.js'
@@ -39,6 +39,8 @@ export interface StartParams {
   readonly callbackTimeoutMs?: number | undefined
   readonly oldVaults?: number | undefined
   readonly copiesPacks?: boolean | undefined
+  /** Each player's kit, on a server that answers the `silo-mesh` command and lends it the saves. */
+  readonly lentKits?: Readonly<Record<string, Items>>
   readonly isKeeper: boolean
   /** Whether the server never votes. */
   readonly isMember?: boolean
@@ -99,10 +101,15 @@ export type Methods = {
   readonly depart: { params: undefined; result: string | null }
   /** Adds the routes to a new server. */
   readonly routes: { params: StartParams['routes']; result: unknown }
-  /** These five are the methods of `HostedPlayers`. */
+  /** Whether the hold of a backup is under way. */
+  readonly isHeld: { params: undefined; result: boolean }
+  /** Counts the unreconciled saves that have no session. */
+  readonly unreconciled: { params: undefined; result: number }
+  /** These six are the methods of `HostedPlayers`. */
   readonly logIn: { params: Character; result: string | null }
   readonly logOut: { params: string; result: unknown }
   readonly handAround: { params: undefined; result: string[] }
+  readonly strandMoves: { params: readonly string[]; result: boolean }
   readonly errand: { params: Errand; result: boolean }
   readonly count: { params: Character; result: Inventory | null }
   /** These two are the methods of `PlayerStore`. */

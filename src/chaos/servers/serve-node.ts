@@ -2,6 +2,7 @@ import { DEFAULT_TUNING } from '../../base/model/tuning.js'
 import type { Environment } from '../../base/ports/environment.js'
 import { NODE_OPTIONS } from '../../node/config/node-options.js'
 import type { MeshNode } from '../../node/mesh-node.js'
+import type { LentSaves } from '../../node/players/lent-saves.js'
 import { machineMs } from '../../platform/machine-time.js'
 import { createRealEnvironment } from '../../platform/real-environment.js'
 import { leaveInterruptsToParent, reportToParent, serveParent } from '../../platform/serve-parent.js'
@@ -31,6 +32,7 @@ const real = createRealEnvironment()
 const slowTicks = new SlowTicks(real.scheduler)
 
 let hasCopiedPacks = false
+let isHeld = false
 let running:
   | {
       readonly environment: RoutedEnvironment
@@ -120,6 +122,12 @@ const handlers: Handlers<Omit<Methods, 'start'>> = {
   logIn: (character) => players().logIn(character),
   logOut: (login) => players().logOut(login),
   handAround: () => players().handAround(),
+  strandMoves: (names) => players().strandMoves(names),
+  isHeld: async () => isHeld,
+  unreconciled: async () =>
+    required()
+      .node.saves.unreconciled()
+      .filter(({ isOpen }) => !isOpen).length,
   errand: (errand) => players().runErrand(errand),
   count: (character) => players().count(character),
   store: async (condition) => players().store.set(condition),
@@ -145,7 +153,18 @@ async function start(params: StartParams, open: (context: WorkloadContext) => Wo
     .reduce((last, { id }) => Math.max(last, Number(id.slice(id.lastIndexOf('-') + 1))), 0)
   const context = { environment, node, witness, params, before, lastNumber }
   const players = store && new HostedPlayers(context, store)
+  if (players && params.lentKits) await serveBackups(node, players.lend(params.lentKits))
   running = { environment, build, faulty, node, workload: open(context), players, events }
+}
+
+async function serveBackups(node: MeshNode, saves: LentSaves): Promise<void> {
+  const { serveAdmin } = await import('../../admin/serve-admin.js')
+  await serveAdmin(node, { saves })
+  node.on('hold', async ({ released }) => {
+    isHeld = true
+    await released
+    isHeld = false
+  })
 }
 
 /** A mesh makes its first pack from 250,000 idle cells on, which a short run does not have. */

@@ -1,5 +1,6 @@
 import { type Crash, type Inventory, PLAYS, type Play } from './plays.js'
 import type {
+  Backup,
   Fault,
   FinalRead,
   HistoryLine,
@@ -26,6 +27,7 @@ export interface History {
   readonly inventories: readonly Numbered<Inventory>[]
   readonly crashes: readonly Crash[]
   readonly recoveries: readonly Numbered<Recovery>[]
+  readonly backups: readonly Numbered<Backup>[]
 }
 
 /** The text is not a complete history. */
@@ -86,6 +88,7 @@ function byType(lines: readonly Numbered<HistoryLine>[]): History {
     inventories: ofType<Inventory>('inventory'),
     crashes: ofType<Crash>('crash'),
     recoveries: ofType<Recovery>('recovery'),
+    backups: ofType<Backup>('backup'),
   }
 }
 

@@ -4,6 +4,7 @@
  * the judge cannot share a defect with the product.
  */
 
+import type { Items } from './plays.js'
 import { type Crash, type Inventory, PLAYS, type Play, type PlayerFacts } from './plays.js'
 
 /** An outcome is 'unknown' if the server died or could not tell. The operation may then have taken effect or not. */
@@ -209,6 +210,24 @@ export interface Recovery {
   readonly hasQuorum: boolean
 }
 
+/** A backup of the mesh and the saves, and what a restore of it has brought back. */
+export interface Backup {
+  readonly type: 'backup'
+  readonly server: string
+  /** When its command was started. */
+  readonly start: number
+  readonly exitCode: number
+  readonly heldMs: number
+  /** What it says may be off. */
+  readonly gaps: readonly string[]
+  /** The server that was killed during its hold. */
+  readonly killed?: string
+  /** The players' items in all saves and storages. A backup with gaps is not restored. */
+  readonly items?: Items
+  /** The players whose saves did not simply load. */
+  readonly refused?: readonly string[]
+}
+
 /** The first line. */
 export interface RunFacts {
   readonly type: 'run'
@@ -242,6 +261,7 @@ export type HistoryLine =
   | Fault
   | FinalRead
   | Recovery
+  | Backup
   | Play
   | Inventory
   | Crash

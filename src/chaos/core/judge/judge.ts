@@ -12,6 +12,7 @@ import { evidence } from './evidence.js'
 import { finalState } from './final-state.js'
 import { locks, locksOutlastDepartures } from './locks.js'
 import { moves } from './moves.js'
+import { backupsAreExact } from './players/backups.js'
 import { playersItems } from './players/count.js'
 import { giftsAreKept } from './players/gifts.js'
 import { fullVaultsShow, playersReturn, vaultsOpen } from './players/service.js'
@@ -34,6 +35,7 @@ const CHECKS: readonly Check[] = [
   durability,
   playersItems,
   giftsAreKept,
+  backupsAreExact,
   playersReturn,
   vaultsOpen,
   fullVaultsShow,
