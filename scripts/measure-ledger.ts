@@ -2,6 +2,7 @@
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { setTimeout as delay } from 'node:timers/promises'
 import { MeshNode } from '../src/index.js'
 
 const LINES = 300_000
@@ -14,6 +15,8 @@ const start = () =>
   MeshNode.start({ clusterId: 'bench', serverId: 'a', secret: new Uint8Array(32), dataDir, ledger })
 
 async function measure(title: string, node: MeshNode, loose: boolean): Promise<void> {
+  // The collection of earlier garbage would count as well.
+  await delay(2_000)
   const before = process.cpuUsage()
   const { entries } = await node.ledger.search({ storage: 'guild:quiet', limit: 25, loose })
   const { system, user } = process.cpuUsage(before)
@@ -37,7 +40,6 @@ try {
   await measure('loose search', node, true)
   await node.stop()
   node = await start()
-  await new Promise((resolve) => setTimeout(resolve, 2_000))
   await measure('first search after a restart', node, false)
 } finally {
   await node.stop()

@@ -9,10 +9,10 @@ import {
   searchTerms,
 } from './entry.js'
 
-/** A block ends with the line that makes it this long, so a search decodes about 150 lines for each one that it finds. */
-const BLOCK_BYTES = 32 * 1024
-/** The Bloom filter's size, 1 KiB per block. With 800 names in a block, about one query in a hundred is a false positive. */
-const FILTER_BITS = 1 << 13
+/** A block ends with the line that makes it this long, so a search looks at about 40 lines for each one that it finds. */
+const BLOCK_BYTES = 8 * 1024
+/** The Bloom filter's size, 512 bytes per block. With 200 names in a block, about one query in a thousand is a false positive. */
+const FILTER_BITS = 1 << 12
 const HASHES = 4
 /** An encoded block is so many doubles, followed by its filter. */
 const BLOCK_NUMBERS = 7
@@ -129,10 +129,8 @@ export class SegmentDigest {
       if (position >= before) break
       if ((sinceMs !== undefined && latestMs < sinceMs) || (untilMs !== undefined && earliestMs >= untilMs))
         continue
-      const has = (name: readonly number[]) =>
-        name.every((bit) => (bits[bit >>> 3]! & (1 << (bit & 7))) !== 0)
       // Gaps match every filter.
-      if (!hasGaps && !wanted.every((names) => names.some(has))) continue
+      if (!hasGaps && !hasOneOfEach(bits, wanted)) continue
       const last = stretches.at(-1)
       if (last?.end === offset) last.end = end
       else stretches.push({ offset, end, position, timeMs })
@@ -172,6 +170,16 @@ export class SegmentDigest {
     }
     for (const bit of ofName) bits[bit >>> 3]! |= 1 << (bit & 7)
   }
+}
+
+function hasOneOfEach(filter: Uint8Array, lists: readonly (readonly (readonly number[])[])[]): boolean {
+  for (const names of lists) if (!names.some((name) => has(filter, name))) return false
+  return true
+}
+
+function has(filter: Uint8Array, name: readonly number[]): boolean {
+  for (const bit of name) if ((filter[bit >>> 3]! & (1 << (bit & 7))) === 0) return false
+  return true
 }
 
 /** Appends the bits of a name to a list. */

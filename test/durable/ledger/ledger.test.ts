@@ -302,7 +302,7 @@ t.test('a search reads only the blocks that may hold its lines, also after a sta
     return read().reduce((sum, { args: [, , { end, offset }] }) => sum + end - offset, 0)
   }
   const bytes = await search()
-  t.ok(bytes > 0 && bytes < 8 * 33 * KIB, `${bytes} bytes of 3 MiB`)
+  t.ok(bytes > 0 && bytes < 8 * 9 * KIB, `${bytes} bytes of 3 MiB`)
   const [, digest] = [...home.storage.files].find(([name]) => name.endsWith('.digest'))!
   digest.bytes.fill(0, 100, 1_000)
   await search()
