@@ -72,6 +72,7 @@ export class GroupGuard {
   private founding: Founding | undefined
   private askingSinceMs = 0
   private hasWarned = false
+  private hasHeardOfGroup = false
   private timer: Timer | undefined
   private isOver = false
   private readonly members: MemberCount
@@ -106,10 +107,9 @@ export class GroupGuard {
     )
   }
 
-  /** Whether this server belongs to a group, or is linked with one that does and will therefore join it. */
+  /** Whether this server belongs to a group, or has been linked with one that does and will therefore join it. */
   get knowsOfGroup(): boolean {
-    const advertised = [...this.advertisements.values()].map(({ groupId }) => groupId)
-    return [this.options.disk.belongsTo, ...advertised].some((groupId) => groupId !== '')
+    return this.options.disk.belongsTo !== '' || this.hasHeardOfGroup
   }
 
   get peerHasBackend(): boolean {
@@ -167,6 +167,7 @@ export class GroupGuard {
   heard(server: string, advertisement: GroupAdvertisement): void {
     const before = this.advertisements.get(server)
     this.advertisements.set(server, advertisement)
+    this.hasHeardOfGroup ||= advertisement.groupId !== ''
     if (!advertisement.backends && !this.options.backends) return
     const own = this.advertisement()
     // Different homes are no error here, because a server in an earlier home follows the move automatically.
