@@ -131,6 +131,15 @@ t.test('what could carry items past a save is refused with the remedy', async (t
   await t.resolves(logIn(match, 'ann'), 'an unused world holds up no save')
 })
 
+t.test("its invitations hand out the mesh's setting for transfers", async (t) => {
+  for (const runTransfers of [true, false]) {
+    const { mesh } = await network(t, { runTransfers })
+    const match = await mesh.ready('match', { ...DISPOSABLE, runTransfers })
+    const { token } = await mesh.passUntil(match.invites.create())
+    t.equal((await mesh.redeem(token, 'late')).runTransfers ?? true, runTransfers)
+  }
+})
+
 t.test('the last lasting host of a world cannot leave it to disposable servers', async (t) => {
   const { keeper, mesh } = await network(t, { worlds: ['arena'] })
   const match = await mesh.ready('match', { ...DISPOSABLE, worlds: ['arena'] })

@@ -263,7 +263,8 @@ function createTransfers(options: StructureOptions, registry: Registry): Transfe
     environment,
     registry,
     crossings: new Crossings({ shared, joined, groupOf, changed, probe: environment.probe }),
-    run: config.runTransfers,
+    // A transfer between worlds is atomic only in the journal of the server that runs it.
+    run: config.runTransfers && !config.disposable,
     withdrawals: (partition) => options.withdrawals.of(partition),
     canWrite: () => options.canWrite() && !options.isHeld(),
     canHandOver: () => durableState.journalStatus === 'ok' && !durableState.committer.numberingHeld,

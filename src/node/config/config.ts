@@ -284,8 +284,7 @@ export function checkOptions(options: MeshNodeOptions): CheckedOptions {
   const durability = given.durability ?? (given.dataDir === undefined ? 'memory' : 'group')
   const strongKeys = placeOfKeys(given)
   const logger = given.logger === silentLogger ? silentLogger : guardLogger(given.logger)
-  // A transfer between worlds is atomic only in the journal of the server that runs it.
-  const implied = given.disposable && ({ role: 'member', runTransfers: false } as const)
+  const implied = given.disposable && ({ role: 'member' } as const)
   const config = { ...given, ...acceptDeprecatedOptions(given), ...implied, durability, strongKeys, logger }
   const worlds = checkNames(config)
   checkTogether(config)

@@ -32,10 +32,8 @@ function meshSettingsOf(config: Required<MeshSettings>): MeshSettings {
 }
 
 /** The settings for a server that joins, or undefined if all have their default. */
-export function meshSettingsJson(
-  config: Required<MeshSettings> & { readonly disposable?: boolean },
-): string | undefined {
-  const json = JSON.stringify(meshSettingsOf(config.disposable ? { ...config, runTransfers: true } : config))
+export function meshSettingsJson(config: Required<MeshSettings>): string | undefined {
+  const json = JSON.stringify(meshSettingsOf(config))
   return json === '{}' ? undefined : json
 }
 
@@ -56,16 +54,10 @@ export function summarizeSettings(config: Required<MeshSettings>): string | unde
 export function findSettingSkews(members: ReadonlyMap<string, MemberRecord>): SettingSkew[] {
   const summaries = [...members]
     .filter(([, { version }]) => !isBefore(version, '0.3.0'))
-    .map(([server, { retireAfterMs, settings }]) => ({
-      server,
-      isDisposable: retireAfterMs !== undefined,
-      summary: parseObject(settings),
-    }))
+    .map(([server, { settings }]) => ({ server, summary: parseObject(settings) }))
   return MESH_SETTINGS.flatMap((name) => {
     const serversByValue = new Map<string, string[]>()
-    for (const { isDisposable, server, summary } of summaries) {
-      // A disposable server runs no transfers, whatever the others do.
-      if (isDisposable && name === 'runTransfers') continue
+    for (const { server, summary } of summaries) {
       const value = String(summary[name] ?? shown(NODE_OPTIONS[name].default))
       serversByValue.set(value, [...(serversByValue.get(value) ?? []), server].sort())
     }
