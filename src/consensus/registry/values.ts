@@ -1,6 +1,7 @@
 import { encodeMessage } from '../../base/codec/encode.js'
 import type { WireValue } from '../../base/codec/wire-value.js'
-import type { Operation } from '../kv/commands.js'
+import type { StrongStore } from '../group/strong-store.js'
+import type { Comparison, Operation } from '../kv/commands.js'
 
 /** The value of keys whose existence is all that matters. */
 export const NO_VALUE = new Uint8Array(0)
@@ -10,7 +11,7 @@ export function text(value: Uint8Array): string {
   return new TextDecoder('utf-8', { ignoreBOM: true }).decode(value)
 }
 
-export function put(key: string, value: Uint8Array): Operation {
+export function put(key: string, value: Uint8Array = NO_VALUE): Operation {
   return { kind: 'put', key, value, lease: 0 }
 }
 
@@ -20,6 +21,11 @@ export function putText(key: string, value: string): Operation {
 
 export function remove(key: string): Operation {
   return { kind: 'delete', key }
+}
+
+/** Holds if nobody has written the key since this server's copy of the store. */
+export function unchanged(store: Pick<StrongStore, 'get'>, key: string): Comparison {
+  return { key, target: 'mod-revision', operator: '=', operand: store.get(key)?.modRevision ?? 0 }
 }
 
 export function sameWire(left: WireValue, right: WireValue): boolean {

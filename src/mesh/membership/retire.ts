@@ -4,10 +4,11 @@ import type { Environment } from '../../base/ports/environment.js'
 import type { StrongOptions, StrongStore } from '../../consensus/group/strong-store.js'
 import { BINDING_PREFIX, RETIREMENT_PREFIX, RETIREMENTS_KEY } from '../../consensus/kv/group-keys.js'
 import { change, type Plan } from '../../consensus/registry/attempts.js'
+import { put, unchanged } from '../../consensus/registry/values.js'
 import { decodeRetirement } from './core/retirement.js'
 import { fencedEntry } from './core/retiring.js'
 import type { MeshView } from './mesh-view.js'
-import { deleteReports, put, putEntry, unchanged } from './retirement-records.js'
+import { deleteReports, putEntry } from './retirement-records.js'
 
 /** The most servers in one retirement, since a single strong write has to fence them all. */
 export const MAX_RETIRED_AT_ONCE = 32

@@ -1,7 +1,7 @@
 import { FrameError } from '../../base/model/errors.js'
 import type { Logger } from '../../base/model/logger.js'
 import type { StrongStore } from '../../consensus/group/strong-store.js'
-import type { Comparison, Operation } from '../../consensus/kv/commands.js'
+import type { Operation } from '../../consensus/kv/commands.js'
 import {
   HOLDING_PREFIX,
   REPORTED_PREFIX,
@@ -10,6 +10,7 @@ import {
   STANDING_KEY,
   STANDING_PREFIX,
 } from '../../consensus/kv/group-keys.js'
+import { put } from '../../consensus/registry/values.js'
 import {
   decodeHolding,
   decodeRetirement,
@@ -82,15 +83,6 @@ export class RetirementRecords {
 function setOrDelete<Value>(map: Map<string, Value>, key: string, value: Value | undefined): void {
   if (value === undefined) map.delete(key)
   else map.set(key, value)
-}
-
-/** Holds if nobody has written the key since this server's copy of the store. */
-export function unchanged(store: StrongStore, key: string): Comparison {
-  return { key, target: 'mod-revision', operator: '=', operand: store.get(key)?.modRevision ?? 0 }
-}
-
-export function put(key: string, value: Uint8Array = new Uint8Array()): Operation {
-  return { kind: 'put', key, value, lease: 0 }
 }
 
 export function putEntry(server: string, entry: Retirement): Operation {

@@ -14,16 +14,10 @@ import {
   STANDING_KEY,
   STANDING_PREFIX,
 } from '../../consensus/kv/group-keys.js'
+import { put, unchanged } from '../../consensus/registry/values.js'
 import { encodeHolding, type Holding, type Retirement, type Share } from './core/retirement.js'
 import { withShares } from './core/retiring.js'
-import {
-  deleteReportMarker,
-  deleteReports,
-  put,
-  putEntry,
-  type RetirementRecords,
-  unchanged,
-} from './retirement-records.js'
+import { deleteReportMarker, deleteReports, putEntry, type RetirementRecords } from './retirement-records.js'
 
 /** With more successors than this, a takeover compares the key that changes with every retirement instead of theirs. */
 const MAX_COMPARED_SUCCESSORS = 4

@@ -3,6 +3,7 @@ import type { StrongStore } from '../../consensus/group/strong-store.js'
 import type { Comparison } from '../../consensus/kv/commands.js'
 import { BINDING_PREFIX, INVITE_PREFIX, ROTATION_KEY } from '../../consensus/kv/group-keys.js'
 import type { KeyValue } from '../../consensus/kv/key-value-store.js'
+import { unchanged } from '../../consensus/registry/values.js'
 import {
   type Binding,
   decodeBinding,
@@ -50,7 +51,7 @@ export class TrustStore {
 
   /** A comparison that succeeds only while the key keeps its current revision. */
   unchanged(key: string): Comparison {
-    return { key, target: 'mod-revision', operator: '=', operand: this.store().get(key)?.modRevision ?? 0 }
+    return unchanged(this.store(), key)
   }
 
   /** An entry that cannot be read grants nothing. */
