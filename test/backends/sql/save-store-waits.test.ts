@@ -117,6 +117,19 @@ t.test('on private databases', { skip: withoutDatabases }, async (t) => {
       },
     )
 
+  t.test('PostgreSQL: the game never gets a connection that a late cancel could still hit', async (t) => {
+    const { admin, name } = onPostgres(t, postgres)
+    const pool = postgresPool(t, postgres, { max: 1, query_timeout: 1_500 })
+    const store = postgresSaves(pool, name).of('steve')
+    const processOfGame = async () => (await pool.query('select pg_backend_pid() as id')).rows[0].id
+    await postgresSaves(postgresPool(t, postgres), name).of('steve').read()
+    const cancelled = await processOfGame()
+    await admin(`begin; lock table ${name}`)
+    await t.rejects(store.read(), /timeout/)
+    await admin('rollback')
+    t.not(await processOfGame(), cancelled)
+  })
+
   for (const [title, url] of MYSQL_URLS)
     t.test(`${title}: the game's connection keeps its own limits`, async (t) => {
       const { of, pool } = await onMysql(t, url)
