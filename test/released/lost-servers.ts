@@ -35,6 +35,15 @@ const takeAll = (node: MeshNode, amount: number) =>
     { what: `all ${amount} diamonds can be taken` },
   )
 
+/** The call is refused until the server counts as dead. */
+const retireLost = (node: MeshNode) =>
+  until(() =>
+    node.members.retire(['lost']).then(
+      () => true,
+      () => false,
+    ),
+  )
+
 /** The release has fenced a lost server and collected one report, while it waited for a stopped member. */
 export async function checkOpenRetirement(t: Test, release: Build, today: Build): Promise<void> {
   const servers = new Servers(t)
@@ -43,12 +52,7 @@ export async function checkOpenRetirement(t: Test, release: Build, today: Build)
   const lost = await depositor(servers, release, old, 'lost', 10)
   await weekend.stop()
   await lost.stop()
-  await until(() =>
-    old.members.retire(['lost']).then(
-      () => true,
-      () => false,
-    ),
-  )
+  await retireLost(old)
   await until(() => old.status().retiring, {
     is: [{ serverId: 'lost', phase: 'fenced', waitsFor: ['weekend'] }],
   })
@@ -61,6 +65,29 @@ export async function checkOpenRetirement(t: Test, release: Build, today: Build)
   await until(() => hub.status().retiring, { is: [] })
   await takeAll(hub, 11)
   t.equal(hub.storage('vault').quantity(DIAMOND), 0n)
+}
+
+/** Today's server passes a stopped member and names an heir of the release, which waits for that member before it ends the retirement. */
+export async function checkStandingReport(t: Test, release: Build, today: Build): Promise<void> {
+  const servers = new Servers(t)
+  const old = await servers.start(release, 'hub', FOUNDER)
+  const standing = { peers: [old.address], role: 'member', standingReport: true } as const
+  const first = await depositor(servers, today, old, 'a-first', 100)
+  const weekend = await servers.start(today, 'weekend', standing)
+  await weekend.ready
+  const lost = await depositor(servers, release, old, 'lost', 10)
+  await until(() => weekend.storage('vault').quantity(DIAMOND), { is: 110n })
+  await weekend.stop()
+  await lost.stop()
+  await retireLost(old)
+  await until(() => first.status().retiring[0]?.phase, { is: 'taken' })
+
+  const back = await servers.start(today, 'weekend', standing)
+  await back.ready
+  await until(() => old.status().retiring, { is: [] })
+  await takeAll(back, 110)
+  await until(() => old.storage('vault').quantity(DIAMOND), { is: 0n })
+  t.equal(back.storage('vault').quantity(DIAMOND), 0n)
 }
 
 /** Today's command restores a whole mesh from a backup that the release has made. */

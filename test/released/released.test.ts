@@ -12,7 +12,7 @@ import { checkDirectories } from './directories.js'
 import { checkDormancy, checkPack, checkStack } from './dormant.js'
 import { checkExamples } from './examples.js'
 import { checkJava, checkJavaSave, checkStamp } from './java.js'
-import { checkBackup, checkMissedByHold, checkOpenRetirement } from './lost-servers.js'
+import { checkBackup, checkMissedByHold, checkOpenRetirement, checkStandingReport } from './lost-servers.js'
 import { checkMixedMesh, checkNewerKeys, checkSaves } from './mixed-mesh.js'
 import { checkDebts, checkHeldLogout, checkRollback } from './records.js'
 import { buildRelease, FIFTH, FIRST, FOURTH, SECOND, SIXTH, THIRD, today } from './releases.js'
@@ -104,6 +104,9 @@ t.test('programs and data', async (t) => {
       checkMixedMesh(t, sixth, current, founder),
     )
   t.test(`a retirement that ${SIXTH} has left open ends`, (t) => checkOpenRetirement(t, sixth, current))
+  t.test(`a standing report does no harm among servers of ${SIXTH}`, (t) =>
+    checkStandingReport(t, sixth, current),
+  )
   t.test(`a backup of ${SIXTH} restores the mesh`, (t) => checkBackup(t, sixth, current))
   t.test(`a server of ${SIXTH} cannot hold, and a backup says so`, (t) =>
     checkMissedByHold(t, sixth, current),

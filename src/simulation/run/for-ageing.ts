@@ -83,3 +83,15 @@ export function forAgeing(options: RunOptions, random: SeededRandom): RunOptions
       .slice(0, MOST_FAULTS),
   }
 }
+
+/** The lasting members all leave standing reports. One or two voters run an older release, and so may the servers of matches. */
+export function withOlderReleases(options: RunOptions, random: SeededRandom): RunOptions {
+  const all = [...options.names.keys()]
+  const members = options.core.slice(VOTERS)
+  const standingReports = [...new Set([...members, ...options.standingReports!])]
+  const voters = random.shuffle(all.slice(0, VOTERS)).slice(0, random.integer(1, 2))
+  const matches = all
+    .slice(VOTERS)
+    .filter((server) => !standingReports.includes(server) && random.chance(0.5))
+  return { ...options, standingReports, olderReleases: [...voters, ...matches] }
+}

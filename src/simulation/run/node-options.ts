@@ -29,7 +29,7 @@ export function nodeOptions(run: Run, server: number, generation: number): MeshN
       retireAfterMs: options.disposables.retireAfterMs,
     }),
     ...((options.ledgers[server] || READ_LEDGERS.has(options.workload)) && { ledger: {} }),
-    ...(options.workload === 'ageing' && { logger: judgingLogger(run, server) }),
+    ...(['ageing', 'older-releases'].includes(options.workload) && { logger: judgingLogger(run, server) }),
     ...options.node,
     resolver: RESOLVERS[options.resolvers[server]!],
   }

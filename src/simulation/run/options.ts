@@ -96,6 +96,8 @@ export interface RunOptions {
   readonly nonVoters?: readonly number[]
   /** Those of them that begin with `standingReport: true`. */
   readonly standingReports?: readonly number[]
+  /** The servers that take part in retirements as 0.5.0 does. */
+  readonly olderReleases?: readonly number[]
   /** The servers that run with `disposable: true`. */
   readonly disposables?: { readonly servers: readonly number[]; readonly retireAfterMs: number }
   /** The most comparisons, and the most operations, of one strong transaction. Default: those of production. */

@@ -3,7 +3,7 @@ import { drawFaultRates, drawFaults, type FaultRates, NO_FAULTS } from '../fault
 import type { FaultKind } from '../faults/fault.js'
 import { drawRaftSizes } from '../strong/raft-sizes.js'
 import { forExpiry } from './expiry-options.js'
-import { forAgeing } from './for-ageing.js'
+import { forAgeing, withOlderReleases } from './for-ageing.js'
 import { forAlone } from './for-alone.js'
 import { forAlteredCells, HARMLESS_FAULTS } from './for-altered-cells.js'
 import { forBackends, forMoves } from './for-backends.js'
@@ -97,6 +97,10 @@ export const WORKLOAD_SHAPES: Readonly<Record<string, Shape>> = {
   'long-lives': { adjust: using('long-lives', forLongLives) },
   membership: ofMembership,
   moves: { adjust: steps(withoutForgetting, using('backends', forMoves)) },
+  'older-releases': {
+    servers: 3,
+    adjust: steps(strong, using('ageing', forAgeing), using('releases', withOlderReleases)),
+  },
   'overdraw-hunt': { adjust: using('withdrawals', forPartialViewHunt) },
   'partial-view-hunt': { adjust: using('withdrawals', forPartialViewHunt) },
   reads: { adjust: withoutForgetting },

@@ -1,4 +1,4 @@
-import { ageing } from './ageing/ageing.js'
+import { ageing, olderReleases } from './ageing/ageing.js'
 import { alone } from './alone.js'
 import { alteredCells } from './altered-cells.js'
 import { backends } from './backends.js'
@@ -126,6 +126,7 @@ export const WORKLOADS: ReadonlyMap<string, Workload> = new Map(
     moves,
     rollbacks,
     ageing,
+    olderReleases,
     disposables,
     histories,
     backups,

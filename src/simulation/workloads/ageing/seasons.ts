@@ -73,7 +73,9 @@ export class Seasons {
       for (let chore = 0; chore < CHORES_IN_A_SEASON; chore++) await upkeep.doChore()
       await Promise.all(lanes)
       games.isPaused = true
-      if (absences.standing.size > 0) {
+      // An older release waits for the stopped members, so the others get the time to go as far as they can without them.
+      if (run.options.olderReleases) await operator.pass(NIGHT_MS)
+      else if (absences.standing.size > 0) {
         run.coverage.count('ageing', 'calm without a member')
         await this.calmDown(run.members.filter((server) => !absences.standing.has(server)))
       }
