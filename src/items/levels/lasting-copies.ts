@@ -31,6 +31,7 @@ const LONGEST_PAUSE_MS = 128
 /**
  * Lets a disposable server wait until a lasting one durably holds all that it has written or merged (invariant F12). Its own
  * writes would not be enough: replication is not causal, so a player's take could outlive another server's insertion that it came from.
+ * Every take is a write, so a world that the server has only read is left out.
  *
  * Acknowledgements reach only the writer, so this asks for the lasting server's durable version vector, as a `QUORUM` read does.
  * Callers that wait at the same time share their requests.

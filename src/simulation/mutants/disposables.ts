@@ -7,6 +7,7 @@ import type { Run } from '../run/run.js'
 import type { Mutant } from './mutant.js'
 
 interface Asking {
+  isKnownToBeHeld(): boolean
   positionsOf(from: string, partition: Partition): Promise<ReadonlyMap<ReplicaId, number>>
 }
 
@@ -53,6 +54,13 @@ export const disposableMutants: readonly Mutant[] = [
           return positions
         }
       })
+    },
+  },
+  {
+    ...common,
+    name: 'a-disposable-server-waits-for-no-world',
+    apply(run) {
+      run.override(LastingCopies.prototype as unknown as Asking, 'isKnownToBeHeld', () => () => true)
     },
   },
   {

@@ -1,30 +1,39 @@
 import type { ReplicaId } from '../../../base/model/identity.js'
+import { SHARED_PARTITION } from '../../../durable/commit/partitions.js'
 import { coreOf } from '../../../node/internals.js'
 import type { MeshNode } from '../../../node/mesh-node.js'
 import type { Run } from '../../run/run.js'
 
-/** A version vector of the shared partition. */
-export type Vector = Map<ReplicaId, number>
+type Vector = Map<ReplicaId, number>
 
-/** Returns all that a server has written or merged. Its latest writes are added when they get their numbers. */
-export function seenBy(node: MeshNode): Vector {
+/** Version vectors by partition. */
+export type Seen = Map<string, Vector>
+
+/**
+ * Returns all that a server has written or merged, apart from the worlds that it has only read. A partition is added when the
+ * server's latest writes there have their numbers.
+ */
+export function seenBy(node: MeshNode): Seen {
   const { durableState } = coreOf(node)
-  const { shared } = durableState.partitions
-  const seen = new Map(shared.replicas().map(({ known, replica }) => [replica, known]))
-  durableState
-    .groupOf(shared)
-    .numbered.wait()
-    .then(
-      ({ number, replica }) => seen.set(replica, number),
-      // The node has stopped, and stores no further save.
-      () => undefined,
-    )
+  const seen: Seen = new Map()
+  for (const partition of durableState.partitions.byName.values()) {
+    const vector = new Map(partition.replicas().map(({ known, replica }) => [replica, known]))
+    if (partition.name === SHARED_PARTITION) seen.set(partition.name, vector)
+    durableState
+      .groupOf(partition)
+      .numbered.wait()
+      .then(
+        ({ number, replica }) => number > 0 && seen.set(partition.name, vector.set(replica, number)),
+        // The node has stopped, and stores no further save.
+        () => undefined,
+      )
+  }
   return seen
 }
 
 /** Remembers what the disk of each lasting server holds, also while that server is down. */
 export class LastingDisks {
-  private readonly held: readonly Vector[]
+  private readonly held: readonly Seen[]
 
   constructor(private readonly run: Run) {
     this.held = run.members.map(() => new Map())
@@ -35,25 +44,34 @@ export class LastingDisks {
     for (const { name, node, number } of this.run.members) {
       if (!node) continue
       const { durableState, gossip } = coreOf(node)
-      const held = this.held[number]!
-      for (const { known, replica } of durableState.partitions.shared.replicas()) {
-        // A server numbers its own writes only when they are durable.
-        const isOwn = replica === durableState.incarnation.replica
-        const durable = isOwn ? known : gossip.replicator.acknowledgements.get(name, '', replica)
-        held.set(replica, Math.max(durable, held.get(replica) ?? 0))
+      for (const partition of durableState.partitions.byName.values()) {
+        const held: Vector = this.held[number]!.get(partition.name) ?? new Map()
+        this.held[number]!.set(partition.name, held)
+        for (const { known, replica } of partition.replicas()) {
+          // A server numbers its own writes only when they are durable.
+          const isOwn = replica === durableState.incarnation.replica
+          const durable = isOwn
+            ? known
+            : gossip.replicator.acknowledgements.get(name, partition.name, replica)
+          held.set(replica, Math.max(durable, held.get(replica) ?? 0))
+        }
       }
     }
   }
 
-  /** Whether one server holds all of it. The writes of a released replica are part of its successor's. */
-  holds(seen: Vector): boolean {
+  /** Whether one server holds all of each partition. The writes of a released replica are part of its successor's. */
+  holds(seen: Seen): boolean {
     this.look()
-    const isReleased = (replica: ReplicaId) =>
-      this.run.members.some(
-        ({ node }) => node && coreOf(node).durableState.partitions.shared.folds.isReleased(replica),
+    return [...seen].every(([partition, vector]) => {
+      const isReleased = (replica: ReplicaId) =>
+        this.run.members.some(
+          ({ node }) => node && coreOf(node).partition(partition)?.folds.isReleased(replica),
+        )
+      return this.held.some((held) =>
+        [...vector].every(
+          ([replica, number]) => (held.get(partition)?.get(replica) ?? 0) >= number || isReleased(replica),
+        ),
       )
-    return this.held.some((held) =>
-      [...seen].every(([replica, number]) => (held.get(replica) ?? 0) >= number || isReleased(replica)),
-    )
+    })
   }
 }

@@ -1,7 +1,7 @@
 import type { SeededRandom } from '../../../base/util/seeded-random.js'
 import type { MeshNode } from '../../../node/mesh-node.js'
 import type { Host, Operator } from '../ageing/operator.js'
-import { contentsOf, type Market, type Player, STALLS, Visit } from './visit.js'
+import { contentsOf, type Market, type Player, Visit } from './visit.js'
 
 const PLAYERS = 4
 const KIT_ITEMS = 4
@@ -50,7 +50,9 @@ export class Players {
 
   /** Only the moves that a disposable server has left unsaved may have doubled or lost an item. */
   miscount(node: MeshNode): string | undefined {
-    const stocks = STALLS.flatMap((stall) => [...node.storage(stall).items()])
+    const stocks = this.market.run.places.flatMap((place) => [
+      ...this.market.run.storage(node, place).items(),
+    ])
     const amounts = stocks.map(({ item, quantity }): [string, number] => [item, Number(quantity)])
     for (const { name, stored } of this.players) {
       const { debts, items } = contentsOf(name, stored!.state)

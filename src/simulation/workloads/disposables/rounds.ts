@@ -63,7 +63,7 @@ export class Rounds {
   private async round(pods: readonly Host[]): Promise<void> {
     const { member, operator, players, random, run } = this
     await Promise.all(pods.map((pod) => operator.start(pod)))
-    if (random.chance(0.5)) await operator.stop(member)
+    if (random.chance(0.5)) await this.stopMember()
     const lasting = run.members.filter(({ node }) => node)
     players.play(pods)
     await operator.pass(random.integer(1_000, 4_000))
@@ -78,6 +78,11 @@ export class Rounds {
     })
     await calm(run, operator, lasting)
     await operator.start(member)
+  }
+
+  private async stopMember(): Promise<void> {
+    this.disks.look()
+    await this.operator.stop(this.member)
   }
 
   private async trouble(pods: readonly Host[], lasting: readonly Host[]): Promise<void> {

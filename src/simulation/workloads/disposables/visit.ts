@@ -6,13 +6,14 @@ import { type ItemCounts, plainInventory } from '../../../items/saves/plain-inve
 import type { NewSave, StoredSave } from '../../../items/saves/save-options.js'
 import type { SaveSession } from '../../../items/saves/save-session.js'
 import type { MeshNode } from '../../../node/mesh-node.js'
+import { PODS_A_ROUND } from '../../run/for-disposables.js'
+import type { Place } from '../../run/options.js'
 import type { Run } from '../../run/run.js'
 import type { Host } from '../ageing/operator.js'
 import { attempt, pauseOf } from '../attempt.js'
 import { hasCode } from '../counters.js'
-import { type LastingDisks, seenBy, type Vector } from './lasting-disks.js'
+import { type LastingDisks, type Seen, seenBy } from './lasting-disks.js'
 
-export const STALLS = ['stall-0', 'stall-1'] as const
 const MOST_PAUSE_MS = 500
 const MOST_STORE_MS = 30
 const REFUSALS = new Set([
@@ -72,7 +73,7 @@ export class Visit {
   private endedMoves = 0
   private savedMoves = 0
   /** What the server had seen at the first snapshot after each number of moves. */
-  private readonly seen = new Map<number, Vector>()
+  private readonly seen = new Map<number, Seen>()
   private isOver: boolean
 
   constructor(
@@ -152,16 +153,16 @@ export class Visit {
 
   private async move(node: MeshNode, session: SaveSession): Promise<void> {
     const { random } = this
-    const stall = random.pick(STALLS)
+    const stall = random.pick(this.stalls())
     const inserts = random.chance(0.5)
     const choice = inserts
       ? Object.keys(this.items)
-      : [...node.storage(stall).items()].map(({ item }) => item)
+      : [...this.market.run.storage(node, stall).items()].map(({ item }) => item)
     if (choice.length === 0) return
     const move = { item: random.pick(choice), surplus: inserts ? 1 : -1 }
     this.moves.push(move)
     try {
-      const storage = session.storage(stall)
+      const storage = session.storage(stall.storage, { world: stall.world })
       const receipt = inserts
         ? storage.insert(move.item, 1)
         : await storage.take(move.item, 1, { timeoutMs: 500 })
@@ -172,6 +173,14 @@ export class Visit {
       if (inserts || !session.signal.aborted) move.surplus = 0
     }
     this.endedMoves += 1
+  }
+
+  /** One disposable server of each round only reads the world, and so saves without waiting for it. */
+  private stalls(): Place[] {
+    const { number } = this.server
+    const { run } = this.market
+    const onlyReads = this.isOnDisposable && number % PODS_A_ROUND === 0
+    return run.places.filter((place) => run.hosts(number, place) && !(onlyReads && place.world !== undefined))
   }
 
   /** Returns how many of this visit's moves the save contains. */
