@@ -18,12 +18,8 @@ const { tests, workloads } = select(changed, {
   tests: new Map(testFiles().map((test) => [test, importsOf(test)])),
   slowTests: linesOf(process.execPath, 'scripts/test.mjs', '--slow', '--list'),
   invariants: readFileSync('docs/internals/invariants.md', 'utf8'),
-  workloads: new Map([
-    ...[...WORKLOADS.keys(), ...KEEPER_VARIANTS.keys(), ...PACK_VARIANTS.keys()].map(
-      (name) => [name, name] as const,
-    ),
-    ...MUTANTS.map(({ name, workload = 'mixed' }) => [name, workload] as const),
-  ]),
+  workloads: new Set([...WORKLOADS.keys(), ...KEEPER_VARIANTS.keys(), ...PACK_VARIANTS.keys()]),
+  mutants: MUTANTS,
 })
 console.log(`tests ${tests.join(' ')}`)
 console.log(`workloads ${workloads.join(' ')}`)

@@ -9,7 +9,7 @@
  *   npm run sim -- mixed:60 others:2           two seeds also of each workload that is not named
  *   npm run sim -- --past                      the seeds that once failed
  *   npm run sim -- --coverage                  with a table of what occurred; --require-coverage fails for what did not
- *   npm run sim -- --mutants [NAME ...]        the deliberately broken variants: each must be caught
+ *   npm run sim -- --mutants [NAME ...]        the deliberately broken variants, by name or invariant: each must be caught
  *
  * Several processes share the seeds: `--jobs N`, by default one for each core.
  * Exit code 0 when nothing failed and no mutant survived, 1 otherwise, 64 for wrong usage.
@@ -199,9 +199,10 @@ function describe({ invariant, detail }: Violation): string {
 
 async function runMutants(): Promise<void> {
   const outcomes: MutantOutcome[] = []
-  const unknown = positionals.filter((name) => !MUTANTS.some((mutant) => mutant.name === name))
+  const named = (word: string) => MUTANTS.filter(({ invariant, name }) => word === name || word === invariant)
+  const unknown = positionals.filter((word) => named(word).length === 0)
   if (unknown.length > 0) usage(`no mutant ${unknown.join(', ')}`)
-  const wanted = MUTANTS.filter(({ name }) => positionals.length === 0 || positionals.includes(name))
+  const wanted = positionals.length === 0 ? MUTANTS : [...new Set(positionals.flatMap(named))]
   await distribute(wanted, jobCount(), async (simulator, { name, withinSeeds }) => {
     const outcome = await simulator.ask('mutant', name)
     outcomes.push(outcome)

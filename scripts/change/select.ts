@@ -8,8 +8,8 @@ export interface Project {
   readonly slowTests: readonly string[]
   /** The text of `docs/internals/invariants.md`. */
   readonly invariants: string
-  /** Maps the name of each workload to itself, and the name of each mutant to the workload that catches it. */
-  readonly workloads: ReadonlyMap<string, string>
+  readonly workloads: ReadonlySet<string>
+  readonly mutants: readonly { readonly name: string; readonly invariant: string; readonly workload?: string }[]
 }
 
 export interface Selection {
@@ -49,15 +49,20 @@ function testsOf(file: string, { tests }: Project): string[] {
 }
 
 /** Takes the invariants that name the file, or else those that name a file of the nearest folder. */
-function workloadsOf(file: string, { invariants, workloads }: Project): string[] {
+function workloadsOf(file: string, { invariants, mutants, workloads }: Project): string[] {
   if (!file.startsWith('src/')) return []
   const rows = invariants.split('\n').filter((line) => line.startsWith('|'))
   const namesBeside = (place: string) =>
     rows
-      .map((row) => [...row.matchAll(/`([^`]+)`/g)].map(([, name]) => name!))
+      .map((row) => [...row.matchAll(/(?<=^\| )[\w-]+|`([^`]+)`/g)].map(([id, name]) => name ?? id))
       .filter((names) => names.some((name) => `src/${name}`.startsWith(place)))
       .flat()
-  const known = (names: readonly string[]) => names.flatMap((name) => workloads.get(name) ?? [])
+  const known = (names: readonly string[]) => [
+    ...names.filter((name) => workloads.has(name)),
+    ...mutants
+      .filter(({ invariant, name }) => names.includes(invariant) || names.includes(name))
+      .map(({ workload = GENERAL_WORKLOAD }) => workload),
+  ]
   const guards = firstFilled([file, ...foldersOf(file)], (place) => known(namesBeside(place)))
   const own = file.startsWith('src/simulation/') ? known([posix.basename(file, '.ts')]) : []
   return [GENERAL_WORKLOAD, ...guards, ...own]

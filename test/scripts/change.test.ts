@@ -17,14 +17,11 @@ const project = {
   invariants: [
     'Prose names `items/saves/owner.ts` and `chests`.',
     '| U1 | one | `items/saves/owner.ts` | workload `saves` with checker `conserved` |',
-    '| U2 | two | `items/saves/core/take-over.ts` | mutant `takes-over-too-soon` |',
+    '| U2 | two | `items/saves/core/take-over.ts` | |',
     '| C6 | three | `items/storage/room.ts` | workload `chests` |',
   ].join('\n'),
-  workloads: new Map([
-    ['saves', 'saves'],
-    ['chests', 'chests'],
-    ['takes-over-too-soon', 'take-overs'],
-  ]),
+  workloads: new Set(['saves', 'chests', 'take-overs']),
+  mutants: [{ name: 'takes-over-too-soon', invariant: 'U2', workload: 'take-overs' }],
 }
 const testsOf = (...files: string[]) => select(files, project).tests
 const workloadsOf = (...files: string[]) => select(files, project).workloads
