@@ -14,6 +14,8 @@ const CORE = new Set([
   'postgresSaves',
   'mariadbSaves',
   'memorySaves',
+  'PLAYER_OPTIONS',
+  'plainInventory',
   'SaveSession',
   'SessionStorage',
   'TradeStep',
@@ -24,10 +26,11 @@ const CORE = new Set([
 /** The first that fits decides. */
 const CATEGORIES = [
   [/^src\/testing\//, undefined],
+  [/^src\/node\/deprecated|^src\/base\/model\/program-errors/, 'Deprecated'],
   [/^src\/base\/model\/[\w-]*errors/, 'Errors'],
   [/^src\/base\/ports\//, 'Ports'],
   [/^src\/(items|state)\/|^src\/base\/model\/(items|consistency)/, 'Items'],
-  [/^src\/structure\/|^src\/base\/model\/lock/, 'Anchors, transfers, locks'],
+  [/^src\/consensus\/registry\/|^src\/base\/model\/(lock|world-position)|^src\/node\/api\/(locks|transfers)/, 'Anchors, transfers, locks'],
   [/^src\/(audit|durable\/ledger)\//, 'Audit and ledger'],
   [/^src\//, 'Node'],
 ]

@@ -81,7 +81,8 @@ export interface PublishOptions {
 
 /**
  * The base class of `MeshNode`, with the methods that have moved into groups such as `node.state`. Five groups have
- * the name of the method that they replaced, so each of those is an object that can also be called.
+ * the name of the method that they replaced, so each of those is an object that can also be called. Their comments in
+ * `MeshNode` need a tag of their own, or editors would show the method's deprecation for the whole group.
  */
 export abstract class DeprecatedNodeMethods {
   /** `MeshNode` is the only subclass. */
