@@ -21,7 +21,13 @@ interface Server {
   readonly loadMs: number
 }
 
-/** The calls that the README teaches, with its store and options. The yardsticks are the tick, and one transaction a move. */
+/**
+ * The calls that the README teaches, as CPU time of the game's thread, on one server with a journal, a ledger, `folderSaves` and take-over.
+ *
+ * It then plays on PostgreSQL and MariaDB, at the addresses in `SILO_TEST_POSTGRES` and `SILO_TEST_MARIADB` or on the default ports. Ten
+ * players with a vault each make ten moves a login, and each move is stored before the next. The peer is what a game would write instead:
+ * `BEGIN`, a prepared `UPDATE` of the vault and one of the player, and `COMMIT`, on the same PostgreSQL and the same pool.
+ */
 export const core: Benchmark = {
   description: "what sessions, windows and hoppers cost the game's thread",
   defaultSeconds: 3,

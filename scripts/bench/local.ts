@@ -4,7 +4,11 @@ import type { Workload } from './contender.js'
 import { COUNTERS, type CountersChild } from './local-counters.js'
 import { compareWithRedis } from './redis-comparison.js'
 
-/** Deposits of one server: in memory and journalled, compared with Redis. */
+/**
+ * Deposits of one server: in memory and journalled, compared with Redis, which runs `HINCRBY` with `appendfsync always`. The server has
+ * no peers, uses no operation ids, and repeats 10,000 keys, so most writes are merged before they reach the disk. The journalled run waits
+ * for the disk only at its end.
+ */
 export const local: Benchmark = {
   description: 'deposits a second in memory and journalled, compared with Redis HINCRBY; counters in memory',
   defaultSeconds: 30,

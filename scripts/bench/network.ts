@@ -26,7 +26,17 @@ const LABELS: Readonly<Record<Variant, string>> = {
   scopes: 'with scopes',
 }
 
-/** The work of a network of players, replicated and on two disks, beside Redis with a replica. */
+/**
+ * The work of a network of players, replicated and on two disks, beside Redis with a replica.
+ *
+ * A journalled server makes deposits and backed withdrawals at random in storages of 30 kinds, in ticks of 1,000. They count once the
+ * journal of a peer in another process holds them. Five operations on each storage first wake the dormant ones on both servers. No
+ * operation id expires during the run, and ratios vary with whether a packing falls into a row.
+ *
+ * Redis has an append-only file and a replica, takes pipelines of 1,000, and ends with `WAIT`. Durable Redis has `appendfsync always` on
+ * both and one pipeline in flight, and usual Redis has `everysec` and four. For operation ids it runs a script with `SET NX`. It has nothing
+ * like a scope's undo log, so those rows are compared with its plain pipelines.
+ */
 export const network: Benchmark = {
   description:
     'deposits and withdrawals in many storages until a peer has them on disk, beside Redis with a replica',

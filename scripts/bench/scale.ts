@@ -11,7 +11,13 @@ const SIZES = (process.env.SILO_BENCH_SERVERS ?? '10,100,1000').split(',').map(N
  */
 const HEAP = { maxYoungGenerationSizeMb: 768, maxOldGenerationSizeMb: 12_288 }
 
-/** Meshes of whole nodes in virtual time, beside the cost of linking every server with every other. */
+/**
+ * Meshes of whole nodes in virtual time, beside the cost of linking every server with every other. It takes nine minutes and 11 GB of
+ * memory, nearly all of it for the largest mesh, and `SILO_BENCH_SERVERS` selects other sizes.
+ *
+ * It starts three servers one after another, and then triples the mesh every three seconds. Each new server gets the addresses of three
+ * of the oldest √N, in rotation, where N is the size before its wave.
+ */
 export const scale: Benchmark = {
   description: 'links, traffic and healing of meshes of 10, 100 and 1,000 servers, in virtual time',
   defaultSeconds: 1,

@@ -9,6 +9,14 @@ type Figures = ReturnType<typeof figuresOf>
 /**
  * What thirty roaming players notice while servers stop, crash and are cut off, with keepers, members and take-over and
  * without them. It runs in virtual time, so its figures depend on the seeds and not on the machine.
+ *
+ * Each player changes among five servers about every 30 seconds, and uses a vault, a guild's chest or a shop every three. A refused
+ * player tries again after two seconds, and each attempt counts. A row is a new mesh with a minute of warm-up, an event of one or two
+ * minutes, a repair, and a count of every item. The store answers at once. The dormant rows first let 20,000 vaults of 15 kinds fall
+ * asleep, and each visit then uses one of them.
+ *
+ * The awake rows take about 12 minutes of CPU, and the dormant ones about 7 for each seed. Flags select a part, as in
+ * `--rows crash,one_off --seeds 1 --options with`; `--rows awake` and `--rows dormant` stand for the two groups.
  */
 export const week: Benchmark = {
   description: 'what players notice while servers are away, with and without keepers and take-over',

@@ -14,7 +14,7 @@ t.test(
   "with the manual's settings, PM2 restarts a killed server, but none that has left",
   { skip },
   async (t) => {
-    const manual = await readFile(`${ROOT}/docs/operations/containers.md`, 'utf8')
+    const manual = await readFile(`${ROOT}/docs/operations/deploying.md`, 'utf8')
     const root = await temporaryDirectory(t)
     const [one, two] = [`${root}/one`, `${root}/two`]
     await json(['init', '--cluster', 'sky', '--server', 'one', '--listen', '127.0.0.1:0', '-d', one])

@@ -116,7 +116,10 @@ public final class SessionBuilder {
         return this;
     }
 
-    /** Saves at this interval, beside the save after each move. The default is 30 seconds. It needs {@link #load}. */
+    /**
+     * Saves at this interval, beside the save after each move. The default is 30 seconds, and the most is half of
+     * {@link #takeOverSilentAfter}. It needs {@link #load}.
+     */
     public SessionBuilder autosaveEvery(Duration interval) {
         autosaveEvery = requirePositive("autosaveEvery", interval);
         return this;
