@@ -63,6 +63,7 @@ export type { ItemTransaction, Savepoint, StepOptions } from './items/storage/it
 export type { ChangeOptions } from './items/storage/item-view.js'
 export type { ByOption } from './items/storage/ledger-recorder.js'
 export type { WatchOptions } from './items/storage/page-watch.js'
+export type { PreloadOptions } from './items/storage/preload-options.js'
 export type { Receipt } from './items/storage/receipt.js'
 export type { StorageTotals } from './items/storage/room.js'
 export type { Storage } from './items/storage/storage.js'

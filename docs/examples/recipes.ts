@@ -58,6 +58,10 @@ const stored = vault.insert('emerald', 64) // What the player has and what fits,
 const taken = await vault.take('emerald', 4) // What there is and what fits.
 log('stored', stored.amount, 'taken', taken.amount)
 
+const window = new AbortController()
+await vault.preload({ signal: window.signal }) // The player opens the vault,
+window.abort() // and closes it.
+
 // `get` reads this server's copy, whereas even a repeated `create` needs a majority of the Raft group.
 if (!(await node.storages.get('guild')))
   await node.storages.create({ id: 'guild', capacity: { items: 3_456, kinds: 54 } })

@@ -86,7 +86,7 @@ export class StorageHandles {
       world,
       partition,
       host: world === undefined ? core : worldStorageHost(core, partition, world),
-      fetchFromKeepers: (storage) => core.keepers.fetch(partition, storage),
+      fetchFromKeepers: (storage, signal) => core.keepers.fetch(partition, storage, signal),
       withdrawals: core.settlements.of(partition),
       operations: core.operations(partition),
       requireSession: disposable && ((scope) => disposable.requireSession(scope)),

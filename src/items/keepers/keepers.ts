@@ -1,3 +1,4 @@
+import { onAbort } from '../../base/util/abort.js'
 /**
  * Rights can be borrowed only from a server that runs, so each absence locks some items. *Keepers* are servers that
  * stay up, and the others give them the rights that they do not use. These are ordinary grants, so servers that
@@ -133,13 +134,18 @@ export class Keepers {
     }
   }
 
-  /** Borrows what the keepers hold of an awake storage. It is only a hint, so it resolves even if nothing comes. */
-  async fetch(partition: Partition, name: string): Promise<void> {
+  /**
+   * Borrows what the keepers hold of an awake storage, and keeps it until the signal fires, or else for a while. It is only a hint,
+   * so it resolves even if nothing comes.
+   */
+  async fetch(partition: Partition, name: string, signal: AbortSignal | undefined): Promise<void> {
     const { environment, keepers, withdrawals } = this.options
+    if (signal?.aborted) return
+    if (signal) onAbort(signal, this.idleRightsOf(partition).use(name))
     const storage = partition.table.awakeNamespace(CellKind.counter, name)
     const holders = keepers(partition)
     if (!storage || holders.length === 0 || !this.mayMoveRights(partition)) return
-    this.idleRightsOf(partition).preloaded(storage, environment.clock.monotonicMs())
+    if (!signal) this.idleRightsOf(partition).preloaded(storage, environment.clock.monotonicMs())
     const items: { entry: EntryRow; amount: Quantity }[] = []
     for (const entry of storage.entries.values()) {
       const rights = partition.rightsOf(entry)
@@ -150,7 +156,11 @@ export class Keepers {
     }
     try {
       const { acquisitions } = withdrawals(partition)
-      await acquisitions.acquire({ items, acceptsFewer: true }, { timeoutMs: FETCH_MS }, () => undefined)
+      await acquisitions.acquire(
+        { items, acceptsFewer: true },
+        { timeoutMs: FETCH_MS, signal },
+        () => undefined,
+      )
     } catch (error) {
       if (!(error instanceof SiloMeshError)) throw error
     }

@@ -18,7 +18,7 @@ export interface PartitionParts {
   readonly host: StorageHost
   readonly withdrawals: WithdrawalDriver
   /** Borrows the rights that keepers hold to an awake storage. */
-  readonly fetchFromKeepers: (storage: string) => Promise<void>
+  readonly fetchFromKeepers: (storage: string, signal: AbortSignal | undefined) => Promise<void>
   readonly operations: IdempotencyStore
   readonly settings: ItemSettings
   readonly search: SearchIndex

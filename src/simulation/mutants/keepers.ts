@@ -34,6 +34,20 @@ export const keeperMutants: readonly Mutant[] = [
     apply: (run) => run.override(IdleRights.prototype, 'beforeSleep', () => () => true),
   },
   {
+    name: 'a-preload-outlasts-its-signal',
+    invariant: 'P1',
+    withinSeeds: 4,
+    workload: 'withdrawals+keepers',
+    apply(run) {
+      run.override(IdleRights.prototype, 'use', (use) => {
+        return function (this: IdleRights, name) {
+          use.call(this, name)
+          return () => undefined
+        }
+      })
+    },
+  },
+  {
     // A keeper leaves itself out when it chooses a storage's keeper.
     name: 'keepers-pass-rights-to-and-fro',
     invariant: 'P2',

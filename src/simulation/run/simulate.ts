@@ -15,6 +15,7 @@ import { provisionalsOf } from '../withdrawals/provisionals.js'
 import { WORKLOADS } from '../workloads/all.js'
 import { emptyStorages } from '../workloads/emptied-storages.js'
 import { orderHandOvers } from '../workloads/hand-overs.js'
+import { openWindows } from '../workloads/preloads.js'
 import { Acquaintances } from './acquaintances.js'
 import { Agreement } from './agreement.js'
 import { audited } from './audited.js'
@@ -107,6 +108,7 @@ async function phases(run: Run): Promise<void> {
   workload?.begin(run)
   if (options.variant === 'packs') emptyStorages(run)
   orderHandOvers(run)
+  openWindows(run)
   injector.begin(options.faults)
   await observed(run, options.safetyMs, () => workload?.hasEnded?.(run) === true)
 

@@ -1,5 +1,5 @@
 import t, { type Test } from 'tap'
-import type { HandOverProgress, MeshNode } from '../../../src/index.js'
+import { type HandOverProgress, type MeshNode, memorySaves, plainInventory } from '../../../src/index.js'
 import { CellKind } from '../../../src/state/model/cell.js'
 import type { TestNodeOptions } from '../../../src/testing.js'
 import {
@@ -143,6 +143,45 @@ t.test('preload fetches the rights, which then stay for a while', async (t) => {
   t.equal(rights(mine), 64)
   await mesh.pass(10_000)
   t.equal(rights(mine), 0)
+})
+
+t.test('a preload with a signal lasts until the last one fires, and yields to any request', async (t) => {
+  const { mesh, lobby, mine } = await network(t)
+  lobby.storage('vault').deposit(ORE, 64)
+  await mesh.pass(5_000)
+  const [first, second] = [new AbortController(), new AbortController()]
+  for (const { signal } of [first, second]) await mesh.passUntil(mine.storage('vault').preload({ signal }))
+  first.abort()
+  await mesh.pass(40_000)
+  t.equal(rights(mine), 64)
+  t.equal((await mesh.passUntil(lobby.storage('vault').take(ORE, 60))).amount, 60n)
+  lobby.storage('vault').deposit(ORE, 10)
+  await mesh.pass(10_000)
+  t.ok(rights(mine) <= 4, 'nothing is fetched back')
+  mine.storage('vault').deposit(GOLD, 1)
+  second.abort()
+  await mesh.pass(10_000)
+  t.same([rights(mine), rights(mine, 'vault', GOLD)], [0, 0])
+  await mesh.passUntil(mine.storage('vault').preload({ signal: second.signal }))
+  t.equal(rights(mine), 0, 'a window that is already closed fetches nothing')
+})
+
+t.test("a session's preload keeps a storage awake, and ends with the session", async (t) => {
+  const mesh = sleepyMesh(t)
+  const lobby = await mesh.start('lobby', KEEPER)
+  const mine = await mesh.start('mine')
+  stock(lobby)
+  await mesh.pass(5_000)
+  await untilAsleep(mesh, mine)
+  const options = { ...memorySaves().of('steve'), ...plainInventory({}) }
+  const session = await mesh.passUntil(mine.saves.open({ player: 'steve' }, options))
+  await mesh.passUntil(session.storage(vault(0)).preload({ signal: new AbortController().signal }))
+  await mesh.pass(35_000)
+  t.ok(sharedOf(mine).table.awakeNamespace(CellKind.counter, vault(0)))
+  t.equal(vaultsOf(mine), 1)
+  await mesh.passUntil(session.close())
+  await mesh.pass(10_000)
+  t.equal(vaultsOf(mine), 0)
 })
 
 t.test('dormant storages reach the first keeper, and a second one only at a stop', async (t) => {

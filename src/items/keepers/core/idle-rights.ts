@@ -70,6 +70,8 @@ export class IdleRights {
   private readonly candidates: Candidate[] = []
   /** An entry goes with its storage's rows. */
   private readonly preloadedUntilMs = new WeakMap<Namespace, number>()
+  /** How many preloads with a signal each storage has, by its name. An entry goes with the last of them. */
+  private readonly inUse = new Map<string, number>()
   private sweep: Iterator<number> | undefined
   private pass: Iterator<number> | undefined
   private nextPassMs = 0
@@ -106,11 +108,23 @@ export class IdleRights {
     this.preloadedUntilMs.set(storage, nowMs + PRELOADED_MS)
   }
 
+  /** Keeps a storage awake and its rights here, until the returned function is called. Requests for them are still granted. */
+  use(name: string): () => void {
+    const { inUse } = this
+    inUse.set(name, (inUse.get(name) ?? 0) + 1)
+    return () => {
+      const others = inUse.get(name)! - 1
+      if (others > 0) inUse.set(name, others)
+      else inUse.delete(name)
+    }
+  }
+
   /**
    * Gives up the rights to an unused storage, including its reserves, and returns whether it may sleep. Rights that
    * cannot go yet keep it awake while memory allows, because the sweep and a stop find them much sooner there.
    */
   beforeSleep(storage: Namespace): boolean {
+    if (this.inUse.has(storage.name)) return false
     if (!this.hasRights(storage)) return true
     const { sleepers } = this.partition
     const keeper = this.receiverFor(storage)
@@ -188,7 +202,7 @@ export class IdleRights {
 
   /** Nothing is surplus while settlement works on the item, as it does for a claim, a debt or a rename. */
   private surplus(storage: Namespace, entry: EntryRow): Quantity {
-    const isPreloaded = this.nowMs < (this.preloadedUntilMs.get(storage) ?? 0)
+    const isPreloaded = this.inUse.has(storage.name) || this.nowMs < (this.preloadedUntilMs.get(storage) ?? 0)
     if (isPreloaded || this.partition.table.holders.need(entry)) return 0
     const inDemand = this.ports.inDemand(entry)
     const surplus = subtractQuantities(this.ports.spare(entry), inDemand)
