@@ -30,7 +30,10 @@ const CATEGORIES = [
   [/^src\/base\/model\/[\w-]*errors/, 'Errors'],
   [/^src\/base\/ports\//, 'Ports'],
   [/^src\/(items|state)\/|^src\/base\/model\/(items|consistency)/, 'Items'],
-  [/^src\/consensus\/registry\/|^src\/base\/model\/(lock|world-position)|^src\/node\/api\/(locks|transfers)/, 'Anchors, transfers, locks'],
+  [
+    /^src\/consensus\/registry\/|^src\/base\/model\/(lock|world-position)|^src\/node\/api\/(locks|transfers)/,
+    'Anchors, transfers, locks',
+  ],
   [/^src\/(audit|durable\/ledger)\//, 'Audit and ledger'],
   [/^src\//, 'Node'],
 ]

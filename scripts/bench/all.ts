@@ -1,4 +1,5 @@
 import type { Benchmark } from './benchmark.js'
+import { busy } from './busy.js'
 import { core } from './core.js'
 import { crowd } from './crowd.js'
 import { gameApi } from './game-api.js'
@@ -18,6 +19,7 @@ import { withdraw } from './withdraw.js'
 
 /** By the name given on the command line. A new benchmark is a file of its own and a line here. */
 export const BENCHMARKS: ReadonlyMap<string, Benchmark> = new Map([
+  ['busy', busy],
   ['core', core],
   ['crowd', crowd],
   ['game-api', gameApi],

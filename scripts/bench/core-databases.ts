@@ -5,7 +5,7 @@ import pg from 'pg'
 import { MeshNode, mariadbSaves, postgresSaves, type SaveStores } from '../../src/index.js'
 import type { BenchmarkContext } from './benchmark.js'
 import { plainItem, range, Stacks } from './core-game.js'
-import { DATABASES, type Database } from './databases.js'
+import { type Counter, countCalls, DATABASES, ownDatabase, settingsOf } from './databases.js'
 import { rounded } from './report.js'
 import { median } from './statistics.js'
 import { threadCpuMs } from './thread-time.js'
@@ -24,10 +24,6 @@ interface Visit {
 }
 
 type LogIn = (player: string) => Promise<Visit>
-
-interface Counter {
-  statements: number
-}
 
 type Cost = Record<'seen_ms' | 'stored_ms' | 'statements' | 'thread_us', number>
 
@@ -79,39 +75,12 @@ export async function onDatabases(context: BenchmarkContext): Promise<Record<str
   return figures
 }
 
-async function ownDatabase(
-  { address, run }: Database,
-  { workplace }: BenchmarkContext,
-): Promise<string | undefined> {
-  const own = `silo_bench_core_${process.pid}`
-  try {
-    await run(address, `create database ${own}`)
-  } catch {
-    return undefined
-  }
-  workplace.onClose(async () => void (await run(address, `drop database ${own}`)))
-  return new URL(`/${own}`, address).href
-}
-
-/** Counts at the driver, so that pings and commits count too. */
-function countCalls(connection: object, methods: readonly string[], counter: Counter): void {
-  for (const method of methods) {
-    const original = Reflect.get(connection, method)
-    Reflect.set(connection, method, (...parameters: unknown[]) => {
-      counter.statements += 1
-      return original.apply(connection, parameters)
-    })
-  }
-}
-
 async function openPostgres(connectionString: string, counter: Counter) {
   const pool = new pg.Pool({ connectionString })
   pool.on('connect', (client) => countCalls(client, ['query'], counter))
   await pool.query(`create table players (id text primary key, state text not null);
     create table vaults (id text, item text, amount bigint check (amount >= 0), primary key (id, item))`)
-  const shown = ['server_version', 'fsync', 'synchronous_commit', 'default_transaction_isolation']
-  const { rows } = await pool.query('select name, setting from pg_settings where name = any($1)', [shown])
-  const settings = `BEGIN, two prepared UPDATEs and COMMIT (${rows.map(({ name, setting }) => `${name} ${setting}`).join(', ')})`
+  const settings = `BEGIN, two prepared UPDATEs and COMMIT (${await settingsOf(pool)})`
   for (const player of range(PLAYERS).map(String)) {
     await pool.query('insert into players values ($1, $2)', [player, JSON.stringify(newKit().contents())])
     await pool.query('insert into vaults values ($1, $2, 0)', [player, ITEM])

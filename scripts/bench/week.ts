@@ -1,6 +1,7 @@
 import { type Benchmark, UsageError } from './benchmark.js'
 import { rounded } from './report.js'
 import { EVENTS } from './week/events.js'
+import { PRELOADS } from './week/player.js'
 import { type Outcome, runEvent } from './week/run.js'
 import type { Share, Tally } from './week/tally.js'
 
@@ -25,6 +26,7 @@ export const week: Benchmark = {
     rows: 'the events to play, such as crash,one_off; or awake, or dormant (default: all)',
     seeds: 'the seeds to play them with (default: 1,2,3)',
     options: 'with or without (default: both)',
+    preload: 'how long vaults are preloaded: never, window or login (default: never)',
   },
   async run({ flags, report }) {
     const names = rowsOf(flags.rows ?? 'awake,dormant')
@@ -33,13 +35,16 @@ export const week: Benchmark = {
       throw new UsageError('--seeds: whole numbers above 0, such as 1,2,3')
     const sides = ['without', 'with'].filter((side) => [side, 'both'].includes(flags.options ?? 'both'))
     if (sides.length === 0) throw new UsageError('--options: with, without or both')
+    const preloads = PRELOADS.find((each) => each === (flags.preload ?? 'never'))
+    if (!preloads) throw new UsageError(`--preload: ${PRELOADS.join(', ')}`)
 
     const rows: Record<string, Record<string, Figures>> = {}
     for (const name of names) {
       report.line(name)
       for (const side of sides) {
         const outcomes: Outcome[] = []
-        for (const seed of seeds) outcomes.push(await runEvent(EVENTS[name]!, seed, side === 'with'))
+        for (const seed of seeds)
+          outcomes.push(await runEvent(EVENTS[name]!, seed, side === 'with', preloads))
         const figures = figuresOf(outcomes)
         rows[name] = { ...rows[name], [side]: figures }
         report.line(`  ${side.padEnd(7)}  ${describe(figures)}`)

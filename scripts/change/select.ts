@@ -9,7 +9,11 @@ export interface Project {
   /** The text of `docs/internals/invariants.md`. */
   readonly invariants: string
   readonly workloads: ReadonlySet<string>
-  readonly mutants: readonly { readonly name: string; readonly invariant: string; readonly workload?: string }[]
+  readonly mutants: readonly {
+    readonly name: string
+    readonly invariant: string
+    readonly workload?: string
+  }[]
 }
 
 export interface Selection {

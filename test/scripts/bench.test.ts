@@ -9,6 +9,7 @@ import { type RedisReply, ReplyParser } from '../../scripts/bench/redis-replies.
 import { median, percentile, shuffled } from '../../scripts/bench/statistics.js'
 import { Game } from '../../scripts/bench/week/game.js'
 import { Servers } from '../../scripts/bench/week/servers.js'
+import { withoutPostgres } from '../backends/sql/postgres-server.js'
 
 t.test('percentiles are nearest ranks, medians split the samples', async (t) => {
   const samples = Array.from({ length: 1000 }, (_, position) => 1000 - position)
@@ -141,6 +142,16 @@ t.test('the short form of the benchmark of a million storages goes through every
   // Without a redis-server, its figures are null.
   for (const [name, value] of Object.entries(figures))
     t.ok(Number.isFinite(value) || /redis/.test(name), name)
+})
+
+t.test('a small busy game counts every item on both sides', { skip: withoutPostgres }, async (t) => {
+  const program = fileURLToPath(import.meta.resolve('../../scripts/bench.js'))
+  const flags = '--json --players 20 --seconds 2 --rows bursts'.split(' ')
+  const { bursts } = JSON.parse(
+    (await promisify(execFile)(process.execPath, [program, 'busy', ...flags])).stdout,
+  ).rows
+  for (const figure of ['thread_percent', 'statements_per_s', 'seen_p50_ms', 'open_p50_ms'])
+    t.ok(bursts[figure].ours >= 0 && bursts[figure].peer > 0, figure)
 })
 
 t.test("the week's count finds items that are doubled, lost or out of reach", async (t) => {

@@ -17,11 +17,17 @@ import type { Tally } from './tally.js'
 const MEAN_PAUSE_MS = 3_000
 const MEAN_STAY_MS = 30_000
 const RETRY_LOGIN_MS = 2_000
+const WINDOW_MS = 2_000
+
+/** How long a player's vault is preloaded: while its window is open for a move, or throughout the stay. */
+export const PRELOADS = ['never', 'window', 'login'] as const
+export type Preloads = (typeof PRELOADS)[number]
 
 /** What all players share. */
 export interface Stage {
   readonly game: Game
   readonly hasOldVaults: boolean
+  readonly preloads: Preloads
   nowMs: number
   tally: Tally
   isOpen: boolean
@@ -96,6 +102,8 @@ export class Player {
     }
     if (!opened) return this.leave(RETRY_LOGIN_MS)
     visit.session = opened.session
+    if (this.stage.preloads === 'login')
+      await opened.session.storage(vault.storage).preload({ signal: opened.session.signal })
     visit.isBusy = false
   }
 
@@ -106,6 +114,11 @@ export class Player {
     const { amount, item: kind } = wish
     game.visited.add(wish.storage)
     const storage = session.storage(wish.storage)
+    if (this.stage.preloads === 'window' && wish.storage === visit.vault.storage) {
+      const window = new AbortController()
+      void game.servers.mesh.pass(WINDOW_MS).then(() => window.abort())
+      await storage.preload({ signal: window.signal })
+    }
     if (wish.kind === 'insert') {
       storage.insert(kind, amount)
       return

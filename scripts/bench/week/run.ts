@@ -3,7 +3,7 @@ import { SHOP, SHOP_STOCK, WARE } from '../../../src/chaos/players/habits.js'
 import type { WeekEvent } from './events.js'
 import { type Count, Game } from './game.js'
 import { dormantShare, fillOldVaults } from './old-vaults.js'
-import { Player, refused, type Stage } from './player.js'
+import { Player, type Preloads, refused, type Stage } from './player.js'
 import { PERMANENT, Servers } from './servers.js'
 import { Tally } from './tally.js'
 
@@ -21,7 +21,12 @@ export interface Outcome extends Count {
 }
 
 /** Plays one event on a new mesh: a warm-up, the event, which alone is measured, a repair, and a count of every item. */
-export async function runEvent(event: WeekEvent, seed: number, hasOptions: boolean): Promise<Outcome> {
+export async function runEvent(
+  event: WeekEvent,
+  seed: number,
+  hasOptions: boolean,
+  preloads: Preloads,
+): Promise<Outcome> {
   const { disposable = [], gameless, hasOldVaults = false, members = [], permanent = PERMANENT } = event
   const servers = new Servers(seed, hasOptions, {
     disposable,
@@ -36,7 +41,7 @@ export async function runEvent(event: WeekEvent, seed: number, hasOptions: boole
   if (hasOldVaults) await fillOldVaults(game)
   game.stock(permanent[2] ?? 's1', SHOP, WARE, SHOP_STOCK)
 
-  const stage: Stage = { game, hasOldVaults, nowMs: 0, tally: new Tally(), isOpen: true }
+  const stage: Stage = { game, hasOldVaults, preloads, nowMs: 0, tally: new Tally(), isOpen: true }
   const over = new AbortController()
   const direct = async () => {
     await mesh.pass(WARM_UP_MS)

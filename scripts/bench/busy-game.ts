@@ -1,0 +1,263 @@
+/** The game of `bench busy`, which is the same on silo-mesh and on its peer. */
+import { setTimeout as sleep } from 'node:timers/promises'
+import { SeededRandom } from '../../src/base/util/seeded-random.js'
+import { plainItem, range } from './core-game.js'
+
+export const SERVERS = ['a', 'b', 'c']
+export const TICK_MS = 50
+export const KINDS = 32
+export const HOPPERS_A_CHUNK = 20
+/** Items a second. */
+export const HOPPER_RATE = 4
+export const WINDOW_SLOTS = 54
+const GUILDS = 10
+const MOVE_EVERY_MS = 3_000
+/** A burst has five clicks, and comes a fifth as often as a single move. */
+const BURST = { moves: 5, pauseMs: 400 } as const
+const STOCK = { vault: 256, guild: 256, base: 64 } as const
+
+export type Counts = Record<string, number>
+
+export interface Size {
+  readonly players: number
+  readonly chunks: number
+}
+
+export interface Load {
+  /** Players make single moves with a tenth of their windows open throughout, or open a window for each burst of moves. */
+  readonly players: 'single' | 'bursts' | 'none'
+  readonly hasHoppers: boolean
+}
+
+export interface Move {
+  readonly storage: string
+  readonly item: string
+  /** Positive for an insertion. */
+  readonly amount: number
+}
+
+export interface Player {
+  /** Resolves when the player sees the outcome. */
+  move(move: Move): Promise<unknown>
+  /** Draws the storage until the signal fires. Resolves once the player may click. */
+  openWindow(storage: string, options: { signal: AbortSignal; preloads: boolean }): Promise<void>
+  logOut(): Promise<unknown>
+}
+
+export interface Hoppers {
+  /** The game's own slots, by chunk and then by hopper. */
+  readonly slots: readonly (readonly Counts[])[]
+  /** How many items have passed between hoppers and storages. */
+  moved(): number
+  unload(): Promise<unknown>
+}
+
+/** Where one game server keeps its items. */
+export interface Contender {
+  logIn(player: string, kit: Counts): Promise<Player>
+  loadChunks(): Promise<Hoppers>
+}
+
+/** What one server has done in a stretch of play. */
+export interface Played {
+  readonly seenMs: number[]
+  readonly openedMs: number[]
+  vaultTakes: number
+  /** The takes from vaults that have not ended within their turn of the event loop. */
+  waitedTakes: number
+  refused: number
+  hopperItems: number
+}
+
+export const baseOf = (server: string, chunk: number) => `base:${server}-${chunk}`
+const vaultOf = (server: string, player: number) => `vault:${server}-${player}`
+
+/** Every storage, with how many it has of each kind at the start. */
+export function stockOf({ chunks, players }: Size): [storage: string, amount: number][] {
+  const stock = (storages: string[], amount: number) => storages.map((id): [string, number] => [id, amount])
+  return [
+    ...stock(
+      range(GUILDS).map((guild) => `guild:${guild}`),
+      STOCK.guild,
+    ),
+    ...SERVERS.flatMap((server) => [
+      ...stock(
+        range(players).map((player) => vaultOf(server, player)),
+        STOCK.vault,
+      ),
+      ...stock(
+        range(chunks).map((chunk) => baseOf(server, chunk)),
+        STOCK.base,
+      ),
+    ]),
+  ]
+}
+
+/** 32 stacks and four enchanted tools. */
+export function kitOf(player: number): Counts {
+  const tool = (number: number) =>
+    `minecraft:diamond_pickaxe{custom_name:"Tool ${number}",damage:${number % 1_500},` +
+    'enchantments:{"minecraft:efficiency":5,"minecraft:mending":1,"minecraft:unbreaking":3}}'
+  return Object.fromEntries([
+    ...range(KINDS).map((kind) => [plainItem(kind), 32]),
+    ...range(4).map((slot) => [tool(4 * player + slot), 1]),
+  ])
+}
+
+/** Of four hoppers, the first is an input that moves, and the second an output for the same kind. The third is an empty input, and the last a full output. */
+export function hopperKitOf(hopper: number): Counts {
+  if (hopper % 4 === 0) return { [plainItem(hopper)]: 64 }
+  return hopper % 4 === 3 ? Object.fromEntries(range(5).map((kind) => [plainItem(kind), 64])) : {}
+}
+
+export function sumOf(counts: Counts): number {
+  return Object.values(counts).reduce((sum, amount) => sum + amount, 0)
+}
+
+/** The share of the due moves and hopper items that were made. Well below 1, the machine was too busy for the load. */
+export function paceOf({ hopperItems, seenMs }: Played, size: Size, load: Load, elapsedMs: number): number {
+  const dueMoves = (size.players * elapsedMs) / MOVE_EVERY_MS
+  const dueItems = (size.chunks * HOPPERS_A_CHUNK * HOPPER_RATE * elapsedMs) / 2_000
+  return Math.min(
+    1,
+    load.players === 'none' ? 1 : seenMs.length / dueMoves,
+    load.hasHoppers ? hopperItems / dueItems : 1,
+  )
+}
+
+export async function inBatches<Made>(
+  count: number,
+  make: (number: number) => Promise<Made>,
+): Promise<Made[]> {
+  const made: Made[] = []
+  while (made.length < count)
+    made.push(
+      ...(await Promise.all(range(Math.min(25, count - made.length)).map((at) => make(made.length + at)))),
+    )
+  return made
+}
+
+/** One server's players and machines, from their arrival to their departure. */
+export class BusyGame {
+  private readonly random: SeededRandom
+  private readonly ending = new AbortController()
+  private readonly clicking = new Set<Promise<void>>()
+  private played = nothingPlayed()
+  private players: Player[] = []
+  private hoppers: Hoppers | undefined
+  private ticks = 0
+
+  constructor(
+    private readonly server: string,
+    private readonly size: Size,
+    private readonly load: Load,
+  ) {
+    this.random = new SeededRandom(SERVERS.indexOf(server) + 1)
+  }
+
+  async begin(contender: Contender): Promise<void> {
+    const { load, server, size } = this
+    if (load.players !== 'none')
+      this.players = await inBatches(size.players, (number) =>
+        contender.logIn(`${server}-${number}`, kitOf(number)),
+      )
+    if (load.hasHoppers) this.hoppers = await contender.loadChunks()
+    for (const number of range(load.players === 'single' ? Math.ceil(size.players / 10) : 0))
+      await this.players[number]!.openWindow(this.storageOf(number, number % 2 === 1), {
+        signal: this.ending.signal,
+        preloads: false,
+      })
+  }
+
+  async play(seconds: number): Promise<Played> {
+    const [played, beganMs, hopperItems] = [nothingPlayed(), performance.now(), this.hoppers?.moved() ?? 0]
+    this.played = played
+    for (let tick = 1; tick <= (seconds * 1_000) / TICK_MS; tick++) {
+      await sleep(Math.max(0, beganMs + tick * TICK_MS - performance.now()))
+      this.tick()
+    }
+    this.played = nothingPlayed()
+    return { ...played, hopperItems: (this.hoppers?.moved() ?? 0) - hopperItems }
+  }
+
+  async end(): Promise<void> {
+    await Promise.all(this.clicking)
+    this.ending.abort()
+    await inBatches(this.players.length, (number) => this.players[number]!.logOut())
+    await this.hoppers?.unload()
+  }
+
+  private tick(): void {
+    const { hoppers, load, players } = this
+    const tick = this.ticks++
+    const everyMs = MOVE_EVERY_MS * (load.players === 'bursts' ? BURST.moves : 1)
+    const turnsBefore = (ticks: number) => Math.floor((ticks * TICK_MS * players.length) / everyMs)
+    for (let turn = turnsBefore(tick); turn < turnsBefore(tick + 1); turn++) {
+      const number = turn % players.length
+      // Four of five moves use the player's vault, and the fifth a guild's chest that all servers share.
+      const storage = this.storageOf(number, this.random.chance(0.2))
+      const clicks =
+        load.players === 'bursts'
+          ? this.burst(players[number]!, storage)
+          : this.click(players[number]!, storage)
+      this.clicking.add(clicks)
+      void clicks.then(() => this.clicking.delete(clicks))
+    }
+    const ticksASecond = 1_000 / TICK_MS
+    for (let chunk = tick % ticksASecond; hoppers && chunk < hoppers.slots.length; chunk += ticksASecond)
+      carry(hoppers.slots[chunk]!)
+  }
+
+  private storageOf(player: number, isOfGuild: boolean): string {
+    return isOfGuild ? `guild:${(player >> 1) % GUILDS}` : vaultOf(this.server, player)
+  }
+
+  private async burst(player: Player, storage: string): Promise<void> {
+    const [window, beganMs] = [new AbortController(), performance.now()]
+    await player.openWindow(storage, { signal: window.signal, preloads: storage.startsWith('vault:') })
+    this.played.openedMs.push(performance.now() - beganMs)
+    for (let click = 0; click < BURST.moves; click++) {
+      await sleep(BURST.pauseMs)
+      await this.click(player, storage)
+    }
+    window.abort()
+  }
+
+  private async click(player: Player, storage: string): Promise<void> {
+    const { random } = this
+    const amount = random.integer(1, 8) * (random.chance(0.5) ? 1 : -1)
+    const beganMs = performance.now()
+    // Clicks begin in a microtask, so this callback runs only when every promise of this turn has settled.
+    let isInTurn = true
+    process.nextTick(() => {
+      isInTurn = false
+    })
+    try {
+      await player.move({ storage, item: plainItem(random.integer(0, KINDS - 1)), amount })
+    } catch (error) {
+      if (!(error as { retryable?: boolean }).retryable) throw error
+      this.played.refused += 1
+      return
+    }
+    const { played } = this
+    played.seenMs.push(performance.now() - beganMs)
+    if (amount > 0 || !storage.startsWith('vault:')) return
+    played.vaultTakes += 1
+    if (!isInTurn) played.waitedTakes += 1
+  }
+}
+
+function nothingPlayed(): Played {
+  return { seenMs: [], openedMs: [], vaultTakes: 0, waitedTakes: 0, refused: 0, hopperItems: 0 }
+}
+
+/** The game's machines carry what each output has received to the input beside it. */
+function carry(hoppers: readonly Counts[]): void {
+  for (let input = 0; input < hoppers.length; input += 4) {
+    const [to, from] = [hoppers[input]!, hoppers[input + 1]!]
+    for (const item in from) {
+      to[item] = (to[item] ?? 0) + from[item]!
+      delete from[item]
+    }
+  }
+}

@@ -1,0 +1,136 @@
+/** The game of `bench busy` on silo-mesh, as the recipes teach it. */
+import { randomUUID } from 'node:crypto'
+import {
+  type MeshNode,
+  PLAYER_OPTIONS,
+  type PreparedItem,
+  plainInventory,
+  type SaveStores,
+} from '../../src/index.js'
+import {
+  baseOf,
+  type Contender,
+  type Counts,
+  HOPPER_RATE,
+  HOPPERS_A_CHUNK,
+  type Hoppers,
+  hopperKitOf,
+  inBatches,
+  KINDS,
+  type Player,
+  type Size,
+  stockOf,
+  WINDOW_SLOTS,
+} from './busy-game.js'
+import { plainItem, range } from './core-game.js'
+
+const PATIENT = { timeoutMs: 120_000 }
+const HOPPER_SLOTS = 5
+
+export class MeshContender implements Contender {
+  private readonly server: string
+
+  constructor(
+    private readonly node: MeshNode,
+    private readonly saves: SaveStores,
+    private readonly size: Size,
+  ) {
+    this.server = node.identity.serverId
+  }
+
+  /** In a network that has run for a while, the keepers hold the rights to all that is not in use. */
+  async stock(): Promise<void> {
+    const { node } = this
+    for (const [storage, amount] of stockOf(this.size))
+      for (const kind of range(KINDS)) node.storage(storage).deposit(plainItem(kind), amount)
+    await this.settle()
+    await node.handOver()
+  }
+
+  async buildMachines(): Promise<void> {
+    const { node } = this
+    for (const chunk of range(this.size.chunks)) {
+      const { position, world } = this.placeOf(chunk, 0)
+      const place = { world, position: { ...position, y: position.y - 1 } }
+      const anchor = await node.anchors.create({ ...place, storage: baseOf(this.server, chunk) }, PATIENT)
+      await inBatches(HOPPERS_A_CHUNK, (hopper) =>
+        node.containerTransfers.create(
+          {
+            ...this.placeOf(chunk, hopper),
+            id: randomUUID(),
+            anchor: anchor.id,
+            rate: HOPPER_RATE,
+            direction: hopper % 2 === 0 ? 'input' : 'output',
+            ...(hopper % 4 === 1 && { items: [plainItem(hopper - 1)] }),
+          },
+          PATIENT,
+        ),
+      )
+    }
+  }
+
+  async settle(): Promise<void> {
+    await this.node.flush('STRONG', PATIENT)
+  }
+
+  async logIn(player: string, kit: Counts): Promise<Player> {
+    const options = { ...this.saves.of(player), ...PLAYER_OPTIONS, ...plainInventory(kit), ...PATIENT }
+    const session = await this.node.saves.open({ player }, options)
+    const draw = async (storage: string, signal: AbortSignal) => {
+      for await (const page of session.storage(storage).watch({ limit: WINDOW_SLOTS, signal })) void page
+    }
+    return {
+      move: async ({ amount, item, storage }) =>
+        amount > 0
+          ? session.storage(storage).insert(item, amount)
+          : session.storage(storage).take(item, -amount, { timeoutMs: 500 }),
+      async openWindow(storage, { preloads, signal }) {
+        void draw(storage, signal)
+        if (preloads) await session.storage(storage).preload({ signal })
+      },
+      logOut: () => session.close(),
+    }
+  }
+
+  async loadChunks(): Promise<Hoppers> {
+    const chunks = await inBatches(this.size.chunks, (chunk) => this.loadChunk(chunk))
+    return {
+      slots: chunks.map(({ slots }) => slots),
+      moved: () =>
+        chunks
+          .flatMap(({ attached }) => attached)
+          .reduce((sum, each) => sum + Number(each.progress()[0]?.moved ?? 0), 0),
+      unload: () => inBatches(chunks.length, (chunk) => chunks[chunk]!.session.close()),
+    }
+  }
+
+  private async loadChunk(chunk: number) {
+    const { node } = this
+    const scope = { world: `${this.server}/${chunk}` }
+    const slots = range(HOPPERS_A_CHUNK).map(hopperKitOf)
+    const hoppers = slots.map((counts) => {
+      const spaceFor = ({ text }: PreparedItem) =>
+        text in counts || Object.keys(counts).length < HOPPER_SLOTS
+          ? Math.max(0, 64 - (counts[text] ?? 0))
+          : 0
+      return plainInventory(counts, { spaceFor })
+    })
+    const session = await node.saves.open<Counts[]>(scope, {
+      ...this.saves.of(scope.world),
+      ...PATIENT,
+      refuseOutdated: true,
+      autosaveMs: 30_000,
+      inventory: new Map(hoppers.map(({ inventory }, hopper) => [`hopper:${hopper}`, inventory])),
+      snapshot: () => slots,
+      apply: (saved) => saved?.forEach((counts, hopper) => void hoppers[hopper]!.apply(counts)),
+    })
+    const attached = hoppers.map(({ inventory }, hopper) =>
+      node.containers.attach(inventory, { ...this.placeOf(chunk, hopper), session }),
+    )
+    return { session, slots, attached }
+  }
+
+  private placeOf(chunk: number, hopper: number) {
+    return { world: `world-${this.server}`, position: { x: 64 * chunk, y: 65, z: hopper } }
+  }
+}
