@@ -6,6 +6,7 @@ import { Comment, CommentTag, Converter, ReflectionKind } from 'typedoc'
 const CORE = new Set([
   'MeshNode',
   'MeshNodeOptions',
+  'StopReport',
   'Saves',
   'SessionOptions',
   'SaveStores',

@@ -27,6 +27,25 @@
  * @module silo-mesh
  */
 
+// What a plugin needs: a node, sessions, their stores and inventories, and machines
+
+export { folderSaves } from './game-files/stores/folder-saves.js'
+export { mariadbSaves } from './game-files/stores/mariadb-saves.js'
+export { memorySaves } from './game-files/stores/memory-saves.js'
+export { postgresSaves } from './game-files/stores/postgres-saves.js'
+export type { ManagedSaveStores, SaveStores } from './game-files/stores/save-stores.js'
+export type { Container } from './items/containers/container.js'
+export type { Containers } from './items/containers/containers.js'
+export { plainInventory } from './items/saves/plain-inventory.js'
+export { PLAYER_OPTIONS, type SessionOptions } from './items/saves/save-options.js'
+export type { SaveSession } from './items/saves/save-session.js'
+export type { Saves } from './items/saves/saves.js'
+export type { SessionStorage } from './items/saves/session-storage.js'
+export type { TradeStep } from './items/saves/trade.js'
+export type { MeshNodeOptions } from './node/config/config.js'
+export type { StopReport } from './node/lifecycle/shut-down.js'
+export { MeshNode } from './node/mesh-node.js'
+
 // Starting a node
 
 export type { ReplicaId, ServerIdentity } from './base/model/identity.js'
@@ -35,20 +54,17 @@ export type {
   Durability,
   LedgerConfigOptions,
   ListenAddress,
-  MeshNodeOptions,
   RaftConfigOptions,
   SwarmConfigOptions,
 } from './node/config/config.js'
 export { optionsFromVariables } from './node/config/options-from-variables.js'
 export type { FileText, TextSource, VariableText } from './node/config/text-source.js'
-export { MeshNode } from './node/mesh-node.js'
 export type { NodeEvents } from './node/node-events.js'
 
 // Storages: deposits, reads, batches and consistency levels
 
 export type { ConsistencyLevel, ReadLevel } from './base/model/consistency.js'
 export type { NewStorageCapacity, StorageCapacity } from './consensus/registry/capacity.js'
-export type { BackupHold } from './items/hold/server-hold.js'
 export type { ReadOptions } from './items/levels/fresh-reads.js'
 export type { ReachOptions } from './items/levels/levels.js'
 export type { CheckOperationOptions } from './items/retries/check-operation.js'
@@ -214,8 +230,16 @@ export {
   type SyncEventType,
   type VectorClock,
 } from './base/model/event.js'
-export type { Lock, LockOptions } from './base/model/lock.js'
 export type { EventFilter, EventStreamOptions, SyncSubscriber } from './base/model/subscriber.js'
+export { SeenEvents } from './items/events/seen-events.js'
+export { readStorageEvent, type StorageEventContent } from './items/events/storage-event.js'
+export type { Publication } from './items/shared/publications.js'
+export type { Events } from './node/api/events.js'
+export type { StateGroup, StateOptions } from './node/api/state.js'
+
+// Worlds, anchors, transfers and locks
+
+export type { Lock, LockOptions } from './base/model/lock.js'
 export { type Position, WorldPosition } from './base/model/world-position.js'
 export type { StrongOptions } from './consensus/group/strong-store.js'
 export { type Anchor, type AnchorContent, decodeAnchor } from './consensus/registry/anchor.js'
@@ -256,17 +280,11 @@ export type {
   TransferFilter,
   Transfers,
 } from './consensus/registry/transfers.js'
-// Worlds, anchors, transfers and locks
 export type { AttachedContainer, ContainerProgress } from './items/containers/attached-container.js'
-export type { Container, ContainerStack } from './items/containers/container.js'
-export type { AttachOptions, Containers, SessionAttachOptions } from './items/containers/containers.js'
-export { SeenEvents } from './items/events/seen-events.js'
-export { readStorageEvent, type StorageEventContent } from './items/events/storage-event.js'
-export type { Publication } from './items/shared/publications.js'
+export type { ContainerStack } from './items/containers/container.js'
+export type { AttachOptions, SessionAttachOptions } from './items/containers/containers.js'
 export type { PauseReason, TransferProgress } from './items/transfers/transfer-runner.js'
-export type { Events } from './node/api/events.js'
 export type { LockGroup } from './node/api/locks.js'
-export type { StateGroup, StateOptions } from './node/api/state.js'
 export type { TransferGroup, TransferStatus } from './node/api/transfers.js'
 export type { AddWorldOptions, DropWorldOptions, Worlds } from './node/api/worlds.js'
 
@@ -285,18 +303,12 @@ export type { PersistenceProvider, SavedState, StateCodec, StateVersion } from '
 export { type StateFileOptions, stateFile } from './game-files/state-file.js'
 export type { SaveStoresOptions } from './game-files/stores/creation.js'
 export type { KeepEarlierOptions } from './game-files/stores/earlier/retention.js'
-export { folderSaves } from './game-files/stores/folder-saves.js'
 export type { MariadbSavesPool } from './game-files/stores/mariadb-pool.js'
-export { mariadbSaves } from './game-files/stores/mariadb-saves.js'
-export { memorySaves } from './game-files/stores/memory-saves.js'
 export type { PostgresSavesPool } from './game-files/stores/postgres-pool.js'
-export { postgresSaves } from './game-files/stores/postgres-saves.js'
 export type {
   AnyStateStore,
   ArchivingSaveStores,
-  ManagedSaveStores,
   SaveStoreOptions,
-  SaveStores,
   SwappingStore,
 } from './game-files/stores/save-stores.js'
 export {
@@ -325,12 +337,11 @@ export type {
 export type { ScopeOption } from './items/checkpoints/scoped-writes.js'
 export type { SaveCorrection, SaveReconciliation } from './items/saves/core/save-correction.js'
 export type { SaveDebt, SaveEnvelope } from './items/saves/core/save-envelope.js'
-export {
-  type ItemCounts,
-  type ItemMap,
-  type PlainInventory,
-  type PlainInventoryOptions,
-  plainInventory,
+export type {
+  ItemCounts,
+  ItemMap,
+  PlainInventory,
+  PlainInventoryOptions,
 } from './items/saves/plain-inventory.js'
 export type { EarlierSave, IdentifiedSave, SaveArchive } from './items/saves/save-archive.js'
 export type {
@@ -342,23 +353,14 @@ export type {
   SaveOptions,
   SaveStore,
   SaveWriteContext,
-  SessionOptions,
   StoredSave,
 } from './items/saves/save-options.js'
-export { PLAYER_OPTIONS } from './items/saves/save-options.js'
-export type { SaveSession } from './items/saves/save-session.js'
-export type { Saves, UnreconciledSave } from './items/saves/saves.js'
-export type { SessionStorage, SessionStorageOptions, WaitOptions } from './items/saves/session-storage.js'
-export type { TradeStep } from './items/saves/trade.js'
+export type { UnreconciledSave } from './items/saves/saves.js'
+export type { SessionStorageOptions, WaitOptions } from './items/saves/session-storage.js'
 
 // The backend-independent SyncProvider
 
-export type {
-  EventDraft,
-  LevelOptions,
-  SetStateOptions,
-  SyncProvider,
-} from './base/model/sync-provider.js'
+export type { EventDraft, LevelOptions, SetStateOptions, SyncProvider } from './base/model/sync-provider.js'
 export { createSyncProvider } from './node/provider/create-sync-provider.js'
 export type { MeshSyncProvider } from './node/provider/mesh-sync-provider.js'
 export type { SyncBackendType, SyncConfig, SyncNodeOptions } from './node/provider/sync-config.js'
@@ -384,10 +386,14 @@ export type { LedgerSource, MeshLedger, MeshLedgerEntry, MeshLedgerSums } from '
 export type { EndedGroup } from './consensus/group/ended-groups.js'
 export type { LedgerEntry, LedgerGap, LedgerGroup, LedgerLine, LedgerSum } from './durable/ledger/entry.js'
 export type { LedgerOptions } from './durable/ledger/query.js'
+export type { BackupHold } from './items/hold/server-hold.js'
+export type { NodeHandOverOptions } from './items/keepers/keepers.js'
+export type { HandOverProgress, HandOverResult } from './items/withdrawals/hand-over.js'
 export type { ServerStatus } from './mesh/gossip/core/membership.js'
 export type { ForgeryState } from './mesh/gossip/core/signed-sum.js'
 export type { RelayStatus, StoredKeysStatus, StoreStatus } from './mesh/link/link-manager-options.js'
 export type { RetirementStatus } from './mesh/membership/retirements.js'
+export type { HubWish } from './mesh/overlay/core/ranking.js'
 export type { ServerRole } from './mesh/trust/core/entries.js'
 export type { InviteState } from './mesh/trust/core/rules.js'
 export type { Audits } from './node/api/audits.js'
@@ -401,6 +407,15 @@ export type { HomeView, MoveHomeOptions, StrongHome } from './node/api/strong-ho
 export type { MemberStatus } from './node/status/member-status.js'
 export type { Fullness } from './node/status/nearly-full.js'
 export type { NodeStatus, PartitionStatus, RaftPeerView, RaftView } from './node/status/status.js'
+
+// The support desk: players, rankings and restores
+
+export type { Players, RestoreOptions, RestorePlanOptions } from './node/api/players.js'
+export type { HolderOptions, HolderRanking, RankedHolder } from './node/players/holders.js'
+export type { LentSaves, SavedStack } from './node/players/lent-saves.js'
+export type { RestoreResult } from './node/players/restore.js'
+export type { NetMove, RestorePlan } from './node/players/restore-plan.js'
+export type { ItemAmount } from './node/players/save-reader.js'
 
 // Backends, and the ports for writing your own
 
@@ -454,10 +469,6 @@ export type { Probe, ProbeEventName, ProbeEvents } from './base/ports/probe.js'
 
 // Deprecated names of earlier releases
 
-export type { NodeHandOverOptions } from './items/keepers/keepers.js'
-export type { HandOverProgress, HandOverResult } from './items/withdrawals/hand-over.js'
-export type { HubWish } from './mesh/overlay/core/ranking.js'
-export type { Players, RestoreOptions, RestorePlanOptions } from './node/api/players.js'
 export {
   ControlProtocolError,
   type DeprecatedNodeMethods,
@@ -469,9 +480,3 @@ export {
   UnknownMethodError,
   UsageError,
 } from './node/deprecated.js'
-export type { StopReport } from './node/lifecycle/shut-down.js'
-export type { HolderOptions, HolderRanking, RankedHolder } from './node/players/holders.js'
-export type { LentSaves, SavedStack } from './node/players/lent-saves.js'
-export type { RestoreResult } from './node/players/restore.js'
-export type { NetMove, RestorePlan } from './node/players/restore-plan.js'
-export type { ItemAmount } from './node/players/save-reader.js'
