@@ -10,7 +10,7 @@ export const FIRST_SEEDS: Readonly<Record<string, number>> = {
   'a-fold-misses-dormant-storages': 7,
   'a-founder-without-a-disk-hands-over-in-two-steps': 39,
   'a-founder-without-a-disk-keeps-its-vote': 14,
-  'a-hold-lets-sessions-move': 6,
+  'a-hold-lets-sessions-move': 7,
   'a-hold-overlooks-unsaved-moves': 2,
   'a-hold-waits-for-its-release': 2,
   'a-line-is-written-before-its-operation-is-durable': 29,
