@@ -1,6 +1,7 @@
 import { randomBytes } from 'node:crypto'
 import { mkdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
+import { setTimeout as delay } from 'node:timers/promises'
 import pg from 'pg'
 import { directoryNameOf } from '../../src/game-files/stores/folder-saves.js'
 import { type ArchivingSaveStores, folderSaves, MeshNode, postgresSaves } from '../../src/index.js'
@@ -12,6 +13,8 @@ import { TurnWatch } from './turn-watch.js'
 const KINDS_IN_SAVE = 20
 const KINDS_IN_STORAGE = 5
 const TURN_LIMIT_MS = 20
+/** What a node does right after its start is not the ranking's. */
+const SETTLING_MS = 4_000
 const PER_STATEMENT = 1_000
 const POSTGRES = process.env.SILO_TEST_POSTGRES ?? 'postgres://postgres@127.0.0.1:5432/postgres'
 
@@ -35,6 +38,7 @@ export const ranking: Benchmark = {
     await fillStorages(await MeshNode.start({ ...options, dataDir }), count)
     // After a restart the storages are dormant, as most of a real network's are.
     await using node = await MeshNode.start({ ...options, dataDir })
+    await delay(SETTLING_MS)
     report.line(this.description)
     const results: Record<string, unknown> = {}
     for (const [pattern, holders] of [

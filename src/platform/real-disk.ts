@@ -160,6 +160,15 @@ class RealReadFile implements ReadFile {
   }
 }
 
+/** Yields the names in any order, and reads a few at a time. `Disk.list` stalls the event loop on a very large directory. */
+export async function* namesInDirectory(path: string): AsyncIterable<string> {
+  try {
+    for await (const { name } of await fs.promises.opendir(path, { bufferSize: 256 })) yield name
+  } catch (error) {
+    throw toDiskError('list', path, error)
+  }
+}
+
 async function attempt<T>(operation: string, path: string, work: () => Promise<T>): Promise<T> {
   try {
     return await work()

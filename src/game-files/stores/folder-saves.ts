@@ -2,6 +2,7 @@ import { join, resolve } from 'node:path'
 import { FileNotFoundError, InvalidArgumentError, SaveDamagedError } from '../../base/model/errors.js'
 import { contentHash } from '../../base/util/content-hash.js'
 import { parseSaveMark } from '../../items/saves/core/save-mark.js'
+import { namesInDirectory } from '../../platform/real-disk.js'
 import { createRealEnvironment } from '../../platform/real-environment.js'
 import { saveFile } from '../save-file.js'
 import { Creation, type SaveStoresOptions, settingsOf } from './creation.js'
@@ -64,14 +65,14 @@ class SaveFolder {
 
   async *list(): AsyncIterable<ListedSave> {
     if (!(await this.exists())) return
-    const names = await this.environment.disk.list(this.root)
-    const listed = new Set<string>()
-    // The directories come first, because a former file counts only for an id without a save of its own.
-    const directories = names.filter((name) => DIRECTORY_NAME.test(name))
-    for (const name of [...directories, ...names.filter((each) => each.endsWith(FORMER_SUFFIX))]) {
-      const save = await (DIRECTORY_NAME.test(name) ? this.inDirectory(name) : this.inFormerFile(name))
-      if (!save || listed.has(save.id)) continue
-      listed.add(save.id)
+    // A former file may have two spellings, whereas an id has only one directory.
+    const former = new Set<string>()
+    for await (const name of namesInDirectory(this.root)) {
+      const isFormer = name.endsWith(FORMER_SUFFIX)
+      if (!isFormer && !DIRECTORY_NAME.test(name)) continue
+      const save = await (isFormer ? this.inFormerFile(name) : this.inDirectory(name))
+      if (!save || former.has(save.id)) continue
+      if (isFormer) former.add(save.id)
       yield save
     }
   }
@@ -93,10 +94,13 @@ class SaveFolder {
     return undefined
   }
 
+  /** A former file counts only for an id without a save of its own. */
   private async inFormerFile(name: string): Promise<ListedSave | undefined> {
     const id = decodeName(name.slice(0, -FORMER_SUFFIX.length))
-    const save = id && formerFileNamesOf(id).includes(name) ? await this.peek(name) : undefined
-    return save && { id: id!, mark: save.mark, state: save.state }
+    if (!id || !formerFileNamesOf(id).includes(name)) return undefined
+    const save = await this.peek(name)
+    if (!save || (await this.peek(join(directoryNameOf(id), SAVE_FILE)))) return undefined
+    return { id, mark: save.mark, state: save.state }
   }
 
   /** A damaged save is still a player's. */

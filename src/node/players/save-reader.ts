@@ -1,12 +1,10 @@
 import { ConfigError } from '../../base/model/errors.js'
 import type { ItemKey, PreparedItem } from '../../base/model/items/item-key.js'
+import { TextCache } from '../../base/util/text-cache.js'
 import { ContainerCounter, type Tally } from '../../items/containers/tally.js'
 import { type SaveDebt, unwrapState } from '../../items/saves/core/save-envelope.js'
 import type { SaveParts } from '../../items/saves/save-parts.js'
 import type { LentSaves, SavedStack } from './lent-saves.js'
-
-/** A reader forgets the texts that it has parsed when they have this many characters in all. */
-const MAX_PARSED_CHARACTERS = 4_000_000
 
 /** So many of an item, under its present name. */
 export interface ItemAmount {
@@ -35,8 +33,7 @@ export type ItemParts = Pick<SaveParts, 'prepare' | 'renamed' | 'settings'>
 
 /** Counts the items in stored saves as a session would count them after a login. */
 export class SaveReader {
-  private readonly parsed = new Map<string, PreparedItem>()
-  private parsedCharacters = 0
+  private readonly parsed = new TextCache<PreparedItem>()
 
   constructor(
     private readonly parts: ItemParts,
@@ -86,16 +83,7 @@ export class SaveReader {
 
   private readonly prepare = (item: string | ItemKey): PreparedItem => {
     if (typeof item !== 'string') return this.parts.prepare(item)
-    const known = this.parsed.get(item)
-    if (known) return known
-    this.parsedCharacters += item.length
-    if (this.parsedCharacters > MAX_PARSED_CHARACTERS) {
-      this.parsed.clear()
-      this.parsedCharacters = 0
-    }
-    const prepared = this.parts.prepare(item)
-    this.parsed.set(item, prepared)
-    return prepared
+    return this.parsed.get(item) ?? this.parsed.set(item, this.parts.prepare(item))
   }
 }
 

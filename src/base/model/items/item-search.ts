@@ -1,3 +1,4 @@
+import { TextCache } from '../../util/text-cache.js'
 import { InvalidArgumentError, SiloMeshError } from '../errors.js'
 import { shortName } from './component-names.js'
 import { numberOf, stacksWithin } from './item-contents.js'
@@ -9,8 +10,6 @@ import type { ItemCompound, ItemValue } from './item-value.js'
 import { definitionHash } from './large-item.js'
 import { isCompound } from './nbt-type.js'
 
-/** A search forgets the texts that it has judged when they have this many characters in all. */
-const MAX_REMEMBERED_CHARACTERS = 4_000_000
 const WILDCARD_ID = /^[\w.:/-]*\*[\w.:/*-]*/
 /** Stands for an id with wildcards while the rest of a pattern is parsed. */
 const ANY_ID = 'any:item'
@@ -35,8 +34,7 @@ export class ItemSearch {
   /** In lower case. Any text of a match has one of these names, which spares most texts from being parsed. */
   private readonly hints: readonly string[]
   private readonly names: ItemNames
-  private readonly counts = new Map<string, bigint>()
-  private rememberedCharacters = 0
+  private readonly counts = new TextCache<bigint>()
 
   /** @throws InvalidArgumentError, DefinitionMissingError */
   constructor(
@@ -77,15 +75,7 @@ export class ItemSearch {
   countIn(keyOrText: string): bigint {
     const known = this.counts.get(keyOrText)
     if (known !== undefined) return known
-    if (!this.mayBeIn(keyOrText)) return 0n
-    const count = this.countInText(keyOrText)
-    this.rememberedCharacters += keyOrText.length
-    if (this.rememberedCharacters > MAX_REMEMBERED_CHARACTERS) {
-      this.counts.clear()
-      this.rememberedCharacters = 0
-    }
-    this.counts.set(keyOrText, count)
-    return count
+    return this.mayBeIn(keyOrText) ? this.counts.set(keyOrText, this.countInText(keyOrText)) : 0n
   }
 
   private countInText(item: string): bigint {
