@@ -38,6 +38,7 @@ export const ranking: Benchmark = {
     await fillStorages(await MeshNode.start({ ...options, dataDir }), count)
     // After a restart the storages are dormant, as most of a real network's are.
     await using node = await MeshNode.start({ ...options, dataDir })
+    globalThis.gc?.()
     await delay(SETTLING_MS)
     report.line(this.description)
     const results: Record<string, unknown> = {}

@@ -43,7 +43,7 @@ export interface AuditProgress {
 }
 
 export interface MeshAuditorOptions
-  extends Pick<ReportRequestsOptions, 'cutLedger' | 'findings' | 'logger' | 'writeSums'> {
+  extends Pick<ReportRequestsOptions, 'cutLedger' | 'findings' | 'logger' | 'vocabulary' | 'writeSums'> {
   readonly environment: Environment
   readonly serverId: string
   readonly keeper: boolean
@@ -107,6 +107,7 @@ export class MeshAuditor {
     this.reportRequests = new ReportRequests({
       environment: options.environment,
       ledger: () => durableState.ledger,
+      vocabulary: options.vocabulary,
       writeSums: options.writeSums,
       findings: options.findings,
       cutLedger: options.cutLedger,

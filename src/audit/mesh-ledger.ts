@@ -89,7 +89,8 @@ export function readReply(
 ): ServerLedger {
   if (!reply?.lines) return { serverId, state: reply ? 'no-ledger' : 'silent', entries: [] }
   const { details } = reply
-  if (search.scope !== undefined && !details?.hasScopes) return { serverId, state: 'silent', entries: [] }
+  if ((search.scope ?? search.pattern) !== undefined && !details?.hasScopes)
+    return { serverId, state: 'silent', entries: [] }
   const read = [...linesIn(reply.lines)].map(({ line }) => decodeLine(line))
   const isEntry = (line: (typeof read)[number] | undefined) => typeof line === 'object' && 'timeMs' in line
   const entries = read.filter(isEntry)

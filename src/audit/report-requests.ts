@@ -2,10 +2,12 @@ import { encodeMessage } from '../base/codec/encode.js'
 import { MessageType } from '../base/codec/message-type.js'
 import { MAX_PARTED_BYTES, type WireTuple } from '../base/codec/wire-value.js'
 import { SiloMeshError } from '../base/model/errors.js'
+import type { ItemVocabulary } from '../base/model/items/item-search.js'
 import type { Logger } from '../base/model/logger.js'
 import type { Environment } from '../base/ports/environment.js'
 import type { Limit } from '../base/util/deadline.js'
 import type { LedgerFilter } from '../durable/ledger/entry.js'
+import { withItemTest } from '../durable/ledger/item-pattern.js'
 import type { Ledger } from '../durable/ledger/ledger.js'
 import type { PeerLink } from '../mesh/gossip/core/peer.js'
 import { PeerRequests } from '../mesh/link/peer-requests.js'
@@ -33,6 +35,7 @@ const CONTROL_BYTES = 16 * 1024
 export interface ReportRequestsOptions {
   readonly environment: Pick<Environment, 'clock' | 'scheduler'>
   readonly ledger: () => Ledger | undefined
+  readonly vocabulary: ItemVocabulary
   /** Hands the ledger what has only been added up so far. */
   readonly writeSums: () => void
   /** Runs this server's health checks. */
@@ -102,7 +105,11 @@ export class ReportRequests {
   /** This server's own answer. @throws DiskError */
   searchHere(search: LedgerSearch): Promise<Extract<Reply, { type: 'ledger' }>> {
     this.options.writeSums()
-    return searchLedger(this.options.environment, this.options.ledger(), search)
+    return searchLedger(
+      this.options.environment,
+      this.options.ledger(),
+      withItemTest(search, this.options.vocabulary),
+    )
   }
 
   stop(): void {

@@ -515,6 +515,7 @@ export class NodeCore implements StorageHost, DurableStateOwner {
     const { config, duplicates, durableState, environment, gossip, groups, settlements, view } = this
     return new MeshAuditor({
       ...config,
+      vocabulary: this.vocabulary,
       duplicates,
       environment,
       durableState,

@@ -48,6 +48,10 @@ t.test('the commands show a player, rank holders, restore, and take the restore 
   t.match((await plain.run(['storage', 'supply', 'shop:coins'])).stderr, /inventories are not included/)
   t.match(await json(['storage', 'supply', '*{title:"Diary"}']), { ranking: { holders: [{ id: PLAYER }] } })
 
+  const lines = await run(['ledger', '--all', '--pattern', 'shop:*'])
+  t.match(lines.stdout, /^[^\n]* b +deposit +bank:ann +shop:coins[^\n]*\n$/)
+  t.equal((await run(['ledger', '--all', '--pattern', '*{serial:17}'])).stdout, '')
+
   const { earlier } = await json(['saves', 'show', '--player', PLAYER])
   const restore = (to: string, ...more: string[]) =>
     run(['saves', 'restore', '--player', PLAYER, '--to', to, ...more])

@@ -14,8 +14,6 @@ const GEM = 'rpg:gem'
 const SWORD = 'rpg:sword{serial:17}'
 const KIT = { [GOLD]: 500, [GEM]: 20, [SWORD]: 1 }
 const DROPPED = { [GEM]: 12, [SWORD]: 1 }
-const MAILED = 280
-const INTO: string[] = []
 /** Longer than the time within which a restore distrusts the clocks of two servers. */
 const PAUSE_MS = 5_500
 
@@ -81,7 +79,7 @@ for (const order of [
     const robbery = new Date().toISOString()
     await mine.visit('ann', [
       ['take', GOLD, 280, 'vault:ann'],
-      ['insert', GOLD, MAILED, 'mailbox:thief'],
+      ['insert', GOLD, 400, 'mailbox:thief'],
       ['drop', GEM, DROPPED[GEM]],
       ['drop', SWORD, 1],
     ])
@@ -92,7 +90,7 @@ for (const order of [
     t.strictSame(await count(), before.all)
 
     const commands = {
-      rollback: () => mine.run('rollback', '--by', 'ann', '--since', robbery, ...INTO),
+      rollback: () => mine.run('rollback', '--by', 'ann', '--since', robbery, '--into', 'mailbox:ann'),
       restore: () => town.run('saves', 'restore', '--player', 'ann', '--to', evening),
     }
     for (const name of [...order, ...order]) {

@@ -210,6 +210,7 @@ const ledgerSource = v.object({
 
 const ledgerFilter = {
   item: optionalText,
+  pattern: optionalText,
   storage: optionalText,
   by: optionalText,
   since_ms: optionalNumber,

@@ -66,7 +66,7 @@ export interface LedgerDetails {
   readonly sums: readonly Omit<LedgerSum, 'net'>[]
   /** The number of gaps among the summed entries. */
   readonly gaps: number
-  /** Whether the server knows scopes. One of version 0.5 or earlier ignores the scope in a search. */
+  /** Whether the server knows scopes and item patterns. One of version 0.5 or earlier ignores both in a search. */
   readonly hasScopes: boolean
   /** See `LedgerSearch.withSpans`. */
   readonly runs?: readonly OwnRun[] | undefined
@@ -128,13 +128,14 @@ export function inquiryToTuple(id: number, inquiry: Inquiry): WireTuple {
   // Earlier versions refuse a further group, and their lines have no player besides the actor.
   const isByPlayer = groupBy?.includes('player') === true
   const known = groupBy && new Set(groupBy.map((group) => GROUPS.indexOf(group === 'player' ? 'by' : group)))
-  const { definitions, ranges, withSpans } = inquiry
+  const { definitions, pattern, ranges, withSpans } = inquiry
   const later = [
     scope,
     isByPlayer,
     SPANS.indexOf(withSpans),
     ranges ? rangesToWire(ranges) : null,
     definitions ? [...definitions] : null,
+    ...(pattern === undefined ? [] : [pattern]),
   ]
   const scoped = later.some(Boolean) ? later : []
   const added = [timeToWire(untilMs), withUndos, before, known ? [...known] : null, ...scoped]
@@ -174,6 +175,7 @@ export function inquiryFromTuple(tuple: WireTuple): { id: number; inquiry: Inqui
     before: numberOf(before),
     groupBy: groupBy?.map((group) => (group === 'by' && isByPlayer === true ? 'player' : group)),
     scope: nameOf(scope),
+    pattern: nameOf(tuple[18] ?? null),
     withSpans: SPANS[expectUint(spans, 'inquiry.spans')],
     ranges: ranges === null ? undefined : rangesFromWire(ranges),
     definitions:

@@ -23,6 +23,7 @@ import {
 import { addLedgerFilter, type LedgerFilterOptions, ledgerFilterOf } from './ledger-filter.js'
 
 interface LedgerCommandOptions extends TimedOptions, LedgerFilterOptions {
+  readonly pattern?: string
   readonly limit: number
   readonly follow?: boolean
   readonly all?: boolean
@@ -30,7 +31,10 @@ interface LedgerCommandOptions extends TimedOptions, LedgerFilterOptions {
   readonly sum?: readonly string[]
 }
 
-type Query = ReturnType<typeof ledgerFilterOf> & { readonly limit: number }
+type Query = ReturnType<typeof ledgerFilterOf> & {
+  readonly pattern: string | undefined
+  readonly limit: number
+}
 
 const DEFAULT_LIMIT = 100
 const GROUPS = new Map([
@@ -50,6 +54,10 @@ export function addLedger(
     .description('Show who did what, on one server or on all')
     .addOption(new Option('--all', 'ask all servers, and merge their lines by time').conflicts('follow'))
   addLedgerFilter(command)
+    .option(
+      '--pattern <pattern>',
+      "only items with this part of their data, also inside boxes, like '*{serial:17}'",
+    )
     .addOption(
       new Option(
         '--sum <groups>',
@@ -80,8 +88,8 @@ With --all or --sum, whatever an answer leaves out is named on stderr,
 and the exit code is 75 if a server did not answer.`,
   )
   command.action(async (options: LedgerCommandOptions) => {
-    const { all, before, limit, sum } = options
-    const query = { ...ledgerFilterOf(context, options), limit }
+    const { all, before, limit, pattern, sum } = options
+    const query = { ...ledgerFilterOf(context, options), pattern, limit }
     if (sum) setExitCode(await showSums(context, options, query, sum))
     else if (all || before !== undefined)
       setExitCode(await showAllLedgers(context, options, { ...query, before }))
@@ -133,7 +141,7 @@ async function readFiles(context: CommandContext, options: TimedOptions, query: 
     .then((file) => file && parseConfig(dataDir, file.text))
     .catch(() => undefined)
   const range = { sinceMs: query.since_ms, untilMs: query.until_ms }
-  const filter = checkQuery({ ...query, ...range } as LedgerOptions, config?.item_namespace)
+  const filter = checkQuery({ ...query, ...range } as LedgerOptions, { namespace: config?.item_namespace })
   const entries: Entry[] = (await collect(await readLedger(disk, dataDir, query.limit, filter))).map(toWire)
   if (options.json) return { entries, display: undefined }
   const display = new ItemDisplay(Object.entries(config?.item_scales ?? {}), config?.item_namespace)

@@ -130,6 +130,9 @@ export interface LedgerSum {
 /** Selects ledger entries. Gaps match any item, storage or actor, because their contents are unknown. */
 export interface LedgerFilter {
   readonly item?: string | undefined
+  /** See `ItemSearch`. It takes effect through `matchesItem`, which `withItemTest` adds. */
+  readonly pattern?: string | undefined
+  readonly matchesItem?: (key: string, definition: string | undefined) => boolean
   readonly storage?: string | undefined
   readonly by?: string | undefined
   /** The key of a scope, which always matches exactly. */
@@ -159,6 +162,7 @@ export function passes(entry: (SearchedLine | LedgerGap) & Stored, filter: Ledge
   if (entry.type === 'gap') return filter.definitions === undefined
   if (filter.definitions && !(entry.definition && filter.definitions.includes(definitionHash(entry.item)!)))
     return false
+  if (filter.matchesItem?.(entry.item, entry.definition) === false) return false
   if (scope !== undefined && !entry.scopes?.includes(scope)) return false
   if (loose)
     return SEARCHED_FIELDS.every((field) => {

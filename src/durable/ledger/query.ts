@@ -1,8 +1,10 @@
 import { InvalidArgumentError } from '../../base/model/errors.js'
 import { canonicalItemKey, type ItemKey } from '../../base/model/items/item-key.js'
+import type { ItemVocabulary } from '../../base/model/items/item-search.js'
 import { checkStorageId } from '../../base/model/names.js'
 import { type CheckpointScope, scopeKey } from '../checkpoints/scope.js'
 import { checkActor, type LedgerFilter } from './entry.js'
+import { withItemTest } from './item-pattern.js'
 
 /** Most entries that may be asked for as the newest: they are held in memory. */
 export const MAX_LIMIT = 100_000
@@ -13,6 +15,8 @@ export const MAX_LIMIT = 100_000
 export interface LedgerOptions {
   /** Only lines about this item. */
   readonly item?: string | ItemKey
+  /** Only lines about items that match this pattern, or hold one that does, as for `MeshNode.holders()`. */
+  readonly pattern?: string
   /** Only lines about this storage. */
   readonly storage?: string
   /** Only lines with exactly this `by`. */
@@ -44,7 +48,7 @@ export interface LedgerQuery extends LedgerFilter {
 }
 
 /** @throws InvalidArgumentError */
-export function checkQuery(options: LedgerOptions, itemNamespace?: string): LedgerQuery {
+export function checkQuery(options: LedgerOptions, vocabulary: ItemVocabulary = {}): LedgerQuery {
   const { item, storage, by, scope, sinceMs, untilMs, limit, follow = false, loose = false, signal } = options
   if (sinceMs !== undefined && !Number.isFinite(sinceMs))
     throw new InvalidArgumentError('ledger: sinceMs is a time in milliseconds')
@@ -56,8 +60,9 @@ export function checkQuery(options: LedgerOptions, itemNamespace?: string): Ledg
     throw new InvalidArgumentError(`ledger: a limit of 1 to ${MAX_LIMIT}`)
   if (typeof follow !== 'boolean') throw new InvalidArgumentError('ledger: follow is true or false')
   if (typeof loose !== 'boolean') throw new InvalidArgumentError('ledger: loose is true or false')
-  return {
-    item: item === undefined ? undefined : canonicalItemKey(item, itemNamespace),
+  const query = {
+    item: item === undefined ? undefined : canonicalItemKey(item, vocabulary.namespace),
+    pattern: options.pattern,
     storage: storage === undefined ? undefined : checkStorageId(storage),
     by: by === undefined ? undefined : checkActor(by),
     scope: scope === undefined ? undefined : scopeKey(scope),
@@ -68,4 +73,5 @@ export function checkQuery(options: LedgerOptions, itemNamespace?: string): Ledg
     follow,
     signal,
   }
+  return withItemTest(query, vocabulary)
 }

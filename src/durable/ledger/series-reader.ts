@@ -1,5 +1,6 @@
 import { readDigest } from './digest-file.js'
 import { type LedgerFilter, passes } from './entry.js'
+import { mayMatchLater } from './item-pattern.js'
 import { sieveFor } from './line-sieve.js'
 import { mergedRuns, type RunSource } from './merged-runs.js'
 import { SegmentCursor } from './segment-cursor.js'
@@ -79,7 +80,8 @@ export async function* filesBackwards(
     const found: PlacedEntry[] = []
     const keep = (run: readonly PlacedEntry[]) => {
       for (const placed of run)
-        if (placed.position < before && passes(placed.entry, filter)) found.push(placed)
+        if ((passes(placed.entry, filter) || mayMatchLater(placed.entry, filter)) && placed.position < before)
+          found.push(placed)
     }
     const known = inMemory ?? (await storedDigest(files, { bytes, number }))
     if (!known) await digestOf(files, { bytes, number }, keep)
@@ -88,7 +90,8 @@ export async function* filesBackwards(
       cursor.sieve = sieve
       for (let run = await cursor.next(); run; run = await cursor.next()) keep(run)
     }
-    if (found.length > 0) yield found
+    const matching = found.filter(({ entry }) => !mayMatchLater(entry, filter) || passes(entry, filter))
+    if (matching.length > 0) yield matching
   }
 }
 

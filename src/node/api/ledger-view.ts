@@ -39,6 +39,7 @@ export interface LedgerSumOptions extends Omit<LedgerSearchOptions, 'before' | '
 
 const FILTERS = {
   item: true,
+  pattern: true,
   storage: true,
   by: true,
   scope: true,
@@ -52,12 +53,10 @@ const FILTERS = {
 /** `node.ledger`: a human-readable audit trail of the operations on this server. */
 export class LedgerView {
   readonly #core: NodeCore
-  readonly #itemNamespace: string
 
   /** @internal */
-  constructor(core: NodeCore, itemNamespace: string) {
+  constructor(core: NodeCore) {
     this.#core = core
-    this.#itemNamespace = itemNamespace
   }
 
   /**
@@ -76,7 +75,7 @@ export class LedgerView {
     const { durableState, recorder } = this.#core
     if (!durableState.ledger)
       throw new ConfigError('this node keeps no ledger: start it with the option ledger')
-    const query = checkQuery(options, this.#itemNamespace)
+    const query = checkQuery(options, this.#core.vocabulary)
     recorder?.writeSums()
     return shown(durableState.ledger.entries(query))
   }
@@ -93,7 +92,7 @@ export class LedgerView {
       throw new InvalidArgumentError(
         `ledger: a search of all servers has a limit of at most ${MAX_LINES_ASKED}`,
       )
-    const query = { ...checkQuery(options, this.#itemNamespace), limit }
+    const query = { ...checkQuery(options, this.#core.vocabulary), limit }
     const { cursor, describe, ledgers } = await this.#askAll(query, options, readCursor(options.before))
     const { entries, next, servers } = mergeLedgers(ledgers, limit, cursor)
     return { entries: entries.map(jsonSafe), servers: describe(servers), next }
@@ -114,7 +113,7 @@ export class LedgerView {
     const groupBy = [...new Set(asked)]
     // A server of version 0.2 answers with its newest lines, up to this limit.
     const search = {
-      ...checkQuery(options, this.#itemNamespace),
+      ...checkQuery(options, this.#core.vocabulary),
       limit: MAX_LINES_ASKED,
       groupBy,
       withUndos: true,

@@ -10,6 +10,7 @@ import { unwrapState } from '../../items/saves/core/save-envelope.js'
 import { markOfStored } from '../../items/saves/core/save-mark.js'
 import type { EarlierSave } from '../../items/saves/save-archive.js'
 import type { LedgerView } from '../api/ledger-view.js'
+import { LargeItemTexts } from '../history/large-item-texts.js'
 import { type LinesAfterMark, linesAfterMark } from '../lines-after-mark.js'
 import type { NodeCore } from '../node-core.js'
 import type { ItemHistory } from '../rollback/core/item-history.js'
@@ -79,16 +80,20 @@ export async function draftRestore(core: NodeCore, ledger: LedgerView, request: 
 
   const mark = markOfStored(save, scope)!.checkpoint.text
   const found = await linesAfterMark(ledger, { mark, savedAtMs: save.timeMs }, request)
-  const texts = new Map([...allOf(earlier), ...allOf(current)].map(({ item, text }) => [item, text]))
-  const withText = <Some extends Count>(count: Some) =>
-    jsonSafe({ ...count, text: texts.get(count.item) ?? core.saves.itemParts.describeItem(count.item).text })
   const moves = netMovesOf(found, history)
   const result = restoration({ earlier: allOf(earlier), current: allOf(current), taken: moves })
 
-  const wanted = result.changes.map(withText)
-  const unknown = wanted.filter(({ text }) => definitionHash(text) !== undefined).map(({ item }) => item)
+  const texts = new Map([...allOf(earlier), ...allOf(current)].map(({ item, text }) => [item, text]))
+  for (const { item } of moves)
+    if (!texts.has(item)) texts.set(item, core.saves.itemParts.describeItem(item).text)
+  const isUnknown = ({ item }: Count) => definitionHash(texts.get(item)!) !== undefined
+  // A large item that was taken and then lost is in no save and no storage.
+  const lost = result.changes.filter(isUnknown).map(({ item }) => item)
+  for (const [item, text] of await new LargeItemTexts(core).find(lost, request)) texts.set(item, text)
+  const withText = <Some extends Count>(count: Some) => jsonSafe({ ...count, text: texts.get(count.item)! })
+  const unknown = result.changes.filter(isUnknown).map(({ item }) => item)
   const skipped = new Set([...earlier.uncounted, ...current.uncounted, ...unknown])
-  const changes = wanted.filter(({ item }) => !skipped.has(item))
+  const changes = result.changes.filter(({ item }) => !skipped.has(item)).map(withText)
   const uncovered = doubtsAbout(found)
   const plan = {
     save: {

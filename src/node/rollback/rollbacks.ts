@@ -92,7 +92,7 @@ export class Rollbacks {
       sinceMs = 0,
       storage,
       untilMs,
-    } = checkQuery(options, this.core.config.itemNamespace)
+    } = checkQuery(options, { namespace: this.core.config.itemNamespace })
     if (by === undefined && item === undefined && storage === undefined)
       throw new InvalidArgumentError('a rollback needs an actor, an import, a storage or an item')
     if (by?.toLowerCase().startsWith(ROLLBACK_BY))

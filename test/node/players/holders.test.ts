@@ -2,8 +2,10 @@ import { readdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import t from 'tap'
 import { folderSaves, type HolderOptions, memorySaves } from '../../../src/index.js'
+import { coreOf } from '../../../src/node/internals.js'
 import { TestMesh } from '../../../src/testing.js'
 import { awakeStorages, ORE, sleepyMesh, stock, untilAsleep, VAULTS } from '../../durable/dormant/vaults.js'
+import { until } from '../../until.js'
 import { LoopbackMesh } from '../loopback-mesh.js'
 
 const FIRST = { replaces: null }
@@ -72,4 +74,36 @@ t.test('a ranking leaves dormant storages dormant', async (t) => {
   t.equal((await node.holders('*{pages:"short"}')).count, 0)
   t.equal((await node.holders('*_book')).count, VAULTS)
   t.strictSame(awakeStorages(node), [])
+})
+
+t.test('the ledgers of all servers follow a sword as it wears and travels in a box', async (t) => {
+  await using mesh = new TestMesh()
+  mesh.tuning = { cellFreeingMs: 1_000 }
+  const b = await mesh.start('b', { ledger: {} })
+  const box = b.item(boxOf('{id:"sword",components:{serial:17,damage:9}}', 'x'.repeat(2_000)))
+  b.storage('mail').deposit(box, 1, { by: 'ann' })
+  await mesh.passUntil(b.storage('mail').take(box, 1, { by: 'bob' }))
+  const isForgotten = () => coreOf(b).vocabulary.definitionOf!(box.key) === undefined
+  await until(isForgotten, { mesh, stepMs: 5_000, timeoutMs: 300_000 })
+  b.storage('vault').deposit('sword{damage:5,serial:17}', 1)
+  b.storage('vault').deposit(boxOf('{id:"sword",components:{serial:18}}'), 1)
+  const a = await mesh.start('a', { ledger: {} })
+  a.storage('forge').deposit('sword{serial:17}', 1)
+  a.storage('forge').deposit('sword{serial:18}', 1)
+  await mesh.pass(1_000)
+
+  const pattern = 'sword{serial:17}'
+  const found = async (options = {}) => {
+    const { entries } = await mesh.passUntil(a.ledger.search({ pattern, ...options }))
+    return entries.map((entry) => entry.type !== 'gap' && `${entry.type} ${entry.storage}`)
+  }
+  t.strictSame(await found(), ['deposit mail', 'withdraw mail', 'deposit vault', 'deposit forge'])
+  t.strictSame(await found({ by: 'bob' }), ['withdraw mail'])
+  t.equal((await mesh.passUntil(a.ledger.sums({ pattern }))).total, 3)
+  const own = async () => {
+    const items = []
+    for await (const entry of a.ledger.entries({ pattern })) items.push(entry.type !== 'gap' && entry.item)
+    return items
+  }
+  t.strictSame(await mesh.passUntil(own()), ['minecraft:sword{serial:17}'])
 })

@@ -8,6 +8,7 @@ import {
   plainInventory,
   type RestoreOptions,
 } from '../../../src/index.js'
+import { coreOf } from '../../../src/node/internals.js'
 import { TestMesh, type TestNodeOptions } from '../../../src/testing.js'
 import { until } from '../../until.js'
 import { gameOn, storedItems } from './game.js'
@@ -169,21 +170,28 @@ t.test('a player who plays between the plan and its session is not restored', as
 
 t.test('a large item returns with its data, and a renamed one under its present id', async (t) => {
   await using mesh = new TestMesh()
+  mesh.tuning = { cellFreeingMs: 1_000 }
   const store = memorySaves({ keepEarlier: {} })
   const { logIn, node, saves } = gameOn(await mesh.start('a', { ledger: {} }), store)
   const book = node.item(`a:book{text:"${'x'.repeat(2_000)}"}`).text
+  const letter = node.item(`a:letter{text:"${'y'.repeat(2_000)}"}`).text
   const play = async () => {
     await (await logIn('steve', { [book]: 1, 'a:old': 5 })).session.close()
     const to = (await store.earlier('steve'))[0]!.id
     const { items, session } = await logIn('steve')
     session.storage('bank').insert('a:old', 2)
+    node.storage('bank').deposit(letter, 1)
+    await session.storage('bank').take(letter, 1)
     for (const item of Object.keys(items)) delete items[item]
     await session.close()
     await node.renames.create('a:old', 'a:new')
-    await node.players.restore('steve', { to, saves })
+    return to
   }
-  await mesh.passUntil(play())
-  t.strictSame(await storedItems(store, 'steve'), { [book]: 1, 'a:new': 3 })
+  const to = await mesh.passUntil(play())
+  const isForgotten = () => coreOf(node).vocabulary.definitionOf!(node.item(letter).key) === undefined
+  await until(isForgotten, { mesh, stepMs: 5_000, timeoutMs: 300_000 })
+  await mesh.passUntil(node.players.restore('steve', { to, saves }))
+  t.strictSame(await storedItems(store, 'steve'), { [book]: 1, [letter]: 1, 'a:new': 3 })
 })
 
 t.test(
