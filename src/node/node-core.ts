@@ -421,7 +421,7 @@ export class NodeCore implements StorageHost, DurableStateOwner {
   private buildLinks(opened: OpenParts): LinkManager {
     // A server that has just started without a group has only the member cells of its last run.
     const mayYetJoinGroup = () =>
-      !this.groups.knowsOfGroup &&
+      !this.groups.hasHeardOfGroup &&
       !this.readiness.reached &&
       this.environment.clock.monotonicMs() - this.startedMs < this.config.rejoinGraceMs
     return createLinks({
@@ -433,7 +433,7 @@ export class NodeCore implements StorageHost, DurableStateOwner {
       restores: () => this.retirements.restores(),
       // A server that stops no longer follows the retirements.
       areNamesStale: () => Boolean(this.stopping) || !this.groups.knowsRetirements || mayYetJoinGroup(),
-      knowsOfGroup: () => this.groups.knowsOfGroup,
+      knowsOfGroup: () => this.groups.hasHeardOfGroup,
       isReady: () => this.readiness.reached,
       barrier: (options) => this.home.store.barrier(options),
       relays: [this.swarm.relay, ...this.backends].filter((relay) => relay !== undefined),

@@ -33,3 +33,17 @@ t.test('a member that has missed a departure accepts the next server of that nam
   t.notOk(refusals.includes('name-in-use'))
   t.ok(inspect(second).links.has('event'))
 })
+
+t.test('a server can leave a mesh whose group has ended', async (t) => {
+  await using mesh = new TestMesh()
+  const inMemory = { dataDir: undefined as never }
+  await mesh.start('hub', { ...inMemory, found: 'without-asking' })
+  const leaving = await mesh.start('one', { role: 'member' })
+  await mesh.start('two', { role: 'member' })
+  await mesh.pass(5_000)
+  mesh.crash('hub')
+  await mesh.start('hub', { ...inMemory, found: false })
+  await mesh.pass(90_000)
+  t.equal(inspect(leaving).groupId, '')
+  t.equal((await mesh.passUntil(leaving.stop({ depart: true }))).notLeft, undefined)
+})

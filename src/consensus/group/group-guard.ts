@@ -72,7 +72,7 @@ export class GroupGuard {
   private founding: Founding | undefined
   private askingSinceMs = 0
   private hasWarned = false
-  private hasHeardOfGroup = false
+  private lastAdvertised = ''
   private timer: Timer | undefined
   private isOver = false
   private readonly members: MemberCount
@@ -107,9 +107,16 @@ export class GroupGuard {
     )
   }
 
-  /** Whether this server belongs to a group, or has been linked with one that does and will therefore join it. */
+  /** Whether this server belongs to a group, or is linked with one that does and will therefore join it. */
   get knowsOfGroup(): boolean {
-    return this.options.disk.belongsTo !== '' || this.hasHeardOfGroup
+    const advertised = [...this.advertisements.values()].map(({ groupId }) => groupId)
+    return [this.options.disk.belongsTo, ...advertised].some((groupId) => groupId !== '')
+  }
+
+  /** The same, or a link that has since closed had advertised a group, which is not known to have ended. */
+  get hasHeardOfGroup(): boolean {
+    const { lastAdvertised } = this
+    return this.knowsOfGroup || (lastAdvertised !== '' && !this.options.disk.past.isPast(lastAdvertised))
   }
 
   get peerHasBackend(): boolean {
@@ -167,7 +174,7 @@ export class GroupGuard {
   heard(server: string, advertisement: GroupAdvertisement): void {
     const before = this.advertisements.get(server)
     this.advertisements.set(server, advertisement)
-    this.hasHeardOfGroup ||= advertisement.groupId !== ''
+    if (advertisement.groupId !== '') this.lastAdvertised = advertisement.groupId
     if (!advertisement.backends && !this.options.backends) return
     const own = this.advertisement()
     // Different homes are no error here, because a server in an earlier home follows the move automatically.
