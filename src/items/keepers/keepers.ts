@@ -1,4 +1,3 @@
-import { onAbort } from '../../base/util/abort.js'
 /**
  * Rights can be borrowed only from a server that runs, so each absence locks some items. *Keepers* are servers that
  * stay up, and the others give them the rights that they do not use. These are ordinary grants, so servers that
@@ -14,6 +13,7 @@ import {
 } from '../../base/model/errors.js'
 import { serverOfReplica } from '../../base/model/identity.js'
 import type { Timer } from '../../base/ports/environment.js'
+import { onAbort } from '../../base/util/abort.js'
 import { holdsWithin } from '../../base/util/deadline.js'
 import { SHARED_PARTITION } from '../../durable/commit/partitions.js'
 import { CellKind } from '../../state/model/cell.js'

@@ -23,7 +23,10 @@ export interface IdentifiedSave {
 /** What the tools of a support desk need of a store. The four stores of the package provide it. */
 export interface SaveArchive {
   /** Returns the store of one save. */
-  of(id: string): { read(): Promise<unknown> }
+  of(id: string): {
+    /** Returns the stored save, if there is one. */
+    read(): Promise<unknown>
+  }
   /** Yields every save once, as `list` yields their ids. A database is read in pages. */
   readAll(options?: Partial<SaveCallContext>): AsyncIterable<IdentifiedSave>
   /** Returns the copies that the option `keepEarlier` has kept of a save, newest first. A damaged one is left out with a warning. */
