@@ -290,7 +290,7 @@ t.test('a server that has never linked logs nobody in', async (t) => {
   await t.resolves(logIn(match, 'ann'))
 })
 
-t.test('a world in which the server has moved nothing holds up no save', async (t) => {
+t.test('a world in which only lasting servers have written holds up no save', async (t) => {
   const { logIn, mesh } = await network(t)
   const worlds = ['arena']
   ;(await mesh.ready('host', { ...MEMBER, worlds })).storage('chest', { world: 'arena' }).deposit(DIRT, 1)
@@ -308,4 +308,33 @@ t.test('a running server that nobody has heard of keeps its saves as long as a s
   await t.rejects(logIn(keeper, 'ann'), { code: 'SAVE_OWNER_UNAVAILABLE' })
   await mesh.pass(180_000)
   await t.resolves(logIn(keeper, 'ann'), 'and no longer, however rarely the player tries')
+})
+
+t.test('a save waits for a deposit in a world that its server has only recognised as a retry', async (t) => {
+  const { logIn, mesh } = await network(t)
+  const worlds = ['arena']
+  await mesh.ready('host', { ...MEMBER, worlds })
+  const one = await mesh.ready('one', { ...DISPOSABLE, worlds })
+  const two = await mesh.ready('two', { ...DISPOSABLE, worlds })
+  const { session } = await logIn(two, 'bob')
+  mesh.crash('host')
+  for (const node of [one, two]) {
+    node.storage('chest', { world: 'arena' }).deposit(DIRT, 10, { operationId: 'voucher' })
+    await mesh.pass(300)
+  }
+  await t.rejects(mesh.passUntil(session.save()), { code: 'NO_LASTING_SERVER' })
+})
+
+t.test('an unknown server that has just stored a save keeps its other saves too', async (t) => {
+  const { keeper, logIn, mesh } = await network(t)
+  const unheard = await mesh.start('unheard', MEMBER)
+  mesh.cut('unheard', 'keeper')
+  await logIn(unheard, 'ann')
+  const { session } = await logIn(unheard, 'bob', { [DIRT]: 1 })
+  for (const player of ['ann', 'bob']) await t.rejects(logIn(keeper, player))
+  await mesh.pass(60_000)
+  session.storage('vault').insert(DIRT, 1)
+  await mesh.passUntil(session.save())
+  for (const player of ['bob', 'ann'])
+    await t.rejects(logIn(keeper, player), { code: 'SAVE_OWNER_UNAVAILABLE' })
 })

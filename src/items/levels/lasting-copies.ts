@@ -18,6 +18,8 @@ export interface LastingCopiesPorts {
   readonly groupOf: (partition: Partition) => WriteGroup
   /** The live members that host the partition, have a disk and are not disposable, in the order in which to ask them. */
   readonly lastingHosts: (partition: string) => readonly string[]
+  /** Whether the replica is the present one of such a member, alive or not. It numbers its writes only once they are durable. */
+  readonly isLasting: (partition: string, replica: ReplicaId) => boolean
   /** What such members hold that have stopped with a standing report. */
   readonly standingReports: (partition: string) => readonly Holding[]
 }
@@ -31,7 +33,6 @@ const LONGEST_PAUSE_MS = 128
 /**
  * Lets a disposable server wait until a lasting one durably holds all that it has written or merged (invariant F12). Its own
  * writes would not be enough: replication is not causal, so a player's take could outlive another server's insertion that it came from.
- * Every take is a write, so a world that the server has only read is left out.
  *
  * Acknowledgements reach only the writer, so this asks for the lasting server's durable version vector, as a `QUORUM` read does.
  * Callers that wait at the same time share their requests.
@@ -67,19 +68,19 @@ export class LastingCopies {
   }
 
   private async whenPartitionIsHeld(partition: Partition, deadline: Deadline): Promise<void> {
-    const { environment, groupOf, lastingHosts } = this.ports
+    const { environment, groupOf, isLasting, lastingHosts } = this.ports
     await deadline.wait(groupOf(partition).numbered.wait())
     let wanted = heldRows(partition)
     const isShared = partition.name === SHARED_PARTITION
     const server = serverOfReplica(partition.ownReplica.replica)
     const hasWritten = () => wanted.some(({ replica }) => serverOfReplica(replica) === server)
-    // No save depends on a world in which this server has moved nothing.
-    if (!isShared && !hasWritten()) return
+    // A world in which only lasting servers have written is on their disks, so it needs no host that runs.
+    if (!isShared && wanted.every(({ replica }) => isLasting(partition.name, replica))) return
     for (let attempt = 0; ; attempt++) {
       // A lasting server drops a folded replica, and holds its writes as part of the successor's from then on.
       const isFolded = wanted.some(({ replica }) => partition.replica(replica) === undefined)
       // A new server writes its member cell only at its first link, and the mesh could not retire a server that it does not know.
-      if (isFolded || !hasWritten()) wanted = heldRows(partition)
+      if (isFolded || (isShared && !hasWritten())) wanted = heldRows(partition)
       // Always asking about the shared partition keeps a server that is cut off from taking over a player's save.
       if (!isShared && this.isKnownToBeHeld(partition, wanted)) return
       const hosts = lastingHosts(partition.name)

@@ -59,7 +59,7 @@ export class OwnerWatch {
   }
 
   /**
-   * Notes that a request, sent at `askedMs`, has met an obstacle, and returns `OwnerFacts.withheldMs`. A gap of more than
+   * Notes that a request, sent at `askedMs`, has met an obstacle, and returns `OwnerFacts.withheldMs`. With a known owner, a gap of more than
    * `mostGapMs` between two requests does not count, because the store may have been away for the owner too. It also ends an
    * unanswered wait, since the owner may never have learnt of that, and the player may have played on.
    */
@@ -68,8 +68,9 @@ export class OwnerWatch {
     const nowMs = this.ports.clock.monotonicMs()
     const before = this.waits.get(scope)
     const gapMs = askedMs - (before?.lastMs ?? askedMs)
-    // Nothing but this wait measures the silence of an unknown server, so a gap must not end it.
-    const isLongGap = gapMs > mostGapMs && reason !== 'unknown'
+    // Nothing but this wait measures the silence of an unknown server, so a gap counts as silence unless that server has saved in it.
+    const hasSaved = (this.savedMs.get(mark.owner) ?? 0) > (before?.lastMs ?? askedMs)
+    const isLongGap = gapMs > mostGapMs && (reason !== 'unknown' || hasSaved)
     const goesOn = before?.mark.text === mark.text && (before.isClosing || !isLongGap)
     const sinceMs = goesOn ? before.sinceMs + (isLongGap ? gapMs : 0) : askedMs
     const isClosing = reason === 'busy' || (goesOn && before.isClosing)

@@ -62,7 +62,7 @@ export interface SaveParts extends CheckpointParts {
    */
   readonly replicated: (partition: string, timeoutMs: number) => Promise<void>
   /**
-   * Only on a disposable server: resolves when a lasting server durably holds all that a save of this one can depend on.
+   * Only on a disposable server: resolves when a lasting server durably holds all that this one has written or merged.
    * @throws NoLastingServerError, AbortedError
    */
   readonly heldByLasting: ((limit: Limit) => Promise<void>) | undefined

@@ -1,10 +1,11 @@
 /**
  * The mesh retires a disposable server that falls silent (`mesh/membership/disposable-servers.ts`). Silence is not death, so such
  * a server must be unable to make anything last that the mesh does not have (invariant F12). Its sessions store a save only once
- * a lasting server holds all that the save can depend on. Whatever else could carry items out of the mesh is refused.
+ * a lasting server holds all that it has seen. Whatever else could carry items out of the mesh is refused.
  */
 
 import { ConfigError, DisposableError } from '../../base/model/errors.js'
+import { serverOfReplica } from '../../base/model/identity.js'
 import type { Environment } from '../../base/ports/environment.js'
 import type { Limit } from '../../base/util/deadline.js'
 import { type CheckpointScope, scopeKeys } from '../../durable/checkpoints/scope.js'
@@ -41,6 +42,10 @@ export class DisposableRules {
       reads: gossip.reads,
       partitions: () => durableState.partitions.byName.values(),
       groupOf: (partition) => durableState.groupOf(partition),
+      isLasting(partition, replica) {
+        const server = serverOfReplica(replica)
+        return view.lastReplicaOf(server) === replica && holders(partition).includes(server)
+      },
       standingReports: (partition) =>
         holders(partition).flatMap((server) => view.standingReportOf(server) ?? []),
       lastingHosts: (partition) => {
@@ -51,7 +56,7 @@ export class DisposableRules {
     })
   }
 
-  /** Resolves when a lasting server durably holds all that a save of this one can depend on. @throws NoLastingServerError */
+  /** Resolves when a lasting server durably holds all that this one has written or merged. @throws NoLastingServerError */
   whenHeld(limit: Limit): Promise<void> {
     return this.copies.whenHeld(limit)
   }

@@ -1,4 +1,4 @@
-import type { ReplicaId } from '../../../base/model/identity.js'
+import { type ReplicaId, serverOfReplica } from '../../../base/model/identity.js'
 import { SHARED_PARTITION } from '../../../durable/commit/partitions.js'
 import { coreOf } from '../../../node/internals.js'
 import type { MeshNode } from '../../../node/mesh-node.js'
@@ -9,21 +9,18 @@ type Vector = Map<ReplicaId, number>
 /** Version vectors by partition. */
 export type Seen = Map<string, Vector>
 
-/**
- * Returns all that a server has written or merged, apart from the worlds that it has only read. A partition is added when the
- * server's latest writes there have their numbers.
- */
+/** Returns all that a server has written or merged. Its latest writes are added when they get their numbers. */
 export function seenBy(node: MeshNode): Seen {
   const { durableState } = coreOf(node)
   const seen: Seen = new Map()
   for (const partition of durableState.partitions.byName.values()) {
     const vector = new Map(partition.replicas().map(({ known, replica }) => [replica, known]))
-    if (partition.name === SHARED_PARTITION) seen.set(partition.name, vector)
+    seen.set(partition.name, vector)
     durableState
       .groupOf(partition)
       .numbered.wait()
       .then(
-        ({ number, replica }) => number > 0 && seen.set(partition.name, vector.set(replica, number)),
+        ({ number, replica }) => vector.set(replica, number),
         // The node has stopped, and stores no further save.
         () => undefined,
       )
@@ -59,7 +56,10 @@ export class LastingDisks {
     }
   }
 
-  /** Whether one server holds all of each partition. The writes of a released replica are part of its successor's. */
+  /**
+   * Whether one server holds all of each partition, or each writer of a world is a lasting server that holds its own writes. The
+   * writes of a released replica are part of its successor's.
+   */
   holds(seen: Seen): boolean {
     this.look()
     return [...seen].every(([partition, vector]) => {
@@ -67,11 +67,13 @@ export class LastingDisks {
         this.run.members.some(
           ({ node }) => node && coreOf(node).partition(partition)?.folds.isReleased(replica),
         )
-      return this.held.some((held) =>
-        [...vector].every(
-          ([replica, number]) => (held.get(partition)?.get(replica) ?? 0) >= number || isReleased(replica),
-        ),
-      )
+      const holds = (held: Seen | undefined, [replica, number]: [ReplicaId, number]) =>
+        (held?.get(partition)?.get(replica) ?? 0) >= number || isReleased(replica)
+      const diskOf = (replica: ReplicaId) =>
+        this.held[this.run.options.names.indexOf(serverOfReplica(replica))]
+      if (partition !== SHARED_PARTITION && [...vector].every((row) => holds(diskOf(row[0]), row)))
+        return true
+      return this.held.some((held) => [...vector].every((row) => holds(held, row)))
     })
   }
 }

@@ -175,7 +175,7 @@ export class Visit {
     this.endedMoves += 1
   }
 
-  /** One disposable server of each round only reads the world, and so saves without waiting for it. */
+  /** One disposable server of each round only reads the world, and must still wait for the others' writes there. */
   private stalls(): Place[] {
     const { number } = this.server
     const { run } = this.market
