@@ -315,6 +315,7 @@ t.test('wrong flags hold nobody, and neither does a plain backup', async (t) => 
   const refusals = [
     [['--saves', 'postgres://game:hunter2@127.0.0.1/game'], /PGPASSWORD/],
     [['--saves', 'postgres://127.0.0.1/game?password=hunter2'], /PGPASSWORD/],
+    [['--saves', 'dbname=game password=hunter2'], /PGPASSWORD/],
     [['--saves', 'mariadb://game:hunter2@127.0.0.1/game'], /MYSQL_PWD/],
     [['--saves', 'mariadb://127.0.0.1'], /name of the database/],
     [['--saves', 'redis://127.0.0.1'], /--saves-command/],

@@ -285,6 +285,11 @@ export class CheckpointLog {
     )
   }
 
+  /** The scopes whose marks the game sets by hand. */
+  manual(): string[] {
+    return [...this.scopes].flatMap(([scope, { marks }]) => (marks.at(-1)?.kind === 'manual' ? [scope] : []))
+  }
+
   /** Whether the scope has exactly this mark, and no operation has followed it. */
   isUnchangedSince({ scope, text }: MarkFacts): boolean {
     const { marks, operations } = this.scopes.get(scope) ?? {}

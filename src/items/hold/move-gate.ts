@@ -14,6 +14,8 @@ export class MoveGate {
   isClosed = false
   /** The writes since the gate was closed, and the first `MAX_NAMED` of their actors or storages. */
   unheld = { count: 0, names: new Set<string>() }
+  /** The calls that have written, and whose callers have yet to hear of it and change the game's side. */
+  unanswered = 0
   /** Each is removed when the gate opens or its signal fires. */
   private readonly waiting = new Set<() => void>()
   private readonly refusals = new WeakSet<object>()

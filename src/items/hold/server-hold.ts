@@ -36,7 +36,7 @@ export interface ServerHoldParts {
   readonly gate: MoveGate
   readonly saves: Pick<Saves, 'allowSnapshots' | 'fixSnapshots' | 'playedRemotely' | 'unreconciled'>
   readonly log: CheckpointLog
-  /** The scopes with a provisional withdrawal that may yet have to be taken back from their save. */
+  /** The scopes with a provisional withdrawal that may yet have to be taken back. One without a scope is named by its id. */
   readonly scopesInDoubt: () => readonly string[]
   /** Resolves when a read at STRONG would find all writes of this server so far. */
   readonly publishWrites: () => Promise<void>
@@ -63,7 +63,7 @@ export class ServerHold {
   private readonly stopping = new AbortController()
 
   constructor(private readonly parts: ServerHoldParts) {
-    this.reconciler = new OfflineReconciler(parts.saves, parts.log, parts.logger, this.stopping.signal)
+    this.reconciler = new OfflineReconciler(parts, this.stopping.signal)
   }
 
   /** Replies at once, except to a hold that is still pending. */
@@ -164,15 +164,17 @@ export class ServerHold {
         job.then(finished, finished)
       },
     })
-    const isDrained = () => jobs === 0 && saves.allowSnapshots && games.areSettled(this.nowMs())
+    const isDrained = () =>
+      jobs + gate.unanswered === 0 && saves.allowSnapshots && games.areSettled(this.nowMs())
+    // A call that has written in this very turn counts as unanswered only once its promise has moved on.
+    do await pause(environment.scheduler, POLL_MS, signal)
     while (!signal.aborted && !isDrained() && this.nowMs() < beganMs + DRAINING_SHARE * limitMs)
-      await pause(environment.scheduler, POLL_MS, signal)
     this.handle({ kind: 'drained', id })
     if (signal.aborted) return
 
     // Nothing is awaited between the last look at the sessions and their snapshots.
     gate.close()
-    const hasJobs = jobs > 0
+    const hasJobs = jobs + gate.unanswered > 0
     const missedGames = games.missed()
     const sessions = saves.fixSnapshots()
     const unsaved = new Set(sessions.map(({ scope }) => scope))
@@ -198,13 +200,14 @@ export class ServerHold {
     readonly unsaved: readonly string[]
   }): Finding[] {
     const { log, scopesInDoubt } = this.parts
-    const inDoubt = new Set(scopesInDoubt().filter((scope) => log.isManaged(scope)))
+    const inDoubt = new Set(scopesInDoubt())
     const named = new Set([...found.unsaved, ...found.missedGames])
-    // Whichever of its marks is stored, a save without later moves matches the storages.
+    // Whichever of its marks is stored, a save without later moves matches the storages. Settled moves count, since the save lacks them too.
+    const hasMoves = (scope: string) => log.since(scope, { at: 0 }).some((move) => !isUndone(move))
     const unreconciled = log
       .unreconciled()
       .filter((scope) => !named.has(scope) && !inDoubt.has(scope))
-      .filter((scope) => log.since(scope, { at: 0 }).some((move) => !isUndone(move)))
+      .filter(hasMoves)
     return [
       ...aboutSaves(
         'unsaved',
@@ -224,6 +227,11 @@ export class ServerHold {
         (names) => `has moves that the saves of ${names} may lack. ${this.reconciler.remedy}`,
       ),
       ...aboutSaves(
+        'unsaved',
+        log.manual().filter(hasMoves),
+        (names) => `has moves since the checkpoints of ${names}, which no session saves during a hold`,
+      ),
+      ...aboutSaves(
         'unreconciled',
         [...inDoubt],
         (names) => `has provisional withdrawals of ${names} that may yet be taken back`,
@@ -234,7 +242,7 @@ export class ServerHold {
         (names) => `has taken over the saves of ${names}, whose former servers have yet to reconcile them`,
       ),
       ...(found.hasJobs
-        ? [{ kind: 'client', detail: 'has a job of the game that did not finish in time' }]
+        ? [{ kind: 'client', detail: 'has a job of the game, or a withdrawal, that did not finish in time' }]
         : []),
     ]
   }

@@ -7,15 +7,18 @@ import type { PartitionParts } from './storage-parts.js'
  * @throws OutcomeUnknownError
  */
 export async function whenDurable<Made extends Receipt>(
-  { awaitsDisk }: Pick<PartitionParts, 'awaitsDisk'>,
+  { awaitsDisk, moveGate }: Pick<PartitionParts, 'awaitsDisk' | 'moveGate'>,
   receipt: Made,
   advice = 'repeat it only with its operationId',
 ): Promise<Made> {
+  moveGate.unanswered += 1
   try {
     if (awaitsDisk) await receipt.durable
     return receipt
   } catch (error) {
     const detail = `taken, but not on disk yet (${(error as Error).message}); ${advice}`
     throw new OutcomeUnknownError(detail, { cause: error })
+  } finally {
+    moveGate.unanswered -= 1
   }
 }

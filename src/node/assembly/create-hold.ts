@@ -17,7 +17,8 @@ export function createHold(core: NodeCore): { serverHold: ServerHold; meshHold: 
     gate: core.moveGate,
     saves: core.saves,
     log: durableState.checkpoints,
-    scopesInDoubt: () => core.settlements.unfinished().flatMap(({ caller }) => caller?.scopes ?? []),
+    scopesInDoubt: () =>
+      core.settlements.unfinished().flatMap(({ caller, id }) => (caller?.scopes.length ? caller.scopes : id)),
     publishWrites: () => publishWrites(core),
     announce: (hold) => core.emitter.emit('hold', hold),
   })

@@ -65,6 +65,7 @@ async function network(ofGame: TestNodeOptions = {}) {
       (async () => {
         for await (const _ of meshHold.reconcile());
       })(),
+      { timeoutMs: 120_000 },
     )
   const inVault = (node = hub) => Number(node.storage('vault').quantity(GEM))
   const stop = () => mesh.stop()
@@ -147,6 +148,62 @@ t.test('the copied server catches up with one that it reaches only through a thi
     const release = await world.hold()
     t.same([world.inVault(), (await release()).gaps], [stored, []])
   }
+})
+
+t.test('the copied server catches up with a backlog', async (t) => {
+  await using world = await network()
+  const ann = await world.logIn(world.game, 'ann')
+  for (let kind = 0; kind < 60_000; kind++)
+    world.game.storage('heap').deposit(`item_with_a_long_name_${kind}`, 1)
+  ann.vault.insert(GEM, 20)
+  await world.hold()
+  t.same([await world.saved('ann'), world.inVault()], [44, 20])
+})
+
+t.test('the snapshots wait for a withdrawal whose caller has yet to pay the player', async (t) => {
+  await using world = await network()
+  const { hub, mesh } = world
+  hub.storage('vault').deposit(GEM, 10)
+  const ann = await world.logIn(hub, 'ann')
+  const pay = async () => {
+    await hub.storage('vault').withdraw(GEM, 10, { level: 'STRONG' })
+    ann.items[GEM]! += 10
+  }
+  const paying = pay()
+  const release = await world.hold()
+  t.same([await world.saved('ann'), world.inVault(), (await release()).gaps], [74, 0, []])
+  await mesh.passUntil(paying)
+})
+
+t.test('moves since a checkpoint and provisional withdrawals outside sessions are named', async (t) => {
+  await using world = await network()
+  const { game, hub, mesh } = world
+  const scope = { world: 'farm' }
+  const save = () => game.checkpoints.commit(game.checkpoints.begin(scope).mark)
+  save()
+  game.storage('vault').deposit(GEM, 10, { scope })
+  t.match(await world.gaps(), [{ kind: 'unsaved', server: 'game', detail: /checkpoints of world:farm/ }])
+  save()
+  t.same(await world.gaps(), [])
+  hub.storage('vault').withdrawNow(GEM, 10)
+  game.storage('vault').tryWithdraw(GEM, 10)
+  await mesh.pass(1_000)
+  t.match(await world.gaps(), [{ kind: 'unreconciled', server: 'hub', detail: /provisional/ }])
+})
+
+t.test('a lent open that hangs holds up no backup for good', async (t) => {
+  await using world = await network()
+  const { mesh, store } = world
+  const ann = await world.logIn(world.game, 'ann')
+  store.isDown = true
+  ann.vault.insert(GEM, 30)
+  await mesh.pass(1_000)
+  mesh.crash('game')
+  const game = await mesh.start('game', { logger: world.logger })
+  await mesh.passUntil(game.ready)
+  adminAccess(game).lendSaves(() => new Promise(() => undefined))
+  await world.reconcile()
+  t.match(await world.gaps(), [{ kind: 'unreconciled', detail: /player:ann.*has not finished/ }])
 })
 
 t.test('a call that waits can be aborted, and a take ends with its session', async (t) => {

@@ -28,6 +28,8 @@ export function chooseDump(
     return undefined
   }
   const scheme = /^([a-z][a-z0-9+.:-]*):\/\//i.exec(saves)?.[1]
+  if (scheme === undefined && /\b(password|pwd)\s*=/i.test(saves))
+    throw new UsageError('--saves takes a folder or a URL. Give the password in PGPASSWORD or MYSQL_PWD')
   if (scheme === undefined) return folderDump(saves, place)
   if (/^postgres(ql)?$/.test(scheme)) return postgresDump(saves, place)
   if (/^(mariadb|mysql)$/.test(scheme)) return mariadbDump(saves, place)
