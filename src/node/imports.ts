@@ -35,6 +35,8 @@ export class PartitionImport {
 
   /** Resolves to false if the batch had been applied, and otherwise when it is durable. @throws as `Storage.batch` */
   async apply(batch: number, writes: readonly BatchWrite[], by: string): Promise<boolean> {
+    const { moveGate } = this.core
+    while (moveGate.isClosed) await moveGate.whenOpen()
     this.writes.storage.requireWritable({})
     if (this.has(batch)) return false
     if (writes.length === 0) throw new InvalidArgumentError('batch: at least one write')

@@ -44,6 +44,8 @@ export interface MeshHoldParts {
 interface Attempt {
   readonly request: HoldRequest
   readonly beganMs: number
+  /** The servers that have linked during the hold. */
+  readonly late: Set<string>
   held?: readonly Omit<Participation, 'released'>[]
   lag?: string
 }
@@ -85,7 +87,7 @@ export class MeshHold {
     if (this.attempt && beganMs < this.attempt.beganMs + this.attempt.request.limitMs)
       throw new OverloadedError('another backup holds the mesh; try again when it has ended')
     const request = { step: 'hold', id: uuidV7(environment), limitMs } as const
-    const attempt: Attempt = { request, beganMs }
+    const attempt: Attempt = { request, beganMs, late: new Set() }
     this.attempt = attempt
     const held = await Promise.all(
       members().map(async (server) => ({
@@ -108,6 +110,20 @@ export class MeshHold {
     return request.id
   }
 
+  /**
+   * Holds a server that has linked since the hold began. The backup still counts it as missed, but its logins must not take
+   * the saves that the others withhold for those of a stalled game.
+   */
+  linkOpened(server: string): void {
+    if (!this.attempt) return
+    const { beganMs, late, request } = this.attempt
+    const untilMs = beganMs + request.limitMs
+    const limitMs = Math.floor(untilMs - this.nowMs())
+    if (limitMs <= 0) return
+    late.add(server)
+    void this.ask(server, { ...request, limitMs }, untilMs)
+  }
+
   /** Ends the hold, once both copies are fixed. @throws NotFoundError */
   async release(id: string): Promise<Verdict> {
     const { members, serverId, worldsElsewhere } = this.parts
@@ -118,6 +134,7 @@ export class MeshHold {
       )
     this.attempt = undefined
     const request = { ...attempt.request, step: 'release' } as const
+    for (const server of attempt.late) void this.ask(server, request, this.nowMs() + PATIENCE_MS)
     const participations = await Promise.all(
       attempt.held.map(async ({ held, server }) => {
         const untilMs = this.nowMs() + (held === 'unreachable' ? 0 : PATIENCE_MS)

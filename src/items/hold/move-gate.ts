@@ -16,6 +16,8 @@ export class MoveGate {
   unheld = { count: 0, names: new Set<string>() }
   /** The calls that have written, and whose callers have yet to hear of it and change the game's side. */
   unanswered = 0
+  /** The calls of `session.run` that are under way. */
+  running = 0
   /** Each is removed when the gate opens or its signal fires. */
   private readonly waiting = new Set<() => void>()
   private readonly refusals = new WeakSet<object>()

@@ -6,7 +6,10 @@ import type { NodeCore } from '../node-core.js'
 /** What imports, rollbacks and the provider's counters need in order to write cells of their own. */
 export interface WriteAccess
   extends Omit<StorageHost, 'environment'>,
-    Pick<NodeCore, 'changedHere' | 'config' | 'disposable' | 'environment' | 'partition' | 'recorder'> {
+    Pick<
+      NodeCore,
+      'changedHere' | 'config' | 'disposable' | 'environment' | 'moveGate' | 'partition' | 'recorder'
+    > {
   readonly durableState: Pick<NodeCore['durableState'], 'partitions' | 'runningTime'>
   readonly settlements: Pick<NodeCore['settlements'], 'of'>
 }

@@ -42,6 +42,8 @@ export function createHold(core: NodeCore): { serverHold: ServerHold; meshHold: 
         )
     },
   })
+  // The event precedes the link's first use.
+  core.on('linkUp', ({ serverId }) => environment.scheduler.soon(() => meshHold.linkOpened(serverId)))
   return { serverHold, meshHold }
 }
 

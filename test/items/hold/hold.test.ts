@@ -8,6 +8,7 @@ import {
   type SessionOptions,
 } from '../../../src/index.js'
 import { adminAccess } from '../../../src/node/access/admin.js'
+import { PartitionImport } from '../../../src/node/imports.js'
 import { coreOf } from '../../../src/node/internals.js'
 import { TestMesh, type TestNodeOptions } from '../../../src/testing.js'
 import { until } from '../../until.js'
@@ -372,6 +373,50 @@ t.test('a long hold does not make a waiting login take the save over', async (t)
   await mesh.pass(20_000)
   await release()
   t.same([(await mesh.passUntil(login)).awaitedServers, items[GEM]], [[], 7])
+})
+
+t.test('a server that starts during a hold is held too, so it takes no save over', async (t) => {
+  await using world = await network()
+  const { game, logger, mesh } = world
+  const options = { takeOverAfterMs: 2_000, timeoutMs: 5_000 }
+  const ann = await world.logIn(game, 'ann', options)
+  const stopped = await mesh.start('late', { logger })
+  await mesh.passUntil(stopped.ready)
+  await mesh.passUntil(stopped.stop())
+  const release = await world.hold(30_000)
+  const late = await mesh.start('late', { logger })
+  ann.items[GEM] = 7
+  const items: Items = {}
+  const login = world.open(late, 'ann', items, options)
+  await mesh.pass(10_000)
+  t.match((await release()).gaps, [{ kind: 'server', server: 'late' }])
+  await mesh.passUntil(login, { timeoutMs: 3_000 })
+  t.equal(items[GEM], 7)
+})
+
+t.test('a run that awaits a move of another session finishes before the snapshots', async (t) => {
+  await using world = await network()
+  const [ann, bob] = [await world.logIn(world.game, 'ann'), await world.logIn(world.game, 'bob')]
+  ann.vault.insert(GEM, 10)
+  const trade = ann.session.run(async () => {
+    await new Promise((resolve) => world.game.on('hold', resolve))
+    await bob.vault.take(GEM, 5)
+  })
+  const release = await world.hold()
+  t.same([await world.saved('ann'), await world.saved('bob'), world.inVault()], [54, 69, 5])
+  t.same((await release()).gaps, [])
+  await trade
+})
+
+t.test('a batch of an import waits for the release', async (t) => {
+  await using world = await network()
+  const release = await world.hold()
+  const writes = [{ storage: 'vault', item: GEM, deposit: 5 }]
+  const applied = new PartitionImport(world.hub, 'list', undefined).apply(0, writes, 'import')
+  await world.mesh.pass(1_000)
+  t.equal(world.inVault(), 0)
+  await release()
+  t.same([await world.mesh.passUntil(applied), world.inVault()], [true, 5])
 })
 
 t.test('the saves that a crash has left are named, or reconciled if the game lends them', async (t) => {
