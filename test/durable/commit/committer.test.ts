@@ -92,3 +92,40 @@ t.test(
     t.equal(partition.deltaSince('a@01', 0, 1000)?.cells.length, 1)
   },
 )
+
+t.test('deferred writes wait for the end of the deferral, or for another write', async (t) => {
+  const { scheduler, partition, committer, committed } = setUp()
+  const items = partition.table.namespace(CellKind.counter, 'vault')
+  const write = (item: string) => {
+    partition.own.deposit(partition.table.entry(items, item), 1)
+    committer.groupOf(partition)
+  }
+  const commits = () => {
+    scheduler.run()
+    return committed.splice(0)
+  }
+  committer.defer(() => write('a:one'))
+  t.same(commits(), [])
+  committer.defer(() => write('a:two'))
+  committer.endDeferral()
+  t.same(commits(), [2])
+
+  committer.defer(() => write('a:one'))
+  write('a:two')
+  t.same(commits(), [2], 'another write takes them along')
+
+  write('a:one')
+  committer.defer(() => write('a:two'))
+  t.same(commits(), [2], 'they do not delay an earlier write')
+
+  write('a:one')
+  scheduler.tasks.shift()!()
+  write('a:two')
+  committer.defer(() => write('a:three'))
+  t.same(commits(), [1, 2], 'nor one that waits behind a commit')
+
+  committer.defer(() => write('a:one'))
+  const idle = committer.whenIdle()
+  t.same(commits(), [1], 'a stop does not wait for the deferral')
+  await idle
+})
