@@ -159,6 +159,7 @@ t.test('with both copies damaged, calls on that storage fail and the others go o
   t.throws(() => lost.quantity(ORE), refusal)
   t.throws(() => lost.deposit(ORE, 1), StorageDamagedError)
   await t.rejects(mesh.passUntil(lost.preload()), refusal)
+  t.throws(() => lost.fitting(restarted.item(ORE), 1), refusal, 'no container is emptied for such a deposit')
 
   peer.storage(vault(0)).deposit(ORE, 5)
   peer.storage(vault(0)).withdrawNow(ORE, 50)
