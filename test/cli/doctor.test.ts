@@ -88,7 +88,9 @@ t.test('the HTTP port gives no data without the token, and changes nothing with 
     const target = path.replace(/\{\w+\}/g, 'x')
     const isOffered = (DASHBOARD_ROUTES as readonly string[]).includes(name)
     t.equal(await status(target, { method }), 401, `${name} without a token`)
-    t.equal(await status(target, { method, headers: tokenOf(a) }), isOffered ? 200 : 404, name)
+    // A player's page is the only one that needs a parameter.
+    const answered = name === 'player' ? 400 : 200
+    t.equal(await status(target, { method, headers: tokenOf(a) }), isOffered ? answered : 404, name)
     if (isOffered) t.equal(method, 'GET')
   }
   t.equal(await status('/v1/overview', { headers: { authorization: 'Bearer wrong' } }), 401)
