@@ -25,9 +25,10 @@ import { median, percentile } from './statistics.js'
 const KEEPERS = 2
 const ROWS: Readonly<Record<string, Load>> = {
   everything: { players: 'single', hasHoppers: true },
-  bursts: { players: 'bursts', hasHoppers: true },
   players: { players: 'single', hasHoppers: false },
   hoppers: { players: 'none', hasHoppers: true },
+  // It comes last, because its preloads would leave the rights in place for the other rows.
+  bursts: { players: 'bursts', hasHoppers: true },
 }
 /** Below this share of the due work, the machine was too busy, and the thread's share is too low. */
 const FULL_PACE = 0.9
