@@ -7,6 +7,7 @@ import type {
   StoredSave,
 } from '../../src/index.js'
 import { MAX_ATTACHED_CONTAINERS } from '../../src/items/containers/containers.js'
+import { MAX_REMEMBERED } from '../../src/items/transfers/core/candidates.js'
 import { TestMesh } from '../../src/testing/test-mesh.js'
 
 const PLACE = { world: 'overworld', position: { x: 1, y: 64, z: -3 } }
@@ -348,4 +349,17 @@ t.test('an output borrows no rights for what its container has no space for', as
   await mesh.pass(10_000)
   t.match(attached.progress(), [{ state: 'target-full' }])
   t.ok(a.storage('vault').tryWithdraw(ORE, 10), 'the depositor still has all rights')
+})
+
+t.test('an output finds its item among more changes than it can note', async (t) => {
+  await using mesh = new TestMesh()
+  const node = await mesh.start('a')
+  await link(mesh, node, { direction: 'output', items: ['*_ore'] })
+  const chest = new Chest()
+  using _ = node.containers.attach(chest, { ...PLACE, scope: null })
+  await mesh.pass(2_000)
+  for (let kind = 0; kind < 2 * MAX_REMEMBERED; kind++) node.storage('vault').deposit(`junk_${kind}`, 1)
+  node.storage('vault').deposit(ORE, 3)
+  await mesh.pass(10_000)
+  t.same(chest.items, { [ORE]: 3 })
 })

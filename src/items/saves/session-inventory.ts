@@ -235,7 +235,7 @@ export class SessionInventory {
       this.owe({ text, amount, by })
       this.settleLater(SETTLE_EVERY_MS)
     }
-    return new GuardedContainer(container, reader, { during, stranded }, counter)
+    return new GuardedContainer(container, reader, { during, settle: () => this.settle(), stranded }, counter)
   }
 }
 

@@ -285,6 +285,7 @@ t.test('the guard copes with calls that change further items', async (t) => {
   const guard = (bag: Bag) =>
     new GuardedContainer(bag, reader, {
       during: (run) => run(),
+      settle: () => undefined,
       stranded: ({ text }, amount) => owed.push(`${amount} ${text}`),
     })
 

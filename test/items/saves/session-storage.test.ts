@@ -299,6 +299,25 @@ t.test('the containers of a chunk are attached by their session, and corrected b
   ])
 })
 
+t.test('an input passes on nothing that its container owes', async (t) => {
+  await using world = await carrierOnTwoServers()
+  const { hub, login, mesh } = world
+  const place = { world: 'w', position: { x: 0, y: 1, z: 0 } }
+  const anchor = await mesh.passUntil(
+    hub.anchors.create({ storage: 'vault', world: 'w', position: { x: 0, y: 0, z: 0 } }),
+  )
+  await mesh.passUntil(hub.containerTransfers.create({ ...place, anchor: anchor.id, direction: 'input' }))
+  const { bag, session } = await login(hub, { apply: (_state, { give }) => give('diamond', -20) })
+  using _ = hub.containers.attach(bag, { ...place, session })
+  await mesh.pass(2_000)
+  for (let delivered = 0; delivered < 25; delivered++) {
+    bag.items[DIAMOND] = (bag.items[DIAMOND] ?? 0) + 1
+    await mesh.pass(300)
+  }
+  await mesh.pass(2_000)
+  t.same([inVault(hub), session.debts], [5, []])
+})
+
 t.test('a game may discard its player as soon as the session ends', async (t) => {
   await using world = await carrierOnTwoServers()
   const { game, hub, login, mesh, row } = world
