@@ -19,6 +19,10 @@ interface Samples {
   readonly unchecked?: number[]
 }
 
+/**
+ * Ticks of 500 deposits and 500 withdrawals from the Java client, with a scope and the ledger, from the first call until the
+ * last result is durable and delivered. Redis gets the same tick as one pipeline, with `appendfsync always`.
+ */
 export const gameApi: Benchmark = {
   description: '1,000 durable, scoped operations a tick from Java, beside a Redis pipeline',
   defaultSeconds: 30,

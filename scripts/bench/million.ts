@@ -28,7 +28,8 @@ type Figures = Record<string, number | null>
  * `SILO_BENCH_STORAGES` sets the size. Each storage has 30 kinds, and a third have two writers. The server loads a directory that has no
  * pack, and stops at once. Before each restart, 1 % of the storages get 200,000 operations, and no restart waits for packing. The new
  * server copies a stack of several packs from a source that has just finished packing, so few deltas follow, while the Redis replica makes
- * a full sync of the same quantities.
+ * a full sync of the same quantities. A start includes 0.3 s for importing the package, and after a kill mostly replays what has changed
+ * since the last packing.
  */
 export const million: Benchmark = {
   description: 'restart, memory and stalls with 100,000 storages, or as many as SILO_BENCH_STORAGES says',

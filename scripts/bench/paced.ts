@@ -11,7 +11,10 @@ const STORAGES = Number(process.env.SILO_BENCH_STORAGES ?? 3_000)
 /** Warming up, the cost, the stalls, the idle node and Redis. */
 const PHASES = 5
 
-/** What a game's thread pays for a steady load on the safe path, beside a game that uses Redis. */
+/**
+ * What a game's thread pays for a steady load on the safe path, beside a game that sends the same ticks to Redis as pipelines.
+ * Each of three servers makes 100 operations every 50 ms, with a scope, an actor and the ledger.
+ */
 export const paced: Benchmark = {
   description: "a game's share of a core at 2,000 operations a second with scopes and ledger, beside Redis",
   defaultSeconds: 50,

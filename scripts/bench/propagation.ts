@@ -24,7 +24,10 @@ const PAUSE_MS = 2
 const APPEND_BYTES = 160
 const MIN_SAMPLES = 50
 
-/** From a deposit on one server until another process sees the change. */
+/**
+ * From a deposit on one server until another process sees the change. Redis runs `HINCRBY` and `PUBLISH`, with
+ * `appendfsync always`.
+ */
 export const propagation: Benchmark = {
   description:
     'deposit on one server to change seen in another process, compared with Redis counter + publish',

@@ -21,7 +21,7 @@ const POSTGRES = process.env.SILO_TEST_POSTGRES ?? 'postgres://postgres@127.0.0.
 const swordOf = (serial: number) => `rpg:sword{damage:${serial % 90},serial:${serial}}`
 const goldOf = (number: number) => 1 + ((number * 7_919) % 10_007)
 
-/** What a leaderboard and the search for one sword cost a running game. */
+/** What a leaderboard and the search for one sword cost a running game. A storage has 5 kinds, and a save 20. */
 export const ranking: Benchmark = {
   description: "ranking the holders of an item over many storages and players' saves",
   defaultSeconds: 1,

@@ -9,7 +9,10 @@ const IN_STOCK = 1_000_000
 const LARGEST_AMOUNT = 64
 const EVERY_MS = 500
 
-/** How well rights follow a demand that is spread thinly, beside a central store, which backs every withdrawal. */
+/**
+ * How well rights follow a demand that is spread thinly, beside a central store, which backs every withdrawal. All servers
+ * take 1 to 64 of ten items at a time, for a minute of virtual time from a cold start.
+ */
 export const rights: Benchmark = {
   description:
     'the share of withdrawals that are backed at once, when each item is taken twice a second anywhere',

@@ -9,7 +9,10 @@ const PAGE = { sort: 'quantity', limit: 45 } as const
 /** A few matches, most of the storage, and nothing. */
 const SEARCHES = ['SWORD of 12', 'ore', 'no such item']
 
-/** What a player waits for after a keystroke in the search box, next to a filter over an array of ready-made names. */
+/**
+ * What a player waits for after a keystroke in the search box, next to a filter over an array of ready-made names. It lists
+ * 45 items of a storage with 10,000 kinds, a third of which have custom names.
+ */
 export const search: Benchmark = {
   description: `searching a storage of ${KINDS.toLocaleString('en')} kinds, a third of them with custom names`,
   defaultSeconds: 3,

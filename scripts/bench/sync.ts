@@ -12,7 +12,7 @@ const CELLS = 1_000_000
 const CELLS_BEHIND = 100
 const SERVER = new URL(import.meta.resolve('./sync-server.js'))
 
-/** Catching up and loading from a peer with a million cells. */
+/** Catching up and loading from a peer with a million cells. Both servers are journalled. */
 export const sync: Benchmark = {
   description: 'bytes to catch up by 100 cells of 1,000,000; time and stalls of loading all of them',
   defaultSeconds: 30,

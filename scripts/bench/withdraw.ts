@@ -13,7 +13,7 @@ const TAKEN_PER_SECOND = 3_000
 const FIRST_SECONDS = 5
 const IN_STOCK = 10_000_000
 
-/** Withdrawals of one server compared with Redis, and how many are backed when three servers withdraw. */
+/** Withdrawals of one server compared with Redis, and how many are backed when three servers make 3,000 a second. */
 export const withdraw: Benchmark = {
   description: 'backed withdrawals a second compared with a Redis script; share backed with three servers',
   defaultSeconds: 40,

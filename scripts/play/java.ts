@@ -10,7 +10,10 @@ const DIAMONDS = 500
 /** Turns at the lock between two faults. Both games must be among them, since the founder is alone at first. */
 const LEAST_TURNS = 8
 
-/** Java game loops that run their nodes from the jar and contend for a lock, beside a server that embeds its node. */
+/**
+ * Java game loops that run their nodes from the jar and contend for a lock, beside a server that embeds its node. Players
+ * change servers, and the games save at random ticks. With `--no-checkpoints` they ignore their stamps, and the count fails.
+ */
 export function java(directory: string): Game {
   const { classes, jar } = buildNodeJar(directory, ['example', 'play'])
   // The games get an empty PATH, so that they cannot find a Node.js there.

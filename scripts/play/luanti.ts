@@ -8,7 +8,10 @@ import { ROOT } from './sidecar.js'
 
 const SERVERS = ['luantiserver', 'minetestserver', '/usr/games/luantiserver', '/usr/games/minetestserver']
 
-/** Headless Luanti servers with the mod, and a second mod that plays or tests it. */
+/**
+ * Headless Luanti servers with the mod, and a second mod that plays or tests it. Its scripted player carries worn tools and
+ * items with binary metadata between inventories, and clicks the buttons of the formspec, while the chests are pushed about.
+ */
 export function luanti(driver: 'play' | 'test' = 'play'): Game {
   const server = findProgram(SERVERS, 'on Debian or Ubuntu, run `apt-get install minetest-server`')
   const source = join(ROOT, 'integrations', 'luanti')

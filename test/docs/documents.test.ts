@@ -4,11 +4,9 @@ import type { Command } from 'commander'
 import t from 'tap'
 import ts from 'typescript'
 import { CONFIG_KEYS, FILE_OPTIONS } from '../../src/cli/config-file.js'
-import { EXIT_CODE_HELP } from '../../src/cli/exit-codes.js'
 import { createProgram } from '../../src/cli/program.js'
 import { NODE_OPTIONS } from '../../src/node/config/node-options.js'
 import { describeOptions, snakeCase } from '../../src/node/config/option-table.js'
-import { SYNC_OPTIONS } from '../../src/node/provider/sync-config.js'
 import { MUTANTS } from '../../src/simulation/mutants/all.js'
 import { ROOT } from '../project.js'
 import { holdTables, table } from './tables.js'
@@ -209,14 +207,7 @@ t.test('what a plugin author must read stays short', async (t) => {
 
 t.test('the command line is described as it is', async (t) => {
   holdTables(t, 'docs/reference/cli.md', {
-    commands: table(['command', 'what it does', 'options'], commandRows(program(), 'silo-mesh')),
-    'exit codes': table(
-      ['code', 'meaning'],
-      [...EXIT_CODE_HELP.matchAll(/^ {2}(\d+) +(.*(?:\n {6}\S.*)*)/gm)].map(([, code, meaning]) => [
-        code!,
-        meaning!.replace(/\s+/g, ' '),
-      ]),
-    ),
+    commands: table(['command', 'subcommands'], commandRows(program())),
     keys: table(['key', 'difference'], differencesOfFile()),
   })
 })
@@ -239,10 +230,7 @@ function isOfSecondBackend(name: string): boolean {
 }
 
 t.test('the options of a node are described as they are', async (t) => {
-  holdTables(t, 'docs/reference/options.md', {
-    options: optionTable(NODE_OPTIONS),
-    provider: optionTable(SYNC_OPTIONS),
-  })
+  holdTables(t, 'docs/reference/options.md', { options: optionTable(NODE_OPTIONS) })
 })
 
 function optionTable(options: Parameters<typeof describeOptions>[0]): string {
@@ -258,21 +246,16 @@ function program(): Command {
   return createProgram(context as unknown as Parameters<typeof createProgram>[0], () => undefined)
 }
 
-function commandRows(command: Command, words: string): string[][] {
-  return command.commands.flatMap((below) => {
-    const name = `${words} ${below.name()}`
-    if (below.commands.length > 0 && below.options.length === 0) return commandRows(below, name)
-    const given = below.registeredArguments.map((argument) =>
-      argument.required ? ` <${argument.name()}>` : ` [${argument.name()}]`,
-    )
-    const options = below.options.filter(({ long }) => long !== '--json' && long !== '--data-dir')
-    return [
-      [
-        `\`${name}${given.join('')}\``,
-        below.description(),
-        options.map(({ flags }) => `\`${flags}\``).join(' '),
-      ],
-      ...commandRows(below, name),
-    ]
-  })
+/** Only the names are listed, because `--help` describes each command and its options. */
+function commandRows(root: Command): string[][] {
+  const names = (commands: readonly Command[]) => commands.map((each) => `\`${each.name()}\``).join(', ')
+  const shown = root
+    .createHelp()
+    .visibleCommands(root)
+    .filter((each) => each.name() !== 'help')
+  const groups = shown.filter(({ commands }) => commands.length > 0)
+  return [
+    [names(shown.filter((each) => !groups.includes(each))), 'none'],
+    ...groups.map((group) => [names([group]), names(group.commands)]),
+  ]
 }

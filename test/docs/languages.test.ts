@@ -11,8 +11,8 @@ import { holdTables, table } from './tables.js'
 type Cell = readonly string[] | string
 type Row = readonly [job: string, library: Cell, api: Cell, java: Cell, command: Cell]
 
-const NO_INVENTORY = 'it has no inventory'
-const FOR_PLUGINS = 'it is for plugins'
+const NO_INVENTORY = 'no inventory'
+const FOR_PLUGINS = 'for plugins'
 const THROUGH_CALL = ['SiloMeshClient.call']
 const verbs = (kind: string) => ['create', 'update', 'delete', 'get', 'list'].map((verb) => `${kind}.${verb}`)
 
@@ -182,9 +182,13 @@ t.test(
       'Java',
     )
 
-    const commands = read('docs/reference/cli.md')
+    const groups = read('docs/reference/cli.md')
+      .split('\n')
+      .filter((line) => line.startsWith('|'))
+    const isCommand = (name: string) =>
+      groups.some((group) => name.split(' ').every((word) => group.includes(`\`${word}\``)))
     t.same(
-      namesIn(4).filter((name) => !new RegExp(`\`silo-mesh ${name}[ \`]`).test(commands)),
+      namesIn(4).filter((name) => !isCommand(name)),
       [],
       'command line',
     )

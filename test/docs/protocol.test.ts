@@ -31,10 +31,9 @@ const hex = (bytes: Uint8Array) => Buffer.from(bytes).toString('hex')
 const unhex = (text: string) => Uint8Array.from(Buffer.from(text, 'hex'))
 
 t.test('the message types', async (t) => {
-  const shown = [...PROTOCOL.matchAll(/^\| (\d+) \| (\w+) \| (link, journal|link|journal) \| \d+ \|$/gm)]
-  t.same(Object.fromEntries(shown.map(([, type, name]) => [name, Number(type)])), MessageType)
-  for (const [, type, name, where] of shown)
-    t.equal(where === 'journal', Number(type) >= 64, `${name} is where its number says`)
+  const index = PROTOCOL.slice(PROTOCOL.indexOf('| section | types |'), PROTOCOL.indexOf('## 6.'))
+  const shown = [...index.matchAll(/(\w+) \((\d+)\)/g)]
+  t.same(Object.fromEntries(shown.map(([, name, type]) => [name, Number(type)])), MessageType)
 })
 
 t.test('the kinds of cells', async (t) => {
@@ -85,14 +84,18 @@ t.test('lists by position: refusals, change kinds, results', async (t) => {
 })
 
 t.test('the limits of the state machine', async (t) => {
-  for (const [, name, value] of PROTOCOL.matchAll(/^\| `(max\w+)` \| (\d+) \|$/gm))
+  const limits = [...PROTOCOL.matchAll(/`(max[A-Z]\w+)` (\d+)/g)]
+  t.ok(limits.length > 10)
+  for (const [, name, value] of limits)
     t.equal(Number(value), STATE_MACHINE_LIMITS[name as keyof typeof STATE_MACHINE_LIMITS], name!)
 })
 
 t.test('the constants have the values that the code gives them', async (t) => {
-  const rows = [...PROTOCOL.matchAll(/^\| `([A-Z_]+)` \| (\d+) \| ([\w/.-]+) \|$/gm)]
+  const rows = [...PROTOCOL.matchAll(/^\| ([\w/-]+\.ts) \| (.+) \|$/gm)].flatMap(([, file, values]) =>
+    [...values!.matchAll(/`([A-Z_]+)` (\d+)/g)].map(([, name, value]) => ({ name, value, file })),
+  )
   t.ok(rows.length > 30)
-  for (const [, name, value, file] of rows) {
+  for (const { name, value, file } of rows) {
     const given = new RegExp(`const ${name}(?:: number)? = ([\\d_* x]+)$`, 'm').exec(read(`src/${file}`))
     if (!t.ok(given, `${name} in ${file}`)) continue
     const product = given![1]!

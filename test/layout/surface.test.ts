@@ -82,17 +82,26 @@ function errorFacts(path: string): ErrorFact[] {
 const libraryErrors = () => LIBRARY_SOURCES.flatMap(errorFacts)
 const programErrors = () => PROGRAM_SOURCES.flatMap(errorFacts)
 
+/** The page says once that an error which is not indeterminate has changed nothing. */
+const UNCHANGED =
+  / (?:Nothing has changed|The call has changed nothing|Nothing has been done|Nothing was (?:lost|taken))\.$/
+
 function rowsOf(facts: readonly ErrorFact[]): string[] {
-  const word = (value: boolean) => (value ? 'yes' : 'no')
   const rows = facts.map(
-    ({ name, code, retryable, indeterminate, meaning }) =>
-      `| \`${code}\` | \`${name}\` | ${word(retryable)} | ${word(indeterminate)} | ${meaning} |`,
+    ({ name, code, meaning }) => `| \`${code}\`, \`${name}\` | ${meaning.replace(UNCHANGED, '')} |`,
   )
-  return [
-    '| code | class | retryable | indeterminate | meaning |',
-    '| --- | --- | --- | --- | --- |',
-    ...rows.sort(),
-  ]
+  return ['| code, class | meaning |', '| --- | --- |', ...rows.sort()]
+}
+
+function section(title: string, retryable: boolean, indeterminate: boolean): string[] {
+  const facts = libraryErrors().filter(
+    (fact) => fact.retryable === retryable && fact.indeterminate === indeterminate,
+  )
+  return [`## ${title}`, '', ...rowsOf(facts), '']
+}
+
+function retryableCodes(facts: readonly ErrorFact[]): string {
+  return facts.flatMap(({ code, retryable }) => (retryable ? [`\`${code}\``] : [])).join(' or ')
 }
 
 function errorsTable(): string {
@@ -101,17 +110,18 @@ function errorsTable(): string {
     '',
     'Every error that silo-mesh raises on purpose has its own class and a stable `code`. An error is *retryable* if the',
     'same call may succeed later. It is *indeterminate* if the operation may have happened or may still happen, in which',
-    'case it is only safe to retry with the same operation id. The tables are generated from the error classes by',
-    '`npm run tables`.',
+    'case it is only safe to retry with the same operation id. After any other error, the operation has not happened.',
     '',
-    ...rowsOf(libraryErrors()),
-    '',
+    ...section('Retryable', true, false),
+    ...section('Retryable and indeterminate', true, true),
+    ...section('Indeterminate', false, true),
+    ...section('Neither', false, false),
     'A `JoinRefusedError` is retryable when its `reason` is `no-quorum`, `busy` or `unreachable`.',
     '',
     '## Errors of the command line',
     '',
-    'The `silo-mesh` program can also report these errors, which the library never raises. Importing their classes from',
-    'the library is deprecated, and so is `GapError` (`DELTA_GAP`), which nothing raises.',
+    'The library never raises these, and importing their classes from it is deprecated. So is `GapError` (`DELTA_GAP`), which',
+    `nothing raises. Only ${retryableCodes(programErrors())} is retryable.`,
     '',
     ...rowsOf(programErrors()),
     '',

@@ -20,7 +20,14 @@ interface Patch {
   readonly removedComponents: readonly { readonly type: string }[]
 }
 
-/** The servers of integrations/minestom, which `command` starts. */
+/**
+ * The servers of integrations/minestom, which `command` starts.
+ *
+ * The bots also drop items, leave with a stack on the cursor, and log in on both servers at once. One JVM is frozen for ten
+ * seconds just after a drop, while that player logs in on the other server. Each server is killed together with its node,
+ * and what lies on its ground is counted before that, when the drops are saved. Writing a save takes an extra 400 ms, so
+ * that the kills meet unsaved moves, and a silent server keeps its saves for 20 seconds.
+ */
 export function minestom(command: readonly string[]): Game {
   return {
     title: 'Minestom',

@@ -2,6 +2,10 @@
  * Two Minecraft servers share a chest. Bots move items by clicks while the link between the servers is cut and each
  * server is killed. A killed server stays down until its bots have played on at the other, and in the end every item is
  * counted. `npm run play -- --help` lists the options.
+ *
+ * The bots click enchanted swords, long books and ordinary stacks in and out of the chest, change servers, and disconnect
+ * in the middle of a take. The lobby is the keeper. The verdict adds up the inventories as the clients receive them, their
+ * debts, the machines' saves and the storage.
  */
 import { randomBytes } from 'node:crypto'
 import { mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises'

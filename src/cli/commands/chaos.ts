@@ -82,7 +82,12 @@ Each server is a process with a data directory of its own. Each way between two 
 delays, holds back and resets. Players log in, move items, hand them to each other and change servers. They and the
 other clients on every server write down what they asked and what they were answered. The
 verdict comes from this history alone. Exit code 0: all is well. 1: something is wrong, and the operations are named.
-2: nothing is wrong, and the run shows too little to say more; or it could not be played.`,
+2: nothing is wrong, and the run shows too little to say more; or it could not be played.
+
+Every few seconds each player changes servers, half of the time without logging out first. After a kill, clients retry
+with the same operation ids. Scenarios that disturb the store of saves set callbackTimeoutMs to three seconds, so that a
+short outage outlasts it. --all skips the scenarios that do not fit the other options. With --previous, the scenario
+rolling-upgrade runs without players or keepers. A timeline marks the sides of a split as A and B.`,
   )
   command.action(async (names: string[], { all = false, json = false, ...options }: RunCommandOptions) => {
     if (all === names.length > 0) throw new UsageError('name one or more scenarios, or give --all')

@@ -12,7 +12,7 @@ import { DEFAULT_BATCH_SIZE, DEFAULT_LEVEL } from './mesh-sync-provider.js'
 /** What carries the data between the servers. */
 export type SyncBackendType = 'MEMORY' | 'MESH' | 'REDIS' | 'DATABASE'
 
-/** Options of `createSyncProvider()`. docs/reference/options.md has them as a table. */
+/** Options of `createSyncProvider()`. */
 export interface SyncConfig {
   /** Name of the cluster; that of `localServer` must be the same. */
   readonly clusterId: string

@@ -57,7 +57,16 @@ const CHECKS: readonly Check[] = [
   evidence,
 ]
 
-/** Judges a run by its history alone. */
+/**
+ * Judges a run by its history alone. Each operation there has a start and an end, in milliseconds since the run began,
+ * and the outcome `ok`, `failed` or `unknown`. One with an unknown outcome may have happened entirely or not at all.
+ *
+ * Writes that only a lost disk may have held count as unknown, and a server that lost its disk need not settle or undo
+ * what it did before. Neither need a server that has met its clone reconcile the sessions of that time.
+ *
+ * The judge follows each inventory back through its saves. It keeps a gift apart if its server was killed or cloned, or
+ * had been silent for a minute, before the older save was loaded.
+ */
 export function judge(history: History): Verdict {
   const checks = CHECKS.map((check) => check(history))
   const has = (verdict: CheckResult['verdict']) => checks.some((check) => check.verdict === verdict)

@@ -5,7 +5,11 @@ import { Rounds } from './rounds.js'
 
 const stories = new WeakMap<Run, Rounds>()
 
-/** Players pass items from hand to hand on disposable servers, which are killed, stalled and cut off (F12). */
+/**
+ * In each of three rounds, players pass unique items from hand to hand on three new disposable servers. These are killed,
+ * stalled or cut off, alone, in pairs or with a lasting server on their side, while the leader changes and a member is
+ * stopped. One stall may stand in a world. Each round ends with the loss of all three, and nobody retires them (F12).
+ */
 export const disposables: Workload = {
   name: 'disposables',
   begin(run) {
