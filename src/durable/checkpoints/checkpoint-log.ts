@@ -14,6 +14,7 @@ import { MAX_BATCH_CHANGES } from '../../state/model/limits.js'
 import type { Quantity } from '../../state/model/rights.js'
 import { Definitions } from '../../state/partition/definitions.js'
 import type { JournalNote } from '../../state/partition/journal-notes.js'
+import { joined, MAX_UNSURE, type UnsureMoves } from '../ledger/core/unsure.js'
 import type { MarkFacts } from './mark.js'
 import { OperationInterner } from './operation-interner.js'
 import { type CheckpointScope, scopeKeys } from './scope.js'
@@ -61,6 +62,8 @@ interface Followed {
   /** The operations since the oldest mark that is still kept, by number. */
   operations: Map<number, Kept>
   changes: number
+  /** The wall time of the oldest of those operations. */
+  oldestMs: number
   /** The keys of the large items whose texts these operations pin. */
   pinned: Set<string> | undefined
 }
@@ -96,6 +99,8 @@ export class CheckpointLog {
   private interner = new OperationInterner()
   /** Undefined until somebody asks, so that only a mesh with keepers pays for it. */
   private deposits: UndoableDeposits | undefined
+  /** By the mark that they follow. Beyond `MAX_UNSURE` marks, the further ones share one range. */
+  private readonly undoneInReplay = new Map<string | undefined, UnsureMoves>()
 
   /**
    * The log pins the text of each large item that it names in `definitions`, because an undo has to restore the item.
@@ -178,6 +183,38 @@ export class CheckpointLog {
       for (const { operation } of operations.values()) found.push(operation)
     }
     return found
+  }
+
+  /** For each scope, the times of the operations that a save may yet undo. */
+  undoable(): UnsureMoves[] {
+    return [...this.scopes].flatMap(([scope, followed]) => {
+      const times = this.openOperations(followed).flatMap((each) => (isUndone(each) ? [] : each.madeAtMs))
+      const sinceMs = times.reduce((least, each) => Math.min(least, each), Number.POSITIVE_INFINITY)
+      const untilMs = times.reduce((most, each) => Math.max(most, each), 0)
+      return times.length > 0 ? [{ scope, sinceMs, untilMs }] : []
+    })
+  }
+
+  /** The operations whose undos the journal has replayed. A crash may have kept those undos out of the ledger. */
+  replayedUndos(): UnsureMoves[] {
+    return [...this.undoneInReplay.values()]
+  }
+
+  /** The time of the oldest operation that no save or operator has made final, undone or not. Infinity if there is none. */
+  unsavedSinceMs(): number {
+    let sinceMs = Number.POSITIVE_INFINITY
+    for (const followed of this.scopes.values()) {
+      if (followed.oldestMs >= sinceMs || followed.marks.at(-1)?.kind === 'sealed') continue
+      if (finalBelowOf(followed.marks) === 0) sinceMs = followed.oldestMs
+      else for (const { madeAtMs } of this.openOperations(followed)) sinceMs = Math.min(sinceMs, madeAtMs)
+    }
+    return sinceMs
+  }
+
+  private openOperations({ marks, operations }: Followed): ScopedOperation[] {
+    if (operations.size === 0 || marks.at(-1)?.kind === 'sealed') return []
+    const from = finalBelowOf(marks)
+    return [...operations.values()].flatMap(({ operation }) => (operation.number >= from ? [operation] : []))
   }
 
   /** Whether an operator has made the operation final. */
@@ -421,7 +458,13 @@ export class CheckpointLog {
   }
 
   apply({ marks, scope }: ScopeMarks): void {
-    const followed = this.scopes.get(scope) ?? { marks, operations: new Map(), changes: 0, pinned: undefined }
+    const followed = this.scopes.get(scope) ?? {
+      marks,
+      operations: new Map(),
+      changes: 0,
+      oldestMs: Number.POSITIVE_INFINITY,
+      pinned: undefined,
+    }
     const from = firstNumber(marks)
     const isSealed = marks.length === 1 && marks[0]!.kind === 'sealed'
     // The undone operations with ids show, even after a restart, which partitions the next owner has to wait for.
@@ -526,12 +569,21 @@ export class CheckpointLog {
   }
 
   private replayOperation(operation: ScopedOperation): void {
+    if (operation.undone > 0) this.noteReplayedUndo(operation)
     const known = this.find(operation)
     if (known) {
       this.rekey(known.operation, operation.changes)
       known.operation.undone = operation.undone
       known.journalled = operation.undone
     } else this.keep({ operation: this.interner.intern(operation), journalled: operation.undone })
+  }
+
+  private noteReplayedUndo({ madeAtMs, number, scopes }: ScopedOperation): void {
+    const { undoneInReplay } = this
+    const mark = this.markBefore(scopes[0]!, number)?.text ?? scopes[0]
+    const key = undoneInReplay.has(mark) || undoneInReplay.size < MAX_UNSURE - 1 ? mark : undefined
+    const moves = { sinceMs: madeAtMs, untilMs: madeAtMs }
+    undoneInReplay.set(key, joined(undoneInReplay.get(key) ?? moves, moves, key && scopes[0]))
   }
 
   private find({ number, scopes }: ScopedOperation): Kept | undefined {
@@ -560,6 +612,7 @@ export class CheckpointLog {
     const { changes, number } = kept.operation
     followed.operations.set(number, kept)
     followed.changes += changes.length
+    followed.oldestMs = Math.min(followed.oldestMs, kept.operation.madeAtMs)
     this.changes += changes.length
     for (const { item } of changes) {
       const hash = definitionHash(item)
@@ -576,6 +629,7 @@ export class CheckpointLog {
     this.changes -= followed.changes
     followed.operations = new Map()
     followed.changes = 0
+    followed.oldestMs = Number.POSITIVE_INFINITY
     followed.pinned = undefined
     for (const kept of operations.values()) if (isNeeded(kept.operation)) this.retain(followed, kept)
     for (const item of pinned ?? []) this.definitions.removed(item)

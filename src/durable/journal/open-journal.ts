@@ -43,7 +43,7 @@ export async function openJournal(options: JournalOptions): Promise<OpenedJourna
       cleanStop: recovered.cleanStop,
       events: options,
     })
-    return { journal, recovery: report(directory, recovered, replayer) }
+    return { journal, recovery: report(directory, recovered, replayer), names: recovered.names }
   } catch (error) {
     await lock.release()
     throw error

@@ -18,6 +18,8 @@ export interface Recovered {
   /** Bytes of the segments after the snapshot. */
   readonly replayBytes: number
   readonly cleanStop: boolean
+  /** All files in the directory. */
+  readonly names: readonly string[]
 }
 
 interface LastSegment {
@@ -35,7 +37,8 @@ interface LastSegment {
  * @throws JournalDamagedError, JournalFormatError, DiskError
  */
 export async function recover(disk: Disk, directory: string, replayer: Replayer): Promise<Recovered> {
-  const contents = classifyNames(await disk.list(directory))
+  const names = await disk.list(directory)
+  const contents = classifyNames(names)
   const snapshot = contents.snapshots.at(-1) ?? 0
   let firstSegment = 1
   let nextSequence = 1
@@ -68,7 +71,7 @@ export async function recover(disk: Disk, directory: string, replayer: Replayer)
     }
   }
   await replayer.flush()
-  return { contents, snapshot, last, nextSequence, replayBytes, cleanStop }
+  return { contents, snapshot, last, nextSequence, replayBytes, cleanStop, names }
 }
 
 const MISSING =

@@ -2,6 +2,7 @@ import { InvalidArgumentError } from '../../base/model/errors.js'
 import { endOfItemId } from '../../base/model/items/item-id.js'
 import { definitionHash } from '../../base/model/items/large-item.js'
 import { isWithin, type Origin, type RunRanges } from './core/spans.js'
+import type { UnsureMoves } from './core/unsure.js'
 
 /** Longest text that says who did something. */
 export const MAX_ACTOR_LENGTH = 128
@@ -74,8 +75,10 @@ export interface LedgerGap {
    * - 'damage': part of the file is unreadable.
    * - 'journal': it is unknown whether their operations became durable.
    * - 'removed': they were older than the retention period.
+   * - 'off': the server has run without the `ledger` option.
+   * - 'restore': the data directory is a backup or a copy, which lacks what the server wrote later.
    */
-  readonly reason: 'crash' | 'overload' | 'disk' | 'damage' | 'journal' | 'removed'
+  readonly reason: 'crash' | 'overload' | 'disk' | 'damage' | 'journal' | 'removed' | 'off' | 'restore'
   /** The number of missing lines, or undefined if it is unknown. */
   readonly missing: number | undefined
 }
@@ -89,6 +92,8 @@ interface Stored {
   readonly definition?: string | undefined
   /** Set in a keeper's copy, and for a rollback. */
   readonly origin?: Origin | undefined
+  /** On a gap, the moves whose undos may be among its lines. */
+  readonly unsure?: readonly UnsureMoves[] | undefined
 }
 
 export type StoredLine = LedgerLine & Stored
@@ -96,8 +101,8 @@ export type StoredEntry = LedgerEntry & Stored
 
 /** The entry as readers are given it. */
 export function shownEntry(stored: StoredEntry): LedgerEntry {
-  if (stored.definition === undefined && stored.origin === undefined) return stored
-  const { definition: _, origin: __, ...entry } = stored
+  if ((stored.definition ?? stored.origin ?? stored.unsure) === undefined) return stored
+  const { definition: _, origin: __, unsure: ___, ...entry } = stored
   return entry
 }
 

@@ -6,6 +6,7 @@ import { type OwnRun, type Run, UNNAMED_RUN } from './core/spans.js'
 import { type LedgerEntry, type LedgerFilter, passes, shownEntry } from './entry.js'
 import { encodeLines, encodeMark } from './lines.js'
 import type { Machines } from './machines.js'
+import { OFF_MARKER } from './off-marker.js'
 import {
   type FoundSegments,
   listSegments,
@@ -31,6 +32,8 @@ export class FileStore implements LedgerStore {
   /** The previous process did not close the ledger. */
   readonly endedInCrash: boolean
   readonly hadFiles: boolean
+  /** The server has run without a ledger since the last line. */
+  readonly wasOff: boolean
   private readonly main: SeriesWriter
   private readonly machines: SeriesWriter
   private readonly reader: SeriesReader
@@ -54,6 +57,7 @@ export class FileStore implements LedgerStore {
     this.machines = new SeriesWriter(options, MACHINE_SERIES, machines, () => this.runningMs)
     this.reader = new SeriesReader(this.main, this.machines)
     this.hadFiles = main.segments.length > 0
+    this.wasOff = main.names.includes(OFF_MARKER)
     this.endedInCrash = this.hadFiles && main.end === undefined
     const began = [...main.segments, ...machines.segments].map(({ beganRunningMs }) => beganRunningMs)
     this.ranMs = Math.max(0, main.end?.runningMs ?? 0, ...began.filter(Number.isFinite))

@@ -1,6 +1,6 @@
 import { crc32 } from 'node:zlib'
 import type { CopiedSpan, Run } from './core/spans.js'
-import type { LedgerGap, StoredEntry, StoredLine } from './entry.js'
+import type { StoredEntry, StoredLine } from './entry.js'
 import { LineWriter } from './line-writer.js'
 
 /**
@@ -16,7 +16,7 @@ export const MAX_LINE_BYTES = 384 * 1024
 
 const TYPES = new Set(['deposit', 'withdraw', 'settlement'])
 const OUTCOMES = new Set(['durable', 'confirmed', 'compensated', 'kept', 'parked', 'refused'])
-const REASONS = new Set(['crash', 'overload', 'disk', 'damage', 'journal', 'removed'])
+const REASONS = new Set(['crash', 'overload', 'disk', 'damage', 'journal', 'removed', 'off', 'restore'])
 const LINE_FEED = 0x0a
 const SPAN_START = '{"type":"span"'
 const LAST_FIELDS_BYTES = 48
@@ -46,6 +46,10 @@ export function encodeLines(entries: readonly StoredEntry[], positions?: readonl
     if (entry.type === 'gap') {
       writer.field('reason', entry.reason)
       writer.field('missing', entry.missing)
+      writer.field(
+        'unsure',
+        entry.unsure?.map(({ scope = null, sinceMs, untilMs }) => [scope, sinceMs, untilMs]),
+      )
     } else writeLine(writer, entry)
     writer.field('origin', entry.origin && [entry.origin.run, entry.origin.position])
     writer.field('position', positions?.[index])
@@ -186,7 +190,8 @@ export function* linesIn(bytes: Uint8Array): Generator<{ readonly line: Uint8Arr
 
 /** An approximate upper bound on an entry's encoded size. */
 export function entryBytes(entry: StoredEntry): number {
-  if (entry.type === 'gap') return 96
+  if (entry.type === 'gap')
+    return (entry.unsure ?? []).reduce((sum, { scope = '' }) => sum + 3 * scope.length + 48, 192)
   const { amount, storage, world, item, by, operationId, withdrawalId } = entry
   const texts = [storage, world, item, by, operationId, withdrawalId, entry.undoes?.by]
   const length = lengthOf(texts) + lengthOf(entry.scopes) + lengthOf(entry.marks)
@@ -230,8 +235,12 @@ function fromJson(fields: Fields): ReadLine {
   return origin && entry !== 'unknown' ? { ...entry, origin: { run: origin[0], position: origin[1] } } : entry
 }
 
-function gapFrom(timeMs: number, { reason, missing }: Fields): LedgerGap | 'unknown' {
-  return REASONS.has(reason!) ? { type: 'gap', timeMs, reason: reason!, missing } : 'unknown'
+function gapFrom(timeMs: number, fields: Fields): StoredEntry | 'unknown' {
+  const { reason, missing } = fields
+  if (!REASONS.has(reason!)) return 'unknown'
+  const rows = fields.unsure as [string | null, number, number][] | undefined
+  const unsure = rows?.map(([scope, sinceMs, untilMs]) => ({ scope: scope ?? undefined, sinceMs, untilMs }))
+  return { type: 'gap', timeMs, reason: reason!, missing, ...(unsure && { unsure }) }
 }
 
 function lineFrom(timeMs: number, fields: Fields): StoredLine {

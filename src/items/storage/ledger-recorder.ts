@@ -221,7 +221,7 @@ export class LedgerRecorder {
 
   private wait(group: WriteGroup, line: LedgerLine): void {
     if (this.linesUnderWay >= MAX_LINES_UNDER_WAY) {
-      this.ledger.miss('overload', 1)
+      this.ledger.miss('overload', 1, [line])
       return
     }
     this.linesUnderWay += 1
@@ -239,7 +239,10 @@ export class LedgerRecorder {
       () => {
         for (const line of this.take(group)) this.ledger.record(line)
       },
-      () => this.ledger.miss('journal', this.take(group).length),
+      () => {
+        const lines = this.take(group)
+        this.ledger.miss('journal', lines.length, lines)
+      },
     )
   }
 

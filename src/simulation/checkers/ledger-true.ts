@@ -109,7 +109,9 @@ function compare(run: Run, server: Server<MeshNode>, reading: Reading): void {
     written.add(key)
     count(run, server, known, entry)
   }
-  const hasGap = entries.some((entry) => entry.type === 'gap' && entry.reason !== 'crash')
+  const hasGap = entries.some(
+    (entry) => entry.type === 'gap' && entry.reason !== 'crash' && entry.reason !== 'restore',
+  )
   const isComplete = !hasGap && !suffers(run, server.number, DISK_TROUBLE)
   const writtenUs = writtenUpToUs(run, server.number, reading.sinceUs)
   compareMoves(run, server, { ...reading, writtenUs }, isComplete)

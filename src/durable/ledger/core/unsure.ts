@@ -1,0 +1,51 @@
+import type { LedgerLine } from '../entry.js'
+import { LINE_LAG_MS } from './reversals.js'
+
+/** The most ranges in one list. Any further ones are joined into a last range of all scopes. */
+export const MAX_UNSURE = 512
+
+/**
+ * Moves that a save may have undone although no line says so, because lines are missing. A rollback must leave them alone,
+ * or it would reverse them a second time.
+ */
+export interface UnsureMoves {
+  /** Undefined for the moves of all scopes. */
+  readonly scope?: string | undefined
+  /** The wall times of the first move and of the last. */
+  readonly sinceMs: number
+  readonly untilMs: number
+}
+
+export function bounded(all: readonly UnsureMoves[]): readonly UnsureMoves[] {
+  if (all.length <= MAX_UNSURE) return all
+  const rest = all.slice(MAX_UNSURE - 1).reduce((left, right) => joined(left, right, undefined))
+  return [...all.slice(0, MAX_UNSURE - 1), rest]
+}
+
+export function joined(left: UnsureMoves, right: UnsureMoves, scope: string | undefined): UnsureMoves {
+  const sinceMs = Math.min(left.sinceMs, right.sinceMs)
+  return { scope, sinceMs, untilMs: Math.max(left.untilMs, right.untilMs) }
+}
+
+/** The move that this line undoes, if it is the line of an undo. */
+export function undoneBy({ scopes, undoes }: LedgerLine): UnsureMoves | undefined {
+  return undoes && { scope: scopes?.[0], sinceMs: undoes.timeMs, untilMs: undoes.timeMs }
+}
+
+/** Only a move that follows a mark can be undone. */
+export function isAmong({ marks, scopes, timeMs }: LedgerLine, moves: UnsureMoves): boolean {
+  if (marks === undefined || timeMs < moves.sinceMs || timeMs > moves.untilMs + LINE_LAG_MS) return false
+  return moves.scope === undefined || scopes?.includes(moves.scope) === true
+}
+
+/** Leaves out the ranges that can still be undone as a whole, which shows that nothing has undone them yet. */
+export function withoutUndoable(
+  ranges: readonly UnsureMoves[],
+  undoable: readonly UnsureMoves[],
+): UnsureMoves[] {
+  const present = new Map(undoable.map((moves) => [moves.scope, moves]))
+  return ranges.filter(({ scope, sinceMs, untilMs }) => {
+    const moves = present.get(scope)
+    return !moves || moves.sinceMs > sinceMs || moves.untilMs < untilMs
+  })
+}
