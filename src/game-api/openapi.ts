@@ -7,6 +7,19 @@ import { problemSchema } from './problem.js'
 import { requestSchema } from './request-runner.js'
 import { ROUTES, type Route } from './routes.js'
 
+const REFUSALS = [
+  'Refused. Nothing was applied.',
+  '- 400 INVALID_ARGUMENT: the body is not JSON in UTF-8, or a field of the request or the query is wrong.',
+  '- 401 UNAUTHENTICATED: the token is missing or wrong.',
+  '- 403 FOREIGN_ORIGIN: the request has an Origin header, or a Host that is not loopback.',
+  '- 404 NO_SUCH_ROUTE: the method or the path is wrong.',
+  '- 409 SEQUENCE_REUSED: the number was used with other content, or is older than the last.',
+  '- 409 SEQUENCE_GAP: the node does not know the previous number.',
+  '- 409 INSTANCE_FENCED: a newer instance has claimed the name, so this one has to stop.',
+  '- 410 CURSOR_TOO_OLD: catching up would need events older than retentionMs. Start without a cursor.',
+  '- 413 TOO_LARGE: the body or its list of operations is too large.',
+].join('\n')
+
 const failure = v.object({ error: problemSchema })
 const SHARED = { Item: itemInput, ItemResult: itemOutput, Failure: failure }
 const reference = (name: string) => ({ $ref: `#/components/schemas/${name}` })
@@ -87,9 +100,10 @@ function describeRoute(name: string, { input, method, output, query, streams, su
         description: 'Done',
         content: streams ? { 'text/event-stream': { schema: answer } } : json(answer),
       },
-      '4XX': { description: 'Refused. Nothing was applied.', content: json(reference('Failure')) },
+      '4XX': { description: REFUSALS, content: json(reference('Failure')) },
       '5XX': {
-        description: 'Interrupted. Repeat the request unchanged.',
+        description:
+          'Interrupted, as with 503 OVERLOADED, NOT_RUNNING, DISK_FULL or JOURNAL_FAILED. Repeat the request unchanged.',
         content: json(reference('Failure')),
       },
     },

@@ -236,8 +236,13 @@ t.test('the options of a node are described as they are', async (t) => {
 function optionTable(options: Parameters<typeof describeOptions>[0]): string {
   const rows = describeOptions(options)
     .filter(({ name }) => !isOfSecondBackend(name))
-    .map(({ name, default: otherwise, meaning }) => [`\`${name}\``, otherwise, meaning])
+    .map(({ name, default: otherwise, meaning }) => [`\`${name}\``, otherwise, withoutTuning(name, meaning)])
   return table(['option', 'default', 'meaning'], rows)
+}
+
+/** `init --help` says what too low or too high a value costs, but only for the keys of config.json. */
+function withoutTuning(name: string, meaning: string): string {
+  return snakeCase(name) in CONFIG_KEYS ? meaning.replace(/; too (?:low|high): .*/, '') : meaning
 }
 
 function program(): Command {

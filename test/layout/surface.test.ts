@@ -82,13 +82,10 @@ function errorFacts(path: string): ErrorFact[] {
 const libraryErrors = () => LIBRARY_SOURCES.flatMap(errorFacts)
 const programErrors = () => PROGRAM_SOURCES.flatMap(errorFacts)
 
-/** The page says once that an error which is not indeterminate has changed nothing. */
-const UNCHANGED =
-  / (?:Nothing has changed|The call has changed nothing|Nothing has been done|Nothing was (?:lost|taken))\.$/
-
+/** The table has the first sentence of each doc comment, and the API reference has the rest. */
 function rowsOf(facts: readonly ErrorFact[]): string[] {
   const rows = facts.map(
-    ({ name, code, meaning }) => `| \`${code}\`, \`${name}\` | ${meaning.replace(UNCHANGED, '')} |`,
+    ({ name, code, meaning }) => `| \`${code}\`, \`${name}\` | ${meaning.replace(/(?<=\.) [A-Z].*/, '')} |`,
   )
   return ['| code, class | meaning |', '| --- | --- |', ...rows.sort()]
 }
@@ -111,6 +108,7 @@ function errorsTable(): string {
     'Every error that silo-mesh raises on purpose has its own class and a stable `code`. An error is *retryable* if the',
     'same call may succeed later. It is *indeterminate* if the operation may have happened or may still happen, in which',
     'case it is only safe to retry with the same operation id. After any other error, the operation has not happened.',
+    'The doc comment of each class says more.',
     '',
     ...section('Retryable', true, false),
     ...section('Retryable and indeterminate', true, true),

@@ -51,7 +51,8 @@ link is cut and healed, and a server is killed with SIGKILL and started again. E
 the mesh, what was acknowledged; the verdict compares that with all inventories and storages. With --json the last
 line of stdout is one object. Exit code 0 only if all servers became equal and nothing was lost or duplicated.
 With --backend the servers have no links. The demo starts that backend itself, and kills and restarts it instead of a link.
-There must also have been something to lose: every server has played and built, and transfers have moved items.`,
+There must also have been something to lose: every server has played and built, and transfers have moved items.
+The field items_moved is a lower bound on those items.`,
   )
   command.action(async (options: DemoCommandOptions) => {
     const { backend, saves, dashboard = false, seed, keep = false, json = false } = options

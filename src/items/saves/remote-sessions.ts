@@ -43,8 +43,9 @@ export const MAX_REMOTE_OPENINGS = 65_536
 /** How long the outcome of an opening waits for a game that has stopped asking for it. */
 const OUTCOME_KEPT_MS = 60_000
 /**
- * The requests of a game that show that it still wants a save. The first to arrive may have been on its way already, and
- * the second may carry calls that were queued behind the first. docs/internals/saves.md has the argument.
+ * The requests of a game that show that it still wants a save after a fence. A client has one request in flight, and collects
+ * further calls for the next. The first may have been sent before the fence, and the second may carry calls that were collected
+ * before it. A call in the third was made after the game had the answer to the first, which left the node after the fence.
  */
 const CONFIRMING_REQUESTS = 3
 
