@@ -26,10 +26,10 @@ export class Machines {
 
   /**
    * A reversal must last as long as its original, or a rollback would reverse that again. It therefore counts as a machine's
-   * only if the name proves that the original did too.
+   * only if the name proves that the original did too. A line with a player's scope is the player's, whatever its bag is called.
    */
   wrote(entry: LedgerEntry): boolean {
-    if (entry.type === 'gap') return false
+    if (entry.type === 'gap' || entry.scopes?.some((scope) => scope.startsWith(PLAYER))) return false
     const isReversal = entry.undoes !== undefined || entry.type === 'settlement'
     return isReversal ? isMachineName((entry.undoes ?? entry).by) : this.has(entry.by)
   }
