@@ -41,6 +41,7 @@ export async function searchLedger(
       .flat()
       .sort((left, right) => left.untilMs - right.untilMs)
       .slice(-MAX_SPANS),
+    copiesSinceMs: copies?.keptSinceMs,
   }
   const details = { ...found, keptSinceMs, hasScopes: true, ...spans }
   return { type: 'ledger', lines: encodeLines(entries), isTruncated, details }

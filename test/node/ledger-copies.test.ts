@@ -190,6 +190,6 @@ t.test('the oldest copies are removed, and a world that the keeper does not host
   const found = await search({ limit: 1_000 })
   t.ok(found.entries.length > 100 && found.entries.length < 400, `${found.entries.length} lines remain`)
   t.equal(linesOf(found).at(-1), 'zone 600')
-  const missing = [{ untilMs: found.entries[0]!.timeMs }]
+  const missing = [{ sinceMs: 0 }, { untilMs: found.entries[0]!.timeMs }]
   t.match(found.servers.at(-1), { serverId: 'zone', missing, lacksWorlds: ['nether'] })
 })

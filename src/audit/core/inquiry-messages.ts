@@ -71,6 +71,8 @@ export interface LedgerDetails {
   /** See `LedgerSearch.withSpans`. */
   readonly runs?: readonly OwnRun[] | undefined
   readonly copies?: readonly CopiedSpan[] | undefined
+  /** The time before which it has removed copies, if it has. */
+  readonly copiesSinceMs?: number | undefined
 }
 
 /** A question that one message answers. */
@@ -254,17 +256,14 @@ function detailsToWire(details: LedgerDetails | undefined): WireValue {
     String(deposited),
     String(withdrawn),
   ])
-  const spans = runs ? [ownRunsToWire(runs), spansToWire(copies)] : []
+  const spans = runs ? [ownRunsToWire(runs), spansToWire(copies), timeToWire(details.copiesSinceMs)] : []
   return [[...positions], hasOlder, timeToWire(keptSinceMs), sums, gaps, hasScopes, ...spans]
 }
 
 function detailsOf(value: WireValue): LedgerDetails | undefined {
   if (value === null) return undefined
-  const [positions, hasOlder, keptSinceMs, sums, gaps, hasScopes, runs, copies] = expectTuple(
-    value,
-    5,
-    'reply.details',
-  )
+  const [positions, hasOlder, keptSinceMs, sums, gaps, hasScopes, runs, copies, copiesSinceMs = null] =
+    expectTuple(value, 5, 'reply.details')
   return {
     positions: expectArray(positions, MAX_LINES_ASKED, 'reply.positions').map((each) =>
       expectUint(each, 'reply.position'),
@@ -275,6 +274,7 @@ function detailsOf(value: WireValue): LedgerDetails | undefined {
     gaps: expectUint(gaps, 'reply.gaps'),
     hasScopes: hasScopes === true,
     ...(runs !== undefined && { runs: ownRunsFromWire(runs), copies: spansFromWire(copies) }),
+    ...(copiesSinceMs !== null && { copiesSinceMs: numberOf(copiesSinceMs) }),
   }
 }
 

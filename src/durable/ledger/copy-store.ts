@@ -1,7 +1,7 @@
 import { inSlices, type Pacing } from '../../base/util/slices.js'
 import { addSpan, type CopiedSpan } from './core/spans.js'
 import type { LedgerFilter, StoredEntry } from './entry.js'
-import { decodeSpan, encodeLines, encodeSpan, spanLinesIn } from './lines.js'
+import { decodeSpan, encodeLines, encodeSpan, headerOf, spanLinesIn } from './lines.js'
 import { COPY_SERIES, listSegments, segmentPath } from './segments.js'
 import { filesBackwards } from './series-reader.js'
 import { type SeriesOptions, SeriesWriter } from './series-writer.js'
@@ -22,6 +22,8 @@ export class CopyStore {
   private readonly byFile = new Map<number, Map<string, CopiedSpan[]>>()
   /** The spans of all files, joined. Undefined after a file has been removed. */
   private joined: Map<string, CopiedSpan[]> | undefined
+  /** By file number, the wall time at which that file was begun. Each is removed with its file. */
+  private readonly beganMs = new Map<number, number>()
   private lastPosition = 0
   /** Settles, and never rejects, when the changes that were begun so far are over. */
   private tail: Promise<unknown> = Promise.resolve()
@@ -48,6 +50,12 @@ export class CopyStore {
     for (const byRun of this.byFile.values())
       for (const span of [...byRun.values()].flat()) addSpan(this.joined, span)
     return this.joined
+  }
+
+  /** The wall time before which copies may have been removed, or undefined if none has. A run that is gone leaves no span. */
+  get keptSinceMs(): number | undefined {
+    const { hasRemoved, segments } = this.series
+    return hasRemoved ? (this.beganMs.get(segments[0]!.number) ?? this.options.clock.wallMs()) : undefined
   }
 
   /**
@@ -84,6 +92,7 @@ export class CopyStore {
     if (!series.isOpen) {
       const number = (series.segments.at(-1)?.number ?? 0) + 1
       await series.begin(number)
+      this.beganMs.set(number, this.options.clock.wallMs())
       this.lastPosition = COPY_SERIES.startOf(number)
     }
     const placed = entries.map((entry) => ({ entry, position: ++this.lastPosition }))
@@ -103,6 +112,8 @@ export class CopyStore {
   }
 
   private forgetRemoved(): void {
+    for (const number of this.beganMs.keys())
+      if (number < this.series.segments[0]!.number) this.beganMs.delete(number)
     for (const number of this.byFile.keys()) {
       if (number >= this.series.segments[0]!.number) return
       this.byFile.delete(number)
@@ -122,6 +133,8 @@ export class CopyStore {
     const { directory, disk } = this.options
     const file = await disk.openRead(segmentPath(directory, number, COPY_SERIES))
     const bytes = await file.read(0, file.size).finally(() => file.close())
+    const header = headerOf(bytes)
+    if (header) this.beganMs.set(number, header.timeMs)
     let length = 0
     await inSlices(this.options, spanLinesIn(bytes), ({ end, line }) => {
       const span = decodeSpan(line)

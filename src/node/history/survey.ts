@@ -23,9 +23,10 @@ export function historiesOf(
   }
   const own = new Map(answers.map(({ details, serverId }) => [serverId, details?.runs]))
   const departures = departuresOf(core)
+  const removedBeforeMs = Math.max(0, ...keepers.map(({ details }) => details?.copiesSinceMs ?? 0))
   const histories = new Map<string, ServerHistory>()
   for (const serverId of new Set([...copies.keys(), ...departures.keys()])) {
-    const facts = { own: own.get(serverId), copies: copies.get(serverId) ?? new Map() }
+    const facts = { own: own.get(serverId), copies: copies.get(serverId) ?? new Map(), removedBeforeMs }
     histories.set(serverId, historyOf({ ...facts, departure: departures.get(serverId) }))
   }
   return histories

@@ -32,6 +32,8 @@ export interface HistoryFacts {
   /** By keeper. */
   readonly copies: ReadonlyMap<string, readonly CopiedSpan[]>
   readonly departure: Departure | undefined
+  /** The latest time before which a keeper has removed copies of any server. */
+  readonly removedBeforeMs?: number
 }
 
 export interface ServerHistory {
@@ -90,7 +92,7 @@ function without(ranges: readonly Positions[], [from, to]: Positions): readonly 
 }
 
 function missingOf(facts: HistoryFacts): LedgerPeriod[] {
-  const { departure, own = [] } = facts
+  const { departure, own = [], removedBeforeMs = 0 } = facts
   const runs = knownRuns(facts)
   const isGone = ({ replica }: Run) => departure !== undefined && replica <= departure.replica
   const missing: LedgerPeriod[] = []
@@ -121,6 +123,12 @@ function missingOf(facts: HistoryFacts): LedgerPeriod[] {
   if (departure && !own.some(isGone) && !runs.some(({ run }) => run.replica === departure.replica)) {
     const earlier = runs.flatMap(({ run, spans }) => (isGone(run) ? spans : []))
     missing.push({ sinceMs: latestMs(earlier), untilMs: departure.atMs })
+  }
+  // The mesh remembers only the last server of a name. One before it leaves no trace once its copies are removed.
+  const oldest = runs[0]?.run
+  if (oldest && isGone(oldest) && removedBeforeMs > 0) {
+    const untilMs = Math.min(removedBeforeMs, oldest.beganMs)
+    if (!missing.some(({ sinceMs }) => sinceMs < untilMs)) missing.unshift({ sinceMs: 0, untilMs })
   }
   return missing
 }
