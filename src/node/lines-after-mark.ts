@@ -6,16 +6,19 @@ import type { Limit } from '../base/util/deadline.js'
 import { parseMark } from '../durable/checkpoints/mark.js'
 import { scopeOfKey } from '../durable/checkpoints/scope.js'
 import { Reversals } from '../durable/ledger/core/reversals.js'
+import { serverOfRun } from '../durable/ledger/core/spans.js'
 import type { LedgerLine } from '../durable/ledger/entry.js'
+import type { RollbackAccess } from './access/rollback.js'
 import type { LedgerView } from './api/ledger-view.js'
+import { askLedger } from './ask-ledger.js'
+import { measureOffsetMs, offsetOfCopyMs } from './history/clock-offsets.js'
+import { isNear, type SaveTime, saveTimeBy } from './players/core/save-time.js'
 
 /**
- * How far the time of a save may lie from the moment of its mark, by the clock of any server. It allows for a slow store and
- * for clocks that differ.
+ * Within this time of a save, marks order the lines of its server even against the clock, which may have been set. Beyond it
+ * they do not, because a server that reuses the name counts its running time from zero.
  */
 const SAVE_TIME_SLACK_MS = 5 * 60_000
-/** Within this time of a save, a small difference of two clocks would put a line on the wrong side of it. */
-const CLOSE_MS = 5_000
 
 type ServerLine = Extract<MeshLedgerEntry, LedgerLine>
 
@@ -29,57 +32,118 @@ export interface LinesAfterMark {
   /** The sources that lack some of the span, and the gaps within it. The lines are complete only if both are empty. */
   readonly incomplete: readonly LedgerSource[]
   readonly gaps: readonly Exclude<MeshLedgerEntry, LedgerLine>[]
-  /** The lines of other servers that lie so close to the save that only the clocks say on which side of it they belong. */
+  /** The lines that only a guess about the clocks puts on one side of the save. */
   readonly byClock: readonly ServerLine[]
 }
 
+interface SavedCheckpoint {
+  readonly mark: string
+  readonly savedAtMs: number
+  /** Whether that time is by the clock of the mark's server. Otherwise it may be by any. */
+  readonly isDatedByOwner: boolean
+}
+
 /**
- * Finds the lines of a scope that follow the mark of a checkpoint, which was saved at about `savedAtMs`. Marks order the
- * lines of their own server exactly. Those of different servers have no order, so the time decides there.
+ * Finds the lines of a scope that follow the mark of a checkpoint. Marks order the lines of their own server exactly. Those of
+ * different servers have no order, so the time decides there.
  * @throws InvalidArgumentError, and as `LedgerView.search`
  */
 export async function linesAfterMark(
+  core: RollbackAccess,
   ledger: Pick<LedgerView, 'search'>,
-  checkpoint: { readonly mark: string; readonly savedAtMs: number },
+  { isDatedByOwner, mark, savedAtMs }: SavedCheckpoint,
   limit: Limit,
 ): Promise<LinesAfterMark> {
-  const { savedAtMs } = checkpoint
-  const saved = parseMark(checkpoint.mark)
+  const saved = parseMark(mark)
   if (!saved) throw new InvalidArgumentError('mark: no text of a checkpoint')
   const { scope, madeMs } = saved.facts
-  const { entries, servers } = await readAll(ledger, scope, savedAtMs - SAVE_TIME_SLACK_MS, limit)
+  const { offsets, unmeasured } = await surveyClocks(core, limit)
+  const ofSaver = (isDatedByOwner && offsets.get(saved.serverId)) || [0, ...[...offsets.values()].flat()]
+  const times = new Map([...offsets].map(([id, own]) => [id, saveTimeBy(own, ofSaver, savedAtMs)]))
+  if (isDatedByOwner) times.set(saved.serverId, saveTimeBy([], [], savedAtMs))
+  const ofOthers = saveTimeBy([], ofSaver, savedAtMs)
+  const timeOn = (serverId: string): SaveTime => times.get(serverId) ?? ofOthers
+  const firstMs = Math.min(ofOthers.earliestMs, ...[...times.values()].map(({ earliestMs }) => earliestMs))
+  const { entries, servers } = await readAll(ledger, scope, firstMs - SAVE_TIME_SLACK_MS, limit)
+
   const byClock: ServerLine[] = []
   const follows = (line: ServerLine): boolean => {
-    if (line.timeMs > savedAtMs + SAVE_TIME_SLACK_MS) return true
-    const followed = line.marks?.map(parseMark).find((mark) => mark?.facts.scope === scope)
-    if (followed?.serverId === saved.serverId) return followed.facts.madeMs >= madeMs
-    if (Math.abs(line.timeMs - savedAtMs) <= CLOSE_MS) byClock.push(line)
-    return line.timeMs >= savedAtMs
+    const time = timeOn(line.serverId)
+    if (line.timeMs > time.latestMs + SAVE_TIME_SLACK_MS) return true
+    if (line.timeMs < time.earliestMs - SAVE_TIME_SLACK_MS) return false
+    const isLater = line.timeMs >= time.likelyMs
+    const followed = line.marks?.map(parseMark).find((each) => each?.facts.scope === scope)
+    const byMark = followed?.serverId === saved.serverId ? followed.facts.madeMs >= madeMs : undefined
+    const isGuess = isNear(line.timeMs, time) ? byMark === undefined : byMark === !isLater
+    if (isGuess) byClock.push(line)
+    return byMark ?? isLater
   }
   const all = entries.filter((entry) => entry.type !== 'gap')
-  const lines: ServerLine[] = []
-  for (const serverId of new Set(all.map((line) => line.serverId))) {
-    const reversals = new Reversals<ServerLine>()
-    for (const line of all.toReversed())
-      if (line.serverId === serverId && (isReversal(line) || (line.outcome === 'durable' && follows(line))))
-        if (!reversals.holds(line)) lines.push(line)
-    lines.push(...reversals.paired())
-  }
+  const lines = [...new Set(all.map((line) => line.serverId))].flatMap((serverId) =>
+    lackedOf(
+      all.filter((line) => line.serverId === serverId),
+      follows,
+    ),
+  )
+  const isShort = (source: LedgerSource) => lacksLinesSince(source, timeOn(source.serverId).earliestMs)
   return {
-    lines: lines.reverse().sort((left, right) => left.timeMs - right.timeMs),
-    incomplete: servers.filter((source) => lacksLinesSince(source, savedAtMs)),
-    gaps: entries.filter((entry) => entry.type === 'gap').filter(({ timeMs }) => timeMs >= savedAtMs),
+    lines: lines.sort((left, right) => left.timeMs - right.timeMs),
+    incomplete: [...servers.filter(isShort), ...unmeasured],
+    gaps: entries
+      .filter((entry) => entry.type === 'gap')
+      .filter(({ serverId, timeMs }) => timeMs >= timeOn(serverId).earliestMs),
     byClock,
   }
+}
+
+/**
+ * Selects what a save lacks among the lines of one server. An undo counts with its original, which no save contains. A
+ * compensation also counts by itself, since it takes back what a save may contain.
+ */
+function lackedOf(oldestFirst: readonly ServerLine[], follows: (line: ServerLine) => boolean): ServerLine[] {
+  const reversals = new Reversals<ServerLine & { readonly reversal: ServerLine }>()
+  const lines: ServerLine[] = []
+  for (const line of oldestFirst.toReversed()) {
+    if (line.outcome !== 'durable') continue
+    if (!reversals.holds({ ...line, reversal: line }) && follows(line)) lines.push(line)
+  }
+  lines.reverse()
+  const withdrawals = new Set(lines.map(({ withdrawalId }) => withdrawalId))
+  for (const line of oldestFirst)
+    if (line.outcome === 'compensated' && (withdrawals.has(line.withdrawalId) || follows(line)))
+      lines.push(line)
+  // A paired undo has the time and the marks of its original, but it names the item as of its own time.
+  for (const paired of reversals.paired()) if (follows(paired)) lines.push(paired.reversal)
+  return lines
+}
+
+/** For each server, how far its clock is ahead of this one's now, and how far it was in the runs that keepers have copied. */
+async function surveyClocks(core: RollbackAccess, limit: Limit) {
+  const survey = { before: 0, limit: 1, withSpans: 'all' } as const
+  const offsets = new Map<string, number[]>()
+  const unmeasured: LedgerSource[] = []
+  const copies = await Promise.all(
+    core.view.knownServers().map(async (serverId) => {
+      const { details } = await askLedger(core, serverId, survey, limit)
+      // The search itself names a server that gives no lines.
+      if (!details) return []
+      const offsetMs = await measureOffsetMs(core, serverId, limit)
+      if (offsetMs === undefined) unmeasured.push({ serverId, state: 'silent' })
+      else offsets.set(serverId, [offsetMs])
+      return details.copies ?? []
+    }),
+  )
+  for (const span of copies.flat().sort((left, right) => right.untilMs - left.untilMs)) {
+    const serverId = serverOfRun(span.run.id)
+    if (!offsets.has(serverId)) offsets.set(serverId, [])
+    offsets.get(serverId)!.push(offsetOfCopyMs(core, span))
+  }
+  return { offsets, unmeasured }
 }
 
 function lacksLinesSince({ missing = [], ...source }: LedgerSource, sinceMs: number): boolean {
   const isShort = (source.keptSinceMs ?? 0) > sinceMs
   return isShort || lacksLines(source) || missing.some((period) => overlaps(period, { sinceMs }))
-}
-
-function isReversal({ outcome, undoes }: LedgerLine): boolean {
-  return undoes !== undefined || outcome === 'compensated'
 }
 
 async function readAll(

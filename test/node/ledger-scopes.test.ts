@@ -2,6 +2,7 @@ import t, { type Test } from 'tap'
 import { readReply } from '../../src/audit/mesh-ledger.js'
 import { type MeshNode, memorySaves, PLAYER_OPTIONS, plainInventory } from '../../src/index.js'
 import { parseSaveMark } from '../../src/items/saves/core/save-mark.js'
+import { coreOf } from '../../src/node/internals.js'
 import { linesAfterMark } from '../../src/node/lines-after-mark.js'
 import { Rollbacks } from '../../src/node/rollback/rollbacks.js'
 import { TestMesh } from '../../src/testing.js'
@@ -70,7 +71,8 @@ t.test('the lines after a mark come from all servers, with what is missing', asy
   b.storage('guild').deposit(DIAMOND, 4, { by: 'player:steve' })
   await mesh.pass(200)
 
-  const after = () => mesh.passUntil(linesAfterMark(a.ledger, { mark, savedAtMs }, LIMIT))
+  const after = () =>
+    mesh.passUntil(linesAfterMark(coreOf(a), a.ledger, { isDatedByOwner: true, mark, savedAtMs }, LIMIT))
   const scopes = ['player:steve']
   t.match(await after(), {
     lines: [

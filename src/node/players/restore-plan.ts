@@ -1,5 +1,4 @@
 import { ConflictError, NotFoundError, SaveInUseError } from '../../base/model/errors.js'
-import { idOfKey } from '../../base/model/items/item-names.js'
 import { definitionHash } from '../../base/model/items/large-item.js'
 import { contentHash } from '../../base/util/content-hash.js'
 import type { Limit } from '../../base/util/deadline.js'
@@ -17,7 +16,7 @@ import type { ItemHistory } from '../rollback/core/item-history.js'
 import { itemHistoryOf } from '../rollback/item-history-of.js'
 import { type Count, restoration } from './core/restoration.js'
 import { type LentSaves, requireLent } from './lent-saves.js'
-import { allOf, type Belongings, type HeldItems, type ItemAmount, SaveReader } from './save-reader.js'
+import { allOf, type Belongings, type ItemAmount, SaveReader } from './save-reader.js'
 import { readPlayer, type StoredPlayer, serversAwaitedBy, shortfallOf } from './stored-player.js'
 
 const REVISION_DIGITS = 16
@@ -75,11 +74,13 @@ export async function draftRestore(core: NodeCore, ledger: LedgerView, request: 
   const save = chosenSave(await store.earlier(id), to, scope)
   const reader = new SaveReader(core.saves.itemParts, saves)
   const history = itemHistoryOf(core)
-  const earlier = underPresentNames(reader.read(save.state, scope), history, save.timeMs)
+  const earlier = reader.asOf(history, save.timeMs).read(save.state, scope)
   const current = reader.read(player.state, scope)
 
   const mark = markOfStored(save, scope)!.checkpoint.text
-  const found = await linesAfterMark(ledger, { mark, savedAtMs: save.timeMs }, request)
+  // The server that restores dates the copy which it keeps.
+  const checkpoint = { mark, savedAtMs: save.timeMs, isDatedByOwner: save.reason !== 'restore' }
+  const found = await linesAfterMark(core, ledger, checkpoint, request)
   const moves = netMovesOf(found, history)
   const result = restoration({ earlier: allOf(earlier), current: allOf(current), taken: moves })
 
@@ -145,19 +146,6 @@ function chosenSave(newestFirst: readonly EarlierSave[], to: string | number, sc
   )
 }
 
-/** A session knows only the renames that are in force, and some may have ended since the save. */
-function underPresentNames(
-  { debts, items, uncounted }: Belongings,
-  history: ItemHistory,
-  timeMs: number,
-): Belongings {
-  const renamed = (held: HeldItems): HeldItems => {
-    const item = history.present(held.item, timeMs)
-    return { ...held, item, text: idOfKey(item) + held.text.slice(idOfKey(held.item).length) }
-  }
-  return { items: items.map(renamed), debts: debts.map(renamed), uncounted }
-}
-
 /** A rollback names no scope, so its lines are never among these. */
 function netMovesOf({ lines }: LinesAfterMark, history: ItemHistory): Omit<NetMove, 'text'>[] {
   const sums = new Map<string, Omit<NetMove, 'text'>>()
@@ -179,7 +167,7 @@ function doubtsAbout({ byClock, gaps, incomplete, lines }: LinesAfterMark): stri
     ...gaps.map(({ reason, serverId }) => `the ledger of server ${serverId} has a gap (${reason})`),
     ...byClock.map(
       ({ serverId }) =>
-        `a move on server ${serverId} is so close to the save that only the clocks say which came first`,
+        `the clocks cannot tell whether a move on server ${serverId} came before the save or after it`,
     ),
     ...(lines.some(isShared) ? ['an operation names several players, and counts wholly for this one'] : []),
   ]

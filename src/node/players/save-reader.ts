@@ -1,9 +1,11 @@
 import { ConfigError } from '../../base/model/errors.js'
 import type { ItemKey, PreparedItem } from '../../base/model/items/item-key.js'
+import { idOfKey } from '../../base/model/items/item-names.js'
 import { TextCache } from '../../base/util/text-cache.js'
 import { ContainerCounter, type Tally } from '../../items/containers/tally.js'
 import { type SaveDebt, unwrapState } from '../../items/saves/core/save-envelope.js'
 import type { SaveParts } from '../../items/saves/save-parts.js'
+import type { ItemHistory } from '../rollback/core/item-history.js'
 import type { LentSaves, SavedStack } from './lent-saves.js'
 
 /** So many of an item, under its present name. */
@@ -39,6 +41,19 @@ export class SaveReader {
     private readonly parts: ItemParts,
     private readonly saves: LentSaves,
   ) {}
+
+  /**
+   * A reader for the saves of an earlier time. The renames that have ended since then apply before those in force, which may
+   * concern the ids that they have freed.
+   */
+  asOf(history: ItemHistory, timeMs: number): SaveReader {
+    const renamed = (item: PreparedItem) => {
+      const key = history.present(item.key, timeMs)
+      return key === item.key ? item : this.prepare(idOfKey(key) + item.text.slice(item.id.length))
+    }
+    const { prepare, settings } = this.parts
+    return new SaveReader({ prepare, renamed, settings }, this.saves)
+  }
 
   /** @throws SaveDamagedError, InvalidArgumentError, ConfigError, and what `itemsOf` throws */
   read(stored: unknown, scope: string, isWanted?: (stack: SavedStack) => boolean): Belongings {

@@ -13,6 +13,7 @@ import { TAKEN_BACK_BY } from '../../items/retries/take-back.js'
 import type { RollbackAccess } from '../access/rollback.js'
 import { askLedger } from '../ask-ledger.js'
 import { THRESHOLDS } from '../health/checks.js'
+import { measureOffsetMs, offsetOfCopyMs } from '../history/clock-offsets.js'
 import { rangesOf } from '../history/search-all.js'
 import type { Cover, Planner, Selection } from './core/planner.js'
 import { cutLedger } from './cut-ledger.js'
@@ -110,15 +111,8 @@ export class LedgerReading {
   /** A time range is applied by each server's own clock. A copy has the offset from the mesh's time. */
   private async checkClock(): Promise<void> {
     const { core, limit } = this.parts
-    const { clock } = core.environment
-    const ownOffsetMs = clock.wallMs() - core.gossip.time.nowMs()
-    const offsets = this.copies.map(({ span }) => span.clockOffsetMs - ownOffsetMs)
-    if (this.hasLedger && this.serverId !== core.config.serverId) {
-      const sentMs = clock.wallMs()
-      const reply = await core.auditor.reportRequests.ask(this.serverId, { type: 'clock' }, limit)
-      // Only what the round trip cannot explain counts.
-      if (reply) offsets.unshift(reply.wallMs - Math.min(Math.max(reply.wallMs, sentMs), clock.wallMs()))
-    }
+    const offsets = this.copies.map(({ span }) => offsetOfCopyMs(core, span))
+    if (this.hasLedger) offsets.unshift((await measureOffsetMs(core, this.serverId, limit)) ?? 0)
     const offsetMs = offsets.find((each) => Math.abs(each) >= THRESHOLDS.clockOffsetMs)
     if (offsetMs !== undefined) this.doubt('clock', { offsetMs: Math.round(offsetMs) })
   }

@@ -1,0 +1,170 @@
+import t, { type Test } from 'tap'
+import { type ItemCounts, type MeshNode, memorySaves, type RestoreOptions } from '../../../src/index.js'
+import { coreOf } from '../../../src/node/internals.js'
+import type { TestNodeOptions } from '../../../src/testing.js'
+import { until } from '../../until.js'
+import { historyMesh } from '../history-mesh.js'
+import { gameOn, storedItems } from './game.js'
+
+const GOLD = 'a:gold'
+const HOUR_MS = 3_600_000
+
+/** A mesh whose only keeper is `a`, and a player who starts with 100 gold. Restores run on `c`. */
+async function network(t: Test, ofKeeper?: TestNodeOptions) {
+  const world = await historyMesh(t, ['a'], ofKeeper)
+  const { c, mesh } = world
+  const store = memorySaves({ keepEarlier: { everyMs: 60_000 } })
+  const logIn = (node: MeshNode, kit: ItemCounts = { [GOLD]: 100 }, options = {}) =>
+    mesh.passUntil(gameOn(node, store).logIn('steve', kit, options))
+  type Login = Awaited<ReturnType<typeof logIn>>
+  /** Returns the id of the copy that the logout has left. */
+  const play = async (node: MeshNode, act: (login: Login) => unknown = () => {}, kit?: ItemCounts) => {
+    const known = new Set((await store.earlier('steve')).map(({ id }) => id))
+    const login = await logIn(node, kit)
+    await mesh.passUntil(Promise.resolve(act(login)))
+    await mesh.passUntil(login.session.close())
+    await mesh.pass(10_000)
+    return (await store.earlier('steve')).find(({ id }) => !known.has(id))!.id
+  }
+  const restore = (to: string, options: Partial<RestoreOptions> = {}) =>
+    mesh.passUntil(c.players.restore('steve', { to, saves: gameOn(c, store).saves, ...options }))
+  const leave = async (node: MeshNode) => {
+    await mesh.passUntil(node.stop({ depart: true }))
+    await world.retired()
+  }
+  const bank =
+    (amount: number, by?: string) =>
+    ({ session }: Login) =>
+      session.storage('bank', { by }).insert(GOLD, amount)
+  const lose = ({ items }: Login) => {
+    for (const item of Object.keys(items)) delete items[item]
+  }
+  return {
+    ...world,
+    store,
+    logIn,
+    play,
+    restore,
+    leave,
+    bank,
+    lose,
+    items: () => storedItems(store, 'steve'),
+  }
+}
+
+function shiftClock(node: MeshNode, byMs: number): void {
+  const { clock } = coreOf(node).environment
+  const wallMs = clock.wallMs.bind(clock)
+  clock.wallMs = () => wallMs() + byMs
+}
+
+for (const wrong of ['mover', 'saver', 'mover that has left'])
+  for (const offsetMs of [-HOUR_MS, HOUR_MS])
+    t.test(`a clock of the ${wrong} that is off by ${offsetMs} ms needs consent`, async (t) => {
+      const { b, bank, items, leave, lose, play, restore, zone } = await network(t)
+      const mover = await zone()
+      shiftClock(wrong === 'saver' ? b : mover, offsetMs)
+      await play(mover, bank(1))
+      const to = await play(b)
+      await play(mover, bank(30))
+      await play(mover, lose)
+      if (wrong.endsWith('left')) await leave(mover)
+      await t.rejects(restore(to), /clocks cannot tell whether a move on server zone/)
+      await restore(to, { acceptDoubling: true })
+      t.strictSame(await items(), { [GOLD]: 69 })
+    })
+
+t.test('a wrong clock needs no consent for moves that are far from the save', async (t) => {
+  const { a, b, bank, items, lose, mesh, play, restore } = await network(t)
+  shiftClock(a, -20_000)
+  const to = await play(b)
+  await mesh.pass(30_000)
+  await play(a, bank(30))
+  await play(a, lose)
+  await restore(to)
+  t.strictSame(await items(), { [GOLD]: 70 })
+})
+
+t.test('marks of two servers that had the same name decide nothing without consent', async (t) => {
+  const { bank, leave, lose, mesh, play, restore, zone } = await network(t)
+  const first = await zone()
+  await mesh.pass(30_000)
+  const to = await play(first)
+  await leave(first)
+  const second = await zone('zone', { dataDir: '/second' })
+  await play(second, bank(30))
+  await play(second, lose)
+  await t.rejects(restore(to), /clocks cannot tell/)
+})
+
+t.test('the moves of a bag that is named like a machine outlive their server', async (t) => {
+  const { b, bank, items, leave, lose, play, restore, zone } = await network(t)
+  const to = await play(b)
+  const node = await zone()
+  await play(node, bank(10, 'container:backpack'))
+  await play(node, bank(20, 'pouch 1,64,-3'))
+  await play(node, lose)
+  await leave(node)
+  await restore(to)
+  t.strictSame(await items(), { [GOLD]: 70 })
+})
+
+t.test('a withdrawal before the save that is compensated after it does not return', async (t) => {
+  const { a, b, items, logIn, mesh, restore, store } = await network(t)
+  a.storage('bank').deposit(GOLD, 10)
+  await mesh.pass(5_000)
+  const { items: bag, session } = await logIn(
+    b,
+    { [GOLD]: 100 },
+    { takeOverAfterMs: undefined, takeOverSilentAfterMs: undefined },
+  )
+  for (const other of ['a', 'c']) mesh.cut('b', other)
+  a.storage('bank').tryWithdraw(GOLD, 10)
+  b.storage('bank').withdrawNow(GOLD, 10, { scope: session.scope })
+  bag[GOLD]! += 10
+  await mesh.pass(61_000)
+  await mesh.passUntil(session.save())
+  await mesh.pass(10_000)
+  const earlier = (await store.earlier('steve'))[0]!
+  t.match(earlier.state, { state: { [GOLD]: 110 } })
+  mesh.heal()
+  await until(() => bag[GOLD], { is: 100, mesh, stepMs: 1_000, timeoutMs: 120_000 })
+  bag[GOLD] = 1
+  await mesh.passUntil(session.close())
+  await mesh.pass(10_000)
+  await restore(earlier.id)
+  t.strictSame(await items(), { [GOLD]: 100 })
+})
+
+t.test('a rename that has ended applies before one that uses the id which it has freed', async (t) => {
+  const { b, items, lose, mesh, play, restore } = await network(t)
+  const to = await play(b, undefined, { 'a:ore': 9 })
+  await play(b, ({ session }) => session.storage('bank').insert('a:ore', 2))
+  await play(b, lose)
+  await mesh.passUntil(b.renames.create('a:ore', 'a:iron'))
+  await mesh.pass(10_000)
+  await mesh.passUntil(b.renames.delete('a:ore'))
+  await mesh.passUntil(b.renames.create('a:ore', 'a:diamond'))
+  await mesh.pass(5_000)
+  await restore(to)
+  t.strictSame(await items(), { 'a:iron': 7 })
+})
+
+t.test('copies that a keeper has removed are not taken for a time without moves', async (t) => {
+  const world = await network(t, { ledger: { maxCopiedBytes: 65_536 } })
+  const { b, bank, leave, lose, mesh, play, restore, zone } = world
+  const to = await play(b)
+  const first = await zone()
+  await play(first, bank(30))
+  await leave(first)
+  for (let line = 1; line <= 600; line++) {
+    b.storage('shop').deposit(GOLD, line, { by: 'player:alex' })
+    if (line % 30 === 0) await mesh.pass(600)
+  }
+  await leave(await zone('zone', { dataDir: '/second' }))
+  const later = await play(b)
+  await play(b, lose)
+  await t.rejects(restore(to), /server zone has left/)
+  await restore(later)
+  t.strictSame(await world.items(), { [GOLD]: 70 })
+})
