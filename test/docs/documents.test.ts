@@ -205,6 +205,13 @@ t.test('what a plugin author must read stays short', async (t) => {
   t.ok(lines <= 25, `the README's example has ${lines} lines`)
 })
 
+t.test('the README and the manual stay within their budget of words', async (t) => {
+  const pages = DOCUMENTS.filter((name) => name === 'README.md' || name.startsWith('docs/'))
+  // This counts as `wc -w` does, so code and the bars of tables count too.
+  const words = pages.flatMap((page) => read(page).match(/\S+/g) ?? []).length
+  t.ok(words <= 90_000, `${words} words`)
+})
+
 t.test('the command line is described as it is', async (t) => {
   holdTables(t, 'docs/reference/cli.md', {
     commands: table(['command', 'subcommands'], commandRows(program())),
@@ -219,7 +226,7 @@ function differencesOfFile(): string[][] {
   )
   const differing = describeOptions(FILE_OPTIONS, { nameOf: snakeCase })
     .filter(({ name, meaning }) => !isOfSecondBackend(name) && meaning !== meanings.get(name))
-    .map(({ name }) => [`\`${name}\``, CONFIG_KEYS[name]!])
+    .map(({ name }) => [`\`${name}\``, CONFIG_KEYS[name]!.replace(`${meanings.get(name)}; `, '')])
   const absent = [...meanings.keys()].filter((key) => !(key in CONFIG_KEYS) && !key.includes('.'))
   return [...differing, [absent.map((key) => `\`${key}\``).join(', '), 'not in this file']]
 }

@@ -84,9 +84,11 @@ const programErrors = () => PROGRAM_SOURCES.flatMap(errorFacts)
 
 /** The table has the first sentence of each doc comment, and the API reference has the rest. */
 function rowsOf(facts: readonly ErrorFact[]): string[] {
-  const rows = facts.map(
-    ({ name, code, meaning }) => `| \`${code}\`, \`${name}\` | ${meaning.replace(/(?<=\.) [A-Z].*/, '')} |`,
-  )
+  const rows = facts.map(({ name, code, meaning }) => {
+    const isRegular = name.toUpperCase() === `${code.replaceAll('_', '')}ERROR`
+    const names = isRegular ? `\`${code}\`` : `\`${code}\`, \`${name}\``
+    return `| ${names} | ${meaning.replace(/(?<=\.) [A-Z].*/, '')} |`
+  })
   return ['| code, class | meaning |', '| --- | --- |', ...rows.sort()]
 }
 
@@ -108,7 +110,7 @@ function errorsTable(): string {
     'Every error that silo-mesh raises on purpose has its own class and a stable `code`. An error is *retryable* if the',
     'same call may succeed later. It is *indeterminate* if the operation may have happened or may still happen, in which',
     'case it is only safe to retry with the same operation id. After any other error, the operation has not happened.',
-    'The doc comment of each class says more.',
+    'A class is listed unless it is named after its code, as `NoQuorumError` is after `NO_QUORUM`. Its doc comment says more.',
     '',
     ...section('Retryable', true, false),
     ...section('Retryable and indeterminate', true, true),
