@@ -9,10 +9,15 @@ const MAX_ROUNDS = 10
 
 /**
  * Removes a closed save, and returns whether there was one. A login that comes in between changes the mark, so the removal
- * has no effect and the next round refuses the save.
+ * has no effect and the next round refuses the save. The copies go first, so that a deletion which fails leaves a save by which
+ * it is found again.
  * @throws SaveInUseError, ConflictError, SaveDamagedError
  */
-export async function deleteSave(slot: SaveSlot, signal: AbortSignal): Promise<boolean> {
+export async function deleteSave(
+  slot: SaveSlot,
+  signal: AbortSignal,
+  removeCopies: () => Promise<void>,
+): Promise<boolean> {
   for (let round = 0; round < MAX_ROUNDS; round++) {
     signal.throwIfAborted()
     const save = await slot.read({ signal, needsPrimary: true }).catch((error: unknown) => {
@@ -21,6 +26,7 @@ export async function deleteSave(slot: SaveSlot, signal: AbortSignal): Promise<b
     })
     if (!save) return false
     requireSettled(save)
+    await removeCopies()
     if (await slot.remove(save.mark, signal)) return true
   }
   throw new ConflictError('the save has changed at each attempt to delete it; try again')

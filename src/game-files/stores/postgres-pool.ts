@@ -66,7 +66,7 @@ function isPool(pool: PostgresSavesPool): pool is Pool {
   return 'totalCount' in pool && 'connect' in pool && 'on' in pool
 }
 
-function isClient(pool: PostgresSavesPool): pool is Client {
+export function isClient(pool: PostgresSavesPool): pool is Client {
   return 'processID' in pool && 'on' in pool
 }
 

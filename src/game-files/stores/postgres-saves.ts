@@ -10,6 +10,7 @@ import {
   AS_TEXT,
   borrowerOf,
   CREATED_BY_ANOTHER,
+  isClient,
   type PostgresSavesPool,
   READ_ONLY_TRANSACTION,
 } from './postgres-pool.js'
@@ -57,6 +58,10 @@ export function postgresSaves(
   warnIfUntested('pg')
   const name = quoteTableName('postgresSaves', table, '"')
   const { create, retention } = settingsOf('postgresSaves', options)
+  if (retention && isClient(pool))
+    throw new InvalidArgumentError(
+      'postgresSaves: keepEarlier needs a Pool, because on a single Client a copy that waits or fails would hold up the saves',
+    )
   const borrower = borrowerOf(pool)
   const saves = new SaveTable(borrower, name, new Creation(`table ${name}`, create))
   const earlier = earlierTableOf('postgresSaves', table, retention !== undefined)

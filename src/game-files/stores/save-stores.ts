@@ -139,7 +139,9 @@ export function saveStores(kind: StoreKind): ArchivingSaveStores {
       const wasThere = await deleteSave(
         slotWith(id, [...(from ? [from] : []), ...formerStoresOf(id)]),
         signal,
+        () => earlier.remove(id, signal),
       )
+      // A copy may have arrived meanwhile, or be left of a save that was removed by hand.
       await earlier.remove(id, signal)
       return wasThere
     },
@@ -162,9 +164,15 @@ function checkFrom(caller: string, { from }: SaveStoreOptions): SaveStore<unknow
 }
 
 function storeOf(id: string, slot: SaveSlot, earlier: EarlierSaves): SwappingStore {
+  /** A write that replaces null cannot tell a missing save from one without a mark. */
+  let isMissing = false
   // A session always passes a context. A tool that passes none may well read from a replica.
-  const read = (context?: Partial<ReadContext>) =>
-    slot.read({ signal: signalOf(context), needsPrimary: context?.needsPrimary ?? context !== undefined })
+  const read = async (context?: Partial<ReadContext>) => {
+    const needsPrimary = context?.needsPrimary ?? context !== undefined
+    const save = await slot.read({ signal: signalOf(context), needsPrimary })
+    isMissing = save === undefined
+    return save
+  }
   return {
     comparesAndSwaps: true,
     read: read as SwappingStore['read'],
@@ -184,6 +192,9 @@ function storeOf(id: string, slot: SaveSlot, earlier: EarlierSaves): SwappingSto
         throw new ConflictError(
           `the save of ${id} has been replaced since it was read, so this write had no effect`,
         )
+      if (mark === DELETED.mark) await earlier.remove(id, signal)
+      else if (isMissing && context.replaces === null) earlier.created(id)
+      isMissing = false
       if (context.moment) await earlier.stored(id, { json, mark }, context.moment)
     },
   }

@@ -54,7 +54,11 @@ export async function playerPage(
 
   const earlier: ListedEarlierSave[] = []
   let next: HeldItems[] | undefined = allOf(current)
-  for (const save of await store.earlier(id)) {
+  const copies = await store.earlier(id).catch((error: unknown) => {
+    notes.push(`the earlier saves cannot be read (${String(error)})`)
+    return []
+  })
+  for (const save of copies) {
     await nextTurn(core.environment.scheduler)
     let held: HeldItems[] | undefined
     try {

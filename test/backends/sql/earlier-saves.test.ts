@@ -31,6 +31,49 @@ t.test('MariaDB keeps earlier saves', { skip: withoutMaria }, async (t) => {
   await checkEarlierSaves(t, (options) => mariadbSaves(pool, table, options))
 })
 
+t.test(
+  'a user of MariaDB who is denied the copies saves, and hears of the rest',
+  { skip: withoutMaria },
+  async (t) => {
+    const root = createPool(MARIADB_URL)
+    await root.query(`create database ${schema}`)
+    await root.query(`create user ${schema}`)
+    const pool = createPool(Object.assign(new URL(MARIADB_URL), { username: schema, password: '' }).href)
+    t.teardown(async () => {
+      await pool.end()
+      await root.query(`drop user ${schema}`)
+      await root.query(`drop database ${schema}`).finally(() => root.end())
+    })
+    await playerIn(mariadbSaves(root, table, { keepEarlier: {} }), 'steve')(0, true)
+    await root.query(`grant select, insert, update, delete on ${table} to ${schema}`)
+    const warningOf = () =>
+      new Promise((resolve) => process.once('warning', ({ message }) => resolve(message)))
+    const remedy = /denied the earlier saves.*grant SELECT/
+
+    const stores = mariadbSaves(pool, table, { keepEarlier: {} })
+    const ofCopy = warningOf()
+    await playerIn(stores, 'alex')(1, true)
+    t.match(await ofCopy, remedy)
+    await t.rejects(stores.earlier('steve'), remedy)
+    await t.rejects(stores.delete('steve'), remedy)
+    t.ok(await stores.of('steve').read(), 'the deletion can be repeated')
+
+    const ofDeletion = warningOf()
+    t.equal(
+      await mariadbSaves(pool, table).delete('steve'),
+      true,
+      'a store without the option needs no grant',
+    )
+    t.match(await ofDeletion, /earlier saves of steve remain/)
+  },
+)
+
+t.test('copies are refused on a single client', async (t) => {
+  const client = new pg.Client()
+  t.throws(() => postgresSaves(client, table, { keepEarlier: {} }), /keepEarlier needs a Pool/)
+  t.doesNotThrow(() => postgresSaves(client, table))
+})
+
 t.test('the save of a move is one statement, as without copies', { skip: withoutPostgres }, async (t) => {
   const pool = await postgresPool(t)
   let statements = 0

@@ -1,5 +1,10 @@
 import type { Test } from 'tap'
-import type { ArchivingSaveStores, EarlierSave, SaveStoresOptions } from '../../../src/index.js'
+import {
+  type ArchivingSaveStores,
+  type EarlierSave,
+  memorySaves,
+  type SaveStoresOptions,
+} from '../../../src/index.js'
 import { makeSaveMark } from '../../../src/items/saves/core/save-mark.js'
 import { until } from '../../until.js'
 
@@ -59,4 +64,10 @@ export async function checkEarlierSaves(t: Test, open: (options: SaveStoresOptio
   t.equal(await keptOf('steve'), '', 'a store without the option deletes the copies too')
   await stores.keepBeforeRestore('steve', newest!)
   t.equal(await keptOf('steve'), '', 'a copy that arrives after the deletion is removed')
+
+  const alex = playerIn(stores, 'alex')
+  await alex(1_051, true)
+  await until(() => keptOf('alex'), { is: 'logout 1051' })
+  await memorySaves().delete('alex', { from: plain.of('alex') })
+  t.equal(await keptOf('alex'), '', 'the store that has replaced this one deletes them too')
 }

@@ -1,6 +1,6 @@
 import type { Borrower } from '../borrower.js'
 import type { Execute, RunCall } from '../mariadb-pool.js'
-import { type Copy, newestFirst, type Shelf } from './shelf.js'
+import { type Copy, newestFirst, type Shelf, ShelfDeniedError } from './shelf.js'
 
 const NO_SUCH_TABLE = 1146
 /** A user whose grants name single tables gets this for any other table, whether or not it exists. */
@@ -50,13 +50,21 @@ export class MariadbShelf implements Shelf {
   private async select(execute: Execute, id: string, content: string): Promise<Copy[]> {
     const sql = `SELECT copy, CAST(time_ms AS BINARY), ${content} FROM ${this.name} WHERE id = ?`
     const rows = await execute<Buffer[][]>(sql, [id]).catch((error: unknown) => {
-      if (errnoOf(error) === NO_SUCH_TABLE || errnoOf(error) === TABLE_DENIED) return []
+      if (errnoOf(error) === NO_SUCH_TABLE) return []
       throw error
     })
     return rows.map(([copy, time, json]) => ({ id: `${copy}`, timeMs: Number(`${time}`), json: `${json}` }))
   }
 
   private run<Result>(signal: AbortSignal, work: (execute: Execute) => Promise<Result>): Promise<Result> {
-    return this.borrower.run(signal, (runCall) => runCall(work))
+    return this.borrower
+      .run(signal, (runCall) => runCall(work))
+      .catch((error: unknown) => {
+        if (errnoOf(error) !== TABLE_DENIED) throw error
+        throw new ShelfDeniedError(
+          `the user of the database is denied the earlier saves; create the table ${this.name} if it is missing, and grant SELECT, INSERT, UPDATE and DELETE on it`,
+          { cause: error },
+        )
+      })
   }
 }

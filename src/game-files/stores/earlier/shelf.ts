@@ -1,3 +1,5 @@
+import { SaveCallbackError } from '../../../base/model/errors.js'
+
 /** An earlier save as a store holds it. */
 export interface Copy {
   readonly id: string
@@ -5,6 +7,9 @@ export interface Copy {
   /** `{ reason, mark, state }`. */
   readonly json: string
 }
+
+/** The database denies the place of the copies, and does not say whether that exists. */
+export class ShelfDeniedError extends SaveCallbackError {}
 
 /** The place where a kind of store keeps its earlier saves. Until the first `add`, that place may not exist. */
 export interface Shelf {
