@@ -18,6 +18,8 @@ export class MoveGate {
   unanswered = 0
   /** The calls of `session.run` that are under way. */
   running = 0
+  /** The jobs of the game that the present hold waits for. */
+  jobs = 0
   /** Each is removed when the gate opens or its signal fires. */
   private readonly waiting = new Set<() => void>()
   private readonly refusals = new WeakSet<object>()
@@ -27,8 +29,14 @@ export class MoveGate {
     private readonly holdsAllWrites: boolean,
   ) {}
 
+  /** Whether a new `session.run` has to wait. It may be part of a job, which the snapshots would then await in vain. */
+  get holdsRuns(): boolean {
+    return this.isClosed || (this.isClosing && this.jobs === 0)
+  }
+
   beginClosing(): void {
     this.isClosing = true
+    this.jobs = 0
     this.unheld = { count: 0, names: new Set() }
   }
 

@@ -4,6 +4,7 @@ import type { Environment } from '../../base/ports/environment.js'
 import { Deadline } from '../../base/util/deadline.js'
 import type { CheckpointLog } from '../../durable/checkpoints/checkpoint-log.js'
 import { type CheckpointScope, scopeKey } from '../../durable/checkpoints/scope.js'
+import { LENT_OPTIONS } from '../saves/save-options.js'
 import type { Saves } from '../saves/saves.js'
 
 /** Few enough to leave the store's connections to the players. */
@@ -72,7 +73,7 @@ export class OfflineReconciler {
       signal: this.stopping,
       expired: () => new SaveCallbackError(`the lent open has not finished within ${SAVE_LIMIT_MS} ms`),
     })
-    const openAndClose = async () => (await open(scope, { ifOffline: true, signal: this.stopping })).close()
+    const openAndClose = async () => (await open(scope, { ...LENT_OPTIONS, signal: this.stopping })).close()
     try {
       await deadline.wait(openAndClose())
     } catch (error) {

@@ -24,7 +24,7 @@ export interface BackupHold {
   readonly released: Promise<void>
   /**
    * Delays the snapshots until a job that is under way has finished, for at most 30 % of `limitMs`. Call it before the
-   * listener returns.
+   * listener returns. The sessions' moves go on until then, but a login already waits for the release.
    */
   waitUntil(job: PromiseLike<unknown>): void
 }
@@ -154,18 +154,21 @@ export class ServerHold {
     const { announce, environment, gate, publishWrites, saves } = this.parts
     const { games, id } = running
     const { signal } = running.ending
-    let jobs = 0
     announce({
       limitMs: Math.round(limitMs),
       released: gate.whenOpen().then(() => undefined),
       waitUntil: (job) => {
-        const finished = () => void jobs--
-        jobs += 1
+        // A job that outlasts its hold must not count for the next one.
+        const count = (change: number) => {
+          if (!signal.aborted) gate.jobs += change
+        }
+        const finished = () => count(-1)
+        count(1)
         job.then(finished, finished)
       },
     })
     const isDrained = () =>
-      jobs + gate.unanswered === 0 && saves.allowSnapshots && games.areSettled(this.nowMs())
+      gate.jobs + gate.unanswered === 0 && saves.allowSnapshots && games.areSettled(this.nowMs())
     // A call that has written in this very turn counts as unanswered only once its promise has moved on.
     do await pause(environment.scheduler, POLL_MS, signal)
     while (!signal.aborted && !isDrained() && this.nowMs() < beganMs + DRAINING_SHARE * limitMs)
@@ -174,7 +177,7 @@ export class ServerHold {
 
     // Nothing is awaited between the last look at the sessions and their snapshots.
     gate.close()
-    const hasJobs = jobs + gate.unanswered > 0
+    const hasJobs = gate.jobs + gate.unanswered > 0
     const missedGames = games.missed()
     const sessions = saves.fixSnapshots()
     const unsaved = new Set(sessions.map(({ scope }) => scope))
@@ -213,7 +216,7 @@ export class ServerHold {
         'unsaved',
         found.unsaved,
         (names) =>
-          `did not store the snapshots of ${names}, because a save failed or a session.run() was unfinished`,
+          `did not store the snapshots of ${names}, because a save failed or a session.run() was unfinished. Repeat the backup once saves succeed`,
       ),
       ...aboutSaves(
         'client',
@@ -229,20 +232,29 @@ export class ServerHold {
       ...aboutSaves(
         'unsaved',
         log.manual().filter(hasMoves),
-        (names) => `has moves since the checkpoints of ${names}, which no session saves during a hold`,
+        (names) =>
+          `has moves since the checkpoints of ${names}, which no session saves during a hold. Let the game save them in its listener for the event hold`,
       ),
       ...aboutSaves(
         'unreconciled',
         [...inDoubt],
-        (names) => `has provisional withdrawals of ${names} that may yet be taken back`,
+        (names) =>
+          `has provisional withdrawals of ${names} that may yet be taken back. Repeat the backup once they are settled and acknowledged`,
       ),
       ...aboutSaves(
         'carried',
         found.carrying,
-        (names) => `has taken over the saves of ${names}, whose former servers have yet to reconcile them`,
+        (names) =>
+          `has taken over the saves of ${names}, whose former servers have yet to reconcile them. Start or retire those servers`,
       ),
       ...(found.hasJobs
-        ? [{ kind: 'client', detail: 'has a job of the game, or a withdrawal, that did not finish in time' }]
+        ? [
+            {
+              kind: 'client',
+              detail:
+                'has a job of the game, a drain or a withdrawal that did not finish in time. Repeat the backup, or raise --hold-ms',
+            },
+          ]
         : []),
     ]
   }

@@ -42,7 +42,10 @@ export class InheritedMarks {
     private readonly parts: SaveParts,
     private readonly channel: HandoverChannel,
     private readonly session: InheritingSession,
-    private readonly options: Pick<CheckedSaveOptions, 'accept' | 'onReconciled' | 'refuseOutdated'>,
+    private readonly options: Pick<
+      CheckedSaveOptions,
+      'accept' | 'keepsRetiredMarks' | 'onReconciled' | 'refuseOutdated'
+    >,
   ) {}
 
   adopt({ carried, handover, returned }: LoadedSave): void {
@@ -98,7 +101,8 @@ export class InheritedMarks {
     // The owner gives the same answer if a later session has taken this save over and settled the mark. A save shows that.
     if (handover && isOfOutdatedSave(handover)) await this.session.save().catch(() => undefined)
     if (!handover || signal.aborted) return
-    const { accept, refuseOutdated } = this.options
+    const { accept, keepsRetiredMarks, refuseOutdated } = this.options
+    if (keepsRetiredMarks && handover.state === 'owner-retired') return
     const refusal =
       refuseOutdated &&
       isOfOutdatedSave(handover) &&

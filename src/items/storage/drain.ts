@@ -61,7 +61,7 @@ export async function drain(
   parts.requireSession?.(operation.scope)
   const { clock, scheduler } = host.environment
   if (moveGate.isClosed) await moveGate.whenOpen(limit.signal)
-  const untilMs = clock.monotonicMs() + limit.timeoutMs
+  let untilMs = clock.monotonicMs() + limit.timeoutMs
   if (withdrawals.load.isLoading())
     await withdrawals.load.before(
       limit,
@@ -90,6 +90,8 @@ export async function drain(
         const text = view.textOf(item)
         const taken = takeHeld(item, amount, operation)
         if (taken.amount === 0n) continue
+        // Until the drain returns, the items are neither in the storage nor with the game, so a hold waits for it.
+        if (removed.length === 0) moveGate.unanswered += 1
         removed.push(jsonSafe({ item, text, amount: taken.amount }))
         receipt = taken
       }
@@ -99,12 +101,14 @@ export async function drain(
   try {
     for (let first = 0; first < keys.length; first += KINDS_PER_ROUND) {
       if (first > 0) await nextTurn(scheduler)
+      if (moveGate.isClosed) untilMs += await moveGate.whenOpen(limit.signal)
       await moveGate.whileOpen(limit.signal, () => drainSome(keys.slice(first, first + KINDS_PER_ROUND)))
     }
   } catch (error) {
     if (removed.length === 0) throw error
     interruptedBy = error as Error
   }
+  if (removed.length > 0) moveGate.unanswered -= 1
   // An interrupted drain has removed items too, and its caller must learn of them even if the journal fails.
   await whenDurable(parts, receipt).catch((error: Error) => {
     interruptedBy = error

@@ -1,4 +1,5 @@
 import { ConfigError, ConflictError } from '../../base/model/errors.js'
+import { LENT_OPTIONS } from '../../items/saves/save-options.js'
 import type { SaveSession } from '../../items/saves/save-session.js'
 import type { NodeCore } from '../node-core.js'
 import { difference, sharesOf } from './core/restoration.js'
@@ -27,7 +28,7 @@ export async function applyRestore(
   const open = requireLent(saves, 'open')
   const before = { state, mark: mark.text, timeMs: core.environment.clock.wallMs() }
   const undo = await requireLent(saves, 'store').keepBeforeRestore(id, before)
-  await using session = await open({ player: id }, { ifOffline: true, signal })
+  await using session = await open({ player: id }, { ...LENT_OPTIONS, signal })
   if (session.loadedMark !== mark.text) throw outdatedPlanError(scope)
   correct(session, draft)
   await session.close()

@@ -408,6 +408,101 @@ t.test('a run that awaits a move of another session finishes before the snapshot
   await trade
 })
 
+t.test('a job of the game may await the moves of sessions, and counts only for its own hold', async (t) => {
+  await using world = await network()
+  const { game } = world
+  const ann = await world.logIn(game, 'ann')
+  ann.vault.insert(GEM, 10)
+  const pay = async () => {
+    await new Promise<void>((resolve) => coreOf(game).environment.scheduler.after(50, resolve))
+    await ann.vault.take(GEM, 1)
+    await ann.session.run(() => ann.vault.take(GEM, 2))
+  }
+  let finish = () => {}
+  const jobs = [
+    pay,
+    () => new Promise<void>((resolve) => (finish = resolve)),
+    () => new Promise<void>(() => finish()),
+  ]
+  game.on('hold', ({ waitUntil }) => waitUntil(jobs.shift()!()))
+  const release = await world.hold()
+  t.same([await world.saved('ann'), world.inVault(), await release()], [57, 7, { gaps: [], unheld: [] }])
+  for (const _ of [1, 2]) t.match(await world.gaps(), [{ server: 'game', detail: /job of the game/ }])
+})
+
+t.test('the snapshots wait for a drain that has begun to remove items, or name it', async (t) => {
+  await using world = await network()
+  const { game, hub, mesh } = world
+  const drainAround = async (id: string, whileItWaits: () => Promise<unknown>) => {
+    for (let kind = 100; kind < 400; kind++) game.storage(id).deposit(`a:kind${kind}`, 1)
+    await mesh.pass(3_000)
+    const { acquisitions } = coreOf(game).settlements.of([...coreOf(game).partitions()][0]!)
+    const acquire = acquisitions.acquire.bind(acquisitions)
+    let rounds = 0
+    // The second round waits as it would for rights that are slow to arrive.
+    acquisitions.acquire = (async (...all: Parameters<typeof acquire>) => {
+      if (++rounds === 2) await whileItWaits()
+      return acquire(...all)
+    }) as typeof acquire
+    const drained = game.storage(id).drain()
+    await until(() => rounds, { is: 2, mesh, stepMs: 1 })
+    const release = await world.hold()
+    const left = hub.storage(id).totals().items
+    const { gaps } = await release()
+    return { left, gaps, removed: (await mesh.passUntil(drained)).removed.length }
+  }
+  const after = (ms: number) => () =>
+    new Promise<void>((resolve) => coreOf(game).environment.scheduler.after(ms, resolve))
+  t.same(await drainAround('quick', after(500)), { left: 0n, gaps: [], removed: 300 })
+  t.match(await drainAround('slow', after(4_000)), { left: 44n, gaps: [{ detail: /a drain/ }], removed: 300 })
+})
+
+for (const hasMoved of [false, true])
+  t.test(
+    `a session that was taken over ${hasMoved ? 'after' : 'without'} a move leaves a backup exact`,
+    async (t) => {
+      await using world = await network()
+      const { game, hub, mesh } = world
+      const options = { takeOverAfterMs: 500, maxUnsavedMs: 600_000, autosaveMs: 600_000 }
+      const former = await world.logIn(game, 'ann', options)
+      mesh.cut('hub', 'game')
+      await mesh.passUntil((await world.logIn(hub, 'ann', options)).session.close())
+      if (hasMoved) former.vault.insert(GEM, 30)
+      mesh.heal()
+      await mesh.pass(10_000)
+      if (hasMoved) t.match(await world.gaps(), [{ server: 'game', detail: /player:ann/ }])
+      adminAccess(game).lendSaves((_, lent) => world.open(game, 'ann', {}, lent))
+      await world.reconcile()
+      t.same([await world.gaps(), await world.saved('ann'), world.inVault()], [[], 64, 0])
+    },
+  )
+
+t.test("a backup leaves the mark of a retired server to the player's own login", async (t) => {
+  await using world = await network()
+  const { game, hub, logger, mesh } = world
+  const options = { takeOverAfterMs: 500 }
+  await world.logIn(await mesh.start('zone', { logger, role: 'member' }), 'ann', options)
+  await mesh.pass(3_000)
+  mesh.crash('zone')
+  const { vault } = await world.logIn(game, 'ann', options)
+  world.store.isDown = true
+  vault.insert(GEM, 30)
+  await mesh.pass(1_000)
+  mesh.crash('game')
+  world.store.isDown = false
+  const restarted = await mesh.start('game', { logger })
+  await mesh.pass(20_000)
+  await mesh.passUntil(hub.members.retire(['zone']))
+  await mesh.pass(10_000)
+  adminAccess(restarted).lendSaves((_, lent) => world.open(restarted, 'ann', {}, { ...options, ...lent }))
+  await world.reconcile()
+  t.equal(world.inVault(restarted), 0)
+  const reports: unknown[] = []
+  await world.logIn(hub, 'ann', { ...options, onReconciled: (report) => reports.push(report) })
+  await mesh.pass(1_000)
+  t.match(reports, [{ serverId: 'zone', outcome: 'owner-retired' }])
+})
+
 t.test('a batch of an import waits for the release', async (t) => {
   await using world = await network()
   const release = await world.hold()

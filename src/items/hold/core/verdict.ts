@@ -36,10 +36,12 @@ export interface CopyFacts {
   readonly lag: string | undefined
 }
 
-const ABSENCES: Readonly<Record<Absence, string>> = {
-  older: 'runs a version before 0.6.0, which cannot hold its moves',
-  unreachable: 'is down or cut off',
-  silent: 'did not hold in time',
+const REPEAT = 'Repeat the backup'
+const MORE_TIME = 'Repeat the backup, or raise --hold-ms'
+const ABSENCES: Readonly<Record<Absence, readonly [why: string, remedy: string]>> = {
+  older: ['runs a version before 0.6.0, which cannot hold its moves', 'Upgrade it'],
+  unreachable: ['is down or cut off', 'Start or retire it'],
+  silent: ['did not hold in time', MORE_TIME],
 }
 const PLAYERS_MAY_BE_OFF = 'so its latest moves may be doubled or lost'
 
@@ -52,7 +54,7 @@ export function judgeHold(participations: readonly Participation[], copy: CopyFa
     ...[...copy.worldsElsewhere].map(([world, server]) => ({
       server,
       kind: 'world',
-      detail: `hosts the world ${world} and ${copy.server} does not, so the backup lacks its storages`,
+      detail: `hosts the world ${world} and ${copy.server} does not, so the backup lacks its storages. Back up a server that hosts all worlds`,
     })),
   ]
   if (copy.lag !== undefined)
@@ -66,22 +68,25 @@ export function judgeHold(participations: readonly Participation[], copy: CopyFa
 }
 
 function findingsOf({ held, released }: Participation): readonly Finding[] {
-  if (typeof held === 'string') return [missed(ABSENCES[held])]
+  if (typeof held === 'string') return [missed(...ABSENCES[held])]
   if (held.standing === 'busy') return [missed('was held for another backup')]
-  if (held.standing !== 'held') return [missed('could not store its saves and writes in time')]
+  if (held.standing !== 'held') return [missed('could not store its saves and writes in time', MORE_TIME)]
   if (typeof released === 'string')
     return [...held.findings, lapsed('did not confirm that its hold had lasted')]
   if (released.instance !== held.instance) return [...held.findings, lapsed('restarted during the hold')]
   if (released.standing === 'lasted') return held.findings
-  return [...held.findings, lapsed('ended its hold early, because its time was up or it was stopped')]
+  return [
+    ...held.findings,
+    lapsed('ended its hold early, because its time was up or it was stopped', MORE_TIME),
+  ]
 }
 
-function missed(why: string): Finding {
-  return { kind: 'server', detail: `${why}, ${PLAYERS_MAY_BE_OFF}` }
+function missed(why: string, remedy = REPEAT): Finding {
+  return { kind: 'server', detail: `${why}, ${PLAYERS_MAY_BE_OFF}. ${remedy}` }
 }
 
-function lapsed(why: string): Finding {
-  return { kind: 'lapsed', detail: `${why}, ${PLAYERS_MAY_BE_OFF}` }
+function lapsed(why: string, remedy = REPEAT): Finding {
+  return { kind: 'lapsed', detail: `${why}, ${PLAYERS_MAY_BE_OFF}. ${remedy}` }
 }
 
 /** A finding about some saves, or none if there are none. */
