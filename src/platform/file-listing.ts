@@ -1,6 +1,6 @@
 import { createHash } from 'node:crypto'
 import { createReadStream } from 'node:fs'
-import { readdir } from 'node:fs/promises'
+import { opendir, readdir } from 'node:fs/promises'
 import { toDiskError } from './disk-errors.js'
 
 /** The sorted names in a directory that are files or symbolic links, leaving out directories and sockets. @throws DiskError */
@@ -22,4 +22,15 @@ export async function hashFile(path: string): Promise<string> {
     throw toDiskError('read', path, error)
   }
   return hash.digest('hex')
+}
+
+/** Whether a directory has a file at any depth. @throws DiskError */
+export async function hasFile(directory: string): Promise<boolean> {
+  try {
+    for await (const entry of await opendir(directory, { recursive: true }))
+      if (!entry.isDirectory()) return true
+    return false
+  } catch (error) {
+    throw toDiskError('list', directory, error)
+  }
 }

@@ -10,6 +10,7 @@ import {
   folderSaves,
   type MeshNode,
   mariadbSaves,
+  memorySaves,
   PLAYER_OPTIONS,
   plainInventory,
   postgresSaves,
@@ -195,6 +196,20 @@ for (const [name, skip, open] of PLACES)
     },
   )
 
+for (const [name, skip, open] of PLACES)
+  t.test(`a backup of ${name} without any save is not called consistent`, { skip }, async (t) => {
+    const mesh = new LoopbackMesh(t)
+    const wrong = await open(t, mesh)
+    mkdirSync(join(mesh.directory, 'saves/earlier'), { recursive: true })
+    const { backup, create } = await game(mesh, { ...wrong, stores: memorySaves() })
+    for (const attempt of ['without a table of saves', 'with an empty one']) {
+      const verdict = { exitCode: 1, stdout: /NOT consistent.*\n {2}a .* holds no save\. Give --saves/ }
+      t.match(await create(['--saves', wrong.flag, ...HOLD]), verdict, attempt)
+      rmSync(backup, { recursive: true })
+      await wrong.stores.of('nobody').read()
+    }
+  })
+
 t.test(
   'a rehearsal has its own secret, and ignores the peers and the backend that its game passes',
   async (t) => {
@@ -283,7 +298,10 @@ t.test('a backup that is not consistent says why, and its restore needs a decisi
     '--hold-ms',
     '500',
   ])
-  t.match(made, { exitCode: 1, stdout: /NOT consistent.*\n {2}a .* may be doubled or lost\n {2}b / })
+  t.match(made, {
+    exitCode: 1,
+    stdout: /NOT consistent.*\n {2}a .* may be doubled or lost\. Repeat.*\n {2}b /,
+  })
   t.match(await silo(['backup', 'verify', backup]), { exitCode: 1 })
   const dataDir = join(mesh.directory, 'rehearsal')
   t.match(await silo(['backup', 'restore', backup, '--rehearsal', '-d', dataDir]), {

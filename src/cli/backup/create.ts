@@ -24,6 +24,13 @@ import { type Identity, withBackupNode } from './offline-node.js'
 import { chooseDump, type SaveFlags } from './saves/choose-dump.js'
 import { type DumpPlace, SAVES_FOLDER, type SaveDump } from './saves/save-dump.js'
 
+/** The backup is kept, because a network may have no players yet, as after a wipe. */
+const NO_SAVES = {
+  kind: 'copy',
+  detail:
+    'was copied with a database or folder that holds no save. Give --saves the one that the games use, or --saves-command if their table has no column named mark',
+}
+
 /** Copies a data directory and the game's saves, replays the copy, and only then writes the manifest. */
 export async function createBackup(
   context: CommandContext,
@@ -104,7 +111,7 @@ async function dumpUnderHold(
   const progress = new ProgressBar(context, 'checking the saves', 1)
   try {
     await context.environment.disk.makeDirectory(directory)
-    await dump.prepare()
+    const { isEmpty } = await dump.prepare()
     await server.reconcile(signal)
     const outcome = await server.during(holdMs, async () => {
       await fixMesh()
@@ -113,10 +120,10 @@ async function dumpUnderHold(
     await dump.finish()
     interruption.release()
     const digest = await digestTree(directory, { sync: true, onProgress: (share) => progress.update(share) })
-    // A command may keep its snapshot elsewhere, as that of a volume does.
-    if (digest.files === 0)
+    if (digest.files === 0 && !isEmpty)
       context.stderr.write(`${directory} is empty, so this backup holds no saves itself.\n`)
-    return { kind: dump.kind, consistent: outcome.gaps.length === 0, ...outcome, ...digest }
+    const gaps = [...outcome.gaps, ...(isEmpty ? [{ server: server.serverId, ...NO_SAVES }] : [])]
+    return { kind: dump.kind, consistent: gaps.length === 0, ...outcome, gaps, ...digest }
   } catch (error) {
     throw signal.aborted ? signal.reason : error
   } finally {

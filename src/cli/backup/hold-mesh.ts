@@ -18,7 +18,7 @@ export class HoldingServer {
   constructor(
     private readonly context: CommandContext,
     private readonly dataDir: string,
-    private readonly serverId: string,
+    readonly serverId: string,
   ) {
     this.client = new ControlClient(routes, dataDir)
   }

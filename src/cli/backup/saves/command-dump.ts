@@ -9,7 +9,8 @@ export function commandDump(command: string, { context, directory, signal }: Dum
   let program: PipedProgram
   return {
     kind: 'command',
-    prepare: () => Promise.resolve(),
+    // A command may keep its snapshot elsewhere, as that of a volume does.
+    prepare: () => Promise.resolve({ isEmpty: false }),
     async fix() {
       const variables = { ...context.variables, SILO_MESH_SAVES: resolve(directory) }
       program = new PipedProgram({ program: command, variables, signal })

@@ -1,5 +1,6 @@
 import { isAbsolute, relative, sep } from 'node:path'
 import { FileNotFoundError } from '../../../base/model/errors.js'
+import { hasFile } from '../../../platform/file-listing.js'
 import { FolderMirror } from '../../../platform/folder-mirror.js'
 import { ProgressBar } from '../../../terminal/progress-bar.js'
 import { UsageError } from '../../errors.js'
@@ -26,6 +27,7 @@ export function folderDump(folder: string, { context, directory, signal }: DumpP
         .finally(() => progress.end())
       // The first pass may have taken minutes, and the hold should not pay for all that has changed in them.
       await mirror.update()
+      return { isEmpty: !(await hasFile(directory)) }
     },
     fix: () => mirror.update(),
     finish: () => Promise.resolve(),

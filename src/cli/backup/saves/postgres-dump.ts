@@ -1,7 +1,12 @@
 import { PipedProgram } from '../../../platform/piped-program.js'
 import { RefusedError } from '../../errors.js'
 import { readDatabaseUrl } from './database-url.js'
-import { type DumpPlace, POSTGRES_FILE, type SaveDump } from './save-dump.js'
+import { type DumpPlace, MARK_COLUMN, POSTGRES_FILE, type SaveDump } from './save-dump.js'
+
+/** Prints a line for each table of saves that has a row, and then its last word. */
+const FIND_SAVES = `SELECT format('SELECT ''found'' FROM %s LIMIT 1', attrelid::regclass) FROM pg_attribute
+  JOIN pg_class ON pg_class.oid = attrelid WHERE relkind = 'r' AND relpersistence <> 't' AND attname ~* '${MARK_COLUMN}' \\gexec
+  SELECT 'searched';`
 
 /** Exports a snapshot in an open `psql`, which takes one round trip, and lets `pg_dump` read that snapshot after the hold. */
 export function postgresDump(text: string, { context, directory, signal }: DumpPlace): SaveDump {
@@ -38,6 +43,7 @@ export function postgresDump(text: string, { context, directory, signal }: DumpP
       )
       if (role !== 'primary')
         throw new RefusedError('--saves names a standby, which may lack the latest saves. Name the primary')
+      return { isEmpty: !(await ask(FIND_SAVES, /(found\s+)?searched/))?.startsWith('found') }
     },
     async fix() {
       const statements = 'BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY; SELECT pg_export_snapshot();'
