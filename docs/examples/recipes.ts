@@ -156,11 +156,20 @@ log('the vault of alex has', node.storage('vault:alex').totals().items)
 
 node.storage('bank:imported').deposit('emerald', 1_000)
 node.storage('museum').deposit('elytra', 1)
+// The museum and the guild's chest have limits.
+node.storage('used:museum').deposit('game:space', 1)
+node.storage('used:guild').deposit('game:space', 8)
+node.storage('free:guild').deposit('game:space', 2)
 
 async function empty(id: string) {
   await node.storage(id).readItems({ level: 'STRONG' }) // This fails unless every server has been heard.
   const { interruptedBy, remaining } = await node.storage(id).drain()
   if (interruptedBy || remaining.length > 0) throw new Error(`${id} is not empty yet; try again later`)
+  // A chest with a limit gets its space back, or it would stay full.
+  const [item, used] = ['game:space', node.storage(`used:${id}`)]
+  const amount = used.quantity(item)
+  const freed = { item, deposit: amount, storage: `free:${id}` }
+  if (amount > 0n) await used.borrowingBatch([{ item, withdraw: amount }, freed])
 }
 
 async function deletePlayer(id: string) {
@@ -172,10 +181,12 @@ async function deletePlayer(id: string) {
 
 for await (const id of players.list()) await deletePlayer(id)
 // An imported account may belong to no save, so go by the storages and not by the players.
-for (const { id, world } of node.storageIds()) if (world === undefined && id !== 'museum') await empty(id)
+for (const { id, world } of node.storageIds())
+  if (world === undefined && !/^(museum$|free:|used:)/.test(id)) await empty(id)
 
 log('after the wipe:', await players.of('alex').read(), node.storage('vault:alex').totals().items)
-for (const id of ['bank:imported', 'museum']) log(id, 'has', node.storage(id).totals().items)
+for (const id of ['bank:imported', 'museum', 'used:museum', 'free:guild'])
+  log(id, 'has', node.storage(id).totals().items)
 
 await node.stop() // Saves everybody who is still logged in.
 rmSync(directory, { recursive: true })

@@ -122,6 +122,8 @@ const EXPECTED: Readonly<Record<string, readonly RegExp[]>> = {
     /^after the wipe: undefined 0n$/m,
     /^bank:imported has 0n$/m,
     /^museum has 1n$/m,
+    /^used:museum has 1n$/m,
+    /^free:guild has 10n$/m,
   ],
   'registries.ts': [
     /^lobby-1 draws a block at 1,64,1$/m,
