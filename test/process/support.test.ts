@@ -13,7 +13,7 @@ const GOLD = 'rpg:gold'
 const GEM = 'rpg:gem'
 const SWORD = 'rpg:sword{serial:17}'
 const KIT = { [GOLD]: 500, [GEM]: 20, [SWORD]: 1 }
-const DROPPED = { [GEM]: 12, [SWORD]: 1 }
+const DROPPED = { [GEM]: 14, [SWORD]: 1 }
 /** Longer than the time within which a restore distrusts the clocks of two servers. */
 const PAUSE_MS = 5_500
 
@@ -79,6 +79,7 @@ for (const order of [
     const robbery = new Date().toISOString()
     await mine.visit('ann', [
       ['take', GOLD, 280, 'vault:ann'],
+      ['take', GEM, 2, 'vault:ann'],
       ['insert', GOLD, 400, 'mailbox:thief'],
       ['drop', GEM, DROPPED[GEM]],
       ['drop', SWORD, 1],
@@ -89,8 +90,10 @@ for (const order of [
     ])
     t.strictSame(await count(), before.all)
 
+    // A rollback of the withdrawals too would return the gems from the vault a second time.
+    const loot = ['--storage', 'mailbox:thief', '--into', 'mailbox:ann']
     const commands = {
-      rollback: () => mine.run('rollback', '--by', 'ann', '--since', robbery, '--into', 'mailbox:ann'),
+      rollback: () => mine.run('rollback', '--by', 'ann', '--since', robbery, ...loot),
       restore: () => town.run('saves', 'restore', '--player', 'ann', '--to', evening),
     }
     for (const name of [...order, ...order]) {

@@ -95,5 +95,10 @@ async function printPlan(context: CommandContext, options: PlayerOptions, plan: 
   ]
   if (changes.some(({ amount }) => !amount.startsWith('-')))
     warnings.push('whatever the player has dropped or handed over outside storages may then exist twice')
+  const returning = new Set(changes.flatMap(({ amount, item }) => (amount.startsWith('-') ? [] : [item])))
+  if (moves.some(({ amount, item }) => !amount.startsWith('-') && returning.has(item)))
+    warnings.push(
+      'the player also gets back what was taken from storages and then lost. A rollback of those withdrawals returns it a second time, so limit any rollback with --storage to where the loot went',
+    )
   for (const warning of warnings) stderr.write(`warning: ${warning}\n`)
 }
