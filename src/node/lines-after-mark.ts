@@ -6,7 +6,7 @@ import type { Limit } from '../base/util/deadline.js'
 import { parseMark } from '../durable/checkpoints/mark.js'
 import { scopeOfKey } from '../durable/checkpoints/scope.js'
 import { Reversals } from '../durable/ledger/core/reversals.js'
-import { serverOfRun } from '../durable/ledger/core/spans.js'
+import { type CopiedSpan, serverOfRun } from '../durable/ledger/core/spans.js'
 import type { LedgerLine } from '../durable/ledger/entry.js'
 import type { RollbackAccess } from './access/rollback.js'
 import type { LedgerView } from './api/ledger-view.js'
@@ -41,6 +41,8 @@ interface SavedCheckpoint {
   readonly savedAtMs: number
   /** Whether that time is by the clock of the mark's server. Otherwise it may be by any. */
   readonly isDatedByOwner: boolean
+  /** Where the scope's other saves were written, and when by the clock of that server. */
+  readonly visits?: readonly { readonly serverId: string; readonly timeMs: number }[]
 }
 
 /**
@@ -51,13 +53,13 @@ interface SavedCheckpoint {
 export async function linesAfterMark(
   core: RollbackAccess,
   ledger: Pick<LedgerView, 'search'>,
-  { isDatedByOwner, mark, savedAtMs }: SavedCheckpoint,
+  { isDatedByOwner, mark, savedAtMs, visits = [] }: SavedCheckpoint,
   limit: Limit,
 ): Promise<LinesAfterMark> {
   const saved = parseMark(mark)
   if (!saved) throw new InvalidArgumentError('mark: no text of a checkpoint')
   const { scope, madeMs } = saved.facts
-  const { offsets, unmeasured } = await surveyClocks(core, limit)
+  const { beginnings, offsets, spans, unmeasured } = await surveyServers(core, limit)
   const ofSaver = (isDatedByOwner && offsets.get(saved.serverId)) || [0, ...[...offsets.values()].flat()]
   const times = new Map([...offsets].map(([id, own]) => [id, saveTimeBy(own, ofSaver, savedAtMs)]))
   if (isDatedByOwner) times.set(saved.serverId, saveTimeBy([], [], savedAtMs))
@@ -85,10 +87,18 @@ export async function linesAfterMark(
       follows,
     ),
   )
+  // A ledger that had no file yet records no gap for a run without it, but a save shows that the scope was in use there.
+  const unrecorded = visits.flatMap(({ serverId, timeMs }): LedgerSource[] => {
+    const keptSinceMs = beginnings.get(serverId) ?? 0
+    const isCopied = ({ run, untilMs }: CopiedSpan) =>
+      serverOfRun(run.id) === serverId && run.beganMs <= timeMs && timeMs <= untilMs
+    const isMissed = timeOn(serverId).earliestMs <= timeMs && timeMs < keptSinceMs && !spans.some(isCopied)
+    return isMissed ? [{ serverId, state: 'answered', keptSinceMs }] : []
+  })
   const isShort = (source: LedgerSource) => lacksLinesSince(source, timeOn(source.serverId).earliestMs)
   return {
     lines: lines.sort((left, right) => left.timeMs - right.timeMs),
-    incomplete: [...servers.filter(isShort), ...unmeasured],
+    incomplete: [...servers.filter(isShort), ...unmeasured, ...unrecorded],
     gaps: entries
       .filter((entry) => entry.type === 'gap')
       .filter(({ serverId, timeMs }) => timeMs >= timeOn(serverId).earliestMs),
@@ -117,28 +127,35 @@ function lackedOf(oldestFirst: readonly ServerLine[], follows: (line: ServerLine
   return lines
 }
 
-/** For each server, how far its clock is ahead of this one's now, and how far it was in the runs that keepers have copied. */
-async function surveyClocks(core: RollbackAccess, limit: Limit) {
+/**
+ * Finds when each member's ledger was begun, and the spans that keepers have copied. The offsets of a server say how far its
+ * clock is ahead of this one's now, and how far it was in those spans.
+ */
+async function surveyServers(core: RollbackAccess, limit: Limit) {
   const survey = { before: 0, limit: 1, withSpans: 'all' } as const
   const offsets = new Map<string, number[]>()
+  const beginnings = new Map<string, number>()
   const unmeasured: LedgerSource[] = []
   const copies = await Promise.all(
     core.view.knownServers().map(async (serverId) => {
       const { details } = await askLedger(core, serverId, survey, limit)
       // The search itself names a server that gives no lines.
       if (!details) return []
+      const [first] = details.runs ?? []
+      if (first && first.previous === undefined) beginnings.set(serverId, first.beganMs)
       const offsetMs = await measureOffsetMs(core, serverId, limit)
       if (offsetMs === undefined) unmeasured.push({ serverId, state: 'silent' })
       else offsets.set(serverId, [offsetMs])
       return details.copies ?? []
     }),
   )
-  for (const span of copies.flat().sort((left, right) => right.untilMs - left.untilMs)) {
+  const spans = copies.flat().sort((left, right) => right.untilMs - left.untilMs)
+  for (const span of spans) {
     const serverId = serverOfRun(span.run.id)
     if (!offsets.has(serverId)) offsets.set(serverId, [])
     offsets.get(serverId)!.push(offsetOfCopyMs(core, span))
   }
-  return { offsets, unmeasured }
+  return { beginnings, offsets, spans, unmeasured }
 }
 
 function lacksLinesSince({ missing = [], ...source }: LedgerSource, sinceMs: number): boolean {

@@ -6,7 +6,7 @@ import { jsonSafe } from '../../base/util/json-safe.js'
 import { isoTime } from '../../base/util/time-text.js'
 import { effectOf } from '../../durable/ledger/sums.js'
 import { unwrapState } from '../../items/saves/core/save-envelope.js'
-import { markOfStored } from '../../items/saves/core/save-mark.js'
+import { markOfStored, parseSaveMark } from '../../items/saves/core/save-mark.js'
 import type { EarlierSave } from '../../items/saves/save-archive.js'
 import type { LedgerView } from '../api/ledger-view.js'
 import { LargeItemTexts } from '../history/large-item-texts.js'
@@ -71,7 +71,8 @@ export async function draftRestore(core: NodeCore, ledger: LedgerView, request: 
   const player = await readPlayer(core, store, id)
   const { scope } = player
   requireAtRest(player)
-  const save = chosenSave(await store.earlier(id), to, scope)
+  const copies = await store.earlier(id)
+  const save = chosenSave(copies, to, scope)
   const reader = new SaveReader(core.saves.itemParts, saves)
   const history = itemHistoryOf(core)
   const earlier = reader.asOf(history, save.timeMs).read(save.state, scope)
@@ -79,7 +80,10 @@ export async function draftRestore(core: NodeCore, ledger: LedgerView, request: 
 
   const mark = markOfStored(save, scope)!.checkpoint.text
   // The server that restores dates the copy which it keeps.
-  const checkpoint = { mark, savedAtMs: save.timeMs, isDatedByOwner: save.reason !== 'restore' }
+  const visits = copies
+    .filter((copy) => copy.reason !== 'restore' && (copy !== save || copy.reason === 'play'))
+    .map(({ mark, timeMs }) => ({ serverId: parseSaveMark(mark)!.owner, timeMs }))
+  const checkpoint = { mark, savedAtMs: save.timeMs, isDatedByOwner: save.reason !== 'restore', visits }
   const found = await linesAfterMark(core, ledger, checkpoint, request)
   const moves = netMovesOf(found, history)
   const result = restoration({ earlier: allOf(earlier), current: allOf(current), taken: moves })

@@ -69,8 +69,9 @@ for (const wrong of ['mover', 'saver', 'mover that has left'])
       await play(mover, bank(30))
       await play(mover, lose)
       if (wrong.endsWith('left')) await leave(mover)
-      await t.rejects(restore(to), /clocks cannot tell whether a move on server zone/)
-      await restore(to, { acceptDoubling: true })
+      await t.rejects(restore(to), /may double items/)
+      const { uncovered } = await restore(to, { acceptDoubling: true })
+      t.match(uncovered.join(), /clocks cannot tell whether a move on server zone/)
       t.strictSame(await items(), { [GOLD]: 69 })
     })
 
@@ -96,6 +97,27 @@ t.test('marks of two servers that had the same name decide nothing without conse
   await play(second, lose)
   await t.rejects(restore(to), /clocks cannot tell/)
 })
+
+for (const [history, reason] of [
+  ['had one before', /server zone has a gap \(off\)/],
+  ['has never had one', /ledger of server zone begins at/],
+  ['leaves without it', /server zone has left/],
+] as const)
+  t.test(`moves during a run without a ledger need consent, on a server that ${history}`, async (t) => {
+    const { b, bank, leave, lose, mesh, play, restore, zone } = await network(t)
+    if (history !== 'has never had one') {
+      const before = await zone()
+      await play(before, bank(1))
+      await mesh.passUntil(before.stop())
+    }
+    const to = await play(b)
+    const without = await zone('zone', { ledger: undefined } as unknown as TestNodeOptions)
+    await play(without, bank(30))
+    if (history === 'leaves without it') await leave(without)
+    else await mesh.passUntil(without.stop()).then(() => zone())
+    await play(b, lose)
+    await t.rejects(restore(to), reason)
+  })
 
 t.test('the moves of a bag that is named like a machine outlive their server', async (t) => {
   const { b, bank, items, leave, lose, play, restore, zone } = await network(t)
