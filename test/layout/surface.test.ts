@@ -109,7 +109,7 @@ function errorsTable(): string {
     '',
     'Every error that silo-mesh raises on purpose has its own class and a stable `code`. An error is *retryable* if the',
     'same call may succeed later. It is *indeterminate* if the operation may have happened or may still happen, in which',
-    'case it is only safe to retry with the same operation id. After any other error, the operation has not happened.',
+    'case it is only safe to retry with the same operation id. After any other error, a move has not happened.',
     'A class is listed unless it is named after its code, as `NoQuorumError` is after `NO_QUORUM`. Its doc comment says more.',
     '',
     ...section('Retryable', true, false),

@@ -133,7 +133,7 @@ export class NotRunningError extends SiloMeshError {
   readonly retryable = true
 }
 
-/** A write did not reach its consistency level in time. It remains, and may reach the level later. */
+/** A write did not reach its consistency level in time, but it remains and may reach the level later. */
 export class LevelNotReachedError extends SiloMeshError {
   readonly code = 'LEVEL_NOT_REACHED'
   readonly retryable = false
@@ -284,7 +284,7 @@ export class StorageDamagedError extends SiloMeshError {
   }
 }
 
-/** The journal's disk failed, and what was written last may be missing. The node must restart. */
+/** The journal's disk failed, and what was written last may be missing, so the node must restart. */
 export class JournalFailedError extends SiloMeshError {
   readonly code = 'JOURNAL_FAILED'
   readonly retryable = false
@@ -444,9 +444,7 @@ export class ConflictError extends SiloMeshError {
   readonly retryable = false
 }
 
-/**
- * An invariant of docs/internals/invariants.md does not hold. This is a bug in silo-mesh, not in the calling code.
- */
+/** An invariant does not hold, which is a bug in silo-mesh. docs/internals/invariants.md lists them. */
 export class InvariantViolation extends SiloMeshError {
   readonly code = 'INVARIANT_VIOLATED'
   readonly retryable = false

@@ -36,15 +36,14 @@ export interface CheckpointOperation {
 /**
  * The result of reconciling one operation.
  *
- * - 'undone': the storages are as if the operation had never happened.
+ * - 'undone': the storages are as if the operation had never happened, and its operation id is free again.
  * - 'kept': the game chose to keep it.
  * - 'items-gone': others have taken the items, or their rights could not be borrowed in time.
  * - 'saved-elsewhere': another of its scopes has a later checkpoint, so that save may contain it.
  * - 'undecided': it is a provisional withdrawal that was not settled in time.
  * - 'not-hosted': this server no longer hosts the world of its storages.
  * - 'compensated': the save contains a withdrawal whose compensation the game acknowledged afterwards. The entry
- *   lists the
- *   returned items as deposited, and the game has to take them out of the loaded state again.
+ *   lists the returned items as deposited, and the game has to take them out of the loaded state again.
  */
 export type ReconcileOutcome =
   | 'undone'

@@ -55,7 +55,10 @@ export interface MeshNodeOptions {
    * once a lasting server holds its writes, and refuses withdrawals outside sessions, containers and the game API. Default false.
    */
   readonly disposable?: boolean
-  /** The silence after which a `disposable` server is retired. Keep it above `takeOverSilentAfterMs`. Default 120,000. */
+  /**
+   * The silence after which a `disposable` server is retired. Keep it above `takeOverSilentAfterMs`. If it is too low, a server
+   * that only lags is retired, and its players' unsaved moves stay doubled or lost. Default 120,000.
+   */
   readonly retireAfterMs?: number
   /**
    * Lets the hold of a backup refuse synchronous writes outside sessions, with a retryable OverloadedError. By default they
@@ -146,7 +149,8 @@ export interface MeshNodeOptions {
   readonly acceptablePauseMs?: number
   /**
    * How long after its first link a starting server waits for the others, before it assigns sequence numbers to new writes,
-   * founds a group, or is ready without a loaded peer. Default 2,000.
+   * founds a group, or is ready without a loaded peer. If it is too low, a restored backup may reuse a sequence number.
+   * Default 2,000.
    */
   readonly rejoinGraceMs?: number
   /**

@@ -25,11 +25,14 @@ export interface SyncConfig {
   readonly backendType: SyncBackendType
   /** The consistency level of provider calls that do not specify one. Default EVENTUAL. */
   readonly defaultConsistency?: ConsistencyLevel
-  /** How long published events are kept, in milliseconds; default 3,600,000 (one hour). */
+  /**
+   * How long every server keeps published events in memory, in milliseconds. A server that is away for longer misses them.
+   * Default 3,600,000 (one hour).
+   */
   readonly eventRetentionMs?: number
-  /** The most events in one `publishBatch`. Default 1,000. */
+  /** The most events in one `publishBatch`, which bounds how long it delays the game. More are refused. Default 1,000. */
   readonly maxBatchSize?: number
-  /** The interval between anti-entropy rounds, in milliseconds. Default 1,000. */
+  /** The interval between anti-entropy rounds, in milliseconds. It trades traffic for quick repairs. Default 1,000. */
   readonly syncIntervalMs?: number
   /** Whether large messages are compressed; default true. */
   readonly enableCompression?: boolean

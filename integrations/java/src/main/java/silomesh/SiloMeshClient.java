@@ -186,7 +186,8 @@ public final class SiloMeshClient implements SyncProvider, AutoCloseable {
 
     /**
      * The players and worlds whose session has ended here, and whose last save a {@link SaveStore} lacks so far. After
-     * {@link #close}, tell the owner about them: each goes on from an earlier save.
+     * {@link #close}, tell the owner about them: each goes on from an earlier save. A client goes on trying to store up
+     * to 16,384 such saves, with 128 MiB in all.
      */
     public List<Scope> unsaved() {
         return lastSaves.unsaved();
