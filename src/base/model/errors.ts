@@ -444,7 +444,7 @@ export class ConflictError extends SiloMeshError {
   readonly retryable = false
 }
 
-/** An invariant does not hold, which is a bug in silo-mesh. docs/internals/invariants.md lists them. */
+/** An invariant does not hold, which is a bug in silo-mesh. See docs/internals/invariants.md. */
 export class InvariantViolation extends SiloMeshError {
   readonly code = 'INVARIANT_VIOLATED'
   readonly retryable = false
