@@ -1,4 +1,5 @@
 import t from 'tap'
+import { historyOf, overlaps } from '../../src/audit/copies/core/server-history.js'
 import { LineKeeper } from '../../src/audit/copies/line-keeper.js'
 import { DEPARTURE_WAIT_MS, LineSender, PASSED_BYTES_A_SECOND } from '../../src/audit/copies/line-sender.js'
 import { SHARED_PARTITION } from '../../src/durable/commit/partitions.js'
@@ -192,4 +193,81 @@ t.test('the oldest copies are removed, and a world that the keeper does not host
   t.equal(linesOf(found).at(-1), 'zone 600')
   const missing = [{ sinceMs: 0 }, { untilMs: found.entries[0]!.timeMs }]
   t.match(found.servers.at(-1), { serverId: 'zone', missing, lacksWorlds: ['nether'] })
+})
+
+t.test('a later server of a name does not hide that the lines of an earlier one are missing', async (t) => {
+  const { mesh, retired, search, zone } = await historyMesh(t)
+  const refusal = t.capture(LineKeeper.prototype, 'holds', () => false)
+  const first = await zone('zone', MEMORY_ONLY)
+  first.storage('vault').deposit(DIAMOND, 1, STEVE)
+  await mesh.pass(1_000)
+  const { timeMs } = (await search()).entries[0]!
+  await mesh.passUntil(first.stop({ depart: true }))
+  await retired()
+  refusal.restore()
+  const second = await zone('zone', MEMORY_ONLY)
+  second.storage('vault').deposit(DIAMOND, 2, STEVE)
+  await mesh.passUntil(second.stop({ depart: true }))
+  await retired()
+  t.same(linesOf(await search()), ['zone 2'], 'no keeper has got the first line')
+  const { servers } = await search({ sinceMs: timeMs, untilMs: timeMs + 1 })
+  t.match(servers.at(-1), { serverId: 'zone', state: 'gone', missing: [{}] })
+})
+
+t.test(
+  'pages repeat no line of a server that goes between them, and skip none of its predecessor',
+  async (t) => {
+    for (const depart of [true, false]) {
+      const { mesh, c, retired, search, zone } = await historyMesh(t)
+      const deposit = async (node: typeof c, ...amounts: number[]) => {
+        for (const amount of amounts) node.storage('vault').deposit(DIAMOND, amount, STEVE)
+        await mesh.pass(1_000)
+      }
+      const first = await zone('zone', MEMORY_ONLY)
+      await deposit(first, 1, 2)
+      await mesh.passUntil(first.stop({ depart: true }))
+      await retired()
+      const second = await zone()
+      await deposit(second, 3, 4, 5)
+      const page = await search({ limit: 2 })
+      await mesh.passUntil(second.stop({ depart }))
+      await retired()
+      const rest = await search({ before: page.next! })
+      t.same([...linesOf(rest), ...linesOf(page)], ['zone 1', 'zone 2', 'zone 4', 'zone 5'])
+      const missing = depart ? [{}] : [{}, { untilMs: undefined }]
+      t.match(rest.servers.at(-1), { serverId: 'zone', missing }, 'the rest of its ledger is named')
+    }
+  },
+)
+
+t.test('pages keep to their keeper, although the other one gets further between them', async (t) => {
+  const { mesh, a, b, c, search, zone } = await historyMesh(t)
+  const node = await zone()
+  for (let amount = 1; amount <= 4; amount++) node.storage('vault').deposit(DIAMOND, amount, STEVE)
+  await mesh.pass(2_000)
+  const { reportRequests } = coreOf(c).auditor
+  const ask = reportRequests.ask.bind(reportRequests)
+  reportRequests.ask = async (server, ...rest) => (server === 'zone' ? undefined : ask(server, ...rest))
+  const page = await search({ limit: 2 })
+  const first = { a, b }[page.servers.at(-1)!.copiedBy![0]!]!
+  t.capture((await mesh.passUntil(coreOf(first).durableState.ledger!.copies()))!, 'append', async () => {})
+  node.storage('vault').deposit(DIAMOND, 9, { by: 'player:alex' })
+  await mesh.pass(5_000)
+  const rest = await search({ before: page.next! })
+  t.same([...linesOf(rest), ...linesOf(page)], ['zone 1', 'zone 2', 'zone 3', 'zone 4'])
+})
+
+t.test('a batch without lines does not hide that the keeper has removed those before it', async (t) => {
+  const { mesh, a, search, zone } = await historyMesh(t, ['a'])
+  const node = await zone()
+  await mesh.pass(5_000)
+  node.storage('vault').deposit(DIAMOND, 1, STEVE)
+  await mesh.pass(2_000)
+  mesh.crash('zone')
+  const take = t.capture(LineKeeper.prototype, 'take', LineKeeper.prototype.take)
+  await zone()
+  const { timeMs } = (await search({}, a)).entries[0]!
+  const closing = take().flatMap(({ args }) => (args[1]?.span.end ? args[1].span : []))
+  const { missing } = historyOf({ own: undefined, departure: undefined, copies: new Map([['a', closing]]) })
+  t.ok(missing.some((period) => overlaps(period, { sinceMs: timeMs, untilMs: timeMs + 1 }) && period.untilMs))
 })

@@ -1,9 +1,41 @@
-import t from 'tap'
+import t, { type Test } from 'tap'
+import type { MeshNode } from '../../src/index.js'
 import { coreOf } from '../../src/node/internals.js'
 import type { TestNodeOptions } from '../../src/testing.js'
+import { copyDirectory } from './changing-mesh.js'
 import { DIAMOND, historyMesh, STEVE } from './history-mesh.js'
 
 const WITHOUT_LEDGER = { ledger: undefined } as unknown as TestNodeOptions
+
+/** The vault has 100 honest diamonds. On `zone`, Steve has deposited 1 that his save has, and then 20 that it lacks. */
+async function unsavedMove(t: Test) {
+  const history = await historyMesh(t)
+  const { mesh, c, draft, rollBack, zone } = history
+  const node = await zone()
+  const scope = { player: 'steve' }
+  const save = async (on: MeshNode) => {
+    const { durable, mark } = on.checkpoints.begin(scope)
+    await mesh.passUntil(durable)
+    on.checkpoints.commit(mark)
+    await mesh.pass(2_000)
+    return mark
+  }
+  c.storage('vault').deposit(DIAMOND, 100)
+  await save(node)
+  node.storage('vault').deposit(DIAMOND, 1, { ...STEVE, scope })
+  const mark = await save(node)
+  node.storage('vault').deposit(DIAMOND, 20, { ...STEVE, scope })
+  await mesh.pass(3_000)
+  const undo = (on: MeshNode) => mesh.passUntil(on.checkpoints.reconcile({ scope, mark }, 'undo'))
+  /** What a rollback lists as left out, and what the vault holds after it. */
+  const outcome = async () => {
+    const { unsure } = await draft()
+    await rollBack()
+    await rollBack()
+    return [unsure.map(({ change }) => change), c.storage('vault').quantity(DIAMOND)]
+  }
+  return { ...history, node, save, undo, outcome }
+}
 
 t.test('a run without the ledger option leaves one gap', async (t) => {
   const { mesh, c, search, zone } = await historyMesh(t)
@@ -16,4 +48,64 @@ t.test('a run without the ledger option leaves one gap', async (t) => {
   await mesh.passUntil((await zone()).stop())
   await zone()
   t.match((await search({ sinceMs })).entries, [{ type: 'gap', reason: 'off', serverId: 'zone' }])
+})
+
+t.test('a move that was undone while the ledger was off is not reversed again', async (t) => {
+  for (const isUndone of [true, false]) {
+    const { mesh, node, outcome, save, undo, zone } = await unsavedMove(t)
+    await mesh.passUntil(node.stop())
+    const off = await zone('zone', WITHOUT_LEDGER)
+    if (isUndone) await undo(off).then(() => save(off))
+    await mesh.passUntil(off.stop())
+    await save(await zone())
+    t.same(await outcome(), [isUndone ? [-20n] : [], 100n])
+  }
+})
+
+t.test('nor is one whose undo a crash has kept out of the ledger', async (t) => {
+  for (const isUndone of [true, false]) {
+    const { mesh, node, outcome, save, undo, zone } = await unsavedMove(t)
+    t.capture(coreOf(node).durableState.ledger!, 'record', () => {})
+    if (isUndone) await undo(node).then(() => save(node))
+    mesh.crash('zone', { losePower: true })
+    await save(await zone())
+    t.same(await outcome(), [isUndone ? [-20n] : [], 100n])
+  }
+})
+
+t.test('nor one whose undo did not fit into the ledger', async (t) => {
+  const { node, outcome, save, undo } = await unsavedMove(t)
+  const ledger = coreOf(node).durableState.ledger!
+  t.capture(ledger, 'record', (line) => ledger.miss('overload', 1, [line]))
+  await undo(node)
+  await save(node)
+  t.same(await outcome(), [[-20n], 100n])
+})
+
+t.test('nor one that was undone after the backup from which its server is restored', async (t) => {
+  const { mesh, node, outcome, undo, zone } = await unsavedMove(t)
+  await mesh.passUntil(node.stop())
+  const again = await zone()
+  await mesh.passUntil(copyDirectory(coreOf(again).environment.disk, '/backup'))
+  await undo(again)
+  await mesh.pass(2_000)
+  await mesh.passUntil(again.stop())
+  await zone('zone', { dataDir: '/backup', onlyCopy: true })
+  await mesh.pass(20_000)
+  t.same(await outcome(), [[-20n], 100n])
+})
+
+t.test("nor one whose undo is in the tail that a lost server's copy lacks", async (t) => {
+  for (const isUndone of [true, false]) {
+    const { mesh, node, outcome, retire, retired, save, undo } = await unsavedMove(t)
+    if (isUndone) {
+      t.capture(coreOf(node).durableState.ledger!.written, 'after', () => new Promise(() => {}))
+      await undo(node)
+    }
+    await save(node)
+    mesh.crash('zone')
+    await retire('zone')
+    await retired()
+    t.same(await outcome(), [isUndone ? [-20n] : [], 100n], 'a keeper also learns of a save without lines')
+  }
 })

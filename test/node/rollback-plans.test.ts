@@ -138,3 +138,108 @@ t.test('a planner that knows no scopes gets no cut once a plan has relied on the
   await rollBack({ by: 'steve', loose: true })
   t.same([await isCut(false), await isCut(true)], [false, true])
 })
+
+t.test(
+  'a salvage first pays for what another take lacks, and an undo gives back only what it retakes',
+  async (t) => {
+    const { mesh, c, rollBack } = await historyMesh(t)
+    const places = ['bank', 'mule-1', 'mule-2', 'mailbox']
+    const take = (storage: string, amount: number, by: string) =>
+      mesh.passUntil(c.storage(storage).take(DIAMOND, amount, { by }))
+    c.storage('bank').deposit(DIAMOND, 3)
+    await mesh.pass(100)
+    await take('bank', 3, STEVE.by)
+    c.storage('mule-1').deposit(DIAMOND, 3, STEVE)
+    c.storage('mule-2').deposit(DIAMOND, 7, STEVE)
+    await mesh.pass(100)
+    await take('mule-1', 3, 'player:mule')
+    const [report] = await rollBack({ ...STEVE, into: 'mailbox' })
+    t.same(diamonds(c, ...places), [3, 0, 0, 4], 'the mule holds the other three')
+    c.storage('mule-1').deposit(DIAMOND, 3)
+    await rollBack({ resume: report!.id })
+    t.same(diamonds(c, ...places), [3, 0, 0, 7])
+
+    await take('mailbox', 5, 'player:carol')
+    await rollBack({ undo: report!.id })
+    t.same(diamonds(c, ...places), [0, 3, 2, 0], 'Carol holds the other five')
+    c.storage('mailbox').deposit(DIAMOND, 5)
+    await rollBack({ undo: report!.id })
+    t.same(diamonds(c, ...places), [0, 3, 7, 0])
+  },
+)
+
+t.test('no item is salvaged that another plan gives back, later or earlier', async (t) => {
+  for (const isFirstWithout of [false, true]) {
+    const { mesh, c, rollBack, zone } = await historyMesh(t)
+    const node = await zone()
+    const into = { ...STEVE, into: 'mailbox' }
+    node.storage('bank').deposit(DIAMOND, 10)
+    await mesh.pass(100)
+    await mesh.passUntil(node.storage('bank').take(DIAMOND, 10, STEVE))
+    c.storage('mule').deposit(DIAMOND, 12, STEVE)
+    await mesh.pass(1_000)
+    if (isFirstWithout) await rollBack({ ...STEVE, storage: 'bank' })
+    else {
+      await mesh.passUntil(node.stop())
+      await mesh.pass(5_000)
+      await rollBack(into)
+      await zone()
+    }
+    await rollBack(into)
+    t.same(diamonds(c, 'bank', 'mule', 'mailbox'), [10, 0, 2])
+  }
+})
+
+t.test('a repeat cannot add a storage for the items that its plan destroys', async (t) => {
+  const { mesh, c, draft, rollBack } = await historyMesh(t)
+  const into = { ...STEVE, into: 'mailbox' }
+  c.storage('mule').deposit(DIAMOND, 10, STEVE)
+  await mesh.pass(100)
+  await mesh.passUntil(c.storage('mule').take(DIAMOND, 4, { by: 'player:mule' }))
+  const [report] = await rollBack()
+  const refusal = { code: 'INVALID_ARGUMENT', message: new RegExp(`--undo ${report!.id}`) }
+  await t.rejects(draft(into), refusal, 'while it is short')
+  c.storage('mule').deposit(DIAMOND, 4)
+  await rollBack()
+  await t.rejects(draft(into), refusal, 'and once it is done')
+  await rollBack({ undo: report!.id })
+  await rollBack(into)
+  await rollBack(into)
+  t.same(diamonds(c, 'mule', 'mailbox'), [0, 10])
+})
+
+t.test('a plan names a server that is gone, although its clock hides all of its lines', async (t) => {
+  const { mesh, draft, retired, zone } = await historyMesh(t)
+  const node = await zone()
+  const { clock } = coreOf(node).environment
+  const wallMs = clock.wallMs.bind(clock)
+  const sinceMs = wallMs()
+  clock.wallMs = () => wallMs() - 3_600_000
+  await mesh.pass(5_000)
+  node.storage('vault').deposit(DIAMOND, 1, STEVE)
+  await mesh.passUntil(node.stop({ depart: true }))
+  await retired()
+  t.match((await draft({ ...STEVE, sinceMs })).doubts, [{ serverId: 'zone', cause: 'clock' }])
+  const later = { ...STEVE, sinceMs: sinceMs + 7_200_000 }
+  t.same((await draft(later)).doubts, [], 'but not for a time after it')
+})
+
+t.test(
+  "a plan over a name's former server does not claim the lines of a successor whose clock is behind",
+  async (t) => {
+    const { mesh, c, retired, rollBack, zone } = await historyMesh(t)
+    const first = await zone('zone', MEMORY_ONLY)
+    first.storage('vault').deposit(DIAMOND, 1, STEVE)
+    await rollBack()
+    await mesh.passUntil(first.stop({ depart: true }))
+    await retired()
+    const second = await zone('zone', MEMORY_ONLY)
+    const { clock } = coreOf(second).environment
+    const wallMs = clock.wallMs.bind(clock)
+    clock.wallMs = () => wallMs() - 3_600_000
+    second.storage('chest').deposit(DIAMOND, 2, STEVE)
+    await mesh.pass(1_000)
+    await rollBack()
+    t.same(diamonds(c, 'vault', 'chest'), [0, 0])
+  },
+)

@@ -15,7 +15,7 @@ type Routes = typeof rollbackRoutes
 type PlanLine = Exclude<Output<Routes['rollback_run']>, { type: 'progress' }>
 
 /** They share one line of the answer. */
-const HALVES_LISTED = 50
+const ROWS_LISTED = 50
 const DESTROYED_LISTED = 50
 
 export function rollbackHandlers(node: MeshNode): Handlers<Routes> {
@@ -46,13 +46,16 @@ export function rollbackHandlers(node: MeshNode): Handlers<Routes> {
       const id = uuidV7(adminAccess(node).environment)
       drafts.set(id, draft)
       try {
-        const halves = draft.halves.slice(0, HALVES_LISTED).map(({ sinceMs: _, ...row }) => toWire(row))
+        const listed = (rows: Draft['halves']) =>
+          rows.slice(0, ROWS_LISTED).map(({ sinceMs: _, ...row }) => toWire(row))
         await send({
           type: 'ready',
           draft: id,
           has_matched: draft.hasMatched,
           has_more: draft.hasMore,
-          halves,
+          halves: listed(draft.halves),
+          unsure: listed(draft.unsure),
+          unsure_count: draft.unsure.length,
         })
         await whenAborted(signal)
       } finally {

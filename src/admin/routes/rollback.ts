@@ -111,6 +111,9 @@ export const rollbackRoutes = {
         has_more: v.optional(v.boolean()),
         /** The sides of trades that stay. They are no lines of their own, which an earlier client would misread. */
         halves: v.optional(v.array(v.object({ ...place, item: v.string(), change: quantity }))),
+        /** The first of the changes that are left out because a save may have made them, and their number. */
+        unsure: v.optional(v.array(v.object({ ...place, item: v.string(), change: quantity }))),
+        unsure_count: v.optional(v.number()),
       }),
     ]),
   ),

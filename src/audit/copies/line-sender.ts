@@ -52,6 +52,8 @@ export interface LineSenderOptions {
 interface Feed {
   /** Its last answer. */
   held?: readonly HeldRun[] | undefined
+  /** See `CopiedSpan.unsavedSinceMs`, as of the last batch that it has answered. It is 0 until then. */
+  unsavedSinceMs: number
   isBusy: boolean
   /** By the monotonic clock. */
   dueMs: number
@@ -130,7 +132,8 @@ export class LineSender {
     const reachable = byRendezvous(serverId, keepers())
     for (const keeper of this.feeds.keys()) if (!reachable.includes(keeper)) this.feeds.delete(keeper)
     for (const keeper of reachable)
-      if (!this.feeds.has(keeper)) this.feeds.set(keeper, { isBusy: false, dueMs: 0, refusesUntilMs: 0 })
+      if (!this.feeds.has(keeper))
+        this.feeds.set(keeper, { unsavedSinceMs: 0, isBusy: false, dueMs: 0, refusesUntilMs: 0 })
     return reachable
       .map((keeper): [string, Feed] => [keeper, this.feeds.get(keeper)!])
       .filter(([, { refusesUntilMs }]) => refusesUntilMs <= environment.clock.monotonicMs())
@@ -140,8 +143,9 @@ export class LineSender {
   /** Sends one batch, or first asks what the keeper holds. */
   private async step(keeper: string, feed: Feed): Promise<void> {
     const { environment, pass } = this.options
-    const due = feed.held && this.dueFor(feed.held)
-    if (feed.isBusy || (feed.held && !due)) return
+    if (feed.isBusy) return
+    const due = feed.held && (this.dueFor(feed.held) ?? this.dueAfterSave(feed))
+    if (feed.held && !due) return
     feed.isBusy = true
     try {
       const beganMs = environment.clock.monotonicMs()
@@ -149,6 +153,7 @@ export class LineSender {
       feed.dueMs = beganMs + ((batch?.lines.length ?? 0) * 1_000) / PASSED_BYTES_A_SECOND
       const answer = await pass(keeper, batch, ANSWER)
       feed.held = answer?.held
+      if (answer && batch) feed.unsavedSinceMs = batch.span.unsavedSinceMs ?? Number.POSITIVE_INFINITY
       if (answer && !answer.held) feed.refusesUntilMs = environment.clock.monotonicMs() + REFUSED_MS
       this.isFailing = false
     } catch (error) {
@@ -174,6 +179,21 @@ export class LineSender {
     return nextBatch(runs, held, ledger.written.positionBefore(MAX_BACKLOG_BYTES), this.end !== undefined)
   }
 
+  /** A save writes no line, so a batch without lines tells the keeper that the moves before it are final. */
+  private dueAfterSave({ held, unsavedSinceMs }: Feed): DueBatch | undefined {
+    if (unsavedSinceMs === Number.POSITIVE_INFINITY) return undefined
+    const run = this.options.ledger.written.runs().find(({ isCurrent }) => isCurrent)
+    const upTo = held?.find((each) => each.run === run?.id)?.upTo
+    const isDue = run && upTo !== undefined && this.unsavedSinceMs(upTo) > unsavedSinceMs
+    return isDue ? { run, follows: upTo, after: upTo } : undefined
+  }
+
+  /** The undo log forgets an undone move at once, so the undos that the keeper has yet to get count as well. */
+  private unsavedSinceMs(position: number): number {
+    const { durableState, ledger } = this.options
+    return Math.min(durableState.checkpoints.unsavedSinceMs(), ledger.undoneBehindMs(position))
+  }
+
   /** @throws DiskError, and what the journal throws */
   private async batchOf({ after, follows, run }: DueBatch): Promise<LineBatch> {
     const { durableState, environment, ledger } = this.options
@@ -187,16 +207,21 @@ export class LineSender {
     const times = entries.map(({ timeMs }) => wholeMs(timeMs))
     const isLast = end !== undefined && upTo >= run.upTo
     if (isLast && run.isCurrent) times.push(nowMs)
-    // A batch without lines says nothing about the present, since a line is written some time after its operation.
-    if (times.length === 0) times.push(run.beganMs)
     const { beganMs, id, previous } = run
     const replica = run.isCurrent ? durableState.incarnation.replica : run.replica
+    // What could be undone during an earlier run is no longer known.
+    const unsavedSinceMs = run.isCurrent ? this.unsavedSinceMs(upTo) : 0
+    const { fenced, retired } = durableState.partitions.gone
+    const gone = [fenced, retired].map((replicas) => replicas.get(this.options.serverId))
     const span = {
       run: { id, replica, beganMs, previous },
       after,
       upTo,
-      sinceMs: Math.min(...times),
-      untilMs: Math.max(...times),
+      // A batch without lines vouches for no time, since a line is written some time after its operation.
+      sinceMs: times.length > 0 ? Math.min(...times) : nowMs,
+      untilMs: times.length > 0 ? Math.max(...times) : beganMs,
+      unsavedSinceMs: Number.isFinite(unsavedSinceMs) ? wholeMs(unsavedSinceMs) : undefined,
+      predecessor: gone.find((last) => last !== undefined && last < replica),
       end: isLast ? end : undefined,
       lacksMachines: ledger.written.hasMachines,
       lacksWorlds: [],

@@ -121,11 +121,14 @@ function spanToWire(span: CopiedSpan): WireValue {
     lacksMachines,
     [...lacksWorlds],
     clockOffsetMs,
+    span.unsavedSinceMs ?? null,
+    span.predecessor ?? null,
   ]
 }
 
 function spanFromWire(value: WireValue): CopiedSpan {
-  const [run, after, upTo, sinceMs, untilMs, end, machines, worlds, offsetMs] = expectTuple(value, 9, 'span')
+  const [run, after, upTo, sinceMs, untilMs, end, machines, worlds, offsetMs, unsavedMs, predecessor] =
+    expectTuple(value, 11, 'span')
   return {
     run: runFromWire(run),
     after: expectUint(after, 'span.after'),
@@ -136,6 +139,8 @@ function spanFromWire(value: WireValue): CopiedSpan {
     lacksMachines: expectBoolean(machines, 'span.machines'),
     lacksWorlds: expectArray(worlds, MAX_WORLDS, 'span.worlds').map(nameOf),
     clockOffsetMs: expectInteger(offsetMs, 'span.clock'),
+    ...(unsavedMs !== null && { unsavedSinceMs: expectUint(unsavedMs, 'span.unsaved') }),
+    ...(predecessor !== null && { predecessor: nameOf(predecessor) }),
   }
 }
 

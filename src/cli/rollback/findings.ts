@@ -17,6 +17,8 @@ export type Findings = {
   earlier: Of<'earlier'>[]
   restores: Of<'restore'>[]
   halves: NonNullable<Of<'ready'>['halves']>
+  unsure: NonNullable<Of<'ready'>['unsure']>
+  unsure_count: number
   has_more: boolean
 }
 
@@ -30,6 +32,8 @@ export function noFindings(): Findings {
     earlier: [],
     restores: [],
     halves: [],
+    unsure: [],
+    unsure_count: 0,
     has_more: false,
   }
 }

@@ -69,6 +69,7 @@ export function printDraft(sink: TextSink, findings: Findings, display: ItemDisp
     display.item(row.item),
     display.change(row.item, row.change),
   ])
+  printUnsure(sink, findings, display)
   if (findings.has_more)
     sink.write(
       'This is one part of a larger rollback. The other storages follow without a further question, and each part has its own id.\n',
@@ -102,6 +103,20 @@ export function printDraft(sink: TextSink, findings: Findings, display: ItemDisp
     sink.write(
       'If the player will not return, run `silo-mesh saves settle --player <id>` on that server, and repeat this command. `silo-mesh saves` lists the ids.\n',
     )
+}
+
+function printUnsure(sink: TextSink, { unsure, unsure_count: count }: Findings, display: ItemDisplay): void {
+  if (count === 0) return
+  sink.write(
+    'Left out, because a save may have undone these moves where ledger lines are missing. Check the storages, and correct them by hand:\n',
+  )
+  printRows(sink, ['storage', 'item', 'change'], unsure, (row) => [
+    placeName(row),
+    display.item(row.item),
+    display.change(row.item, row.change),
+  ])
+  if (count > unsure.length)
+    sink.write(`and ${count - unsure.length} more: narrow the selection to see them\n`)
 }
 
 function printDestroyed(sink: TextSink, plan: Plan, display: ItemDisplay): void {

@@ -76,6 +76,7 @@ async function runPiece(
     ...findings.skipped,
     ...findings.restores,
     ...findings.halves,
+    ...findings.unsure,
   ]
   const display = await ItemDisplay.of(
     client,
@@ -84,6 +85,10 @@ async function runPiece(
   const shown = json ? allPlain(findings) : findings
   printDraft(json ? stderr : stdout, shown, display)
   printDoubts(stderr, shown)
+  if (request.into !== undefined && isPartial(findings) && findings.plans.length === 0)
+    stderr.write(
+      '--into waits for the operations that are left out, since they may give the same items back\n',
+    )
   const applied = !dryRun && findings.plans.length > 0
   if (applied) {
     if (findings.has_more || findings.plans.some((plan) => plan.rows.length > 0 || plan.action === 'undo'))
@@ -103,6 +108,7 @@ function whyUnchanged({ findings, hasMatched }: Draft): string {
   if (findings.plans.length > 0 || isPartial(findings) || isOutstanding) return 'Nothing has changed.'
   if (!hasMatched)
     return 'No operation matches. Check the names and the time range with `silo-mesh ledger --all`.'
+  if (findings.unsure_count > 0) return 'Nothing has changed.'
   if (findings.earlier.length + findings.restores.length > 0) return 'There is nothing more to roll back.'
   return 'The matching operations cancel each other out, so there is nothing to roll back.'
 }
@@ -156,7 +162,13 @@ async function makeDraft(client: Client, request: Request): Promise<Draft> {
     if (line.type === 'ready')
       return {
         id: line.draft,
-        findings: { ...findings, halves: line.halves ?? [], has_more: line.has_more ?? false },
+        findings: {
+          ...findings,
+          halves: line.halves ?? [],
+          unsure: line.unsure ?? [],
+          unsure_count: line.unsure_count ?? 0,
+          has_more: line.has_more ?? false,
+        },
         hasMatched: line.has_matched,
         [Symbol.dispose]: () => released.abort(),
       }

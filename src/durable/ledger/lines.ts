@@ -112,6 +112,8 @@ export function encodeSpan(span: CopiedSpan, wallMs: number): Uint8Array {
   writer.field('end', span.end)
   writer.field('lacks', { machines: span.lacksMachines, worlds: span.lacksWorlds })
   writer.field('clock_offset_ms', span.clockOffsetMs)
+  writer.field('unsaved_since_ms', span.unsavedSinceMs)
+  writer.field('predecessor', span.predecessor)
   writer.endLine()
   return writer.finish()
 }
@@ -133,6 +135,8 @@ export function decodeSpan(line: Uint8Array): CopiedSpan | undefined {
   const fields = fieldsOf(line)
   if (!fields) return undefined
   const lacks: Fields = fields.lacks!
+  const unsavedSinceMs = fields.unsaved_since_ms as number | undefined
+  const predecessor = fields.predecessor as string | undefined
   return {
     run: runFrom(fields.run!),
     after: fields.after!,
@@ -143,6 +147,8 @@ export function decodeSpan(line: Uint8Array): CopiedSpan | undefined {
     lacksMachines: lacks.machines!,
     lacksWorlds: lacks.worlds!,
     clockOffsetMs: fields.clock_offset_ms!,
+    ...(unsavedSinceMs !== undefined && { unsavedSinceMs }),
+    ...(predecessor !== undefined && { predecessor }),
   }
 }
 

@@ -10,13 +10,17 @@ import {
 import { AbortedError } from '../../base/model/errors.js'
 import type { Limit } from '../../base/util/deadline.js'
 import { LINE_LAG_MS } from '../../durable/ledger/core/reversals.js'
-import type { Positions, RunRanges } from '../../durable/ledger/core/spans.js'
+import { originIn, type Positions, type RunRanges } from '../../durable/ledger/core/spans.js'
 import type { RollbackAccess } from '../access/rollback.js'
 import { askLedger } from '../ask-ledger.js'
 import { historiesOf } from './survey.js'
 
 /** Follows a keeper's name to name its copies, in a cursor and among the answers. No server's name has a slash. */
 const COPIES = '/copies'
+/** In a cursor, follows a server's name for the beginning of a run from whose own ledger it has supplied lines. */
+const OWN = '/own'
+/** In a cursor, joins a server that is away and the keeper whose copy of it comes first. */
+const FROM = '/from/'
 const UNREAD = Number.MAX_SAFE_INTEGER
 
 /** The answers to one search, in which no line occurs twice. */
@@ -41,14 +45,17 @@ export async function searchAll(
   const members = core.view.knownServers().sort()
   const answers = await Promise.all(members.map((id) => askMember(core, id, search, before.get(id), limit)))
   const keepers = keepersFor(answers, before)
-  const histories = historiesOf(core, answers, keepers)
+  const preferredFor = (id: string) =>
+    keepers.find(({ serverId }) => before.has(id + FROM + serverId))?.serverId
+  const histories = historiesOf(core, answers, keepers, preferredFor)
   const cursor = new Map(before)
   for (const { serverId } of keepers) cursor.set(serverId + COPIES, before.get(serverId + COPIES) ?? UNREAD)
-  for (const { serverId, state } of answers) {
-    if (!isAway(state) || !histories.get(serverId)?.parts.length) continue
-    // Its own ledger has supplied the earlier pages, and a copy would repeat them.
-    if ((before.get(serverId) ?? AWAY) !== AWAY) histories.delete(serverId)
-    else cursor.set(serverId, AWAY)
+  for (const answer of answers) noteSource(cursor, answer, histories.get(answer.serverId))
+  for (const [serverId, history] of histories) {
+    const beganMs = before.get(serverId + OWN)
+    const runs = answers.find((answer) => answer.serverId === serverId)?.details?.runs
+    if (beganMs !== undefined && !runs?.some((run) => run.beganMs === beganMs))
+      histories.set(serverId, withoutLedger(history, beganMs, before.get(serverId) === 0))
   }
   // Sums also need the undos that follow the range.
   const range = {
@@ -67,6 +74,40 @@ export async function searchAll(
   )
   if (limit.signal?.aborted) throw new AbortedError('the search of the ledgers was aborted')
   return { ledgers: [...answers, ...copies], cursor, describe: (all) => describe(all, histories, search) }
+}
+
+/** Notes where a member's lines come from, if this is the first page that knows. */
+function noteSource(
+  cursor: Map<string, number>,
+  { details, serverId, state }: ServerLedger,
+  history: ServerHistory | undefined,
+): void {
+  const keeper = history?.parts.at(-1)?.keeper
+  if (isAway(state) && keeper !== undefined && !cursor.has(serverId))
+    cursor.set(serverId, AWAY).set(serverId + FROM + keeper, 0)
+  const { positions = [], runs = [] } = details ?? {}
+  const origin = originIn(runs, positions.at(-1) ?? 0)
+  const run = runs.find(({ id }) => id === origin?.run)
+  if (run && !cursor.has(serverId + OWN)) cursor.set(serverId + OWN, run.beganMs)
+}
+
+/**
+ * A ledger that has supplied earlier pages is away or gone, and its copies would repeat them. They count as missing instead,
+ * unless it had nothing more. The copies of the name's earlier servers stay.
+ */
+function withoutLedger(history: ServerHistory, beganMs: number, isExhausted: boolean): ServerHistory {
+  const runs = new Map(history.spans.map(({ run }) => [run.id, run]))
+  let first = [...runs.values()].find((run) => run.beganMs === beganMs)
+  while (first?.previous !== undefined && runs.delete(first.id) && runs.has(first.previous))
+    first = runs.get(first.previous)
+  const isOfLedger = ({ span: { run } }: CopyPart) =>
+    first ? run.replica >= first.replica : run.beganMs >= beganMs
+  const unread = isExhausted ? [] : history.parts.filter(isOfLedger)
+  return {
+    ...history,
+    parts: history.parts.filter((part) => !isOfLedger(part)),
+    missing: [...unread.map(({ span: { sinceMs, untilMs } }) => ({ sinceMs, untilMs })), ...history.missing],
+  }
 }
 
 export function rangesOf(parts: readonly CopyPart[]): RunRanges {

@@ -12,6 +12,7 @@ export function historiesOf(
   core: RollbackAccess,
   answers: readonly ServerLedger[],
   keepers: readonly ServerLedger[] = answers,
+  preferredFor: (serverId: string) => string | undefined = () => undefined,
 ): Map<string, ServerHistory> {
   const copies = new Map<string, Map<string, CopiedSpan[]>>()
   for (const { details, serverId: keeper } of keepers) {
@@ -27,7 +28,10 @@ export function historiesOf(
   const histories = new Map<string, ServerHistory>()
   for (const serverId of new Set([...copies.keys(), ...departures.keys()])) {
     const facts = { own: own.get(serverId), copies: copies.get(serverId) ?? new Map(), removedBeforeMs }
-    histories.set(serverId, historyOf({ ...facts, departure: departures.get(serverId) }))
+    histories.set(
+      serverId,
+      historyOf({ ...facts, departure: departures.get(serverId), preferred: preferredFor(serverId) }),
+    )
   }
   return histories
 }

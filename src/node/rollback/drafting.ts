@@ -37,6 +37,8 @@ export interface Findings {
   readonly hasMore: boolean
   /** See `Planner.halves`. */
   readonly halves: readonly Row[]
+  /** See `Planner.unsure`. */
+  readonly unsure: readonly Row[]
   readonly actors: readonly string[]
   readonly skipped: readonly SkippedRow[]
   readonly doubts: readonly Doubt[]
@@ -98,7 +100,14 @@ export class Drafting {
     const { clock, random } = core.environment
     const earlier = this.plans.filter(({ selection }) => selection.untilMs > asked.sinceMs)
     const piece = new Piece(this.pieceRows)
-    const planner = new Planner(asked, earlier, itemHistoryOf(core), piece)
+    const givenBack = new Map<string, bigint>()
+    const planner = new Planner(
+      asked,
+      earlier,
+      itemHistoryOf(core),
+      piece,
+      into === undefined ? undefined : givenBack,
+    )
     const { covers, doubts } = await readLedgers(core, asked, planner, this.limit)
     this.planners.push(planner)
     this.doubts.push(...doubts)
@@ -109,7 +118,13 @@ export class Drafting {
         'into: this rollback has several parts, and no part can tell which items another gives back. Select fewer operations',
       )
     const rows = await sortInSlices(core.environment, planner.changes(), compareRows)
-    const batches = batchesOf(into === undefined ? rows : withSalvage(rows, into))
+    if (into !== undefined && rows.length === 0 && [...givenBack.values()].some((amount) => amount < 0n)) {
+      const { yieldsTo } = planner.bounds()
+      for (const { plan } of this.recorded) if (yieldsTo.includes(plan.id)) requireSameInto(plan, into)
+    }
+    // The operations that are left for later may give back the very items that this plan would salvage.
+    if (into !== undefined && !isWhole && rows.some(({ change }) => change < 0n)) return false
+    const batches = batchesOf(into === undefined ? rows : withSalvage(rows, into, givenBack))
     // Even a piece whose operations cancel out is recorded, or the next one would be the same.
     if (batches.length === 0 && !this.hasMore) return isWhole
     const madeAtMs = Math.floor(clock.wallMs())
@@ -140,6 +155,10 @@ export class Drafting {
       hasMatched: planners.some(({ hasMatched }) => hasMatched),
       hasMore: this.hasMore,
       halves: planners.flatMap(({ halves }) => halves.changes()),
+      unsure: distinct(
+        planners.flatMap(({ unsure }) => unsure.changes()),
+        placeKey,
+      ),
       actors: [...new Set(planners.flatMap(({ actors }) => [...actors]))],
       skipped: distinct(
         planners.flatMap((planner) => planner.skippedChanges()),
@@ -158,6 +177,15 @@ export class Drafting {
       ),
     }
   }
+}
+
+/** @throws InvalidArgumentError if a command names a storage that the plan which it repeats does not have */
+export function requireSameInto(plan: Plan, into: string | undefined): void {
+  if (into === undefined || into === plan.into) return
+  const fate = plan.into === undefined ? 'destroys the items' : `puts the items into ${plan.into}`
+  throw new InvalidArgumentError(
+    `into: these operations belong to rollback ${plan.id}, which ${fate}. Reverse it with \`silo-mesh rollback --undo ${plan.id}\`, and then repeat this command`,
+  )
 }
 
 function distinct<Value>(values: readonly Value[], keyOf: (value: Value) => string): Value[] {

@@ -1,4 +1,4 @@
-import type { CopyPart } from '../../audit/copies/core/server-history.js'
+import { type CopyPart, overlaps, type ServerHistory } from '../../audit/copies/core/server-history.js'
 import { type LedgerSearch, MAX_LINES_ASKED } from '../../audit/core/inquiry-messages.js'
 import type { LedgerCut } from '../../audit/core/unsettled.js'
 import type { ServerLedger } from '../../audit/mesh-ledger.js'
@@ -7,6 +7,7 @@ import type { Limit } from '../../base/util/deadline.js'
 import { inSlices } from '../../base/util/slices.js'
 import { LINE_LAG_MS } from '../../durable/ledger/core/reversals.js'
 import { originIn, type Positions } from '../../durable/ledger/core/spans.js'
+import type { UnsureMoves } from '../../durable/ledger/core/unsure.js'
 import { type LedgerLine, RESTORE_BY, type StoredEntry, type StoredLine } from '../../durable/ledger/entry.js'
 import { isMachineName } from '../../durable/ledger/machines.js'
 import { TAKEN_BACK_BY } from '../../items/retries/take-back.js'
@@ -35,6 +36,8 @@ export class LedgerReading {
   readonly doubts = new Map<Doubt['cause'], Doubt>()
   /** The runs of the own ledger that have supplied lines. A later plan may meet the same lines in a copy. */
   private readonly ownRanges = new Map<string, readonly Positions[]>()
+  /** What the gaps that were read so far may hide. Each walk meets the same gaps, so they are kept by their text. */
+  private readonly unsure = new Map<string, UnsureMoves>()
 
   constructor(
     private readonly parts: ReadingParts,
@@ -42,6 +45,7 @@ export class LedgerReading {
     /** Whether a member of that name answers. */
     private readonly hasLedger: boolean,
     private readonly copies: readonly CopyPart[],
+    private readonly history: Pick<ServerHistory, 'spans' | 'unsure'>,
   ) {}
 
   /** Returns undefined if the server gave no lines. */
@@ -62,7 +66,12 @@ export class LedgerReading {
     const duplicates = { ...search, by: TAKEN_BACK_BY, item: undefined }
     const isTakenBack = ({ by, operationId }: LedgerLine) => by === TAKEN_BACK_BY && operationId !== undefined
     if (!(await this.walk(duplicates, (line) => isTakenBack(line) && takenBack.push(line)))) return undefined
-    const ledger = planner.server({ serverId, untilMs: cut.untilMs, skipped: cut.unsettled }, takenBack)
+    // Gaps match any search, so that walk has met them all.
+    const unsure = [...this.unsure.values(), ...(copies.length > 0 ? this.history.unsure : [])]
+    const ledger = planner.server(
+      { serverId, untilMs: cut.untilMs, skipped: cut.unsettled, unsure },
+      takenBack,
+    )
     // Lines keep the name that their item had at the time, so after a rename only the planner can tell which match.
     const item = planner.history.isUnchangedSince(selection.sinceMs) ? selection.item : undefined
     const sinceMs = Math.max(0, selection.sinceMs - LINE_LAG_MS)
@@ -71,7 +80,6 @@ export class LedgerReading {
     const range = ledger.tradeRange()
     const neighbours = { ...search, ...range, item: undefined, storage: undefined }
     if (range) await this.walk(neighbours, ledger.addNeighbour)
-    await this.checkClock()
     const mayBeMachine = selection.by === undefined || isMachineName(selection.by)
     if (copies.some(({ span }) => span.lacksWorlds.length > 0 || (span.lacksMachines && mayBeMachine)))
       this.doubt('uncopied')
@@ -109,10 +117,16 @@ export class LedgerReading {
   }
 
   /** A time range is applied by each server's own clock. A copy has the offset from the mesh's time. */
-  private async checkClock(): Promise<void> {
+  async checkClock(range: Pick<Selection, 'sinceMs' | 'untilMs'>, isAnswering: boolean): Promise<void> {
     const { core, limit } = this.parts
-    const offsets = this.copies.map(({ span }) => offsetOfCopyMs(core, span))
-    if (this.hasLedger) offsets.unshift((await measureOffsetMs(core, this.serverId, limit)) ?? 0)
+    // A clock may have moved a whole copy out of the range, so that none of it was read.
+    const offsets = this.history.spans.flatMap((span) => {
+      const offsetMs = offsetOfCopyMs(core, span)
+      const corrected = { sinceMs: span.sinceMs - offsetMs, untilMs: span.untilMs - offsetMs }
+      return overlaps(span, range) || overlaps(corrected, range) ? offsetMs : []
+    })
+    if (this.hasLedger && isAnswering)
+      offsets.unshift((await measureOffsetMs(core, this.serverId, limit)) ?? 0)
     const offsetMs = offsets.find((each) => Math.abs(each) >= THRESHOLDS.clockOffsetMs)
     if (offsetMs !== undefined) this.doubt('clock', { offsetMs: Math.round(offsetMs) })
   }
@@ -141,10 +155,11 @@ export class LedgerReading {
     keeper?: string,
   ): Promise<boolean> {
     const { core, sinceMs } = this.parts
-    const take = (entry: StoredEntry) =>
-      entry.type === 'gap'
-        ? entry.timeMs >= sinceMs && this.doubt(entry.reason, { timeMs: entry.timeMs })
-        : visit(entry)
+    const take = (entry: StoredEntry) => {
+      if (entry.type !== 'gap') return visit(entry)
+      for (const moves of entry.unsure ?? []) this.unsure.set(JSON.stringify(moves), moves)
+      return entry.timeMs >= sinceMs && this.doubt(entry.reason, { timeMs: entry.timeMs })
+    }
     for (let before: number | undefined; ; ) {
       const answer = await ask(before)
       const { details, keptSinceMs, state } = answer

@@ -22,7 +22,7 @@ import {
   stepsOf,
 } from './core/plan.js'
 import { placeKey, type Restore, Restores } from './core/restores.js'
-import { salvageable } from './core/salvage.js'
+import { limitSalvage, limitUndo } from './core/salvage.js'
 import { itemHistoryOf } from './item-history-of.js'
 import { PlanRecords } from './plan-records.js'
 
@@ -44,6 +44,9 @@ export class PlanWork {
   private readonly largeItems: LargeItemTexts
   /** One for each hosted partition that the rollback touches. */
   private readonly records = new Map<string, PlanRecords>()
+  /** See `limitSalvage`. It has at most the plan's items, and each pass over the batches begins anew. */
+  private readonly unpaid = new Map<string, bigint>()
+  private unpaidAfterBatch: ReadonlyMap<string, bigint> = new Map()
 
   constructor(
     private readonly node: MeshNode,
@@ -69,6 +72,7 @@ export class PlanWork {
   async catchUp(state: PlanState | undefined, { signal, timeoutMs }: Limit): Promise<void> {
     const { core } = this
     this.history = itemHistoryOf(core)
+    this.unpaid.clear()
     for (const [world, { writes }] of this.records) {
       const read = (how: FreshRead) =>
         core.read(writes.partition, { ...how, timeoutMs, ...(signal && { signal }) }, () => undefined)
@@ -137,6 +141,7 @@ export class PlanWork {
         if (made > 0n && room.fits(item, made) < made) overfull(outcome)
         room.add(item, made)
       }
+      this.endBatch()
       await nextTurn(this.core.environment.scheduler)
     }
     return outcomes
@@ -159,6 +164,7 @@ export class PlanWork {
       writes.length > 0
         ? await records.writes.storage.withRights({ writes, acceptsFewer: true }, limit, write)
         : write()
+    this.endBatch()
     await (receipt ? receipt.durable : nextTurn(this.core.environment.scheduler))
     return outcomes
   }
@@ -189,14 +195,16 @@ export class PlanWork {
     texts: Texts,
   ): Outcome[] {
     const outcomes = this.judgeEach(records, batch, measure, texts)
-    return outcomes.map((outcome, index) => {
-      if (outcome.paidFirst === undefined || outcome.change <= 0n) return outcome
-      const take = outcomes[index - 1]!
-      const amount = salvageable(outcome, outcome.done, -take.done - madeOf(take))
-      const short = amount < outcome.change ? outcome.change - amount : 0n
-      // The take's own row reports what it lacks.
-      return { ...outcome, change: outcome.change - short, short: 0n, obstacle: undefined }
-    })
+    if (this.plan.into === undefined) return outcomes
+    if (this.isUndone) return limitUndo(outcomes)
+    const limited = limitSalvage(outcomes, this.unpaid)
+    this.unpaidAfterBatch = limited.unpaid
+    return limited.outcomes
+  }
+
+  /** A batch is judged several times, and only the last judgement counts for the next one. */
+  private endBatch(): void {
+    for (const [item, amount] of this.unpaidAfterBatch) this.unpaid.set(item, amount)
   }
 
   private judgeEach(

@@ -15,7 +15,7 @@ import { LedgerReading, type ReadingParts } from './ledger-reading.js'
 
 /** How many ledgers are read at once. Each answer takes up to 2 MiB. */
 const READ_AT_ONCE = 8
-const NO_COPIES = { parts: [], missing: [] }
+const NO_COPIES = { parts: [], missing: [], unsure: [], spans: [] }
 
 /** Feeds the planner the ledgers of all servers. @throws AbortedError, NotRunningError, DiskError */
 export async function readLedgers(
@@ -38,6 +38,8 @@ export async function readLedgers(
     const cover = await reading.feed(planner, selection)
     if (cover) covers.push(cover)
   })
+  const covered = new Set(covers.map(({ serverId }) => serverId))
+  await forEach(readings, limit, (reading) => reading.checkClock(selection, covered.has(reading.serverId)))
   const doubts = readings.flatMap((reading) => [...reading.doubts.values()])
   return { covers, doubts: doubts.sort((left, right) => left.serverId.localeCompare(right.serverId)) }
 }
@@ -75,7 +77,13 @@ async function readingsOf(
       standingOf: (replica) => standingOf(core, serverId, replica),
     }
     const copies = usableCopies(facts, { sinceMs: sinceMs - LINE_LAG_MS, untilMs })
-    const reading = new LedgerReading(parts, serverId, answer?.details !== undefined, copies.parts)
+    const reading = new LedgerReading(
+      parts,
+      serverId,
+      answer?.details !== undefined,
+      copies.parts,
+      facts.history,
+    )
     const isAway = answer !== undefined && !answer.details
     if (isAway) reading.doubt(causeOf(answer))
     // What a member that is away has not passed on is still in its own ledger.

@@ -9,7 +9,7 @@ import type { MeshNode } from '../mesh-node.js'
 import { MAX_ROLLBACK_ROWS } from './core/piece.js'
 import { endsOf, isResumedBy, type Outcome, type PlanState, progressOf, reconciled } from './core/plan.js'
 import { ROLLBACK_BY, type Selection } from './core/planner.js'
-import { Drafting, type Findings, type RecordedPlan } from './drafting.js'
+import { Drafting, type Findings, type RecordedPlan, requireSameInto } from './drafting.js'
 import { changedMeanwhile, PlanIndex, ROLLBACK_REACH_MS } from './plan-index.js'
 import { begunRollbacks, PlanRecords } from './plan-records.js'
 import type { PlanWork } from './plan-work.js'
@@ -117,8 +117,10 @@ export class Rollbacks {
     const recorded = this.plansOf(index)
     const drafting = new Drafting(this.node, recorded, limit, this.pieceRows)
     if ('sinceMs' in asked) {
-      for (const each of recorded)
-        if (isResumedBy(asked, each.plan, each.state)) await drafting.resume(each, false)
+      for (const each of recorded.filter(({ plan, state }) => isResumedBy(asked, plan, state))) {
+        requireSameInto(each.plan, into)
+        await drafting.resume(each, false)
+      }
       await drafting.select(asked, into)
       return drafting
     }

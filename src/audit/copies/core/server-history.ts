@@ -3,7 +3,9 @@
  * exactly one source, and finds the times for which no source may have all lines.
  */
 import type { ReplicaId } from '../../../base/model/identity.js'
+import { grouped } from '../../../base/util/grouped.js'
 import type { CopiedSpan, OwnRun, Positions, Run } from '../../../durable/ledger/core/spans.js'
+import type { UnsureMoves } from '../../../durable/ledger/core/unsure.js'
 
 /** A stretch of wall time. */
 export interface LedgerPeriod {
@@ -34,22 +36,32 @@ export interface HistoryFacts {
   readonly departure: Departure | undefined
   /** The latest time before which a keeper has removed copies of any server. */
   readonly removedBeforeMs?: number
+  /** The keeper whose copies come first, however far they reach. */
+  readonly preferred?: string | undefined
 }
 
 export interface ServerHistory {
   /** What the own ledger lacks, oldest first. */
   readonly parts: readonly CopyPart[]
   readonly missing: readonly LedgerPeriod[]
+  /** The moves in the copies whose undos may be among the lines that no source has. */
+  readonly unsure: readonly UnsureMoves[]
+  /** The copies of all keepers, whether or not they are needed. */
+  readonly spans: readonly CopiedSpan[]
 }
 
 interface KnownRun {
   readonly run: Run
   /** The copies of all keepers. Empty for a run of the own ledger, which accounts for its gaps by itself. */
   readonly spans: CopiedSpan[]
+  /** Its beginning by its own clock, or by the mesh's time if that is later. */
+  readonly beganByMs: number
 }
 
 export function historyOf(facts: HistoryFacts): ServerHistory {
-  return { parts: partsOf(facts), missing: missingOf(facts) }
+  const runs = knownRuns(facts)
+  const spans = [...facts.copies.values()].flat()
+  return { parts: partsOf(facts), missing: missingOf(facts, runs), unsure: unsureOf(runs), spans }
 }
 
 export function overlaps(
@@ -60,13 +72,20 @@ export function overlaps(
   return end >= (range.sinceMs ?? 0) && sinceMs < (range.untilMs ?? Number.POSITIVE_INFINITY)
 }
 
-function partsOf({ copies, own = [] }: HistoryFacts): CopyPart[] {
+function partsOf({ copies, own = [], preferred }: HistoryFacts): CopyPart[] {
   const taken = new Map<string, Positions[]>(
     own.map(({ id, isCurrent, upTo }) => [id, [[0, isCurrent ? Number.POSITIVE_INFINITY : upTo]]]),
   )
   // The copy that reaches furthest comes first, so that an operation and its undo are rarely read from different keepers.
+  // Each replica is judged alone, or a later server of the name would change the sources between two pages.
   const keepers = [...copies]
-    .map(([keeper, spans]) => ({ keeper, spans, reachMs: latestMs(spans) }))
+    .flatMap(([keeper, all]) =>
+      [...grouped(all, ({ run }) => run.replica).values()].map((spans) => ({
+        keeper,
+        spans,
+        reachMs: keeper === preferred ? Number.MAX_SAFE_INTEGER : latestMs(spans),
+      })),
+    )
     .sort((left, right) => right.reachMs - left.reachMs || left.keeper.localeCompare(right.keeper))
   const parts: CopyPart[] = []
   for (const { keeper, spans } of keepers) {
@@ -78,7 +97,7 @@ function partsOf({ copies, own = [] }: HistoryFacts): CopyPart[] {
     }
   }
   return parts.sort(
-    (left, right) => left.span.run.beganMs - right.span.run.beganMs || left.positions[0] - right.positions[0],
+    (left, right) => compareRuns(left.span.run, right.span.run) || left.positions[0] - right.positions[0],
   )
 }
 
@@ -91,16 +110,27 @@ function without(ranges: readonly Positions[], [from, to]: Positions): readonly 
     .filter(([after, upTo]) => after < upTo)
 }
 
-function missingOf(facts: HistoryFacts): LedgerPeriod[] {
-  const { departure, own = [], removedBeforeMs = 0 } = facts
-  const runs = knownRuns(facts)
+function missingOf(
+  { departure, own = [], removedBeforeMs = 0 }: HistoryFacts,
+  runs: readonly KnownRun[],
+): LedgerPeriod[] {
   const isGone = ({ replica }: Run) => departure !== undefined && replica <= departure.replica
   const missing: LedgerPeriod[] = []
-  for (const [index, { run, spans }] of runs.entries()) {
+  const accounted = new Set<ReplicaId | undefined>([undefined])
+  /** Names the time of a server that has gone, unless a ledger or a copy tells of it. */
+  const account = (last: ReplicaId, untilMs: number) => {
+    const earlier = runs.filter(({ run }) => run.replica <= last)
+    const isKnown = earlier.some(({ run, spans }) => spans.length === 0 || run.replica === last)
+    const sinceMs = Math.min(latestMs(earlier.flatMap(({ spans }) => spans)), untilMs)
+    if (!isKnown && !accounted.has(last)) missing.push({ sinceMs, untilMs })
+    accounted.add(last)
+  }
+  for (const [index, { beganByMs, run, spans }] of runs.entries()) {
+    for (const { predecessor } of spans) if (!accounted.has(predecessor)) account(predecessor!, beganByMs)
     // A start that wrote no line has no file, so a directory that is still in use does not list it.
     if (spans.length === 0 || own.some(({ replica }) => replica === run.replica)) continue
     if (run.previous !== undefined && !runs.some((other) => other.run.id === run.previous))
-      missing.push({ sinceMs: latestMs(runs[index - 1]?.spans ?? []), untilMs: run.beganMs })
+      missing.push({ sinceMs: latestMs(runs[index - 1]?.spans ?? []), untilMs: beganByMs })
     let reached: Pick<CopiedSpan, 'end' | 'untilMs' | 'upTo'> = {
       upTo: 0,
       untilMs: run.beganMs,
@@ -114,16 +144,13 @@ function missingOf(facts: HistoryFacts): LedgerPeriod[] {
     const next = runs[index + 1]?.run
     const isContinued = next !== undefined && (next.replica === run.replica || next.previous !== undefined)
     if (reached.end === 'left' || (reached.end === 'stopped' && isContinued)) continue
-    const ends = [...(next ? [next.beganMs] : []), ...(isGone(run) ? [departure!.atMs] : [])]
+    const ends = [...(next ? [runs[index + 1]!.beganByMs] : []), ...(isGone(run) ? [departure!.atMs] : [])]
     // Those ends are by other clocks than its lines.
     const aheadMs = Math.max(0, ...spans.map(({ clockOffsetMs }) => clockOffsetMs))
     const untilMs = Math.max(reached.untilMs, Math.min(...ends) + aheadMs)
     missing.push({ sinceMs: reached.untilMs, ...(ends.length > 0 && { untilMs }) })
   }
-  if (departure && !own.some(isGone) && !runs.some(({ run }) => run.replica === departure.replica)) {
-    const earlier = runs.flatMap(({ run, spans }) => (isGone(run) ? spans : []))
-    missing.push({ sinceMs: latestMs(earlier), untilMs: departure.atMs })
-  }
+  if (departure) account(departure.replica, departure.atMs)
   // The mesh remembers only the last server of a name. One before it leaves no trace once its copies are removed.
   const oldest = runs[0]?.run
   if (oldest && isGone(oldest) && removedBeforeMs > 0) {
@@ -133,6 +160,37 @@ function missingOf(facts: HistoryFacts): LedgerPeriod[] {
   return missing
 }
 
+/** Each span that ends before a hole says which moves the lines in the hole may undo. */
+function unsureOf(runs: readonly KnownRun[]): UnsureMoves[] {
+  const unsure: UnsureMoves[] = []
+  const ids = new Set(runs.map(({ run }) => run.id))
+  let untilMs = 0
+  const endsAt = ({ unsavedSinceMs: sinceMs }: CopiedSpan) => {
+    if (sinceMs !== undefined) unsure.push({ sinceMs, untilMs })
+  }
+  for (const [index, { spans }] of runs.entries()) {
+    let reached: CopiedSpan | undefined
+    for (const span of spans.toSorted((left, right) => left.after - right.after)) {
+      if (reached && span.after > reached.upTo) endsAt(reached)
+      if (!reached || isFurther(span, reached)) reached = span
+      untilMs = Math.max(untilMs, span.untilMs)
+    }
+    const next = runs[index + 1]
+    const isNextWhole = next?.spans.length === 0 || next?.spans.some(({ after }) => after === 0)
+    const isContinued = isNextWhole && ids.has(next!.run.previous ?? '')
+    if (reached && reached.end !== 'left' && !(reached.end === 'stopped' && isContinued)) endsAt(reached)
+  }
+  return unsure
+}
+
+function isFurther(span: CopiedSpan, other: CopiedSpan): boolean {
+  if (span.upTo !== other.upTo) return span.upTo > other.upTo
+  if (span.end !== other.end) return other.end === undefined
+  return (
+    (span.unsavedSinceMs ?? Number.POSITIVE_INFINITY) > (other.unsavedSinceMs ?? Number.POSITIVE_INFINITY)
+  )
+}
+
 /** Oldest first. */
 function knownRuns({ copies, own = [] }: HistoryFacts): KnownRun[] {
   const runs = new Map<string, KnownRun>()
@@ -140,10 +198,20 @@ function knownRuns({ copies, own = [] }: HistoryFacts): KnownRun[] {
     const known = runs.get(span.run.id)
     // A server may take a new incarnation during a run.
     const run = known && known.run.replica > span.run.replica ? known.run : span.run
-    runs.set(run.id, { run, spans: [...(known?.spans ?? []), span] })
+    const beganByMs = Math.max(known?.beganByMs ?? run.beganMs, run.beganMs - span.clockOffsetMs)
+    runs.set(run.id, { run, spans: [...(known?.spans ?? []), span], beganByMs })
   }
-  for (const run of own) runs.set(run.id, { run, spans: [] })
-  return [...runs.values()].sort((left, right) => left.run.beganMs - right.run.beganMs)
+  for (const run of own) {
+    const known = runs.get(run.id)
+    runs.set(run.id, { run: known?.run ?? run, spans: [], beganByMs: known?.beganByMs ?? run.beganMs })
+  }
+  return [...runs.values()].sort((left, right) => compareRuns(left.run, right.run))
+}
+
+/** The servers that have had one name may have had different clocks, but their replicas are in order. */
+function compareRuns(left: Run, right: Run): number {
+  if (left.replica === right.replica) return left.beganMs - right.beganMs
+  return left.replica < right.replica ? -1 : 1
 }
 
 function latestMs(spans: readonly CopiedSpan[]): number {

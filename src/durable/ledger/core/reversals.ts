@@ -6,7 +6,7 @@ export const LINE_LAG_MS = 1_000
 const UNDO_BY = 'undo:'
 
 /** What a reversal takes over from its original. */
-type Original = Pick<StoredLine, 'timeMs' | 'origin'>
+type Original = Pick<StoredLine, 'timeMs' | 'origin'> & { readonly isMarked: boolean }
 
 /**
  * Pairs the undos and compensations in one ledger with the lines that they reverse, so that a time range selects both or
@@ -29,7 +29,7 @@ export class Reversals<Line extends StoredLine = StoredLine> {
       return true
     }
     if (outcome !== 'durable' || this.held.length === 0) return false
-    const original = { timeMs, ...(origin && { origin }) }
+    const original = { timeMs, isMarked: line.marks !== undefined, ...(origin && { origin }) }
     if (withdrawalId !== undefined && this.withdrawals.has(withdrawalId))
       this.withdrawals.set(withdrawalId, original)
     this.times.get(originalKey(line))?.push(original)
@@ -38,11 +38,18 @@ export class Reversals<Line extends StoredLine = StoredLine> {
 
   /** The held lines whose originals were found, each with the time and the origin of its original. */
   *paired(): IterableIterator<Line> {
-    // A clock may have stepped back.
-    for (const times of this.times.values()) times.sort((left, right) => left.timeMs - right.timeMs)
+    // A clock may have stepped back. Of operations at one time, an undo belongs to one that follows a mark.
+    for (const times of this.times.values())
+      times.sort(
+        (left, right) => left.timeMs - right.timeMs || Number(right.isMarked) - Number(left.isMarked),
+      )
     for (const line of this.held) {
       const original = this.withdrawals.get(withdrawalOf(line)) ?? this.undoneBy(line)
-      if (original) yield { ...line, ...(line.origin && { origin: undefined }), ...original }
+      if (!original) continue
+      // The line of an earlier version has no marks, and whatever goes by them must treat its undo alike.
+      const { isMarked, ...taken } = original
+      const { marks: _, ...unmarked } = line
+      yield { ...(isMarked ? line : (unmarked as Line)), ...(line.origin && { origin: undefined }), ...taken }
     }
   }
 

@@ -48,7 +48,7 @@ export interface CopiedSpan {
   readonly run: Run
   readonly after: number
   readonly upTo: number
-  /** The wall times of its first line, and up to which it is complete. */
+  /** The wall times of its first line, and up to which it is complete. Without lines, the first may be the later one. */
   readonly sinceMs: number
   readonly untilMs: number
   /** Set if the run ends with this span: 'left' if its server was leaving the mesh. */
@@ -59,6 +59,10 @@ export interface CopiedSpan {
   readonly lacksWorlds: readonly string[]
   /** How far the server's clock was ahead of the time on which the mesh agrees. */
   readonly clockOffsetMs: number
+  /** The time of the oldest move that a line behind this span may undo. Undefined if there is none. */
+  readonly unsavedSinceMs?: number | undefined
+  /** The last replica of the name that had left or was retired before this one. */
+  readonly predecessor?: ReplicaId | undefined
 }
 
 /** A restored directory repeats a replica and its count of starts, but not the time as well. */
@@ -87,8 +91,15 @@ export function addSpan(byRun: Map<string, CopiedSpan[]>, span: CopiedSpan): voi
     spans.push(span)
     return
   }
+  // Of two statements about the same position, the later time is the better one, and an end stays.
+  const isRestated = span.upTo === last.upTo
+  const isWorse =
+    isRestated &&
+    (span.unsavedSinceMs ?? Number.POSITIVE_INFINITY) < (last.unsavedSinceMs ?? Number.POSITIVE_INFINITY)
   spans[spans.length - 1] = {
     ...span,
+    ...(isWorse && { unsavedSinceMs: last.unsavedSinceMs }),
+    ...(isRestated && { end: span.end ?? last.end }),
     after: last.after,
     sinceMs: Math.min(last.sinceMs, span.sinceMs),
     untilMs: Math.max(last.untilMs, span.untilMs),

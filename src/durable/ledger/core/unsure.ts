@@ -1,3 +1,4 @@
+import { grouped } from '../../../base/util/grouped.js'
 import type { LedgerLine } from '../entry.js'
 import { LINE_LAG_MS } from './reversals.js'
 
@@ -32,10 +33,15 @@ export function undoneBy({ scopes, undoes }: LedgerLine): UnsureMoves | undefine
   return undoes && { scope: scopes?.[0], sinceMs: undoes.timeMs, untilMs: undoes.timeMs }
 }
 
-/** Only a move that follows a mark can be undone. */
-export function isAmong({ marks, scopes, timeMs }: LedgerLine, moves: UnsureMoves): boolean {
-  if (marks === undefined || timeMs < moves.sinceMs || timeMs > moves.untilMs + LINE_LAG_MS) return false
-  return moves.scope === undefined || scopes?.includes(moves.scope) === true
+/** Returns a function that finds a range which holds a line. Only a move that follows a mark can be undone. */
+export function finderOf(all: readonly UnsureMoves[]): (line: LedgerLine) => UnsureMoves | undefined {
+  const byScope = grouped(all, ({ scope }) => scope)
+  return ({ marks, scopes = [], timeMs }) => {
+    if (marks === undefined || byScope.size === 0) return undefined
+    return [undefined, ...scopes]
+      .flatMap((scope) => byScope.get(scope) ?? [])
+      .find(({ sinceMs, untilMs }) => sinceMs <= timeMs && timeMs <= untilMs + LINE_LAG_MS)
+  }
 }
 
 /** Leaves out the ranges that can still be undone as a whole, which shows that nothing has undone them yet. */

@@ -3,6 +3,7 @@ import { ConflictError } from '../../../base/model/errors.js'
 import { idOfKey } from '../../../base/model/items/item-names.js'
 import { Reversals } from '../../../durable/ledger/core/reversals.js'
 import { isWithin, type Positions, type RunRanges } from '../../../durable/ledger/core/spans.js'
+import { finderOf, type UnsureMoves } from '../../../durable/ledger/core/unsure.js'
 import { passes, playerOf, type StoredLine } from '../../../durable/ledger/entry.js'
 import type { ItemHistory } from './item-history.js'
 import { addRow, isInPiece, Piece, type Row } from './piece.js'
@@ -30,6 +31,8 @@ export interface Cover {
   readonly untilMs: number
   /** What the plan has left to a later one. */
   readonly skipped: readonly Unsettled[]
+  /** What it has left out, because a save may have undone it without a line. */
+  readonly unsure?: readonly UnsureMoves[]
   /** The duplicate deposits that the mesh had taken back, and whose amounts the plan has allowed for. */
   readonly takenBack?: readonly string[]
   /** The runs of which it has read lines. Earlier versions omit them, and read no copies. */
@@ -93,6 +96,8 @@ export class Planner {
   hasMatchedByScope = false
   /** The sides of trades that stay although the plan reverses the other side. A piece's worth of them is listed. */
   readonly halves = new Piece()
+  /** The changes that it does not make, since a save may have made them. See `UnsureMoves`. A piece's worth is listed. */
+  readonly unsure = new Piece()
   /** What the plan leaves out. */
   private readonly skipped = new Map<string, SkippedRow>()
   /** See `Reach.yieldsTo`. */
@@ -108,6 +113,8 @@ export class Planner {
     private readonly earlier: readonly EarlierPlan[],
     readonly history: ItemHistory,
     private readonly piece = new Piece(),
+    /** If given, it gets the net amount of each item that something else has given back for the selected operations. */
+    private readonly givenBack?: Map<string, bigint>,
   ) {}
 
   /** Takes the lines of `restore-storage` in one server's ledger, before any ledger is begun. */
@@ -137,6 +144,7 @@ export class Planner {
     const duplicates = new Map(takenBack.map((line) => [operationKey(line), line.amount]))
     const allowedFor = new Set<string>()
     const skipped = new Set<Unsettled>()
+    const unsure = new Set<UnsureMoves>()
     const trades = new Trades()
     // All lines of a batch have one actor, so only an item or a storage can divide it.
     const dividesTrades = (this.selection.item ?? this.selection.storage) !== undefined
@@ -152,6 +160,7 @@ export class Planner {
       const owner = earlier.ownerOf(line, written)
       if (owner) this.yieldTo(owner)
       const restore = owner ? undefined : this.restores.covering(line, line.timeMs)
+      if (owner || restore) this.noteGivenBack(line)
       if (restore) {
         this.restoresMet.add(restore)
         return
@@ -166,10 +175,15 @@ export class Planner {
       const change = (owner ? 0n : reversal) + (allowance ?? 0n)
       const row = { storage, world, item, change, sinceMs }
       const unsettled = own.unsettled(line)
+      const moves = owner ? undefined : own.unsure(line)
       if (unsettled) {
         const { reason } = unsettled
         skipped.add(unsettled)
         addRow(this.skipped, `${serverId}\n${reason}\n${placeKey(row)}`, { ...row, serverId, reason })
+      } else if (moves) {
+        unsure.add(moves)
+        this.unsure.add(row)
+        if (line.type === (written.undoes ? 'deposit' : 'withdraw')) this.noteGivenBack(line)
       } else {
         this.piece.add(row)
         if (dividesTrades && !written.undoes) trades.add(line)
@@ -193,7 +207,7 @@ export class Planner {
         const { storage, world, item, amount, timeMs: sinceMs } = line
         this.halves.add({ storage, world, item, sinceMs, change: line.type === 'deposit' ? amount : -amount })
       },
-      cover: () => ({ ...offered, skipped: [...skipped], takenBack: [...allowedFor] }),
+      cover: () => ({ ...offered, skipped: [...skipped], unsure: [...unsure], takenBack: [...allowedFor] }),
     }
   }
 
@@ -216,6 +230,10 @@ export class Planner {
 
   skippedChanges(): SkippedRow[] {
     return [...this.skipped.values()]
+  }
+
+  private noteGivenBack({ amount, item, type }: StoredLine): void {
+    this.givenBack?.set(item, (this.givenBack.get(item) ?? 0n) + (type === 'withdraw' ? amount : -amount))
   }
 
   private noteActor(line: StoredLine): void {
@@ -290,6 +308,7 @@ function selectedItem({ itemIds, selection: { item, loose } }: Reach, line: Stor
 
 /** Decides which lines of one server a plan accounts for. */
 class CoveredLines {
+  readonly unsure: ReturnType<typeof finderOf>
   private readonly filter: Selection
   private readonly matchesScopes: boolean
   private readonly runs: RunRanges | undefined
@@ -300,12 +319,13 @@ class CoveredLines {
 
   constructor(
     selection: Selection,
-    { isCopyOnly = false, runs, skipped, untilMs }: Cover,
+    { isCopyOnly = false, runs, skipped, unsure = [], untilMs }: Cover,
     history: ItemHistory,
     reach: Pick<Reach, 'matchesScopes' | 'namesAsOfMs' | 'restores'> = { matchesScopes: true },
   ) {
     const { matchesScopes = false, namesAsOfMs, restores = [] } = reach
     this.matchesScopes = matchesScopes
+    this.unsure = finderOf(unsure)
     this.runs = runs && new Map(runs)
     this.isCopyOnly = isCopyOnly
     const presentKey = (item: string) => history.present(item, namesAsOfMs)
@@ -332,14 +352,15 @@ class CoveredLines {
 
   includes(line: StoredLine): boolean {
     if (!this.selects(line) || !this.hasRead(line)) return false
-    return !this.unsettled(line) && !this.restores.covering(line, line.timeMs)
+    return !this.unsettled(line) && !this.unsure(line) && !this.restores.covering(line, line.timeMs)
   }
 
   /** A name and a time do not tell, because the name may have had another server, whose copy was not available. */
   private hasRead({ origin }: StoredLine): boolean {
-    const isOwn = origin === undefined || origin.isOwn === true
-    if (!this.runs || (isOwn && !this.isCopyOnly)) return true
-    return origin !== undefined && isWithin(origin, this.runs)
+    if (!this.runs) return true
+    if (!origin) return !this.isCopyOnly
+    // The ranges of a ledger's runs do not count the lines of machines.
+    return origin.isOwn && !this.isCopyOnly ? this.runs.has(origin.run) : isWithin(origin, this.runs)
   }
 }
 

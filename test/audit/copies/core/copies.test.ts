@@ -73,3 +73,16 @@ t.test('a server that was restored from a backup gets the rest of its run from t
   const a = [span(FIRST, 0, 50), span(SECOND, 0, 45)]
   t.same(history({ a, b: a }, { own: runs }), { parts: ['a zone/first 30,50'], missing: [] })
 })
+
+t.test(
+  "a successor whose clock is behind does not shorten the loss of its predecessor's last lines",
+  async (t) => {
+    const successor = { ...SECOND, beganMs: 500, previous: undefined }
+    const a = [span(FIRST, 0, 50), { ...span(successor, 0, 900, 'left'), clockOffsetMs: -4_500 }]
+    const departure = { replica: SECOND.replica, atMs: 9_000 }
+    t.same(history({ a }, { departure }).missing, [{ sinceMs: 1_050, untilMs: 5_000 }])
+    const later = { ...successor, beganMs: 1_020 }
+    const b = [span(FIRST, 0, 50), { ...span(later, 0, 900, 'left'), clockOffsetMs: -3_980 }]
+    t.same(history({ b }, { departure }).missing, [{ sinceMs: 1_050, untilMs: 5_000 }])
+  },
+)
