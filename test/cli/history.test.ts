@@ -153,6 +153,8 @@ t.test('rollback: skips what a save can undo, or waits for the save', async (t) 
     stdout: /Skipped for now[\s\S]*-8 .*a save can still undo it/,
     stderr: /To finish later: silo-mesh rollback --by steve --since \S+Z --until \S+Z\n/,
   })
+  node.storage('chest').deposit('diamond', 1, STEVE)
+  t.match(await run([...words, '--into', 'mailbox']), { exitCode: 75, stderr: /--into waits/ })
   // In a process of its own, which nothing but the wait keeps alive.
   const waiting = new Running(t, [...words, '--wait', '2m', '--data-dir', dataDir])
   await until(() => waiting.stderr.includes('waiting'))
@@ -161,4 +163,21 @@ t.test('rollback: skips what a save can undo, or waits for the save', async (t) 
   node.checkpoints.commit(mark)
   t.equal(await waiting.exit, 0)
   t.equal(node.storage('vault').quantity('diamond'), 0n)
+})
+
+t.test('rollback: lists the moves that a save may have undone in a gap', async (t) => {
+  const { node, run } = await servedAlone(t)
+  const scope = { player: 'steve' }
+  const { durable, mark } = node.checkpoints.begin(scope)
+  await durable
+  await node.storage('vault').deposit('diamond', 8, { ...STEVE, scope }).durable
+  await until(() => coreOf(node).durableState.ledger!.counts.total > 0)
+  const ledger = coreOf(node).durableState.ledger!
+  t.capture(ledger, 'record', (line) => ledger.miss('overload', 1, [line]))
+  await node.checkpoints.reconcile({ scope, mark }, 'undo')
+  t.match(await run(['rollback', '--by', 'steve', '--since', '1h', '--yes']), {
+    exitCode: 0,
+    stdout: /Left out, because a save may have undone[\s\S]*vault .*-8[\s\S]*Nothing has changed/,
+    stderr: /has a gap in its ledger \(overload/,
+  })
 })

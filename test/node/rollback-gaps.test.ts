@@ -109,3 +109,18 @@ t.test("nor one whose undo is in the tail that a lost server's copy lacks", asyn
     t.same(await outcome(), [isUndone ? [-20n] : [], 100n], 'a keeper also learns of a save without lines')
   }
 })
+
+t.test('an undo cancels its move, although two renames have passed an id on between them', async (t) => {
+  const { mesh, c, draft, node, save, undo } = await unsavedMove(t)
+  for (const [from, to] of [
+    ['ruby', 'gem'],
+    ['diamond', 'ruby'],
+  ] as const) {
+    await mesh.passUntil(c.renames.create(from, to))
+    await mesh.pass(30_000)
+    if (from === 'ruby') await mesh.passUntil(c.renames.delete(from))
+  }
+  await undo(node)
+  await save(node)
+  t.match((await draft()).plans, [{ rows: [{ item: 'minecraft:ruby', change: -1n }] }])
+})

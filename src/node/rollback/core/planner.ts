@@ -70,6 +70,9 @@ export interface SkippedRow extends Row {
   readonly reason: Unsettled['reason']
 }
 
+/** A paired undo has the time of its operation, but it names the item as of the time at which it was written. */
+type PairedLine = StoredLine & { readonly writtenMs?: number }
+
 /** Takes the lines of one server's ledger. */
 export interface LedgerIntake {
   /** Takes the lines from the newest to the oldest, so that a compensation precedes its withdrawal. */
@@ -139,7 +142,7 @@ export class Planner {
     const { serverId } = offered
     const own = new CoveredLines(this.selection, offered, history)
     const earlier = new EarlierLines(this.earlier, serverId, history)
-    const reversals = new Reversals()
+    const reversals = new Reversals<PairedLine>()
     const compensated = new Set<string | undefined>()
     const duplicates = new Map(takenBack.map((line) => [operationKey(line), line.amount]))
     const allowedFor = new Set<string>()
@@ -156,7 +159,7 @@ export class Planner {
       if (!own.selects(line)) return
       this.hasMatched = true
       if (this.selection.item !== undefined)
-        this.itemIds.add(idOfKey(history.throughEnded(written.item, written.timeMs, history.asOfMs)))
+        this.itemIds.add(idOfKey(history.throughEnded(written.item, namedAtMs(written), history.asOfMs)))
       const owner = earlier.ownerOf(line, written)
       if (owner) this.yieldTo(owner)
       const restore = owner ? undefined : this.restores.covering(line, line.timeMs)
@@ -194,7 +197,8 @@ export class Planner {
     return {
       add: (written) => {
         if (written.outcome === 'compensated') compensated.add(written.withdrawalId)
-        if (!reversals.holds(written)) count(written)
+        if (!reversals.holds(written.undoes ? { ...written, writtenMs: written.timeMs } : written))
+          count(written)
       },
       undos: () => reversals.paired(),
       addUndo: count,
@@ -279,7 +283,7 @@ class EarlierLines {
   /** Returns the plan that has reversed the line and is still in effect. `written` is the line as the ledger has it. */
   ownerOf(line: StoredLine, written: StoredLine): EarlierPlan | undefined {
     const keyFor = ({ namesAsOfMs = 0 }: Reach) =>
-      this.history.throughEnded(written.item, written.timeMs, namesAsOfMs)
+      this.history.throughEnded(written.item, namedAtMs(written), namesAsOfMs)
     const matching = this.plans
       .filter(({ plan }) => isInPiece(line.storage, plan.endsBefore))
       .filter(
@@ -370,7 +374,11 @@ function withoutScopes({ scopes: _, ...line }: StoredLine): StoredLine {
 
 /** An undo takes the actor of its operation, as it has its time, so the two are selected together and cancel out. */
 function asOriginal({ undoes, ...line }: StoredLine, history: ItemHistory): StoredLine {
-  return { ...line, by: (undoes ?? line).by, item: history.present(line.item, line.timeMs) }
+  return { ...line, by: (undoes ?? line).by, item: history.present(line.item, namedAtMs(line)) }
+}
+
+function namedAtMs({ timeMs, writtenMs = timeMs }: PairedLine): number {
+  return writtenMs
 }
 
 /** Takes come first, so that a move is never in both of its storages at once. */
