@@ -148,22 +148,28 @@ export class SessionInventory {
     }
   }
 
-  /**
-   * Gives and takes as much of each debt as is possible. Removals go first, because they make space. What they have not found is
-   * sought by its identity last, when every exact match is gone and the items that were due have arrived.
-   */
+  /** Gives and takes as much of each debt as is possible. */
   settle(): void {
     if (this.owed.size === 0 || this.isMoving) return
-    this.isMoving = true
-    this.settleEach(-1n)
-    this.settleEach(1n)
-    if (this.identityComponent !== undefined) this.settleEach(-1n, this.identityComponent)
-    this.isMoving = false
+    this.settleSome(() => true)
     this.settleLater(SETTLE_EVERY_MS)
   }
 
-  private settleEach(sign: bigint, identityComponent?: string): void {
-    for (const debt of [...this.owed.values()].filter(({ amount }) => sign * amount > 0n)) {
+  /**
+   * Removals go first, because they make space. What they have not found is sought by its identity last, when every exact match
+   * is gone and the items that were due have arrived.
+   */
+  private settleSome(isDue: (debt: SaveDebt) => boolean): void {
+    const isRemoval = (debt: SaveDebt) => debt.amount < 0n && isDue(debt)
+    this.isMoving = true
+    this.settleEach(isRemoval)
+    this.settleEach((debt) => debt.amount > 0n && isDue(debt))
+    if (this.identityComponent !== undefined) this.settleEach(isRemoval, this.identityComponent)
+    this.isMoving = false
+  }
+
+  private settleEach(isDue: (debt: SaveDebt) => boolean, identityComponent?: string): void {
+    for (const debt of [...this.owed.values()].filter(isDue)) {
       try {
         this.settleOne(debt, identityComponent)
       } catch (error) {
@@ -235,7 +241,11 @@ export class SessionInventory {
       this.owe({ text, amount, by })
       this.settleLater(SETTLE_EVERY_MS)
     }
-    return new GuardedContainer(container, reader, { during, settle: () => this.settle(), stranded }, counter)
+    const settle = () => {
+      if (this.owed.size > 0 && !this.isMoving)
+        this.settleSome((debt) => this.containerOf(debt.by) === container)
+    }
+    return new GuardedContainer(container, reader, { during, settle, stranded }, counter)
   }
 }
 

@@ -318,6 +318,33 @@ t.test('an input passes on nothing that its container owes', async (t) => {
   t.same([inVault(hub), session.debts], [5, []])
 })
 
+t.test("an input does not retry the debts of its session's other containers", async (t) => {
+  await using world = await carrierOnTwoServers()
+  const { hub, mesh, optionsFor } = world
+  const place = { world: 'w', position: { x: 0, y: 1, z: 0 } }
+  const anchor = await mesh.passUntil(
+    hub.anchors.create({ storage: 'vault', world: 'w', position: { x: 0, y: 0, z: 0 } }),
+  )
+  await mesh.passUntil(hub.containerTransfers.create({ ...place, anchor: anchor.id, direction: 'input' }))
+  const [hopper, chest] = [new Bag(), new Bag()]
+  const session = await mesh.passUntil(
+    hub.saves.open(
+      { world: 'w/0,0' },
+      {
+        ...optionsFor(hopper),
+        inventory: new Map(Object.entries({ chest, hopper })),
+        apply: (_state, { give }) => give('diamond', -1, 'chest'),
+      },
+    ),
+  )
+  using _ = hub.containers.attach(hopper, { ...place, session })
+  await mesh.pass(1_000)
+  const counts = t.capture(chest, 'contents', Bag.prototype.contents)
+  await mesh.pass(10_000)
+  const { length } = counts()
+  t.ok(length >= 9 && length <= 10, `only the timer does, once a second: ${length}`)
+})
+
 t.test('a game may discard its player as soon as the session ends', async (t) => {
   await using world = await carrierOnTwoServers()
   const { game, hub, login, mesh, row } = world
