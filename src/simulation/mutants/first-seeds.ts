@@ -35,7 +35,6 @@ export const FIRST_SEEDS: Readonly<Record<string, number>> = {
   'raft-acknowledges-before-persist': 4,
   'requests-for-rights-never-expire': 3,
   'serve-a-stale-read': 3,
-  'silence-counts-in-a-minority': 3,
   'the-last-copy-of-a-world-goes-unforced': 4,
   'the-membership-of-a-snapshot-is-ignored': 7,
   'two-groups-go-on-side-by-side': 3,

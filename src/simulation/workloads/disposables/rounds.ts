@@ -67,7 +67,8 @@ export class Rounds {
     const lasting = run.members.filter(({ node }) => node)
     players.play(pods)
     await operator.pass(random.integer(1_000, 4_000))
-    await Promise.all([this.trouble(random.shuffle(pods), lasting), this.upheaval()])
+    const shuffled = random.shuffle(pods)
+    await Promise.all([this.trouble(shuffled, lasting), this.upheaval(shuffled.at(-1)!)])
     await operator.pass(random.integer(0, 3_000))
     for (const pod of pods) operator.wipe(pod)
     await players.rest()
@@ -105,8 +106,8 @@ export class Rounds {
     heal?.()
   }
 
-  /** Takes the leader away while it is counting the silence. */
-  private async upheaval(): Promise<void> {
+  /** Takes the leader away while it is counting the silence. Without a majority, a server that no trouble strikes is lost too. */
+  private async upheaval(spared: Host): Promise<void> {
     const { disks, operator, random, run, voters } = this
     const kind = random.pick(UPHEAVALS)
     await operator.pass(random.integer(0, RETIRE_AFTER_MS))
@@ -119,6 +120,7 @@ export class Rounds {
       // It may have to wait for the end of a cut.
       return operator.start(leader)
     }
+    if (kind === 'no majority') operator.wipe(spared)
     const heals = (kind === 'no majority' ? voters : [leader]).map((voter) =>
       cutBetween(
         run,
