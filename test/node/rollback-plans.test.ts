@@ -1,7 +1,7 @@
 import t from 'tap'
 import { type MeshNode, memorySaves, PLAYER_OPTIONS, plainInventory } from '../../src/index.js'
 import { coreOf } from '../../src/node/internals.js'
-import type { Draft } from '../../src/node/rollback/rollbacks.js'
+import { type Draft, Rollbacks } from '../../src/node/rollback/rollbacks.js'
 import { DIAMOND, historyMesh, LIMIT, MEMORY_ONLY, STEVE } from './history-mesh.js'
 
 const diamonds = (node: MeshNode, ...storages: string[]) =>
@@ -187,6 +187,7 @@ t.test('no item is salvaged that another plan gives back, later or earlier', asy
     }
     await rollBack(into)
     t.same(diamonds(c, 'bank', 'mule', 'mailbox'), [10, 0, 2])
+    t.same(await rollBack(into), [], 'a repeat is not refused for the sake of the first plan')
   }
 })
 
@@ -241,5 +242,36 @@ t.test(
     await mesh.pass(1_000)
     await rollBack()
     t.same(diamonds(c, 'vault', 'chest'), [0, 0])
+  },
+)
+
+t.test(
+  'another server finishes the salvage of one that has died, beside a plan without a salvage',
+  async (t) => {
+    for (const batch of [1, 2]) {
+      const { mesh, c, retire, retired, rollBack, zone } = await historyMesh(t)
+      const node = await zone()
+      const into = { ...STEVE, into: 'mailbox' }
+      const mules = Array.from({ length: 100 }, (_, index) => `mule-${100 + index}`)
+      c.storage('bank').deposit(DIAMOND, 30)
+      for (const mule of mules) c.storage(mule).deposit(DIAMOND, 10, STEVE)
+      await mesh.pass(100)
+      await mesh.passUntil(c.storage('bank').take(DIAMOND, 30, STEVE))
+      for (const mule of ['mule-100', 'mule-101', 'mule-170'])
+        await mesh.passUntil(c.storage(mule).take(DIAMOND, 8, { by: 'player:mule' }))
+      await rollBack({ ...STEVE, storage: 'bank' })
+      const made = await mesh.passUntil(new Rollbacks(node).draft(into, LIMIT))
+      await mesh.passUntil(
+        new Promise<void>((resolve, reject) => {
+          made.run(LIMIT, (done) => done === batch && resolve()).catch(reject)
+        }),
+      )
+      mesh.crash('zone')
+      await retire('zone')
+      await retired()
+      t.match(await rollBack(into), [{ action: 'resume' }])
+      const left = diamonds(c, ...mules).filter((count) => count > 0)
+      t.same([diamonds(c, 'bank', 'mailbox'), left], [[30, 946], []], 'the mule holds the other 24 of 1,000')
+    }
   },
 )

@@ -120,7 +120,9 @@ export class Drafting {
     const rows = await sortInSlices(core.environment, planner.changes(), compareRows)
     if (into !== undefined && rows.length === 0 && [...givenBack.values()].some((amount) => amount < 0n)) {
       const { yieldsTo } = planner.bounds()
-      for (const { plan } of this.recorded) if (yieldsTo.includes(plan.id)) requireSameInto(plan, into)
+      const owners = this.recorded.map(({ plan }) => plan).filter(({ id }) => yieldsTo.includes(id))
+      // A plan with that storage may be the one that this command repeats, whatever the plans before it did.
+      if (!owners.some((plan) => plan.into === into)) for (const plan of owners) requireSameInto(plan, into)
     }
     // The operations that are left for later may give back the very items that this plan would salvage.
     if (into !== undefined && !isWhole && rows.some(({ change }) => change < 0n)) return false
