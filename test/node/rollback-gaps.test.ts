@@ -2,6 +2,7 @@ import t, { type Test } from 'tap'
 import type { MeshNode } from '../../src/index.js'
 import { coreOf } from '../../src/node/internals.js'
 import type { TestNodeOptions } from '../../src/testing.js'
+import type { ProcessDisk } from '../../src/virtual/disk/process-disk.js'
 import { copyDirectory } from './changing-mesh.js'
 import { DIAMOND, historyMesh, STEVE } from './history-mesh.js'
 
@@ -123,4 +124,20 @@ t.test('an undo cancels its move, although two renames have passed an id on betw
   await undo(node)
   await save(node)
   t.match((await draft()).plans, [{ rows: [{ item: 'minecraft:ruby', change: -1n }] }])
+})
+
+t.test('a server starts without its ledger on a full disk, and records that once it has room', async (t) => {
+  const { mesh, node, outcome, save, start, undo, warnings, zone } = await unsavedMove(t)
+  const { store } = coreOf(node).environment.disk as ProcessDisk
+  await mesh.passUntil(node.stop())
+  store.full = true
+  const off = await start('zone', { role: 'member', ...WITHOUT_LEDGER })
+  await mesh.pass(5_000)
+  t.equal(warnings.filter((text) => text.includes('without a ledger cannot be recorded')).length, 1)
+  store.full = false
+  await mesh.pass(10_000)
+  await undo(off).then(() => save(off))
+  mesh.crash('zone')
+  await save(await zone())
+  t.same(await outcome(), [[-20n], 100n])
 })

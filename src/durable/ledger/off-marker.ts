@@ -1,7 +1,8 @@
 /** A server that has a ledger and starts without the option leaves a file, from which its next start with one records a gap. */
 
 import { DiskError } from '../../base/model/errors.js'
-import type { Disk } from '../../base/ports/environment.js'
+import type { Logger } from '../../base/model/logger.js'
+import type { Disk, Environment, Timer } from '../../base/ports/environment.js'
 import { readFileBytes } from '../../base/util/file-bytes.js'
 import { writeTextFile } from '../../base/util/text-file.js'
 import { bounded, type UnsureMoves } from './core/unsure.js'
@@ -9,6 +10,7 @@ import { decodeLine, encodeLines, MAX_LINE_BYTES } from './lines.js'
 import { segmentNumbers } from './segments.js'
 
 export const OFF_MARKER = 'ledger-off'
+const RETRY_MS = 1_000
 
 /** What the undo log knows at a start. */
 export interface UndoFacts {
@@ -19,22 +21,50 @@ export interface UndoFacts {
 }
 
 interface Directory {
-  readonly disk: Disk
+  readonly environment: Pick<Environment, 'disk' | 'scheduler'>
+  readonly logger: Logger
   readonly directory: string
   /** The files in it. */
   readonly names: readonly string[]
 }
 
-/** The marker of an earlier start stays, since no later move has a line. @throws DiskError */
+/**
+ * The marker of an earlier start stays, since no later move has a line. A full disk is a likely reason to turn the ledger off,
+ * so it must not prevent the start. The write is then repeated, for the last time by the returned function.
+ */
 export async function markOff(
-  { directory, disk, names }: Directory,
+  { directory, environment: { disk, scheduler }, logger, names }: Directory,
   undos: UndoFacts,
   followsCrash: boolean,
-): Promise<void> {
-  if (names.includes(OFF_MARKER) || segmentNumbers(names).length === 0) return
+): Promise<(() => Promise<void>) | undefined> {
+  if (names.includes(OFF_MARKER) || segmentNumbers(names).length === 0) return undefined
   const unsure = bounded([...(followsCrash ? undos.replayedUndos() : []), ...undos.undoable()])
   const gap = { type: 'gap', timeMs: 0, reason: 'off', missing: undefined, unsure } as const
-  await writeTextFile(disk, { directory, name: OFF_MARKER }, encodeLines([gap]))
+  let retry: Timer | undefined
+  const attempt = async () => {
+    try {
+      await writeTextFile(disk, { directory, name: OFF_MARKER }, encodeLines([gap]))
+      retry = undefined
+    } catch (error) {
+      if (!retry)
+        logger.warn(
+          { error },
+          'this run without a ledger cannot be recorded for now. Free some space before the server stops, or a later rollback may reverse moves that a save has undone',
+        )
+      retry = scheduler.after(RETRY_MS, () => {
+        writing = attempt()
+      })
+    }
+  }
+  let writing = attempt()
+  await writing
+  return async () => {
+    await writing
+    retry?.cancel()
+    if (retry) await attempt()
+    retry?.cancel()
+    retry = undefined
+  }
 }
 
 /** The moves that a save could undo while the ledger was off. A damaged marker stands for all moves. @throws DiskError */
