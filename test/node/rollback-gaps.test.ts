@@ -1,4 +1,5 @@
 import t, { type Test } from 'tap'
+import { MAX_UNSURE } from '../../src/durable/ledger/core/unsure.js'
 import type { MeshNode } from '../../src/index.js'
 import { coreOf } from '../../src/node/internals.js'
 import type { TestNodeOptions } from '../../src/testing.js'
@@ -140,4 +141,39 @@ t.test('a server starts without its ledger on a full disk, and records that once
   mesh.crash('zone')
   await save(await zone())
   t.same(await outcome(), [[-20n], 100n])
+})
+
+t.test('the undos of very many players leave the moves between two crashes sure', async (t) => {
+  const { mesh, c, draft, rollBack, zone } = await historyMesh(t)
+  let node = await zone()
+  const save = async (scope: { player: string }) => {
+    const { durable, mark } = node.checkpoints.begin(scope)
+    await durable
+    node.checkpoints.commit(mark)
+    return { scope, mark }
+  }
+  const crash = async () => {
+    mesh.crash('zone')
+    node = await zone()
+  }
+  const scope = { player: 'steve' }
+  const crowd = Array.from({ length: MAX_UNSURE + 50 }, (_, index) => ({ player: `p${index}` }))
+  c.storage('vault').deposit(DIAMOND, 10_000)
+  await mesh.passUntil(save(scope))
+  for (const isRecorded of [true, false]) {
+    const saves = await mesh.passUntil(Promise.all(crowd.map(save)))
+    for (const each of crowd) node.storage('vault').deposit(DIAMOND, 1, { by: each.player, scope: each })
+    await mesh.pass(2_000)
+    await crash()
+    if (!isRecorded) t.capture(coreOf(node).durableState.ledger!, 'record', () => {})
+    await mesh.passUntil(Promise.all(saves.map((each) => node.checkpoints.reconcile(each, 'undo'))))
+    if (isRecorded) node.storage('vault').deposit(DIAMOND, 5, { ...STEVE, scope })
+    await mesh.passUntil(save(scope))
+    await mesh.pass(5_000)
+  }
+  await crash()
+  await rollBack()
+  t.equal(c.storage('vault').quantity(DIAMOND), 10_000n)
+  const { unsure } = await draft({ storage: 'vault' })
+  t.match(unsure, [{ change: -BigInt(crowd.length) }], 'every move whose undo has no line is left out')
 })

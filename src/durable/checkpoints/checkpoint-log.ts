@@ -14,7 +14,7 @@ import { MAX_BATCH_CHANGES } from '../../state/model/limits.js'
 import type { Quantity } from '../../state/model/rights.js'
 import { Definitions } from '../../state/partition/definitions.js'
 import type { JournalNote } from '../../state/partition/journal-notes.js'
-import { joined, MAX_UNSURE, type UnsureMoves } from '../ledger/core/unsure.js'
+import { bounded, joined, MAX_UNSURE, type UnsureMoves } from '../ledger/core/unsure.js'
 import type { MarkFacts } from './mark.js'
 import { OperationInterner } from './operation-interner.js'
 import { type CheckpointScope, scopeKeys } from './scope.js'
@@ -99,8 +99,9 @@ export class CheckpointLog {
   private interner = new OperationInterner()
   /** Undefined until somebody asks, so that only a mesh with keepers pays for it. */
   private deposits: UndoableDeposits | undefined
-  /** By the mark that they follow. Beyond `MAX_UNSURE` marks, the further ones share one range. */
-  private readonly undoneInReplay = new Map<string | undefined, UnsureMoves>()
+  /** By the mark that they follow. At `MAX_UNSURE` marks, they pass to `undoneEarlier`, which is bounded too. */
+  private readonly undoneInReplay = new Map<string, UnsureMoves>()
+  private undoneEarlier: readonly UnsureMoves[] = []
 
   /**
    * The log pins the text of each large item that it names in `definitions`, because an undo has to restore the item.
@@ -197,7 +198,7 @@ export class CheckpointLog {
 
   /** The operations whose undos the journal has replayed. A crash may have kept those undos out of the ledger. */
   replayedUndos(): UnsureMoves[] {
-    return [...this.undoneInReplay.values()]
+    return [...this.undoneEarlier, ...this.undoneInReplay.values()]
   }
 
   /** The time of the oldest operation that no save or operator has made final, undone or not. Infinity if there is none. */
@@ -580,10 +581,12 @@ export class CheckpointLog {
 
   private noteReplayedUndo({ madeAtMs, number, scopes }: ScopedOperation): void {
     const { undoneInReplay } = this
-    const mark = this.markBefore(scopes[0]!, number)?.text ?? scopes[0]
-    const key = undoneInReplay.has(mark) || undoneInReplay.size < MAX_UNSURE - 1 ? mark : undefined
+    const mark = this.markBefore(scopes[0]!, number)?.text ?? scopes[0]!
     const moves = { sinceMs: madeAtMs, untilMs: madeAtMs }
-    undoneInReplay.set(key, joined(undoneInReplay.get(key) ?? moves, moves, key && scopes[0]))
+    undoneInReplay.set(mark, joined(undoneInReplay.get(mark) ?? moves, moves, scopes[0]))
+    if (undoneInReplay.size < MAX_UNSURE) return
+    this.undoneEarlier = bounded(this.replayedUndos())
+    undoneInReplay.clear()
   }
 
   private find({ number, scopes }: ScopedOperation): Kept | undefined {

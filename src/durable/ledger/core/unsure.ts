@@ -2,8 +2,11 @@ import { grouped } from '../../../base/util/grouped.js'
 import type { LedgerLine } from '../entry.js'
 import { LINE_LAG_MS } from './reversals.js'
 
-/** The most ranges in one list. Any further ones are joined into a last range of all scopes. */
+/** The most ranges in one list. */
 export const MAX_UNSURE = 512
+/** Of a longer list so many ranges stay as they are, and the rest become at most so many of all scopes. */
+const KEPT_RANGES = 384
+const JOINED_RANGES = 64
 
 /**
  * Moves that a save may have undone although no line says so, because lines are missing. A rollback must leave them alone,
@@ -17,10 +20,31 @@ export interface UnsureMoves {
   readonly untilMs: number
 }
 
+/**
+ * A range of all scopes takes in every player's moves, so it must be short. The longest ranges therefore keep their scopes, and
+ * the others are not joined across the longest pauses, such as the time between two crashes.
+ */
 export function bounded(all: readonly UnsureMoves[]): readonly UnsureMoves[] {
   if (all.length <= MAX_UNSURE) return all
-  const rest = all.slice(MAX_UNSURE - 1).reduce((left, right) => joined(left, right, undefined))
-  return [...all.slice(0, MAX_UNSURE - 1), rest]
+  const byLength = all.toSorted(
+    (left, right) => right.untilMs - right.sinceMs - (left.untilMs - left.sinceMs),
+  )
+  const rest = byLength.splice(KEPT_RANGES).sort((left, right) => left.sinceMs - right.sinceMs)
+  let reachedMs = Number.NEGATIVE_INFINITY
+  const pauses = rest.map(({ sinceMs, untilMs }, index) => {
+    const pauseMs = sinceMs - reachedMs
+    reachedMs = Math.max(reachedMs, untilMs)
+    return { index, pauseMs }
+  })
+  const starts = pauses
+    .filter(({ pauseMs }) => pauseMs > LINE_LAG_MS)
+    .sort((left, right) => right.pauseMs - left.pauseMs)
+    .slice(0, JOINED_RANGES)
+    .map(({ index }) => index)
+    .sort((left, right) => left - right)
+  const join = (start: number, index: number) =>
+    rest.slice(start, starts[index + 1]).reduce((left, right) => joined(left, right, undefined))
+  return [...byLength, ...starts.map(join)]
 }
 
 export function joined(left: UnsureMoves, right: UnsureMoves, scope: string | undefined): UnsureMoves {
