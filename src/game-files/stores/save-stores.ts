@@ -164,15 +164,9 @@ function checkFrom(caller: string, { from }: SaveStoreOptions): SaveStore<unknow
 }
 
 function storeOf(id: string, slot: SaveSlot, earlier: EarlierSaves): SwappingStore {
-  /** A write that replaces null cannot tell a missing save from one without a mark. */
-  let isMissing = false
   // A session always passes a context. A tool that passes none may well read from a replica.
-  const read = async (context?: Partial<ReadContext>) => {
-    const needsPrimary = context?.needsPrimary ?? context !== undefined
-    const save = await slot.read({ signal: signalOf(context), needsPrimary })
-    isMissing = save === undefined
-    return save
-  }
+  const read = (context?: Partial<ReadContext>) =>
+    slot.read({ signal: signalOf(context), needsPrimary: context?.needsPrimary ?? context !== undefined })
   return {
     comparesAndSwaps: true,
     read: read as SwappingStore['read'],
@@ -192,9 +186,8 @@ function storeOf(id: string, slot: SaveSlot, earlier: EarlierSaves): SwappingSto
         throw new ConflictError(
           `the save of ${id} has been replaced since it was read, so this write had no effect`,
         )
+      // Only a deletion removes the copies. If a first save finds some, they may be all that is left of a lost save.
       if (mark === DELETED.mark) await earlier.remove(id, signal)
-      else if (isMissing && context.replaces === null) earlier.created(id)
-      isMissing = false
       if (context.moment) await earlier.stored(id, { json, mark }, context.moment)
     },
   }

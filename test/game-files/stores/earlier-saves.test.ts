@@ -3,6 +3,7 @@ import { join } from 'node:path'
 import t from 'tap'
 import { folderSaves, memorySaves, PLAYER_OPTIONS, plainInventory } from '../../../src/index.js'
 import { TestMesh } from '../../../src/testing.js'
+import { gameOn, storedItems } from '../../node/players/game.js'
 import { until } from '../../until.js'
 import { checkEarlierSaves, playerIn } from './earlier-saves.js'
 
@@ -36,30 +37,25 @@ t.test("a session's saves are kept at the interval and at its logout, by the nod
   t.strictSame(await players.earlier('steve'), [])
 })
 
-t.test(
-  'a player who is made anew does not inherit the copies of a save that was removed by hand',
-  async (t) => {
-    await using mesh = new TestMesh({ time: 'real' })
-    const node = await mesh.start('lobby')
-    const folder = t.testdir()
-    const players = folderSaves(folder, { keepEarlier: {} })
-    const visit = async (coal: number) => {
-      const options = { ...players.of('steve'), ...plainInventory({ 'minecraft:coal': coal }) }
-      await (await node.saves.open({ player: 'steve' }, options)).close()
-    }
-    const kept = async () =>
-      JSON.stringify((await players.earlier('steve')).map(({ state }) => state))
-        .match(/coal":\d/g)
-        ?.join()
-    await visit(9)
-    await until(kept, { is: 'coal":9' })
-    for (const name of readdirSync(folder))
-      if (name !== 'earlier') rmSync(join(folder, name), { recursive: true })
-    await visit(1)
-    await until(kept, { is: 'coal":1' })
-    t.equal((await players.earlier('steve')).length, 1)
-  },
-)
+t.test('a player whose save was lost gets the items back, even after a new first login', async (t) => {
+  await using mesh = new TestMesh({ time: 'real' })
+  const node = await mesh.start('lobby', { ledger: {} })
+  const folder = t.testdir()
+  const players = folderSaves(folder, { keepEarlier: {} })
+  const { logIn, saves } = gameOn(node, players)
+  const copies = async () => (await players.earlier('steve')).map(({ id }) => id)
+  await (await logIn('steve', { 'a:coal': 900 })).session.close()
+  await until(async () => (await copies()).length, { is: 1 })
+  const [to] = await copies()
+  for (const name of readdirSync(folder))
+    if (name !== 'earlier') rmSync(join(folder, name), { recursive: true })
+  const { session } = await logIn('steve', { 'a:coal': 5 })
+  session.storage('vault').insert('a:coal', 2)
+  await session.close()
+  await until(async () => (await copies()).some((id) => id !== to), { is: true })
+  await node.players.restore('steve', { to: to!, saves })
+  t.strictSame(await storedItems(players, 'steve'), { 'a:coal': 898 })
+})
 
 t.test('a copy that fails is a warning, and its save is stored', async (t) => {
   const players = folderSaves(t.testdir({ earlier: 'a file in the way' }), { keepEarlier: {} })

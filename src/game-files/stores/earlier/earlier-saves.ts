@@ -84,14 +84,6 @@ export class EarlierSaves {
     })
   }
 
-  /** A first save is stored. Any copies are of a former player with that id, whose save was not removed by `delete`. */
-  created(id: string): void {
-    if (!this.retention) return
-    this.inTurn(id.length + ID_DIGITS, (signal) => this.shelf.trim(id, 0, signal)).catch((error: unknown) =>
-      this.warn(`The earlier saves of a former player ${id} may remain`, error),
-    )
-  }
-
   private isDue(id: string, { isLast, timeMs }: SaveMoment, { everyMs }: Retention): boolean {
     if (isLast) {
       this.playingSinceMs.delete(id)
@@ -104,28 +96,24 @@ export class EarlierSaves {
   }
 
   private async keep(id: string, copy: Copy, { forMs, most }: Retention): Promise<void> {
+    if (this.waitingCharacters >= MAX_WAITING_CHARACTERS) throw new Error('too many copies are waiting')
     const add = async (signal: AbortSignal) => {
       await this.shelf.add(id, copy, signal)
       // A deletion may have overtaken this copy.
       const isThere = await this.slotOf(id).read({ signal, needsPrimary: false })
       await this.shelf.trim(id, isThere ? most : 0, signal)
     }
-    await this.inTurn(copy.json.length, add)
+    this.waitingCharacters += copy.json.length
+    const adding = this.tail.then(() => this.limited(COPY_LIMIT_MS, add))
+    this.tail = Promise.allSettled([adding]).then(() => {
+      this.waitingCharacters -= copy.json.length
+    })
+    await adding
     if (copy.timeMs - this.expiredAtMs < Math.min(EXPIRE_EVERY_MS, forMs)) return
     this.expiredAtMs = copy.timeMs
     this.limited(EXPIRE_LIMIT_MS, (signal) => this.shelf.expire(copy.timeMs - forMs, signal)).catch(
       (error: unknown) => this.warn('Earlier saves that have expired could not be removed', error),
     )
-  }
-
-  private async inTurn(characters: number, work: (signal: AbortSignal) => Promise<void>): Promise<void> {
-    if (this.waitingCharacters >= MAX_WAITING_CHARACTERS) throw new Error('too many copies are waiting')
-    this.waitingCharacters += characters
-    const working = this.tail.then(() => this.limited(COPY_LIMIT_MS, work))
-    this.tail = Promise.allSettled([working]).then(() => {
-      this.waitingCharacters -= characters
-    })
-    await working
   }
 
   private limited(timeoutMs: number, work: (signal: AbortSignal) => Promise<void>): Promise<void> {
