@@ -24,7 +24,8 @@ export interface BackupHold {
   readonly released: Promise<void>
   /**
    * Delays the snapshots until a job that is under way has finished, for at most 30 % of `limitMs`. Call it before the
-   * listener returns. The sessions' moves go on until then, but a login already waits for the release.
+   * listener returns. The sessions' moves go on until then, but a login already waits for the release. If the job
+   * rejects, the backup is not called consistent.
    */
   waitUntil(job: PromiseLike<unknown>): void
 }
@@ -151,9 +152,10 @@ export class ServerHold {
   }
 
   private async prepare(running: Running, beganMs: number, limitMs: number): Promise<void> {
-    const { announce, environment, gate, publishWrites, saves } = this.parts
+    const { announce, environment, gate, logger, publishWrites, saves } = this.parts
     const { games, id } = running
     const { signal } = running.ending
+    let jobFailure: string | undefined
     announce({
       limitMs: Math.round(limitMs),
       released: gate.whenOpen().then(() => undefined),
@@ -162,9 +164,15 @@ export class ServerHold {
         const count = (change: number) => {
           if (!signal.aborted) gate.jobs += change
         }
-        const finished = () => count(-1)
         count(1)
-        job.then(finished, finished)
+        job.then(
+          () => count(-1),
+          (error: unknown) => {
+            count(-1)
+            jobFailure ??= String(error)
+            logger.warn({ error }, 'a job that the game has given to the hold of a backup has failed')
+          },
+        )
       },
     })
     const isDrained = () =>
@@ -190,7 +198,7 @@ export class ServerHold {
     if (signal.aborted) return
 
     const carrying = sessions.flatMap(({ carriesMarks, scope }) => (carriesMarks ? [scope] : []))
-    this.findings = this.describe({ carrying, hasJobs, missedGames, unsaved: [...unsaved] })
+    this.findings = this.describe({ carrying, hasJobs, jobFailure, missedGames, unsaved: [...unsaved] })
     await publishWrites()
     this.handle({ kind: 'stored', id })
     if (!signal.aborted) running.notify()
@@ -199,6 +207,7 @@ export class ServerHold {
   private describe(found: {
     readonly carrying: readonly string[]
     readonly hasJobs: boolean
+    readonly jobFailure: string | undefined
     readonly missedGames: readonly string[]
     readonly unsaved: readonly string[]
   }): Finding[] {
@@ -252,10 +261,18 @@ export class ServerHold {
             {
               kind: 'client',
               detail:
-                'has a job of the game, a drain or a withdrawal that did not finish in time. Repeat the backup, or raise --hold-ms',
+                'has a job of the game, a drain or a withdrawal that did not finish in time. Repeat the backup, raise --hold-ms, or let the game pause its withdrawals at the event hold',
             },
           ]
         : []),
+      ...(found.jobFailure === undefined
+        ? []
+        : [
+            {
+              kind: 'client',
+              detail: `has a job of the game that failed, and may be half done. Repeat the backup once it succeeds (${found.jobFailure})`,
+            },
+          ]),
     ]
   }
 

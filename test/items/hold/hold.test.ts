@@ -430,6 +430,34 @@ t.test('a job of the game may await the moves of sessions, and counts only for i
   for (const _ of [1, 2]) t.match(await world.gaps(), [{ server: 'game', detail: /job of the game/ }])
 })
 
+t.test('a job of the game that fails is named', async (t) => {
+  await using world = await network()
+  const jobs = [() => Promise.reject(new Error('the taxes were not paid out')), () => Promise.resolve()]
+  world.game.on('hold', ({ waitUntil }) => waitUntil(jobs.shift()!()))
+  t.match(await world.gaps(), [
+    { server: 'game', detail: /job of the game that failed.*taxes were not paid/ },
+  ])
+  t.same(await world.gaps(), [])
+})
+
+t.test('a game that withdraws without a pause is named, and its own pause mends that', async (t) => {
+  await using world = await network()
+  const { game } = world
+  game.storage('vault').deposit(GEM, 1_000_000)
+  let [isPaused, paid] = [false, 0]
+  const work = async () => {
+    for (; !isPaused; paid++) await game.storage('vault').withdraw(GEM, 1, { level: 'QUORUM' })
+  }
+  const working = work()
+  t.match(await world.gaps(), [{ server: 'game', detail: /pause its withdrawals at the event hold/ }])
+  game.on('hold', ({ waitUntil }) => {
+    isPaused = true
+    waitUntil(working)
+  })
+  const release = await world.hold()
+  t.same([world.inVault() + paid, (await release()).gaps], [1_000_000, []])
+})
+
 t.test('the snapshots wait for a drain that has begun to remove items, or name it', async (t) => {
   await using world = await network()
   const { game, hub, mesh } = world
