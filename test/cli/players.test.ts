@@ -78,6 +78,34 @@ t.test('the commands show a player, rank holders, restore, and take the restore 
   })
 })
 
+t.test('a plan warns of what a rollback of the withdrawals would return a second time', async (t) => {
+  const store = memorySaves({ keepEarlier: {} })
+  const { a } = await new LoopbackMesh(t).linked({ a: { ledger: {}, found: true } })
+  const game = gameOn(a, store)
+  const { run } = await serve(a, game.saves)
+  const vault = a.storage('vault')
+  vault.deposit('a:gem', 10)
+  const planAfter = async (player: string, lost: string) => {
+    await (await game.logIn(player, { 'a:gold': 3 })).session.close()
+    const [earlier] = await store.earlier(player)
+    const { items, session } = await game.logIn(player)
+    await session.storage('vault').take('a:gem', 4)
+    delete items[lost]
+    await session.close()
+    return (await run(['saves', 'restore', '--player', player, '--to', earlier!.id, '--yes'])).stderr
+  }
+  const warning = /rollback of those withdrawals returns it a second time/
+  t.notMatch(await planAfter('bob', 'a:gold'), warning)
+  t.match(await planAfter('ann', 'a:gem'), warning)
+  const gems = async () =>
+    Number(vault.quantity('a:gem')) +
+    (await storedItems(store, 'ann'))['a:gem']! +
+    (await storedItems(store, 'bob'))['a:gem']!
+  t.equal(await gems(), 10)
+  await run(['rollback', '--by', 'player:ann', '--since', '1h', '--yes'])
+  t.equal(await gems(), 14, 'the warning is true')
+})
+
 t.test(
   "the dashboard has a player's page, on which names stay text",
   { skip: withoutChromium },

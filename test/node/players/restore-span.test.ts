@@ -190,3 +190,58 @@ t.test('copies that a keeper has removed are not taken for a time without moves'
   await restore(later)
   t.strictSame(await world.items(), { [GOLD]: 70 })
 })
+
+t.test('restarts of all servers make neither a restore nor its undo ask for consent', async (t) => {
+  const { a, b, bank, c, items, lose, mesh, play, start, store } = await network(t)
+  await play(a, bank(1))
+  const to = await play(b, bank(2))
+  const nodes = { a, b, c }
+  for (const name of ['b', 'a', 'c', 'b'] as const) {
+    await mesh.passUntil(nodes[name].stop())
+    await mesh.pass(3_000)
+    nodes[name] = await start(name)
+    await mesh.passUntil(nodes[name].ready)
+    await play(nodes[name], bank(10))
+  }
+  await play(nodes.b, lose)
+  const restore = (to: string) =>
+    mesh.passUntil(nodes.c.players.restore('steve', { to, saves: gameOn(nodes.c, store).saves }))
+  const { undo } = await restore(to)
+  t.strictSame([await items(), nodes.c.storage('bank').quantity(GOLD)], [{ [GOLD]: 57 }, 43n])
+  await mesh.pass(10_000)
+  await restore(undo!)
+  t.strictSame(await items(), {})
+})
+
+t.test('a name that is used again after a departure needs no consent', async (t) => {
+  const { b, bank, items, leave, lose, play, restore, zone } = await network(t)
+  const to = await play(b)
+  const first = await zone()
+  await play(first, bank(30))
+  await play(first)
+  await leave(first)
+  await play(await zone('zone', { dataDir: '/second' }), bank(5))
+  await play(b, lose)
+  await restore(to)
+  t.strictSame(await items(), { [GOLD]: 65 })
+})
+
+t.test('a compensation that follows the logout is refused until a login, and then counts once', async (t) => {
+  const { a, b, items, logIn, mesh, play, restore } = await network(t)
+  a.storage('bank').deposit(GOLD, 10)
+  const to = await play(b, undefined, { [GOLD]: 100, 'a:gem': 1 })
+  const patient = { takeOverAfterMs: undefined, takeOverSilentAfterMs: undefined }
+  const { items: bag, session } = await logIn(b, {}, patient)
+  for (const other of ['a', 'c']) mesh.cut('b', other)
+  a.storage('bank').tryWithdraw(GOLD, 10)
+  b.storage('bank').withdrawNow(GOLD, 10, { scope: session.scope })
+  bag[GOLD]! += 10
+  delete bag['a:gem']
+  await mesh.passUntil(session.close())
+  mesh.heal()
+  await mesh.pass(120_000)
+  await t.rejects(restore(to), { message: /server b/ })
+  await play(b)
+  await restore(to)
+  t.strictSame(await items(), { [GOLD]: 100, 'a:gem': 1 })
+})
