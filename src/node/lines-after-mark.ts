@@ -6,7 +6,7 @@ import type { Limit } from '../base/util/deadline.js'
 import { parseMark } from '../durable/checkpoints/mark.js'
 import { scopeOfKey } from '../durable/checkpoints/scope.js'
 import { Reversals } from '../durable/ledger/core/reversals.js'
-import { type CopiedSpan, serverOfRun } from '../durable/ledger/core/spans.js'
+import { type CopiedSpan, type Run, serverOfRun } from '../durable/ledger/core/spans.js'
 import type { LedgerLine } from '../durable/ledger/entry.js'
 import type { RollbackAccess } from './access/rollback.js'
 import type { LedgerView } from './api/ledger-view.js'
@@ -128,21 +128,24 @@ function lackedOf(oldestFirst: readonly ServerLine[], follows: (line: ServerLine
 }
 
 /**
- * Finds when each member's ledger was begun, and the spans that keepers have copied. The offsets of a server say how far its
+ * Finds when the latest ledger of each name was begun, and the spans that keepers have copied. The offsets of a server say how far its
  * clock is ahead of this one's now, and how far it was in those spans.
  */
 async function surveyServers(core: RollbackAccess, limit: Limit) {
   const survey = { before: 0, limit: 1, withSpans: 'all' } as const
   const offsets = new Map<string, number[]>()
   const beginnings = new Map<string, number>()
+  const noteRun = ({ beganMs, id, previous }: Run) => {
+    const serverId = serverOfRun(id)
+    if (previous === undefined) beginnings.set(serverId, Math.max(beganMs, beginnings.get(serverId) ?? 0))
+  }
   const unmeasured: LedgerSource[] = []
   const copies = await Promise.all(
     core.view.knownServers().map(async (serverId) => {
       const { details } = await askLedger(core, serverId, survey, limit)
       // The search itself names a server that gives no lines.
       if (!details) return []
-      const [first] = details.runs ?? []
-      if (first && first.previous === undefined) beginnings.set(serverId, first.beganMs)
+      details.runs?.forEach(noteRun)
       const offsetMs = await measureOffsetMs(core, serverId, limit)
       if (offsetMs === undefined) unmeasured.push({ serverId, state: 'silent' })
       else offsets.set(serverId, [offsetMs])
@@ -151,6 +154,7 @@ async function surveyServers(core: RollbackAccess, limit: Limit) {
   )
   const spans = copies.flat().sort((left, right) => right.untilMs - left.untilMs)
   for (const span of spans) {
+    noteRun(span.run)
     const serverId = serverOfRun(span.run.id)
     if (!offsets.has(serverId)) offsets.set(serverId, [])
     offsets.get(serverId)!.push(offsetOfCopyMs(core, span))

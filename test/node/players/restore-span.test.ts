@@ -101,11 +101,12 @@ t.test('marks of two servers that had the same name decide nothing without conse
 for (const [history, reason] of [
   ['had one before', /server zone has a gap \(off\)/],
   ['has never had one', /ledger of server zone begins at/],
+  ['gets its first one and leaves', /ledger of server zone begins at/],
   ['leaves without it', /server zone has left/],
 ] as const)
   t.test(`moves during a run without a ledger need consent, on a server that ${history}`, async (t) => {
     const { b, bank, leave, lose, mesh, play, restore, zone } = await network(t)
-    if (history !== 'has never had one') {
+    if (history === 'had one before' || history === 'leaves without it') {
       const before = await zone()
       await play(before, bank(1))
       await mesh.passUntil(before.stop())
@@ -114,7 +115,11 @@ for (const [history, reason] of [
     const without = await zone('zone', { ledger: undefined } as unknown as TestNodeOptions)
     await play(without, bank(30))
     if (history === 'leaves without it') await leave(without)
-    else await mesh.passUntil(without.stop()).then(() => zone())
+    else {
+      await mesh.passUntil(without.stop())
+      const restarted = await zone()
+      if (history === 'gets its first one and leaves') await mesh.pass(5_000).then(() => leave(restarted))
+    }
     await play(b, lose)
     await t.rejects(restore(to), reason)
   })
