@@ -73,6 +73,9 @@ t.test('rollback: shows, asks, acts, lists and undoes; an import goes by its id'
   t.match(refused.stdout, /^Rollback [0-9a-f]{12}, of the operations by Steve from \S+Z until \S+Z\n/)
   t.match(refused.stdout, /This creates 4 minecraft:emerald, because whoever withdrew them still holds them/)
   t.match(refused.stdout, /It cannot reverse:[\s\S]*30 .*no longer holds them.*player:alex: 30/)
+  t.match(await run([...words, '--into', 'mailbox', '--dry-run']), {
+    stderr: /--into redirects only deposits/,
+  })
   t.same([vault.quantity('diamond'), (await json(['rollback', '--list'])).rollbacks], [70n, []])
 
   const done = await run(words, { stdin: 'y\n' })

@@ -89,6 +89,10 @@ async function runPiece(
     stderr.write(
       '--into waits for the operations that are left out, since they may give the same items back\n',
     )
+  if (request.into !== undefined && findings.plans.some(({ created }) => created.length > 0))
+    stderr.write(
+      'warning: --into redirects only deposits. The items that this creates return to the storages from which they were withdrawn\n',
+    )
   const applied = !dryRun && findings.plans.length > 0
   if (applied) {
     if (findings.has_more || findings.plans.some((plan) => plan.rows.length > 0 || plan.action === 'undo'))
