@@ -13,7 +13,7 @@ import { confirm } from '../confirm.js'
 import { ExitCode } from '../exit-codes.js'
 import { ItemDisplay } from '../item-display.js'
 import { shellWord } from '../shell-word.js'
-import { addFinding, type Findings, isPartial, isUnfinished, noFindings } from './findings.js'
+import { addFinding, type Findings, isPartial, isUnfinished, noFindings, type Row } from './findings.js'
 import { printDoubts, printDraft, printResult } from './print-findings.js'
 
 export interface RunOptions extends TimedOptions {
@@ -89,9 +89,10 @@ async function runPiece(
     stderr.write(
       '--into waits for the operations that are left out, since they may give the same items back\n',
     )
-  if (request.into !== undefined && findings.plans.some(({ created }) => created.length > 0))
+  const isRefilled = ({ change, storage }: Row) => BigInt(change) > 0n && storage !== request.into
+  if (request.into !== undefined && findings.plans.some((plan) => plan.rows.some(isRefilled)))
     stderr.write(
-      'warning: --into redirects only deposits. The items that this creates return to the storages from which they were withdrawn\n',
+      'warning: --into redirects only deposits. Withdrawn items return to the storages from which they were taken\n',
     )
   const applied = !dryRun && findings.plans.length > 0
   if (applied) {
