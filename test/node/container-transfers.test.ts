@@ -367,3 +367,16 @@ t.test('an output finds its items among more changes than it can note', async (t
   await mesh.pass(10_000)
   t.equal(Object.keys(chest.items).length, MAX_REMEMBERED + 2)
 })
+
+t.test('an idle output notices a kind that a rename brings within its filter', async (t) => {
+  await using mesh = new TestMesh()
+  const node = await mesh.start('a')
+  node.storage('vault').deposit('grass', 3)
+  await link(mesh, node, { direction: 'output', items: ['short_grass'] })
+  const chest = new Chest()
+  using _ = node.containers.attach(chest, { ...PLACE, scope: null })
+  await mesh.pass(2_000)
+  await mesh.passUntil(node.renames.create('grass', 'short_grass'))
+  await mesh.pass(5_000)
+  t.same(chest.items, { 'minecraft:short_grass': 3 })
+})
