@@ -152,7 +152,8 @@ export class BusyGame {
     private readonly size: Size,
     private readonly load: Load,
   ) {
-    this.random = new SeededRandom(SERVERS.indexOf(server) + 1)
+    // A row that repeated the moves of the one before it would find their rights in place.
+    this.random = new SeededRandom(SERVERS.indexOf(server) + 1).fork(`${load.players} ${load.hasHoppers}`)
   }
 
   async begin(contender: Contender): Promise<void> {
