@@ -25,6 +25,8 @@ import {
 import { plainItem, range } from './core-game.js'
 
 const PATIENT = { timeoutMs: 120_000 }
+/** Otherwise the keepers would spend the first row on copying the ledger's lines of the stock. */
+const STOCKING = { by: 'machine:stock' }
 const HOPPER_SLOTS = 5
 
 export class MeshContender implements Contender {
@@ -42,7 +44,7 @@ export class MeshContender implements Contender {
   async stock(): Promise<void> {
     const { node } = this
     for (const [storage, amount] of stockOf(this.size))
-      for (const kind of range(KINDS)) node.storage(storage).deposit(plainItem(kind), amount)
+      for (const kind of range(KINDS)) node.storage(storage).deposit(plainItem(kind), amount, STOCKING)
     await this.settle()
     await node.handOver()
   }
