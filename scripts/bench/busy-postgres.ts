@@ -1,6 +1,7 @@
 /** The game of `bench busy` on PostgreSQL alone, as a game would write it without silo-mesh. */
 import { setTimeout as sleep } from 'node:timers/promises'
 import type pg from 'pg'
+import { onAbort } from '../../src/base/util/abort.js'
 import {
   baseOf,
   type Contender,
@@ -160,7 +161,7 @@ export class PostgresContender implements Contender {
   private async openWindow(storage: string, signal: AbortSignal): Promise<void> {
     const window = { storage }
     this.windows.add(window)
-    signal.addEventListener('abort', () => this.windows.delete(window))
+    onAbort(signal, () => this.windows.delete(window))
     if (!this.isPolling) void this.poll()
     await this.draw([storage])
   }
