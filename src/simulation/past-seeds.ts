@@ -124,4 +124,5 @@ export const PAST_SEEDS: readonly (readonly [seed: number, workload: string, wha
   [93151998541824, 'ageing', 'the dropped cells of a retired server are taken for lost after a restart'],
   [108082900107264, 'ageing', "the next server of a name does not know its predecessor's save"],
   [28545798078464, 'ageing', 'a server that has lost its links forgets the group, and refuses a freed name'],
+  [28793396854784, 'older-releases', 'the only member that has reported the last writes leaves the mesh'],
 ]

@@ -30,10 +30,11 @@ export class RetirementSteps {
 
   report(server: string, member: string, holding: Holding): StrongTransaction {
     const value = encodeHolding({ ...holding, isMarked: true })
-    return this.transaction(server, [
-      put(`${HOLDING_PREFIX}${server}/${member}`, value),
-      put(REPORTED_PREFIX + server),
-    ])
+    const key = `${HOLDING_PREFIX}${server}/${member}`
+    // A new server that still replays the log may not have seen a report under its name. It may replace one only because
+    // others cover it, and those may be replaced at the same moment.
+    const read = this.store.get(key) ? [key, REPORTED_PREFIX + server] : [key]
+    return this.transaction(server, [put(key, value), put(REPORTED_PREFIX + server)], read)
   }
 
   takeOver(server: string, shares: readonly Share[], passesStopped: boolean): StrongTransaction {

@@ -333,7 +333,7 @@ export class Retirements implements Succession {
       case 'report-again':
         logger.warn(
           { server },
-          'no member holds the last reported writes of a retired server; collecting reports again',
+          'the member that reported the last writes of a retired server is gone; collecting reports again',
         )
         void this.writes.send(server, step.do, this.steps.reportAgain(server))
     }

@@ -1,10 +1,46 @@
 import type { Share } from '../../mesh/membership/core/retirement.js'
-import type { Retiring } from '../../mesh/membership/core/retiring.js'
+import { Retiring, type SeenMesh } from '../../mesh/membership/core/retiring.js'
+import { RetirementSteps } from '../../mesh/membership/retirement-steps.js'
 import { Retirements } from '../../mesh/membership/retirements.js'
 import { ReturnedServer } from '../../node/lifecycle/returned-server.js'
 import type { Mutant } from './mutant.js'
 
+const missingWrites = { invariant: 'F3', alsoInvariants: ['F7'], withinSeeds: 12, workload: 'reporter-hunt' }
+
+interface Discarding {
+  mayDiscard(server: string, member: string, mesh: SeenMesh): boolean
+}
+
+/** Discards some lapsed reports although no other report covers them. */
+function discarding(name: string, isDiscarded: (member: string, mesh: SeenMesh) => boolean): Mutant {
+  return {
+    ...missingWrites,
+    name,
+    apply(run) {
+      run.override(Retiring.prototype as unknown as Discarding, 'mayDiscard', (mayDiscard) => {
+        return function (this: Discarding, server, member, mesh) {
+          return isDiscarded(member, mesh) || mayDiscard.call(this, server, member, mesh)
+        }
+      })
+    },
+  }
+}
+
 export const retirementMutants: readonly Mutant[] = [
+  discarding('a-takeover-ignores-the-report-of-a-lost-member', (member, mesh) => member !== mesh.self),
+  discarding('a-new-server-replaces-a-higher-report', (member, mesh) => member === mesh.self),
+  {
+    ...missingWrites,
+    name: 'a-new-server-replaces-a-report-that-it-has-not-seen',
+    apply(run) {
+      run.override(RetirementSteps.prototype, 'report', (report) => {
+        return function (this: RetirementSteps, ...given) {
+          const transaction = report.apply(this, given)
+          return { ...transaction, comparisons: transaction.comparisons!.slice(0, 1) }
+        }
+      })
+    },
+  },
   {
     name: 'a-retired-server-drops-its-writes-unlisted',
     invariant: 'F8',

@@ -107,6 +107,7 @@ export const WORKLOAD_SHAPES: Readonly<Record<string, Shape>> = {
   'renamed-saves': { weather: withCrashes, adjust: steps(forSaves, strong) },
   renames: { weather: withSplits, adjust: ofRenames },
   'repeated-ids': ofIds,
+  'reporter-hunt': ofMembership,
   requests: ofIds,
   'retired-ids': ofMembership,
   retries: { adjust: withoutForgetting },

@@ -39,6 +39,7 @@ import { reads } from './reads.js'
 import { renamedSaves } from './renamed-saves.js'
 import { renames, upperCase } from './renames.js'
 import { repeatedIds } from './repeated-ids.js'
+import { reporterHunt } from './reporter-hunt.js'
 import { requests } from './requests.js'
 import { retiredIds } from './retired-ids.js'
 import { retries } from './retries.js'
@@ -90,6 +91,7 @@ export const WORKLOADS: ReadonlyMap<string, Workload> = new Map(
     termHunt,
     membershipHunt,
     membership,
+    reporterHunt,
     lostDiskHunt,
     lockHunt,
     founders,

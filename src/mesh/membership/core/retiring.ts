@@ -38,7 +38,7 @@ export type RetirementStep =
   | { readonly do: 'report' }
   /** Fix the final sequence numbers and the successors. `passesStopped` means that this relies on standing reports. */
   | { readonly do: 'take-over'; readonly shares: readonly Share[]; readonly passesStopped: boolean }
-  /** No remaining member holds the final writes any more, so all members must report again. */
+  /** No remaining member has reported the last writes that members may merge, so all of them must report again. */
   | { readonly do: 'report-again' }
 
 /** The server that has to fold a share now. */
@@ -171,8 +171,10 @@ export class Retiring {
   next(server: string, mesh: SeenMesh): RetirementStep | undefined {
     const entry = this.entries.get(server)
     if (entry?.phase === 'taken') return this.isLost(server, entry, mesh) ? { do: 'report-again' } : undefined
-    if (entry?.phase !== 'fenced') return undefined
-    if (!this.hasReported(server, mesh.self, mesh)) return { do: 'report' }
+    // The report of a server that is leaving would not count, and could only cause another round.
+    if (entry?.phase !== 'fenced' || mesh.hasLeft(mesh.self)) return undefined
+    if (!this.hasReported(server, mesh.self, mesh))
+      return { do: this.mayDiscard(server, mesh.self, mesh) ? 'report' : 'report-again' }
     // A server that is loading may know no other member, and would take its own empty report for all of them.
     const mayPropose = (member: string) => isAlive(member, mesh) && !mesh.members.get(member)?.isLoading
     if (!mayPropose(mesh.self)) return undefined
@@ -180,8 +182,19 @@ export class Retiring {
     const present = this.present(server, mesh)
     if (present.some(([member]) => member < mesh.self && mayPropose(member))) return undefined
     if (this.missing(server, mesh).length > 0) return undefined
+    const lapsed = this.reports(server).filter(([member]) => mesh.hasLeft(member))
+    if (!lapsed.every(([member]) => this.mayDiscard(server, member, mesh))) return { do: 'report-again' }
     const passesStopped = this.unreported(server, mesh).length > 0
     return { do: 'take-over', shares: this.share(server, present, mesh), passesStopped }
+  }
+
+  /**
+   * Whether the retirement can do without the report of a member that has left or lost its state. Members go on merging up to
+   * the highest report after they have sent their own, so only new reports can tell who holds the writes that this one adds.
+   */
+  private mayDiscard(server: string, member: string, mesh: SeenMesh): boolean {
+    const report = this.holdings.get(server)?.get(member)
+    return report === undefined || !this.addsWrites(server, report, mesh)
   }
 
   private share(server: string, present: readonly Report[], mesh: SeenMesh): Share[] {

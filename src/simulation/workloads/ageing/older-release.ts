@@ -26,7 +26,8 @@ interface Decoding {
 /**
  * Makes a node take part in retirements as 0.5.0 does. It reads no standing report, settles no share, writes its reports at once and
  * without the marker, and drops the newer fields of every share that it rewrites. The checkers need a node of today's classes, so
- * `test/released` runs the real release in one such story.
+ * `test/released` runs the real release in one such story. The node does ask for new reports when the highest one lapses. 0.5.0
+ * does not, and no other server can make up for that (docs/operations/upgrading.md).
  */
 export function actAsOlderRelease(node: MeshNode): void {
   const { retirements } = coreOf(node)

@@ -48,6 +48,7 @@ class Story {
       this.members.set(name, { ...seen!, isAlive: true })
       this.held.set(name, { 'b@1': 3, 'x@1': 9, 'x@2': 4 })
     } else if (what === 'away') this.members.set(name, { ...seen!, isAlive: false })
+    else if (what === 'merges') this.merge(name)
     else if (what === 'forgets') {
       this.members.set(name, { ...seen!, replica: `${name}@2` })
       this.held.set(name, {})
@@ -59,6 +60,17 @@ class Story {
       this.lines.push(`  ${name}: ${mayEnd ? 'over' : 'waits for what it was to take over itself'}`)
       if (mayEnd) this.entries.set(name, { ...entry, phase: 'over', shares: [{ ...share!, isDone: true }] })
     } else throw new Error(what)
+  }
+
+  /** Takes from the other members whatever the retirements allow. */
+  private merge(self: string): void {
+    const own = this.held.get(self)!
+    for (const member of this.members.keys())
+      for (const [replica, number] of Object.entries(this.held.get(member)!))
+        if (number > (own[replica] ?? 0) && this.retiring.takes('', replica, number)) {
+          own[replica] = number
+          this.lines.push(`  ${self} holds ${replica} ${number}`)
+        }
   }
 
   private get retiring(): Retiring {
@@ -105,7 +117,7 @@ class Story {
         case 'report-again': {
           this.entries.set(server, { ...entry, phase: 'fenced' })
           this.holdings.delete(server)
-          say('nobody has the last writes any more: all report again')
+          say('no remaining member has reported the last writes: all report again')
         }
       }
     }
@@ -126,6 +138,22 @@ const STORIES: Readonly<
   'the only holder of the last writes forgets them before they are fetched': {
     held: { a: { 'x@1': 5 }, m: { 'x@1': 9 }, x: {} },
     commands: ['retire x', 'turn a m', 'turn a', 'forgets m', 'turn a', 'turn a m', 'turn a'],
+  },
+  'a member merges beyond its report, and the one that reported more is retired': {
+    held: { a: { 'x@1': 5 }, b: { 'x@1': 5 }, m: { 'x@1': 9 }, x: {} },
+    commands: ['retire x', 'turn b m', 'merges b', 'retire m', 'turn a', 'turn a', 'turn b a', 'turn a'],
+  },
+  'a member merges beyond its report, and the one that reported more forgets': {
+    held: { a: { 'x@1': 5 }, b: { 'x@1': 5 }, m: { 'x@1': 9 }, x: {} },
+    commands: ['retire x', 'turn b m', 'merges b', 'forgets m', 'turn m', 'turn a b m', 'turn a'],
+  },
+  'a report that another one covers lapses without a new round': {
+    held: { a: { 'x@1': 9 }, m: { 'x@1': 9 }, n: { 'x@1': 9 }, x: {} },
+    commands: ['retire x', 'turn a m n', 'forgets m', 'retire n', 'turn m', 'turn a'],
+  },
+  'a server that has left sends no report': {
+    held: { a: { 'x@1': 5 }, x: { 'x@1': 9 } },
+    commands: ['retire x', 'turn x a', 'turn a'],
   },
   'a successor is retired before it is done': {
     held: { a: { 'x@1': 5, 'b@1': 3 }, b: { 'x@1': 9 }, c: { 'b@1': 4 }, x: {} },
