@@ -103,6 +103,7 @@ export const SLOW = [
   'node/forgetting',
   'node/freeing',
   'node/join-traffic',
+  'node/lapsed-reports',
   'node/large-batches',
   'node/ledger-copies',
   'node/ledger-search',

@@ -368,6 +368,25 @@ t.test('an output finds its items among more changes than it can note', async (t
   t.equal(Object.keys(chest.items).length, MAX_REMEMBERED + 2)
 })
 
+t.test(
+  'an output is idle once the kind that its container refuses has run out among many changes',
+  async (t) => {
+    await using mesh = new TestMesh()
+    const node = await mesh.start('a')
+    const vault = node.storage('vault')
+    await link(mesh, node, { direction: 'output', items: ['*_ore'] })
+    vault.deposit(ORE, 3)
+    const full = { contents: () => [], extract: () => 0, insert: () => 0, spaceFor: () => 0 }
+    using attached = node.containers.attach(full, { ...PLACE, scope: null })
+    await mesh.pass(2_000)
+    t.equal(attached.progress()[0]?.state, 'target-full')
+    for (let kind = 0; kind <= MAX_REMEMBERED; kind++) vault.deposit(`junk_${kind}`, 1)
+    vault.tryWithdraw(ORE, 3)
+    await mesh.pass(5_000)
+    t.equal(attached.progress()[0]?.state, 'idle')
+  },
+)
+
 t.test('an idle output notices a kind that a rename brings within its filter', async (t) => {
   await using mesh = new TestMesh()
   const node = await mesh.start('a')

@@ -8,7 +8,7 @@ import { put, unchanged } from '../../consensus/registry/values.js'
 import { decodeRetirement } from './core/retirement.js'
 import { fencedEntry } from './core/retiring.js'
 import type { MeshView } from './mesh-view.js'
-import { deleteReports, putEntry } from './retirement-records.js'
+import { putEntry, restartReports } from './retirement-records.js'
 
 /** The most servers in one retirement, since a single strong write has to fence them all. */
 export const MAX_RETIRED_AT_ONCE = 32
@@ -70,11 +70,12 @@ export function planFences(
   })
   if (due.length === 0) return undefined
   const atMs = view.timeMs()
+  const isStranger = (member: string) => view.lastReplicaOf(member) === undefined && !view.hasDeparted(member)
   const operations = due.flatMap(({ earlier, last, server }) => [
     putEntry(server, { ...fencedEntry(last, by, earlier), ...(atMs !== undefined && { atMs }) }),
     { kind: 'delete', key: BINDING_PREFIX + server } as const,
     // The reports on an earlier server of this name say nothing about the later one.
-    ...(earlier && earlier.phase !== 'over' ? [deleteReports(server)] : []),
+    ...(earlier && earlier.phase !== 'over' ? restartReports(store, earlier.last, isStranger) : []),
   ])
   return {
     comparisons: due.map(({ server }) => unchanged(store, RETIREMENT_PREFIX + server)),

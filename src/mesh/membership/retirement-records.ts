@@ -1,4 +1,5 @@
 import { FrameError } from '../../base/model/errors.js'
+import { type ReplicaId, serverOfReplica } from '../../base/model/identity.js'
 import type { Logger } from '../../base/model/logger.js'
 import type { StrongStore } from '../../consensus/group/strong-store.js'
 import type { Operation } from '../../consensus/kv/commands.js'
@@ -15,8 +16,10 @@ import {
   decodeHolding,
   decodeRetirement,
   decodeStanding,
+  encodeHolding,
   encodeRetirement,
   type Holding,
+  namesThatFit,
   type Retirement,
   type Standing,
 } from './core/retirement.js'
@@ -91,6 +94,34 @@ export function putEntry(server: string, entry: Retirement): Operation {
 
 export function deleteReports(server: string): Operation {
   return { kind: 'delete-prefix', prefix: `${HOLDING_PREFIX}${server}/` }
+}
+
+/**
+ * Deletes the reports on a server for a new round. A member that this server does not know may be named nowhere else, and must
+ * still be awaited. Such names stay in an empty report under the retired replica, which counts as no member's.
+ */
+export function restartReports(
+  store: StrongStore,
+  last: ReplicaId,
+  isStranger: (member: string) => boolean,
+): Operation[] {
+  const server = serverOfReplica(last)
+  const prefix = `${HOLDING_PREFIX}${server}/`
+  const named = store.list(prefix).flatMap(({ key, value }) => [key.slice(prefix.length), ...namesIn(value)])
+  const knows = namesThatFit([...new Set(named)].filter(isStranger))
+  if (knows.length === 0) return [deleteReports(server)]
+  const names = encodeHolding({ replica: last, knows, shares: [], isMarked: true })
+  return [deleteReports(server), put(prefix + server, names)]
+}
+
+/** `RetirementRecords` warns of a report that cannot be read. */
+function namesIn(report: Uint8Array): readonly string[] {
+  try {
+    return decodeHolding(report).knows
+  } catch (error) {
+    if (!(error instanceof FrameError)) throw error
+    return []
+  }
 }
 
 export function deleteReportMarker(server: string): Operation {

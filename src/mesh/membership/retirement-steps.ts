@@ -16,8 +16,14 @@ import {
 } from '../../consensus/kv/group-keys.js'
 import { put, unchanged } from '../../consensus/registry/values.js'
 import { encodeHolding, type Holding, type Retirement, type Share } from './core/retirement.js'
-import { withShares } from './core/retiring.js'
-import { deleteReportMarker, deleteReports, putEntry, type RetirementRecords } from './retirement-records.js'
+import { type SeenMesh, withShares } from './core/retiring.js'
+import {
+  deleteReportMarker,
+  deleteReports,
+  putEntry,
+  type RetirementRecords,
+  restartReports,
+} from './retirement-records.js'
 
 /** With more successors than this, a takeover compares the key that changes with every retirement instead of theirs. */
 const MAX_COMPARED_SUCCESSORS = 4
@@ -60,9 +66,13 @@ export class RetirementSteps {
     return standing !== undefined && standing.replica <= last
   }
 
-  reportAgain(server: string): StrongTransaction {
+  reportAgain(server: string, mesh: SeenMesh): StrongTransaction {
     const entry = this.records.open.get(server)!
-    return this.transaction(server, [putEntry(server, { ...entry, phase: 'fenced' }), deleteReports(server)])
+    const isStranger = (member: string) => !mesh.members.has(member) && !mesh.hasLeft(member)
+    return this.transaction(server, [
+      putEntry(server, { ...entry, phase: 'fenced' }),
+      ...restartReports(this.store, entry.last, isStranger),
+    ])
   }
 
   /** Replaces the share of one partition. `passesStopped` means that this relies on standing reports. */

@@ -12,8 +12,8 @@ import { isUpTo } from '../../state/model/fold.js'
 import type { Partition } from '../../state/partition/partition.js'
 import { hasUnfinishedWithdrawals } from '../../state/partition/provisional.js'
 import { MAX_RESTORES } from '../link/restores.js'
-import { hasAll } from './core/host-entry.js'
-import type { HeldShare, Holding, Retirement, Share } from './core/retirement.js'
+import { type HeldRow, hasAll } from './core/host-entry.js'
+import { type HeldShare, type Holding, namesThatFit, type Retirement, type Share } from './core/retirement.js'
 import { hasMet, isAlive, Retiring, type SeenMesh } from './core/retiring.js'
 import type { DueFold, Succession } from './retirement-folds.js'
 import type { RetirementRecords } from './retirement-records.js'
@@ -62,8 +62,6 @@ const LOOK_EVERY_MS = 250
 /** A report that would name more members than this first waits for that of the first member, which names them for all. */
 const FEW_NAMES = 32
 const FIRST_REPORT_MS = 2_000
-/** The part of a value that the names in a report may take. Other reports name the rest, all of which are alive. */
-const MAX_NAME_BYTES = 48 * 1024
 
 /**
  * Drives this server's part in the retirement of others (docs/internals/garbage-collection.md). It refuses their new
@@ -298,7 +296,13 @@ export class Retirements implements Succession {
     this.timer?.cancel()
     if (!this.isStarted || this.known.entries.size === 0) return
     this.timer = this.options.environment.scheduler.after(LOOK_EVERY_MS, () => this.look.ask())
-    const mesh = this.options.mesh()
+    const holdsHere = (name: string, { number, replica }: HeldRow) => {
+      const partition = this.options.partitions.byName.get(name)
+      return (
+        partition !== undefined && (partition.known(replica) >= number || partition.folds.isReleased(replica))
+      )
+    }
+    const mesh = { ...this.options.mesh(), holdsHere }
     for (const [server, entry] of this.known.entries)
       if (this.writes.isReady(server)) this.takeStep(server, entry, mesh)
     this.finishDroppedWorlds()
@@ -335,7 +339,7 @@ export class Retirements implements Succession {
           { server },
           'the member that reported the last writes of a retired server is gone; collecting reports again',
         )
-        void this.writes.send(server, step.do, this.steps.reportAgain(server))
+        void this.writes.send(server, step.do, this.steps.reportAgain(server, mesh))
     }
   }
 
@@ -388,11 +392,8 @@ export class Retirements implements Succession {
       if (hasNoPart && this.known.mayEnd(server, partition.name)) continue
       shares.push({ partition: partition.name, rows, released })
     }
-    let bytes = 0
-    const knows = this.known.toName(server, mesh).filter((member) => {
-      bytes += member.length + 2
-      return bytes <= MAX_NAME_BYTES
-    })
+    // Other reports name those that do not fit, all of which are alive.
+    const knows = namesThatFit(this.known.toName(server, mesh))
     return { replica: mesh.members.get(mesh.self)!.replica, knows, shares }
   }
 

@@ -98,7 +98,18 @@ export interface Standing {
 const MAX_ROWS = 2_048
 const MAX_SHARES = 1_025
 const MAX_KNOWN = 1_024
+/** The part of a value that the names in a report may take. */
+const MAX_NAME_BYTES = 48 * 1024
 const PHASES = ['fenced', 'taken', 'over'] as const
+
+/** The first of the names, as many as a report has room for. */
+export function namesThatFit(names: readonly string[]): string[] {
+  let bytes = 0
+  return names.slice(0, MAX_KNOWN).filter((name) => {
+    bytes += name.length + 2
+    return bytes <= MAX_NAME_BYTES
+  })
+}
 
 export function encodeRetirement({ atMs, before, by, last, phase, shares }: Retirement): Uint8Array {
   const wire = shares.map(({ chosenAs, grantor, isDone, isSettled = false, partition, rows, successor }) => [

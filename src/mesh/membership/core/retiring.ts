@@ -30,6 +30,8 @@ export interface SeenMesh {
   hasLeft(server: string): boolean
   /** The partitions of the worlds that a retired server has hosted. */
   worldsOf?(last: ReplicaId): readonly string[]
+  /** Whether this server has a replica's writes up to that number, or the fold that has replaced them. */
+  holdsHere?(partition: string, row: HeldRow): boolean
 }
 
 /** The next step that this server takes in another server's retirement. */
@@ -163,14 +165,19 @@ export class Retiring {
 
   /** The reports that still stand for what their members hold. */
   private present(server: string, mesh: SeenMesh): Report[] {
-    return this.reports(server).filter(
-      ([member]) => !mesh.hasLeft(member) && this.hasReported(server, member, mesh),
-    )
+    return this.reports(server).filter(([member]) => this.isPresent(server, member, mesh))
+  }
+
+  private isPresent(server: string, member: string, mesh: SeenMesh): boolean {
+    return !mesh.hasLeft(member) && this.hasReported(server, member, mesh)
   }
 
   next(server: string, mesh: SeenMesh): RetirementStep | undefined {
     const entry = this.entries.get(server)
-    if (entry?.phase === 'taken') return this.isLost(server, entry, mesh) ? { do: 'report-again' } : undefined
+    if (entry?.phase === 'taken') {
+      if (this.hasOverstated(server, entry, mesh)) return { do: 'report' }
+      return this.isLost(server, entry, mesh) ? { do: 'report-again' } : undefined
+    }
     // The report of a server that is leaving would not count, and could only cause another round.
     if (entry?.phase !== 'fenced' || mesh.hasLeft(mesh.self)) return undefined
     if (!this.hasReported(server, mesh.self, mesh))
@@ -182,7 +189,7 @@ export class Retiring {
     const present = this.present(server, mesh)
     if (present.some(([member]) => member < mesh.self && mayPropose(member))) return undefined
     if (this.missing(server, mesh).length > 0) return undefined
-    const lapsed = this.reports(server).filter(([member]) => mesh.hasLeft(member))
+    const lapsed = this.reports(server).filter(([member]) => !this.isPresent(server, member, mesh))
     if (!lapsed.every(([member]) => this.mayDiscard(server, member, mesh))) return { do: 'report-again' }
     const passesStopped = this.unreported(server, mesh).length > 0
     return { do: 'take-over', shares: this.share(server, present, mesh), passesStopped }
@@ -254,6 +261,21 @@ export class Retiring {
   private isOpen(server: string): boolean {
     const phase = this.entries.get(server)?.phase
     return phase !== undefined && phase !== 'over'
+  }
+
+  /**
+   * Whether a successor may be waiting for writes that this server has reported and no longer holds, because it has dropped the
+   * world, or runs from a backup as the same replica. A report may fall once the final numbers are fixed.
+   */
+  private hasOverstated(server: string, entry: Retirement, mesh: SeenMesh): boolean {
+    if (!this.hasReported(server, mesh.self, mesh)) return false
+    const { shares } = this.holdings.get(server)!.get(mesh.self)!
+    const lacks = (partition: string, row: HeldRow) =>
+      numberIn(shares, partition, row.replica) >= row.number && mesh.holdsHere?.(partition, row) === false
+    return entry.shares.some(
+      ({ isDone, isSettled, partition, rows }) =>
+        !isDone && !isSettled && rows.some((row) => lacks(partition, row)),
+    )
   }
 
   /**

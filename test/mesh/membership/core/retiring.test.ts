@@ -49,6 +49,12 @@ class Story {
       this.held.set(name, { 'b@1': 3, 'x@1': 9, 'x@2': 4 })
     } else if (what === 'away') this.members.set(name, { ...seen!, isAlive: false })
     else if (what === 'merges') this.merge(name)
+    else if (what === 'stops')
+      this.members.set(name, {
+        ...seen!,
+        isAlive: false,
+        standing: { replica: seen!.replica, knows: [], shares: [] },
+      })
     else if (what === 'forgets') {
       this.members.set(name, { ...seen!, replica: `${name}@2` })
       this.held.set(name, {})
@@ -146,6 +152,10 @@ const STORIES: Readonly<
   'a member merges beyond its report, and the one that reported more forgets': {
     held: { a: { 'x@1': 5 }, b: { 'x@1': 5 }, m: { 'x@1': 9 }, x: {} },
     commands: ['retire x', 'turn b m', 'merges b', 'forgets m', 'turn m', 'turn a b m', 'turn a'],
+  },
+  'the one that reported more forgets, and stops with a standing report': {
+    held: { a: { 'x@1': 5 }, b: { 'x@1': 5 }, m: { 'x@1': 9 }, x: {} },
+    commands: ['retire x', 'turn b m', 'merges b', 'forgets m', 'stops m', 'turn a a', 'turn b a', 'turn a'],
   },
   'a report that another one covers lapses without a new round': {
     held: { a: { 'x@1': 9 }, m: { 'x@1': 9 }, n: { 'x@1': 9 }, x: {} },
