@@ -4,6 +4,9 @@ import { coreOf } from '../../src/node/internals.js'
 import type { MeshNode } from '../../src/node/mesh-node.js'
 import { ChangingMesh, copyDirectory, DIRT, keysOf, MEMBER } from './changing-mesh.js'
 
+const worlds = ['nether']
+const HOST = { ...MEMBER, worlds }
+const vault = (node: MeshNode) => node.storage('vault', { world: 'nether' })
 const phaseOf = (node: MeshNode, server: string) => coreOf(node).retirements.get(server)?.phase
 
 /** Keeps the writes of these servers from a node, until the returned function is called. */
@@ -75,23 +78,72 @@ t.test('a new round of reports still awaits a member that only a deleted report 
   t.equal(await mesh.takeAll(keeper), 15n)
 })
 
-t.test('a retirement ends although the only holder of its last writes drops their world', async (t) => {
-  const worlds = ['nether']
-  const vault = (node: MeshNode) => node.storage('vault', { world: 'nether' })
-  const { keeper, mesh } = await ChangingMesh.found(t, { worlds })
-  const holder = await mesh.ready('holder', { ...MEMBER, worlds })
-  const lost = await mesh.ready('lost', { ...MEMBER, worlds })
+for (const thenStops of [false, true])
+  t.test(
+    `a retirement ends although the only holder drops the world${thenStops ? ' and stops' : ''}`,
+    async (t) => {
+      const { keeper, mesh } = await ChangingMesh.found(t, { worlds })
+      const holder = await mesh.ready('holder', { ...HOST, standingReport: true })
+      const lost = await mesh.ready('lost', HOST)
+      await mesh.passUntil((await mesh.ready('absent')).stop())
+      vault(lost).deposit(DIRT, 10)
+      await mesh.pass(2_000)
+      const catchUp = lagBehind(keeper, 'lost')
+      vault(lost).deposit(DIRT, 5)
+      await mesh.pass(2_000)
+      await mesh.lose('lost', keeper)
+      await mesh.passUntil(holder.worlds.drop('nether', { force: true }))
+      if (thenStops) await mesh.passUntil(holder.stop())
+      catchUp()
+      await mesh.ready('absent')
+      await mesh.pass(60_000)
+      t.strictSame(keeper.status().retiring, [])
+      t.equal((await mesh.passUntil(vault(keeper).take(DIRT, 100))).amount, 10n)
+    },
+  )
+
+t.test('a world that has moved since the reports is folded without a member that is now off', async (t) => {
+  const { keeper, mesh } = await ChangingMesh.found(t)
+  const [holder, lost] = [await mesh.ready('holder', HOST), await mesh.ready('lost', HOST)]
+  const [early, next] = [await mesh.ready('early'), await mesh.ready('next')]
   await mesh.passUntil((await mesh.ready('absent')).stop())
   vault(lost).deposit(DIRT, 10)
-  await mesh.pass(2_000)
-  const catchUp = lagBehind(keeper, 'lost')
+  await mesh.pass(5_000)
+  await mesh.lose('lost', keeper)
+  await mesh.passUntil(early.stop())
+  await mesh.passUntil(next.worlds.add('nether'))
+  await mesh.pass(3_000)
+  await mesh.passUntil(holder.worlds.drop('nether'))
+  await mesh.passUntil(next.stop())
+  await mesh.ready('absent')
+  await mesh.pass(10_000)
+  const host = await mesh.ready('next')
+  await mesh.pass(60_000)
+  t.equal((await mesh.passUntil(vault(host).take(DIRT, 100))).amount, 10n)
+})
+
+t.test('a new round keeps the final numbers of a fold that is released', async (t) => {
+  const { keeper, mesh } = await ChangingMesh.found(t, { worlds })
+  await mesh.ready('holder', HOST)
+  const lost = await mesh.ready('lost', HOST)
+  lost.storage('vault').deposit(DIRT, 7)
+  await mesh.pass(3_000)
+  const { gone } = coreOf(keeper).durableState.partitions
+  const { takes } = gone
+  gone.takes = (partition, ...write) => partition === '' && takes(partition, ...write)
   vault(lost).deposit(DIRT, 5)
   await mesh.pass(2_000)
   await mesh.lose('lost', keeper)
-  await mesh.passUntil(holder.worlds.drop('nether', { force: true }))
-  catchUp()
-  await mesh.ready('absent')
-  await mesh.pass(30_000)
+  await mesh.pass(10_000)
+  const finalRows = () =>
+    coreOf(keeper)
+      .retirements.get('lost')!
+      .shares.find(({ partition }) => partition === '')?.rows
+  const fixed = finalRows()
+  t.equal(fixed?.length, 1)
+  await mesh.lose('holder', keeper)
+  gone.takes = takes
+  await mesh.pass(60_000)
   t.equal(phaseOf(keeper, 'lost'), 'over')
-  t.equal((await mesh.passUntil(vault(keeper).take(DIRT, 100))).amount, 10n)
+  t.strictSame(finalRows(), fixed)
 })

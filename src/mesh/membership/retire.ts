@@ -99,6 +99,6 @@ function unknown(server: string): RetirementRefusedError {
   return new RetirementRefusedError(
     server,
     'unknown',
-    'no server of this name is known here; see `silo-mesh members`',
+    'no server of this name is known here; see `silo-mesh members`. If a retirement waits for it and it is lost, let a new server of that name join and leave',
   )
 }

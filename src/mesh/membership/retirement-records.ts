@@ -97,18 +97,18 @@ export function deleteReports(server: string): Operation {
 }
 
 /**
- * Deletes the reports on a server for a new round. A member that this server does not know may be named nowhere else, and must
- * still be awaited. Such names stay in an empty report under the retired replica, which counts as no member's.
+ * Deletes the reports on a server for a new round. An absent member may be named nowhere else, and must still be awaited. The
+ * names that pass `keeps` stay in an empty report under the retired replica, which counts as no member's.
  */
 export function restartReports(
   store: StrongStore,
   last: ReplicaId,
-  isStranger: (member: string) => boolean,
+  keeps: (member: string) => boolean,
 ): Operation[] {
   const server = serverOfReplica(last)
   const prefix = `${HOLDING_PREFIX}${server}/`
   const named = store.list(prefix).flatMap(({ key, value }) => [key.slice(prefix.length), ...namesIn(value)])
-  const knows = namesThatFit([...new Set(named)].filter(isStranger))
+  const knows = namesThatFit([...new Set(named)].filter(keeps))
   if (knows.length === 0) return [deleteReports(server)]
   const names = encodeHolding({ replica: last, knows, shares: [], isMarked: true })
   return [deleteReports(server), put(prefix + server, names)]

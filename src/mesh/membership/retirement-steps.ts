@@ -16,7 +16,7 @@ import {
 } from '../../consensus/kv/group-keys.js'
 import { put, unchanged } from '../../consensus/registry/values.js'
 import { encodeHolding, type Holding, type Retirement, type Share } from './core/retirement.js'
-import { type SeenMesh, withShares } from './core/retiring.js'
+import { isAlive, type SeenMesh, withShares } from './core/retiring.js'
 import {
   deleteReportMarker,
   deleteReports,
@@ -68,10 +68,10 @@ export class RetirementSteps {
 
   reportAgain(server: string, mesh: SeenMesh): StrongTransaction {
     const entry = this.records.open.get(server)!
-    const isStranger = (member: string) => !mesh.members.has(member) && !mesh.hasLeft(member)
+    const isAwaited = (member: string) => !mesh.hasLeft(member) && !isAlive(member, mesh)
     return this.transaction(server, [
       putEntry(server, { ...entry, phase: 'fenced' }),
-      ...restartReports(this.store, entry.last, isStranger),
+      ...restartReports(this.store, entry.last, isAwaited),
     ])
   }
 

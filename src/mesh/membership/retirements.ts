@@ -6,7 +6,7 @@ import type { StrongChange, StrongStore } from '../../consensus/group/strong-sto
 import { GROUP_RESTORED_KEY, RETIREMENTS_KEY } from '../../consensus/kv/group-keys.js'
 import type { KeyEvent } from '../../consensus/kv/key-value-store.js'
 import { put } from '../../consensus/registry/values.js'
-import type { Partitions } from '../../durable/commit/partitions.js'
+import { type Partitions, SHARED_PARTITION } from '../../durable/commit/partitions.js'
 import { formerReplicas } from '../../state/gc/rights-reclaimer.js'
 import { isUpTo } from '../../state/model/fold.js'
 import type { Partition } from '../../state/partition/partition.js'
@@ -62,6 +62,11 @@ const LOOK_EVERY_MS = 250
 /** A report that would name more members than this first waits for that of the first member, which names them for all. */
 const FEW_NAMES = 32
 const FIRST_REPORT_MS = 2_000
+/**
+ * A world may have moved to a host that reported before it had the world. A successor gets this long to fetch the writes from
+ * there, because a new round of reports would wait for every member.
+ */
+const WORLD_FETCH_MS = 30_000
 
 /**
  * Drives this server's part in the retirement of others (docs/internals/garbage-collection.md). It refuses their new
@@ -75,7 +80,7 @@ export class Retirements implements Succession {
   private readonly steps: RetirementSteps
   private readonly writes: RetirementWrites
   private readonly look: Coalesced
-  /** When this server first had to report in a round of reports. It goes with that round's entry. */
+  /** When a step that this server puts off first became due. It goes with the entry from which the step follows. */
   private readonly dueSinceMs = new WeakMap<Retirement, number>()
   /** When this process learned of each retirement that has no time. An entry with one removes it. */
   private readonly undatedMs = new Map<string, number>()
@@ -335,6 +340,7 @@ export class Retirements implements Succession {
         return
       }
       case 'report-again':
+        if (step.lostIn?.includes(SHARED_PARTITION) === false && this.dueForMs(entry) < WORLD_FETCH_MS) return
         logger.warn(
           { server },
           'the member that reported the last writes of a retired server is gone; collecting reports again',
@@ -344,14 +350,17 @@ export class Retirements implements Succession {
   }
 
   private putsOff(server: string, entry: Retirement, holding: Holding, mesh: SeenMesh): boolean {
-    const { environment, isFirstRun } = this.options
-    if (isFirstRun && this.known.mayDefer(server, holding, mesh)) return true
+    if (this.options.isFirstRun && this.known.mayDefer(server, holding, mesh)) return true
     if (holding.knows.length <= FEW_NAMES) return false
-    const nowMs = environment.clock.monotonicMs()
+    const isFirst = ![...mesh.members.keys()].some((member) => member < mesh.self && isAlive(member, mesh))
+    return !isFirst && this.dueForMs(entry) < FIRST_REPORT_MS
+  }
+
+  private dueForMs(entry: Retirement): number {
+    const nowMs = this.options.environment.clock.monotonicMs()
     const sinceMs = this.dueSinceMs.get(entry) ?? nowMs
     this.dueSinceMs.set(entry, sinceMs)
-    const isFirst = ![...mesh.members.keys()].some((member) => member < mesh.self && isAlive(member, mesh))
-    return !isFirst && nowMs - sinceMs < FIRST_REPORT_MS
+    return nowMs - sinceMs
   }
 
   /** An heir or a grantor returns to a world that it has dropped. If nobody hosts that world any more, no cell is left to fold. */

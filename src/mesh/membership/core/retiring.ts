@@ -40,8 +40,11 @@ export type RetirementStep =
   | { readonly do: 'report' }
   /** Fix the final sequence numbers and the successors. `passesStopped` means that this relies on standing reports. */
   | { readonly do: 'take-over'; readonly shares: readonly Share[]; readonly passesStopped: boolean }
-  /** No remaining member has reported the last writes that members may merge, so all of them must report again. */
-  | { readonly do: 'report-again' }
+  /**
+   * No remaining member has reported the last writes that members may merge, so all of them must report again. After a takeover,
+   * `lostIn` names the partitions of those writes.
+   */
+  | { readonly do: 'report-again'; readonly lostIn?: readonly string[] }
 
 /** The server that has to fold a share now. */
 export interface Heir {
@@ -132,11 +135,8 @@ export class Retiring {
   private addsWrites(server: string, { shares }: Holding, mesh: SeenMesh): boolean {
     const { before, last } = this.entries.get(server)!
     const reports = this.present(server, mesh)
-    const isReported = (partition: string, { number, replica }: HeldRow) =>
-      reports.some(([, report]) => {
-        const { released = before } = shareIn(report.shares, partition) ?? {}
-        return replica <= released || numberIn(report.shares, partition, replica) >= number
-      })
+    const isReported = (partition: string, row: HeldRow) =>
+      reports.some(([, report]) => covers(report, partition, row))
     return shares.some(({ partition, rows }) =>
       rows.some((row) => isUpTo(row.replica, last) && row.replica > before && !isReported(partition, row)),
     )
@@ -176,7 +176,8 @@ export class Retiring {
     const entry = this.entries.get(server)
     if (entry?.phase === 'taken') {
       if (this.hasOverstated(server, entry, mesh)) return { do: 'report' }
-      return this.isLost(server, entry, mesh) ? { do: 'report-again' } : undefined
+      const lostIn = this.lostPartitions(server, entry, mesh)
+      return lostIn.length > 0 ? { do: 'report-again', lostIn } : undefined
     }
     // The report of a server that is leaving would not count, and could only cause another round.
     if (entry?.phase !== 'fenced' || mesh.hasLeft(mesh.self)) return undefined
@@ -210,14 +211,17 @@ export class Retiring {
     for (const { partition } of shares) partitions.add(partition)
     for (const { share } of this.wards(server)) partitions.add(share.partition)
     return [...partitions].sort().map((partition) => {
-      const numbers = new Map<ReplicaId, number>()
+      const before = shares.find((share) => share.partition === partition)
+      // Nobody reports the writes of a released fold any more, yet a returning server must not take them for unreplicated.
+      const isFolded = ({ replica }: HeldRow) =>
+        before?.isDone || present.some(([, report]) => hasReleased(report.shares, partition, replica))
+      const numbers = new Map(before?.rows.filter(isFolded).map(({ number, replica }) => [replica, number]))
       for (const [, { shares }] of present)
         for (const row of rowsIn(shares, partition))
           numbers.set(row.replica, Math.max(row.number, numbers.get(row.replica) ?? 0))
       const rows = [...numbers].sort(byName).map(([replica, number]) => ({ replica, number }))
       // Keep a successor that was chosen earlier, because it may have begun the fold. If the job has since passed to a
       // later server of this very name, whoever folds that one continues it.
-      const before = shares.find((share) => share.partition === partition)
       if (before && !this.successionOf(before).after.includes(last)) return { ...before, rows }
       const [successor, { replica: chosenAs }] = this.successor(partition, present, mesh)
       return { partition, successor, chosenAs, rows, isDone: false }
@@ -278,18 +282,20 @@ export class Retiring {
     )
   }
 
-  /**
-   * Whether this server is a successor, and no remaining member reports holding all the writes that it must fold.
-   */
-  private isLost(server: string, entry: Retirement, mesh: SeenMesh): boolean {
-    return entry.shares.some((share) => {
+  /** The partitions in which this server has to fold writes that it lacks, and that no remaining member reports holding. */
+  private lostPartitions(server: string, entry: Retirement, mesh: SeenMesh): string[] {
+    const isLost = (share: Share) => {
       if (share.isDone || share.isSettled || this.heirOf(share)?.server !== mesh.self) return false
-      const holders = this.present(server, mesh)
-      return share.rows.some(
-        ({ number, replica }) =>
-          !holders.some(([, { shares }]) => numberIn(shares, share.partition, replica) >= number),
+      // A stopped member cannot lower its report, and its standing one is the later of the two.
+      const reports = this.present(server, mesh).map(
+        ([member, report]) => mesh.members.get(member)?.standing ?? report,
       )
-    })
+      const isHeld = (row: HeldRow) =>
+        mesh.holdsHere?.(share.partition, row) ||
+        reports.some((report) => covers(report, share.partition, row))
+      return !share.rows.every(isHeld)
+    }
+    return entry.shares.filter(isLost).map(({ partition }) => partition)
   }
 
   /**
@@ -377,6 +383,15 @@ export function withShares(entry: Retirement, shares: readonly Share[]): Retirem
 /** Whether a member that has left this standing report holds writes of a retired server, in any partition. */
 export function hasMet({ shares }: Holding, { before, last }: Retirement): boolean {
   return shares.some(({ rows }) => rows.some(({ replica }) => isUpTo(replica, last) && replica > before))
+}
+
+/** Whether a report has a replica's writes up to that number, or the fold that has replaced them. */
+function covers({ shares }: Holding, partition: string, { number, replica }: HeldRow): boolean {
+  return hasReleased(shares, partition, replica) || numberIn(shares, partition, replica) >= number
+}
+
+function hasReleased(shares: readonly HeldShare[], partition: string, replica: ReplicaId): boolean {
+  return replica <= (shareIn(shares, partition)?.released ?? '')
 }
 
 function shareIn(shares: readonly HeldShare[], partition: string): HeldShare | undefined {
