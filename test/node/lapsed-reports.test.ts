@@ -147,3 +147,37 @@ t.test('a new round keeps the final numbers of a fold that is released', async (
   t.equal(phaseOf(keeper, 'lost'), 'over')
   t.strictSame(finalRows(), fixed)
 })
+
+t.test('a stopped member inherits a settled share whose fold was lost with its successor', async (t) => {
+  const { keeper, mesh } = await ChangingMesh.found(t)
+  await mesh.ready('successor', HOST)
+  const off = await mesh.ready('off', { ...HOST, standingReport: true })
+  const lost = await mesh.ready('lost', HOST)
+  vault(lost).deposit(DIRT, 10)
+  await mesh.pass(2_000)
+  await mesh.passUntil(off.stop())
+  vault(lost).deposit(DIRT, 5)
+  await mesh.pass(2_000)
+  await mesh.lose('lost', keeper)
+  await mesh.pass(10_000)
+  await mesh.lose('successor', keeper)
+  const back = await mesh.ready('off', { ...HOST, standingReport: true })
+  await mesh.pass(90_000)
+  t.strictSame(keeper.status().retiring, [])
+  t.equal((await mesh.passUntil(vault(back).take(DIRT, 100))).amount, 10n)
+})
+
+t.test('a share does not grow while its name is reused and a stopped member keeps it open', async (t) => {
+  const { keeper, mesh } = await ChangingMesh.found(t)
+  const off = await mesh.ready('off', { ...MEMBER, standingReport: true })
+  const first = await mesh.match('match', 1)
+  await mesh.passUntil(off.stop())
+  await mesh.depart(first)
+  for (let life = 0; life < 3; life++) {
+    await mesh.pass(5_000)
+    await mesh.depart(await mesh.match('match', 1))
+  }
+  await mesh.pass(5_000)
+  const { phase, shares } = coreOf(keeper).retirements.get('match')!
+  t.strictSame([phase, shares.map(({ rows }) => rows.length)], ['taken', [1]])
+})

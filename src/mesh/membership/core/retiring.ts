@@ -147,7 +147,9 @@ export class Retiring {
    * retirement waits for an absent member anyway. Every short-lived server would otherwise report on every open retirement.
    */
   mayDefer(server: string, own: Holding, mesh: SeenMesh): boolean {
-    const isLatecomer = this.reports(server).length > 0 && !this.named(server).has(mesh.self)
+    // The report under the retired name may only carry the names of an earlier round.
+    const haveBegun = this.reports(server).some(([member]) => member !== server)
+    const isLatecomer = haveBegun && !this.named(server).has(mesh.self)
     if (!isLatecomer || this.addsWrites(server, own, mesh)) return false
     return this.missing(server, mesh).some((member) => !isAlive(member, mesh))
   }
@@ -213,9 +215,10 @@ export class Retiring {
     return [...partitions].sort().map((partition) => {
       const before = shares.find((share) => share.partition === partition)
       // Nobody reports the writes of a released fold any more, yet a returning server must not take them for unreplicated.
-      const isFolded = ({ replica }: HeldRow) =>
-        before?.isDone || present.some(([, report]) => hasReleased(report.shares, partition, replica))
-      const numbers = new Map(before?.rows.filter(isFolded).map(({ number, replica }) => [replica, number]))
+      const isFolded =
+        before?.isDone || present.some(([, report]) => hasReleased(report.shares, partition, last))
+      const folded = isFolded && before ? numberIn([before], partition, last) : 0
+      const numbers = new Map<ReplicaId, number>(folded > 0 ? [[last, folded]] : [])
       for (const [, { shares }] of present)
         for (const row of rowsIn(shares, partition))
           numbers.set(row.replica, Math.max(row.number, numbers.get(row.replica) ?? 0))
@@ -284,16 +287,17 @@ export class Retiring {
 
   /** The partitions in which this server has to fold writes that it lacks, and that no remaining member reports holding. */
   private lostPartitions(server: string, entry: Retirement, mesh: SeenMesh): string[] {
-    const isLost = (share: Share) => {
-      if (share.isDone || share.isSettled || this.heirOf(share)?.server !== mesh.self) return false
-      // A stopped member cannot lower its report, and its standing one is the later of the two.
-      const reports = this.present(server, mesh).map(
-        ([member, report]) => mesh.members.get(member)?.standing ?? report,
+    const isReported = (partition: string, row: HeldRow) =>
+      this.present(server, mesh).some(([member, report]) =>
+        // A stopped member cannot lower its report, so its standing one must agree.
+        [report, mesh.members.get(member)?.standing ?? report].every((one) => covers(one, partition, row)),
       )
-      const isHeld = (row: HeldRow) =>
-        mesh.holdsHere?.(share.partition, row) ||
-        reports.some((report) => covers(report, share.partition, row))
-      return !share.rows.every(isHeld)
+    const isLost = (share: Share) => {
+      const { isDone, isSettled, partition, rows } = share
+      const heir = this.heirOf(share)
+      // The fold of a settled share may have been lost with its successor.
+      if (isDone || heir?.server !== mesh.self || (isSettled && heir.after.length === 0)) return false
+      return !rows.every((row) => mesh.holdsHere?.(partition, row) || isReported(partition, row))
     }
     return entry.shares.filter(isLost).map(({ partition }) => partition)
   }

@@ -231,6 +231,17 @@ t.test('what is taken in of a server that is gone', async (t) => {
   t.notOk(takes({ ...taken, phase: 'over' }, '', 'x@2', 1))
 })
 
+t.test('the names that a new round keeps let no member put its report off', async (t) => {
+  const fenced: Retirement = { last: 'x@1', by: 'a', phase: 'fenced', before: '', shares: [] }
+  const report = (replica: string): Holding => ({ replica, knows: ['off'], shares: [] })
+  const mesh = { self: 'a', members: new Map(), hasLeft: (server: string) => server === 'x' }
+  const mayDefer = (member: string) => {
+    const reports = new Map([['x', new Map([[member, report(`${member}@1`)]])]])
+    return new Retiring(new Map([['x', fenced]]), reports).mayDefer('x', report('a@1'), mesh)
+  }
+  t.strictSame([mayDefer('x'), mayDefer('b')], [false, true])
+})
+
 t.test('a report of 0.4.0 mentions no withdrawals', async (t) => {
   const report = decodeHolding(Buffer.from('8363614031826161616281826081826378403105', 'hex'))
   const shares = [{ partition: '', rows: [{ replica: 'x@1', number: 5 }], needsGame: false }]
