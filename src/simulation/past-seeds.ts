@@ -125,4 +125,12 @@ export const PAST_SEEDS: readonly (readonly [seed: number, workload: string, wha
   [108082900107264, 'ageing', "the next server of a name does not know its predecessor's save"],
   [28545798078464, 'ageing', 'a server that has lost its links forgets the group, and refuses a freed name'],
   [28793396854784, 'older-releases', 'the only member that has reported the last writes leaves the mesh'],
+  [
+    113423136423936,
+    'older-releases',
+    'a successor begins its folds without knowing that it has been retired',
+  ],
+  [103477388148736, 'reporter-hunt', 'a grant to a retired server surfaces after its retirement is over'],
+  [95976059240448, 'ageing', 'an edge leaves before it has chosen its feeder'],
+  [108861043146752, 'ageing', 'a new server notes the released folds of retirements that are over'],
 ]

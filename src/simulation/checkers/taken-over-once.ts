@@ -1,5 +1,7 @@
-import { serverOfReplica } from '../../base/model/identity.js'
+import { type ReplicaId, serverOfReplica } from '../../base/model/identity.js'
 import { inspect } from '../../node/inspect.js'
+import { coreOf } from '../../node/internals.js'
+import { isUpTo } from '../../state/model/fold.js'
 import { watchLateMembers } from '../run/late-members.js'
 import type { Run } from '../run/run.js'
 import type { Checker } from './checker.js'
@@ -14,11 +16,13 @@ export function takenOverOnce(run: Run): Checker {
   run.probes.on('foldBegun', ({ last, partition: name }, server) => {
     const successor = run.serverId(server)
     if (serverOfReplica(last) === successor) return
+    const node = run.cluster.servers[server]?.node
+    // A successor that is cut off may not know that it has been retired. Its job has passed on, and no member merges its fold.
+    if (node && hasBeenTakenOver(run, inspect(node).replica)) return
     run.checked('F6')
     const topic = `${name}\n${last}`
     const before = successors.get(topic)
     successors.set(topic, successor)
-    const node = run.cluster.servers[server]?.node
     if (!node) return
     const { knownServers, partitions } = inspect(node)
     const partition = partitions.get(name)!
@@ -42,4 +46,11 @@ export function takenOverOnce(run: Run): Checker {
     }
   })
   return { invariants: ['F6', 'F7'] }
+}
+
+function hasBeenTakenOver(run: Run, replica: ReplicaId): boolean {
+  return run.cluster.servers.some(({ node }) => {
+    const entry = node && coreOf(node).retirements.get(serverOfReplica(replica))
+    return entry !== undefined && entry.phase !== 'fenced' && isUpTo(replica, entry.last)
+  })
 }

@@ -46,7 +46,7 @@ export function rememberFolds(run: Run): void {
  */
 export function naiveFolds(partition: Partition): readonly NaiveFold[] {
   const { table } = partition
-  const folds = (merged.get(partition) ?? []).filter(({ last }) => !partition.folds.gone.isRetired(last))
+  const folds = [...(merged.get(partition) ?? [])]
   for (const entry of table.findNamespace(CellKind.fold, '')?.entries.values() ?? []) {
     for (const cell of table.cellsOf(entry)) {
       const writer = partition.replicaAt(table.replicaOf(cell))
@@ -54,7 +54,8 @@ export function naiveFolds(partition: Partition): readonly NaiveFold[] {
       if (fold) folds.push(fold)
     }
   }
-  return folds
+  // The cell of a fold outlasts its retirement, but a grant that surfaces afterwards goes back to its giver.
+  return folds.filter(({ last }) => !partition.folds.gone.isRetired(last))
 }
 
 function foldOf([, successor, last]: ObjectValue, writer: string, number: number): NaiveFold | undefined {
