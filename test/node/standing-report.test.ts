@@ -2,6 +2,7 @@ import t from 'tap'
 import { STANDING_PREFIX } from '../../src/consensus/kv/group-keys.js'
 import { answerDoctor } from '../../src/node/health/mesh-health.js'
 import { coreOf } from '../../src/node/internals.js'
+import { noteLeaving } from '../../src/node/lifecycle/interrupted-leave.js'
 import type { MeshNode } from '../../src/node/mesh-node.js'
 import { IN_MEMORY } from '../mesh/trust/mesh.js'
 import { ChangingMesh, copyDirectory, DIRT, keysOf, MEMBER } from './changing-mesh.js'
@@ -177,4 +178,13 @@ t.test('the option is refused where it cannot work', async (t) => {
       code: 'CONFIG_INVALID',
       message: /^standingReport/,
     })
+})
+
+t.test('a member that has stopped in the middle of `leave` withdraws its report, and is ready', async (t) => {
+  const { mesh } = await ChangingMesh.found(t)
+  const weekend = await mesh.ready('weekend', STANDING)
+  await mesh.passUntil(noteLeaving(coreOf(weekend).environment.disk, '/data', weekend.status().replica))
+  mesh.crash('weekend')
+  await mesh.match('match', 5)
+  t.equal(await mesh.takeAll(await mesh.ready('weekend', STANDING)), 5n)
 })

@@ -123,16 +123,17 @@ export class Overlay {
   /** The servers at which this one may follow the Raft log, best first. */
   feeders(): string[] {
     const { directory, isObserver, links, serverId, voters } = this.options
+    const isLeaving = directory.get(serverId)?.departed === true
     if (!this.plan) {
       // The leader removes a leaving server that lags, and that server must still learn what became of its departure.
       // Nor can the leader add a replica before its member cell has a number, which may depend on the strong store.
-      if (!directory.get(serverId)?.departed && !this.options.needsLogToStart()) return []
+      if (!isLeaving && !this.options.needsLogToStart()) return []
       const linked = [...links.links.keys()].filter((server) => !isObserver(server))
       return [...new Set([...voters().filter((voter) => linked.includes(voter)), ...linked])]
     }
     const { feeder, relays, tier } = this.plan
-    // A new edge that is about to link with its own hub would load the log twice.
-    if (tier === 'edge' && feeder === undefined && relays.size > 0) return []
+    // A new edge that is about to link with its own hub would load the log twice. One that is leaving plans no more links.
+    if (tier === 'edge' && feeder === undefined && relays.size > 0 && !isLeaving) return []
     return [...new Set([...(feeder ? [feeder] : []), ...relays, ...this.plan.hubs, ...voters()])].filter(
       (each) => each !== serverId,
     )

@@ -20,6 +20,7 @@ import type { MemberDirectory } from '../../mesh/membership/members.js'
 import type { MeshView } from '../../mesh/membership/mesh-view.js'
 import { writeStanding } from '../../mesh/membership/retirement-records.js'
 import type { NodeConfig } from '../config/config.js'
+import type { ReturnedServer } from './returned-server.js'
 
 const ANSWER_MS = 2_000
 const RETRY_MS = 200
@@ -35,6 +36,7 @@ export interface StandingReportParts {
   readonly view: MeshView
   readonly strong: StrongGroup
   readonly registry: Registry
+  readonly returned: ReturnedServer
   readonly membershipError: Error | undefined
   readonly stopping: Promise<unknown> | undefined
 }
@@ -65,8 +67,9 @@ export class StandingReport {
     const { config, environment } = this.core
     const { clock, scheduler } = environment
     let warnAtMs = clock.monotonicMs() + PATIENCE_MS
-    while (this.mayStand && !this.core.stopping && !this.core.membershipError) {
-      const error = await this.tryToWithdraw()
+    while (this.mayStand && !this.core.stopping && !this.core.returned.error) {
+      // A server that has stopped in the middle of `leave` first learns whether it is still a member.
+      const error = this.core.membershipError ?? (await this.tryToWithdraw())
       if (error === undefined) return
       if (clock.monotonicMs() >= warnAtMs) {
         warnAtMs = Number.POSITIVE_INFINITY

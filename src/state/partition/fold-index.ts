@@ -114,7 +114,8 @@ export class FoldIndex implements FoldView {
     const server = serverOfReplica(last)
     const before = this.released.get(server)
     if (before && !isUpTo(before.last, last)) return
-    this.released.set(server, { last, by: state })
+    // A successor keeps the cell after the retirement is over, when nothing would remove the row any more.
+    if (!this.isRetired(last)) this.released.set(server, { last, by: state })
     for (const other of states) if (isUpTo(other.replica, last)) this.awaiting.add(other)
   }
 
