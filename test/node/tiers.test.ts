@@ -267,3 +267,18 @@ t.test(
     }
   },
 )
+
+t.test('a new edge that leaves while it waits for its best hub follows the log at another', async (t) => {
+  const { mesh, start } = await meshOf(t)
+  const edge = await start(SIZE)
+  await mesh.passUntil(edge.ready)
+  const { gossip, overlay, presence } = coreOf(edge)
+  await mesh.pass(200)
+  mesh.crash(gossip.place.feeder!)
+  await mesh.pass(200)
+  t.strictSame(overlay.feeders(), [])
+  // These are the first steps of a departure, after which the edge must still learn of a new leader.
+  overlay.stop()
+  await mesh.passUntil(presence.depart(undefined))
+  t.not(overlay.feeders().length, 0)
+})

@@ -162,6 +162,15 @@ test.test('nobody awaits the clock of a retired server that is dropped during a 
 
 const HISTORIES = Number(process.env.HISTORIES ?? 30)
 
+test.test('a new server keeps no row for the release of a retirement that is over', async (t) => {
+  const { partition } = new Node('witness', true, 'heir')
+  const [gone, heir] = ['gone@000001', 'heir@000001']
+  partition.folds.gone.retired.set('gone', gone)
+  const cell: Cell = { kind: CellKind.freed, number: 1, namespace: '', key: '0', value: [0, heir, gone] }
+  partition.merge({ partition: 'p', replica: heir, from: 0, to: 1, horizon: 1, repair: false, cells: [cell] })
+  t.strictSame([partition.folds.isReleased(gone), partition.folds.lastReleased('gone')], [true, undefined])
+})
+
 test.test('random lives: servers that are gone for good are taken over, once, and forgotten', async () => {
   let over = 0
   for (let seed = 1; seed <= HISTORIES; seed++) {
