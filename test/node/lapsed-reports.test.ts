@@ -6,6 +6,7 @@ import { ChangingMesh, copyDirectory, DIRT, keysOf, MEMBER } from './changing-me
 
 const worlds = ['nether']
 const HOST = { ...MEMBER, worlds }
+const STANDING_HOST = { ...HOST, standingReport: true }
 const vault = (node: MeshNode) => node.storage('vault', { world: 'nether' })
 const phaseOf = (node: MeshNode, server: string) => coreOf(node).retirements.get(server)?.phase
 
@@ -83,7 +84,7 @@ for (const thenStops of [false, true])
     `a retirement ends although the only holder drops the world${thenStops ? ' and stops' : ''}`,
     async (t) => {
       const { keeper, mesh } = await ChangingMesh.found(t, { worlds })
-      const holder = await mesh.ready('holder', { ...HOST, standingReport: true })
+      const holder = await mesh.ready('holder', STANDING_HOST)
       const lost = await mesh.ready('lost', HOST)
       await mesh.passUntil((await mesh.ready('absent')).stop())
       vault(lost).deposit(DIRT, 10)
@@ -148,23 +149,53 @@ t.test('a new round keeps the final numbers of a fold that is released', async (
   t.strictSame(finalRows(), fixed)
 })
 
-t.test('a stopped member inherits a settled share whose fold was lost with its successor', async (t) => {
+for (const loss of ['retired', 'retired after another host has gone', 'restored'] as const)
+  t.test(`a settled share ends although its successor is ${loss}`, async (t) => {
+    const { keeper, mesh } = await ChangingMesh.found(t)
+    const successor = await mesh.ready('a-successor', HOST)
+    const other = loss === 'retired after another host has gone' ? await mesh.ready('other', HOST) : undefined
+    const off = await mesh.ready('off', STANDING_HOST)
+    const lost = await mesh.ready('lost', HOST)
+    vault(lost).deposit(DIRT, 10)
+    await mesh.pass(2_000)
+    await mesh.passUntil(off.stop())
+    await mesh.passUntil(copyDirectory(coreOf(successor).environment.disk, '/backup'))
+    vault(lost).deposit(DIRT, 5)
+    await mesh.pass(2_000)
+    await mesh.lose('lost', keeper)
+    await mesh.pass(10_000)
+    if (other) await mesh.passUntil(other.worlds.drop('nether'))
+    if (loss === 'restored') {
+      mesh.crash('a-successor')
+      await mesh.start('a-successor', { ...HOST, dataDir: '/backup' })
+    } else await mesh.lose('a-successor', keeper)
+    const back = await mesh.ready('off', STANDING_HOST)
+    await mesh.pass(90_000)
+    t.strictSame(keeper.status().retiring, [])
+    t.equal((await mesh.passUntil(vault(back).take(DIRT, 100))).amount, 10n)
+  })
+
+t.test('an heir awaits what a stopped member holds of an earlier server of a reused name', async (t) => {
   const { keeper, mesh } = await ChangingMesh.found(t)
   await mesh.ready('successor', HOST)
-  const off = await mesh.ready('off', { ...HOST, standingReport: true })
+  const [early, late] = [await mesh.ready('early', STANDING_HOST), await mesh.ready('late', STANDING_HOST)]
   const lost = await mesh.ready('lost', HOST)
   vault(lost).deposit(DIRT, 10)
   await mesh.pass(2_000)
-  await mesh.passUntil(off.stop())
-  vault(lost).deposit(DIRT, 5)
+  await mesh.passUntil(early.stop())
+  await mesh.passUntil(vault(lost).take(DIRT, 4))
   await mesh.pass(2_000)
+  await mesh.passUntil(late.stop())
+  await mesh.lose('lost', keeper)
+  await mesh.pass(10_000)
+  await mesh.match('lost', 1)
   await mesh.lose('lost', keeper)
   await mesh.pass(10_000)
   await mesh.lose('successor', keeper)
-  const back = await mesh.ready('off', { ...HOST, standingReport: true })
+  const back = await mesh.start('early', STANDING_HOST)
+  await mesh.start('late', STANDING_HOST)
   await mesh.pass(90_000)
-  t.strictSame(keeper.status().retiring, [])
-  t.equal((await mesh.passUntil(vault(back).take(DIRT, 100))).amount, 10n)
+  t.equal((await mesh.passUntil(vault(back).take(DIRT, 100))).amount, 6n)
 })
 
 t.test('a share does not grow while its name is reused and a stopped member keeps it open', async (t) => {
@@ -179,5 +210,9 @@ t.test('a share does not grow while its name is reused and a stopped member keep
   }
   await mesh.pass(5_000)
   const { phase, shares } = coreOf(keeper).retirements.get('match')!
-  t.strictSame([phase, shares.map(({ rows }) => rows.length)], ['taken', [1]])
+  t.strictSame(
+    [phase, shares.map(({ rows }) => rows.length)],
+    ['taken', [2]],
+    'the replica that the member met, and the last',
+  )
 })

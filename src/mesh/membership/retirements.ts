@@ -301,13 +301,14 @@ export class Retirements implements Succession {
     this.timer?.cancel()
     if (!this.isStarted || this.known.entries.size === 0) return
     this.timer = this.options.environment.scheduler.after(LOOK_EVERY_MS, () => this.look.ask())
+    const { byName } = this.options.partitions
     const holdsHere = (name: string, { number, replica }: HeldRow) => {
-      const partition = this.options.partitions.byName.get(name)
+      const partition = byName.get(name)
       return (
         partition !== undefined && (partition.known(replica) >= number || partition.folds.isReleased(replica))
       )
     }
-    const mesh = { ...this.options.mesh(), holdsHere }
+    const mesh = { ...this.options.mesh(), holdsHere, hostsHere: (name: string) => byName.has(name) }
     for (const [server, entry] of this.known.entries)
       if (this.writes.isReady(server)) this.takeStep(server, entry, mesh)
     this.finishDroppedWorlds()

@@ -30,6 +30,7 @@ export interface SeenMesh {
   hasLeft(server: string): boolean
   /** The partitions of the worlds that a retired server has hosted. */
   worldsOf?(last: ReplicaId): readonly string[]
+  hostsHere?(partition: string): boolean
   /** Whether this server has a replica's writes up to that number, or the fold that has replaced them. */
   holdsHere?(partition: string, row: HeldRow): boolean
 }
@@ -214,11 +215,8 @@ export class Retiring {
     for (const { share } of this.wards(server)) partitions.add(share.partition)
     return [...partitions].sort().map((partition) => {
       const before = shares.find((share) => share.partition === partition)
-      // Nobody reports the writes of a released fold any more, yet a returning server must not take them for unreplicated.
-      const isFolded =
-        before?.isDone || present.some(([, report]) => hasReleased(report.shares, partition, last))
-      const folded = isFolded && before ? numberIn([before], partition, last) : 0
-      const numbers = new Map<ReplicaId, number>(folded > 0 ? [[last, folded]] : [])
+      const folded = before ? foldedRows(before, last, present, mesh) : []
+      const numbers = new Map(folded.map(({ number, replica }) => [replica, number]))
       for (const [, { shares }] of present)
         for (const row of rowsIn(shares, partition))
           numbers.set(row.replica, Math.max(row.number, numbers.get(row.replica) ?? 0))
@@ -280,8 +278,7 @@ export class Retiring {
     const lacks = (partition: string, row: HeldRow) =>
       numberIn(shares, partition, row.replica) >= row.number && mesh.holdsHere?.(partition, row) === false
     return entry.shares.some(
-      ({ isDone, isSettled, partition, rows }) =>
-        !isDone && !isSettled && rows.some((row) => lacks(partition, row)),
+      ({ isDone, partition, rows }) => !isDone && rows.some((row) => lacks(partition, row)),
     )
   }
 
@@ -295,8 +292,9 @@ export class Retiring {
     const isLost = (share: Share) => {
       const { isDone, isSettled, partition, rows } = share
       const heir = this.heirOf(share)
-      // The fold of a settled share may have been lost with its successor.
-      if (isDone || heir?.server !== mesh.self || (isSettled && heir.after.length === 0)) return false
+      if (isDone || heir?.server !== mesh.self) return false
+      // A successor may drop the world of a settled share. Its fold can still be lost, with its disk or to a restore.
+      if (isSettled && heir.after.length === 0 && !mesh.hostsHere?.(partition)) return false
       return !rows.every((row) => mesh.holdsHere?.(partition, row) || isReported(partition, row))
     }
     return entry.shares.filter(isLost).map(({ partition }) => partition)
@@ -387,6 +385,20 @@ export function withShares(entry: Retirement, shares: readonly Share[]): Retirem
 /** Whether a member that has left this standing report holds writes of a retired server, in any partition. */
 export function hasMet({ shares }: Holding, { before, last }: Retirement): boolean {
   return shares.some(({ rows }) => rows.some(({ replica }) => isUpTo(replica, last) && replica > before))
+}
+
+/**
+ * The final numbers of a share that must outlast a new round, although nobody reports the writes of a released fold. A returning
+ * server needs the last replica's to list its unsent writes. If the fold is lost, an heir needs those of which stopped members hold writes.
+ */
+function foldedRows(share: Share, last: ReplicaId, present: readonly Report[], mesh: SeenMesh): HeldRow[] {
+  const { isDone, partition, rows } = share
+  const stopped = [...mesh.members.values()].flatMap(({ standing }) => standing ?? [])
+  const isNeeded = (replica: ReplicaId) =>
+    replica === last || stopped.some(({ shares }) => numberIn(shares, partition, replica) > 0)
+  const isFolded = (replica: ReplicaId) =>
+    isDone || present.some(([, { shares }]) => hasReleased(shares, partition, replica))
+  return rows.filter(({ replica }) => isFolded(replica) && isNeeded(replica))
 }
 
 /** Whether a report has a replica's writes up to that number, or the fold that has replaced them. */
