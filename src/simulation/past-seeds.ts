@@ -133,4 +133,6 @@ export const PAST_SEEDS: readonly (readonly [seed: number, workload: string, wha
   [103477388148736, 'reporter-hunt', 'a grant to a retired server surfaces after its retirement is over'],
   [95976059240448, 'ageing', 'an edge leaves before it has chosen its feeder'],
   [108861043146752, 'ageing', 'a new server notes the released folds of retirements that are over'],
+  [18867469254656, 'ageing', 'a replay leaves a swept cell that has passed an item to a retired server'],
+  [32483176153088, 'ageing', 'the steady host restarts before its world has a cell'],
 ]

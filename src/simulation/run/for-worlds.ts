@@ -44,11 +44,12 @@ export function forCrossings(options: RunOptions, random: SeededRandom): RunOpti
 
 /** What the configuration of a server says. A world that was dropped stays away, so the operator removes it there. */
 export function worldsAtStart(
-  { workload, worlds }: RunOptions,
+  { options, steadyHosts }: Run,
   server: number,
   generation: number,
 ): readonly string[] {
-  return generation > 1 && MOVING.has(workload) ? [] : worlds[server]!
+  const mayHaveDropped = generation > 1 && MOVING.has(options.workload) && !steadyHosts.has(server)
+  return mayHaveDropped ? [] : options.worlds[server]!
 }
 
 export function worldsNow({ cluster, options }: Run, server: number): readonly string[] {

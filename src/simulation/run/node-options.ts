@@ -17,7 +17,7 @@ export function nodeOptions(run: Run, server: number, generation: number): MeshN
     serverId: run.serverId(server, generation),
     ...(run.invited.has(server) ? { secretFile: '/data/mesh.key' } : { secret: SECRET }),
     ...connections(run, server),
-    worlds: worldsAtStart(options, server, generation),
+    worlds: worldsAtStart(run, server, generation),
     durability: options.durability[server]!,
     ...(options.durability[server] === 'memory' ? {} : { dataDir: '/data' }),
     dormantStorages: options.dormancy !== undefined,

@@ -70,6 +70,8 @@ export class Run {
   readonly invited = new Set<number>()
   /** Servers whose next start has `standingReport: true`. */
   readonly standingReports: Set<number>
+  /** The servers that never drop a world, and so keep theirs in their configuration. */
+  readonly steadyHosts = new Set<number>()
   readonly heard = new Map<string, Heard>()
   violation: Violation | undefined
   /** Why the run ended early without a verdict: it reached a documented limit of the product. */

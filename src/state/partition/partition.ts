@@ -42,7 +42,7 @@ import { numberedCell } from './numbered-cell.js'
 import { changeAsCell, numberGeneration, numberingOrder } from './numbering.js'
 import { type Generation, type OwnChange, OwnWrites } from './own-writes.js'
 import { Recount } from './recount.js'
-import { type ReplicaState, sumUp } from './replica-state.js'
+import { hasAll, isExact, type ReplicaState, sumUp } from './replica-state.js'
 import { Replicas } from './replicas.js'
 import { readMark, SWEPT_AT_ONCE, WatermarkPruner } from './watermark-pruner.js'
 import { WriterClocks } from './writer-clocks.js'
@@ -492,6 +492,21 @@ export class Partition {
       this.clocks.dropped(state.replica)
     }
     return gone.map(({ replica }) => replica)
+  }
+
+  /**
+   * Removes the swept cells in slices of `limit`, after those of dropped replicas, which hold them up. Each slice yields the replicas
+   * of which nothing is left. A swept cell may be an outdated one whose last version never arrived, and counts until it is removed.
+   */
+  *finishSweeps(limit: number): IterableIterator<ReplicaId[]> {
+    const removedInAll = () => this.replicas().reduce((sum, { removedTo }) => sum + removedTo, 0)
+    while (this.replicas().some((state) => hasAll(state) && !isExact(state))) {
+      const [gone, before] = [this.removeDropped(limit), removedInAll()]
+      this.swept.remove(limit)
+      yield gone
+      // The cells of a damaged storage stay until it is repaired.
+      if (!this.folds.hasLeaving && removedInAll() === before) return
+    }
   }
 
   private sweep(state: ReplicaState, row: CellRow): void {

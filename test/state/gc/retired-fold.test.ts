@@ -171,6 +171,25 @@ test.test('a new server keeps no row for the release of a retirement that is ove
   t.strictSame([partition.folds.isReleased(gone), partition.folds.lastReleased('gone')], [true, undefined])
 })
 
+test.test('an outdated swept cell can be removed although a dropped replica still has cells', async (t) => {
+  const { partition } = new Node('witness', true, 'heir')
+  const [gone, heir, giver] = ['gone@000001', 'heir@000001', 'giver@000001']
+  const merge = (replica: string, from: number, cell: Cell) => {
+    const span = { from, to: cell.number, horizon: cell.number }
+    partition.merge({ partition: 'p', replica, ...span, repair: false, cells: [cell] })
+  }
+  const value = { deposited: 1, withdrawn: 0, compensated: 0, granted: [] }
+  merge(giver, 0, { kind: CellKind.counter, number: 1, namespace: 's', key: 'sword', value })
+  merge(gone, 0, { kind: CellKind.counter, number: 1, namespace: 's', key: 'dirt', value })
+  merge(heir, 0, { kind: CellKind.freed, number: 1, namespace: '', key: '0', value: [0, heir, gone] })
+  // The giver's write 2 has emptied its cell, and is left out of a catch-up.
+  merge(giver, 1, { kind: CellKind.swept, number: 3, namespace: '', key: '', value: [0, giver, 2] })
+  const entry = partition.table.findNamespace(CellKind.counter, 's')!.entries.get('sword')!
+  t.equal(partition.table.total(entry), 1)
+  t.strictSame([...partition.finishSweeps(1)].flat(), [gone])
+  t.equal(partition.table.total(entry), 0)
+})
+
 test.test('random lives: servers that are gone for good are taken over, once, and forgotten', async () => {
   let over = 0
   for (let seed = 1; seed <= HISTORIES; seed++) {

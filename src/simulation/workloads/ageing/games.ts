@@ -42,6 +42,7 @@ export class Games {
     private readonly operator: Operator,
   ) {
     this.stock = run.places.filter(({ storage }) => !LOTS.some((lot) => lot === storage))
+    run.steadyHosts.add(operator.steady.number)
     this.uniqueShare = random.pick([0, 0.3, 0.6])
     this.largeShare = random.pick([0, 0, 0.3])
   }
