@@ -19,6 +19,8 @@ export class GroupSurvival {
   readonly #lostLearners = new Set<string>()
   /** Voters whose disks went back, by server, until they are confirmed. */
   readonly #older = new Map<number, string>()
+  /** Those that were confirmed. Such a voter is lost after all if its server then finds writes missing, and becomes a new replica. */
+  readonly #confirmed = new Set<string>()
 
   constructor(private readonly run: Run) {}
 
@@ -51,7 +53,11 @@ export class GroupSurvival {
       if (raft === undefined || !raft.isConfirmed || raft.configuration.voters.length === 0) continue
       this.#older.delete(number)
       // It is the same member again, so its disk no longer counts as lost.
-      if (raft.id === older) this.#lost.delete(older)
+      if (raft.id === older && this.#lost.delete(older)) this.#confirmed.add(older)
+    }
+    for (const voter of this.#confirmed) {
+      const node = this.run.cluster.servers[this.run.options.names.indexOf(serverOfReplica(voter))]?.node
+      if (node && inspect(node).replica > voter && this.#confirmed.delete(voter)) this.#lost.add(voter)
     }
     if (this.#voters() === undefined) this.#vouch()
   }
