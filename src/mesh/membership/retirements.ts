@@ -290,12 +290,11 @@ export class Retirements implements Succession {
    * data and could be counted twice.
    */
   private forget(partition: Partition, last: ReplicaId): void {
-    // A swept cell may still name the server, and can leave the sums only while the fold is known.
-    const dropped = [...partition.finishSweeps(Number.POSITIVE_INFINITY)].flat()
     const isHere = partition.replicas().some(({ replica }) => isUpTo(replica, last))
-    partition.states.forgetRetired(last)
-    if (isHere) dropped.push(...partition.removeDropped(Number.POSITIVE_INFINITY))
-    for (const replica of dropped) this.options.onDropped(partition.name, replica)
+    partition.forgetRetired(last)
+    if (!isHere) return
+    for (const replica of partition.removeDropped(Number.POSITIVE_INFINITY))
+      this.options.onDropped(partition.name, replica)
   }
 
   private takeSteps(): void {

@@ -24,6 +24,7 @@ import {
   type ObjectCell,
   type ObjectValue,
 } from '../model/cell.js'
+import { isUpTo } from '../model/fold.js'
 import type { Quantity } from '../model/rights.js'
 import type { CellRow, EntryRow, ReplicaIndex } from '../model/rows.js'
 import { haveSameValue } from '../model/same-cell.js'
@@ -495,15 +496,37 @@ export class Partition {
   }
 
   /**
-   * Removes the swept cells in slices of `limit`, after those of dropped replicas, which hold them up. Each slice yields the replicas
-   * of which nothing is left. A swept cell may be an outdated one whose last version never arrived, and counts until it is removed.
+   * Drops what remains of a retired server, and forgets its fold. A grant that has arrived after the successor's scan, or a swept cell
+   * that has yet to go, may still name the server. The fold no longer gives those rights to the successor.
    */
-  *finishSweeps(limit: number): IterableIterator<ReplicaId[]> {
+  forgetRetired(last: ReplicaId): void {
+    const { folds, table } = this
+    const isSuccessor = this.self?.folds.some((fold) => isUpTo(fold.last, last))
+    const books = new Map<EntryRow, EntryBooks>()
+    if (isSuccessor || (folds.isFolded(last) && this.isSweeping))
+      for (const row of table.counters.awakeRowsWithGrants())
+        if (table.counters.receivers(row).some((receiver) => isUpTo(receiver, last)))
+          books.set(table.entryOf(row), folds.books(table.entryOf(row)))
+    this.states.forgetRetired(last)
+    for (const [entry, before] of books) this.recount.since(entry, before)
+  }
+
+  private get isSweeping(): boolean {
+    return this.replicas().some((state) => hasAll(state) && !isExact(state))
+  }
+
+  /**
+   * Removes the swept cells that dropped replicas have held up, and yields after each slice of `limit`. A swept cell may be an outdated
+   * one whose last version never arrived, and counts until it is removed.
+   */
+  *finishSweeps(limit: number): IterableIterator<void> {
+    if (!this.folds.hasLeaving) return
     const removedInAll = () => this.replicas().reduce((sum, { removedTo }) => sum + removedTo, 0)
-    while (this.replicas().some((state) => hasAll(state) && !isExact(state))) {
-      const [gone, before] = [this.removeDropped(limit), removedInAll()]
+    while (this.isSweeping) {
+      const before = removedInAll()
+      this.removeDropped(limit)
       this.swept.remove(limit)
-      yield gone
+      yield
       // The cells of a damaged storage stay until it is repaired.
       if (!this.folds.hasLeaving && removedInAll() === before) return
     }

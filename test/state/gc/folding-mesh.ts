@@ -234,7 +234,7 @@ export class World {
   /** What the strong store says, which a server applies before anything else. */
   tell({ partition }: Node): void {
     partition.folds.gone = this.gone
-    for (const last of this.gone.retired.values()) partition.states.forgetRetired(last)
+    for (const last of this.gone.retired.values()) partition.forgetRetired(last)
   }
 
   pull(at: Node, from: Node, bytes: number): void {

@@ -43,7 +43,7 @@ t.test('a second fold does not visit an entry that was collected after the first
   fold('first@000001')
   emptyCell()
   partition.folds.gone.retired.set('first', 'first@000001')
-  partition.states.forgetRetired('first@000001')
+  partition.forgetRetired('first@000001')
   collect()
   for (let round = 0; round < 3; round++) Array.from(partition.sleepers.rest(true))
   t.equal(partition.table.awakeNamespace(CellKind.counter, 'lot'), undefined)

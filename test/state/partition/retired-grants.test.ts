@@ -47,7 +47,7 @@ class Server {
 
   hearOfRetirement(): void {
     this.partition.folds.gone.retired.set('gone', GONE)
-    this.partition.states.forgetRetired(GONE)
+    this.partition.forgetRetired(GONE)
   }
 
   look(): void {
@@ -137,3 +137,20 @@ t.test('a server that returns under the retired name does not claim these rights
   for (let pass = 0; pass < 3; pass++) claims.step(1_000)
   t.ok(returned.partition.own.isEmpty)
 })
+
+t.test(
+  'a successor gives up a late grant when the retirement ends, because its giver takes it back',
+  async (t) => {
+    const fold = { kind: CellKind.fold, number: 1, namespace: '', key: '0', value: [0, OTHER, GONE] } as const
+    const value = { deposited: 0, withdrawn: 0, compensated: 0, granted: [] }
+    const counter = { kind: CellKind.counter, number: 2, namespace: 's', key: 'x', value } as const
+    const span = { from: 0, to: 2, horizon: 2, repair: false }
+    const heir = new Server(OTHER, [{ partition: 'p', replica: OTHER, ...span, cells: [fold, counter] }])
+    const giver = giverOf({ [GONE]: 4 })
+    giver.flush()
+    for (const delta of giver.journal) heir.partition.merge(delta)
+    t.equal(heir.partition.own.rights(heir.entry), 4)
+    heir.hearOfRetirement()
+    t.equal(heir.partition.own.rights(heir.entry), 0)
+  },
+)
