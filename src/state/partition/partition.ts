@@ -12,7 +12,7 @@
  */
 
 import { assertInvariant } from '../../base/model/errors.js'
-import type { ReplicaId } from '../../base/model/identity.js'
+import { type ReplicaId, serverOfReplica } from '../../base/model/identity.js'
 import { DEFAULT_TUNING, type Tuning } from '../../base/model/tuning.js'
 import {
   type BatchSpan,
@@ -501,12 +501,15 @@ export class Partition {
    */
   forgetRetired(last: ReplicaId): void {
     const { folds, table } = this
-    const isSuccessor = this.self?.folds.some((fold) => isUpTo(fold.last, last))
+    // Rights also reach this replica through the fold of a successor that it has folded in turn.
+    const mayInherit = this.self !== undefined && this.self.folds.length > 0
+    // The scan takes one turn, so the name rules out most receivers before `isUpTo` cuts a string.
+    const prefix = `${serverOfReplica(last)}@`
+    const isRetired = (receiver: ReplicaId) => receiver.startsWith(prefix) && isUpTo(receiver, last)
     const books = new Map<EntryRow, EntryBooks>()
-    if (isSuccessor || (folds.isFolded(last) && this.isSweeping))
-      for (const row of table.counters.awakeRowsWithGrants())
-        if (table.counters.receivers(row).some((receiver) => isUpTo(receiver, last)))
-          books.set(table.entryOf(row), folds.books(table.entryOf(row)))
+    if (folds.isFolded(last) && (mayInherit || this.isSweeping))
+      for (const row of table.counters.awakeRowsNaming(isRetired))
+        books.set(table.entryOf(row), folds.books(table.entryOf(row)))
     this.states.forgetRetired(last)
     for (const [entry, before] of books) this.recount.since(entry, before)
   }

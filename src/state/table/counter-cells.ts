@@ -50,6 +50,17 @@ export class CounterCells implements Shrinkable {
     return this.extras.keys()
   }
 
+  /** The awake rows that grant rights or pass items to an accepted replica. It allocates nothing for the others. */
+  awakeRowsNaming(accepts: (receiver: string) => boolean): CellRow[] {
+    const rows: CellRow[] = []
+    const isGrantTo = (grant: CounterValue['granted'][number]) => accepts(grant[0])
+    const isPassedTo = ({ receiver }: { readonly receiver: string }) => accepts(receiver)
+    this.extras.forEach(({ granted, passed }, row) => {
+      if (granted?.some(isGrantTo) || passed?.some(isPassedTo)) rows.push(row)
+    })
+    return rows
+  }
+
   hasExtras(row: CellRow): boolean {
     return this.extras.has(row)
   }
