@@ -136,4 +136,9 @@ export const PAST_SEEDS: readonly (readonly [seed: number, workload: string, wha
   [18867469254656, 'ageing', 'a replay leaves a swept cell that has passed an item to a retired server'],
   [32483176153088, 'ageing', 'the steady host restarts before its world has a cell'],
   [107099833499648, 'ageing', 'a restored voter is confirmed and then renewed, and another one loses power'],
+  [
+    111868763168293,
+    'mixed',
+    'a new server packs storages although its first write to the journal has failed',
+  ],
 ]

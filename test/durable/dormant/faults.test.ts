@@ -1,7 +1,9 @@
 import t, { type Test } from 'tap'
+import { DiskError } from '../../../src/base/model/errors.js'
 import { type MeshNode, StorageDamagedError } from '../../../src/index.js'
 import { coreOf } from '../../../src/node/internals.js'
 import type { TestMesh } from '../../../src/testing.js'
+import { ProcessDisk } from '../../../src/virtual/disk/process-disk.js'
 import {
   awakeStorages,
   contents,
@@ -215,6 +217,37 @@ t.test('a pack without its journal stops the start, and stays', async (t) => {
   for (const attempt of ['first', 'second'])
     await t.rejects(mesh.start('a'), { code: 'JOURNAL_DAMAGED' }, attempt)
   t.equal(packsOf(node).length, 1)
+})
+
+t.test('a new server whose first journal write fails writes no pack, and can start again', async (t) => {
+  const mesh = sleepyMesh(t)
+  stock(await mesh.start('a', { dormantStorages: false }))
+  const { openAppend } = ProcessDisk.prototype
+  const failing = t.capture(
+    ProcessDisk.prototype,
+    'openAppend',
+    async function (this: ProcessDisk, path: string) {
+      const file = await openAppend.call(this, path)
+      if (!path.includes('journal-')) return file
+      const append = file.append.bind(file)
+      file.append = async (chunks, options) => {
+        if (file.size === 0) return append(chunks, options)
+        await mesh.pass(1_000)
+        throw new DiskError('input/output error')
+      }
+      return file
+    },
+  )
+  const node = await mesh.start('b')
+  await mesh.pass(5_000)
+  failing.restore()
+  t.match(coreOf(node).durableState, { journalStatus: 'failed', durablePosition: 0 })
+  t.strictSame(contents(node), stocked(), 'it has merged something to pack')
+  t.same(packsOf(node), [])
+  mesh.crash('b', { losePower: true })
+  const again = await mesh.start('b')
+  await mesh.passUntil(again.ready)
+  t.strictSame(contents(again), stocked())
 })
 
 t.test('a pack that is missing, or whose index is damaged, stops the start', async (t) => {
