@@ -6,15 +6,14 @@ import type { GoneServers } from '../../state/model/gone-servers.js'
 import type { Server } from '../cluster/server.js'
 import { type Run, textOf } from '../run/run.js'
 import { counters, hasCode } from './counters.js'
-import { Hunt } from './hunt.js'
 import { requireLateWritesListed, writeLate } from './late-writes.js'
 import { awaitSecret, OperatorOfKeys, REFUSALS } from './operator-of-keys.js'
+import { RetiringHunt, TIMEOUT_MS } from './retiring-hunt.js'
 import type { Workload } from './workload.js'
 
 const LOOK_EVERY_MS = 5
-const RETRY_MS = 1_000
 const RESTART_MS = 500
-const TIMEOUT_MS = 3_000
+const RETIRE_TRIES = 15
 
 /**
  * Deposits and withdrawals as in `counters`, while servers are lost and retired, leave, and come back with their old disks.
@@ -57,7 +56,7 @@ function beginAgain(run: Run, server: Server<MeshNode>): void {
   run.cluster.diskReplaced(server.number, undefined)
 }
 
-class Retirements extends Hunt {
+class Retirements extends RetiringHunt {
   private readonly keys = this.run.options.seed % 2 === 0 ? new OperatorOfKeys(this.run) : undefined
 
   protected play(draw: SeededRandom): void {
@@ -138,29 +137,14 @@ class Retirements extends Hunt {
     this.after(forMs, () => this.endRound())
   }
 
-  /** Until it is accepted: a server counts as dead only after a while. */
-  private retire(
-    gone: readonly Server<MeshNode>[],
-    at: Server<MeshNode>,
-    draw: SeededRandom,
-    tries = 15,
-  ): void {
-    const { run } = this
-    const again = () => this.after(RETRY_MS, () => this.retire(gone, at, draw, tries - 1))
-    if (tries === 0) this.endRound()
-    else if (at.node === undefined) again()
-    else
-      run.cluster.within(at, (node) => {
-        const names = gone.map(({ name }) => name)
-        const asked =
-          this.keys && draw.chance(0.3)
-            ? this.keys.remove(node, gone)
-            : node.members.retire(names, { timeoutMs: TIMEOUT_MS })
-        run.ask(at, 'retire', asked, (error) => {
-          if (error === undefined) this.goOnRetired(gone[0]!, coreOf(node).durableState.partitions.gone, draw)
-          else if (hasCode(error, REFUSALS)) again()
-          else run.fail('O2', `retire: ${textOf(error)}`, at.number)
-        })
-      })
+  private retire(gone: readonly Server<MeshNode>[], at: Server<MeshNode>, draw: SeededRandom): void {
+    const names = gone.map(({ name }) => name)
+    const ask = (node: MeshNode) =>
+      this.keys && draw.chance(0.3)
+        ? this.keys.remove(node, gone)
+        : node.members.retire(names, { timeoutMs: TIMEOUT_MS })
+    const then = (node: MeshNode) =>
+      this.goOnRetired(gone[0]!, coreOf(node).durableState.partitions.gone, draw)
+    this.askToRetire(at, ask, then, RETIRE_TRIES)
   }
 }

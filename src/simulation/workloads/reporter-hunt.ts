@@ -4,19 +4,15 @@ import { Retiring } from '../../mesh/membership/core/retiring.js'
 import { inspect } from '../../node/inspect.js'
 import type { MeshNode } from '../../node/mesh-node.js'
 import type { Server } from '../cluster/server.js'
-import { textOf } from '../run/run.js'
-import { counters, hasCode } from './counters.js'
-import { Hunt } from './hunt.js'
+import { counters } from './counters.js'
 import { restartWhenRetired } from './membership.js'
-import { REFUSALS } from './operator-of-keys.js'
+import { RetiringHunt, TIMEOUT_MS } from './retiring-hunt.js'
 import type { Workload } from './workload.js'
 
 type Host = Server<MeshNode>
 
 const APART_MS = 2_000
 const REPORTS_MS = 1_500
-const RETRY_MS = 1_000
-const TIMEOUT_MS = 3_000
 /** Time for a retired server to come back as a new one, and to send its report. */
 const RETURN_MS = 8_000
 
@@ -49,7 +45,7 @@ export const reporterHunt: Workload = {
   },
 }
 
-class ReporterHunt extends Hunt {
+class ReporterHunt extends RetiringHunt {
   /** The retired server for which every member believes that a report is missing. */
   stalled: string | undefined
   readonly writer = this.run.cluster.servers.at(-1)!
@@ -99,18 +95,8 @@ class ReporterHunt extends Hunt {
     server.start()
   }
 
-  /** Asks until it is accepted, because a server counts as dead only after a while. */
   private retire(gone: Host, at: Host, then: () => void): void {
-    const { run } = this
-    const again = () => this.after(RETRY_MS, () => this.retire(gone, at, then))
-    if (at.node === undefined) again()
-    else
-      run.cluster.within(at, (node) =>
-        run.ask(at, 'retire', node.members.retire([gone.name], { timeoutMs: TIMEOUT_MS }), (error) => {
-          if (error === undefined) this.after(0, then)
-          else if (hasCode(error, REFUSALS)) again()
-          else run.fail('O2', `retire: ${textOf(error)}`, at.number)
-        }),
-      )
+    const ask = (node: MeshNode) => node.members.retire([gone.name], { timeoutMs: TIMEOUT_MS })
+    this.askToRetire(at, ask, () => this.after(0, then))
   }
 }
