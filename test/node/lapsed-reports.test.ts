@@ -204,7 +204,7 @@ t.test('a share does not grow while its name is reused and a stopped member keep
   const first = await mesh.match('match', 1)
   await mesh.passUntil(off.stop())
   await mesh.depart(first)
-  for (let life = 0; life < 3; life++) {
+  for (let life = 0; life < 40; life++) {
     await mesh.pass(5_000)
     await mesh.depart(await mesh.match('match', 1))
   }
