@@ -45,10 +45,8 @@ export class CellZeroing {
     if (!self || this.table.namespaceOf(entry).kind !== CellKind.counter) return false
     const row = this.table.findCell(entry, self.index)
     const before = row < 0 ? NOTHING : this.table.counterValue(row)
-    const kept = this.withoutDone(entry, before)
-    // Removing a finished pass is worth a write, because others wait for it. Nobody waits for a `taken` entry to go.
-    if (kept.passed?.length !== before.passed?.length) return true
-    return this.pass(entry, 0, this.take(entry, kept)) !== kept
+    // Nobody waits for a finished `taken` entry to go, but until it does, every scan would wake its storage.
+    return this.valueToWrite(entry, 0, before, true) !== before
   }
 
   /** Whether a local cell is empty and no other cell depends on it, so that it can be removed. */

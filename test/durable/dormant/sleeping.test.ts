@@ -239,6 +239,24 @@ t.test('used-up items are collected from dormant storages, and do not return at 
   t.same([...sharedOf(restarted).definitions.records()], [], 'the text of the large item is gone too')
 })
 
+t.test('garbage collection stops waking a storage once the cells of a used-up item are empty', async (t) => {
+  const mesh = sleepyMesh(t)
+  mesh.tuning = { ...mesh.tuning, cellFreeingMs: 1_000 }
+  const [giver, taker] = [await mesh.start('a'), await mesh.start('b')]
+  await mesh.passUntil(taker.ready)
+  // These live cells outnumber the empty one, so no sweep removes it.
+  for (const node of [giver, taker]) stock(node)
+  giver.storage('mailbox').deposit(ORE, 1)
+  await mesh.pass(1_000)
+  t.equal((await mesh.passUntil(taker.storage('mailbox').take(ORE, 1))).amount, 1n)
+  await mesh.pass(20_000)
+  await untilAsleep(mesh, giver, taker)
+  const { sleepers } = sharedOf(taker)
+  const wakings = t.capture(sleepers, 'wake', sleepers.wake)
+  await mesh.pass(5_000)
+  t.equal(wakings().length, 0)
+})
+
 t.test('rows and namespaces reach a plateau while ever new players come and go', async (t) => {
   const mesh = sleepyMesh(t)
   const node = await mesh.start('a')
