@@ -503,15 +503,23 @@ export class Partition {
     const { folds, table } = this
     // Rights also reach this replica through the fold of a successor that it has folded in turn.
     const mayInherit = this.self !== undefined && this.self.folds.length > 0
-    // The scan takes one turn, so the name rules out most receivers before `isUpTo` cuts a string.
-    const prefix = `${serverOfReplica(last)}@`
-    const isRetired = (receiver: ReplicaId) => receiver.startsWith(prefix) && isUpTo(receiver, last)
     const books = new Map<EntryRow, EntryBooks>()
     if (folds.isFolded(last) && (mayInherit || this.isSweeping))
-      for (const row of table.counters.awakeRowsNaming(isRetired))
+      for (const row of table.counters.awakeRowsNaming(this.leadsThrough(last)))
         books.set(table.entryOf(row), folds.books(table.entryOf(row)))
     this.states.forgetRetired(last)
     for (const [entry, before] of books) this.recount.since(entry, before)
+  }
+
+  /** Returns a test for the servers whose rights reach a successor by way of `last`: its own, and those that it had folded. */
+  private leadsThrough(last: ReplicaId): (receiver: ReplicaId) => boolean {
+    const chain = new Set([last])
+    for (const each of chain)
+      for (const { folds, replica } of this.replicas())
+        if (isUpTo(replica, each)) for (const fold of folds) chain.add(fold.last)
+    // The scan takes one turn, so it compares only names, which cuts no string.
+    const prefixes = [...chain].map((each) => `${serverOfReplica(each)}@`)
+    return (receiver) => prefixes.some((prefix) => receiver.startsWith(prefix))
   }
 
   private get isSweeping(): boolean {

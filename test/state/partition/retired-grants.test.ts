@@ -154,3 +154,30 @@ t.test(
     t.equal(heir.partition.own.rights(heir.entry), 0)
   },
 )
+
+t.test(
+  'a successor gives up a grant that reached it through a fold of the server that it forgets',
+  async (t) => {
+    const MIDDLE = 'middle@000001'
+    const folding = (replica: string, last: string): Delta => {
+      const fold = {
+        kind: CellKind.fold,
+        number: 1,
+        namespace: '',
+        key: '0',
+        value: [0, replica, last],
+      } as const
+      const value = { deposited: 0, withdrawn: 0, compensated: 0, granted: [] }
+      const counter = { kind: CellKind.counter, number: 2, namespace: 's', key: 'x', value } as const
+      return { partition: 'p', replica, from: 0, to: 2, horizon: 2, repair: false, cells: [fold, counter] }
+    }
+    const heir = new Server(OTHER, [folding(MIDDLE, GONE), folding(OTHER, MIDDLE)])
+    const giver = giverOf({ [GONE]: 4 })
+    giver.flush()
+    for (const delta of giver.journal) heir.partition.merge(delta)
+    t.equal(heir.partition.own.rights(heir.entry), 4)
+    heir.partition.folds.gone.retired.set('middle', MIDDLE)
+    heir.partition.forgetRetired(MIDDLE)
+    t.equal(heir.partition.own.rights(heir.entry), 0)
+  },
+)
