@@ -30,11 +30,11 @@ import { RetiredGrants } from '../../state/partition/retired-grants.js'
 import type { Acknowledgements } from '../gossip/core/acknowledgements.js'
 import { LEAST_TIME_MS, type MeshTime } from '../gossip/core/mesh-time.js'
 import type { HeldRow } from '../membership/core/host-entry.js'
-import type { Holding } from '../membership/core/retirement.js'
 import type { FormerWritesBarrier } from '../membership/former-writes-barrier.js'
 import { RetirementFolds, type Succession } from '../membership/retirement-folds.js'
+import { LateGrants, type LateGrantsOptions } from './late-grants.js'
 
-export interface FoldDriverOptions {
+export interface FoldDriverOptions extends LateGrantsOptions {
   readonly serverId: string
   readonly partitions: ReadonlyMap<string, Partition>
   readonly scheduler: Scheduler
@@ -49,7 +49,6 @@ export interface FoldDriverOptions {
   readonly acknowledgements: () => Acknowledgements
   /** Servers that host a partition, as far as known, this one included. */
   readonly knownServers: (partition: string) => readonly string[]
-  readonly standingReportOf: (server: string) => Holding | undefined
   /** Whether local writes are being numbered and journalled. */
   readonly canWrite: () => boolean
   /** Schedules a flush of the partition's writes. */
@@ -104,7 +103,10 @@ export class FoldDriver {
       const row = { replica: ownReplica.replica, number }
       return this.others(name).filter((server) => !this.holds(server, name, row))
     }
-    this.retirementFolds = new RetirementFolds({ ...options, lacking })
+    const lateGrants = new LateGrants(options, this.timers)
+    const unheard = (partition: Partition, last: ReplicaId) =>
+      lateGrants.mayComeFrom(this.others(partition.name), partition, last)
+    this.retirementFolds = new RetirementFolds({ ...options, lacking, unheard })
   }
 
   start(): void {

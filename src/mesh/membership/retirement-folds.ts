@@ -36,6 +36,8 @@ export interface RetirementFoldsOptions {
   readonly probe?: Probe | undefined
   /** The other known servers that do not durably hold this server's writes up to `number`. */
   readonly lacking: (partition: Partition, number: number) => readonly string[]
+  /** The other known servers that may have a grant to the retired one which is not here yet. They must hold the fold by now. */
+  readonly unheard: (partition: Partition, last: ReplicaId) => readonly string[]
   /** Servers that host a partition, as far as known, this one included. */
   readonly knownServers: (partition: string) => readonly string[]
   readonly standingReportOf: (server: string) => Holding | undefined
@@ -77,7 +79,7 @@ export class RetirementFolds {
 
   /** Releases completed folds, and reports those that have ended everywhere or are settled. */
   end(partition: Partition, fold: FoldWriter): void {
-    const { probe, succession } = this.options
+    const { probe, standingReportOf, succession, unheard } = this.options
     for (const last of fold.others()) {
       if (fold.isReleased(last) || !this.stoppedWithout(partition, fold.doneAt(last))) continue
       fold.release(last)
@@ -87,8 +89,11 @@ export class RetirementFolds {
     for (const { last } of succession.due(partition)) {
       const stopped = this.stoppedWithout(partition, fold.releasedAt(last))
       if (!stopped || partition.replicas().some(({ replica }) => isUpTo(replica, last))) continue
-      if (succession.mayEnd(partition, last, stopped)) ending.set(last, stopped)
-      else if (stopped.length > 0) succession.settled(partition, last)
+      if (succession.mayEnd(partition, last, stopped)) {
+        const awaited = unheard(partition, last)
+        if (awaited.length === 0) ending.set(last, stopped)
+        else if (awaited.every(standingReportOf)) succession.settled(partition, last)
+      } else if (stopped.length > 0) succession.settled(partition, last)
     }
     for (const last of this.findUnnamed(partition, [...ending.keys()]))
       succession.ended(partition, last, ending.get(last)!.length > 0)

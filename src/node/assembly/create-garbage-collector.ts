@@ -41,6 +41,7 @@ export function createGarbageCollector(parts: NodeParts, duplicates: DuplicateWa
     standingReportOf: (server) => view.standingReportOf(server),
     clock: environment.clock,
     oldestStartMs: () => view.oldestStartMs(),
+    reads: gossip.reads,
     succession: parts.succession,
   })
   const freeing = new CellGcDriver({
