@@ -177,3 +177,12 @@ for (const isStopped of [false, true])
       t.equal((await mesh.passUntil(host.storage('chest', { world: 'nether' }).take(DIRT, 64))).amount, 16n)
     },
   )
+
+t.test('a departure that learns of its success twice marks its directory once', async (t) => {
+  const { mesh } = await ChangingMesh.found(t)
+  const { durableState, environment, returned } = coreOf(await mesh.ready('match'))
+  const renames = t.capture(environment.disk, 'rename', environment.disk.rename)
+  returned.retired()
+  await mesh.passUntil(Promise.all([returned.record(durableState.incarnation.replica), returned.recorded]))
+  t.equal(renames().filter(({ args }) => args[1] === '/data/retired').length, 1)
+})

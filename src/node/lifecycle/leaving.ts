@@ -2,14 +2,12 @@ import { DepartureRefusedError, NoQuorumError, SiloMeshError } from '../../base/
 import { serverOfReplica } from '../../base/model/identity.js'
 import type { Environment } from '../../base/ports/environment.js'
 import { holdsWithin } from '../../base/util/deadline.js'
-import { writeTextFile } from '../../base/util/text-file.js'
 import type { GroupGuard } from '../../consensus/group/group-guard.js'
 import type { StrongGroup } from '../../consensus/group/strong-group.js'
 import { change } from '../../consensus/registry/attempts.js'
 import type { Registry } from '../../consensus/registry/registry.js'
 import type { DurableState } from '../../durable/commit/durable-state.js'
 import { partitionOfWorld } from '../../durable/commit/partitions.js'
-import { RETIRED_FILE } from '../../durable/commit/set-aside.js'
 import type { GossipDriver } from '../../mesh/gossip/gossip-driver.js'
 import type { LinkManager } from '../../mesh/link/link-manager.js'
 import type { MeshView } from '../../mesh/membership/mesh-view.js'
@@ -150,8 +148,7 @@ export async function leaveMesh(core: LeavingParts): Promise<string | undefined>
     await change(registry.parts, 'departure', limits, () =>
       planFences({ store: registry.parts.store, view: core.view }, serverId, [replica]),
     )
-    if (directory !== undefined)
-      await writeTextFile(environment.disk, { directory, name: RETIRED_FILE }, `${replica}\n`)
+    await core.returned.record(replica)
     return undefined
   } catch (error) {
     if (!(error instanceof SiloMeshError)) throw error

@@ -54,6 +54,7 @@ export class ReturnedServer {
   /** Settles when the data directory says so. A stop waits for it, or the next start would be refused once more. */
   recorded: Promise<void> = Promise.resolve()
   private readonly refused = new AbortController()
+  private recording: Promise<void> | undefined
   private isListing = false
 
   constructor(private readonly options: ReturnedServerOptions) {
@@ -69,8 +70,8 @@ export class ReturnedServer {
 
   retired(): void {
     if (this.error) return
-    const { config, durableState, environment, readiness } = this.options
-    const { dataDir: directory, logger } = config
+    const { config, durableState, readiness } = this.options
+    const { logger } = config
     const { replica } = durableState.incarnation
     this.error = new ServerRetiredError(
       'this server was retired while it was away: start it again, and it begins as a new one',
@@ -80,12 +81,20 @@ export class ReturnedServer {
     this.refused.abort(this.error)
     this.options.onRetired(this.error)
     readiness.fail(this.error, true)
-    if (directory === undefined) return
-    this.recorded = writeTextFile(environment.disk, { directory, name: RETIRED_FILE }, `${replica}\n`).catch(
+    this.recorded = this.record(replica).catch(
       // A warning is enough, because peers will refuse the next start too.
       (error: unknown) =>
         logger.warn({ error }, 'the retirement could not be recorded in the data directory'),
     )
+  }
+
+  /** Marks the data directory as retired. A departure may learn of its success twice, and two writes would collide. @throws DiskError */
+  async record(replica: ReplicaId): Promise<void> {
+    const { config, environment } = this.options
+    const { dataDir: directory } = config
+    if (directory === undefined) return
+    this.recording ??= writeTextFile(environment.disk, { directory, name: RETIRED_FILE }, `${replica}\n`)
+    await this.recording
   }
 
   /** Called when the mesh has fixed the last sequence numbers of this server's retired replica. */
