@@ -94,6 +94,7 @@ const CASES: [given: Record<string, unknown>, found: string][] = [
   [{ refusals: [{ ...wrongSecret, dialled: 'ws://elsewhere:1' }] }, 'warning links'],
   [{ refusals: [{ ...wrongSecret, serverId: 'b' }], b: { linked: true } }, ''],
   [{ writesRefused: 'it was retired' }, 'failure identity'],
+  [{ writesRefused: 'it was retired', isRetired: true, b: dead, c: dead }, 'failure identity'],
   [{ locked: new Map([['d', 5n]]) }, 'warning rights'],
   [{ settingSkews: [{ name: 'tiersAbove', values: [] }] }, 'warning settings'],
   [{ status: { nameRefused: 'b' } }, 'failure identity'],
@@ -203,4 +204,21 @@ t.test('a refusal without a name is forgotten once a server links', async (t) =>
   t.equal(log.current().length, 1)
   log.linked('c', 'ws://c:1')
   t.same(log.current(), [])
+})
+
+t.test('locked items come with the remedy for the member that a takeover waits for', async (t) => {
+  const remedyOf = (given: Record<string, unknown>) =>
+    judge(facts({ b: offDuty, ...given })).findings[0]!.remedy
+  const retiring = [{ serverId: 'd', phase: 'fenced', waitsFor: ['b'] }]
+  t.match(remedyOf({ locked: new Map([['d', 5n]]), status: { retiring } }), /Start b\..*`standingReport`/)
+  t.match(remedyOf({ locked: new Map([['a', 5n]]), status: { formersWaitFor: ['b'] } }), /Start b\./)
+  t.notMatch(remedyOf({ locked: new Map([['a', 5n]]) }), /Start b/)
+})
+
+t.test('advice calls an absence a stop only if it knows that, and a retired server gives none', async (t) => {
+  const messagesOf = (given: Record<string, unknown>) =>
+    advise(facts({ raft: undefined, ...given })).map(({ message }) => message)
+  const b = { status: 'unknown', outOfReach: 5n }
+  t.strictSame(messagesOf({ b }), ['the absence of b has locked 5 items'])
+  t.strictSame(messagesOf({ b, isRetired: true }), [])
 })

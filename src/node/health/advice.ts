@@ -17,6 +17,7 @@ export const RESTORED_SAVES: Advice = {
 }
 
 export function advise(facts: HealthFacts): Advice[] {
+  if (facts.isRetired) return []
   return [adviseKeepers(facts), adviseMembers(facts), adviseLinks(facts), adviseTakeOver(facts)].filter(
     (advice) => advice !== undefined,
   )
@@ -31,9 +32,10 @@ function adviseKeepers({ servers }: HealthFacts): Advice | undefined {
   const remedy = servers.some((server) => server.keeper && !isAway(server))
     ? 'Run `silo-mesh hand-over` before a long downtime, since a stop gives the keepers only what it can in five seconds.'
     : 'Set `keeper: true` on two or more servers that stay up, so that a server which stops leaves its rights with them.'
+  const cause = holders.every(({ status }) => status === 'left') ? 'stop' : 'absence'
   return {
     topic: 'keepers',
-    message: `the stop of ${names(holders)} has locked ${items} items`,
+    message: `the ${cause} of ${names(holders)} has locked ${items} items`,
     remedy,
   }
 }

@@ -6,12 +6,14 @@ import {
   explainAbsence,
   isAway,
   isOffDuty,
+  isStopped,
   LONG_ABSENCE_MS,
   refusalsOf,
 } from './absences.js'
 import type { HealthFacts, PeerFacts } from './health-facts.js'
 
 const MIB = 1024 * 1024
+const MAX_REMEDIES = 3
 
 /** Where each measurement becomes a finding. docs/operations/monitoring.md lists them. */
 export const THRESHOLDS = {
@@ -53,6 +55,16 @@ const bringBack = (facts: HealthFacts, server: PeerFacts) =>
     ? `${server.serverId} is disposable, so the mesh retires it unless it returns in time.`
     : undefined) ??
   `Start ${server.serverId}${server.status === 'left' ? '' : ' or repair the network'}. If it is gone for good, run \`silo-mesh members retire ${server.serverId}\`${lostMajorities(facts).voters ? ' once there is a majority again' : ''}.`
+
+/** The remedies for the absent servers for whose reports a takeover of rights waits. */
+function howToGetReports(facts: HealthFacts, absent: readonly PeerFacts[]): string[] {
+  const remedies = absent.slice(0, MAX_REMEDIES).map((server) => bringBack(facts, server))
+  const hasStoppedMember = absent.some(
+    (server) => isStopped(server) && server.role === 'member' && !server.keeper,
+  )
+  if (hasStoppedMember) remedies.push('A member with `standingReport` holds nobody up while it is stopped.')
+  return [...new Set(remedies)]
+}
 
 /** The absent voters and the absent writers, each with the size of their group if it lacks a majority without them. */
 function lostMajorities({ raft, servers }: HealthFacts) {
@@ -266,7 +278,8 @@ export const CHECKS = {
     }
   },
 
-  *rights({ locked, servers, status }) {
+  *rights(facts) {
+    const { locked, servers, status } = facts
     for (const { outOfReach, self, serverId, status } of servers) {
       if (self || outOfReach === 0n) continue
       const message = `${outOfReach} items can be withdrawn here only provisionally, because ${serverId} holds the rights and cannot be reached`
@@ -282,7 +295,12 @@ export const CHECKS = {
       const remedy = retiring
         ? `They begin to pass to another server once ${retiring.waitsFor.join(', ') || 'every server'} can be reached.`
         : `${serverId} begins to claim them once it reaches every server, unless its data directory is a copy.`
-      yield about(`locked ${serverId}`, warning(message, remedy))
+      const waitsFor = retiring?.waitsFor ?? (serverId === status.serverId ? status.formersWaitFor : [])
+      const awaited = servers.filter((server) => isAway(server) && waitsFor.includes(server.serverId))
+      yield about(
+        `locked ${serverId}`,
+        warning(message, [remedy, ...howToGetReports(facts, awaited)].join(' ')),
+      )
     }
     if (status.writtenElsewhere.length > 0)
       yield warning(

@@ -26,6 +26,8 @@ export interface HealthFacts {
   readonly status: NodeStatus
   /** Why this server refuses writes although its disk works. */
   readonly writesRefused: string | undefined
+  /** Whether this server knows that it was retired. */
+  readonly isRetired?: boolean
   /** Whether this server loads nothing until its standing report is deleted. */
   readonly awaitsMajority?: boolean
   /** Why the mesh would not retire this server although it is disposable. */

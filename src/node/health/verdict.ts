@@ -14,13 +14,21 @@ export interface Health<Found extends Finding = Finding> {
   readonly findings: readonly Found[]
 }
 
+/** A retired server hears nobody, so the other checks would describe a mesh that is in fact well. */
+const CHECKS_WHEN_RETIRED: ReadonlySet<string> = new Set<keyof typeof CHECKS>([
+  'journal',
+  'identity',
+  'links',
+  'saves',
+  'disk',
+])
+
 /** Judges by what one server knows. */
 export function judge(facts: HealthFacts): Health {
-  return healthOf(
-    Object.entries(CHECKS).flatMap(([check, run]) =>
-      [...run(facts)].map((problem) => ({ check, ...problem })),
-    ),
+  const checks = Object.entries(CHECKS).filter(
+    ([check]) => !facts.isRetired || CHECKS_WHEN_RETIRED.has(check),
   )
+  return healthOf(checks.flatMap(([check, run]) => [...run(facts)].map((problem) => ({ check, ...problem }))))
 }
 
 export function healthOf<Found extends Finding>(found: readonly Found[]): Health<Found> {

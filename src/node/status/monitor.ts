@@ -72,6 +72,7 @@ export class Monitor {
     return {
       status: statusOf(core),
       writesRefused: core.membershipError?.message,
+      isRetired: core.returned.error !== undefined,
       awaitsMajority: core.standingReport.mayStand && !core.stopping,
       notDisposed: whyNotDisposed(core),
       orphanedWorlds: core.readiness.reached ? core.disposable?.orphanedWorlds() : undefined,
