@@ -194,6 +194,11 @@ export class CellExchange implements PeerLink {
         return true
       }
       if (peer.blocked) this.options.replicator.drained(peer)
+      // A server that writes faster than the backend answers would otherwise never read.
+      if (this.isLookDue && this.offers.length > 0) {
+        this.options.onWork()
+        break
+      }
     }
     return false
   }

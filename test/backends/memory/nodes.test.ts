@@ -1,5 +1,7 @@
 import t from 'tap'
-import { MemoryBackend, type MeshNode } from '../../../src/index.js'
+import { pause } from '../../../src/base/util/deadline.js'
+import { type Backend, MemoryBackend, type MeshNode } from '../../../src/index.js'
+import { coreOf } from '../../../src/node/internals.js'
 import { FaultyBackend } from '../../../src/testing/faulty-backend.js'
 import { TestMesh } from '../../../src/testing.js'
 import { until } from '../../until.js'
@@ -230,3 +232,33 @@ t.test('such a replica leaves all its worlds together, not one a minute', async 
   await mesh.pass(130_000)
   t.equal(await countLeft(), 0)
 })
+
+t.test(
+  'a server that writes faster than the backend answers still reads what the others write',
+  async (t) => {
+    await using mesh = new TestMesh()
+    const store = new MemoryBackend()
+    let latency: (() => Promise<void>) | undefined
+    const slow: Backend = {
+      name: store.name,
+      async connect(options) {
+        const session = await store.connect(options)
+        const offer: typeof session.cells.offer = async (pieces) => {
+          await latency?.()
+          return session.cells.offer(pieces)
+        }
+        return { ...session, cells: { ...session.cells, offer } }
+      },
+    }
+    const quiet = await mesh.start('quiet', { backend: store })
+    const busy = await mesh.start('busy', { backend: slow })
+    await mesh.passUntil(busy.ready)
+    latency = () => pause(coreOf(busy).environment.scheduler, 100)
+    for (let step = 0; step < 100; step++) {
+      busy.storage('farm').deposit('game:wheat', 1)
+      if (step === 20) quiet.storage('vault').deposit('game:gold', 5)
+      await mesh.pass(20)
+    }
+    t.equal(busy.storage('vault').quantity('game:gold'), 5n)
+  },
+)
