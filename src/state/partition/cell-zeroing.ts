@@ -91,7 +91,8 @@ export class CellZeroing {
     for (const row of table.cellsOf(entry)) {
       const { passed } = table.counters.passes(row)
       const state = states.at(table.replicaOf(row))
-      if (passed === undefined || state === self || !isHeld(state, table.numberOf(row))) continue
+      // The local cell counts too, since a fold can make a replica both the giver and the receiver.
+      if (passed === undefined || !isHeld(state, table.numberOf(row))) continue
       if (!folds.counts(row)) continue
       for (const items of passed) {
         if (folds.holderOf(entry, items.receiver) !== self.replica) continue

@@ -1,6 +1,7 @@
 import t, { type Test } from 'tap'
 import { coreOf } from '../../../src/node/internals.js'
 import { takeCensus } from '../../../src/node/status/census.js'
+import { CellKind } from '../../../src/state/model/cell.js'
 import {
   awakeStorages,
   BOOK,
@@ -255,6 +256,23 @@ t.test('garbage collection stops waking a storage once the cells of a used-up it
   const wakings = t.capture(sleepers, 'wake', sleepers.wake)
   await mesh.pass(5_000)
   t.equal(wakings().length, 0)
+})
+
+t.test('a successor collects the items that it had passed to the retired server', async (t) => {
+  const mesh = sleepyMesh(t)
+  mesh.tuning = { ...mesh.tuning, cellFreeingMs: 1_000 }
+  const [giver, taker] = [await mesh.start('a'), await mesh.start('b', { role: 'member' })]
+  await mesh.passUntil(taker.ready)
+  giver.storage('mailbox').deposit(ORE, 1)
+  await mesh.pass(1_000)
+  t.equal((await mesh.passUntil(taker.storage('mailbox').take(ORE, 1))).amount, 1n)
+  await mesh.pass(300)
+  mesh.crash('b')
+  await mesh.pass(10_000)
+  await mesh.passUntil(giver.members.retire(['b']))
+  await mesh.pass(20_000)
+  t.equal(giver.storage('mailbox').quantity(ORE), 0n)
+  t.equal(sharedOf(giver).table.findNamespace(CellKind.counter, 'mailbox')?.entries.get(ORE), undefined)
 })
 
 t.test('rows and namespaces reach a plateau while ever new players come and go', async (t) => {
