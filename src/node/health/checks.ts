@@ -62,7 +62,8 @@ function howToGetReports(facts: HealthFacts, absent: readonly PeerFacts[]): stri
   const hasStoppedMember = absent.some(
     (server) => isStopped(server) && server.role === 'member' && !server.keeper,
   )
-  if (hasStoppedMember) remedies.push('A member with `standingReport` holds nobody up while it is stopped.')
+  if (hasStoppedMember)
+    remedies.push('With `standingReport`, a stopped member is awaited only for writes that it alone has.')
   return [...new Set(remedies)]
 }
 

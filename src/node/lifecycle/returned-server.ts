@@ -94,7 +94,10 @@ export class ReturnedServer {
     const { dataDir: directory } = config
     if (directory === undefined) return
     this.recording ??= writeTextFile(environment.disk, { directory, name: RETIRED_FILE }, `${replica}\n`)
-    await this.recording
+    await this.recording.catch((error: unknown) => {
+      this.recording = undefined
+      throw error
+    })
   }
 
   /** Called when the mesh has fixed the last sequence numbers of this server's retired replica. */
