@@ -15,6 +15,46 @@ function lagBehind(node: MeshNode, server: string): () => void {
   }
 }
 
+t.test('a retirement ends although its successor is never level with a busy member', async (t) => {
+  const { keeper, mesh } = await ChangingMesh.found(t)
+  const busy = await mesh.ready('busy')
+  await mesh.match('lost', 10)
+  const { environment, gossip } = coreOf(keeper)
+  const merge = gossip.replicator.onDelta.bind(gossip.replicator)
+  gossip.replicator.onDelta = (...delta) => void environment.scheduler.after(60, () => merge(...delta))
+  mesh.crash('lost')
+  await mesh.pass(10_000)
+  await mesh.passUntil(keeper.members.retire(['lost']))
+  for (let step = 0; step < 200 && phaseOf(keeper) !== 'over'; step++) {
+    busy.storage('farm').deposit(DIRT, 1)
+    await mesh.pass(20)
+  }
+  t.equal(phaseOf(keeper), 'over')
+})
+
+t.test('a retirement that a recovery of the group brings back ends again', async (t) => {
+  const { keeper, mesh } = await ChangingMesh.found(t)
+  const at = (host: string) => ({ listen: { host, port: 7000 } })
+  for (const voter of ['b', 'c']) await mesh.ready(voter, at(voter))
+  await mesh.pass(5_000)
+  await mesh.match('lost', 10)
+  const { retirements } = coreOf(keeper)
+  const ended = t.capture(retirements, 'ended')
+  await mesh.lose('lost', keeper)
+  mesh.crash('c')
+  ended.restore()
+  await mesh.pass(8_000)
+  t.equal(phaseOf(keeper), 'over')
+  mesh.crash('b')
+  const endedAgain = t.capture(retirements, 'ended', retirements.ended)
+  const recovered = await mesh.start('c', { ...at('c'), recoverRaft: 'accept-data-loss' })
+  await mesh.start('b', at('b'))
+  await mesh.pass(60_000)
+  t.ok(endedAgain().length > 0, 'it has come back')
+  t.strictSame([phaseOf(keeper), phaseOf(recovered)], ['over', 'over'])
+  t.equal(await mesh.takeAll(recovered), 10n)
+})
+
 for (const stops of [false, true])
   t.test(`a retirement awaits the grant of a ${stops ? 'stopped' : 'running'} lender`, async (t) => {
     const mesh = new ChangingMesh(t)

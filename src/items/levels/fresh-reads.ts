@@ -74,9 +74,9 @@ export class FreshReads {
     return this.wait({ from, level, partition }, timeoutMs, signal, take)
   }
 
-  /** The state, the membership or the readiness has changed. */
+  /** The state, the membership or the readiness has changed. That also concerns the reads that joins and retirements begin. */
   check(): void {
-    if (this.waiting.size > 0) this.reads.check()
+    this.reads.check()
   }
 
   stop(): void {

@@ -30,7 +30,9 @@ export class LateGrants {
 
   /** Returns those of the servers whose grants to `last` may still be on their way. All that run must hold the fold by now. */
   mayComeFrom(servers: readonly string[], partition: Partition, last: ReplicaId): string[] {
-    const fold = partition.ownReplica.folds.find((own) => isUpTo(last, own.last))!
+    const fold = partition.ownReplica.folds.find((own) => isUpTo(last, own.last))
+    // Only the release is left of a retirement that had ended before a recovery of the Raft group brought it back.
+    if (!fold) return []
     const asked = this.asked.get(fold) ?? new Map<string, boolean>()
     this.asked.set(fold, asked)
     return servers.filter((server) => {

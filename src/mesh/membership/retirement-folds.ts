@@ -67,7 +67,12 @@ export class RetirementFolds {
 
   begin(partition: Partition, fold: FoldWriter, mayBegin: () => boolean): void {
     const { probe, succession } = this.options
-    const due = succession.due(partition).filter(({ isHeld, last }) => !fold.hasBegun(last) && isHeld())
+    const due: DueFold[] = []
+    for (const each of succession.due(partition)) {
+      // A recovery of the Raft group can bring back a retirement that this server has seen end.
+      if (partition.folds.isRetired(each.last)) succession.ended(partition, each.last, false)
+      else if (!fold.hasBegun(each.last) && each.isHeld()) due.push(each)
+    }
     if (due.length === 0 || !mayBegin()) return
     // The successors on the way have shorter ways themselves, so their folds come first.
     for (const { after, last } of due.sort((left, right) => left.after.length - right.after.length)) {
