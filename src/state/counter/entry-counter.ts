@@ -17,7 +17,8 @@ export function counterOf(partition: Partition, entry: EntryRow): CrdtCounter {
   for (const row of table.cellsOf(entry)) {
     const state = partition.stateAt(table.replicaOf(row))
     const number = table.numberOf(row)
-    if (!folds.counts(row) || number <= state.sweptTo) continue
+    // A page holds only grants, and its totals of zero must not replace those of its replica's main cell.
+    if (!folds.counts(row) || number <= state.sweptTo || table.pages.of(row) !== 0) continue
     const { deposited, withdrawn, compensated, passed = [], taken = [] } = table.counterValue(row)
     shares.set(state.replica, {
       number,

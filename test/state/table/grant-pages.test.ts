@@ -2,6 +2,7 @@ import assert from 'node:assert/strict'
 import t from 'tap'
 import { DEFAULT_TUNING } from '../../../src/base/model/tuning.js'
 import { deltaFromTuple, deltaToTuple } from '../../../src/state/codec/delta-codec.js'
+import { counterOf } from '../../../src/state/counter/entry-counter.js'
 import { FoldWriter } from '../../../src/state/gc/fold-writer.js'
 import { CellKind } from '../../../src/state/model/cell.js'
 import type { EntryRow } from '../../../src/state/model/rows.js'
@@ -86,6 +87,7 @@ t.test('thousands of short-lived borrowers: lending goes on', async (t) => {
     const rights = server.rights()
     t.equal(rights.get('a@1'), 4_000)
     t.equal(rights.get('mini-2999@1'), 2)
+    t.equal(counterOf(server.partition, server.entry).value, 10_000n, 'no page hides the totals')
   }
   const again = new Server('c@1').hear(donor)
   again.partition.writeAs('a@1')
