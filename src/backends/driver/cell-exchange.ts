@@ -174,7 +174,7 @@ export class CellExchange implements PeerLink {
 
   /** Returns whether a piece was refused. */
   private async offer(call: Call, peer: Peer): Promise<boolean> {
-    while (this.offers.length > 0) {
+    for (let queuedAtFirst = this.offers.length; this.offers.length > 0; ) {
       const pieces = this.offers.slice(0, MAX_PIECES_OFFERED)
       this.isOffering = true
       const isCompressing =
@@ -194,8 +194,10 @@ export class CellExchange implements PeerLink {
         return true
       }
       if (peer.blocked) this.options.replicator.drained(peer)
-      // A server that writes faster than the backend answers would otherwise never read.
-      if (this.isLookDue && this.offers.length > 0) {
+      queuedAtFirst -= pieces.length
+      // A server that writes faster than the backend answers would otherwise never read. The queue that has built up during
+      // the last look goes first, or it would grow with every look.
+      if (queuedAtFirst <= 0 && this.isLookDue && this.offers.length > 0) {
         this.options.onWork()
         break
       }

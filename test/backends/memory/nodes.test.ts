@@ -233,32 +233,29 @@ t.test('such a replica leaves all its worlds together, not one a minute', async 
   t.equal(await countLeft(), 0)
 })
 
-t.test(
-  'a server that writes faster than the backend answers still reads what the others write',
-  async (t) => {
-    await using mesh = new TestMesh()
-    const store = new MemoryBackend()
-    let latency: (() => Promise<void>) | undefined
-    const slow: Backend = {
-      name: store.name,
-      async connect(options) {
-        const session = await store.connect(options)
-        const offer: typeof session.cells.offer = async (pieces) => {
-          await latency?.()
-          return session.cells.offer(pieces)
-        }
-        return { ...session, cells: { ...session.cells, offer } }
-      },
-    }
-    const quiet = await mesh.start('quiet', { backend: store })
-    const busy = await mesh.start('busy', { backend: slow })
-    await mesh.passUntil(busy.ready)
-    latency = () => pause(coreOf(busy).environment.scheduler, 100)
-    for (let step = 0; step < 100; step++) {
-      busy.storage('farm').deposit('game:wheat', 1)
-      if (step === 20) quiet.storage('vault').deposit('game:gold', 5)
-      await mesh.pass(20)
-    }
-    t.equal(busy.storage('vault').quantity('game:gold'), 5n)
-  },
-)
+t.test('a server that writes faster than its backend answers keeps both reading and sending', async (t) => {
+  await using mesh = new TestMesh()
+  const store = new MemoryBackend()
+  const worlds = ['a', 'b', 'c', 'd', 'e', 'f', 'g', 'h']
+  const quiet = await mesh.start('quiet', { backend: store, worlds })
+  const late =
+    <Query, Answer>(call: (query: Query) => Promise<Answer>) =>
+    (query: Query) =>
+      pause(coreOf(quiet).environment.scheduler, 100).then(() => call(query))
+  const slow: Backend = {
+    name: store.name,
+    async connect(options) {
+      const { cells, ...session } = await store.connect(options)
+      return { ...session, cells: { ...cells, offer: late(cells.offer), positions: late(cells.positions) } }
+    },
+  }
+  const busy = await mesh.start('busy', { backend: slow, worlds })
+  await mesh.passUntil(busy.ready)
+  for (let step = 0; step < 1_000; step++) {
+    busy.storage('farm').deposit(ITEM, 1)
+    if (step % 10 === 0) quiet.storage('vault').deposit(ITEM, 1)
+    await mesh.pass(10)
+  }
+  t.ok(busy.storage('vault').quantity(ITEM) > 70n, 'it reads')
+  t.ok(quiet.storage('farm').quantity(ITEM) > 850n, 'it sends')
+})
