@@ -141,4 +141,9 @@ export const PAST_SEEDS: readonly (readonly [seed: number, workload: string, wha
     'mixed',
     'a new server packs storages although its first write to the journal has failed',
   ],
+  [
+    16624306651136,
+    'ageing',
+    'a server leaves without the group, since its new links have not advertised it yet',
+  ],
 ]

@@ -1,5 +1,6 @@
 import t from 'tap'
 import { inspect } from '../../src/node/inspect.js'
+import { coreOf } from '../../src/node/internals.js'
 import { TestMesh } from '../../src/testing/test-mesh.js'
 
 const pod = (life: number) =>
@@ -12,6 +13,18 @@ t.test('a server that leaves as soon as it is ready frees its name', async (t) =
   const first = await mesh.start('arena', pod(1))
   await mesh.passUntil(first.ready)
   t.equal(inspect(first).groupId, '', 'it has yet to join the Raft group')
+  t.equal((await mesh.passUntil(first.stop({ depart: true }))).notLeft, undefined)
+  await t.resolves(mesh.passUntil((await mesh.start('arena', pod(2))).ready))
+})
+
+t.test('so does one whose present link has yet to advertise the group', async (t) => {
+  await using mesh = new TestMesh()
+  await mesh.passUntil((await mesh.start('lobby')).ready)
+  const first = await mesh.start('arena', pod(1))
+  await mesh.passUntil(first.ready)
+  const { groups } = coreOf(first)
+  Reflect.get(groups, 'advertisements').clear()
+  t.notOk(groups.knowsOfGroup)
   t.equal((await mesh.passUntil(first.stop({ depart: true }))).notLeft, undefined)
   await t.resolves(mesh.passUntil((await mesh.start('arena', pod(2))).ready))
 })

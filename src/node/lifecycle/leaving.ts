@@ -51,8 +51,8 @@ export async function requireMayLeave(core: LeavingParts): Promise<void> {
       'no other server is linked to take over its rights and writes, observers and disposable ones aside. Stop it instead, or leave when one is linked',
     )
   // Without a strong group, the departure is recorded only in the server's member cell. A server that is ready may
-  // still be about to join a group, which the barrier waits for.
-  if (!core.groups.knowsOfGroup) return
+  // still be about to join a group, which the barrier waits for, also if its present links have yet to advertise it.
+  if (!core.groups.hasHeardOfGroup) return
   await registry.parts.store.barrier({ timeoutMs: QUORUM_MS }).catch((cause: unknown) => {
     const advice = 'no majority of the Raft group answers. Wait for it, or stop this server instead'
     throw new DepartureRefusedError('no-quorum', `${advice} (${String(cause)})`)
