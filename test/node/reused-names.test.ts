@@ -29,6 +29,16 @@ t.test('so does one whose present link has yet to advertise the group', async (t
   await t.resolves(mesh.passUntil((await mesh.start('arena', pod(2))).ready))
 })
 
+t.test('so does one that leaves as soon as it has a link', async (t) => {
+  await using mesh = new TestMesh()
+  await mesh.passUntil((await mesh.start('lobby')).ready)
+  const first = await mesh.start('arena', pod(1))
+  while (inspect(first).links.size === 0) await mesh.pass(0.2)
+  t.notOk(coreOf(first).groups.hasHeardOfGroup)
+  t.equal((await mesh.passUntil(first.stop({ depart: true }))).notLeft, undefined)
+  await t.resolves(mesh.passUntil((await mesh.start('arena', pod(2))).ready))
+})
+
 t.test('a member that has missed a departure accepts the next server of that name', async (t) => {
   await using mesh = new TestMesh()
   const lobby = await mesh.start('lobby')

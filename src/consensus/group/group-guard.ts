@@ -119,6 +119,11 @@ export class GroupGuard {
     return this.knowsOfGroup || (lastAdvertised !== '' && !this.options.disk.past.isPast(lastAdvertised))
   }
 
+  /** Whether each linked server has said which group it belongs to, as its first heartbeat does. */
+  get hasAllAdvertisements(): boolean {
+    return [...this.options.linkedServers()].every((server) => this.advertisements.has(server))
+  }
+
   get peerHasBackend(): boolean {
     return [...this.advertisements.values()].some(({ backends }) => backends !== undefined)
   }

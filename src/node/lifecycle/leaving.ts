@@ -44,17 +44,20 @@ export interface LeavingParts {
 
 /** Checks that the server may leave, before anything is changed. @throws DepartureRefusedError */
 export async function requireMayLeave(core: LeavingParts): Promise<void> {
-  const { durableState, links, registry, view } = core
+  const { durableState, environment, groups, links, registry, view } = core
   if ([...links.links.keys()].every((server) => view.isObserver(server) || view.isDisposable(server)))
     throw new DepartureRefusedError(
       'no-peer',
       'no other server is linked to take over its rights and writes, observers and disposable ones aside. Stop it instead, or leave when one is linked',
     )
   // Without a strong group, the departure is recorded only in the server's member cell. A server that is ready may
-  // still be about to join a group, which the barrier waits for, also if its present links have yet to advertise it.
-  if (!core.groups.hasHeardOfGroup) return
+  // still be about to join a group, which the barrier waits for. A link that is new has yet to tell of the group.
+  await holdsWithin(environment, () => groups.hasHeardOfGroup || groups.hasAllAdvertisements, QUORUM_MS)
+  if (!groups.hasHeardOfGroup) return
   await registry.parts.store.barrier({ timeoutMs: QUORUM_MS }).catch((cause: unknown) => {
-    const advice = 'no majority of the Raft group answers. Wait for it, or stop this server instead'
+    const advice = groups.knowsOfGroup
+      ? 'no majority of the Raft group answers. Wait for it, or stop this server instead'
+      : 'no linked server belongs to the Raft group. Wait for one, or restart this server first if the group is gone for good'
     throw new DepartureRefusedError('no-quorum', `${advice} (${String(cause)})`)
   })
   if (isBeingRetired(core)) throw new DepartureRefusedError('retiring', BEING_RETIRED)
