@@ -132,7 +132,9 @@ async function phases(run: Run): Promise<void> {
   }
   await retirementsEnd(run, (ms, done) => observed(run, ms, done))
   await rightsAtRest(run, (ms, done) => observed(run, ms, done))
-  const hasArrived = () => !run.checkers.some((checker) => checker.isUnderWay?.())
+  // If a workload ends early, a request that was planned for the safety phase can come just before the end.
+  const hasNewQuestion = () => run.openQuestions().some(({ atUs }) => run.nowUs - atUs < FINISH_MS * 1_000)
+  const hasArrived = () => !hasNewQuestion() && !run.checkers.some((checker) => checker.isUnderWay?.())
   if (!run.over && !hasArrived()) await observed(run, options.livenessMs, hasArrived)
   if (run.over) return
   for (const checker of run.checkers) {
