@@ -146,4 +146,6 @@ export const PAST_SEEDS: readonly (readonly [seed: number, workload: string, wha
     'ageing',
     'a server leaves without the group, since its new links have not advertised it yet',
   ],
+  [116437540601856, 'older-releases', 'a hand-over is ordered 10 ms before the run ends'],
+  [4307557580800, 'histories', 'a reused name is lost without a copy, and its clock was ahead'],
 ]

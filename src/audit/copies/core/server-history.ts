@@ -122,7 +122,9 @@ function missingOf(
     const earlier = runs.filter(({ run }) => run.replica <= last)
     const isKnown = earlier.some(({ run, spans }) => spans.length === 0 || run.replica === last)
     const sinceMs = Math.min(latestMs(earlier.flatMap(({ spans }) => spans)), untilMs)
-    if (!isKnown && !accounted.has(last)) missing.push({ sinceMs, untilMs })
+    // Its own clock is unknown. An earlier server of the name may have run on the same machine, and a longer period is the safe guess.
+    const aheadMs = aheadMsOf(earlier.flatMap(({ spans }) => spans))
+    if (!isKnown && !accounted.has(last)) missing.push({ sinceMs, untilMs: untilMs + aheadMs })
     accounted.add(last)
   }
   for (const [index, { beganByMs, run, spans }] of runs.entries()) {
@@ -146,8 +148,7 @@ function missingOf(
     if (reached.end === 'left' || (reached.end === 'stopped' && isContinued)) continue
     const ends = [...(next ? [runs[index + 1]!.beganByMs] : []), ...(isGone(run) ? [departure!.atMs] : [])]
     // Those ends are by other clocks than its lines.
-    const aheadMs = Math.max(0, ...spans.map(({ clockOffsetMs }) => clockOffsetMs))
-    const untilMs = Math.max(reached.untilMs, Math.min(...ends) + aheadMs)
+    const untilMs = Math.max(reached.untilMs, Math.min(...ends) + aheadMsOf(spans))
     missing.push({ sinceMs: reached.untilMs, ...(ends.length > 0 && { untilMs }) })
   }
   if (departure) account(departure.replica, departure.atMs)
@@ -212,6 +213,10 @@ function knownRuns({ copies, own = [] }: HistoryFacts): KnownRun[] {
 function compareRuns(left: Run, right: Run): number {
   if (left.replica === right.replica) return left.beganMs - right.beganMs
   return left.replica < right.replica ? -1 : 1
+}
+
+function aheadMsOf(spans: readonly CopiedSpan[]): number {
+  return spans.reduce((most, { clockOffsetMs }) => Math.max(most, clockOffsetMs), 0)
 }
 
 function latestMs(spans: readonly CopiedSpan[]): number {
