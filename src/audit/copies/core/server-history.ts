@@ -121,9 +121,10 @@ function missingOf(
   const account = (last: ReplicaId, untilMs: number) => {
     const earlier = runs.filter(({ run }) => run.replica <= last)
     const isKnown = earlier.some(({ run, spans }) => spans.length === 0 || run.replica === last)
-    const sinceMs = Math.min(latestMs(earlier.flatMap(({ spans }) => spans)), untilMs)
-    // Its own clock is unknown. An earlier server of the name may have run on the same machine, and a longer period is the safe guess.
-    const aheadMs = aheadMsOf(earlier.flatMap(({ spans }) => spans))
+    const copied = earlier.flatMap(({ spans }) => spans)
+    // Its own clock is unknown. It may be right, or as far ahead as that of an earlier server of the name, so the period covers both.
+    const aheadMs = aheadMsOf(copied)
+    const sinceMs = Math.min(Math.max(0, latestMs(copied) - aheadMs), untilMs)
     if (!isKnown && !accounted.has(last)) missing.push({ sinceMs, untilMs: untilMs + aheadMs })
     accounted.add(last)
   }

@@ -68,6 +68,15 @@ t.test('each line has one source, and a hole in all of them is missing', async (
   t.same(history({}, { departure }).missing, [{ sinceMs: 0, untilMs: 9_000 }])
 })
 
+t.test(
+  'the lost time of a reused name is named by a right clock and by that of its predecessor',
+  async (t) => {
+    const a = [{ ...span(FIRST, 0, 50, 'left'), clockOffsetMs: 600 }]
+    const departure = { replica: SECOND.replica, atMs: 9_000 }
+    t.same(history({ a }, { departure }).missing, [{ sinceMs: 450, untilMs: 9_600 }])
+  },
+)
+
 t.test('a server that was restored from a backup gets the rest of its run from the copy', async (t) => {
   const runs = [own(FIRST, 0, 30), own(SECOND, 30, 40, { isCurrent: true })]
   const a = [span(FIRST, 0, 50), span(SECOND, 0, 45)]
