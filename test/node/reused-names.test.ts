@@ -39,6 +39,19 @@ t.test('so does one that leaves as soon as it has a link', async (t) => {
   await t.resolves(mesh.passUntil((await mesh.start('arena', pod(2))).ready))
 })
 
+t.test('one whose only link is silent from its beginning stays, and frees its name later', async (t) => {
+  await using mesh = new TestMesh()
+  await mesh.passUntil((await mesh.start('lobby')).ready)
+  const first = await mesh.start('arena', pod(1))
+  while (inspect(first).links.size === 0) await mesh.pass(0.2)
+  const refused = t.rejects(first.stop({ depart: true }), { code: 'DEPARTURE_REFUSED', reason: 'no-peer' })
+  await mesh.freeze('lobby', 6_000)
+  await refused
+  await mesh.passUntil(first.ready)
+  t.equal((await mesh.passUntil(first.stop({ depart: true }))).notLeft, undefined)
+  await t.resolves(mesh.passUntil((await mesh.start('arena', pod(2))).ready))
+})
+
 t.test('a member that has missed a departure accepts the next server of that name', async (t) => {
   await using mesh = new TestMesh()
   const lobby = await mesh.start('lobby')

@@ -124,6 +124,10 @@ export class GroupGuard {
     return [...this.options.linkedServers()].every((server) => this.advertisements.has(server))
   }
 
+  get hasAnyAdvertisement(): boolean {
+    return this.advertisements.size > 0
+  }
+
   get peerHasBackend(): boolean {
     return [...this.advertisements.values()].some(({ backends }) => backends !== undefined)
   }
@@ -387,7 +391,7 @@ export class GroupGuard {
     if (member) return `${member[0]} already belongs to one, whose leader has yet to add this server`
     const unheard = this.unheard()
     if (unheard.length > 0) return `${unheard.join(', ')} must first confirm that none exists`
-    return this.advertisements.size > 0
+    return this.hasAnyAdvertisement
       ? 'all linked servers confirm that none exists, so it will be founded shortly'
       : 'this server has run before, and no other server has reported yet whether there is one'
   }

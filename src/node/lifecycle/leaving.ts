@@ -40,6 +40,7 @@ export interface LeavingParts {
   readonly groups: GroupGuard
   readonly registry: Registry
   readonly returned: ReturnedServer
+  readonly stopping: Promise<unknown> | undefined
 }
 
 /** Checks that the server may leave, before anything is changed. @throws DepartureRefusedError */
@@ -53,7 +54,14 @@ export async function requireMayLeave(core: LeavingParts): Promise<void> {
   // Without a strong group, the departure is recorded only in the server's member cell. A server that is ready may
   // still be about to join a group, which the barrier waits for. A link that is new has yet to tell of the group.
   await holdsWithin(environment, () => groups.hasHeardOfGroup || groups.hasAllAdvertisements, QUORUM_MS)
-  if (!groups.hasHeardOfGroup) return
+  if (core.stopping) return
+  if (!groups.hasHeardOfGroup) {
+    if (groups.hasAnyAdvertisement) return
+    throw new DepartureRefusedError(
+      'no-peer',
+      'no other server has answered since it was linked. Stop it instead, or leave when one answers',
+    )
+  }
   await registry.parts.store.barrier({ timeoutMs: QUORUM_MS }).catch((cause: unknown) => {
     const advice = groups.knowsOfGroup
       ? 'no majority of the Raft group answers. Wait for it, or stop this server instead'
