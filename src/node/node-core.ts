@@ -206,6 +206,7 @@ export class NodeCore implements StorageHost, DurableStateOwner {
     this.returned = new ReturnedServer({
       ...base,
       readiness: this.readiness,
+      isNewReplica: this.start.isNewReplica,
       isStopping: () => this.stopping !== undefined,
       onRetired: (error) => {
         this.writerIdentity.retired()

@@ -45,3 +45,26 @@ for (const [name, backMs] of [
     },
   )
 }
+
+t.test('a new server whose clock is behind the start of a departed one of its name is told so', async (t) => {
+  const names = ['lobby', 'arena']
+  let dataDir = '/first'
+  const cluster = calmCluster(t, names, (server) => ({
+    dataDir,
+    listen: { host: names[server]!, port: 7000 },
+    ...(server === 0 ? { found: true } : { role: 'member', peers: ['ws://lobby:7000'] }),
+  }))
+  const [lobby, arena] = cluster.servers
+  lobby!.start()
+  arena!.start()
+  await cluster.pass(10_000)
+  const leaving = arena!.node!.stop({ depart: true })
+  await cluster.pass(10_000)
+  t.equal((await leaving).notLeft, undefined)
+  arena!.kill()
+  arena!.machine.clock.jump(-HOUR_MS)
+  dataDir = '/second'
+  arena!.start()
+  await cluster.pass(10_000)
+  await t.rejects(arena!.node!.ready, { code: 'SERVER_RETIRED', message: /correct the clock/ })
+})

@@ -22,6 +22,7 @@ export interface ReturnedServerOptions {
   readonly durableState: DurableState
   readonly emitter: NodeEmitter
   readonly readiness: Readiness
+  readonly isNewReplica: boolean
   readonly isStopping: () => boolean
   readonly onRetired: (error: ServerRetiredError) => void
 }
@@ -41,6 +42,9 @@ export async function openState(config: NodeConfig, environment: Environment): P
 }
 
 const MAX_LIST_BYTES = 64 * 1024 * 1024
+/** A replica's name begins with the time of its creation, and a retirement also shuts out all earlier replicas of the server. */
+const IF_NEW =
+  'If it has never been linked, its clock is behind the start of an earlier server of its name: correct the clock, or choose another name'
 
 /**
  * Handles a server that comes back after it was retired. Its peers refuse it, so it stops accepting writes and
@@ -73,9 +77,8 @@ export class ReturnedServer {
     const { config, durableState, readiness } = this.options
     const { logger } = config
     const { replica } = durableState.incarnation
-    this.error = new ServerRetiredError(
-      'this server was retired while it was away: start it again, and it begins as a new one',
-    )
+    const advice = 'this server was retired while it was away: start it again, and it begins as a new one'
+    this.error = new ServerRetiredError(this.options.isNewReplica ? `${advice}. ${IF_NEW}` : advice)
     // A server that is leaving has asked for this.
     if (!this.options.isStopping()) logger.error({ replica }, this.error.message)
     this.refused.abort(this.error)
