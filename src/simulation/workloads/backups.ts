@@ -35,12 +35,17 @@ const EXPECTED_ERRORS = new Set([
   'SERVER_RETIRED',
 ])
 
+/** The servers that have run so far. */
+const started = new WeakMap<Run, Set<Server<MeshNode>>>()
+
 /** An operator backs up the mesh and the saves while the travellers of `saves` or `take-overs` play (U11 and U12). */
 export const backups: Workload = {
   name: 'backups',
   begin(run) {
     const random = run.cluster.kernel.random.fork('workload-backups')
     random.pick([saves, takeOvers]).begin(run)
+    started.set(run, new Set())
+    run.onRunning((server) => started.get(run)!.add(server))
     run.onRunning((server) => run.cluster.within(server, (node) => requireHoldsToEnd(run, server, node)))
     scatter(run, random, BACKUPS_A_SECOND, (_, draw) => {
       const server = draw.pick(run.cluster.servers)
@@ -78,6 +83,7 @@ async function backUp(
 ): Promise<Verdict | undefined> {
   const { meshHold } = coreOf(node)
   for await (const _ of meshHold.reconcile());
+  const strangers = strangersTo(run, node)
   const id = await meshHold.begin(limitMs)
   if (random.chance(killedShare)) return undefined
   const travellers = travellersOf(run)
@@ -90,7 +96,8 @@ async function backUp(
     saved += items + owed
   }
   const verdict = await meshHold.release(id)
-  if (verdict.gaps.length > 0) return verdict
+  // Nothing tells a mesh of a server that has yet to reach it, and the manual says that a backup cannot name its moves.
+  if (verdict.gaps.length > 0 || strangers.some((each) => started.get(run)!.has(each))) return verdict
   run.checked('U11')
   const expected = travellers.length * STARTING_ITEMS
   if (saved + stored !== expected)
@@ -100,6 +107,15 @@ async function backUp(
       server.number,
     )
   return verdict
+}
+
+/** The servers of which neither the copied server nor any that it holds has heard. */
+function strangersTo(run: Run, copied: MeshNode): Server<MeshNode>[] {
+  const { servers } = run.cluster
+  const knownTo = (node: MeshNode) => coreOf(node).view.knownServers()
+  const held = servers.flatMap(({ name, node }) => (node && knownTo(copied).includes(name) ? [node] : []))
+  const known = new Set(held.flatMap(knownTo))
+  return servers.filter(({ name }) => !known.has(name))
 }
 
 function inStorages(node: MeshNode): number {
