@@ -149,4 +149,5 @@ export const PAST_SEEDS: readonly (readonly [seed: number, workload: string, wha
   [116437540601856, 'older-releases', 'a hand-over is ordered 10 ms before the run ends'],
   [4307557580800, 'histories', 'a reused name is lost without a copy, and its clock was ahead'],
   [120048543629312, 'backups', 'a server takes players before its first link, and the mesh is backed up'],
+  [67604400898048, 'backups', 'a login is aborted while it writes the twin of a fenced mark'],
 ]

@@ -160,7 +160,9 @@ export class SaveLoader {
       return false
     const { signal = stopped } = this.options
     const swapTo = (next: SaveMark) =>
-      this.parts.storeTurns.take(() => remark(state, mark, next, signal), signal)
+      this.parts.storeTurns
+        .take(() => remark(state, mark, next, signal), signal)
+        .finally(() => this.requireWanted())
     try {
       await swapTo(swapped)
     } catch (error) {
