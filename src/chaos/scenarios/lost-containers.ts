@@ -18,6 +18,7 @@ export const lostContainers: Scenario = {
     await chaos.play(0.2)
     await resume()
     await chaos.ready(member)
-    await chaos.play(0.2, { atLeastMs: 3_000 })
+    // A request for a lock that the member made while it was loading may first have to time out.
+    await chaos.play(0.2, { atLeastMs: 10_000 })
   },
 }
