@@ -188,7 +188,11 @@ export class NodeCore implements StorageHost, DurableStateOwner {
     this.start = kindOfStart(durableState.incarnation.starts, this.directory.get(config.serverId))
     requireStillDisposable(config, this.directory)
     this.standingReport = new StandingReport(this, (hasCellChanged) => this.mayMerge(hasCellChanged))
-    this.events = createEvents({ config, environment, durableState, emitter: this.emitter, names }, this)
+    this.events = createEvents(
+      { config, environment, durableState, emitter: this.emitter, names },
+      this,
+      this.standingReport.mayStand,
+    )
 
     // Replication and membership.
     this.gossip = this.buildGossip(opened)

@@ -188,3 +188,24 @@ t.test('a member that has stopped in the middle of `leave` withdraws its report,
   await mesh.match('match', 5)
   t.equal(await mesh.takeAll(await mesh.ready('weekend', STANDING)), 5n)
 })
+
+t.test('a named subscriber of a returning member hears that it may have missed events', async (t) => {
+  const { mesh } = await ChangingMesh.found(t)
+  const heard: string[] = []
+  const listen = (node: MeshNode) =>
+    node.events.listen({
+      name: 'scores',
+      types: ['custom:won'],
+      onEvent: ({ type }) => void heard.push(type),
+    })
+  const weekend = await mesh.ready('weekend', STANDING)
+  listen(weekend)
+  await mesh.passUntil(weekend.stop())
+  const match = await mesh.match('match', 1)
+  match.events.publish({ type: 'custom:won', entityType: 'match', entityId: 'final' })
+  await mesh.depart(match)
+  t.strictSame(heard, [])
+  listen(await mesh.ready('weekend', STANDING))
+  await mesh.pass(1_000)
+  t.strictSame(heard, ['STORAGE_SYNC_FULL'])
+})

@@ -36,6 +36,8 @@ export interface NamedSubscribersOptions extends Omit<DeliveryOptions, 'kept' | 
   readonly durableState: Pick<DurableState, 'append' | 'partitions' | 'runningTime' | 'subscribers'>
   /** How long published events are kept. */
   readonly retentionMs: number
+  /** Whether folds may have ended without this server, which removes the events of the folded replicas early. */
+  readonly mayHaveMissedFolds: boolean
 }
 
 /** A durable subscription. Its events are queued while no listener is attached. */
@@ -80,7 +82,7 @@ export class NamedSubscribers {
     const subscriber = this.create(name, filter, new HandledUpTo(this.partitions, handled), usedMs)
     const downMs = clock.wallMs() - record.wallMs
     const isLate = downMs < 0 || downMs > this.options.retentionMs
-    if (isLate || (!isComplete && asksForPassingEvents(filter)))
+    if (isLate || this.options.mayHaveMissedFolds || (!isComplete && asksForPassingEvents(filter)))
       subscriber.delivery.push(this.options.missed())
     subscriber.delivery.catchUp()
     // Mark the record as incomplete, because from now on a crash may lose events that are not retained.

@@ -20,6 +20,7 @@ export interface EventParts {
 export function createEvents(
   parts: Pick<NodeParts, 'config' | 'durableState' | 'emitter' | 'environment' | 'names'>,
   host: StorageHost,
+  mayHaveMissedFolds: boolean,
 ): EventParts {
   const { config, durableState, emitter, environment, names } = parts
   const { logger, serverId } = config
@@ -34,7 +35,7 @@ export function createEvents(
     missed: () => subscriptions.missed(asksForStorageEvents),
   })
   const missed = () => server.missed()
-  const named = new NamedSubscribers({ ...config, environment, durableState, missed })
+  const named = new NamedSubscribers({ ...config, environment, durableState, mayHaveMissedFolds, missed })
   const subscriptions: Subscriptions = new Subscriptions({
     scheduler: environment.scheduler,
     logger,

@@ -18,7 +18,10 @@ import { formerReplicas, rowsOf } from './rights-reclaimer.js'
 /** Fewer queued entries than this come from ordinary traffic. */
 const MANY_ENTRIES = 1_000
 
-/** The kinds that a fold does not copy: the replica's own metadata, and events, which every server has by then. */
+/**
+ * The kinds that a fold does not copy: the replica's own metadata, and events, which every running server has by then. A member
+ * that has left a standing report tells its subscribers of the gap.
+ */
 const NOT_COPIED: ReadonlySet<number> = new Set([
   CellKind.member,
   CellKind.event,

@@ -230,6 +230,37 @@ t.test('a new server is owed the events of a departed one only if they were memb
   t.equal(verdict(9_500), 'pass')
 })
 
+t.test(
+  'a stopped member is owed the events of a lost server unless that was retired meanwhile',
+  async (t) => {
+    const verdict = (backAt: number) => {
+      const history = historyWith(
+        [
+          { ...ATTEMPT, type: 'publish', server: 's0', start: 1, end: 2 },
+          {
+            type: 'deposit',
+            ...ATTEMPT,
+            server: 's0',
+            storage: 'vault',
+            item: 'gem',
+            amount: 1,
+            start: 3,
+            end: 4,
+            majority: true,
+          },
+          fault({ servers: ['s1'], down: ['s1'], start: 10, end: backAt }),
+          fault({ servers: ['s0'], down: ['s0'], lostDisk: ['s0'], start: 20, end: 30 }),
+        ],
+        0,
+      )
+      const run = { ...history.run, servers: ['s0', 's1'], departed: ['s0'], disposable: ['s0'] }
+      return events({ ...history, run }).verdict
+    }
+    t.equal(verdict(25), 'fail')
+    t.equal(verdict(35), 'pass')
+  },
+)
+
 t.test('a run in which no player has moved anything shows too little', async (t) => {
   const doubts = (day: Day) =>
     judge(historyOfDay(day))

@@ -23,7 +23,13 @@ export const events: Check = (history) => {
     const goneBefore = (run.departed ?? []).filter((name) =>
       faults.every(({ end, servers }) => !servers.includes(name) || end < joinedAt),
     )
-    const missing = published.filter((each) => !seen.has(each.id) && !goneBefore.includes(each.server))
+    // So may a member whose standing report has let a retirement end without it.
+    const goneMeanwhile = faults
+      .filter(({ down }) => down.includes(server))
+      .flatMap((stop) => faults.filter(({ end, start }) => stop.start < start && end < stop.end))
+      .flatMap(({ lostDisk }) => lostDisk.filter((name) => run.disposable?.includes(name)))
+    const gone = [...goneBefore, ...goneMeanwhile]
+    const missing = published.filter((each) => !seen.has(each.id) && !gone.includes(each.server))
     if (missing.length === 0) continue
     const text = `${server} never got ${missing.length} of ${published.length} events: ${named(missing)}`
     findings.push({ text, lines: linesOf(missing) })
