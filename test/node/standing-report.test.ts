@@ -1,4 +1,5 @@
 import t from 'tap'
+import type { SyncSubscriber } from '../../src/base/model/subscriber.js'
 import { STANDING_PREFIX } from '../../src/consensus/kv/group-keys.js'
 import { answerDoctor } from '../../src/node/health/mesh-health.js'
 import { coreOf } from '../../src/node/internals.js'
@@ -206,6 +207,30 @@ t.test('a named subscriber of a returning member hears that it may have missed e
   await mesh.depart(match)
   t.strictSame(heard, [])
   listen(await mesh.ready('weekend', STANDING))
+  await mesh.pass(1_000)
+  t.strictSame(heard, ['STORAGE_SYNC_FULL'])
+})
+
+t.test('so does one that stops with an unhandled event of a server that has left', async (t) => {
+  const { mesh } = await ChangingMesh.found(t)
+  const heard: string[] = []
+  const subscriber: SyncSubscriber = {
+    name: 'scores',
+    types: ['custom:won'],
+    onEvent: ({ type }) => void heard.push(type),
+  }
+  const game = await mesh.ready('game', MEMBER)
+  game.events.listen(subscriber)
+  game.events.unlisten(subscriber)
+  const match = await mesh.match('match', 1)
+  match.events.publish({ type: 'custom:won', entityType: 'match', entityId: 'final' })
+  await mesh.depart(match)
+  await mesh.pass(5_000)
+  const { durableState } = coreOf(game)
+  await mesh.passUntil(Reflect.get(durableState, 'snapshot').call(durableState))
+  await mesh.passUntil(game.stop())
+  const back = await mesh.ready('game', MEMBER)
+  back.events.listen(subscriber)
   await mesh.pass(1_000)
   t.strictSame(heard, ['STORAGE_SYNC_FULL'])
 })

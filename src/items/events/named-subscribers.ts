@@ -146,7 +146,11 @@ export class NamedSubscribers {
     const isBusy = ({ delivery }: NamedSubscriber) => delivery.isAttached && !delivery.isIdle
     while ([...this.byName.values()].some(isBusy) && clock.monotonicMs() < untilMs) await pause(scheduler, 10)
     this.timer?.cancel()
-    for (const subscriber of this.byName.values()) this.write(subscriber, subscriber.delivery.isKept)
+    for (const subscriber of this.byName.values()) {
+      // A published event may be left only in the queue too, once its server has been folded.
+      const { isKept } = subscriber.delivery
+      this.write(subscriber, isKept, !isKept)
+    }
   }
 
   private get partitions() {
@@ -187,10 +191,14 @@ export class NamedSubscribers {
     })
   }
 
-  private write({ delivery, filter, handled, name, usedMs }: NamedSubscriber, isComplete: boolean): void {
+  private write(
+    { delivery, filter, handled, name, usedMs }: NamedSubscriber,
+    isComplete: boolean,
+    isMissing: boolean = delivery.isMissing,
+  ): void {
     const { durableState, environment } = this.options
     // A time of 0 makes a restart signal the gap again, until the subscriber has received STORAGE_SYNC_FULL.
-    const wallMs = delivery.isMissing ? 0 : Math.max(0, Math.floor(environment.clock.wallMs()))
+    const wallMs = isMissing ? 0 : Math.max(0, Math.floor(environment.clock.wallMs()))
     const record = { name, filter, usedMs, wallMs, isComplete, handled: handled.rows() }
     this.journal(durableState.subscribers.put(record))
   }
