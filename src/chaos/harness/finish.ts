@@ -2,7 +2,7 @@ import { ProcessFailure } from '../../platform/forked-program.js'
 import type { Inventory } from '../core/history/plays.js'
 import type { FinalRead, HistoryLine, RunFacts } from '../core/history/records.js'
 import { areEqual } from '../processes/server-state.js'
-import type { Scenario } from '../script.js'
+import type { AddedKind, Scenario } from '../script.js'
 import { readWitnessFile } from '../servers/witness.js'
 import type { ChaosServer } from './chaos-server.js'
 import { PATIENCE_MS, type Stage } from './stage.js'
@@ -63,7 +63,9 @@ export async function collectHistory(
 ): Promise<HistoryLine[]> {
   const { backend, seed, seconds } = stage.options
   const departed = stage.departed.map(({ id }) => id)
-  const disposable = [...stage.added].flatMap(([server, kind]) => (kind === 'disposable' ? [server] : []))
+  const addedAs = (wanted: AddedKind) =>
+    [...stage.added].flatMap(([server, kind]) => (kind === wanted ? [server] : []))
+  const [disposable, standing] = [addedAs('disposable'), addedAs('member')]
   const facts: RunFacts = {
     type: 'run',
     scenario: name,
@@ -72,6 +74,7 @@ export async function collectHistory(
     servers: [...departed, ...stage.servers.keys()],
     ...(departed.length > 0 && { departed }),
     ...(disposable.length > 0 && { disposable }),
+    ...(standing.length > 0 && { standing }),
     seconds,
     ...(backend && { backend }),
     ...(stage.players && { keepers: stage.keepers, players: stage.players.facts }),

@@ -97,7 +97,9 @@ async function backUp(
   }
   const verdict = await meshHold.release(id)
   // Nothing tells a mesh of a server that has yet to reach it, and the manual says that a backup cannot name its moves.
-  if (verdict.gaps.length > 0 || strangers.some((each) => started.get(run)!.has(each))) return verdict
+  const known = coreOf(node).view.knownServers()
+  const isOverlooked = (each: Server<MeshNode>) => started.get(run)!.has(each) && !known.includes(each.name)
+  if (verdict.gaps.length > 0 || strangers.some(isOverlooked)) return verdict
   run.checked('U11')
   const expected = travellers.length * STARTING_ITEMS
   if (saved + stored !== expected)

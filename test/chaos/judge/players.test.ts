@@ -233,7 +233,7 @@ t.test('a new server is owed the events of a departed one only if they were memb
 t.test(
   'a stopped member is owed the events of a lost server unless that was retired meanwhile',
   async (t) => {
-    const verdict = (backAt: number) => {
+    const verdict = (backAt: number, standing = ['s1']) => {
       const history = historyWith(
         [
           { ...ATTEMPT, type: 'publish', server: 's0', start: 1, end: 2 },
@@ -253,11 +253,12 @@ t.test(
         ],
         0,
       )
-      const run = { ...history.run, servers: ['s0', 's1'], departed: ['s0'], disposable: ['s0'] }
+      const run = { ...history.run, servers: ['s0', 's1'], departed: ['s0'], disposable: ['s0'], standing }
       return events({ ...history, run }).verdict
     }
     t.equal(verdict(25), 'fail')
     t.equal(verdict(35), 'pass')
+    t.equal(verdict(35, []), 'fail', 'only a standing report excuses it')
   },
 )
 

@@ -239,6 +239,8 @@ export interface RunFacts {
   readonly departed?: readonly string[]
   /** Those of the servers that were disposable. Absent if none was. */
   readonly disposable?: readonly string[]
+  /** Those that left standing reports. Absent if none did. */
+  readonly standing?: readonly string[]
   readonly seconds: number
   /** The type of backend, or absent if the servers have links. */
   readonly backend?: string

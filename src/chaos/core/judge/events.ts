@@ -25,7 +25,7 @@ export const events: Check = (history) => {
     )
     // So may a member whose standing report has let a retirement end without it.
     const goneMeanwhile = faults
-      .filter(({ down }) => down.includes(server))
+      .filter(({ down }) => down.includes(server) && run.standing?.includes(server))
       .flatMap((stop) => faults.filter(({ end, start }) => stop.start < start && end < stop.end))
       .flatMap(({ lostDisk }) => lostDisk.filter((name) => run.disposable?.includes(name)))
     const gone = [...goneBefore, ...goneMeanwhile]
