@@ -150,4 +150,9 @@ export const PAST_SEEDS: readonly (readonly [seed: number, workload: string, wha
   [4307557580800, 'histories', 'a reused name is lost without a copy, and its clock was ahead'],
   [120048543629312, 'backups', 'a server takes players before its first link, and the mesh is backed up'],
   [67604400898048, 'backups', 'a login is aborted while it writes the twin of a fenced mark'],
+  [
+    60860271984640,
+    'ageing',
+    'the host to which a world was dropped leaves while the only other one is stopped',
+  ],
 ]

@@ -10,8 +10,10 @@ import type { DurableState } from '../../durable/commit/durable-state.js'
 import { partitionOfWorld } from '../../durable/commit/partitions.js'
 import type { GossipDriver } from '../../mesh/gossip/gossip-driver.js'
 import type { LinkManager } from '../../mesh/link/link-manager.js'
+import { heldRows } from '../../mesh/membership/core/host-entry.js'
 import type { MeshView } from '../../mesh/membership/mesh-view.js'
 import { planFences } from '../../mesh/membership/retire.js'
+import type { WorldHosts } from '../../mesh/membership/world-hosts.js'
 import type { NodeConfig } from '../config/config.js'
 import { forgetLeaving, noteLeaving } from './interrupted-leave.js'
 import type { ReturnedServer } from './returned-server.js'
@@ -116,6 +118,36 @@ function requireOtherVoters({ strong, view }: LeavingParts): void {
       'no-quorum',
       'without it the Raft group has no majority. Wait for its other voters, or retire those that are gone for good',
     )
+}
+
+/**
+ * Has another host confirm that it holds each world, as a drop does, and resolves with the problem if none does. This server may be
+ * the only one with the writes of a former host, which has counted on it to keep them. Nobody counts on a disposable server.
+ * It must precede the announcement of the departure, after which peers delete this server's entries. Returns undefined if
+ * there is nothing to wait for.
+ */
+export function handOverWorlds(
+  core: LeavingParts,
+  hosts: WorldHosts,
+): Promise<string | undefined> | undefined {
+  const { config, durableState, environment, groups } = core
+  const { partitions } = durableState
+  const held = partitions
+    .worlds()
+    .map((world) => ({ world, rows: heldRows(partitions.byName.get(partitionOfWorld(world))!) }))
+    .filter(({ rows }) => rows.length > 0)
+  if (held.length === 0 || config.disposable || !groups.hasHeardOfGroup) return undefined
+  const untilMs = environment.clock.monotonicMs() + HELD_MS
+  const problems = held.map(async ({ rows, world }) => {
+    try {
+      await hosts.handOver(world, rows, untilMs)
+      return undefined
+    } catch (error) {
+      if (!(error instanceof SiloMeshError)) throw error
+      return `${world} is not handed over, which needs another running host. ${LEAVE_AGAIN} (${error.message})`
+    }
+  })
+  return Promise.all(problems).then((all) => all.find((problem) => problem !== undefined))
 }
 
 /** Whether, in each partition, another server's journal holds everything that this one wrote. */
