@@ -41,3 +41,34 @@ t.test('two hosts that leave at once do not count on each other', async (t) => {
   )
   t.ok(reports.some(({ notLeft }) => notLeft !== undefined))
 })
+
+t.test('a disposable server does not count on a host that leaves with it', async (t) => {
+  const { mesh } = await ChangingMesh.found(t)
+  const stopped = await mesh.ready('stopped', HOST)
+  const lasting = await mesh.ready('lasting', HOST)
+  const match = await mesh.ready('match', { ...HOST, disposable: true })
+  await mesh.passUntil(stopped.stop())
+  mineOn(match).deposit(DIRT, 12)
+  const reports = await mesh.passUntil(
+    Promise.all([lasting, match].map((node) => node.stop({ depart: true }))),
+  )
+  t.ok(reports.some(({ notLeft }) => notLeft !== undefined))
+})
+
+t.test('a server accepts no write while it waits for another host', async (t) => {
+  const { first, mesh, second } = await besideAStoppedHost(t)
+  const mine = mineOn(first)
+  await mesh.passUntil(second.stop())
+  const leaving = first.stop({ depart: true })
+  await mesh.pass(2_000)
+  t.throws(() => mine.deposit(DIRT, 1), { code: 'NOT_RUNNING' })
+  t.match((await mesh.passUntil(leaving)).notLeft, /nether is not handed over/)
+})
+
+t.test('a server leaves in the middle of its own drop', async (t) => {
+  const { first, mesh } = await besideAStoppedHost(t)
+  const dropping = first.worlds.drop('nether')
+  await mesh.pass(60)
+  const [report] = await mesh.passUntil(Promise.all([first.stop({ depart: true }), dropping]))
+  t.equal(report.notLeft, undefined)
+})

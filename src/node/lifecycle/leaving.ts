@@ -121,33 +121,33 @@ function requireOtherVoters({ strong, view }: LeavingParts): void {
 }
 
 /**
- * Has another host confirm that it holds each world, as a drop does, and resolves with the problem if none does. This server may be
- * the only one with the writes of a former host, which has counted on it to keep them. Nobody counts on a disposable server.
- * It must precede the announcement of the departure, after which peers delete this server's entries. Returns undefined if
- * there is nothing to wait for.
+ * Has another host confirm that it holds each world, as a drop does, and returns the problem if none does. This server may be the
+ * only one with the writes of a former host, which has counted on it to keep them. It must precede the announcement of the
+ * departure, after which peers delete this server's entries.
  */
-export function handOverWorlds(
-  core: LeavingParts,
-  hosts: WorldHosts,
-): Promise<string | undefined> | undefined {
+export async function handOverWorlds(core: LeavingParts, hosts: WorldHosts): Promise<string | undefined> {
   const { config, durableState, environment, groups } = core
-  const { partitions } = durableState
-  const held = partitions
-    .worlds()
-    .map((world) => ({ world, rows: heldRows(partitions.byName.get(partitionOfWorld(world))!) }))
-    .filter(({ rows }) => rows.length > 0)
-  if (held.length === 0 || config.disposable || !groups.hasHeardOfGroup) return undefined
+  if (!groups.hasHeardOfGroup) return undefined
+  const { committer, partitions } = durableState
   const untilMs = environment.clock.monotonicMs() + HELD_MS
-  const problems = held.map(async ({ rows, world }) => {
+  await committer.whenIdle()
+  const problems = partitions.worlds().map(async (world) => {
+    const hosted = () => partitions.byName.get(partitionOfWorld(world))
+    // A drop that is under way uses the same entry.
+    await holdsWithin(environment, () => (hosted()?.takes ?? 'everything') === 'everything', HELD_MS)
+    const partition = hosted()
+    // Nobody counts on a disposable server for the writes of others.
+    if (!partition || (config.disposable && partition.ownReplica.known === 0)) return undefined
+    const rows = heldRows(partition)
     try {
-      await hosts.handOver(world, rows, untilMs)
+      if (rows.length > 0) await hosts.handOver(world, rows, untilMs)
       return undefined
     } catch (error) {
       if (!(error instanceof SiloMeshError)) throw error
       return `${world} is not handed over, which needs another running host. ${LEAVE_AGAIN} (${error.message})`
     }
   })
-  return Promise.all(problems).then((all) => all.find((problem) => problem !== undefined))
+  return (await Promise.all(problems)).find((problem) => problem !== undefined)
 }
 
 /** Whether, in each partition, another server's journal holds everything that this one wrote. */

@@ -16,6 +16,7 @@ import type { DisposableServers } from '../../mesh/membership/disposable-servers
 import type { Presence } from '../../mesh/membership/presence.js'
 import type { Retirements } from '../../mesh/membership/retirements.js'
 import type { StartupCheck } from '../../mesh/membership/startup-check.js'
+import type { WorldHosts } from '../../mesh/membership/world-hosts.js'
 import type { WriterIdentity } from '../../mesh/membership/writer-identity.js'
 import type { Overlay } from '../../mesh/overlay/overlay.js'
 import { CellKind } from '../../state/model/cell.js'
@@ -23,7 +24,7 @@ import type { EventParts } from '../assembly/create-events.js'
 import type { GarbageCollector } from '../assembly/create-garbage-collector.js'
 import type { NodeTrust } from '../assembly/node-trust.js'
 import type { NodeEmitter } from '../node-events.js'
-import { awaitHolder, type LeavingParts, leaveMesh } from './leaving.js'
+import { awaitHolder, handOverWorlds, type LeavingParts, leaveMesh } from './leaving.js'
 import type { Readiness } from './readiness.js'
 import type { ReturnedServer } from './returned-server.js'
 import type { StandingReport } from './standing-report.js'
@@ -69,6 +70,8 @@ export interface ShutDownOptions {
   readonly staysBecause?: string | undefined
   /** Whether a session has not written its last save, so that only this directory can undo its moves. */
   readonly hasLostSaves?: boolean
+  /** A departure hands its worlds over through these. */
+  readonly worldHosts?: WorldHosts
 }
 
 /** What `MeshNode.stop()` resolves with. */
@@ -85,13 +88,16 @@ export interface StopReport {
 
 /** Stops the parts of a node in order, each before the parts that it depends on. Returns why it has not left the mesh, unless it has. */
 export async function shutDown(core: ShutDownParts, options: ShutDownOptions): Promise<string | undefined> {
-  const { keepRights = core.keepsRightsAtStop, staysBecause } = options
-  const depart = options.depart === true && staysBecause === undefined
+  const { keepRights = core.keepsRightsAtStop, staysBecause, worldHosts } = options
   const { consistency, durableState, gossip, groups, links, presence, reachable, retirements } = core
   const { settlements, startupCheck, overlay, transfers, garbageCollector } = core
   // The hand-over to keepers comes first, because players notice it. Packing gets the time that remains.
   const beganMs = core.environment.clock.monotonicMs()
   if (awaitsNumbering(core)) await untilNumbering(core)
+  let unfinished = staysBecause
+  if (options.depart && unfinished === undefined && worldHosts && durableState.partitions.worlds().length > 0)
+    unfinished = await handOverWorlds(core, worldHosts)
+  const depart = options.depart === true && unfinished === undefined
   for (const part of [
     startupCheck,
     garbageCollector,
@@ -130,7 +136,6 @@ export async function shutDown(core: ShutDownParts, options: ShutDownOptions): P
       )
   }
   const leavesGroup = depart && durableState.raftDisk.belongsTo !== ''
-  let unfinished = staysBecause
   const leavesReport = !isLeaving && core.standingReport.isDue
   // Both of these need the Raft group after the hand-over.
   if (leavesGroup || leavesReport) await handOver()
