@@ -155,4 +155,5 @@ export const PAST_SEEDS: readonly (readonly [seed: number, workload: string, wha
     'ageing',
     'the host to which a world was dropped leaves while the only other one is stopped',
   ],
+  [103586668281856, 'take-overs', 'the owner of a carried mark is too far away for visits that end at once'],
 ]

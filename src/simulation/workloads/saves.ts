@@ -19,6 +19,8 @@ const AWAY_MS = { least: 500, most: 4_000 } as const
 const CLOSED_LINKS = { share: 0.8, forMs: 1_500 } as const
 /** In a healed mesh, every save can be opened and closed within this time. */
 const LEFT_WITHIN_MS = 20_000
+/** Reconciling a carried mark takes two round trips, for which a distant owner needs longer than a logout waits. */
+const SHORT_VISITS = 5
 
 /** Players move between servers with `node.saves`, and exchange items through the storages wherever they are. */
 export const saves: Workload = {
@@ -170,6 +172,7 @@ function travel(
 function logOutForGood(run: Run, traveller: Traveller, random: SeededRandom): void {
   let visit: Visit | undefined
   let isClosing = false
+  let visits = 0
   const step = (number: number) => {
     if (traveller.hasLeft || run.over) return
     run.cluster.after(RETRY_MS, () => step(number + 1))
@@ -183,14 +186,17 @@ function logOutForGood(run: Run, traveller: Traveller, random: SeededRandom): vo
       draw,
     )
     visit = last
-    last.begin(0, () => {
-      isClosing = true
+    const leave = () =>
       last.leave(() => {
         // A short visit may end before the owners of its carried marks have answered.
         traveller.hasLeft =
           takeOverFactsOf(traveller.stored?.state, `player:${traveller.scope.player}`).carried.length === 0
         isClosing = false
       })
+    last.begin(0, () => {
+      isClosing = true
+      if (++visits <= SHORT_VISITS) leave()
+      else run.cluster.after(STAY_MS.most, leave)
     })
   }
   step(0)
