@@ -91,6 +91,7 @@ import { cutLedger } from './rollback/cut-ledger.js'
 import { hasPlanByScope } from './rollback/plan-index.js'
 import type { Monitor } from './status/monitor.js'
 import { StorageHandles } from './storage-handles.js'
+import { HostedWorlds } from './worlds/hosted-worlds.js'
 
 /**
  * Wires the parts of a node together, from durable state up to gossip and links. `MeshNode` is its public facade.
@@ -98,6 +99,7 @@ import { StorageHandles } from './storage-handles.js'
 export class NodeCore implements StorageHost, DurableStateOwner {
   readonly settings: ItemSettings
   readonly storages: StorageHandles
+  readonly worlds: HostedWorlds
   readonly checkpoints: Checkpoints
   readonly saves: Saves
   readonly moveGate: MoveGate
@@ -269,6 +271,7 @@ export class NodeCore implements StorageHost, DurableStateOwner {
     this.capacityAlarm = createCapacityAlarm(this)
     durableState.partitions.isFollowed = (partition, storage) =>
       this.storages.watched(partition, storage) !== undefined || this.hasCapacity(partition, storage)
+    this.worlds = new HostedWorlds(this, config, (partition) => this.storages.dropped(partition))
   }
 
   private buildGossip(opened: OpenParts): GossipDriver {

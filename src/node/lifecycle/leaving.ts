@@ -13,8 +13,8 @@ import type { LinkManager } from '../../mesh/link/link-manager.js'
 import { heldRows } from '../../mesh/membership/core/host-entry.js'
 import type { MeshView } from '../../mesh/membership/mesh-view.js'
 import { planFences } from '../../mesh/membership/retire.js'
-import type { WorldHosts } from '../../mesh/membership/world-hosts.js'
 import type { NodeConfig } from '../config/config.js'
+import type { HostedWorlds } from '../worlds/hosted-worlds.js'
 import { forgetLeaving, noteLeaving } from './interrupted-leave.js'
 import type { ReturnedServer } from './returned-server.js'
 
@@ -41,6 +41,7 @@ export interface LeavingParts {
   readonly strong: StrongGroup
   readonly groups: GroupGuard
   readonly registry: Registry
+  readonly worlds: HostedWorlds
   readonly returned: ReturnedServer
   readonly stopping: Promise<unknown> | undefined
 }
@@ -125,7 +126,7 @@ function requireOtherVoters({ strong, view }: LeavingParts): void {
  * only one with the writes of a former host, which has counted on it to keep them. It must precede the announcement of the
  * departure, after which peers delete this server's entries.
  */
-export async function handOverWorlds(core: LeavingParts, hosts: WorldHosts): Promise<string | undefined> {
+export async function handOverWorlds(core: LeavingParts): Promise<string | undefined> {
   const { config, durableState, environment, groups } = core
   if (!groups.hasHeardOfGroup) return undefined
   const { committer, partitions } = durableState
@@ -140,7 +141,7 @@ export async function handOverWorlds(core: LeavingParts, hosts: WorldHosts): Pro
     if (!partition || (config.disposable && partition.ownReplica.known === 0)) return undefined
     const rows = heldRows(partition)
     try {
-      if (rows.length > 0) await hosts.handOver(world, rows, untilMs)
+      if (rows.length > 0) await core.worlds.hosts.handOver(world, rows, untilMs)
       return undefined
     } catch (error) {
       if (!(error instanceof SiloMeshError)) throw error
@@ -150,7 +151,10 @@ export async function handOverWorlds(core: LeavingParts, hosts: WorldHosts): Pro
   return (await Promise.all(problems)).find((problem) => problem !== undefined)
 }
 
-/** Whether, in each partition, another server's journal holds everything that this one wrote. */
+/**
+ * Whether, in each partition, another server's journal holds everything that this one wrote. That includes the rights which it
+ * hands over after its worlds.
+ */
 function isHeld({ durableState, gossip, links, view }: LeavingParts): boolean {
   const { partitions } = durableState
   return [...partitions.byName.values()].every(({ name, ownReplica: { known, replica } }) => {

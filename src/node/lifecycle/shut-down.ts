@@ -16,7 +16,6 @@ import type { DisposableServers } from '../../mesh/membership/disposable-servers
 import type { Presence } from '../../mesh/membership/presence.js'
 import type { Retirements } from '../../mesh/membership/retirements.js'
 import type { StartupCheck } from '../../mesh/membership/startup-check.js'
-import type { WorldHosts } from '../../mesh/membership/world-hosts.js'
 import type { WriterIdentity } from '../../mesh/membership/writer-identity.js'
 import type { Overlay } from '../../mesh/overlay/overlay.js'
 import { CellKind } from '../../state/model/cell.js'
@@ -70,8 +69,6 @@ export interface ShutDownOptions {
   readonly staysBecause?: string | undefined
   /** Whether a session has not written its last save, so that only this directory can undo its moves. */
   readonly hasLostSaves?: boolean
-  /** A departure hands its worlds over through these. */
-  readonly worldHosts?: WorldHosts
 }
 
 /** What `MeshNode.stop()` resolves with. */
@@ -88,15 +85,15 @@ export interface StopReport {
 
 /** Stops the parts of a node in order, each before the parts that it depends on. Returns why it has not left the mesh, unless it has. */
 export async function shutDown(core: ShutDownParts, options: ShutDownOptions): Promise<string | undefined> {
-  const { keepRights = core.keepsRightsAtStop, staysBecause, worldHosts } = options
+  const { keepRights = core.keepsRightsAtStop, staysBecause } = options
   const { consistency, durableState, gossip, groups, links, presence, reachable, retirements } = core
   const { settlements, startupCheck, overlay, transfers, garbageCollector } = core
   // The hand-over to keepers comes first, because players notice it. Packing gets the time that remains.
   const beganMs = core.environment.clock.monotonicMs()
   if (awaitsNumbering(core)) await untilNumbering(core)
   let unfinished = staysBecause
-  if (options.depart && unfinished === undefined && worldHosts && durableState.partitions.worlds().length > 0)
-    unfinished = await handOverWorlds(core, worldHosts)
+  if (options.depart && unfinished === undefined && durableState.partitions.worlds().length > 0)
+    unfinished = await handOverWorlds(core)
   const depart = options.depart === true && unfinished === undefined
   for (const part of [
     startupCheck,
