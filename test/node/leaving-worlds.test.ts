@@ -1,6 +1,7 @@
 import t, { type Test } from 'tap'
 import type { MeshNode } from '../../src/node/mesh-node.js'
 import { ChangingMesh, DIRT, MEMBER } from './changing-mesh.js'
+import { MEMORY_ONLY } from './history-mesh.js'
 
 const HOST = { ...MEMBER, worlds: ['nether'] }
 
@@ -71,4 +72,37 @@ t.test('a server leaves in the middle of its own drop', async (t) => {
   await mesh.pass(60)
   const [report] = await mesh.passUntil(Promise.all([first.stop({ depart: true }), dropping]))
   t.equal(report.notLeft, undefined)
+})
+
+t.test('a drop names the host that stopped during its hand-over, and does not advise force', async (t) => {
+  const { mesh } = await ChangingMesh.found(t)
+  const first = await mesh.ready('first', HOST)
+  const second = await mesh.ready('second', HOST)
+  await mesh.passUntil(second.stop())
+  mineOn(first).deposit(DIRT, 12)
+  t.match((await mesh.passUntil(first.stop({ depart: true }))).notLeft, /nether is not handed over/)
+  const back = await mesh.ready('second', HOST)
+  // A member's copy of the strong store lags for some seconds after its start.
+  await mesh.pass(5_000)
+  await t.rejects(mesh.passUntil(back.worlds.drop('nether')), /first, has asked to hand it over too/)
+  const again = await mesh.ready('first', HOST)
+  await mesh.pass(5_000)
+  await mesh.passUntil(back.worlds.drop('nether'))
+  t.equal(mineOn(again).quantity(DIRT), 12n)
+})
+
+t.test('a memory-only host does not stand in for a lasting one that is off', async (t) => {
+  const { first, mesh, second } = await besideAStoppedHost(t)
+  await mesh.ready('memory', { ...HOST, ...MEMORY_ONLY })
+  await mesh.depart(second)
+  t.match((await mesh.passUntil(first.stop({ depart: true }))).notLeft, /nether is not handed over/)
+})
+
+t.test('a memory-only host takes a world over when no lasting one remains', async (t) => {
+  const { mesh } = await ChangingMesh.found(t)
+  const lasting = await mesh.ready('lasting', HOST)
+  const memory = await mesh.ready('memory', { ...HOST, ...MEMORY_ONLY })
+  mineOn(lasting).deposit(DIRT, 12)
+  await mesh.passUntil(lasting.worlds.drop('nether'))
+  t.equal(mineOn(memory).quantity(DIRT), 12n)
 })

@@ -31,6 +31,8 @@ export interface WorldHostsOptions {
   /** The highest sequence number of a replica that is durable in this server's journal. */
   readonly durable: (partition: string, replica: ReplicaId) => number
   readonly isDisposable: (server: string) => boolean
+  /** Whether the server has a disk that the mesh does not give up by itself. */
+  readonly isLasting: (server: string) => boolean
   /** Whether the server has left the mesh permanently. */
   readonly hasDeparted: (server: string) => boolean
 }
@@ -63,6 +65,13 @@ export class WorldHosts {
   others(world: string): string[] {
     return this.entries(worldPrefix(world)).flatMap(({ entry, server }) =>
       entry.state === 'hosts' && server !== this.options.serverId ? [server] : [],
+    )
+  }
+
+  /** Other servers that have asked to hand a world over, and have had no confirmation. They still hold it, and may have stopped. */
+  leavers(world: string): string[] {
+    return this.entries(worldPrefix(world)).flatMap(({ entry, server }) =>
+      entry.state === 'leaves' && server !== this.options.serverId ? [server] : [],
     )
   }
 
@@ -141,7 +150,7 @@ export class WorldHosts {
 
   /** `isAwaited`: another server waits for this one. */
   private due(): { changes: StrongTransaction[]; isAwaited: boolean } {
-    const { hasDeparted, isDisposable, partitions, serverId } = this.options
+    const { hasDeparted, partitions, serverId } = this.options
     const changes: StrongTransaction[] = []
     let isAwaited = false
     const hosted = new Set(partitions.worlds().map(keySegment))
@@ -165,7 +174,10 @@ export class WorldHosts {
         entry.state === 'leaves' &&
         mine?.entry.state === 'hosts' &&
         !leaving.has(world) &&
-        !isDisposable(serverId)
+        this.mayConfirm(
+          server,
+          entries.filter((each) => each.world === world),
+        )
       ) {
         if (this.hasAll(world, entry.rows))
           changes.push(replace(stored.key, stored, { state: 'left', to: serverId }, mine.stored))
@@ -173,6 +185,17 @@ export class WorldHosts {
       }
     }
     return { changes, isAwaited }
+  }
+
+  /**
+   * A memory-only host loses a world when it stops. It therefore stands in for a lasting host only if no other one remains, and
+   * not while that one is merely off.
+   */
+  private mayConfirm(leaver: string, hosts: readonly Entry[]): boolean {
+    const { isDisposable, isLasting, serverId } = this.options
+    if (isDisposable(serverId)) return false
+    if (isLasting(serverId) || !isLasting(leaver)) return true
+    return !hosts.some(({ entry, server }) => entry.state === 'hosts' && isLasting(server))
   }
 
   private hasAll(segment: string, rows: readonly HeldRow[]): boolean {

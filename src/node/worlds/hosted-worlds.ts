@@ -61,6 +61,7 @@ export class HostedWorlds {
           : gossip.replicator.acknowledgements.get(serverId, partition, replica),
       hasDeparted: (server) => view.hasDeparted(server),
       isDisposable: (server) => view.isDisposable(server),
+      isLasting: (server) => view.isLasting(server),
     })
     core.on('stopped', () => this.hosts.stop())
     this.visits = new WorldVisits({
@@ -141,10 +142,13 @@ export class HostedWorlds {
     if (this.hostsThatStay(world).length > 0) return
     // The local copy of the hosts may be stale.
     await this.core.registry.parts.store.barrier({ timeoutMs })
-    if (this.hostsThatStay(world).length === 0)
-      throw new ConflictError(
-        `no other server hosts ${world}, unless it is disposable: dropping the last copy requires force`,
-      )
+    if (this.hostsThatStay(world).length > 0) return
+    const leaver = this.hosts.leavers(world).find((server) => !this.core.view.isDisposable(server))
+    throw new ConflictError(
+      leaver === undefined
+        ? `no other server hosts ${world}, unless it is disposable: dropping the last copy requires force`
+        : `the other host of ${world}, ${leaver}, has asked to hand it over too. Start that server if it has stopped, and try again`,
+    )
   }
 
   private hostsThatStay(world: string): string[] {
