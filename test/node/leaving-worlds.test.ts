@@ -1,4 +1,6 @@
 import t, { type Test } from 'tap'
+import { heldRows, MAX_HELD_ROWS } from '../../src/mesh/membership/core/host-entry.js'
+import { coreOf } from '../../src/node/internals.js'
 import type { MeshNode } from '../../src/node/mesh-node.js'
 import { ChangingMesh, DIRT, MEMBER } from './changing-mesh.js'
 import { MEMORY_ONLY } from './history-mesh.js'
@@ -74,29 +76,49 @@ t.test('a server leaves in the middle of its own drop', async (t) => {
   t.equal(report.notLeft, undefined)
 })
 
-t.test('a drop names the host that stopped during its hand-over, and does not advise force', async (t) => {
+/** The departure of `failed` has found no other host. It is stopped and still a member, and `back` has started since. */
+async function afterAFailedDeparture(t: Test) {
   const { mesh } = await ChangingMesh.found(t)
-  const first = await mesh.ready('first', HOST)
-  const second = await mesh.ready('second', HOST)
-  await mesh.passUntil(second.stop())
-  mineOn(first).deposit(DIRT, 12)
-  t.match((await mesh.passUntil(first.stop({ depart: true }))).notLeft, /nether is not handed over/)
-  const back = await mesh.ready('second', HOST)
+  const failed = await mesh.ready('failed', HOST)
+  const other = await mesh.ready('back', HOST)
+  mineOn(failed).deposit(DIRT, 12)
+  await mesh.pass(1_000)
+  await mesh.passUntil(other.stop({ keepRights: true }))
+  t.match((await mesh.passUntil(failed.stop({ depart: true }))).notLeft, /nether is not handed over/)
+  const back = await mesh.ready('back', HOST)
   // A member's copy of the strong store lags for some seconds after its start.
-  await mesh.pass(5_000)
-  await t.rejects(mesh.passUntil(back.worlds.drop('nether')), /first, has asked to hand it over too/)
-  const again = await mesh.ready('first', HOST)
-  await mesh.pass(5_000)
+  await mesh.pass(6_000)
+  return { back, mesh }
+}
+
+t.test('a drop names the host that stopped during its hand-over, and does not advise force', async (t) => {
+  const { back, mesh } = await afterAFailedDeparture(t)
+  await t.rejects(mesh.passUntil(back.worlds.drop('nether')), /failed, has asked to hand it over too/)
+  const again = await mesh.ready('failed', HOST)
+  await mesh.pass(6_000)
   await mesh.passUntil(back.worlds.drop('nether'))
   t.equal(mineOn(again).quantity(DIRT), 12n)
 })
 
-t.test('a memory-only host does not stand in for a lasting one that is off', async (t) => {
-  const { first, mesh, second } = await besideAStoppedHost(t)
+t.test('a memory-only host does not stand in for one whose departure has failed', async (t) => {
+  const { back, mesh } = await afterAFailedDeparture(t)
   await mesh.ready('memory', { ...HOST, ...MEMORY_ONLY })
-  await mesh.depart(second)
-  t.match((await mesh.passUntil(first.stop({ depart: true }))).notLeft, /nether is not handed over/)
+  t.match((await mesh.passUntil(back.stop({ depart: true }))).notLeft, /nether is not handed over/)
 })
+
+for (const disposable of [false, true])
+  t.test(
+    `nor for one that is off, when a ${disposable ? 'disposable' : 'lasting'} host leaves`,
+    async (t) => {
+      const { mesh } = await ChangingMesh.found(t)
+      const off = await mesh.ready('off', HOST)
+      await mesh.ready('memory', { ...HOST, ...MEMORY_ONLY })
+      const leaver = await mesh.ready('leaver', { ...HOST, disposable })
+      await mesh.passUntil(off.stop())
+      mineOn(leaver).deposit(DIRT, 12)
+      t.match((await mesh.passUntil(leaver.stop({ depart: true }))).notLeft, /nether is not handed over/)
+    },
+  )
 
 t.test('a memory-only host takes a world over when no lasting one remains', async (t) => {
   const { mesh } = await ChangingMesh.found(t)
@@ -105,4 +127,57 @@ t.test('a memory-only host takes a world over when no lasting one remains', asyn
   mineOn(lasting).deposit(DIRT, 12)
   await mesh.passUntil(lasting.worlds.drop('nether'))
   t.equal(mineOn(memory).quantity(DIRT), 12n)
+})
+
+t.test('a host that leaves with an empty copy does not confirm what arrives meanwhile', async (t) => {
+  for (const cutMs of [5, 10, 20, 30]) {
+    const { mesh } = await ChangingMesh.found(t)
+    await mesh.ready('crashed', { ...MEMBER, keeper: true })
+    const off = await mesh.ready('off', HOST)
+    const full = await mesh.ready('full', HOST)
+    const empty = await mesh.ready('empty', HOST)
+    empty.storage('vault').deposit(DIRT, 1)
+    await mesh.passUntil(off.stop())
+    await mesh.pass(5_000)
+    mesh.cut('full', 'empty')
+    mineOn(full).deposit(DIRT, 12)
+    const first = full.stop({ depart: true })
+    await mesh.pass(30)
+    // The departure of `empty` now lasts, because it waits for this keeper.
+    mesh.crash('crashed')
+    const second = empty.stop({ depart: true })
+    await mesh.pass(cutMs)
+    mesh.heal()
+    const reports = await mesh.passUntil(Promise.all([first, second]))
+    t.ok(reports.some(({ notLeft }) => notLeft !== undefined))
+  }
+})
+
+t.test('servers with many worlds leave together', async (t) => {
+  const { mesh } = await ChangingMesh.found(t)
+  for (const voter of ['second', 'third']) await mesh.ready(voter, {})
+  const worlds = Array.from({ length: 200 }, (_, index) => `world-${index}`)
+  const stays = await mesh.ready('stays', { ...MEMBER, worlds })
+  const leavers: MeshNode[] = []
+  for (const name of ['a', 'b', 'c']) leavers.push(await mesh.ready(name, { ...MEMBER, worlds }))
+  for (const world of worlds) stays.storage('mine', { world }).deposit(DIRT, 1)
+  await mesh.pass(6_000)
+  const reports = await mesh.passUntil(Promise.all(leavers.map((node) => node.stop({ depart: true }))))
+  t.strictSame(
+    reports.map(({ notLeft }) => notLeft),
+    [undefined, undefined, undefined],
+  )
+})
+
+t.test('a hand-over of more replicas than an entry can name covers all of them', async (t) => {
+  const { first, mesh } = await besideAStoppedHost(t)
+  const core = coreOf(first)
+  const held = heldRows(core.partition('world:nether')!)[0]!
+  const many = Array.from({ length: MAX_HELD_ROWS }, () => held)
+  const handOver = (last: typeof held) =>
+    mesh.passUntil(
+      core.worlds.hosts.handOver('nether', [...many, last], core.environment.clock.monotonicMs() + 5_000),
+    )
+  await t.resolves(handOver(held))
+  await t.rejects(handOver({ ...held, number: held.number + 1 }), { code: 'CONFLICT' })
 })

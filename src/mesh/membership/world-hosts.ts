@@ -21,6 +21,8 @@ export const HOST_PREFIX = 'world-host/'
 const LOOK_EVERY_MS = 100
 /** The delay before a failed strong write is retried. */
 const RETRY_MS = 5_000
+/** Servers that leave together may ask for a thousand confirmations, which would not be in time one after the other. */
+const WRITES_AT_ONCE = 64
 
 export interface WorldHostsOptions {
   readonly store: StrongStore
@@ -31,8 +33,8 @@ export interface WorldHostsOptions {
   /** The highest sequence number of a replica that is durable in this server's journal. */
   readonly durable: (partition: string, replica: ReplicaId) => number
   readonly isDisposable: (server: string) => boolean
-  /** Whether the server has a disk that the mesh does not give up by itself. */
-  readonly isLasting: (server: string) => boolean
+  readonly hasDisk: (server: string) => boolean
+  readonly isStopping: () => boolean
   /** Whether the server has left the mesh permanently. */
   readonly hasDeparted: (server: string) => boolean
 }
@@ -68,10 +70,11 @@ export class WorldHosts {
     )
   }
 
-  /** Other servers that have asked to hand a world over, and have had no confirmation. They still hold it, and may have stopped. */
+  /** Other members that have asked to hand a world over. One whose departure has failed still holds it, and is stopped. */
   leavers(world: string): string[] {
+    const { hasDeparted, serverId } = this.options
     return this.entries(worldPrefix(world)).flatMap(({ entry, server }) =>
-      entry.state === 'leaves' && server !== this.options.serverId ? [server] : [],
+      entry.state !== 'hosts' && server !== serverId && !hasDeparted(server) ? [server] : [],
     )
   }
 
@@ -91,18 +94,20 @@ export class WorldHosts {
   }
 
   /**
-   * Resolves with the name of another host that holds all of `rows` on disk. This server may then drop the world.
+   * Resolves when other hosts hold all of `rows` on disk. This server may then drop the world.
    * Call `settle` afterwards, whatever the outcome.
    * @throws ConflictError if no host confirms in time, and any error of the strong store
    */
-  async handOver(world: string, rows: readonly HeldRow[], untilMs: number): Promise<string> {
-    if (rows.length > MAX_HELD_ROWS)
-      throw new ConflictError(
-        `${world} has cells of ${rows.length} replicas: wait until former ones are folded`,
-      )
+  async handOver(world: string, rows: readonly HeldRow[], untilMs: number): Promise<void> {
+    this.leaving.add(world)
+    // Different hosts may confirm the slices, because each of them hands over all that it has in its turn.
+    for (let first = 0; first === 0 || first < rows.length; first += MAX_HELD_ROWS)
+      await this.awaitConfirmation(world, rows.slice(first, first + MAX_HELD_ROWS), untilMs)
+  }
+
+  private async awaitConfirmation(world: string, rows: readonly HeldRow[], untilMs: number): Promise<void> {
     const { environment, serverId, store } = this.options
     const { clock, scheduler } = environment
-    this.leaving.add(world)
     const key = hostKey(world, serverId)
     const timeoutMs = Math.max(1, untilMs - clock.monotonicMs())
     const value = encodeHostEntry({ state: 'leaves', rows })
@@ -114,7 +119,7 @@ export class WorldHosts {
       const found = store.get(key)
       // An answer to an earlier attempt does not cover these rows.
       const entry = found && found.modRevision > revision ? decodeHostEntry(found.value) : undefined
-      if (entry?.state === 'left') return entry.to
+      if (entry?.state === 'left') return
       if (this.stopped) throw new NotRunningError('the node stopped')
       if (clock.monotonicMs() >= untilMs)
         throw new ConflictError(`no other host of ${world} holds all of the data that this server has`)
@@ -128,14 +133,17 @@ export class WorldHosts {
     this.changed()
   }
 
-  /** Updates the store to match the local state, one write at a time. */
+  /** Updates the store to match the local state. */
   private async work(): Promise<void> {
     let restMs: number | undefined
     try {
       while (this.isAsked && !this.stopped) {
         this.isAsked = false
         const { changes, isAwaited } = this.due()
-        for (const change of changes) await this.options.store.transact(change)
+        while (changes.length > 0)
+          await Promise.all(
+            changes.splice(0, WRITES_AT_ONCE).map((each) => this.options.store.transact(each)),
+          )
         restMs = isAwaited ? LOOK_EVERY_MS : undefined
       }
     } catch (error) {
@@ -174,10 +182,7 @@ export class WorldHosts {
         entry.state === 'leaves' &&
         mine?.entry.state === 'hosts' &&
         !leaving.has(world) &&
-        this.mayConfirm(
-          server,
-          entries.filter((each) => each.world === world),
-        )
+        this.mayConfirm(world, server, entries)
       ) {
         if (this.hasAll(world, entry.rows))
           changes.push(replace(stored.key, stored, { state: 'left', to: serverId }, mine.stored))
@@ -187,15 +192,14 @@ export class WorldHosts {
     return { changes, isAwaited }
   }
 
-  /**
-   * A memory-only host loses a world when it stops. It therefore stands in for a lasting host only if no other one remains, and
-   * not while that one is merely off.
-   */
-  private mayConfirm(leaver: string, hosts: readonly Entry[]): boolean {
-    const { isDisposable, isLasting, serverId } = this.options
-    if (isDisposable(serverId)) return false
-    if (isLasting(serverId) || !isLasting(leaver)) return true
-    return !hosts.some(({ entry, server }) => entry.state === 'hosts' && isLasting(server))
+  private mayConfirm(world: string, leaver: string, entries: readonly Entry[]): boolean {
+    const { hasDeparted, hasDisk, isDisposable, isStopping, serverId } = this.options
+    // A server that stops has already decided what it hands over itself.
+    if (isDisposable(serverId) || isStopping()) return false
+    if (hasDisk(serverId) || !hasDisk(leaver)) return true
+    // A memory-only host loses the world when it stops, so it does not stand in for a lasting one that is merely off.
+    const lasts = (server: string) => hasDisk(server) && !isDisposable(server) && !hasDeparted(server)
+    return !entries.some((each) => each.world === world && each.server !== leaver && lasts(each.server))
   }
 
   private hasAll(segment: string, rows: readonly HeldRow[]): boolean {

@@ -22,6 +22,7 @@ export interface HostingParts extends VisitParts {
   readonly gossip: GossipDriver
   readonly presence: Presence
   readonly registry: Registry
+  readonly stopping: Promise<unknown> | undefined
   readonly view: MeshView
   requireWritable(): void
 }
@@ -61,7 +62,8 @@ export class HostedWorlds {
           : gossip.replicator.acknowledgements.get(serverId, partition, replica),
       hasDeparted: (server) => view.hasDeparted(server),
       isDisposable: (server) => view.isDisposable(server),
-      isLasting: (server) => view.isLasting(server),
+      hasDisk: (server) => view.hasDisk(server),
+      isStopping: () => core.stopping !== undefined,
     })
     core.on('stopped', () => this.hosts.stop())
     this.visits = new WorldVisits({
