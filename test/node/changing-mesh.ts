@@ -13,8 +13,8 @@ export const MEMBER = { role: 'member' } as const
 export class ChangingMesh extends LoggedMesh {
   private lives = 0
 
-  static async found(t: Test, options: TestNodeOptions = {}) {
-    const mesh = new ChangingMesh(t)
+  static async found(t: Test, options: TestNodeOptions = {}, seed = 1) {
+    const mesh = new ChangingMesh(t, seed)
     const keeper = await mesh.ready('keeper', { keeper: true, ...options })
     return { mesh, keeper }
   }

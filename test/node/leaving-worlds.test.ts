@@ -130,21 +130,22 @@ t.test('a memory-only host takes a world over when no lasting one remains', asyn
 })
 
 t.test('a host that leaves with an empty copy does not confirm what arrives meanwhile', async (t) => {
-  for (const cutMs of [5, 10, 20, 30]) {
-    const { mesh } = await ChangingMesh.found(t)
-    await mesh.ready('crashed', { ...MEMBER, keeper: true })
+  // The window is narrow, and only some orders of messages meet it.
+  for (const [seed, cutMs] of [1, 2, 3].flatMap((seed) => [5, 20].map((ms) => [seed, ms] as const))) {
+    const { mesh } = await ChangingMesh.found(t, {}, seed)
+    await mesh.ready('k2', { ...MEMBER, keeper: true })
     const off = await mesh.ready('off', HOST)
-    const full = await mesh.ready('full', HOST)
-    const empty = await mesh.ready('empty', HOST)
+    const full = await mesh.ready('a', HOST)
+    const empty = await mesh.ready('b', HOST)
     empty.storage('vault').deposit(DIRT, 1)
     await mesh.passUntil(off.stop())
     await mesh.pass(5_000)
-    mesh.cut('full', 'empty')
+    mesh.cut('a', 'b')
     mineOn(full).deposit(DIRT, 12)
     const first = full.stop({ depart: true })
     await mesh.pass(30)
     // The departure of `empty` now lasts, because it waits for this keeper.
-    mesh.crash('crashed')
+    mesh.crash('k2')
     const second = empty.stop({ depart: true })
     await mesh.pass(cutMs)
     mesh.heal()

@@ -7,8 +7,8 @@ import { TestMesh, type TestNodeOptions } from '../../../src/testing.js'
 export class LoggedMesh extends TestMesh {
   readonly lines: string[] = []
 
-  constructor(t: Test) {
-    super()
+  constructor(t: Test, seed = 1) {
+    super({ seed })
     t.teardown(() => this.stop())
   }
 
