@@ -2,6 +2,7 @@ import { randomBytes } from 'node:crypto'
 import t, { type Test } from 'tap'
 import { MeshNode } from '../../src/index.js'
 import type { MeshNodeOptions } from '../../src/node/config/config.js'
+import { until } from '../until.js'
 import { json, silo, temporaryDirectory } from './harness.js'
 import { controlOf } from './served.js'
 
@@ -55,4 +56,32 @@ t.test('worlds come to a server and go, from the command line', async (t) => {
   t.match(await silo(['world', 'list', ...two.words]), { exitCode: 0, stderr: /no world/ })
   for (const bad of [['add', ''], ['add'], ['add', 'x', '--timeout-ms', '0'], ['drop', 'x', '--forced']])
     t.equal((await silo(['world', ...bad, ...two.words])).exitCode, 64, bad.join(' '))
+})
+
+t.test('a stopped host is listed, and its retirement names the worlds that go with it', async (t) => {
+  const one = await serveNode(t, { serverId: 'one', found: true, worlds: ['end'] })
+  const two = await serveNode(t, {
+    serverId: 'two',
+    role: 'member',
+    peers: [one.node.address],
+    worlds: ['end', 'nether'],
+  })
+  await two.node.ready
+  await until(() => one.node.worlds.otherHosts('nether').length, { is: 1 })
+  await two.node.stop()
+  await until(() => one.node.members.list()[1]?.status, { is: 'left' })
+  t.strictSame(await json(['world', 'list', ...one.words]), {
+    worlds: [
+      { world: 'end', hosted: true, hosts: ['one', 'two'] },
+      { world: 'nether', hosted: false, hosts: ['two'] },
+    ],
+  })
+  t.match(await silo(['members', 'retire', 'two', ...one.words]), {
+    exitCode: 0,
+    stderr: /no remaining server hosts nether, so/,
+  })
+  await until(() => one.node.status().retiring.length, { is: 0 })
+  t.strictSame(await json(['world', 'list', ...one.words]), {
+    worlds: [{ world: 'end', hosted: true, hosts: ['one'] }],
+  })
 })

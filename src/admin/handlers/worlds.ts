@@ -1,11 +1,14 @@
+import { adminAccess } from '../../node/access/admin.js'
 import type { MeshNode } from '../../node/mesh-node.js'
 import type { Handlers } from '../handler.js'
 import type { worldRoutes } from '../routes/worlds.js'
 
-export function worldHandlers({ members, worlds }: MeshNode): Handlers<typeof worldRoutes> {
+export function worldHandlers(node: MeshNode): Handlers<typeof worldRoutes> {
+  const { members, worlds } = node
+  const { hasDeparted } = adminAccess(node)
   return {
     worlds: async (_, send, signal) => {
-      const present = members.list().filter(({ status }) => status !== 'left')
+      const present = members.list().filter(({ serverId }) => !hasDeparted(serverId))
       const names = new Set(present.flatMap((member) => member.worlds))
       for (const world of [...names].sort()) {
         if (signal.aborted) return

@@ -1,4 +1,5 @@
 import type { Command } from 'commander'
+import { unlessUnknown } from '../../admin/problem.js'
 import { describeSpan } from '../../base/util/span.js'
 import { REASONS } from '../../mesh/gossip/core/membership.js'
 import type { CommandContext } from '../../terminal/context.js'
@@ -50,7 +51,9 @@ export function addMembers(program: Command, context: CommandContext): void {
     .addHelpText('after', `\n${REMOVING}`)
     .action(async (servers: string[], { timeoutMs, ...options }: TimedOptions) => {
       const input = { server_ids: servers, timeout_ms: timeoutMs }
+      const lost = await warningOfLostWorlds(context, options, servers)
       const key = await ask(context, options, 'members_remove', input, timeoutMs)
+      context.stderr.write(lost)
       if (!options.json) context.stdout.write(`removed ${servers.join(', ')}, and all invites\n`)
       printKey(context, options, key)
     })
@@ -69,8 +72,9 @@ async function retire(
   { timeoutMs, ...options }: TimedOptions,
 ): Promise<void> {
   const input = { server_ids: servers, timeout_ms: timeoutMs }
+  const lost = await warningOfLostWorlds(context, options, servers)
   const done = await ask(context, options, 'members_retire', input, timeoutMs)
-  context.stderr.write(mayExistTwice(plain(servers.join(', '))))
+  context.stderr.write(mayExistTwice(plain(servers.join(', '))) + lost)
   if (options.json) {
     printJson(context.stdout, done)
     return
@@ -82,6 +86,18 @@ async function retire(
       `${server_id} is retired, and ${others === '' ? 'is about to be taken over' : what}\n`,
     )
   }
+}
+
+/** Empty unless the servers are all the hosts of some world. Ask before they are retired, after which nobody lists that world. */
+async function warningOfLostWorlds(
+  context: CommandContext,
+  options: CommonOptions,
+  servers: string[],
+): Promise<string> {
+  const worlds = (await askAll(context, { ...options, json: false }, 'worlds', {}).catch(unlessUnknown)) ?? []
+  const lost = worlds.filter(({ hosts }) => hosts.every((host) => servers.includes(host)))
+  if (lost.length === 0) return ''
+  return `warning: no remaining server hosts ${plain(lost.map(({ world }) => world).join(', '))}, so the mesh has lost the items there. Keep the data directories of the former hosts.\n`
 }
 
 async function takeOver(context: CommandContext, options: CommonOptions): Promise<void> {

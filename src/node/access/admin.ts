@@ -17,6 +17,8 @@ export interface AdminAccess extends Pick<NodeCore, 'config' | 'environment' | '
   readonly storages: ScannedNode
   readonly ledger: Pick<Ledger, 'counts' | 'reach'> | undefined
   isWritable(): boolean
+  /** Whether the server has left for good or is retired. `members` gives the same status to one that has only stopped. */
+  hasDeparted(server: string): boolean
   /** Gives backups the game's way of opening a save, or takes it back. */
   lendSaves(open: OpenOffline | undefined): void
   /** Whether this server is disposable and has been retired, so that it can only begin anew. */
@@ -51,6 +53,7 @@ export function adminAccess(node: MeshNode): AdminAccess {
     storages: core,
     ledger: core.durableState.ledger,
     isWritable: () => core.isWritable,
+    hasDeparted: (server) => core.view.hasDeparted(server),
     lendSaves: (open) => {
       core.serverHold.reconciler.open = open
     },
