@@ -127,6 +127,7 @@ t.test('a memory-only host takes a world over when no lasting one remains', asyn
   mineOn(lasting).deposit(DIRT, 12)
   await mesh.passUntil(lasting.worlds.drop('nether'))
   t.equal(mineOn(memory).quantity(DIRT), 12n)
+  t.match(mesh.lines.join('\n'), /lasting: a memory-only host takes this world over/)
 })
 
 t.test('a host that leaves with an empty copy does not confirm what arrives meanwhile', async (t) => {
@@ -181,4 +182,13 @@ t.test('a hand-over of more replicas than an entry can name covers all of them',
     )
   await t.resolves(handOver(held))
   await t.rejects(handOver({ ...held, number: held.number + 1 }), { code: 'CONFLICT' })
+})
+
+t.test('a retired server is told that it need not leave', async (t) => {
+  const { keeper, mesh } = await ChangingMesh.found(t)
+  await mesh.ready('lost', HOST)
+  await mesh.lose('lost', keeper)
+  const back = await mesh.start('lost', HOST)
+  await t.rejects(mesh.passUntil(back.ready), { code: 'SERVER_RETIRED' })
+  await t.rejects(mesh.passUntil(back.stop({ depart: true })), /already left or been retired/)
 })

@@ -700,7 +700,7 @@ export class WorldNotHostedError extends SiloMeshError {
   readonly retryable = false
 
   constructor(world: string) {
-    super(`this server does not host the world ${world}: see node.worlds.add`)
+    super(`this server does not host the world ${world}, or is dropping it: see node.worlds.add`)
   }
 }
 

@@ -9,11 +9,12 @@ import { addSaveDecisions } from './save-decisions.js'
 
 const LEAVING = `The server settles what it owes and hands over its rights. The others take over what it wrote, and majorities no longer
 count it. Then it stops. When it is started again, it begins as a new server. It does not leave while nobody could take its place:
-the error says what is missing. If the last save of an open session fails with moves in it, the server stops without leaving.`
+the error says what is missing. If the last save of an open session fails with moves in it, the server stops without leaving.
+Saves that were left open earlier only cause a warning, and in a terminal a question: see \`silo-mesh saves --help\`.`
 
 const SAVES = `A save that was not closed cleanly can only be loaded with the help of the server that wrote it. Once that server has
 left or is retired, such a save has to be accepted as it is, and items may be doubled or lost. Let the game open and close
-each of them first. Sessions that are open now are closed when the server stops or leaves.`
+each of them on this server first. Sessions that are open now are closed when the server stops or leaves.`
 
 /** The most saves that the warning of `leave` names. */
 const MAX_NAMED = 10

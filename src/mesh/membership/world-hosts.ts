@@ -99,13 +99,21 @@ export class WorldHosts {
    * @throws ConflictError if no host confirms in time, and any error of the strong store
    */
   async handOver(world: string, rows: readonly HeldRow[], untilMs: number): Promise<void> {
+    const { hasDisk, logger, serverId } = this.options
     this.leaving.add(world)
     // Different hosts may confirm the slices, because each of them hands over all that it has in its turn.
-    for (let first = 0; first === 0 || first < rows.length; first += MAX_HELD_ROWS)
-      await this.awaitConfirmation(world, rows.slice(first, first + MAX_HELD_ROWS), untilMs)
+    for (let first = 0; first === 0 || first < rows.length; first += MAX_HELD_ROWS) {
+      const heir = await this.awaitConfirmation(world, rows.slice(first, first + MAX_HELD_ROWS), untilMs)
+      if (hasDisk(serverId) && !hasDisk(heir))
+        logger.warn(
+          { world, serverId: heir },
+          'a memory-only host takes this world over, and loses it when it stops. Add the world to a server with a disk first',
+        )
+    }
   }
 
-  private async awaitConfirmation(world: string, rows: readonly HeldRow[], untilMs: number): Promise<void> {
+  /** Resolves with the host that has confirmed. */
+  private async awaitConfirmation(world: string, rows: readonly HeldRow[], untilMs: number): Promise<string> {
     const { environment, serverId, store } = this.options
     const { clock, scheduler } = environment
     const key = hostKey(world, serverId)
@@ -119,7 +127,7 @@ export class WorldHosts {
       const found = store.get(key)
       // An answer to an earlier attempt does not cover these rows.
       const entry = found && found.modRevision > revision ? decodeHostEntry(found.value) : undefined
-      if (entry?.state === 'left') return
+      if (entry?.state === 'left') return entry.to
       if (this.stopped) throw new NotRunningError('the node stopped')
       if (clock.monotonicMs() >= untilMs)
         throw new ConflictError(`no other host of ${world} holds all of the data that this server has`)

@@ -49,6 +49,8 @@ export interface LeavingParts {
 /** Checks that the server may leave, before anything is changed. @throws DepartureRefusedError */
 export async function requireMayLeave(core: LeavingParts): Promise<void> {
   const { durableState, environment, groups, links, registry, view } = core
+  if (core.returned.error)
+    throw new DepartureRefusedError('retiring', 'it has already left or been retired. Stop it instead')
   if ([...links.links.keys()].every((server) => view.isObserver(server) || view.isDisposable(server)))
     throw new DepartureRefusedError(
       'no-peer',
@@ -85,7 +87,7 @@ export async function requireMayLeave(core: LeavingParts): Promise<void> {
     if (hosts.length === 0)
       throw new DepartureRefusedError(
         'last-host',
-        `no other lasting server hosts ${world}. Run \`silo-mesh world add\` on another one, or give up its items here with \`silo-mesh world drop --force\``,
+        `no other server hosts ${world}, unless it is disposable. Run \`silo-mesh world add\` on another one, or give up its items here with \`silo-mesh world drop --force\``,
       )
   }
   requireOtherVoters(core)
