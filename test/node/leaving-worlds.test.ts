@@ -192,3 +192,21 @@ t.test('a retired server is told that it need not leave', async (t) => {
   await t.rejects(mesh.passUntil(back.ready), { code: 'SERVER_RETIRED' })
   await t.rejects(mesh.passUntil(back.stop({ depart: true })), /already left or been retired/)
 })
+
+for (const [how, giveUp] of [
+  ['is leaving', (node: MeshNode) => node.stop({ depart: true })],
+  ['drops the world and stops', (node: MeshNode) => node.worlds.drop('nether').then(() => node.stop())],
+] as const)
+  t.test(`a memory-only host does not wait for a lasting one that ${how}`, async (t) => {
+    const { mesh } = await ChangingMesh.found(t)
+    const first = await mesh.ready('first', HOST)
+    const second = await mesh.ready('second', HOST)
+    const memory = await mesh.ready('memory', { ...HOST, ...MEMORY_ONLY })
+    mineOn(second).deposit(DIRT, 12)
+    await mesh.pass(1_000)
+    const gone = giveUp(first)
+    await (how === 'is leaving' ? mesh.pass(60) : mesh.passUntil(gone))
+    const [report] = await mesh.passUntil(Promise.all([second.stop({ depart: true }), gone]))
+    t.equal(report.notLeft, undefined)
+    t.equal(mineOn(memory).quantity(DIRT), 12n)
+  })

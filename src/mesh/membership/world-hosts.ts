@@ -34,6 +34,8 @@ export interface WorldHostsOptions {
   readonly durable: (partition: string, replica: ReplicaId) => number
   readonly isDisposable: (server: string) => boolean
   readonly hasDisk: (server: string) => boolean
+  /** The other members that host a partition on a disk which the mesh does not give up by itself. */
+  readonly lastingHosts: (partition: string) => readonly string[]
   readonly isStopping: () => boolean
   /** Whether the server has left the mesh permanently. */
   readonly hasDeparted: (server: string) => boolean
@@ -166,14 +168,16 @@ export class WorldHosts {
 
   /** `isAwaited`: another server waits for this one. */
   private due(): { changes: StrongTransaction[]; isAwaited: boolean } {
-    const { hasDeparted, partitions, serverId } = this.options
+    const { hasDeparted, isDisposable, isStopping, partitions, serverId } = this.options
     const changes: StrongTransaction[] = []
     let isAwaited = false
-    const hosted = new Set(partitions.worlds().map(keySegment))
+    // A server that stops has already decided what it hands over itself.
+    const confirms = !isDisposable(serverId) && !isStopping()
+    const hosted = new Map(partitions.worlds().map((world) => [keySegment(world), world]))
     const entries = this.entries(HOST_PREFIX)
     const own = new Map(entries.filter(({ server }) => server === serverId).map((each) => [each.world, each]))
     const leaving = new Set([...this.leaving].map(keySegment))
-    for (const world of hosted) {
+    for (const world of hosted.keys()) {
       const entry = own.get(world)
       if (entry?.entry.state !== 'hosts' && !leaving.has(world))
         changes.push(replace(`${HOST_PREFIX}${world}/${serverId}`, entry?.stored, { state: 'hosts' }))
@@ -186,13 +190,9 @@ export class WorldHosts {
       }
       const mine = own.get(world)
       if (hasDeparted(server)) changes.push(replace(stored.key, stored, undefined))
-      else if (
-        entry.state === 'leaves' &&
-        mine?.entry.state === 'hosts' &&
-        !leaving.has(world) &&
-        this.mayConfirm(world, server, entries)
-      ) {
-        if (this.hasAll(world, entry.rows))
+      else if (entry.state === 'leaves' && mine?.entry.state === 'hosts' && !leaving.has(world) && confirms) {
+        const name = hosted.get(world)
+        if (name !== undefined && this.mayStandIn(name, server) && this.hasAll(name, entry.rows))
           changes.push(replace(stored.key, stored, { state: 'left', to: serverId }, mine.stored))
         else isAwaited = true
       }
@@ -200,21 +200,17 @@ export class WorldHosts {
     return { changes, isAwaited }
   }
 
-  private mayConfirm(world: string, leaver: string, entries: readonly Entry[]): boolean {
-    const { hasDeparted, hasDisk, isDisposable, isStopping, serverId } = this.options
-    // A server that stops has already decided what it hands over itself.
-    if (isDisposable(serverId) || isStopping()) return false
+  /** A memory-only host loses a world when it stops, so it does not stand in for a lasting one that is merely off. */
+  private mayStandIn(world: string, leaver: string): boolean {
+    const { hasDisk, lastingHosts, serverId } = this.options
     if (hasDisk(serverId) || !hasDisk(leaver)) return true
-    // A memory-only host loses the world when it stops, so it does not stand in for a lasting one that is merely off.
-    const lasts = (server: string) => hasDisk(server) && !isDisposable(server) && !hasDeparted(server)
-    return !entries.some((each) => each.world === world && each.server !== leaver && lasts(each.server))
+    return lastingHosts(partitionOfWorld(world)).every((server) => server === leaver)
   }
 
-  private hasAll(segment: string, rows: readonly HeldRow[]): boolean {
+  private hasAll(world: string, rows: readonly HeldRow[]): boolean {
     const { durable, partitions } = this.options
-    const world = partitions.worlds().find((each) => keySegment(each) === segment)
-    const partition = world === undefined ? undefined : partitions.byName.get(partitionOfWorld(world))
-    return partition !== undefined && hasAll(partition, rows, (replica) => durable(partition.name, replica))
+    const partition = partitions.byName.get(partitionOfWorld(world))!
+    return hasAll(partition, rows, (replica) => durable(partition.name, replica))
   }
 
   /** Entries written by a later version are ignored. */

@@ -63,6 +63,7 @@ export class HostedWorlds {
       hasDeparted: (server) => view.hasDeparted(server),
       isDisposable: (server) => view.isDisposable(server),
       hasDisk: (server) => view.hasDisk(server),
+      lastingHosts: (partition) => view.lastingHosts(partition),
       isStopping: () => core.stopping !== undefined,
     })
     core.on('stopped', () => this.hosts.stop())
