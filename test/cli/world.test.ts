@@ -78,7 +78,7 @@ t.test('a stopped host is listed, and its retirement names the worlds that go wi
   })
   t.match(await silo(['members', 'retire', 'two', ...one.words]), {
     exitCode: 0,
-    stderr: /no remaining server hosts nether, so/,
+    stderr: /no other server hosts nether, so/,
   })
   await until(() => one.node.status().retiring.length, { is: 0 })
   t.strictSame(await json(['world', 'list', ...one.words]), {

@@ -1,5 +1,4 @@
 import type { Command } from 'commander'
-import { unlessUnknown } from '../../admin/problem.js'
 import { describeSpan } from '../../base/util/span.js'
 import { REASONS } from '../../mesh/gossip/core/membership.js'
 import type { CommandContext } from '../../terminal/context.js'
@@ -16,7 +15,8 @@ wrote stays locked, because it may still run. Use this only when it is gone for 
 const RETIRING = `The other servers take over what they know of them, with all rights and open withdrawals. Before that each server of
 the mesh has to report what it has of them. \`silo-mesh status\` names who is missing: wait for it, or retire it as well. A
 retired server that comes back has to be started again. It then begins as a new one. If it has crashed, or has stopped without
-the last saves of its players, start it instead if you can: only it can undo their unsaved moves.`
+the last saves of its players, start it instead if you can: only it can undo their unsaved moves. A world's items go with its
+last host. If a backend still has them, add that world to another server first.`
 
 const REMOVING = `They lose their links, whether they run or not, and are retired. What they know lets them in no more: they can return
 only with a new token. All invites end. Look at \`silo-mesh members\` afterwards for names that you do not know.`
@@ -51,9 +51,8 @@ export function addMembers(program: Command, context: CommandContext): void {
     .addHelpText('after', `\n${REMOVING}`)
     .action(async (servers: string[], { timeoutMs, ...options }: TimedOptions) => {
       const input = { server_ids: servers, timeout_ms: timeoutMs }
-      const lost = await warningOfLostWorlds(context, options, servers)
+      await warnOfLostWorlds(context, options, servers)
       const key = await ask(context, options, 'members_remove', input, timeoutMs)
-      context.stderr.write(lost)
       if (!options.json) context.stdout.write(`removed ${servers.join(', ')}, and all invites\n`)
       printKey(context, options, key)
     })
@@ -72,9 +71,9 @@ async function retire(
   { timeoutMs, ...options }: TimedOptions,
 ): Promise<void> {
   const input = { server_ids: servers, timeout_ms: timeoutMs }
-  const lost = await warningOfLostWorlds(context, options, servers)
+  await warnOfLostWorlds(context, options, servers)
   const done = await ask(context, options, 'members_retire', input, timeoutMs)
-  context.stderr.write(mayExistTwice(plain(servers.join(', '))) + lost)
+  context.stderr.write(mayExistTwice(plain(servers.join(', '))))
   if (options.json) {
     printJson(context.stdout, done)
     return
@@ -88,16 +87,18 @@ async function retire(
   }
 }
 
-/** Empty unless the servers are all the hosts of some world. Ask before they are retired, after which nobody lists that world. */
-async function warningOfLostWorlds(
+/** This precedes the retirement, after which nobody lists such a world. If the server does not answer, the retirement is still tried. */
+async function warnOfLostWorlds(
   context: CommandContext,
   options: CommonOptions,
   servers: string[],
-): Promise<string> {
-  const worlds = (await askAll(context, { ...options, json: false }, 'worlds', {}).catch(unlessUnknown)) ?? []
+): Promise<void> {
+  const worlds = await askAll(context, { ...options, json: false }, 'worlds', {}).catch(() => [])
   const lost = worlds.filter(({ hosts }) => hosts.every((host) => servers.includes(host)))
-  if (lost.length === 0) return ''
-  return `warning: no remaining server hosts ${plain(lost.map(({ world }) => world).join(', '))}, so the mesh has lost the items there. Keep the data directories of the former hosts.\n`
+  if (lost.length > 0)
+    context.stderr.write(
+      `warning: no other server hosts ${plain(lost.map(({ world }) => world).join(', '))}, so this retirement loses the items there. Keep the data directories of the former hosts.\n`,
+    )
 }
 
 async function takeOver(context: CommandContext, options: CommonOptions): Promise<void> {
