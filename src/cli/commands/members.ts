@@ -1,4 +1,6 @@
 import type { Command } from 'commander'
+import { unlessUnknown } from '../../admin/problem.js'
+import { OverloadedError } from '../../base/model/errors.js'
 import { describeSpan } from '../../base/util/span.js'
 import { REASONS } from '../../mesh/gossip/core/membership.js'
 import type { CommandContext } from '../../terminal/context.js'
@@ -16,7 +18,8 @@ const RETIRING = `The other servers take over what they know of them, with all r
 the mesh has to report what it has of them. \`silo-mesh status\` names who is missing: wait for it, or retire it as well. A
 retired server that comes back has to be started again. It then begins as a new one. If it has crashed, or has stopped without
 the last saves of its players, start it instead if you can: only it can undo their unsaved moves. A world's items go with its
-last host. If a backend still has them, add that world to another server first.`
+last host. If a backend still has them, add that world to another server first. That reports a missing majority, so check there
+that the items have arrived.`
 
 const REMOVING = `They lose their links, whether they run or not, and are retired. What they know lets them in no more: they can return
 only with a new token. All invites end. Look at \`silo-mesh members\` afterwards for names that you do not know.`
@@ -93,11 +96,17 @@ async function warnOfLostWorlds(
   options: CommonOptions,
   servers: string[],
 ): Promise<void> {
-  const worlds = await askAll(context, { ...options, json: false }, 'worlds', {}).catch(() => [])
-  const lost = worlds.filter(({ hosts }) => hosts.every((host) => servers.includes(host)))
+  const worlds = await askAll(context, { ...options, json: false }, 'worlds', {}).catch((error: unknown) => {
+    if (!(error instanceof OverloadedError)) return unlessUnknown(error)
+    context.stderr.write(
+      `warning: a world may lose its last host, which was not checked because ${error.message}\n`,
+    )
+    return undefined
+  })
+  const lost = worlds?.filter(({ hosts }) => hosts.every((host) => servers.includes(host))) ?? []
   if (lost.length > 0)
     context.stderr.write(
-      `warning: no other server hosts ${plain(lost.map(({ world }) => world).join(', '))}, so this retirement loses the items there. Keep the data directories of the former hosts.\n`,
+      `warning: no other server hosts ${plain(lost.map(({ world }) => world).join(', '))}, so this retirement would lose the items there. Keep the data directories of the former hosts.\n`,
     )
 }
 
