@@ -80,7 +80,7 @@ t.test('a command fails if a program of its pipe does, except by SIGPIPE', async
   })
 })
 
-t.test('a program that fails outside a condition makes the backup inconsistent', async (t) => {
+t.test('a program that fails outside a pipe and a condition is named', async (t) => {
   const { backup, run } = await start(t)
   const failing = `sh -c 'exit 3'`
   for (const command of [
@@ -92,8 +92,8 @@ t.test('a program that fails outside a condition makes the backup inconsistent',
     `true | true; ${failing}`,
   ]) {
     const made = await run(`${command}; echo end > ${DUMP}`)
-    const stdout = /NOT consistent.*\n.* in which sh failed with exit code 3\. .*`\|\| true`/
-    t.match(made, { exitCode: 1, stdout }, command)
+    const stdout = /^not checked: .* sh has failed in the command with exit code 3\. .*`\|\| true`/m
+    t.match(made, { exitCode: 0, stdout }, command)
     t.notMatch(made.stdout, /secret/)
     t.equal(readFileSync(join(backup, 'saves/dump'), 'utf8'), 'end\n', 'the command runs to its end')
   }
@@ -105,7 +105,10 @@ t.test('a program that fails outside a condition makes the backup inconsistent',
     `(${failing}; true) || true`,
     '{ yes; true; } | head -1',
   ]
-  t.match(await run(allowed.join('; ')), { exitCode: 0 })
+  const made = await run(allowed.join('; '))
+  t.equal(made.exitCode, 0)
+  t.notMatch(made.stdout, /has failed/)
+  t.match(await run(`set -e; ${failing}; echo end > ${DUMP}`), { exitCode: 77 })
 })
 
 t.test(

@@ -86,7 +86,7 @@ t.test(
 )
 
 t.test(
-  'a command that writes no saves does not displace the last backup that has some',
+  'a command that writes no saves, or in which a program fails, does not displace the last good backup',
   { skip },
   async (t) => {
     const { folder, job, names } = await deployment(t)
@@ -95,6 +95,7 @@ t.test(
     t.same([await night(good), await night('true')], [0, 0])
     t.same([await night(': > "$SILO_MESH_SAVES/dump"'), names()], [0, ['nightly-000001', 'nightly-000003']])
     t.same([await night(good), names()], [0, ['nightly-000004']])
+    t.same([await night(`false; ${good}`), names()], [1, ['nightly-000004', 'nightly-000005.inconsistent']])
   },
 )
 

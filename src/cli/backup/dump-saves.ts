@@ -39,9 +39,11 @@ export async function dumpSaves(
   const findings: Findings[] = []
   const places: SavedPlace[] = []
   const copies: StoreCopy[] = []
+  let failedProgram: string | undefined
   for (const [index, { from, kind, report }] of dumps.entries()) {
     const made = await report(dumps.length === 1 ? files : filesBelow(`${index + 1}/`, files))
     findings.push(made)
+    failedProgram ??= made.failedProgram
     for (const { identity, name } of made.contents?.identities ?? [])
       copies.push({ from, identity, isElsewhere: (place) => made.isElsewhere?.(place, name) ?? false })
     if (made.contents)
@@ -66,6 +68,7 @@ export async function dumpSaves(
     ...outcome,
     gaps,
     unchecked: findings.flatMap((each) => each.unchecked),
+    ...(failedProgram && { failed_program: failedProgram }),
     ...digestOf(files),
     ...(places.length > 0 && { places }),
   }

@@ -52,6 +52,8 @@ const schema = v.object({
       ...verdictFields,
       /** What the saves may lack without our being able to tell. */
       unchecked: v.exactOptional(v.array(v.string())),
+      /** A program of the owner's command that has failed outside a pipe. The nightly job looks for this key. */
+      failed_program: v.exactOptional(v.string()),
       files: v.number(),
       bytes: v.number(),
       sha256: v.string(),

@@ -15,7 +15,7 @@ export function commandDump(text: string, { context, directory, signal }: DumpPl
   const command = new ShellCommand(text, variables, signal)
   /** The files at the end of the hold, unless the command has said that its snapshot is fixed. */
   let fixedFiles: Map<string, string> | undefined
-  const faults: string[] = []
+  let failedProgram: string | undefined
   const unchecked: string[] = []
   return {
     kind: 'command',
@@ -40,10 +40,13 @@ export function commandDump(text: string, { context, directory, signal }: DumpPl
       const failed = await command.checkPrograms()
       const why = command.whyProgramsAreUnchecked
       if (why) unchecked.push(`whether every program of the command has succeeded, ${why}`)
-      if (failed)
-        faults.push(
-          `a command in which ${failed.name ?? 'a program'} failed with exit code ${failed.exitCode}. Repair that, or write \`|| true\` after it if it may fail`,
+      // The shell ignores such a failure, and a command line that relies on that must keep working.
+      if (failed) {
+        failedProgram = failed.name ?? 'a program'
+        unchecked.push(
+          `whether the copy is whole, as ${failedProgram} has failed in the command with exit code ${failed.exitCode}. Repair that, or write \`|| true\` after it if it may fail`,
         )
+      }
       if (program.complaints) context.stderr.write(`${program.complaints}\n`)
     },
     async report(files) {
@@ -51,9 +54,9 @@ export function commandDump(text: string, { context, directory, signal }: DumpPl
       if (files.length === 0)
         context.stderr.write(`${directory} is empty, so this backup holds no saves itself.\n`)
       const changed = fixedFiles && firstDifference(fixedFiles, fileVersions(directory))
-      if (changed === undefined) return { faults, unchecked }
+      if (changed === undefined) return { faults: [], unchecked, failedProgram }
       const fault = `a command whose file ${changed} changed after the hold had ended. Let the command wait for its programs, or print "snapshot fixed" once no later save can get into its copy`
-      return { faults: [...faults, fault], unchecked }
+      return { faults: [fault], unchecked, failedProgram }
     },
   }
 }
