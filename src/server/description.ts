@@ -36,7 +36,7 @@ export interface SaveDescription<State> {
    * the folders `players` and `chunks`. A game that already has saves names their place here.
    */
   readonly store?: string | ArchivingSaveStores | undefined
-  /** Returns where a save used to be kept, from where it moves at its next load. */
+  /** Returns the former store of a save, from which it moves at its next load. */
   from?(id: string): SaveStore<unknown>
   /** Replaces the recommended options of a session. Undefined turns one off. */
   readonly session?: SessionTuning | undefined

@@ -69,6 +69,8 @@ export interface Settings {
   readonly saves: string
   /** What a production network would have, and this server lacks. */
   readonly lacks: readonly string[]
+  /** Whether the server is an ordinary one only because its settings name no kind and no role. */
+  readonly hasNoRole: boolean
 }
 
 /** Applies the variables, and fills in what a server needs to run alone. @throws ConfigError, DiskError */
@@ -106,7 +108,8 @@ export async function settle(
       : ['a database for the saves in SILO_MESH_SAVES, unless all servers share this machine']),
   ]
   const node = { ...options, ...secret, clusterId, serverId, dataDir, found }
-  return { node: { ...node, ...kindFor(node) }, saves, lacks }
+  const implied = kindFor(node)
+  return { node: { ...node, ...implied }, saves, lacks, hasNoRole: implied.kind === 'game' }
 }
 
 export function isDatabase(saves: string): boolean {

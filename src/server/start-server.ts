@@ -50,6 +50,11 @@ export async function startServer<Player, Chunk = never>(
   let server: GameServer<Player, Chunk> | undefined
   try {
     server = new GameServer(await MeshNode.start(settings.node), game, stores)
+    if (settings.hasNoRole && serverAccess(server.node).isVoter())
+      logger.warn(
+        {},
+        "this server has voted in the Raft group, and gives its vote up because it has no kind. To keep the vote, give it the kind 'keeper' or the role 'voter'",
+      )
     const stopAndExit = supervise(server, exit)
     server.node.on('stopped', () => interruption?.release())
     if (control !== false) {
@@ -100,7 +105,10 @@ function supervise(
   onAbort(retired, () => {
     if (!isStopping()) exiting ??= stopAndExit(() => EXIT_RETIRED)
   })
-  return (hasLeft) => {
+  let hasLeft: boolean | undefined
+  return (outcomeOfLeave) => {
+    // A signal may arrive during `silo-mesh leave`, whose outcome still decides the code.
+    hasLeft ??= outcomeOfLeave
     exiting ??= stopAndExit((report) => {
       if (hasLeft !== undefined) return hasLeft ? 0 : 1
       // After any other code than 0, a supervisor would let a server that has departed join again.

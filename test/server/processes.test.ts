@@ -156,3 +156,19 @@ t.test('a server that was retired exits for a restart, and one that departs does
   t.same(await again.logIn('ann'), { had: 63, banked: 1 })
   t.equal(await again.stop(), 0)
 })
+
+t.test('a voter that starts without a kind is told that it gives its vote up', async (t) => {
+  const { command, named, start } = await machine(t)
+  const hub = await start(named('hub', { FOUND: 'true' }))
+  const keepers = ['second', 'third'].map((name) => named(name, { PEERS: hub.address, KIND: 'keeper' }))
+  const [second] = await Promise.all(keepers.map(start))
+  const members = async () =>
+    (await command('raft', 'peers', '--json', '-d', 'data/second')).stdout as string
+  await until(async () => (await members()).match(/"voter": ?true/g)?.length === 3, { stepMs: 500 })
+  t.equal(await second!.stop(), 0)
+  t.notMatch(second!.output.log, /gives its vote up/)
+
+  const again = await start(named('second', { PEERS: hub.address }))
+  await until(() => /gives its vote up/.test(again.output.log))
+  t.equal(await again.stop(), 0)
+})

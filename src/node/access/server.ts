@@ -14,6 +14,7 @@ export interface ServerAccess extends Pick<NodeCore, 'config' | 'environment'> {
   /** Fires when the server learns that it was retired, or that its own departure is recorded. */
   readonly retired: AbortSignal
   isStopping(): boolean
+  isVoter(): boolean
   /** Resolves at once unless the data directory has never loaded its mesh. @throws NotRunningError, AbortedError, as `ready` */
   awaitFirstLink(limit: Limit): Promise<void>
   /** Lends the game's saves, and may have the stranded ones reconciled in the background. */
@@ -29,6 +30,8 @@ export function serverAccess(node: MeshNode): ServerAccess {
     alert: alertOf(config.logger, environment),
     retired: core.returned.signal,
     isStopping: () => core.stopping !== undefined,
+    isVoter: () =>
+      core.durableState.raftDisk.configuration.voters.includes(core.durableState.incarnation.replica),
     awaitFirstLink: (limit) => awaitFirstLink(core, limit),
     lend(open, reconciles) {
       core.saves.reconciler.open = open
