@@ -3,6 +3,7 @@ import { ServerHold } from '../../items/hold/server-hold.js'
 import { StoppedMembers } from '../../mesh/membership/stopped-members.js'
 import { WorldHosts } from '../../mesh/membership/world-hosts.js'
 import { coreOf } from '../../node/internals.js'
+import { ReturnedServer } from '../../node/lifecycle/returned-server.js'
 import { StandingReport } from '../../node/lifecycle/standing-report.js'
 import { deskOptions, VOTERS } from '../run/for-ageing.js'
 import type { RunOptions } from '../run/options.js'
@@ -42,7 +43,7 @@ function hideReportsFrom(run: Run, desk: { inCalm(): Promise<void> }): void {
   })
 }
 
-/** Tools that take a stopped member for crashed, and reports that excuse too much. */
+/** Tools that take a stopped member for crashed, reports that excuse too much, and a world that goes with its stopped host. */
 export const stoppedMemberMutants: readonly Mutant[] = [
   {
     ...common,
@@ -97,6 +98,16 @@ export const stoppedMemberMutants: readonly Mutant[] = [
           return stopped && { ...stopped, atMs: 0 }
         }
       })
+    },
+  },
+  {
+    workload: 'ageing',
+    invariant: 'F15',
+    withinSeeds: 20,
+    name: 'a-retired-server-keeps-no-world',
+    apply(run) {
+      const target = ReturnedServer.prototype as unknown as { list(): Promise<void> }
+      run.override(target, 'list', () => async () => undefined)
     },
   },
   {

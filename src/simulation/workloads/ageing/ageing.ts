@@ -23,6 +23,7 @@ const stories = new WeakMap<Run, Seasons>()
  *
  * Most seeds keep ledgers, and then have an operator who uses backups, rollbacks and restores of players (desk.ts). These must be
  * right whenever they do not warn, and must not warn of a stopped member whose data the others have (F14).
+ * At the end, the only host of a world may be retired and return (F15).
  *
  * The workload also fails on a swallowed error (N4), and on a collection that has grown since the first calm or still names
  * most of the retired servers (M1). growth.ts lists the exempt collections with their reasons.

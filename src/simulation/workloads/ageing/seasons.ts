@@ -10,6 +10,7 @@ import { Disks } from './disks.js'
 import { endEventWorld, playEventWorld } from './event-world.js'
 import { Games } from './games.js'
 import { Growth } from './growth.js'
+import { playLostWorld } from './lost-world.js'
 import { type Host, Operator } from './operator.js'
 import { Upkeep } from './upkeep.js'
 
@@ -22,6 +23,7 @@ const CHORES_IN_A_SEASON = 2
 const TIDY = { withinMs: 15_000, lookEveryMs: 1_000 } as const
 const NIGHT_SHARE = 0.4
 const EVENT_SHARE = 0.6
+const LOST_WORLD_SHARE = 0.5
 const NIGHT_MS = 8_000
 const AUCTION_MS = 300
 /** A server removes its empty cells only if they are at least as many as its others. */
@@ -99,7 +101,20 @@ export class Seasons {
     }
     games.end()
     await operator.poll('M1', async () => growth.whatHasGrown(), TIDY.withinMs, TIDY.lookEveryMs)
+    await this.mayLoseWorld(random.fork('lost world'))
     this.hasEnded = true
+  }
+
+  private async mayLoseWorld(random: SeededRandom): Promise<void> {
+    const { operator, run, usedNames } = this
+    const { durability, nonVoters, olderReleases } = run.options
+    const host = usedNames.find(
+      ({ number }) =>
+        nonVoters!.includes(number) && durability[number] !== 'memory' && !isDisposable(run, number),
+    )
+    if (!host || olderReleases || !random.chance(LOST_WORLD_SHARE)) return
+    await playLostWorld(run, random, operator, host)
+    await this.calmDown(run.members)
   }
 
   private async mayHoldEvent(random: SeededRandom): Promise<void> {
