@@ -663,11 +663,15 @@ export class NodeCore implements StorageHost, DurableStateOwner {
     return this.consistency.read(partition, options, take)
   }
 
-  async flush(level: ConsistencyLevel, options: ReachOptions): Promise<void> {
+  async flush(
+    level: ConsistencyLevel,
+    options: ReachOptions,
+    partitions: Iterable<Partition> = this.durableState.partitions.byName.values(),
+  ): Promise<void> {
     this.requireWritable()
-    const { committer, partitions } = this.durableState
+    const { committer } = this.durableState
     // Writes reach a level in their order, so the newest group of a partition stands for all before it.
-    const newest = [...partitions.byName.values()]
+    const newest = [...partitions]
       .filter((partition) => partition.ownReplica.known > 0 || committer.unnumberedEntries(partition) > 0)
       .map((partition) => this.groupOf(partition))
     // The commit under way may hold writes for which nobody has asked for a group.

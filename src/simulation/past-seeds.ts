@@ -157,4 +157,9 @@ export const PAST_SEEDS: readonly (readonly [seed: number, workload: string, wha
   ],
   [103586668281856, 'take-overs', 'the owner of a carried mark is too far away for visits that end at once'],
   [36014889009152, 'histories', "a power cut leaves holes in the middle of a keeper's copies"],
+  [
+    109151312805888,
+    'ageing',
+    'a rollback runs on one of the two hosts of a world while the other is stopped',
+  ],
 ]

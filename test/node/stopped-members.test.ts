@@ -192,6 +192,36 @@ t.test('a rollback into a storage', async (t) => {
     t.match(await draft(INTO), { doubts: [{ serverId: 'weekend', cause: 'unreachable' }], plans: [] })
   })
 
+  await t.test('skips a deposit that the member will take back as a duplicate', async (t) => {
+    const { a, c, mesh, rollBack, startWeekend, stop, weekend, zone } = await network(t)
+    const shop = await zone('shop')
+    a.storage('bank').deposit(DIAMOND, 50, { by: 'player:alex' })
+    for (const other of ['a', 'b', 'c', 'weekend']) mesh.cut('shop', other)
+    for (const node of [shop, weekend]) {
+      node.storage('bank').deposit(DIAMOND, 10, { ...STEVE, operationId: 'order-1' })
+      await mesh.pass(3_000)
+    }
+    await stop(weekend)
+    mesh.heal()
+    await mesh.pass(60_000)
+    await rollBack()
+    await startWeekend()
+    await mesh.pass(60_000)
+    await rollBack()
+    t.equal(c.storage('bank').quantity(DIAMOND), 50n)
+  })
+
+  await t.test('does not need the member for a world that the plan leaves alone', async (t) => {
+    const { c, mesh, rollBack, stop, weekend } = await network(t, ['a', 'b'], EVENT)
+    await mesh.passUntil(c.worlds.add('event'))
+    await stop(weekend)
+    c.storage('prizes', { world: 'event' }).deposit(DIAMOND, 1)
+    c.storage('bank').deposit(DIAMOND, 10, STEVE)
+    await mesh.pass(2_000)
+    await rollBack(INTO)
+    t.equal(c.storage('mailbox').quantity(DIAMOND), 10n)
+  })
+
   await t.test('waits for lines that are never copied', async (t) => {
     const { draft, mesh, stop, weekend } = await network(t, ['a'], EVENT)
     weekend.storage('bank').deposit(DIAMOND, 1, { by: 'hopper:1,2,3' })

@@ -6,6 +6,7 @@ import { isUndone } from '../../durable/checkpoints/scoped-operation.js'
 import { worldOfPartition } from '../../durable/commit/partitions.js'
 import { LINE_LAG_MS } from '../../durable/ledger/core/reversals.js'
 import { type LedgerFilter, passes } from '../../durable/ledger/entry.js'
+import type { DuplicateOperation } from '../../items/retries/duplicate-operation.js'
 import type { RollbackAccess } from '../access/rollback.js'
 
 /**
@@ -44,9 +45,8 @@ export async function cutLedger(core: RollbackAccess, filter: LedgerFilter): Pro
         caller?.scopes,
       )
   }
-  for (const { operationId, state, storage, world } of core.duplicates.list())
-    if (state === 'reversing')
-      add({ reason: 'duplicate', storage, world, item: '', by: undefined, operationId, sinceMs: 0 })
+  for (const duplicate of core.duplicates.list())
+    if (duplicate.state === 'reversing') add(unsettledOf(duplicate))
   await inSlices(core.environment, core.durableState.checkpoints.unsealed(), (operation) => {
     if (operation.isCompensation || isUndone(operation) || core.durableState.checkpoints.isFinal(operation))
       return
@@ -58,4 +58,18 @@ export async function cutLedger(core: RollbackAccess, filter: LedgerFilter): Pro
   if (core.isWritable) await core.flush('LOCAL', {})
   await nextTurn(scheduler)
   return { untilMs, unsettled: found.size > MAX_UNSETTLED ? undefined : [...found.values()] }
+}
+
+/**
+ * What a stopped member may still reverse although its standing report knew nothing of it. It may have stopped before it saw the twin of
+ * one of its deposits, and takes that deposit back at its return even if another server has reported the duplicate meanwhile.
+ */
+export function duplicatesOf({ duplicates }: RollbackAccess, serverId: string): Unsettled[] {
+  const mayBeTakenBack = ({ attempts }: DuplicateOperation) =>
+    attempts.slice(1).some((attempt) => attempt.serverId === serverId)
+  return duplicates.list().filter(mayBeTakenBack).map(unsettledOf)
+}
+
+function unsettledOf({ operationId, storage, world }: DuplicateOperation): Unsettled {
+  return { reason: 'duplicate', storage, world, item: '', by: undefined, operationId, sinceMs: 0 }
 }

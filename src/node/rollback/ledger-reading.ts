@@ -17,7 +17,7 @@ import { THRESHOLDS } from '../health/checks.js'
 import { measureOffsetMs, offsetOfCopyMs } from '../history/clock-offsets.js'
 import { rangesOf } from '../history/search-all.js'
 import type { Cover, Planner, Selection } from './core/planner.js'
-import { cutLedger } from './cut-ledger.js'
+import { cutLedger, duplicatesOf } from './cut-ledger.js'
 import type { Doubt } from './doubts.js'
 
 export interface ReadingParts {
@@ -98,7 +98,8 @@ export class LedgerReading {
     const { core, limit } = this.parts
     if (!this.hasLedger) {
       const lastMs = Math.max(...this.copies.map(({ span }) => span.untilMs))
-      return { untilMs: Math.min(selection.untilMs, lastMs + 1), unsettled: [] }
+      const unsettled = core.view.hasDeparted(this.serverId) ? [] : duplicatesOf(core, this.serverId)
+      return { untilMs: Math.min(selection.untilMs, lastMs + 1), unsettled }
     }
     if (this.serverId === core.config.serverId) return cutLedger(core, selection)
     return core.auditor.reportRequests.ask(

@@ -65,6 +65,15 @@ export class PlanWork {
   }
 
   /**
+   * Brings this server's writes to a majority in the partitions that the rollback touches. The other host of any further world may be off.
+   * @throws LevelNotReachedError
+   */
+  reachQuorum(timeoutMs: number): Promise<void> {
+    const partitions = [this.shared, ...this.records.values()].map(({ writes }) => writes.partition)
+    return this.core.flush('QUORUM', { timeoutMs }, new Set(partitions))
+  }
+
+  /**
    * Waits until this server has every change that earlier runs have made. A run that ended has brought its changes to a
    * majority, and any other is asked for them.
    * @throws ReadLevelNotReachedError, AbortedError

@@ -171,7 +171,7 @@ export class Rollbacks {
   private async begin(work: PlanWork, index: PlanIndex, { timeoutMs }: Limit): Promise<PlanState> {
     const { isUndone, plan, worlds } = work
     await work.record()
-    await this.core.flush('QUORUM', { timeoutMs })
+    await work.reachQuorum(timeoutMs)
     const before = index.states.get(plan.id)
     const { actors = [], ended = [], isUndone: wasUndone = false } = before ?? {}
     const { replica } = this.shared.ownReplica
@@ -186,21 +186,21 @@ export class Rollbacks {
     }
     await index.put(plan.id, state, { timeoutMs })
     work.recordBeginning()
-    await this.core.flush('QUORUM', { timeoutMs })
+    await work.reachQuorum(timeoutMs)
     return state
   }
 
   /** Brings the changes to a majority, and records how far the run got. */
   private async end(
-    { plan }: PlanWork,
+    work: PlanWork,
     begun: PlanState,
     ended: PlanState['ended'],
     index: PlanIndex,
     { timeoutMs }: Limit,
   ): Promise<PlanState> {
-    await this.core.flush('QUORUM', { timeoutMs })
+    await work.reachQuorum(timeoutMs)
     const state = { ...begun, ended: [...begun.ended, ...ended], actors: begun.actors.slice(0, -1) }
-    await index.put(plan.id, state, { timeoutMs })
+    await index.put(work.plan.id, state, { timeoutMs })
     return state
   }
 
