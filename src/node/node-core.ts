@@ -316,11 +316,23 @@ export class NodeCore implements StorageHost, DurableStateOwner {
       isObserver: (server) => this.view.isObserver(server),
       isFormer: (replica) => this.view.isFormer(replica),
       holders: (partition) => this.view.holders(partition),
-      awaitedReports: (partition) => this.view.formerWrites.takeAwaited(partition),
+      awaitedReports: (partition) => [
+        ...this.view.formerWrites.takeAwaited(partition),
+        ...this.unheardFirstPeers(),
+      ],
       takesRouted: (server) => (this.directory.get(server)?.protocolVersion ?? 0) >= ROUTING_PROTOCOL_VERSION,
       onStance: () => this.overlay.linksChanged(),
       onStatusChange: () => this.reachable.ask(),
     })
+  }
+
+  /**
+   * A member whose report may stand sends no digest until the Raft group has answered it, and a voter that has heard no peer
+   * does not vote. A server therefore asks for the version vectors of linked peers until it has heard one.
+   */
+  private unheardFirstPeers(): string[] {
+    if (!this.startupCheck.awaitsFirstPeer) return []
+    return [...this.links.links.keys()].filter((server) => !this.view.isObserver(server))
   }
 
   private buildView(): MeshView {

@@ -1,6 +1,8 @@
 import t from 'tap'
 import type { SyncSubscriber } from '../../src/base/model/subscriber.js'
-import { STANDING_PREFIX } from '../../src/consensus/kv/group-keys.js'
+import { recoverMesh } from '../../src/cli/backup/restore.js'
+import { loggedState } from '../../src/consensus/group/committed-state.js'
+import { GROUP_RESTORED_KEY, STANDING_PREFIX } from '../../src/consensus/kv/group-keys.js'
 import { answerDoctor } from '../../src/node/health/mesh-health.js'
 import { coreOf } from '../../src/node/internals.js'
 import { noteLeaving } from '../../src/node/lifecycle/interrupted-leave.js'
@@ -190,6 +192,34 @@ t.test('a restored server does not believe the standing report in its backup', a
   view.confirmedReportOf('weekend')
   await mesh.pass(10_000)
   t.ok(view.confirmedReportOf('weekend'))
+})
+
+t.test('the only voter and a member with a report become ready after both have stopped', async (t) => {
+  const { keeper, mesh } = await ChangingMesh.found(t)
+  const weekend = await mesh.ready('weekend', STANDING)
+  weekend.storage('vault').deposit(DIRT, 5)
+  for (const node of [weekend, keeper]) await mesh.passUntil(node.stop())
+  const voter = await mesh.start('keeper', { keeper: true })
+  await mesh.pass(30_000)
+  await mesh.ready('weekend', STANDING)
+  await mesh.passUntil(voter.ready)
+  t.equal(await mesh.takeAll(voter), 5n)
+})
+
+t.test('a restore of the mesh deletes the reports of the servers that it keeps', async (t) => {
+  const { keeper, mesh } = await ChangingMesh.found(t)
+  await mesh.passUntil((await mesh.ready('weekend', STANDING)).stop())
+  await mesh.pass(10_000)
+  await mesh.passUntil(copyDirectory(coreOf(keeper).environment.disk, '/monday'))
+  mesh.crash('keeper')
+  const { environment } = coreOf(await mesh.start('keeper', { dataDir: '/helper', peers: [] }))
+  const manifest = { cluster_id: 'test', server_id: 'keeper' } as Parameters<typeof recoverMesh>[2]
+  await mesh.passUntil(recoverMesh(environment, '/monday', manifest, [], false, []))
+  mesh.crash('keeper')
+  const restored = await mesh.start('keeper', { keeper: true, dataDir: '/monday' })
+  const stored = loggedState(coreOf(restored).durableState.raftDisk)
+  t.equal(stored.get(`${STANDING_PREFIX}weekend`), undefined)
+  t.ok(stored.get(GROUP_RESTORED_KEY))
 })
 
 t.test('the option is refused where it cannot work', async (t) => {

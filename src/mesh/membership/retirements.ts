@@ -3,7 +3,12 @@ import type { Logger } from '../../base/model/logger.js'
 import type { Environment, Timer } from '../../base/ports/environment.js'
 import { Coalesced } from '../../base/util/coalesced.js'
 import type { StrongChange, StrongStore } from '../../consensus/group/strong-store.js'
-import { GROUP_RESTORED_KEY, RESTORE_TERMS_KEY, RETIREMENTS_KEY } from '../../consensus/kv/group-keys.js'
+import {
+  GROUP_RESTORED_KEY,
+  RESTORE_TERMS_KEY,
+  RETIREMENTS_KEY,
+  STANDING_PREFIX,
+} from '../../consensus/kv/group-keys.js'
 import type { KeyEvent } from '../../consensus/kv/key-value-store.js'
 import { put } from '../../consensus/registry/values.js'
 import { type Partitions, SHARED_PARTITION } from '../../durable/commit/partitions.js'
@@ -16,7 +21,7 @@ import { type HeldRow, hasAll } from './core/host-entry.js'
 import { type HeldShare, type Holding, namesThatFit, type Retirement, type Share } from './core/retirement.js'
 import { hasMet, isAlive, Retiring, type SeenMesh } from './core/retiring.js'
 import type { DueFold, Succession } from './retirement-folds.js'
-import type { RetirementRecords } from './retirement-records.js'
+import { type RetirementRecords, writeStanding } from './retirement-records.js'
 import { RetirementSteps } from './retirement-steps.js'
 import { RetirementWrites } from './retirement-writes.js'
 
@@ -254,6 +259,10 @@ export class Retirements implements Succession {
   async markRestored({ formerGroups, kept, replica }: RestoreTerms, timeoutMs: number): Promise<void> {
     // A leader that has just recovered may not have applied the record of the previous restore yet.
     await this.options.store.barrier({ timeoutMs })
+    // A kept server returns from a backup of its own, which a standing report from another moment does not describe.
+    for (const server of kept)
+      if (this.options.store.get(STANDING_PREFIX + server))
+        await this.options.store.transact({ success: writeStanding(server, undefined) }, { timeoutMs })
     const value = Buffer.from([replica, ...this.restores()].slice(0, MAX_RESTORES).join('\n'))
     const groups = new Set([...(this.restoreTerms()?.formerGroups ?? []), ...formerGroups])
     const terms: RestoreTerms = { replica, kept, formerGroups: [...groups].slice(-MAX_RESTORES) }
