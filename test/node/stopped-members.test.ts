@@ -1,4 +1,5 @@
 import t, { type Test } from 'tap'
+import { readTextFile, writeTextFile } from '../../src/base/util/text-file.js'
 import { STANDING_PREFIX } from '../../src/consensus/kv/group-keys.js'
 import { type MeshNode, memorySaves, plainInventory } from '../../src/index.js'
 import { decodeStanding, encodeStanding } from '../../src/mesh/membership/core/retirement.js'
@@ -88,6 +89,11 @@ function withhold(server: string, voters: readonly MeshNode[]): () => void {
   }
 }
 
+function openRemotely({ saves }: MeshNode) {
+  const opened = saves.remote.open({ player: 'ann' }, undefined, { timeoutMs: 1_000, request: {} })
+  return opened as { mark: string; position: number }
+}
+
 t.test('a backup', async (t) => {
   await t.test('is consistent without a member that has closed all of its saves', async (t) => {
     const { gaps, play, stop, weekend } = await network(t)
@@ -102,6 +108,14 @@ t.test('a backup', async (t) => {
     t.match(await gaps(), [
       { server: 'weekend', kind: 'unreconciled', detail: /stopped with 1 of its saves/ },
     ])
+  })
+
+  await t.test('names a member that has stopped under a session of another process', async (t) => {
+    const { gaps, stop, weekend } = await network(t)
+    const { mark, position } = openRemotely(weekend)
+    weekend.saves.remote.confirm(mark, position, false)
+    await stop(weekend)
+    t.match(await gaps(), [{ server: 'weekend', kind: 'unreconciled' }])
   })
 
   await t.test('names a member that alone holds writes of a lost server', async (t) => {
@@ -155,6 +169,30 @@ t.test('a login waits beyond its timeout until the report is deleted, and a depo
   await mesh.passUntil(aborted)
   mesh.heal()
   t.equal((await mesh.passUntil(login)).session.signal.aborted, false)
+})
+
+t.test('a session of another process that was opened before the stop waits like a login', async (t) => {
+  const { mesh, start, stop, weekend } = await network(t)
+  const { mark, position } = openRemotely(weekend)
+  await mesh.pass(200)
+  await stop(weekend)
+  for (const voter of ['a', 'b', 'c']) mesh.cut('weekend', voter)
+  const back = await start('weekend', { role: 'member', ...STANDING })
+  const confirm = () => back.saves.remote.confirm(mark, position, false)
+  t.throws(confirm, { code: 'NOT_RUNNING', retryable: true })
+  mesh.heal()
+  await mesh.passUntil(back.ready)
+  t.doesNotThrow(confirm)
+})
+
+t.test('a member says so if it stops again before it could delete its report', async (t) => {
+  const { mesh, start, stop, warnings, weekend } = await network(t)
+  const outdated = () => warnings.filter((text) => text.includes('earlier standing report')).length
+  await stop(weekend)
+  t.equal(outdated(), 0)
+  for (const voter of ['a', 'b', 'c']) mesh.cut('weekend', voter)
+  await stop(await start('weekend', { role: 'member', ...STANDING }))
+  t.equal(outdated(), 1)
 })
 
 t.test('a rollback into a storage', async (t) => {
@@ -276,6 +314,23 @@ t.test('a restore', async (t) => {
     const found = await search()
     t.strictSame(linesOf(found), ['weekend 10'])
     t.match(found.servers.at(-1), { state: 'unreachable', stoppedAtMs: Number, missing: undefined })
+  })
+
+  await t.test('does not count a copy in which a line has changed on the disk', async (t) => {
+    const { a, c, mesh, play, restoreOptions, start, stop, weekend } = await network(t, ['a'])
+    const to = await play(c, 0)
+    await play(weekend, 10, 90)
+    await stop(weekend)
+    const { disk } = coreOf(a).environment
+    const name = (await mesh.passUntil(disk.list('/data'))).find((each) => /cop.*\.ndjson$/.test(each))!
+    const text = (await mesh.passUntil(readTextFile(disk, `/data/${name}`, 1e7)))!
+    const altered = text.replace('"amount":"10"', '"amount":"11"')
+    await mesh.passUntil(writeTextFile(disk, { directory: '/data', name }, altered))
+    mesh.crash('a')
+    await mesh.passUntil((await start('a')).ready)
+    await mesh.pass(10_000)
+    const plan = await mesh.passUntil(c.players.planRestore('steve', restoreOptions(to)))
+    t.match(plan.uncovered, [/weekend/])
   })
 
   await t.test('needs consent only for the time before the stop if no keeper has the lines', async (t) => {

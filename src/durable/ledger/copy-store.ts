@@ -1,7 +1,16 @@
 import { inSlices, type Pacing } from '../../base/util/slices.js'
 import { addSpan, type CopiedSpan, isWithin } from './core/spans.js'
 import type { LedgerFilter, StoredEntry } from './entry.js'
-import { decodeLine, decodeSpan, encodeLines, encodeSpan, headerOf, linesIn, spanLinesIn } from './lines.js'
+import {
+  areIntact,
+  decodeLine,
+  decodeSpan,
+  encodeLines,
+  encodeSpan,
+  headerOf,
+  linesIn,
+  spanLinesIn,
+} from './lines.js'
 import { COPY_SERIES, listSegments, segmentPath } from './segments.js'
 import { filesBackwards } from './series-reader.js'
 import { type SeriesOptions, SeriesWriter } from './series-writer.js'
@@ -158,8 +167,8 @@ export class CopyStore {
       followsDamage ||= !span
       if (!span) return
       const batch = bytes.subarray(length, end)
-      // A power cut leaves zeros where it has lost an unsynced write, and later writes may have survived it.
-      const counted = batch.includes(0) ? undefined : span
+      // A power cut may lose an unsynced write although later ones survive it, and a disk may alter a line.
+      const counted = areIntact(batch) ? span : undefined
       if (followsDamage || !counted) this.noteOrphans(number, batch, counted)
       if (counted) this.note(number, counted)
       followsDamage = false

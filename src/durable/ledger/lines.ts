@@ -18,6 +18,7 @@ const TYPES = new Set(['deposit', 'withdraw', 'settlement'])
 const OUTCOMES = new Set(['durable', 'confirmed', 'compensated', 'kept', 'parked', 'refused'])
 const REASONS = new Set(['crash', 'overload', 'disk', 'damage', 'journal', 'removed', 'off', 'restore'])
 const LINE_FEED = 0x0a
+const COMMA = 0x2c
 const SPAN_START = '{"type":"span"'
 const LAST_FIELDS_BYTES = 48
 const USUAL_LINE_BYTES = 256
@@ -97,6 +98,17 @@ function fieldsOf(bytes: Uint8Array): Fields | undefined {
   } catch {
     return undefined
   }
+}
+
+/** Whether every line in these bytes matches its checksum. It decodes none of them. */
+export function areIntact(lines: Uint8Array): boolean {
+  const bytes = Buffer.from(lines.buffer, lines.byteOffset, lines.length)
+  for (let start = 0, end = bytes.indexOf(LINE_FEED); end >= 0; end = bytes.indexOf(LINE_FEED, start)) {
+    const content = bytes.subarray(start, bytes.lastIndexOf(COMMA, end))
+    if (bytes.toString('latin1', start + content.length, end) !== `,"crc":${crc32(content)}}`) return false
+    start = end + 1
+  }
+  return true
 }
 
 /** The line with which a keeper ends a batch of copied lines. */

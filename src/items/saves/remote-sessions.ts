@@ -4,6 +4,7 @@ import {
   CheckpointUnknownError,
   ConflictError,
   InvalidArgumentError,
+  NotRunningError,
   OverloadedError,
   SaveUnverifiableError,
   ScopeClosedError,
@@ -227,7 +228,7 @@ export class RemoteSessions {
 
   /**
    * Notes that a save of this session is stored. That frees the operations in it, and lets a new session begin.
-   * @throws InvalidArgumentError, ScopeClosedError
+   * @throws InvalidArgumentError, ScopeClosedError; NotRunningError for a first save while a standing report may deny the session
    */
   confirm(session: string, position: number, isClosed: boolean, settled: readonly SettledMark[] = []): void {
     const { journal, log, outdated } = this.parts
@@ -235,6 +236,10 @@ export class RemoteSessions {
     const { checkpoint } = first
     for (const { mark, outcome } of settled) this.carried.stored(readCarried(checkpoint.scope, mark), outcome)
     const mark = this.requireLive(checkpoint)
+    if (!isClosed && stateOf(mark) !== 'open' && this.parts.mayReportStand())
+      throw new NotRunningError(
+        `the session of ${checkpoint.scope} cannot begin until this server has reached a majority of the Raft group; try again`,
+      )
     const replaced = this.replaced.get(mark)
     const stage = stageAfter(stateOf(mark), isClosed ? 'closed-by-game' : 'saved')
     changeMarks(journal, [log.advancing(checkpoint, Math.max(position, mark.at), stage)])

@@ -139,6 +139,7 @@ export async function shutDown(core: ShutDownParts, options: ShutDownOptions): P
   }
   const leavesGroup = depart && durableState.raftDisk.belongsTo !== ''
   const leavesReport = !isLeaving && core.standingReport.isDue
+  core.standingReport.warnIfOutdated()
   // Both of these need the Raft group after the hand-over.
   if (leavesGroup || leavesReport) await handOver()
   if (leavesGroup) unfinished = await leaveMesh(core)

@@ -109,6 +109,12 @@ export class StandingReport {
     return undefined
   }
 
+  /** Warns if the report of an earlier stop outlives this run, whose writes it does not know. */
+  warnIfOutdated(): void {
+    const { config, returned } = this.core
+    if (this.mayStand && this.isAnnounced && !returned.error) config.logger.warn({}, OUTDATED)
+  }
+
   /** Whether a stop at this moment should try to leave a report. */
   get isDue(): boolean {
     const { durableState, membershipError, strong } = this.core
@@ -183,5 +189,7 @@ export class StandingReport {
 
 export const AWAITS_MAJORITY =
   'this server may have left a standing report, so it loads nothing and lets nobody log in until a majority of the Raft group has answered'
+const OUTDATED =
+  'this server stops without having reached a majority of the Raft group. If it has taken writes, its earlier standing report hides them from backups and rollbacks until its next start'
 const NOT_LEFT =
   'this server stops without a standing report, so retirements, restored servers, backups and rollbacks may wait for its return'
