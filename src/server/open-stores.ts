@@ -53,9 +53,9 @@ export async function openPlace(saves: string, logger: Logger): Promise<SavePlac
       'saves in PostgreSQL need its driver: npm install pg',
     )
     const pool = new pg.Pool({ connectionString: saves })
-    // Without a listener, an idle connection that drops would end the process.
-    pool.on('error', (error) =>
-      logger.warn({ error }, 'an idle connection to the database of saves was lost'),
+    // Without a listener, an idle connection that drops would end the process. The error holds the whole client, with its keys.
+    pool.on('error', ({ message }) =>
+      logger.warn({ cause: message }, 'an idle connection to the database of saves was lost'),
     )
     return {
       defaultNames: TABLES,

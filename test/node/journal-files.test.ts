@@ -5,6 +5,7 @@ import { silentLogger } from '../../src/base/model/logger.js'
 import type { MeshNodeOptions } from '../../src/node/config/config.js'
 import { coreOf } from '../../src/node/internals.js'
 import { MeshNode } from '../../src/node/mesh-node.js'
+import { historyMesh } from './history-mesh.js'
 
 async function run(options: MeshNodeOptions): Promise<string[]> {
   const warnings: string[] = []
@@ -58,4 +59,12 @@ t.test('a start names a journal or a key that somebody has deleted', async (t) =
   t.match(await run(options), [/server\.key was missing/])
   for (const name of await readdir(dataDir)) if (name.endsWith('.log')) await rm(`${dataDir}/${name}`)
   t.match(await run(options), [/a ledger but no journal/])
+})
+
+t.test('a server that begins anew after its departure misses no journal', async (t) => {
+  const { mesh, retired, warnings, zone } = await historyMesh(t)
+  await mesh.passUntil((await zone()).stop({ depart: true }))
+  await retired()
+  await zone()
+  t.notMatch(warnings.join('\n'), /no journal/)
 })

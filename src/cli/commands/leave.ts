@@ -17,9 +17,9 @@ It first reconciles the saves that were left open earlier, if the game has lent 
 only cause a warning, and in a terminal a question: see \`silo-mesh saves --help\`.`
 
 const SAVES = `A save that was not closed cleanly can only be loaded with the help of the server that wrote it. Once that server has
-left or is retired, such a save has to be accepted as it is, and items may be doubled or lost. A departure opens and closes
-them if the game has lent its saves to serveAdmin; otherwise let the game do that on this server first.
-Sessions that are open now are closed when the server stops or leaves.`
+left or is retired, such a save loads as it is, or has to be accepted if the game has no take-over, and items may be doubled
+or lost. A departure opens and closes such saves if the game has lent them to serveAdmin; otherwise let the game do that on
+this server first. Sessions that are open now are closed when the server stops or leaves.`
 
 /** The most saves that the warning of `leave` names. */
 const MAX_NAMED = 10
@@ -68,7 +68,7 @@ async function warnOfSaves(context: CommandContext, options: LeaveOptions): Prom
   const names = stranded.slice(0, MAX_NAMED).join(', ') + (stranded.length > MAX_NAMED ? ', …' : '')
   context.stderr.write(
     `warning: only this server can reconcile ${stranded.length} of the game's saves (${names}). After it has left, they ` +
-      `have to be accepted as they are, and items may be doubled or lost. ${plain(remedy ?? 'See `silo-mesh saves --help`')}.\n`,
+      `load as they are, or have to be accepted if the game has no take-over, and items may be doubled or lost. ${plain(remedy ?? 'See `silo-mesh saves --help`')}.\n`,
   )
   if (context.stderr.isTTY && context.stdin.isTTY) await confirm(context, 'Leave all the same?', options.yes)
 }
@@ -78,7 +78,7 @@ async function leave(context: CommandContext, options: LeaveOptions): Promise<vo
   const done = await ask(context, options, 'leave', {}, LEAVE_MS)
   if (done.unreconciled_saves !== undefined)
     context.stderr.write(
-      `warning: it has left with ${done.unreconciled_saves} of the game's saves not closed cleanly, which have to be accepted as they are\n`,
+      `warning: it has left with ${done.unreconciled_saves} of the game's saves not closed cleanly, which nobody can reconcile any more\n`,
     )
   if (done.lost_lines !== undefined)
     context.stderr.write(

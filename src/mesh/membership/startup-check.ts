@@ -59,7 +59,7 @@ export class StartupCheck {
   private verified = false
   private isGraceOver = false
   private isPatient: boolean
-  private awaitsFirstPeer = false
+  awaitsFirstPeer = false
   private graceTimer: Timer | undefined
   private readonly load: LoadWatch
   stage: LoadStage = 'searching'
