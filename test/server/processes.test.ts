@@ -162,8 +162,7 @@ t.test('a voter that starts without a kind is told that it gives its vote up', a
   const hub = await start(named('hub', { FOUND: 'true' }))
   const keepers = ['second', 'third'].map((name) => named(name, { PEERS: hub.address, KIND: 'keeper' }))
   const [second] = await Promise.all(keepers.map(start))
-  const members = async () =>
-    (await command('raft', 'peers', '--json', '-d', 'data/second')).stdout as string
+  const members = async () => (await command('raft', 'peers', '--json', '-d', 'data/second')).stdout as string
   await until(async () => (await members()).match(/"voter": ?true/g)?.length === 3, { stepMs: 500 })
   t.equal(await second!.stop(), 0)
   t.notMatch(second!.output.log, /gives its vote up/)
