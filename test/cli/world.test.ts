@@ -2,8 +2,14 @@ import { randomBytes } from 'node:crypto'
 import { readdirSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import t, { type Test } from 'tap'
+import { nodeHandlers } from '../../src/admin/handlers.js'
+import { routes } from '../../src/admin/routes.js'
+import { serveControl } from '../../src/admin/server.js'
+import { OverloadedError } from '../../src/base/model/errors.js'
+import { silentLogger } from '../../src/base/model/logger.js'
 import { MeshNode } from '../../src/index.js'
 import type { MeshNodeOptions } from '../../src/node/config/config.js'
+import { createRealEnvironment } from '../../src/platform/real-environment.js'
 import { until } from '../until.js'
 import { json, silo, temporaryDirectory } from './harness.js'
 import { controlOf } from './served.js'
@@ -35,7 +41,7 @@ t.test('worlds come to a server and go, from the command line', async (t) => {
   one.node.storage('chest', { world: 'New World' }).deposit('minecraft:dirt', 7)
 
   t.strictSame(await json(['world', 'list', ...two.words]), {
-    worlds: [{ world: 'New World', hosted: false, hosts: ['one'] }],
+    worlds: [{ world: 'New World', hosted: false, hosts: ['one'], lasting_hosts: ['one'] }],
   })
   t.match(await silo(['world', 'drop', 'New World', ...one.words]), { exitCode: 77, stderr: /last copy/ })
   t.match(await silo(['world', 'drop', 'New World', ...two.words]), { exitCode: 77, stderr: /New World/ })
@@ -74,8 +80,8 @@ t.test('a stopped host is listed, and its retirement names the worlds that go wi
   await until(() => one.node.members.list()[1]?.status, { is: 'left' })
   t.strictSame(await json(['world', 'list', ...one.words]), {
     worlds: [
-      { world: 'end', hosted: true, hosts: ['one', 'two'] },
-      { world: 'nether', hosted: false, hosts: ['two'] },
+      { world: 'end', hosted: true, hosts: ['one', 'two'], lasting_hosts: ['one', 'two'] },
+      { world: 'nether', hosted: false, hosts: ['two'], lasting_hosts: ['two'] },
     ],
   })
   t.match(await silo(['members', 'retire', 'two', ...one.words]), {
@@ -84,7 +90,7 @@ t.test('a stopped host is listed, and its retirement names the worlds that go wi
   })
   await until(() => one.node.status().retiring.length, { is: 0 })
   t.strictSame(await json(['world', 'list', ...one.words]), {
-    worlds: [{ world: 'end', hosted: true, hosts: ['one'] }],
+    worlds: [{ world: 'end', hosted: true, hosts: ['one'], lasting_hosts: ['one'] }],
   })
 })
 
@@ -119,7 +125,7 @@ t.test(
     await refused.stop()
     const back = await serveNode(t, ofHost)
     const listed = (pattern: RegExp) => readdirSync(dataDir).find((name) => pattern.test(name))
-    await until(() => listed(/^unsent-.*ndjson$/) !== undefined, { is: true })
+    await until(() => listed(/^lost-worlds-/) !== undefined, { is: true })
     const file = join(dataDir, listed(/^lost-worlds-/)!)
     const doctor = async () => (await silo(['doctor', '--json', ...one.words])).stdout
     t.match(await doctor(), /was retired with the only copy of some worlds/)
@@ -129,3 +135,47 @@ t.test(
     t.notMatch(await doctor(), /only copy/)
   },
 )
+
+const TERMINAL = { isTTY: true, isTyped: true, stdin: 'n\n' }
+
+for (const kind of ['disposable', 'memory-only'])
+  t.test(`a terminal is asked although a ${kind} host remains`, async (t) => {
+    const one = await serveNode(t, { serverId: 'one', found: true })
+    const host = { peers: [one.node.address], worlds: ['nether'] }
+    await (await serveNode(t, { serverId: 'two', role: 'member', ...host })).node.ready
+    const options = kind === 'disposable' ? { disposable: true, dataDir: await temporaryDirectory(t) } : {}
+    const match = await MeshNode.start({ ...common, serverId: 'match', ...host, ...options })
+    await until(() => one.node.worlds.otherHosts('nether').length, { is: 2 })
+    t.match(await silo(['members', 'retire', 'two', ...one.words], TERMINAL), {
+      exitCode: 77,
+      stderr: /no other lasting server hosts nether.*world add[\s\S]*Retire all the same\?/,
+    })
+    await match.stop()
+  })
+
+for (const cause of ['is overloaded', 'does not know the route'])
+  t.test(`a terminal is asked if the server that should list the worlds ${cause}`, async (t) => {
+    const dataDir = await temporaryDirectory(t)
+    const node = await MeshNode.start({ ...common, serverId: 'one', found: true, dataDir })
+    const environment = createRealEnvironment()
+    const { worlds: _, ...older } = routes
+    const handlers = {
+      ...nodeHandlers(node, environment),
+      worlds: () => Promise.reject(new OverloadedError('busy')),
+    }
+    const control = await serveControl(dataDir, {
+      routes: cause === 'is overloaded' ? routes : older,
+      handlers,
+      logger: silentLogger,
+      scheduler: environment.scheduler,
+    })
+    t.teardown(async () => {
+      await control.close()
+      await node.stop()
+    })
+    for (const command of ['retire', 'remove'])
+      t.match(await silo(['members', command, 'two', '--data-dir', dataDir], TERMINAL), {
+        exitCode: 77,
+        stderr: /was not checked because[\s\S]*Retire all the same\?/,
+      })
+  })

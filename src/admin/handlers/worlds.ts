@@ -5,7 +5,7 @@ import type { worldRoutes } from '../routes/worlds.js'
 
 export function worldHandlers(node: MeshNode): Handlers<typeof worldRoutes> {
   const { members, worlds } = node
-  const { hasDeparted } = adminAccess(node)
+  const { hasDeparted, isLastingHost } = adminAccess(node)
   return {
     worlds: async (_, send, signal) => {
       const present = members.list().filter(({ serverId }) => !hasDeparted(serverId))
@@ -13,7 +13,9 @@ export function worldHandlers(node: MeshNode): Handlers<typeof worldRoutes> {
       for (const world of [...names].sort()) {
         if (signal.aborted) return
         const hosts = present.flatMap((member) => (member.worlds.includes(world) ? [member.serverId] : []))
-        await send({ world, hosted: worlds.list().includes(world), hosts: hosts.sort() })
+        hosts.sort()
+        const hosted = worlds.list().includes(world)
+        await send({ world, hosted, hosts, lasting_hosts: hosts.filter(isLastingHost) })
       }
     },
     world_add: async ({ timeout_ms: timeoutMs, world }) => {

@@ -1,5 +1,5 @@
 import type { Command } from 'commander'
-import { unlessUnknown } from '../../admin/problem.js'
+import { ReportedError } from '../../admin/problem.js'
 import { OverloadedError } from '../../base/model/errors.js'
 import { describeSpan } from '../../base/util/span.js'
 import { REASONS } from '../../mesh/gossip/core/membership.js'
@@ -25,7 +25,7 @@ that the items have arrived.`
 const REMOVING = `They lose their links, whether they run or not, and are retired. What they know lets them in no more: they can return
 only with a new token. All invites end. Look at \`silo-mesh members\` afterwards for names that you do not know.`
 
-const YES = ['-y, --yes', "in a terminal, do not ask before a world's last host goes"] as const
+const YES = ['-y, --yes', "in a terminal, do not ask before a world's last lasting host goes"] as const
 
 interface RetireOptions extends TimedOptions {
   readonly yes?: boolean
@@ -99,29 +99,41 @@ async function retire(
   }
 }
 
-/**
- * This precedes the retirement, after which nobody lists such a world. If the server does not answer, the retirement is still tried.
- * A script only gets the warning. @throws RefusedError
- */
+/** This precedes the retirement, after which nobody lists such a world. A script only gets the warning. @throws RefusedError */
 async function confirmLostWorlds(
   context: CommandContext,
   options: CommonOptions,
   servers: string[],
   yes: boolean | undefined,
 ): Promise<void> {
-  const worlds = await askAll(context, { ...options, json: false }, 'worlds', {}).catch((error: unknown) => {
-    if (!(error instanceof OverloadedError)) return unlessUnknown(error)
-    context.stderr.write(
-      `warning: a world may lose its last host, which was not checked because ${error.message}\n`,
-    )
-    return undefined
-  })
-  const lost = worlds?.filter(({ hosts }) => hosts.every((host) => servers.includes(host))) ?? []
-  if (lost.length === 0) return
-  context.stderr.write(
-    `warning: no other server hosts ${plain(lost.map(({ world }) => world).join(', '))}, so this retirement would lose the items there. Keep the data directories of the former hosts. One that starts again writes those items into a file for \`silo-mesh storage import\`.\n`,
-  )
+  const risk = await riskToWorlds(context, options, servers)
+  if (risk === undefined) return
+  context.stderr.write(`warning: ${risk}\n`)
   if (context.stderr.isTTY && context.stdin.isTTY) await confirm(context, 'Retire all the same?', yes)
+}
+
+/** A server that cannot list the worlds may still be able to retire others, so that is a risk and no error. */
+async function riskToWorlds(
+  context: CommandContext,
+  options: CommonOptions,
+  servers: string[],
+): Promise<string | undefined> {
+  const worlds = await askAll(context, { ...options, json: false }, 'worlds', {}).catch((error: unknown) => {
+    if (!(error instanceof OverloadedError || error instanceof ReportedError)) throw error
+    return error.message
+  })
+  if (typeof worlds === 'string')
+    return `a world may lose its last host, which was not checked because ${worlds}`
+  const isRetired = (host: string) => servers.includes(host)
+  const lost = worlds.filter(
+    ({ hosts, lasting_hosts = hosts }) => hosts.some(isRetired) && lasting_hosts.every(isRetired),
+  )
+  if (lost.length === 0) return undefined
+  const names = plain(lost.map(({ world }) => world).join(', '))
+  const loss = lost.every(({ hosts }) => hosts.every(isRetired))
+    ? `no other server hosts ${names}, so this retirement would lose the items there`
+    : `no other lasting server hosts ${names}, so the items there would be lost with this retirement or with the remaining hosts. Run \`silo-mesh world add\` on a lasting server while one of those runs`
+  return `${loss}. Keep the data directories of the former hosts. One that starts again writes those items into a file for \`silo-mesh storage import\`.`
 }
 
 async function takeOver(context: CommandContext, options: CommonOptions): Promise<void> {

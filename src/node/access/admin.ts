@@ -19,6 +19,8 @@ export interface AdminAccess extends Pick<NodeCore, 'config' | 'environment' | '
   isWritable(): boolean
   /** Whether the server has left for good or is retired. `members` gives the same status to one that has only stopped. */
   hasDeparted(server: string): boolean
+  /** Whether the server can keep a world: it has a disk, and is neither disposable nor an observer. */
+  isLastingHost(server: string): boolean
   /** Gives backups and departures the game's way of opening a save, or takes it back. */
   lendSaves(open: OpenOffline | undefined): void
   /** Whether this server is disposable and has been retired, so that it can only begin anew. */
@@ -54,6 +56,7 @@ export function adminAccess(node: MeshNode): AdminAccess {
     ledger: core.durableState.ledger,
     isWritable: () => core.isWritable,
     hasDeparted: (server) => core.view.hasDeparted(server),
+    isLastingHost: (server) => core.view.isLasting(server) && !core.view.isObserver(server),
     lendSaves: (open) => {
       core.saves.reconciler.open = open
     },
