@@ -213,7 +213,8 @@ export class NodeCore implements StorageHost, DurableStateOwner {
       ...base,
       readiness: this.readiness,
       isNewReplica: this.start.isNewReplica,
-      otherHosts: (world) => this.view.otherHostReplicas(world),
+      view: this.view,
+      read: (partition, options, take) => this.read(partition, options, take),
       isStopping: () => this.stopping !== undefined,
       onRetired: (error) => {
         this.writerIdentity.retired()

@@ -1,3 +1,4 @@
+import { FileNotFoundError } from '../../base/model/errors.js'
 import { incarnationOfReplica, isReplicaId, type ReplicaId } from '../../base/model/identity.js'
 import type { Disk } from '../../base/ports/environment.js'
 import { readTextFile, writeTextFile } from '../../base/util/text-file.js'
@@ -45,4 +46,58 @@ export async function setRetiredAside(disk: Disk, directory: string): Promise<Re
     await lock.release()
   }
   return retired
+}
+
+/** A file for the operator, made from a preserved journal. */
+export interface Report {
+  readonly name: string
+  readonly text: string
+  /** Called once the file is in the data directory. */
+  readonly announce: () => void
+}
+
+/** The names in a retired replica's directory. There are none if the operator has deleted it. @throws DiskError */
+export async function preservedFiles(disk: Disk, directory: string, replica: ReplicaId): Promise<string[]> {
+  return disk.list(formerDirectory(directory, replica)).catch((error: unknown) => {
+    if (error instanceof FileNotFoundError) return []
+    throw error
+  })
+}
+
+/**
+ * Gives the operator the reports of one step exactly once, because a report that returned after its deletion would be applied twice.
+ * They are written beside the journal, then a marker named `step` is, and only then are they moved into the data directory. A later
+ * call finishes that move, and returns the names that it could not announce. @throws DiskError, and whatever `make` throws
+ */
+export async function reportOnce(
+  disk: Disk,
+  {
+    directory,
+    replica,
+    step,
+  }: { readonly directory: string; readonly replica: ReplicaId; readonly step: string },
+  make: () => Promise<readonly Report[]>,
+): Promise<string[]> {
+  const former = formerDirectory(directory, replica)
+  const prefix = `${step}.`
+  const staged = async () =>
+    (await disk.list(former)).filter((name) => name.startsWith(prefix) && !name.endsWith('.tmp'))
+  let reports: readonly Report[] = []
+  if (!(await disk.list(former)).includes(step)) {
+    reports = await make()
+    for (const name of await staged()) await disk.remove(`${former}/${name}`)
+    await disk.syncDirectory(former)
+    for (const { name, text } of reports)
+      await writeTextFile(disk, { directory: former, name: `${prefix}${name}` }, text)
+    await writeTextFile(disk, { directory: former, name: step }, '')
+  }
+  const names = (await staged()).map((name) => name.slice(prefix.length))
+  if (names.length === 0) return []
+  // An earlier call may have failed before its marker was durable.
+  await disk.syncDirectory(former)
+  for (const name of names) await disk.rename(`${former}/${prefix}${name}`, `${directory}/${name}`)
+  await disk.syncDirectory(directory)
+  await disk.syncDirectory(former)
+  for (const { announce } of reports) announce()
+  return reports.length > 0 ? [] : names
 }

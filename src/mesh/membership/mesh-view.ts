@@ -272,13 +272,6 @@ export class MeshView {
     return hosts.flatMap(([server]) => (server === this.self || this.isAlive(server) ? [server] : [])).sort()
   }
 
-  /** The present replicas of the other members that host a world, alive or not. */
-  otherHostReplicas(world: string): ReplicaId[] {
-    return this.knownServers(partitionOfWorld(world)).flatMap((server) =>
-      server === this.self ? [] : this.lastReplicaOf(server)!,
-    )
-  }
-
   /** The start time, by its own clock, of the longest-running live server other than this one. */
   oldestStartMs(): number {
     const starts = [...this.directory.members()]

@@ -1,6 +1,6 @@
 import { describeSpan } from '../../base/util/span.js'
 import { describeSkew, type SettingSkew } from '../config/mesh-settings.js'
-import { LOST_WORLDS_REMEDY } from '../lifecycle/lost-worlds.js'
+import { WORLD_FILES } from '../lifecycle/lost-worlds.js'
 import { AWAITS_MAJORITY } from '../lifecycle/standing-report.js'
 import {
   describeRefusal,
@@ -236,12 +236,10 @@ export const CHECKS = {
     }
   },
 
-  *retirements({ lostWorldFiles = [], notDisposed, orphanedWorlds = [], status }) {
-    for (const file of lostWorldFiles)
-      yield warning(
-        `this server was retired with the only copy of some worlds, and has kept their items in ${file}`,
-        LOST_WORLDS_REMEDY,
-      )
+  *retirements({ notDisposed, orphanedWorlds = [], status, unfinishedJournals = [], worldFiles = [] }) {
+    for (const { kind, path } of worldFiles)
+      yield warning(`${WORLD_FILES[kind].finding} in ${path}`, WORLD_FILES[kind].remedy)
+    for (const { message, remedy } of unfinishedJournals) yield warning(message, remedy)
     for (const world of orphanedWorlds)
       yield failure(
         `only disposable servers host ${world}, so its items can be lost, and no save is stored here once it is used`,

@@ -4,6 +4,8 @@ import type { SaveBacklog } from '../../items/saves/save-schedule.js'
 import type { LastingRefusal } from '../../mesh/link/refusal-log.js'
 import type { DiskSpace } from '../../platform/disk-space.js'
 import type { SettingSkew } from '../config/mesh-settings.js'
+import type { UnfinishedJournal } from '../lifecycle/former-journals.js'
+import type { WorldFile } from '../lifecycle/lost-worlds.js'
 import type { MemberStatus } from '../status/member-status.js'
 import type { NodeStatus, RaftView } from '../status/status.js'
 import type { Lag } from '../status/write-history.js'
@@ -35,8 +37,10 @@ export interface HealthFacts {
   readonly notDisposed?: string | undefined
   /** The worlds of this disposable server that no lasting one hosts. */
   readonly orphanedWorlds?: readonly string[] | undefined
-  /** The files with the items of worlds that went with this server's retirement. */
-  readonly lostWorldFiles?: readonly string[]
+  /** The files with the items of worlds that went, or may have gone, with this server's retirement. */
+  readonly worldFiles?: readonly WorldFile[]
+  /** The journals from before a retirement from which those files have yet to be made. */
+  readonly unfinishedJournals?: readonly UnfinishedJournal[]
   /** See `PeerProcesses.unwatchable`. */
   readonly unwatchable?: readonly string[]
   readonly refusals: readonly LastingRefusal[]

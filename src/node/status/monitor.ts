@@ -2,7 +2,7 @@ import { pause } from '../../base/util/deadline.js'
 import { type DiskSpace, diskSpace } from '../../platform/disk-space.js'
 import { findSettingSkews } from '../config/mesh-settings.js'
 import type { HealthFacts, PeerFacts } from '../health/health-facts.js'
-import { lostWorldFiles } from '../lifecycle/lost-worlds.js'
+import { type WorldFile, worldFiles } from '../lifecycle/lost-worlds.js'
 import type { NodeCore } from '../node-core.js'
 import { type Census, takeCensus } from './census.js'
 import { type MemberStatus, membersOf } from './member-status.js'
@@ -31,7 +31,7 @@ export class Monitor {
   private census: Census | undefined
   private censusMs = 0
   private disk: DiskSpace | undefined
-  private lostWorldFiles: readonly string[] = []
+  private worldFiles: readonly WorldFile[] = []
   private counting: Promise<void> | undefined
   private surveying: Promise<void> | undefined
 
@@ -78,7 +78,8 @@ export class Monitor {
       awaitsMajority: core.standingReport.mayStand && !core.stopping,
       notDisposed: whyNotDisposed(core),
       orphanedWorlds: core.readiness.reached ? core.disposable?.orphanedWorlds() : undefined,
-      lostWorldFiles: this.lostWorldFiles,
+      worldFiles: this.worldFiles,
+      unfinishedJournals: core.returned.unfinishedJournals(),
       unwatchable: core.links.processes.unwatchable(),
       refusals: core.links.refusals.current(),
       settingSkews: findSettingSkews(core.directory.members()),
@@ -163,8 +164,7 @@ export class Monitor {
     this.clockOffsets = new Map((await Promise.all(linked.map((server) => this.readClock(server)))).flat())
     this.disk = config.dataDir === undefined ? undefined : await diskSpace(config.dataDir)
     await this.core.durableState.dormancy?.findDeleted()
-    if (config.dataDir !== undefined)
-      this.lostWorldFiles = await lostWorldFiles(environment.disk, config.dataDir)
+    if (config.dataDir !== undefined) this.worldFiles = await worldFiles(environment.disk, config.dataDir)
     this.counting ??= this.count(new Set(unreachable))
     const counted = new AbortController()
     await Promise.race([this.counting, pause(environment.scheduler, CENSUS_WAIT_MS, counted.signal)])

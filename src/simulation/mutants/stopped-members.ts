@@ -105,10 +105,7 @@ export const stoppedMemberMutants: readonly Mutant[] = [
     invariant: 'F15',
     withinSeeds: 20,
     name: 'a-retired-server-keeps-no-world',
-    apply(run) {
-      const target = ReturnedServer.prototype as unknown as { list(): Promise<void> }
-      run.override(target, 'list', () => async () => undefined)
-    },
+    apply: (run) => run.override(ReturnedServer.prototype, 'taken', () => () => undefined),
   },
   {
     ...common,
