@@ -16,7 +16,7 @@ export type Items = ItemCounts | Container<Amount>
  * whole. Give either `inventory` or `inventories`. They are called at every move, so the game may replace any part of the state.
  */
 export interface SaveDescription<State> {
-  /** Returns the state of a first login, with the starter kit. */
+  /** Returns the state of a first login, with the starter kit. The game gets a copy of it, as if it had been saved and loaded. */
   create(id: string, node: MeshNode): State
   /**
    * Makes a state of what was saved. It is needed only if the state has objects of the game's own classes, whose `toJSON` then gives

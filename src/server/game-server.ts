@@ -2,7 +2,8 @@ import { ConfigError, InvalidArgumentError } from '../base/model/errors.js'
 import { requireKnownOptions } from '../base/model/options.js'
 import { onAbort } from '../base/util/abort.js'
 import { pause } from '../base/util/deadline.js'
-import { callHost } from '../base/util/host-callback.js'
+import { callHost, isThenable } from '../base/util/host-callback.js'
+import { strictJson } from '../base/util/strict-json.js'
 import type { KeepEarlierOptions } from '../game-files/stores/earlier/retention.js'
 import type { ArchivingSaveStores } from '../game-files/stores/save-stores.js'
 import type { AttachedContainer } from '../items/containers/attached-container.js'
@@ -233,13 +234,23 @@ export class GameServer<Player = unknown, Chunk = unknown> implements AsyncDispo
       inventory,
       snapshot: () => state!,
       apply: (saved) => {
-        state =
-          saved === undefined ? description.create(id, this.node) : stateOf(description, saved, this.node)
+        const data = saved === undefined ? asSaved(description.create(id, this.node)) : saved
+        state = stateOf(description, data, this.node)
       },
       ...more,
     })
     return { state: state!, session, inventory }
   }
+}
+
+/**
+ * Copies a new state as a save would. A game may put one starter kit into every state, and its players would then share their items.
+ * @throws InvalidArgumentError
+ */
+function asSaved(created: unknown): unknown {
+  const json: string | undefined = isThenable(created) ? undefined : strictJson(created)
+  if (json === undefined) throw new InvalidArgumentError('create() must return the state synchronously')
+  return JSON.parse(json)
 }
 
 function stateOf<State>(description: SaveDescription<State>, saved: unknown, node: MeshNode): State {

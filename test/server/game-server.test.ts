@@ -202,3 +202,47 @@ t.test('a game that was assembled by hand shares its saves, and doctor names wha
   t.same(await advice(), ['ledger', 'control socket', 'lent saves'])
   for (const id of ['ann', 'bob']) t.same((await mesh.passUntil(hub.logIn(id))).state, { [GOLD]: 9 })
 })
+
+t.test('players and chunks get a copy of what create() returns', async (t) => {
+  await using mesh = new TestMesh()
+  const kit = { [GOLD]: 10 }
+  class Bag {
+    constructor(readonly items: ItemCounts) {}
+    toJSON = () => this.items
+  }
+  const server = await mesh.startServer('hub', {
+    player: { create: () => ({ bag: kit }), inventory: ({ bag }) => bag },
+    chunk: {
+      create: () => new Bag(kit),
+      revive: (items: ItemCounts) => new Bag(items),
+      inventory: ({ items }) => items,
+    },
+  })
+  const loads = [
+    server.logIn('ann'),
+    server.logIn('bob'),
+    server.loadChunk('0,0'),
+    server.loadChunk('0,1'),
+  ] as const
+  const [ann, bob, near, far] = await mesh.passUntil(Promise.all(loads))
+  for (const { session } of [ann, near]) session.storage('bank').insert('gold', 4)
+  t.same(
+    [ann.state.bag, bob.state.bag, near.state.items, far.state.items, kit].map((items) => items[GOLD]),
+    [6, 10, 6, 10, 10],
+  )
+})
+
+t.test('a new state that a save could not hold is refused', async (t) => {
+  await using mesh = new TestMesh()
+  const states: Record<string, [unknown, RegExp]> = {
+    map: [{ quests: new Map() }, /"quests" is a Map/],
+    bigint: [{ coins: 1n }, /"coins" is a bigint/],
+    promise: [Promise.resolve({}), /create\(\) must return the state synchronously/],
+    nothing: [undefined, /create\(\) must return the state synchronously/],
+  }
+  const server = await mesh.startServer('hub', {
+    player: { create: (id) => states[id]![0], inventory: () => ({}) },
+  })
+  for (const [id, [, message]] of Object.entries(states))
+    await t.rejects(mesh.passUntil(server.logIn(id)), { code: 'INVALID_ARGUMENT', message })
+})
