@@ -1,7 +1,7 @@
+import { NotRunningError } from '../base/model/errors.js'
 import { silentLogger } from '../base/model/logger.js'
 import { onAbort } from '../base/util/abort.js'
 import { pause } from '../base/util/deadline.js'
-import { callHost } from '../base/util/host-callback.js'
 import { serverAccess } from '../node/access/server.js'
 import type { StopReport } from '../node/lifecycle/shut-down.js'
 import { MeshNode } from '../node/mesh-node.js'
@@ -19,7 +19,7 @@ const ANSWER_MS = 250
 /**
  * Starts a game server with the ledger, earlier saves, the recommended sessions, a log, the control socket and an orderly stop.
  * Without any settings it runs alone, and keeps everything in `./data`. See docs/guide/server.md.
- * @throws ConfigError, and as `MeshNode.start` and `serveAdmin`
+ * @throws ServerRetiredError if the server learns of its retirement during this call, and `exit` has returned; ConfigError, and as `MeshNode.start` and `serveAdmin`
  */
 export async function startServer<Player, Chunk = never>(
   options: ServerOptions<Player, Chunk>,
@@ -48,6 +48,7 @@ export async function startServer<Player, Chunk = never>(
   // A signal during the start must not end the process while it has the journal open.
   const interruption = stopOnSignal === false ? undefined : context.interruption()
   let server: GameServer<Player, Chunk> | undefined
+  let supervision: Supervision | undefined
   try {
     server = new GameServer(await MeshNode.start(settings.node), game, stores)
     if (settings.hasNoRole && serverAccess(server.node).isVoter())
@@ -55,7 +56,8 @@ export async function startServer<Player, Chunk = never>(
         {},
         "this server has voted in the Raft group, and gives its vote up because it has no kind. To keep the vote, give it the kind 'keeper' or the role 'voter'",
       )
-    const stopAndExit = supervise(server, exit)
+    supervision = supervise(server, exit)
+    const { stopAndExit } = supervision
     server.node.on('stopped', () => interruption?.release())
     if (control !== false) {
       const { serveAdmin } = await import('../admin/serve-admin.js')
@@ -67,11 +69,15 @@ export async function startServer<Player, Chunk = never>(
       }
       await serveAdmin(server.node, { ...admin, saves: server.saves })
     }
+    serverAccess(server.node).retired.throwIfAborted()
     onAbort(interruption?.signal, () => void stopAndExit())
   } catch (error) {
+    // A rejection would end the process with 1, before the supervision has given it the right code.
+    await supervision?.exiting()
     interruption?.release()
     await (server ? server.stop() : stores.close?.())
-    throw error
+    const retired = server && serverAccess(server.node).retired
+    throw retired?.aborted && error instanceof NotRunningError ? retired.reason : error
   }
   if (settings.lacks.length > 0)
     logger.info(
@@ -85,11 +91,15 @@ export async function startServer<Player, Chunk = never>(
   return server
 }
 
-/** Ends the process after a retirement, and returns the function that does so after a signal, a command or a departure. */
-function supervise(
-  server: GameServer<unknown, unknown>,
-  exit: (code: number) => unknown,
-): (hasLeft?: boolean) => Promise<void> {
+interface Supervision {
+  /** Ends the process after a signal, a command or a departure. */
+  stopAndExit(hasLeft?: boolean): Promise<void>
+  /** Settles once `exit` has returned. It is undefined unless the server has begun to stop by itself. */
+  exiting(): Promise<void> | undefined
+}
+
+/** Ends the process after a retirement, and whenever it is asked to. */
+function supervise(server: GameServer<unknown, unknown>, exit: (code: number) => unknown): Supervision {
   const { alert, config, environment, isStopping, retired } = serverAccess(server.node)
   let exiting: Promise<void> | undefined
   const stopAndExit = async (codeOf: (report: StopReport | undefined) => number) => {
@@ -99,14 +109,18 @@ function supervise(
       .catch((error: unknown) => void alert({ error }, `the stop has failed: ${String(error)}`))
     await pause(environment.scheduler, ANSWER_MS)
     letProcessEnd()
-    callHost(exit, [codeOf(report)], (error) => alert({ error }, `exit() has failed: ${String(error)}`))
+    try {
+      await exit(codeOf(report))
+    } catch (error) {
+      alert({ error }, `exit() has failed: ${String(error)}`)
+    }
   }
   // The peers also refuse a server whose own departure they have recorded.
   onAbort(retired, () => {
     if (!isStopping()) exiting ??= stopAndExit(() => EXIT_RETIRED)
   })
   let hasLeft: boolean | undefined
-  return (outcomeOfLeave) => {
+  const onRequest = (outcomeOfLeave?: boolean) => {
     // A signal may arrive during `silo-mesh leave`, whose outcome still decides the code.
     hasLeft ??= outcomeOfLeave
     exiting ??= stopAndExit((report) => {
@@ -117,4 +131,5 @@ function supervise(
     })
     return exiting
   }
+  return { stopAndExit: onRequest, exiting: () => exiting }
 }

@@ -19,11 +19,11 @@ const COMMAND = join(ROOT, 'bin/silo-mesh.js')
 async function machine(t: Test) {
   const cwd = t.testdir()
   await writeFile(join(cwd, 'mesh.key'), '07'.repeat(32), { mode: 0o600 })
-  const run = (words: readonly string[], settings: Record<string, string>) => {
+  const run = (words: readonly string[], settings: Record<string, string>, others = {}) => {
     const variables = Object.entries(settings).map(([name, value]) => [`SILO_MESH_${name}`, value])
     const child = spawn(process.execPath, words, {
       cwd,
-      env: { ...process.env, ...Object.fromEntries(variables) },
+      env: { ...process.env, ...Object.fromEntries(variables), ...others },
     })
     t.teardown(() => void child.kill('SIGKILL'))
     const output = { log: '' }
@@ -155,6 +155,31 @@ t.test('a server that was retired exits for a restart, and one that departs does
   const again = await start(named('match', disposable))
   t.same(await again.logIn('ann'), { had: 63, banked: 1 })
   t.equal(await again.stop(), 0)
+})
+
+t.test('a server that learns of its retirement while it starts exits for a restart too', async (t) => {
+  const { command, cwd, named, run, start } = await machine(t)
+  const hub = await start(named('hub', { FOUND: 'true' }))
+  const zoneOf = (name: string) => named(name, { PEERS: hub.address })
+  await mkdir(join(cwd, 'sidecar'))
+  const config = { cluster_id: 'mmo', server_id: 'sidecar', secret_file: '../mesh.key' }
+  await writeFile(join(cwd, 'sidecar/config.json'), JSON.stringify(config))
+  const up = () => run([COMMAND, 'up', '-d', 'sidecar'], { PEERS: hub.address, KIND: 'disposable' })
+  const sidecar = up()
+  const zones = await Promise.all(['plain', 'custom'].map((name) => start(zoneOf(name))))
+  for (const zone of zones) await until(async () => (await zone.logIn('ann')).banked === 1)
+  const members = async () => (await command('members', '-d', 'data/hub')).stdout as string
+  await until(async () => /sidecar.*alive/.test(await members()), { stepMs: 1_000 })
+  sidecar.child.kill('SIGKILL')
+  for (const zone of zones) await zone.stop()
+  const retire = () => command('members', 'retire', 'plain', 'custom', 'sidecar', '-d', 'data/hub')
+  await until(async () => (await retire()).code === undefined, { stepMs: 1_000 })
+
+  const plain = run([GAME], zoneOf('plain'), { SLOW_UNTIL_FILE: 'data/plain/retired' })
+  const custom = run([GAME], zoneOf('custom'), { SLOW_UNTIL_FILE: 'data/custom/retired', OWN_EXIT: 'yes' })
+  t.same(await Promise.all([plain.exited, up().exited, custom.exited]), [75, 75, 1])
+  t.notMatch(plain.output.log, /NotRunningError/)
+  t.match(custom.output.log, /exit\(75\).*this server was retired.*SERVER_RETIRED/s)
 })
 
 t.test('a voter that starts without a kind is told that it gives its vote up', async (t) => {

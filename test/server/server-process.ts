@@ -1,8 +1,23 @@
 /** A game that takes all its settings from variables. It logs in the players named on standard input, and prints each outcome. */
+import { register } from 'node:module'
 import { createInterface } from 'node:readline'
 import { startServer } from '../../src/server.js'
 
-const server = await startServer({ player: { create: () => ({ gold: 64 }), inventory: (items) => items } })
+const { SLOW_UNTIL_FILE, OWN_EXIT } = process.env
+// As on a busy machine, the code of the control socket loads only after the peers have answered.
+const slowLoader = `
+  import { existsSync } from 'node:fs'
+  import { setTimeout } from 'node:timers/promises'
+  export async function load(url, context, next) {
+    while (url.endsWith('/serve-admin.js') && !existsSync(${JSON.stringify(SLOW_UNTIL_FILE)})) await setTimeout(10)
+    return next(url, context)
+  }`
+if (SLOW_UNTIL_FILE) register(`data:text/javascript,${encodeURIComponent(slowLoader)}`)
+
+const server = await startServer({
+  player: { create: () => ({ gold: 64 }), inventory: (items) => items },
+  ...(OWN_EXIT && { exit: (code: number) => console.error(`exit(${code})`) }),
+})
 console.log(JSON.stringify({ address: server.node.address }))
 for await (const id of createInterface({ input: process.stdin })) {
   const outcome = await server.logIn(id).then(
