@@ -1,10 +1,15 @@
-import { ConfigError } from '../base/model/errors.js'
+import { ConfigError, InvalidArgumentError } from '../base/model/errors.js'
 import type { PreparedItem } from '../base/model/items/item-key.js'
 import { requireKnownOptions } from '../base/model/options.js'
 import type { ArchivingSaveStores } from '../game-files/stores/save-stores.js'
 import type { Container } from '../items/containers/container.js'
-import type { ItemCounts } from '../items/saves/plain-inventory.js'
-import type { SaveStore, SessionOptions } from '../items/saves/save-options.js'
+import { type ItemCounts, plainInventory } from '../items/saves/plain-inventory.js'
+import {
+  checkSaveOptions,
+  PLAYER_OPTIONS,
+  type SaveStore,
+  type SessionOptions,
+} from '../items/saves/save-options.js'
 import type { Amount } from '../items/storage/amounts.js'
 import type { MeshNode } from '../node/mesh-node.js'
 
@@ -56,6 +61,25 @@ export type SessionTuning = Pick<
   | 'timeoutMs'
 >
 
+const FOR_ALL = { onlyMeshStore: true, refuseMissing: true } as const
+const RECOMMENDED: Readonly<Record<'player' | 'chunk', SessionTuning>> = {
+  player: { ...FOR_ALL, ...PLAYER_OPTIONS },
+  // Only one server loads a chunk, and with take-over every move of a hopper would cause a save.
+  chunk: { ...FOR_ALL, refuseOutdated: true, autosaveMs: 30_000 },
+}
+
+/** The recommended options of a session, with the changes that a description makes. */
+export function tuningOf(
+  what: 'player' | 'chunk',
+  { identityComponent, session }: Pick<SaveDescription<unknown>, 'identityComponent' | 'session'>,
+): SessionTuning & Pick<SessionOptions<unknown>, 'identityComponent'> {
+  const tuning = { ...RECOMMENDED[what], ...session, identityComponent }
+  // The recommended wait for a silent server is a part of take-over, and goes with it.
+  return tuning.takeOverAfterMs === undefined
+    ? { ...tuning, takeOverSilentAfterMs: session?.takeOverSilentAfterMs }
+    : tuning
+}
+
 /** @throws ConfigError, InvalidArgumentError */
 export function checkDescription(what: 'player' | 'chunk', description: SaveDescription<unknown>): void {
   if (typeof description?.create !== 'function')
@@ -78,4 +102,27 @@ export function checkDescription(what: 'player' | 'chunk', description: SaveDesc
     throw new ConfigError(
       `${what}: give either inventory, which returns the items of a state, or inventories, which returns several by name`,
     )
+  checkTuning(what, description)
+}
+
+/** Options that every load would refuse are refused at the start, before a player meets them. */
+function checkTuning(what: 'player' | 'chunk', description: SaveDescription<unknown>): void {
+  requireKnownOptions(`${what}.session`, description.session ?? {}, {
+    autosaveMs: true,
+    callbackTimeoutMs: true,
+    maxUnsavedMs: true,
+    onlyMeshStore: true,
+    refuseMissing: true,
+    refuseOutdated: true,
+    takeOverAfterMs: true,
+    takeOverSilentAfterMs: true,
+    timeoutMs: true,
+  })
+  const store = { read: () => undefined, write: () => undefined, comparesAndSwaps: true }
+  try {
+    checkSaveOptions({ ...store, ...plainInventory({}), ...tuningOf(what, description) })
+  } catch (cause) {
+    if (!(cause instanceof InvalidArgumentError)) throw cause
+    throw new ConfigError(cause.message.replace('saves.open', what), { cause })
+  }
 }

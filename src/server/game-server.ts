@@ -1,4 +1,4 @@
-import { ConfigError, InvalidArgumentError } from '../base/model/errors.js'
+import { ConfigError, DisposableError, InvalidArgumentError } from '../base/model/errors.js'
 import { requireKnownOptions } from '../base/model/options.js'
 import { onAbort } from '../base/util/abort.js'
 import { pause } from '../base/util/deadline.js'
@@ -9,19 +9,17 @@ import type { ArchivingSaveStores } from '../game-files/stores/save-stores.js'
 import type { AttachedContainer } from '../items/containers/attached-container.js'
 import type { Container } from '../items/containers/container.js'
 import type { SessionAttachOptions } from '../items/containers/containers.js'
-import { PLAYER_OPTIONS, type SessionOptions } from '../items/saves/save-options.js'
+import { protectionsOfOptions } from '../items/saves/core/session-protections.js'
+import type { SessionOptions } from '../items/saves/save-options.js'
 import type { SaveSession } from '../items/saves/save-session.js'
 import type { Amount } from '../items/storage/amounts.js'
 import { type ServerAccess, serverAccess } from '../node/access/server.js'
 import type { StopReport } from '../node/lifecycle/shut-down.js'
 import type { MeshNode } from '../node/mesh-node.js'
 import type { LentSaves } from '../node/players/lent-saves.js'
-import type { SaveDescription, SessionTuning } from './description.js'
+import { type SaveDescription, tuningOf } from './description.js'
 import { inventoryOf, stacksOf } from './live-inventory.js'
 
-const FOR_ALL = { onlyMeshStore: true, refuseMissing: true } as const
-/** Only one server loads a chunk, and with take-over every move of a hopper would cause a save. */
-const CHUNK_OPTIONS = { refuseOutdated: true, autosaveMs: 30_000 } as const
 const FIRST_LINK_MS = 10_000
 /** A pool ends only once its connections do, and those of a database that hangs never would. */
 const CLOSE_MS = 2_000
@@ -111,7 +109,12 @@ export class GameServer<Player = unknown, Chunk = unknown> implements AsyncDispo
       open,
       itemsOf: (state) => stacksOf(game.player, stateOf(game.player, state, node)),
     }
-    this.#access.lend(open, game.reconcileAtStart !== false)
+    this.#access.lend(open, {
+      ...protectionsOfOptions(tuningOf('player', game.player)),
+      // A store that the game has made shows this at the first login.
+      earlierSaves: typeof game.player.store === 'object' ? undefined : game.keepEarlier !== false,
+      reconcileAtStart: game.reconcileAtStart !== false,
+    })
   }
 
   /**
@@ -124,7 +127,7 @@ export class GameServer<Player = unknown, Chunk = unknown> implements AsyncDispo
     return { state, session }
   }
 
-  /** Loads a chunk with machines, by an id such as `overworld/0,0`. @throws ConfigError without a description of chunks; as `logIn` */
+  /** Loads a chunk with machines, by an id such as `overworld/0,0`. @throws ConfigError without a description of chunks; DisposableError on a disposable server; as `logIn` */
   async loadChunk(id: string, options: LoadOptions = {}): Promise<LoadedChunk<Chunk>> {
     const { inventory, session, state } = await this.#load('loadChunk', options, (more) =>
       this.#openChunk(id, more),
@@ -204,20 +207,24 @@ export class GameServer<Player = unknown, Chunk = unknown> implements AsyncDispo
   }
 
   #openPlayer(id: string, more: LoadOptions): Promise<Loaded<Player>> {
-    return this.#open({ player: id }, this.#game.player, this.#stores.players, PLAYER_OPTIONS, more)
+    return this.#open({ player: id }, this.#game.player, this.#stores.players, more)
   }
 
   async #openChunk(id: string, more: LoadOptions): Promise<Loaded<Chunk>> {
     const { chunk } = this.#game
     if (!chunk) throw new ConfigError(`the save of ${id} is a chunk's, and the option chunk describes none`)
-    return this.#open({ world: id }, chunk, this.#stores.chunks!, CHUNK_OPTIONS, more)
+    if (this.#access.config.disposable && chunk.session?.takeOverAfterMs === undefined)
+      throw new DisposableError(
+        `load the chunk ${id}`,
+        "Such a server may vanish, and so runs no machines. Load the chunk on a server of another kind, such as 'game'",
+      )
+    return this.#open({ world: id }, chunk, this.#stores.chunks!, more)
   }
 
   async #open<State>(
     scope: { readonly player: string } | { readonly world: string },
     description: SaveDescription<State>,
     stores: ArchivingSaveStores,
-    recommended: SessionTuning,
     more: LoadOptions,
   ): Promise<Loaded<State>> {
     const id = 'player' in scope ? scope.player : scope.world
@@ -227,10 +234,7 @@ export class GameServer<Player = unknown, Chunk = unknown> implements AsyncDispo
     const inventory = inventoryOf(description, () => state)
     const session = await this.node.saves.open<State>(scope, {
       ...store,
-      ...FOR_ALL,
-      ...recommended,
-      ...description.session,
-      identityComponent: description.identityComponent,
+      ...tuningOf('player' in scope ? 'player' : 'chunk', description),
       inventory,
       snapshot: () => state!,
       apply: (saved) => {

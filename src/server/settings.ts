@@ -5,7 +5,7 @@ import { findSecrets, writeSecrets } from '../mesh/trust/key-files.js'
 import type { LedgerConfigOptions, MeshNodeOptions } from '../node/config/config.js'
 import { readOptionVariables, requireNames } from '../node/config/options-from-variables.js'
 import type { Variables } from '../node/config/variables.js'
-import { checkDescription } from './description.js'
+import { checkDescription, tuningOf } from './description.js'
 import type { GameOptions } from './game-server.js'
 
 const LOCAL_NAME = 'local'
@@ -62,6 +62,17 @@ export function kindFor(options: Partial<MeshNodeOptions>): Pick<MeshNodeOptions
     (each) => each !== undefined,
   )
   return hasRole ? {} : { kind: found ? 'keeper' : 'game' }
+}
+
+/** A disposable server could log nobody in without take-over. @throws ConfigError */
+export function requireTakeOver(
+  { player }: GameOptions<unknown, unknown>,
+  { disposable, kind }: Partial<MeshNodeOptions>,
+): void {
+  if ((disposable || kind === 'disposable') && tuningOf('player', player).takeOverAfterMs === undefined)
+    throw new ConfigError(
+      'player: a disposable server needs take-over, or its saves would need an operator once it is gone. Remove takeOverAfterMs from session, or give the server another kind',
+    )
 }
 
 export interface Settings {

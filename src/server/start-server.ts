@@ -9,7 +9,7 @@ import { exitProcess, processContext } from '../terminal/context.js'
 import { loggerFromVariables } from '../terminal/logs.js'
 import { GameServer } from './game-server.js'
 import { openPlace, storesIn } from './open-stores.js'
-import { type ServerOptions, settle, splitOptions } from './settings.js'
+import { requireTakeOver, type ServerOptions, settle, splitOptions } from './settings.js'
 
 /** EX_TEMPFAIL of sysexits.h, after which every supervisor restarts a process. */
 const EXIT_RETIRED = 75
@@ -44,6 +44,7 @@ export async function startServer<Player, Chunk = never>(
     context.variables,
     ofNode.environment ?? context.environment,
   )
+  requireTakeOver(game, settings.node)
   const stores = storesIn(await openPlace(settings.saves, logger), game)
   // A signal during the start must not end the process while it has the journal open.
   const interruption = stopOnSignal === false ? undefined : context.interruption()

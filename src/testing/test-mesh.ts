@@ -7,7 +7,7 @@ import type { MeshNodeOptions } from '../node/config/config.js'
 import { MeshNode } from '../node/mesh-node.js'
 import { type GameOptions, GameServer } from '../server/game-server.js'
 import { FOLDERS, type SavePlace, storesIn } from '../server/open-stores.js'
-import { kindFor, type NodeSettings, splitOptions } from '../server/settings.js'
+import { kindFor, type NodeSettings, requireTakeOver, splitOptions } from '../server/settings.js'
 import { DEFAULT_DISK_PROFILE } from '../virtual/disk/store.js'
 import { Machine } from '../virtual/machine.js'
 import { DEFAULT_PROFILE, NetworkConditions } from '../virtual/network/conditions.js'
@@ -120,6 +120,7 @@ export class TestMesh implements AsyncDisposable {
     const stores = storesIn({ defaultNames: FOLDERS, open }, game)
     const isFounder = rest.found ?? (this.#servers.get(serverId)?.number ?? this.#servers.size) === 0
     const ofNode = rest as TestNodeOptions
+    requireTakeOver(game, ofNode)
     return new GameServer(
       await this.start(serverId, { ...kindFor({ ...ofNode, found: isFounder }), ...ofNode }),
       game,

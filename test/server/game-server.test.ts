@@ -8,7 +8,7 @@ import {
 } from '../../src/index.js'
 import { adminAccess } from '../../src/node/access/admin.js'
 import { coreOf } from '../../src/node/internals.js'
-import type { SaveDescription } from '../../src/server.js'
+import type { GameServer, SaveDescription, SessionTuning } from '../../src/server.js'
 import { TestMesh, type TestServerOptions } from '../../src/testing.js'
 
 const GOLD = 'minecraft:gold'
@@ -197,9 +197,13 @@ t.test('a game that was assembled by hand shares its saves, and doctor names wha
     )
   t.same(await advice(), ['ledger', 'control socket'])
   await logIn(former, 'ann')
-  t.same(await advice(), ['ledger', 'control socket', 'earlier saves', 'take-over', 'lent saves'])
+  const beyondPlayerOptions = ['the refusal of missing saves', 'the refusal of foreign stores', 'lent saves']
+  t.same(await advice(), [
+    ...['ledger', 'control socket', 'earlier saves', 'take-over', 'autosaves', 'limit on unsaved moves'],
+    ...['the refusal of outdated saves', ...beyondPlayerOptions],
+  ])
   await logIn(store, 'bob', PLAYER_OPTIONS)
-  t.same(await advice(), ['ledger', 'control socket', 'lent saves'])
+  t.same(await advice(), ['ledger', 'control socket', ...beyondPlayerOptions])
   for (const id of ['ann', 'bob']) t.same((await mesh.passUntil(hub.logIn(id))).state, { [GOLD]: 9 })
 })
 
@@ -245,4 +249,77 @@ t.test('a new state that a save could not hold is refused', async (t) => {
   })
   for (const [id, [, message]] of Object.entries(states))
     await t.rejects(mesh.passUntil(server.logIn(id)), { code: 'INVALID_ARGUMENT', message })
+})
+
+async function doctorOf(mesh: TestMesh, { node }: Pick<GameServer, 'node'>) {
+  const access = adminAccess(node)
+  const monitor = access.startMonitor()
+  return mesh.passUntil(access.judgeMesh(monitor)).finally(() => monitor.stop())
+}
+
+t.test('doctor names each protection that a server has turned off, even before a login', async (t) => {
+  await using world = await network()
+  const { hub, mesh, start } = world
+  const off = (session: SessionTuning) => ({ player: { ...player, session } })
+  const cases = {
+    ledger: { ledger: false },
+    keepEarlier: { keepEarlier: false, player: { ...player, store: 'without-earlier' } },
+    reconcileAtStart: { reconcileAtStart: false },
+    takeOverAfterMs: off({ takeOverAfterMs: undefined }),
+    takeOverSilentAfterMs: off({ takeOverSilentAfterMs: undefined }),
+    autosaveMs: off({ autosaveMs: undefined }),
+    refuseOutdated: off({ refuseOutdated: false }),
+    refuseMissing: off({ refuseMissing: false }),
+    onlyMeshStore: off({ onlyMeshStore: false }),
+  } as const
+  const servers = []
+  for (const [option, options] of Object.entries(cases))
+    servers.push(await start(option.toLowerCase(), options))
+  await mesh.pass(5_000)
+  const adviceOf = async () => {
+    const { advice, health } = await doctorOf(mesh, hub)
+    t.equal(health.verdict, 'healthy')
+    return advice
+      .map(({ message, remedy }) => `${message}. ${remedy}`)
+      .filter((text) => !/control socket/.test(text))
+  }
+  const before = await adviceOf()
+  for (const option of Object.keys(cases))
+    t.match(before.join('\n'), new RegExp(`servers, ${option.toLowerCase()} runs .* Remove \`${option}`))
+  t.match(before.join('\n'), /takeoverafterms runs without a limit on unsaved moves/)
+  t.equal(before.length, Object.keys(cases).length + 1)
+  t.notMatch(before.join(), /silo-mesh\/server/)
+  for (const [index, server] of servers.entries()) await mesh.passUntil(server.logIn(`player-${index}`))
+  t.same(await adviceOf(), before)
+
+  await start('serials', { player: { ...player, identityComponent: 'serial' } })
+  await mesh.pass(5_000)
+  t.match((await adviceOf()).join('\n'), /hub, .* run without an identity for unique items/)
+})
+
+t.test('options that would refuse every load are refused at the start', async (t) => {
+  await using world = await network()
+  const { start } = world
+  const refuses = (options: Parameters<typeof start>[1], message: RegExp) =>
+    t.rejects(start('zone', options), { message })
+  await refuses(
+    { player: { ...player, session: { takeOverAfterMs: 90_000 } } },
+    /^player: takeOverSilentAfterMs/,
+  )
+  await refuses(
+    { chunk: { ...chunk, session: { takeOverSilentAfterMs: 1 } } },
+    /^chunk: takeOverSilentAfterMs/,
+  )
+  await refuses({ player: { ...player, identityComponent: 'tag.serial' } }, /^player: identityComponent/)
+  await refuses({ player: { ...player, session: { autosave: 1 } as SessionTuning } }, /^player.session/)
+  await refuses(
+    { kind: 'disposable', player: { ...player, session: { takeOverAfterMs: undefined } } },
+    /a disposable server needs take-over/,
+  )
+})
+
+t.test('a disposable server says that it runs no machines', async (t) => {
+  await using world = await network()
+  const match = await world.start('match', { kind: 'disposable' })
+  await t.rejects(match.loadChunk('0,0'), { code: 'DISPOSABLE', message: /runs no machines/ })
 })

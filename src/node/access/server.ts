@@ -18,7 +18,7 @@ export interface ServerAccess extends Pick<NodeCore, 'config' | 'environment'> {
   /** Resolves at once unless the data directory has never loaded its mesh. @throws NotRunningError, AbortedError, as `ready` */
   awaitFirstLink(limit: Limit): Promise<void>
   /** Lends the game's saves, and may have the stranded ones reconciled in the background. */
-  lend(open: OpenOffline, reconciles: boolean): void
+  lend(open: OpenOffline, described: NonNullable<NodeCore['saves']['described']>): void
 }
 
 export function serverAccess(node: MeshNode): ServerAccess {
@@ -33,9 +33,10 @@ export function serverAccess(node: MeshNode): ServerAccess {
     isVoter: () =>
       core.durableState.raftDisk.configuration.voters.includes(core.durableState.incarnation.replica),
     awaitFirstLink: (limit) => awaitFirstLink(core, limit),
-    lend(open, reconciles) {
+    lend(open, described) {
+      core.saves.described = described
       core.saves.reconciler.open = open
-      if (reconciles) void reconcileOnceConfirmed(core)
+      if (described.reconcileAtStart) void reconcileOnceConfirmed(core)
     },
   }
 }

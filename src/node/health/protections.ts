@@ -4,21 +4,83 @@ import type { Advice } from './advice.js'
 
 const MAX_NAMED = 10
 
-/** What a server that lacks each protection is missing, and how it gets it. */
+const ofSessions = (option: string, byHand = `\`${option}\``) =>
+  [`Pass ${byHand} to the sessions`, `Remove \`${option}\` from \`player.session\``] as const
+
+/** What a server that lacks each protection is missing, how it gets it by hand, and how it gets it with `startServer`. */
 const PROTECTIONS = {
-  ledger: ['a ledger, so moves there cannot be traced or rolled back', 'Set `ledger: {}`'],
-  log: ['a log', 'Pass a `logger`'],
-  control: ['a control socket, so no command can be run there', 'Call `serveAdmin`'],
+  ledger: [
+    'a ledger, so moves there cannot be traced or rolled back',
+    'Set `ledger: {}`',
+    'Remove `ledger: false`',
+  ],
+  log: ['a log', 'Pass a `logger`', 'Remove `logger: false`'],
+  control: [
+    'a control socket, so no command can be run there',
+    'Call `serveAdmin`',
+    'Remove `control: false`',
+  ],
   earlierSaves: [
     'earlier saves, so a player cannot be restored to a time there',
     'Give the store `keepEarlier`',
+    "Remove `keepEarlier: false`, or give the game's own store `keepEarlier`",
   ],
-  takeOver: ['take-over, so a crash there locks its players out', 'Pass `PLAYER_OPTIONS` to the sessions'],
-  lentSaves: ['lent saves, so backups and departures cannot reconcile them', 'Pass `saves` to `serveAdmin`'],
+  takeOver: [
+    'take-over, so a crash there locks its players out',
+    ...ofSessions('takeOverAfterMs', '`PLAYER_OPTIONS`'),
+  ],
+  waitForSilent: [
+    'the longer wait for a silent server, so a login there can take a save from a server that only lags',
+    ...ofSessions('takeOverSilentAfterMs', '`PLAYER_OPTIONS`'),
+  ],
+  autosave: [
+    'autosaves, so a crash there loses what players have gained since their last save',
+    ...ofSessions('autosaveMs', '`PLAYER_OPTIONS`'),
+  ],
+  unsavedLimit: [
+    'a limit on unsaved moves, so players there go on moving items while nothing is saved',
+    'Pass `PLAYER_OPTIONS` or `maxUnsavedMs` to the sessions',
+    'Turn take-over on, or set `maxUnsavedMs` in `player.session`',
+  ],
+  refuseOutdated: [
+    'the refusal of outdated saves, so an older copy of a save can double items there',
+    ...ofSessions('refuseOutdated', '`PLAYER_OPTIONS`'),
+  ],
+  refuseMissing: [
+    'the refusal of missing saves, so a player whose save is in another store begins anew there',
+    ...ofSessions('refuseMissing', '`refuseMissing: true`'),
+  ],
+  onlyMeshStore: [
+    'the refusal of foreign stores, so players can be loaded from the wrong database there',
+    ...ofSessions('onlyMeshStore', '`onlyMeshStore: true`'),
+  ],
+  identityComponent: [
+    'an identity for unique items, so a debt there misses an item whose data has changed',
+    "Pass the other servers' `identityComponent` to the sessions",
+    "Give `player` the other servers' `identityComponent`",
+  ],
+  lentSaves: [
+    'lent saves, so backups and departures cannot reconcile them',
+    'Pass `saves` to `serveAdmin`',
+    'Restart the server',
+  ],
+  reconcileAtStart: [
+    'the reconciliation at a start, so the unsaved moves of a crash there stay open until their saves are loaded',
+    'Open and close each of `saves.unreconciled()` after a start',
+    'Remove `reconcileAtStart: false`',
+  ],
 } as const
 
+type Name = keyof typeof PROTECTIONS
+
+/** A server that lends its saves counts as having these until a login shows otherwise, because players often log in at only some servers. */
+const PRESUMED: ReadonlySet<Name> = new Set(['earlierSaves', 'takeOver'])
+
 /** A protection is absent if it does not apply to the server, or no login has shown it yet. */
-export type Protections = { readonly [Name in keyof typeof PROTECTIONS]?: boolean | undefined }
+export type Protections = { readonly [Each in Name]?: boolean | undefined } & {
+  /** Whether `silo-mesh/server` has started the server, which then needs other remedies. */
+  readonly isDescribed?: boolean | undefined
+}
 
 export function protectionsOf({ config, monitor, saves }: NodeCore): Protections {
   const lends = saves.reconciler.open !== undefined
@@ -26,26 +88,31 @@ export function protectionsOf({ config, monitor, saves }: NodeCore): Protections
     ledger: config.ledger !== undefined,
     log: config.logger !== silentLogger,
     control: monitor !== undefined,
+    ...saves.described,
     ...saves.lastLogin,
     lentSaves: lends || (saves.lastLogin && false),
+    isDescribed: saves.described !== undefined,
   }
 }
 
-/**
- * Names what some servers lack and others have. A server that lends its saves counts as having the protections of sessions until a
- * login shows otherwise, because players often log in at only some servers.
- */
+/** Names what some servers lack and others have. */
 export function adviseProtections(servers: ReadonlyMap<string, Protections>): Advice[] {
-  return Object.entries(PROTECTIONS).flatMap(([key, [what, remedy]]) => {
-    const name = key as keyof Protections
-    const lacking = [...servers].flatMap(([server, has]) => (has[name] === false ? [server] : []))
-    if (lacking.length === 0 || ![...servers.values()].some((has) => has[name] ?? has.lentSaves)) return []
-    const more = lacking.length > MAX_NAMED ? ` and ${lacking.length - MAX_NAMED} more` : ''
-    const names = lacking.slice(0, MAX_NAMED).join(', ') + more
-    return {
-      topic: 'protections',
-      message: `unlike other servers, ${names} ${lacking.length > 1 ? 'run' : 'runs'} without ${what}`,
-      remedy: `${remedy} there, or start the server with \`silo-mesh/server\`, which turns every protection on.`,
+  return Object.entries(PROTECTIONS).flatMap(([key, [what, byHand, inDescription]]) => {
+    const name = key as Name
+    if (![...servers.values()].some((has) => has[name] ?? (PRESUMED.has(name) && has.lentSaves))) return []
+    const adviceFor = (isDescribed: boolean, remedy: string): Advice[] => {
+      const lacking = [...servers].flatMap(([server, has]) =>
+        has[name] === false && (has.isDescribed ?? false) === isDescribed ? [server] : [],
+      )
+      if (lacking.length === 0) return []
+      const more = lacking.length > MAX_NAMED ? ` and ${lacking.length - MAX_NAMED} more` : ''
+      const names = lacking.slice(0, MAX_NAMED).join(', ') + more
+      const message = `unlike other servers, ${names} ${lacking.length > 1 ? 'run' : 'runs'} without ${what}`
+      return [{ topic: 'protections', message, remedy }]
     }
+    return [
+      ...adviceFor(false, `${byHand} there, or start the server with \`silo-mesh/server\`.`),
+      ...adviceFor(true, `${inDescription} there.`),
+    ]
   })
 }
