@@ -72,6 +72,8 @@ export interface GameStores {
   readonly chunks: ArchivingSaveStores | undefined
   /** Ends the pool of the database, once the node has stopped. */
   readonly close?: () => Promise<void>
+  /** Rejects unless the database answers. It creates no table, because a restore needs an empty database. */
+  readonly probe?: () => Promise<unknown>
 }
 
 interface Loaded<State> extends LoggedIn<State> {
@@ -115,6 +117,7 @@ export class GameServer<Player = unknown, Chunk = unknown> implements AsyncDispo
       earlierSaves: typeof game.player.store === 'object' ? undefined : game.keepEarlier !== false,
       reconcileAtStart: game.reconcileAtStart !== false,
     })
+    if (stores.probe) this.#access.awaitDatabase(stores.probe)
   }
 
   /**

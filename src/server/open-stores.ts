@@ -14,6 +14,7 @@ export interface SavePlace {
   readonly defaultNames: { readonly players: string; readonly chunks: string }
   open(name: string, options: SaveStoresOptions): ArchivingSaveStores
   readonly close?: () => Promise<void>
+  readonly probe?: GameStores['probe']
 }
 
 const TABLES = { players: 'player_saves', chunks: 'chunk_saves' } as const
@@ -21,7 +22,7 @@ export const FOLDERS = { players: 'players', chunks: 'chunks' } as const
 
 /** @throws ConfigError, InvalidArgumentError */
 export function storesIn(
-  { close, defaultNames, open }: SavePlace,
+  { close, defaultNames, open, probe }: SavePlace,
   game: GameOptions<unknown, unknown>,
 ): GameStores {
   const { chunk, keepEarlier = {}, player } = game
@@ -35,6 +36,7 @@ export function storesIn(
     players: typeof players === 'string' ? open(players, keepEarlier ? { keepEarlier } : {}) : players,
     chunks: typeof chunks === 'string' ? open(chunks, {}) : chunks,
     ...(close && { close }),
+    ...(probe && [players, chunks].some((store) => typeof store === 'string') && { probe }),
   }
 }
 
@@ -60,6 +62,7 @@ export async function openPlace(saves: string, logger: Logger): Promise<SavePlac
     return {
       defaultNames: TABLES,
       open: (name, options) => postgresSaves(pool, name, options),
+      probe: () => pool.query('SELECT 1'),
       close: () => pool.end(),
     }
   }
@@ -70,6 +73,7 @@ export async function openPlace(saves: string, logger: Logger): Promise<SavePlac
   return {
     defaultNames: TABLES,
     open: (name, options) => mariadbSaves(pool, name, options),
+    probe: () => pool.query('SELECT 1'),
     close: () => pool.end(),
   }
 }

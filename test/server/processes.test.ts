@@ -134,6 +134,34 @@ t.test('the same holds on MariaDB', { skip: withoutMaria }, async (t) => {
   await checkStores(t, ...urlsAt(MARIADB_URL))
 })
 
+t.test(
+  'a server starts without its database, and the log and doctor say why logins fail',
+  { skip: withoutPostgres || withoutMaria },
+  async (t) => {
+    const { command, named, start } = await machine(t)
+    const name = `silo_server_absent_${process.pid}`
+    const startOn = (serverId: string, server: string) =>
+      start(
+        named(serverId, { FOUND: 'true', SAVES: Object.assign(new URL(server), { pathname: name }).href }),
+      )
+    const games = await Promise.all([startOn('hub', SHARED_URL), startOn('maria', MARIADB_URL)])
+    const cause = new RegExp(`has not reached its database of saves.*${name}`)
+    for (const { output } of games) await until(() => cause.test(output.log))
+    const doctor = async () => (await command('doctor', '-d', 'data/hub')).stdout as string
+    t.match(await doctor(), cause)
+
+    const admin = new pg.Pool({ connectionString: SHARED_URL })
+    await admin.query(`create database ${name}`)
+    t.teardown(async () => {
+      await admin.query(`drop database ${name} with (force)`)
+      await admin.end()
+    })
+    await until(() => /the database of saves answers now/.test(games[0].output.log))
+    t.notMatch(await doctor(), cause)
+    t.same(await Promise.all(games.map(({ stop }) => stop())), [0, 0])
+  },
+)
+
 t.test('a server that was retired exits for a restart, and one that departs does not', async (t) => {
   const { command, cwd, named, run, start } = await machine(t)
   const hub = await start(named('hub', { FOUND: 'true' }))

@@ -1,5 +1,6 @@
 import { AbortedError, NotRunningError } from '../../base/model/errors.js'
 import { Deadline, type Limit, pause } from '../../base/util/deadline.js'
+import { REMEDY_OF_UNREACHED_DATABASE } from '../../items/saves/core/store-refusals.js'
 import type { OpenOffline } from '../../items/saves/offline-reconciler.js'
 import { alertOf } from '../alert.js'
 import { coreOf } from '../internals.js'
@@ -7,6 +8,7 @@ import type { MeshNode } from '../mesh-node.js'
 import type { NodeCore } from '../node-core.js'
 
 const LOOK_EVERY_MS = 1_000
+const PROBE_EVERY_MS = 5_000
 
 /** What `silo-mesh/server` needs of a node beyond its public API. */
 export interface ServerAccess extends Pick<NodeCore, 'config' | 'environment'> {
@@ -17,6 +19,8 @@ export interface ServerAccess extends Pick<NodeCore, 'config' | 'environment'> {
   isVoter(): boolean
   /** Resolves at once unless the data directory has never loaded its mesh. @throws NotRunningError, AbortedError, as `ready` */
   awaitFirstLink(limit: Limit): Promise<void>
+  /** Probes the database of the saves in the background until it first answers. Meanwhile the log and `doctor` say why it does not. */
+  awaitDatabase(probe: () => Promise<unknown>): void
   /** Lends the game's saves, and may have the stranded ones reconciled in the background. */
   lend(open: OpenOffline, described: NonNullable<NodeCore['saves']['described']>): void
 }
@@ -33,6 +37,7 @@ export function serverAccess(node: MeshNode): ServerAccess {
     isVoter: () =>
       core.durableState.raftDisk.configuration.voters.includes(core.durableState.incarnation.replica),
     awaitFirstLink: (limit) => awaitFirstLink(core, limit),
+    awaitDatabase: (probe) => void awaitDatabase(core, probe),
     lend(open, described) {
       core.saves.described = described
       core.saves.reconciler.open = open
@@ -51,6 +56,26 @@ async function awaitFirstLink(core: NodeCore, limit: Limit): Promise<void> {
     )
   const deadline = new Deadline({ ...limit, environment: core.environment, expired })
   await deadline.wait(core.ready).finally(() => deadline.dispose())
+}
+
+async function awaitDatabase(core: NodeCore, probe: () => Promise<unknown>): Promise<void> {
+  const { config, environment, saves } = core
+  while (!core.stopping) {
+    try {
+      await probe()
+      if (saves.unreachedDatabase) config.logger.info({}, 'the database of saves answers now')
+      saves.unreachedDatabase = undefined
+      return
+    } catch (error) {
+      // Only the text is kept, since a driver's error may hold the URL. That of a host with several addresses has only a code.
+      const { code, message } = error as NodeJS.ErrnoException
+      const problem = `this server has not reached its database of saves since it started, so logins fail: ${message || code}`
+      if (problem !== saves.unreachedDatabase && !core.stopping)
+        config.logger.warn({}, `${problem}. ${REMEDY_OF_UNREACHED_DATABASE}`)
+      saves.unreachedDatabase = problem
+    }
+    await pause(environment.scheduler, PROBE_EVERY_MS)
+  }
 }
 
 /** A retired or restored server has an undo log that the mesh no longer goes by, and only its peers can tell it so. */

@@ -1,4 +1,5 @@
 import { describeSpan } from '../../base/util/span.js'
+import { REMEDY_OF_UNREACHED_DATABASE } from '../../items/saves/core/store-refusals.js'
 import { describeSkew, type SettingSkew } from '../config/mesh-settings.js'
 import { WORLD_FILES } from '../lifecycle/lost-worlds.js'
 import { AWAITS_MAJORITY } from '../lifecycle/standing-report.js'
@@ -329,7 +330,8 @@ export const CHECKS = {
       )
   },
 
-  *saves({ chunksBesideRestored, refusedStores = [], saves }) {
+  *saves({ chunksBesideRestored, refusedStores = [], saves, unreachedDatabase }) {
+    if (unreachedDatabase) yield warning(unreachedDatabase, REMEDY_OF_UNREACHED_DATABASE)
     if (chunksBesideRestored)
       yield warning(
         `this server keeps chunks in ${chunksBesideRestored}, where they begin empty, and no server has opened a store of chunks that the restore has brought back`,

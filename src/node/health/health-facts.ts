@@ -67,6 +67,8 @@ export interface HealthFacts {
   readonly chunksBesideRestored?: string | undefined
   /** Why the latest logins or chunks were refused for a store that is not the mesh's. */
   readonly refusedStores?: readonly StoreRefusal[]
+  /** See `Saves.unreachedDatabase`. */
+  readonly unreachedDatabase?: string | undefined
   /** What the node and its backends have said about their settings. */
   readonly warnings: readonly string[]
   /** The number of unresolved duplicates. */

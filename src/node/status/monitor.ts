@@ -98,6 +98,7 @@ export class Monitor {
       packFaults: core.durableState.dormancy?.faults() ?? [],
       saves: core.saves.backlog(),
       chunksBesideRestored: core.saves.stores.chunksBesideRestored?.place,
+      unreachedDatabase: core.saves.unreachedDatabase,
       refusedStores: core.saves.stores.refusals,
       duplicates: core.duplicates.list().filter(({ state }) => state === 'unresolved').length,
       storages: this.census?.storages,

@@ -17,6 +17,9 @@ export interface StoreMemory {
   readonly isRehearsal: boolean
 }
 
+export const REMEDY_OF_UNREACHED_DATABASE =
+  'Start or create the database, which needs no restart of this server. If `saves` or SILO_MESH_SAVES is wrong, correct it and restart.'
+
 export const REMEDY_OF_REHEARSAL =
   'Point this rehearsal at the saves that were restored for it, and never at those of the live game.'
 
