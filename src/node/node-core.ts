@@ -174,6 +174,7 @@ export class NodeCore implements StorageHost, DurableStateOwner {
       hasDisk: config.dataDir !== undefined,
       clock: environment.clock,
       nameFreedMs: nameFreedMs(config),
+      isDisposable: config.disposable,
       isHeard: (server) => this.view.isHeard(server),
       isLinked: () => this.links.links.size > 0,
       isLeaving: () => this.stopping !== undefined || this.membershipError !== undefined,

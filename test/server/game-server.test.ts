@@ -323,3 +323,27 @@ t.test('a disposable server says that it runs no machines', async (t) => {
   const match = await world.start('match', { kind: 'disposable' })
   await t.rejects(match.loadChunk('0,0'), { code: 'DISPOSABLE', message: /runs no machines/ })
 })
+
+for (const isRetiredByHand of [false, true])
+  t.test(
+    `the successor of a lost disposable server is told of the retirement${isRetiredByHand ? ', which an operator can hasten' : ''}`,
+    async (t) => {
+      await using world = await network()
+      const { hub, mesh, start } = world
+      const { session } = await mesh.passUntil((await start('match', { kind: 'disposable' })).logIn('ann'))
+      session.storage('bank').insert('gold', 4)
+      await mesh.passUntil(session.save())
+      mesh.crash('match')
+      const match = await mesh.startServer('match', { player, kind: 'disposable', dataDir: '/new' })
+      await mesh.pass(30_000)
+      const hint = /the mesh retires it.*members retire match/
+      await t.rejects(mesh.passUntil(match.logIn('bob')), { code: 'LINK_REFUSED', message: hint })
+      const { findings } = (await doctorOf(mesh, hub)).health
+      const remedies = Object.fromEntries(findings.map(({ check, remedy }) => [check, remedy]))
+      t.match(remedies, { links: hint, members: hint, rights: /once the mesh has retired it/ })
+
+      if (isRetiredByHand) await mesh.passUntil(hub.node.members.retire(['match']))
+      await mesh.pass(isRetiredByHand ? 40_000 : 140_000)
+      await t.resolves(mesh.passUntil(match.logIn('bob')))
+    },
+  )

@@ -34,6 +34,10 @@ const REMEDIES: Readonly<Record<LastingReason, string>> = {
     'Renew the certificate of the proxy at that address, or name its authority in NODE_EXTRA_CA_CERTS on this server.',
 }
 
+/** What becomes of a disposable server that is away. */
+export const comingRetirement = (serverId: string): string =>
+  `${serverId} is disposable, so the mesh retires it unless it returns with its data directory, by default after two minutes. If that is gone for good, \`silo-mesh members retire ${serverId}\` shortens the wait.`
+
 /** A refusal, with the member that it concerns if that is known. */
 interface KnownRefusal extends LastingRefusal {
   readonly member: PeerFacts | undefined
@@ -53,6 +57,10 @@ export function refusalsOf({ refusals, servers }: HealthFacts): KnownRefusal[] {
     .filter(({ member }) => !member?.linked)
 }
 
+/** A new container often has the name of a lost one. Nothing has to be mended then. */
+const awaitsRetirement = ({ by, member, reason }: KnownRefusal): boolean =>
+  reason === 'name-in-use' && by !== 'remote' && member?.isDisposable === true && isAway(member)
+
 export function describeRefusal(refusal: KnownRefusal): {
   readonly message: string
   readonly remedy: string
@@ -61,7 +69,10 @@ export function describeRefusal(refusal: KnownRefusal): {
   const peer =
     serverId || member?.serverId || (dialled ? `the server at ${dialled}` : 'a server that dials it')
   const who = by === 'remote' ? `${peer} refuses this server` : `this server refuses ${peer}`
-  return { message: `${who} (${reason}): ${detail}`, remedy: REMEDIES[reason] }
+  const remedy = awaitsRetirement(refusal)
+    ? `The new server is admitted once the former one of its name is retired. ${comingRetirement(peer)}`
+    : REMEDIES[reason]
+  return { message: `${who} (${reason}): ${detail}`, remedy }
 }
 
 /**
@@ -71,7 +82,10 @@ export function describeRefusal(refusal: KnownRefusal): {
 export function explainAbsence(facts: HealthFacts, server: PeerFacts): string | undefined {
   const { backend, secondBackend, swarm, nameRefused } = facts.status
   const mayConcern = ({ member, serverId }: KnownRefusal) => (member ? member === server : serverId === '')
-  if (nameRefused !== undefined || refusalsOf(facts).some(mayConcern))
+  if (
+    nameRefused !== undefined ||
+    refusalsOf(facts).some((each) => mayConcern(each) && !awaitsRetirement(each))
+  )
     return 'Mend the refused link, which may be all that keeps them apart.'
   if (server.address === '' && [backend, secondBackend, swarm].some((relay) => relay?.connected === false))
     return 'Bring back the backend or the DHT, by which the servers reach each other.'

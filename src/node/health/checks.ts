@@ -4,6 +4,7 @@ import { describeSkew, type SettingSkew } from '../config/mesh-settings.js'
 import { WORLD_FILES } from '../lifecycle/lost-worlds.js'
 import { AWAITS_MAJORITY } from '../lifecycle/standing-report.js'
 import {
+  comingRetirement,
   describeRefusal,
   explainAbsence,
   isAway,
@@ -53,9 +54,7 @@ const about = (topic: string, problem: Problem): Problem => ({ ...problem, topic
 const names = (servers: readonly { serverId: string }[]) => servers.map(({ serverId }) => serverId).join(', ')
 const bringBack = (facts: HealthFacts, server: PeerFacts) =>
   explainAbsence(facts, server) ??
-  (server.isDisposable
-    ? `${server.serverId} is disposable, so the mesh retires it unless it returns in time.`
-    : undefined) ??
+  (server.isDisposable ? comingRetirement(server.serverId) : undefined) ??
   `Start ${server.serverId}${server.status === 'left' ? '' : ' or repair the network'}. If it is gone for good, run \`silo-mesh members retire ${server.serverId}\`${lostMajorities(facts).voters ? ' once there is a majority again' : ''}.`
 
 /** The remedies for the absent servers for whose reports a takeover of rights waits. */
@@ -278,7 +277,7 @@ export const CHECKS = {
       if (!lag || lag.ms < THRESHOLDS.lagMs || isOffDuty(server)) continue
       const message = `${serverId} lacks ${lag.writes} writes of this server, the oldest ${describeSpan(lag.ms)} old`
       const remedy = isAway(server)
-        ? 'It catches up when it returns.'
+        ? `It catches up when it returns${server.isDisposable ? ', unless the mesh retires it first' : ''}.`
         : `Check the disk, the load and the network of ${serverId}.`
       yield about(serverId, warning(message, remedy))
     }
@@ -286,13 +285,13 @@ export const CHECKS = {
 
   *rights(facts) {
     const { locked, servers, status } = facts
-    for (const { outOfReach, self, serverId, status } of servers) {
+    for (const { isDisposable, outOfReach, self, serverId, status } of servers) {
       if (self || outOfReach === 0n) continue
       const message = `${outOfReach} items can be withdrawn here only provisionally, because ${serverId} holds the rights and cannot be reached`
       const remedy =
         status === 'alive'
           ? 'It runs, but version 0.1.0 needs a direct link for rights: upgrade it and the servers in between.'
-          : `The rights return with ${serverId}.`
+          : `The rights return with ${serverId}${isDisposable ? ', or pass to another server once the mesh has retired it' : ''}.`
       yield about(serverId, warning(message, remedy))
     }
     for (const [serverId, items] of locked) {

@@ -17,6 +17,7 @@ export interface ReadinessPorts {
   readonly clock: Clock
   /** After this time, the name of a server without a disk is no longer refused just because its former process seems alive. */
   readonly nameFreedMs: number
+  readonly isDisposable: boolean
   isHeard(server: string): boolean
   isLinked(): boolean
   /** Whether the server is stopping, was retired, or has not finished leaving. */
@@ -77,13 +78,21 @@ export class Readiness extends Milestone<undefined> {
         this.isRefusedByMember = true
         ports.onRefused(peer)
       }
-      this.fail(new LinkRefusedError(reason, this.nameRefused), false)
+      this.fail(new LinkRefusedError(reason, this.nameRefused + this.ifFormerIsLost), false)
     })
   }
 
   /** A digest shows which servers its sender knows. */
   digestHeard(): void {
     if (this.isRefusedByMember && this.ports.isAcceptedDespite(this.refuser!)) this.forgetRefusal()
+  }
+
+  /** A refusal does not say whether the name's owner is disposable, but the successor of such a server usually is so itself. */
+  private get ifFormerIsLost(): string {
+    const { isDisposable, serverId } = this.ports
+    return isDisposable
+      ? `. If a lost disposable server had the name, just wait: the mesh retires it, by default after two minutes, and then admits this one. \`silo-mesh members retire ${serverId}\` on another server shortens the wait`
+      : ''
   }
 
   private forgetRefusal(): void {
@@ -110,7 +119,7 @@ export class Readiness extends Milestone<undefined> {
     if (!this.isRefusedByMember || this.standing !== 'refused') return
     throw new LinkRefusedError(
       'name-in-use',
-      `${this.nameRefused}. This server takes no players and no items. Start it under a new name or with its former data directory, or run \`silo-mesh release ${this.ports.serverId}\` on another server if no other process has that name`,
+      `${this.nameRefused}. This server takes no players and no items. Start it under a new name or with its former data directory, or run \`silo-mesh release ${this.ports.serverId}\` on another server if no other process has that name${this.ifFormerIsLost}`,
     )
   }
 
