@@ -347,3 +347,15 @@ for (const isRetiredByHand of [false, true])
       await t.resolves(mesh.passUntil(match.logIn('bob')))
     },
   )
+
+t.test('the loser of two logins at once hears of the other login', async (t) => {
+  await using world = await network()
+  const { hub, mesh, start } = world
+  const zone = await start('zone')
+  for (const server of [hub, zone]) await mesh.passUntil(server.logIn('bob'))
+  const outcomes = await mesh.passUntil(Promise.allSettled([hub.logIn('ann'), zone.logIn('ann')]))
+  t.match(
+    outcomes.flatMap((outcome) => (outcome.status === 'rejected' ? [outcome.reason.message] : [])),
+    [/has opened the save at the same time, as in a second login/],
+  )
+})

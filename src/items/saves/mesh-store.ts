@@ -62,7 +62,7 @@ export class MeshStore {
       const message = `this server loads no ${what} from ${store.place}, because ${objection}`
       const remedy = this.known.isRehearsal
         ? REMEDY_OF_REHEARSAL
-        : `Correct where it keeps its saves. To move the mesh to this store on purpose, run \`silo-mesh saves use-store ${store.identity} --for ${what}\`.`
+        : `Correct where it keeps its saves. To move the mesh to this store on purpose, make sure that no other mesh uses it any more, and run \`silo-mesh saves use-store ${store.identity} --for ${what}\`.`
       this.refusals.set(holds, { message, remedy })
       throw new SaveStoreForeignError(`${message}. ${remedy}`)
     }
@@ -151,7 +151,13 @@ export class MeshStore {
     const chosen = this.chosen(holds)
     const others = this.known.list().filter((each) => each.identity && each.holds.includes(holds))
     const describe = (identity: string) => others.find(({ id }) => id === identity)?.place ?? 'another store'
-    if (chosen !== undefined) return `its mesh keeps them in ${describe(chosen)} (${chosen})`
+    if (chosen !== undefined) {
+      const kept = `its mesh keeps them in ${describe(chosen)} (${chosen})`
+      if (mesh === undefined) return kept
+      return mesh === this.parts.clusterId
+        ? `that store belongs to another mesh of the same name, or is a former one of this mesh, and ${kept}`
+        : `that store belongs to the mesh ${mesh}, and ${kept}`
+    }
     if (mesh !== undefined)
       return `that store belongs to ${mesh === this.parts.clusterId ? 'another mesh of the same name, or to this one before its data directories were emptied' : `the mesh ${mesh}`}`
     // Servers that were assembled by hand choose nothing, but the mesh knows their stores.

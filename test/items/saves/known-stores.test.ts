@@ -276,6 +276,22 @@ t.test("a choice is withdrawn if another mesh is quicker, unless it is an operat
   t.equal(await mesh.passUntil(admit(east)), 'admitted')
 })
 
+t.test('the refusal of a store names the mesh that owns it', async (t) => {
+  await using servers = await threeServers()
+  const { hub, mesh } = servers
+  const admit = (owner: string | undefined) => {
+    const store = { identity: newStoreIdentity(random), place: 'a table', meshOf: async () => owner }
+    const wait = { ...LIMIT, signal: new AbortController().signal }
+    return mesh.passUntil(hub.saves.stores.ofMesh.admit('player', store, wait))
+  }
+  await admit(undefined)
+  await t.rejects(admit('survival'), {
+    message: /because that store belongs to the mesh survival, and its mesh keeps .* no other mesh uses it/,
+  })
+  await t.rejects(admit(coreOf(hub).config.clusterId), { message: /another mesh of the same name/ })
+  await t.rejects(admit(undefined), { message: /because its mesh keeps them in/ })
+})
+
 t.test('a backup names the copies that share an identity, and the servers that name no store', async (t) => {
   await using servers = await threeServers()
   const { east, hub, mesh, visit } = servers
