@@ -88,7 +88,7 @@ for (const [name, skip, open] of PLACES)
       t.match(restored, {
         exitCode: 0,
         stderr:
-          /holds 1 (row|file) of saves, exactly as.*Next:\n {2}stop all former servers[^\n]*\n {2}point every game/s,
+          /holds 1 (row|file) of saves, exactly as.*Next:\n {2}stop all former servers[^\n]*\n {2}point every game[^\n]*\n {2}start the game as[^\n]*\n {2}start the other servers as before/s,
       })
       t.notMatch(restored.stderr, /accept/)
       const { logger, warnings } = warningsOf()
@@ -212,7 +212,7 @@ t.test('a backup that is not consistent says why, and its restore needs a decisi
   t.match(await silo(['backup', 'verify', backup]), { exitCode: 1 })
   const dataDir = join(mesh.directory, 'rehearsal')
   t.match(await silo(['backup', 'restore', backup, '--rehearsal', '-d', dataDir]), {
-    stderr: /silo-mesh up .*\n {2}silo-mesh saves accept --before-restore/,
+    stderr: /start the test server as the server a, .*\n {2}silo-mesh saves accept --before-restore/,
   })
   const rehearsal = await mesh.start('a', { dataDir, raft: RAFT })
   await t.rejects(gemsOn(rehearsal, folderSaves(join(backup, 'saves'))), {

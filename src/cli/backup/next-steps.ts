@@ -1,4 +1,5 @@
 import { plain } from '../../terminal/visible.js'
+import { CONFIG_NAME } from '../config-file.js'
 import { shellWord } from '../shell-word.js'
 import { placesOf, type SavesOfBackup } from './manifest.js'
 import type { Restored, RestoreOptions } from './restore.js'
@@ -19,7 +20,12 @@ export function nextSteps(
 ): string[] {
   const run = (command: string, note: string) =>
     `silo-mesh ${command} --data-dir ${shellWord(dataDir)}    ${note}`
-  const up = run('up', `or start the ${rehearsal ? 'test server' : 'game'} that embeds it`)
+  const game = rehearsal ? 'test server' : 'game'
+  // Only a game can start a directory that has no configuration.
+  const hasConfig = manifest.files.some(({ name }) => name === CONFIG_NAME)
+  const up = hasConfig
+    ? run('up', `or start the ${game} that embeds it`)
+    : `start the ${game} as the server ${plain(manifest.server_id)}, with the data directory ${shellWord(dataDir)}`
   if (!hasGroup) return [up, run('reclaim', 'once it is linked, if the original directory is gone for good')]
   const { saves } = manifest
   const hasSaves = saves !== undefined && backup !== undefined
@@ -42,7 +48,9 @@ export function nextSteps(
     ...(hasSaves ? ['point every game at the restored saves'] : []),
     up,
     ...accept,
-    run('invite', 'a token for each server that joins again, with an empty directory'),
+    hasConfig
+      ? run('invite', 'a token for each server that joins again, with an empty directory')
+      : 'start the other servers as before, with empty directories; only one that joins with a token needs a new one from `silo-mesh invite`',
   ]
 }
 
