@@ -12,7 +12,11 @@ const slowLoader = `
     while (url.endsWith('/serve-admin.js') && !existsSync(${JSON.stringify(SLOW_UNTIL_FILE)})) await setTimeout(10)
     return next(url, context)
   }`
-if (SLOW_UNTIL_FILE) register(`data:text/javascript,${encodeURIComponent(slowLoader)}`)
+if (SLOW_UNTIL_FILE) {
+  // Its imports are loaded beforehand, or the process would have exited before the start goes on.
+  await import(new URL('../../src/admin/serve-admin.js?imports', import.meta.url).href)
+  register(`data:text/javascript,${encodeURIComponent(slowLoader)}`)
+}
 
 const server = await startServer({
   player: { create: () => ({ gold: 64 }), inventory: (items) => items },
