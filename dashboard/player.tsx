@@ -85,7 +85,17 @@ function EarlierSaves({ saves }: { readonly saves: readonly Earlier[] }): JSX.El
         empty="There is none. A store keeps them with the option keepEarlier."
         columns={[
           ['Time', ({ time_ms }) => time(time_ms)],
-          ['Kept', ({ reason }) => REASONS[reason]],
+          [
+            'Kept',
+            ({ kept_for, reason }) =>
+              kept_for ? (
+                <q>
+                  <Name text={kept_for} />
+                </q>
+              ) : (
+                REASONS[reason]
+              ),
+          ],
           ['Server', serverOf],
           ['Id', ({ id }) => <code>{id}</code>],
           ['Changed after it', ({ changes_after }) => <Changes changes={changes_after} />],

@@ -349,6 +349,7 @@ export type {
 export type { EarlierSave, IdentifiedSave, SaveArchive } from './items/saves/save-archive.js'
 export type {
   NewSave,
+  RequestedCopy,
   SaveApplyContext,
   SaveCallContext,
   SaveFailure,

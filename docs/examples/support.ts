@@ -75,14 +75,15 @@ async function play() {
   const hero = newHero()
   const session = await logIn('steve', hero)
   session.storage('bank:steve').insert('gold_ingot', 70)
-  delete hero.bag['minecraft:sword'] // It has fallen into lava.
+  session.keepCopy('before a death in lava')
+  delete hero.bag['minecraft:sword']
   hero.level = 2
   await session.close()
 
   const { holders } = await node.holders('gold_ingot', { prefix: 'bank:', limit: 10, saves })
   for (const { id, kind, quantity } of holders) log(kind, id, quantity)
 
-  const to = (await players.earlier('steve'))[1]!.id
+  const to = (await players.earlier('steve')).find(({ keptFor }) => keptFor)!.id
   const { changes, save } = await node.players.restore('steve', { to, saves })
   for (const { amount, item } of changes) log('restored', item, amount)
   log('level then:', (save.state as Hero).level)

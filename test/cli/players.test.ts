@@ -8,6 +8,7 @@ import { serve } from './served.js'
 
 const PLAYER = '<img src=x>'
 const SWORD = 'minecraft:sword{custom_name:"<img src=y>\u202eevil",serial:17}'
+const REASON = 'slain by <img src=z>\n\u001b[31m\u202e'
 const BOOK = `minecraft:book{text:"${'x'.repeat(2_000)}",title:"Diary"}`
 
 /** The player has logged out with a kit, has since banked coins and lost the sword, and is online on b. */
@@ -78,6 +79,17 @@ t.test('the commands show a player, rank holders, restore, and take the restore 
   })
 })
 
+t.test("a game's reason for a copy is shown as text", async (t) => {
+  const { served, session } = await robbed(t)
+  session.keepCopy(REASON)
+  await session.close()
+  const { earlier } = await served.json(['saves', 'show', '--player', PLAYER])
+  t.match(earlier, [{ kept_for: null }, { reason: 'play', kept_for: REASON }, { kept_for: null }])
+  const shown = '"slain by <img src=z>\\u000a\\u001b[31m\\u202e"'
+  for (const command of [['show'], ['restore', '--to', earlier[1].id, '--dry-run']])
+    t.match((await served.run(['saves', ...command, '--player', PLAYER])).stdout, shown)
+})
+
 t.test('a plan warns of what a rollback of the withdrawals would return a second time', async (t) => {
   const store = memorySaves({ keepEarlier: {} })
   const { a } = await new LoopbackMesh(t).linked({ a: { ledger: {}, found: true } })
@@ -111,6 +123,7 @@ t.test(
   { skip: withoutChromium },
   async (t) => {
     const { served, session } = await robbed(t)
+    session.keepCopy(REASON)
     session.correct([{ text: 'minecraft:gem', amount: -3n, by: undefined }])
     await session.save()
     const { complaints, illegible, open, page, picture, row } = await openPage(t)
@@ -123,6 +136,7 @@ t.test(
     await row('Inventory', /book\s*Diary/)
     await row('Debts', /gem\s*-3/)
     await row('Earlier saves', /logout.*-1 minecraft:sword.*<img src=y>\\u/)
+    await row('Earlier saves', /slain by <img src=z>\\u\{a\}\\u\{1b\}\[31m\\u\{202e\}/)
     await row('Latest moves', /b\s*deposit\s*12\.50\s*shop:coins\s*bank:ann/)
     t.equal(await page.locator('img').count(), 0)
     t.notOk(session.signal.aborted)

@@ -66,5 +66,30 @@ export async function checkEarlierSaves(
     (await oldStores.earlier('stéve')).some(({ id }) => id === undo),
     "the release reads today's copies",
   )
+
+  const doomed: ItemCounts = {}
+  const last = await logIn(today, hub, store, 'stéve', doomed)
+  last.storage('vault').insert(DIAMOND, 1)
+  last.keepCopy('before a death')
+  last.storage('vault').insert(DIAMOND, 2)
+  delete doomed[SWORD]
+  await last.close()
+  const requested = await until(async () => (await store.earlier('stéve')).find(({ keptFor }) => keptFor))
   await servers.stop()
+
+  const back = await servers.start(release, 'hub', options)
+  await back.ready
+  const lent: LentSaves = {
+    store: oldStores,
+    open: (_, lent) => logIn(release, back, oldStores, 'stéve', {}, lent),
+  }
+  const { changes } = await back.players.restore('stéve', { to: requested!.id, saves: lent, ...PATIENT })
+  t.match(changes, [{ item: SWORD, amount: 1n }], 'the release restores a copy that a game has asked for')
+  await servers.stop()
+
+  // Thinning meets the copies of both versions.
+  const tight = storesOf(today, { keepEarlier: { most: 4 } })
+  await tight.keepBeforeRestore('stéve', { ...requested!, timeMs: Date.now() })
+  const thinned = await tight.earlier('stéve')
+  t.strictSame([thinned.length, thinned.some(({ id }) => id === kept[1]!.id)], [4, true])
 }

@@ -42,10 +42,16 @@ export function playerHandlers({ node, saves }: ServedNode): Handlers<typeof pla
 }
 
 /** The game's state stays in its process, since it may hold more than an operator should see. */
-function describePlan({ changes, moves, save: { id, reason, timeMs }, unpaid, ...plan }: RestorePlan) {
+function describePlan({
+  changes,
+  moves,
+  save: { id, keptFor, reason, timeMs },
+  unpaid,
+  ...plan
+}: RestorePlan) {
   return toWire({
     ...plan,
-    save: { id, timeMs, reason },
+    save: { id, timeMs, reason, keptFor },
     changes: changes.map(labelled),
     moves: moves.map(labelled),
     unpaid: unpaid.map(labelled),

@@ -9,7 +9,13 @@ const texts = v.array(v.string())
 const itemAmount = { item: v.string(), label: nullableText, amount: quantity }
 const amounts = v.array(v.object(itemAmount))
 const held = v.array(v.object({ ...itemAmount, by: nullableText }))
-const earlierSave = { id: v.string(), time_ms: v.number(), reason: v.picklist(['logout', 'play', 'restore']) }
+/** `kept_for` is the game's own reason, if it has asked for the copy. */
+const earlierSave = {
+  id: v.string(),
+  time_ms: v.number(),
+  reason: v.picklist(['logout', 'play', 'restore']),
+  kept_for: nullableText,
+}
 /** Exactly one of `save` and `at_ms` chooses the earlier save. */
 const choice = { player: v.string(), save: optionalText, at_ms: optionalNumber, timeout_ms: timeoutMs }
 const plan = {

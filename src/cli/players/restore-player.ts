@@ -9,7 +9,7 @@ import { RefusedError } from '../errors.js'
 import { displayOf, placeName } from '../item-display.js'
 import { describeReadings, type Moment } from '../moment.js'
 import { shellWord } from '../shell-word.js'
-import { nameOf, type PlayerOptions, READING_MS } from './show-player.js'
+import { nameOf, type PlayerOptions, READING_MS, reasonOf } from './show-player.js'
 
 export interface RestoreCommandOptions extends PlayerOptions {
   readonly to: string | Moment
@@ -75,7 +75,7 @@ async function printPlan(context: CommandContext, options: PlayerOptions, plan: 
   const { stderr, stdout } = context
   const { changes, moves, save, skipped, uncovered, unpaid } = plan
   const display = await displayOf(context, options)
-  stdout.write(`earlier save ${save.id} of ${isoTime(save.time_ms)} (${save.reason})\n`)
+  stdout.write(`earlier save ${save.id} of ${isoTime(save.time_ms)} (${reasonOf(save)})\n`)
   const cellsOf = (each: Plan['changes'][number]) => [nameOf(each), display.change(each.item, each.amount)]
   if (changes.length === 0) stdout.write('the player already has these items, so nothing changes\n')
   else printTable(stdout, ['the restore changes', 'by'], changes.map(cellsOf))

@@ -52,7 +52,7 @@ export async function showPlayer(context: CommandContext, options: PlayerOptions
       page.earlier.map((save) => [
         save.id,
         isoTime(save.time_ms),
-        save.reason,
+        reasonOf(save),
         save.server_id +
           (save.awaited_servers.length > 0 ? `\nawaits ${save.awaited_servers.join(', ')}` : ''),
         changesOf(save.changes_after, display),
@@ -65,6 +65,14 @@ export async function showPlayer(context: CommandContext, options: PlayerOptions
 
 export function nameOf({ item, label }: Amount): string {
   return label === null ? item : `${item} (${label})`
+}
+
+/** The quotes keep a game's text from passing for one of the store's own reasons. */
+export function reasonOf({
+  kept_for: keptFor,
+  reason,
+}: Pick<Page['earlier'][number], 'kept_for' | 'reason'>): string {
+  return keptFor ? `"${plain(keptFor)}"` : reason
 }
 
 function statusOf({ server_id: server, status }: Page): string {

@@ -134,7 +134,7 @@ export function saveStores(kind: StoreKind): ArchivingSaveStores {
     },
     async keepBeforeRestore(id, { mark, state, timeMs }) {
       checkId(id)
-      return earlier.keepBeforeRestore(id, { json: strictJson(state), mark }, timeMs)
+      return earlier.keepBeforeRestore(id, { json: strictJson(state), mark, state }, timeMs)
     },
     async delete(id, options = {}) {
       checkId(id)
@@ -203,7 +203,7 @@ function storeOf(
         )
       // Only a deletion removes the copies. If a first save finds some, they may be all that is left of a lost save.
       if (mark === DELETED.mark) await earlier.remove(id, signal)
-      if (context.moment) await earlier.stored(id, { json, mark }, context.moment)
+      if (context.moment) await earlier.stored(id, { json, mark, state }, context.moment)
     },
   }
 }

@@ -6,8 +6,10 @@ export interface EarlierSave extends StoredSave<unknown> {
   readonly id: string
   /** When its snapshot was taken, by the wall clock of the server that took it. */
   readonly timeMs: number
-  /** It was kept at a logout, at the interval during play, or just before a restore changed the inventory. */
+  /** It was kept at a logout, during play, or just before a restore changed the inventory. */
   readonly reason: 'logout' | 'play' | 'restore'
+  /** The reason that the game has given to `SaveSession.keepCopy()`, if it has asked for this copy during play. */
+  readonly keptFor?: string | undefined
   /** The mark that was stored with the state. */
   readonly mark: string
 }

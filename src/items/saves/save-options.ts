@@ -84,6 +84,16 @@ export interface SaveMoment {
   readonly timeMs: number
   /** Whether it is the session's last one, as at a logout. */
   readonly isLast: boolean
+  /** The copies that the game has asked for before this snapshot, oldest first. They may be kept once this save is stored, and may come again with the next. */
+  readonly copies?: readonly RequestedCopy[] | undefined
+}
+
+/** A snapshot that `SaveSession.keepCopy()` has taken, with the mark of the same moment. */
+export interface RequestedCopy extends NewSave<unknown> {
+  /** The game's reason, of at most 100 characters. */
+  readonly reason: string
+  /** As `SaveMoment.timeMs`. */
+  readonly timeMs: number
 }
 
 /** Where a save is kept. docs/guide/save-stores.md lists the stores of the package, such as `folderSaves(path).of(id)`. */

@@ -103,6 +103,17 @@ export class SaveSession implements AsyncDisposable {
   }
 
   /**
+   * Takes a snapshot at once, such as just before a death, which the store keeps as an earlier save that routine ones do not push
+   * out. It goes to the store with the next save, which follows promptly. A reason of more than 100 characters is cut.
+   * @returns false, with a warning in the log, if no copy can be taken now: the session is ending, a `run` is in flight, a method of
+   * the inventory is the caller, four copies are waiting for a save, or the node cannot write to its journal
+   * @throws InvalidArgumentError if the store has no `keepEarlier`, the reason is empty or the state cannot be saved; what `snapshot` throws
+   */
+  keepCopy(reason: string): boolean {
+    return this.#driver.keepCopy(reason)
+  }
+
+  /**
    * Waits for operations in flight, fences the scope and writes a last save, which any server can open without asking
    * this one. With an inventory, and no `run` in flight, the snapshot is taken before this call returns and before `signal`
    * fires, so the game may then discard the state. The session ends even if the write fails; the next `open` then goes back to the stored save. Idempotent.

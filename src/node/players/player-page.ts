@@ -16,7 +16,7 @@ import { type PlayerStatus, readPlayer, serversAwaitedBy, shortfallOf } from './
 const LATEST_MOVES = 20
 
 /** An earlier save as a player's page lists it. */
-export interface ListedEarlierSave extends Pick<EarlierSave, 'id' | 'reason' | 'timeMs'> {
+export interface ListedEarlierSave extends Pick<EarlierSave, 'id' | 'keptFor' | 'reason' | 'timeMs'> {
   /** The server that wrote it. */
   readonly serverId: string
   /** The servers whose marks it carries. A save with any cannot be restored. */
@@ -78,11 +78,12 @@ export async function playerPage(
   return { status, serverId: mark?.owner, items, debts, awaitedServers, earlier, moves, notes }
 }
 
-function listed({ id, mark, reason, state, timeMs }: EarlierSave, scope: string) {
+function listed({ id, keptFor, mark, reason, state, timeMs }: EarlierSave, scope: string) {
   return {
     id,
     timeMs,
     reason,
+    keptFor,
     serverId: parseSaveMark(mark)!.owner,
     awaitedServers: serversAwaitedBy(state, scope),
   }

@@ -105,6 +105,7 @@ export async function draftRestore(core: NodeCore, ledger: LedgerView, request: 
       id: save.id,
       timeMs: save.timeMs,
       reason: save.reason,
+      ...(save.keptFor !== undefined && { keptFor: save.keptFor }),
       state: unwrapState(save.state, scope).state,
     },
     revision: contentHash(player.mark?.text ?? '').slice(0, REVISION_DIGITS),

@@ -14,13 +14,14 @@ const START_MS = 1_800_000_000_000
 /** Writes the saves of one player as a session does, at chosen minutes. */
 export function playerIn(stores: ArchivingSaveStores, id: string) {
   let replaces: string | null = null
-  return async (minute: number, isLast = false) => {
+  return async (minute: number, isLast = false, { reason = '', state = { minute, name: '界\0' } } = {}) => {
     const scope = `player:${id}`
     const checkpoint = { text: `mark1:a:${minute}:${'0'.repeat(12)}:${scope}`, scope, madeMs: minute }
     const session = '1'.repeat(12)
     const mark = makeSaveMark({ kind: 'embedded', owner: 'a', session, isClean: isLast, checkpoint }).text
-    const moment = { isLast, timeMs: START_MS + minute * MINUTE_MS }
-    await stores.of(id).write({ state: { minute, name: '界\0' }, mark }, { replaces, moment })
+    const timeMs = START_MS + minute * MINUTE_MS
+    const moment = { isLast, timeMs, copies: reason ? [{ reason, timeMs, mark, state }] : [] }
+    await stores.of(id).write({ state, mark }, { replaces, moment })
     replaces = mark
   }
 }
@@ -47,7 +48,7 @@ export async function checkEarlierSaves(t: Test, open: (options: SaveStoresOptio
     await steve(minute)
     await steve(minute + 1, true)
   }
-  await until(() => keptOf('steve'), { is: 'logout 201,logout 101,logout 26,play 25' })
+  await until(() => keptOf('steve'), { is: 'logout 201,logout 101,logout 26,play 10' })
   t.equal(await keptOf('Jörg 界'), 'logout 0')
   await steve(1_050, true)
   await until(() => keptOf('steve'), { is: 'logout 1050,logout 201,logout 101' })
@@ -70,4 +71,29 @@ export async function checkEarlierSaves(t: Test, open: (options: SaveStoresOptio
   await until(() => keptOf('alex'), { is: 'logout 1051' })
   await memorySaves().delete('alex', { from: plain.of('alex') })
   t.equal(await keptOf('alex'), '', 'the store that has replaced this one deletes them too')
+  await checkThinning(t, open)
+}
+
+async function checkThinning(t: Test, open: (options: SaveStoresOptions) => ArchivingSaveStores) {
+  const [roomy, tight] = [open({ keepEarlier: { most: 100 } }), open({ keepEarlier: { most: 6 } })]
+  const minutesOf = async (id: string) =>
+    (await roomy.earlier(id)).map(({ timeMs }) => (timeMs - START_MS) / MINUTE_MS).join()
+  const reason = 'slain by "界"\0\ud800\n'
+
+  const idler = playerIn(tight, 'idler')
+  await idler(2_000, true)
+  await idler(2_001, false, { reason })
+  for (let minute = 2_002; minute <= 2_012; minute++)
+    await idler(minute, true, { state: { minute: 0, name: '' } })
+  for (const minute of [2_013, 2_014]) await idler(minute, true)
+  await until(() => minutesOf('idler'), { is: '2014,2013,2012,2002,2001,2000' })
+  t.equal((await tight.earlier('idler')).at(-2)!.keptFor, reason)
+
+  // More copies go at once than one statement of MariaDB takes.
+  const hopper = playerIn(roomy, 'hopper')
+  for (let minute = 2_000; minute < 2_060; minute++) await hopper(minute, true)
+  await until(async () => (await roomy.earlier('hopper')).length, { is: 60 })
+  await tight.keepBeforeRestore('hopper', (await roomy.earlier('hopper'))[0]!)
+  t.match(await minutesOf('hopper'), /^2059,2059,(\d+,){3}2000$/)
+  t.equal(await minutesOf('idler'), '2014,2013,2012,2002,2001,2000')
 }

@@ -1,14 +1,16 @@
 import { InvalidArgumentError } from '../../../base/model/errors.js'
-import { contentHash } from '../../../base/util/content-hash.js'
 import { armLimit, pause } from '../../../base/util/deadline.js'
 import { remember } from '../../../base/util/remember.js'
+import { strictJson } from '../../../base/util/strict-json.js'
 import { parseSaveMark } from '../../../items/saves/core/save-mark.js'
 import type { EarlierSave } from '../../../items/saves/save-archive.js'
 import type { SaveMoment } from '../../../items/saves/save-options.js'
 import { createRealEnvironment } from '../../../platform/real-environment.js'
-import type { SaveSlot, SerialisedSave } from '../save-slot.js'
+import type { SaveSlot } from '../save-slot.js'
+import { decodeCopy, describeCopy, encodeCopy, type Original } from './copy-format.js'
 import type { Retention } from './retention.js'
-import { type Copy, newestFirst, type Shelf, ShelfDeniedError } from './shelf.js'
+import { type Shelf, ShelfDeniedError } from './shelf.js'
+import { surplusOf } from './thinning.js'
 
 /** As many as a server has sessions. Beyond that, the one that was copied least recently begins its interval anew. */
 const MAX_PLAYING = 65_536
@@ -20,7 +22,8 @@ const COPY_LIMIT_MS = 5_000
 const EXPIRE_EVERY_MS = 3_600_000
 const EXPIRE_LIMIT_MS = 600_000
 const WARN_EVERY_MS = 60_000
-const ID_DIGITS = 12
+
+type Save = Pick<Original, 'json' | 'mark' | 'state'>
 
 /**
  * Decides which saves are copied, and copies them after they are stored. It makes one copy at a time, so that a shelf which hangs
@@ -43,42 +46,46 @@ export class EarlierSaves {
   ) {}
 
   /** A session has stored a save. It never rejects. */
-  async stored(id: string, save: SerialisedSave, { isLast, timeMs }: SaveMoment): Promise<void> {
+  async stored(id: string, save: Save, moment: SaveMoment): Promise<void> {
     const { environment, retention } = this
-    if (!retention || !this.isDue(id, { isLast, timeMs }, retention)) return
+    if (!retention) return
+    const { copies = [], isLast, timeMs } = moment
+    const keeping = copies.map(async ({ reason, ...copy }) =>
+      // To version 0.6.0, which knows no other reasons, it is a copy during play like any other.
+      this.keep(id, { ...copy, json: strictJson(copy.state), reason: 'play', keptFor: reason }, retention),
+    )
+    if (this.isDue(id, moment, retention))
+      keeping.push(this.keep(id, { ...save, reason: isLast ? 'logout' : 'play', timeMs }, retention))
+    if (keeping.length === 0) return
     const over = new AbortController()
-    this.keep(id, copyOf(save, isLast ? 'logout' : 'play', timeMs), retention)
-      .catch((error: unknown) => this.warn(`The save of ${id} is stored, but no copy of it was kept`, error))
-      .finally(() => over.abort())
+    const warn = (error: unknown) =>
+      this.warn(`The save of ${id} is stored, but no copy of it was kept`, error)
+    void Promise.all(keeping.map((kept) => kept.catch(warn))).finally(() => over.abort())
     if (isLast) await pause(environment.scheduler, LOGOUT_WAIT_MS, over.signal)
   }
 
-  async keepBeforeRestore(id: string, save: SerialisedSave, timeMs: number): Promise<string> {
+  async keepBeforeRestore(id: string, save: Save, timeMs: number): Promise<string> {
     if (!this.retention)
       throw new InvalidArgumentError('a restore needs a store with keepEarlier, so that it can be taken back')
-    const copy = copyOf(save, 'restore', timeMs)
-    await this.keep(id, copy, this.retention)
-    return copy.id
+    return this.keep(id, { ...save, reason: 'restore', timeMs }, this.retention)
   }
 
   async read(id: string, signal: AbortSignal): Promise<EarlierSave[]> {
-    return newestFirst(await this.shelf.read(id, signal)).flatMap((copy) => {
+    const saves = (await this.shelf.read(id, signal)).flatMap((copy) => {
       try {
-        const { mark, reason, state } = JSON.parse(copy.json)
-        if (!parseSaveMark(mark) || state === undefined)
-          throw new SyntaxError('it lacks its mark or its state')
-        return [{ id: copy.id, timeMs: copy.timeMs, reason, mark, state }]
+        return [decodeCopy(copy)]
       } catch (error) {
         this.warn(`The earlier save ${copy.id} of ${id} is damaged`, error)
         return []
       }
     })
+    return saves.sort(newestFirst)
   }
 
   /** A store without `keepEarlier` needs no right to the copies, so there a denial is only a warning. */
   async remove(id: string, signal: AbortSignal): Promise<void> {
     this.playingSinceMs.delete(id)
-    await this.shelf.trim(id, 0, signal).catch((error: unknown) => {
+    await this.shelf.clear(id, signal).catch((error: unknown) => {
       if (this.retention || !(error instanceof ShelfDeniedError)) throw error
       this.warn(`If keepEarlier has ever been used, the earlier saves of ${id} remain`, error)
     })
@@ -95,13 +102,17 @@ export class EarlierSaves {
     return isDue
   }
 
-  private async keep(id: string, copy: Copy, { forMs, most }: Retention): Promise<void> {
+  /** Resolves to the id of the copy. */
+  private async keep(id: string, original: Original, retention: Retention): Promise<string> {
     if (this.waitingCharacters >= MAX_WAITING_CHARACTERS) throw new Error('too many copies are waiting')
+    const copy = encodeCopy(original)
     const add = async (signal: AbortSignal) => {
       await this.shelf.add(id, copy, signal)
       // A deletion may have overtaken this copy.
       const isThere = await this.slotOf(id).read({ signal, needsPrimary: false })
-      await this.shelf.trim(id, isThere ? most : 0, signal)
+      if (!isThere) return this.shelf.clear(id, signal)
+      const surplus = surplusOf((await this.shelf.list(id, signal)).map(describeCopy), copy, retention)
+      if (surplus.length > 0) await this.shelf.remove(id, surplus, signal)
     }
     this.waitingCharacters += copy.json.length
     const adding = this.tail.then(() => this.limited(COPY_LIMIT_MS, add))
@@ -109,9 +120,14 @@ export class EarlierSaves {
       this.waitingCharacters -= copy.json.length
     })
     await adding
-    if (copy.timeMs - this.expiredAtMs < Math.min(EXPIRE_EVERY_MS, forMs)) return
-    this.expiredAtMs = copy.timeMs
-    this.limited(EXPIRE_LIMIT_MS, (signal) => this.shelf.expire(copy.timeMs - forMs, signal)).catch(
+    this.expireIfDue(copy.timeMs, retention)
+    return copy.id
+  }
+
+  private expireIfDue(nowMs: number, { forMs }: Retention): void {
+    if (nowMs - this.expiredAtMs < Math.min(EXPIRE_EVERY_MS, forMs)) return
+    this.expiredAtMs = nowMs
+    this.limited(EXPIRE_LIMIT_MS, (signal) => this.shelf.expire(nowMs - forMs, signal)).catch(
       (error: unknown) => this.warn('Earlier saves that have expired could not be removed', error),
     )
   }
@@ -130,12 +146,9 @@ export class EarlierSaves {
   }
 }
 
-/** A write that is repeated gets the same id. */
-function copyOf({ json, mark }: SerialisedSave, reason: EarlierSave['reason'], timeMs: number): Copy {
-  const wholeMs = Math.floor(timeMs)
-  return {
-    id: contentHash(`${reason} ${wholeMs} ${parseSaveMark(mark)?.checkpoint.text}`).slice(0, ID_DIGITS),
-    timeMs: wholeMs,
-    json: `{"reason":"${reason}","mark":${JSON.stringify(mark)},"state":${json}}`,
-  }
+/** A game may ask for a copy and log out within one millisecond. The marks of one server still have an order then. */
+function newestFirst(one: EarlierSave, other: EarlierSave): number {
+  if (one.timeMs !== other.timeMs) return other.timeMs - one.timeMs
+  const [first, second] = [parseSaveMark(one.mark)!, parseSaveMark(other.mark)!]
+  return first.owner === second.owner ? second.checkpoint.madeMs - first.checkpoint.madeMs : 0
 }

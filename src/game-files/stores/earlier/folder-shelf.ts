@@ -3,9 +3,9 @@ import { FileNotFoundError } from '../../../base/model/errors.js'
 import type { Environment } from '../../../base/ports/environment.js'
 import { removeIfThere, writeTextFile } from '../../../base/util/text-file.js'
 import { encodeSaveFile, readSaveFile } from '../../save-format.js'
-import { type Copy, newestFirst, type Shelf } from './shelf.js'
+import type { Copy, ListedCopy, Shelf } from './shelf.js'
 
-/** Also matches the temporary file that a crash has left, so that it goes the way of the copies. */
+/** Also matches the temporary file that a crash has left, so that it expires and is deleted with the copies. */
 const FILE_NAME = /^(\d+)-([0-9a-f]+)\.json(.*)$/
 
 /** Keeps each copy in a file `<time>-<id>.json`, in one directory for each save. */
@@ -23,10 +23,16 @@ export class FolderShelf implements Shelf {
     await writeTextFile(disk, { directory, name }, encodeSaveFile(copy.json, join(directory, name)))
   }
 
-  async trim(id: string, most: number): Promise<void> {
-    const surplus = newestFirst(await this.filesIn(this.directoryOf(id))).slice(most)
-    for (const { path } of surplus) await removeIfThere(this.environment.disk, path)
-    if (surplus.length > 0) await this.environment.disk.syncDirectory(this.directoryOf(id))
+  async list(id: string): Promise<ListedCopy[]> {
+    return (await this.filesIn(this.directoryOf(id))).filter(({ isWhole }) => isWhole)
+  }
+
+  remove(id: string, copies: readonly string[]): Promise<void> {
+    return this.removeWhere(id, (copy) => copies.includes(copy.id))
+  }
+
+  clear(id: string): Promise<void> {
+    return this.removeWhere(id, () => true)
   }
 
   async expire(beforeMs: number, signal: AbortSignal): Promise<void> {
@@ -44,6 +50,12 @@ export class FolderShelf implements Shelf {
       if (bytes) copies.push({ ...copy, json: Buffer.from(bytes).toString() })
     }
     return copies
+  }
+
+  private async removeWhere(id: string, isSurplus: (copy: ListedCopy) => boolean): Promise<void> {
+    const surplus = (await this.filesIn(this.directoryOf(id))).filter(isSurplus)
+    for (const { path } of surplus) await removeIfThere(this.environment.disk, path)
+    if (surplus.length > 0) await this.environment.disk.syncDirectory(this.directoryOf(id))
   }
 
   private directoryOf(id: string): string {

@@ -1,11 +1,13 @@
 import type { Borrower } from '../borrower.js'
 import type { Execute, RunCall } from '../mariadb-pool.js'
-import { type Copy, EXPIRED_AT_ONCE, newestFirst, type Shelf, ShelfDeniedError } from './shelf.js'
+import { type Copy, EXPIRED_AT_ONCE, type ListedCopy, type Shelf, ShelfDeniedError } from './shelf.js'
 
 const NO_SUCH_TABLE = 1146
 /** A user whose grants name single tables gets this for any other table, whether or not it exists. */
 const TABLE_DENIED = 1142
 const COLUMNS = 'id varbinary(765), copy varbinary(12), time_ms bigint NOT NULL, save longblob NOT NULL'
+/** A shorter list of copies is padded to this length, so that one statement serves for all. */
+const REMOVED_AT_ONCE = 50
 
 const errnoOf = (error: unknown) => (error as { errno?: number })?.errno
 
@@ -35,11 +37,23 @@ export class MariadbShelf implements Shelf {
     })
   }
 
-  trim(id: string, most: number, signal: AbortSignal): Promise<void> {
+  list(id: string, signal: AbortSignal): Promise<ListedCopy[]> {
+    return this.run(signal, (execute) => this.select(execute, id, "''"))
+  }
+
+  remove(id: string, copies: readonly string[], signal: AbortSignal): Promise<void> {
+    const places = Array.from({ length: REMOVED_AT_ONCE }, () => '?')
+    // Only this form of DELETE takes a hint, without which a save that has most of the rows would lock those of all others.
+    const sql = `DELETE ${this.name} FROM ${this.name} FORCE INDEX (PRIMARY) WHERE id = ? AND copy IN (${places.join()})`
     return this.run(signal, async (execute) => {
-      for (const copy of newestFirst(await this.select(execute, id, "''")).slice(most))
-        await execute(`DELETE FROM ${this.name} WHERE id = ? AND copy = ?`, [id, copy.id])
+      for (let from = 0; from < copies.length; from += REMOVED_AT_ONCE)
+        await execute(sql, [id, ...places.map((_, at) => copies[from + at] ?? copies[from]!)])
     })
+  }
+
+  async clear(id: string, signal: AbortSignal): Promise<void> {
+    const copies = (await this.list(id, signal)).map((copy) => copy.id)
+    if (copies.length > 0) await this.remove(id, copies, signal)
   }
 
   async expire(beforeMs: number, signal: AbortSignal): Promise<void> {

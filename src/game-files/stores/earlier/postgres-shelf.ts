@@ -1,7 +1,7 @@
 import type { Borrower } from '../borrower.js'
 import { AS_TEXT, CREATED_BY_ANOTHER, type PostgresSavesPool } from '../postgres-pool.js'
 import { escapeText, isAscii, toAsciiJson } from '../postgres-text.js'
-import { type Copy, EXPIRED_AT_ONCE, type Shelf, ShelfDeniedError } from './shelf.js'
+import { type Copy, EXPIRED_AT_ONCE, type ListedCopy, type Shelf, ShelfDeniedError } from './shelf.js'
 
 type Query = (text: string, ...values: unknown[]) => Promise<Readonly<Record<string, string | null>>[]>
 
@@ -33,13 +33,26 @@ export class PostgresShelf implements Shelf {
     })
   }
 
-  trim(id: string, most: number, signal: AbortSignal): Promise<void> {
-    const surplus = `SELECT copy FROM ${this.name} WHERE id = $1 ORDER BY time_ms DESC OFFSET $2`
+  async list(id: string, signal: AbortSignal): Promise<ListedCopy[]> {
+    const rows = await this.ifExists(
+      signal,
+      `SELECT copy, time_ms::text FROM ${this.name} WHERE id = $1`,
+      keyOf(id),
+    )
+    return rows.map((row) => ({ id: row.copy!, timeMs: Number(row.time_ms) }))
+  }
+
+  async remove(id: string, copies: readonly string[], signal: AbortSignal): Promise<void> {
+    const sql = `DELETE FROM ${this.name} WHERE id = $1 AND copy = ANY (string_to_array($2, ','))`
+    await this.run(signal, (query) => query(sql, keyOf(id), copies.join()))
+  }
+
+  clear(id: string, signal: AbortSignal): Promise<void> {
     return this.run(signal, async (query) => {
       if (!(await this.exists(query))) return
       // The deletion of a save may go on without its copies, which a denied statement would prevent inside a transaction.
-      if (most === 0 && (await query(LACKS_RIGHTS, this.name)).length > 0) throw this.deniedError()
-      await query(`DELETE FROM ${this.name} WHERE id = $1 AND copy IN (${surplus})`, keyOf(id), String(most))
+      if ((await query(LACKS_RIGHTS, this.name)).length > 0) throw this.deniedError()
+      await query(`DELETE FROM ${this.name} WHERE id = $1`, keyOf(id))
     })
   }
 

@@ -10,7 +10,7 @@ export interface KeepEarlierOptions {
   readonly everyMs?: number | undefined
   /** How long a copy is kept, in milliseconds. The default is a week, like that of the ledger. */
   readonly forMs?: number | undefined
-  /** How many copies of one save are kept, from 2 to 1,000. The default is 50. */
+  /** How many copies of one save are kept, from 2 to 1,000. The default is 50. Beyond that they are thinned by age. */
   readonly most?: number | undefined
 }
 

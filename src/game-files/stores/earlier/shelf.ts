@@ -1,10 +1,12 @@
 import { SaveCallbackError } from '../../../base/model/errors.js'
 
-/** An earlier save as a store holds it. */
-export interface Copy {
+export interface ListedCopy {
   readonly id: string
   readonly timeMs: number
-  /** `{ reason, mark, state }`. */
+}
+
+/** An earlier save as a store holds it. See `copy-format.ts`. */
+export interface Copy extends ListedCopy {
   readonly json: string
 }
 
@@ -15,8 +17,12 @@ export class ShelfDeniedError extends SaveCallbackError {}
 export interface Shelf {
   /** Has no effect if the save already has a copy with that id. */
   add(id: string, copy: Copy, signal: AbortSignal): Promise<void>
-  /** Removes all copies of a save but the newest `most`. */
-  trim(id: string, most: number, signal: AbortSignal): Promise<void>
+  /** In any order, and without reading the copies. */
+  list(id: string, signal: AbortSignal): Promise<ListedCopy[]>
+  /** Removes the copies of a save that have these ids, of which there is at least one. */
+  remove(id: string, copies: readonly string[], signal: AbortSignal): Promise<void>
+  /** Removes all copies of a save. */
+  clear(id: string, signal: AbortSignal): Promise<void>
   /** Removes the copies of all saves from before that time. */
   expire(beforeMs: number, signal: AbortSignal): Promise<void>
   /** In any order. */
@@ -26,12 +32,8 @@ export interface Shelf {
 /** The most copies that one statement removes, which bounds the rows that it locks and the time for which it does. */
 export const EXPIRED_AT_ONCE = 500
 
-export function newestFirst<Dated extends Pick<Copy, 'timeMs'>>(copies: readonly Dated[]): Dated[] {
-  return copies.toSorted((one, other) => other.timeMs - one.timeMs)
-}
-
 export function memoryShelf(): Shelf {
-  /** One entry for each save that has copies, until they are trimmed or expire. */
+  /** One entry for each save that has copies, until they are removed or expire. */
   const copies = new Map<string, Copy[]>()
   const set = (id: string, kept: Copy[]) => void (kept.length > 0 ? copies.set(id, kept) : copies.delete(id))
   const of = (id: string) => copies.get(id) ?? []
@@ -39,7 +41,12 @@ export function memoryShelf(): Shelf {
     async add(id, copy) {
       if (!of(id).some((each) => each.id === copy.id)) set(id, [copy, ...of(id)])
     },
-    trim: async (id, most) => set(id, newestFirst(of(id)).slice(0, most)),
+    list: async (id) => of(id),
+    async remove(id, surplus) {
+      const isKept = (copy: Copy) => !surplus.includes(copy.id)
+      set(id, of(id).filter(isKept))
+    },
+    clear: async (id) => set(id, []),
     async expire(beforeMs) {
       const isKept = ({ timeMs }: Copy) => timeMs >= beforeMs
       for (const [id, all] of copies) set(id, all.filter(isKept))
