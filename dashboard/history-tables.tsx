@@ -18,20 +18,14 @@ import {
 
 type Entry = Given<'ledger_mesh'>['entries'][number]
 type Line = Exclude<Entry, { type: 'gap' }>
-type Source = Given<'ledger_mesh'>['servers'][number]
+type Shortfall = NonNullable<Given<'ledger_mesh'>['shortfalls']>[number]
 type Sum = Given<'ledger_sums'>['sums'][number]
 
 const PAGE = 50
 const ASKED = { loose: true, limit: PAGE, timeout_ms: 2_000 }
-const NAMES_SHOWN = 10
+const SHORTFALLS_SHOWN = 10
 const SUM_MS = 15_000
 const NOTHING = 'No matching line on the servers that answered. Names must be complete, in any case.'
-const SHORTFALLS = {
-  unreachable: 'Lines are missing from servers that cannot be reached',
-  silent: 'Lines are missing from servers that did not answer',
-  'no-ledger': 'Some servers keep no ledger',
-  truncated: 'Some servers have more to report than fits into an answer, so narrow the search',
-} as const
 
 export function HistoryLines({ filter }: { readonly filter: Query }): JSX.Element {
   const pages = usePages()
@@ -44,9 +38,9 @@ export function HistoryLines({ filter }: { readonly filter: Query }): JSX.Elemen
     entry.type !== 'gap' && cell(entry)
   return (
     <Loaded polled={polled}>
-      {({ entries, next = null, servers }) => (
+      {({ entries, next = null, shortfalls }) => (
         <>
-          <Warnings texts={shortfallsOf(servers)} />
+          <Warnings texts={warningsOf(shortfalls)} />
           <Table
             label="History"
             rows={entries.toReversed()}
@@ -99,11 +93,11 @@ export function HistorySums({
   const groups = groupBy.split(',')
   return (
     <Loaded polled={polled}>
-      {({ gaps, servers, sums, total }) => (
+      {({ gaps, shortfalls, sums, total }) => (
         <>
           <Warnings
             texts={[
-              ...shortfallsOf(servers),
+              ...warningsOf(shortfalls),
               gaps > 0 && `The sums lack the lines in gaps of the ledgers, of which there are ${gaps}.`,
             ]}
           />
@@ -137,55 +131,12 @@ export function HistorySums({
   )
 }
 
-function shortfallsOf(servers: readonly Source[]): (string | false)[] {
-  // The standing report of a stopped member may show that the copies have all of its lines.
-  const awaited = servers.filter(({ missing, stopped_at_ms }) => !stopped_at_ms || missing)
-  const byState = Object.entries(SHORTFALLS).map(([wanted, text]) =>
-    naming(
-      text,
-      awaited.filter(({ state }) => state === wanted),
-    ),
-  )
-  const ofCopies = [
-    naming(
-      "Lines of these servers come from a keeper's copy, which may lack the latest",
-      awaited.filter(({ copied_by, state }) => copied_by && (state === 'unreachable' || state === 'silent')),
-    ),
-    naming(
-      'Some lines of servers that are gone, or were replaced, may have reached no keeper',
-      servers.filter(({ missing, state }) => missing && (state === 'gone' || state === 'answered')),
-      ({ missing }) => ` (${missing!.map(describePeriod).join(', ')})`,
-    ),
-    naming(
-      'The lines of machines are not copied, and are missing from',
-      servers.filter(({ lacks_machines }) => lacks_machines),
-    ),
-    naming(
-      'Lines are missing in worlds that the keeper does not host',
-      servers.filter(({ lacks_worlds }) => lacks_worlds),
-      ({ lacks_worlds }) => ` (${lacks_worlds!.join(', ')})`,
-    ),
-  ]
-  const shortened = servers.filter(({ kept_since_ms }) => kept_since_ms !== undefined)
-  const names = shortened.map(({ server_id }) => server_id).join(', ')
-  const keptSinceMs = Math.max(...shortened.map(({ kept_since_ms }) => kept_since_ms!))
+function warningsOf(shortfalls: readonly Shortfall[] = []): (string | false)[] {
+  const more = shortfalls.length - SHORTFALLS_SHOWN
   return [
-    ...byState,
-    ...ofCopies,
-    names !== '' && `Lines from before ${time(keptSinceMs)} may have been removed on ${names}.`,
+    ...shortfalls.slice(0, SHORTFALLS_SHOWN).map(({ message }) => `The server ${message}.`),
+    more > 0 && `There are ${count(more)} more such notes. Choose a shorter time.`,
   ]
-}
-
-function naming(text: string, servers: readonly Source[], detail = (_: Source) => ''): string | false {
-  const names = servers.slice(0, NAMES_SHOWN).map((source) => source.server_id + detail(source))
-  const more = servers.length > NAMES_SHOWN ? ` and ${count(servers.length - NAMES_SHOWN)} more` : ''
-  return names.length > 0 && `${text}: ${names.join(', ')}${more}.`
-}
-
-function describePeriod({ since_ms, until_ms }: NonNullable<Source['missing']>[number]): string {
-  return [since_ms > 0 && `from ${time(since_ms)}`, until_ms && `until ${time(until_ms)}`]
-    .filter(Boolean)
-    .join(' ')
 }
 
 function describe(entry: Entry): JSX.Element | string {

@@ -371,7 +371,6 @@ export type { SyncBackendType, SyncConfig, SyncNodeOptions } from './node/provid
 
 // Operating a mesh: status, members, invites, audits and the ledger
 
-export type { LedgerPeriod } from './audit/copies/core/server-history.js'
 export type { AuditOutcome, ComparisonOutcome } from './audit/core/report.js'
 export type { AuditEntry } from './audit/item-audit.js'
 export type {
@@ -386,10 +385,12 @@ export type {
   StateDifference,
 } from './audit/mesh-audit.js'
 export type { AuditProgress, MeshAuditOptions } from './audit/mesh-auditor.js'
-export type { LedgerSource, MeshLedger, MeshLedgerEntry, MeshLedgerSums } from './audit/mesh-ledger.js'
 export type { EndedGroup } from './consensus/group/ended-groups.js'
 export type { LedgerEntry, LedgerGap, LedgerGroup, LedgerLine, LedgerSum } from './durable/ledger/entry.js'
 export type { LedgerOptions } from './durable/ledger/query.js'
+export type { LedgerPeriod } from './history/core/server-history.js'
+export type { LedgerShortfall, LedgerSource } from './history/core/shortfalls.js'
+export type { MeshLedger, MeshLedgerEntry, MeshLedgerSums } from './history/mesh-ledger.js'
 export type { BackupHold } from './items/hold/server-hold.js'
 export type { NodeHandOverOptions } from './items/keepers/keepers.js'
 export type { HandOverProgress, HandOverResult } from './items/withdrawals/hand-over.js'

@@ -9,22 +9,22 @@ import type { Limit } from '../base/util/deadline.js'
 import type { LedgerFilter } from '../durable/ledger/entry.js'
 import { withItemTest } from '../durable/ledger/item-pattern.js'
 import type { Ledger } from '../durable/ledger/ledger.js'
+import type { LineBatch } from '../history/core/copy-messages.js'
+import type { FailedReply, LedgerReply, LedgerSearch } from '../history/core/search.js'
+import { searchLedger } from '../history/ledger-search.js'
+import type { LineKeeper } from '../history/line-keeper.js'
 import type { PeerLink } from '../mesh/gossip/core/peer.js'
 import { PeerRequests } from '../mesh/link/peer-requests.js'
-import type { LineKeeper } from './copies/line-keeper.js'
-import type { LineBatch } from './core/copy-messages.js'
 import {
   type HealthAnswer,
   type Inquiry,
   inquiryFromTuple,
   inquiryToTuple,
-  type LedgerSearch,
   type Reply,
   replyFromTuple,
   replyToTuple,
 } from './core/inquiry-messages.js'
 import type { LedgerCut } from './core/unsettled.js'
-import { searchLedger } from './ledger-search.js'
 
 /** The most ledger searches that run for other servers at once, and for each one of the ledger and one of the copies. Further askers repeat their question. */
 export const MAX_SEARCHES = 4
@@ -57,6 +57,7 @@ export class ReportRequests {
   /** The servers whose batch of lines is being stored. Each is removed when that ends. */
   private readonly storingFor = new Set<string>()
   private isStoreFailing = false
+  private lastSearchFailure: string | undefined
   private lastId = 0
 
   constructor(private readonly options: ReportRequestsOptions) {
@@ -69,6 +70,26 @@ export class ReportRequests {
     inquiry: Asked,
     limit: Limit,
   ): Promise<Extract<Reply, Pick<Asked, 'type'>> | undefined> {
+    const reply = await this.send(server, inquiry, limit)
+    return reply?.type === inquiry.type ? (reply as Extract<Reply, Pick<Asked, 'type'>>) : undefined
+  }
+
+  /** Searches the ledger of another server, and resolves as `ask` does. */
+  async searchThere(
+    server: string,
+    search: LedgerSearch,
+    limit: Limit,
+  ): Promise<LedgerReply | FailedReply | undefined> {
+    const reply = await this.send(server, { type: 'ledger', ...search }, limit)
+    return reply?.type === 'ledger' || reply?.type === 'failed' ? reply : undefined
+  }
+
+  /** The wall clock of another server, or undefined if it does not answer in time. */
+  async readClock(server: string, limit: Limit): Promise<number | undefined> {
+    return (await this.ask(server, { type: 'clock' }, limit))?.wallMs
+  }
+
+  private send(server: string, inquiry: Inquiry, limit: Limit): Promise<Reply | undefined> {
     const { environment, linkTo } = this.options
     // The time keeps a restarted server from taking a late answer to its previous run for one of its own.
     const id = Math.max(this.lastId + 1, Math.floor(environment.clock.wallMs()))
@@ -78,8 +99,7 @@ export class ReportRequests {
     const send = () => linkTo(server)?.[isBulk ? 'sendBulk' : 'sendControl'](message)
     // The sender of lines repeats them itself, within its budget.
     const repeat = inquiry.type === 'pass' ? {} : { repeatMs: REASK_MS }
-    const reply = await this.requests.ask({ ...limit, server, key: id, send, ...repeat })
-    return reply?.type === inquiry.type ? (reply as Extract<Reply, Pick<Asked, 'type'>>) : undefined
+    return this.requests.ask({ ...limit, server, key: id, send, ...repeat })
   }
 
   /** Returns false for a message that belongs to an audit. @throws FrameError */
@@ -103,7 +123,7 @@ export class ReportRequests {
   }
 
   /** This server's own answer. @throws DiskError */
-  searchHere(search: LedgerSearch): Promise<Extract<Reply, { type: 'ledger' }>> {
+  searchHere(search: LedgerSearch): Promise<LedgerReply> {
     this.options.writeSums()
     return searchLedger(
       this.options.environment,
@@ -152,12 +172,19 @@ export class ReportRequests {
     const asker = search.ranges ? `${server} copies` : server
     if (this.searchingFor.has(asker) || this.searchingFor.size >= MAX_SEARCHES) return
     this.searchingFor.add(asker)
+    const { linkTo, logger } = this.options
+    const answer = (reply: Reply) =>
+      linkTo(server)?.sendBulk(encodeMessage(replyToTuple(id, reply), MAX_PARTED_BYTES))
     try {
       const reply = search.type === 'cut' ? await this.cut(search) : await this.searchHere(search)
-      if (reply)
-        this.options.linkTo(server)?.sendBulk(encodeMessage(replyToTuple(id, reply), MAX_PARTED_BYTES))
-    } catch {
-      // The files cannot be read. The asker names this server as one that did not answer.
+      if (reply) answer(reply)
+      this.lastSearchFailure = undefined
+    } catch (error) {
+      // An open dashboard repeats its search every few seconds.
+      if (String(error) !== this.lastSearchFailure)
+        logger.warn({ error, serverId: server }, "this server's ledger cannot be read for a search")
+      this.lastSearchFailure = String(error)
+      answer({ type: 'failed', error: String(error) })
     } finally {
       this.searchingFor.delete(asker)
     }

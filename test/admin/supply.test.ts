@@ -3,6 +3,7 @@ import { Metrics } from '../../src/admin/http/metrics.js'
 import { ServedNode } from '../../src/admin/served-node.js'
 import { notesOnLedgers } from '../../src/admin/supply/notes.js'
 import { reportSupply } from '../../src/admin/supply/report.js'
+import { shortfallsOf } from '../../src/history/core/shortfalls.js'
 import type { MeshNode } from '../../src/index.js'
 import { coreOf } from '../../src/node/internals.js'
 import { countSupply, MAX_SUPPLY_ITEMS } from '../../src/node/status/supply-count.js'
@@ -167,7 +168,9 @@ t.test('items in transit count, and whatever is missing is named', async (t) => 
     { serverId: 'b', state: 'answered', keptSinceMs: 5 },
   ] as const
   t.same(
-    notesOnLedgers({ servers, gaps: 2, total: 1, sums: [] }).map(({ code }) => code),
+    notesOnLedgers({ servers, shortfalls: servers.flatMap(shortfallsOf), gaps: 2, total: 1, sums: [] }).map(
+      ({ code }) => code,
+    ),
     ['ledgers-truncated', 'ledgers-short', 'ledger-gaps', 'ledger-sums-cut'],
   )
 })

@@ -14,7 +14,7 @@ t.test('a search names a stopped member only if it may lack some of its lines', 
   t.strictSame(reportOn({ stopped_at_ms: 2_000, copied_by: ['lobby'] }), { code: ExitCode.ok, text: '' })
   t.match(reportOn({ stopped_at_ms: 2_000, missing: [{ since_ms: 0, until_ms: 2_000 }] }), {
     code: ExitCode.tryAgain,
-    text: /^weekend has been stopped since 1970-.*, so its lines are missing\n/,
+    text: /^weekend has been stopped since 1970-.*, so its lines are missing before 1970-.*\n/,
   })
   t.match(reportOn({ copied_by: ['lobby'] }), {
     code: ExitCode.tryAgain,

@@ -1,9 +1,9 @@
 import t, { type Test } from 'tap'
-import { readReply } from '../../src/audit/mesh-ledger.js'
+import { readReply } from '../../src/history/mesh-ledger.js'
 import { type MeshNode, memorySaves, PLAYER_OPTIONS, plainInventory } from '../../src/index.js'
 import { parseSaveMark } from '../../src/items/saves/core/save-mark.js'
 import { coreOf } from '../../src/node/internals.js'
-import { linesAfterMark } from '../../src/node/lines-after-mark.js'
+import { linesAfterMark } from '../../src/node/players/lines-after-mark.js'
 import { Rollbacks } from '../../src/node/rollback/rollbacks.js'
 import { TestMesh } from '../../src/testing.js'
 
@@ -72,19 +72,18 @@ t.test('the lines after a mark come from all servers, with what is missing', asy
   await mesh.pass(200)
 
   const after = () =>
-    mesh.passUntil(linesAfterMark(coreOf(a), a.ledger, { isDatedByOwner: true, mark, savedAtMs }, LIMIT))
+    mesh.passUntil(linesAfterMark(coreOf(a), { isDatedByOwner: true, mark, savedAtMs }, LIMIT))
   const scopes = ['player:steve']
   t.match(await after(), {
     lines: [
       { serverId: 'a', type: 'deposit', amount: 2n, by: 'backpack', scopes, marks: [mark] },
       { serverId: 'b', type: 'withdraw', amount: 3n, scopes },
     ],
-    incomplete: [],
-    gaps: [],
+    doubts: [],
     byClock: [],
   })
   await mesh.passUntil(c.stop())
-  t.match((await after()).incomplete, [{ serverId: 'c' }])
+  t.match((await after()).doubts, [{ serverId: 'c' }])
 })
 
 t.test('a server that knows no scopes does not pass for one without such lines', async (t) => {

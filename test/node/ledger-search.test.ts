@@ -1,8 +1,8 @@
 import t from 'tap'
-import { mergeLedgers, mergeSums, readReply } from '../../src/audit/mesh-ledger.js'
 import type { Pacing } from '../../src/base/util/slices.js'
 import { encodeLines } from '../../src/durable/ledger/lines.js'
 import { LedgerSums, MAX_SUMS } from '../../src/durable/ledger/sums.js'
+import { mergeLedgers, mergeSums, readReply } from '../../src/history/mesh-ledger.js'
 import { InvalidArgumentError, type LedgerLine, type MeshLedgerEntry } from '../../src/index.js'
 import { TestMesh } from '../../src/testing.js'
 

@@ -198,16 +198,26 @@ export const ledgerLine = {
   marks: v.nullish(v.array(v.string())),
 }
 
+const period = v.object({ since_ms: v.number(), until_ms: v.nullish(v.number()) })
+
 const ledgerSource = v.object({
   server_id: v.string(),
   state: v.picklist(['answered', 'truncated', 'no-ledger', 'unreachable', 'silent', 'gone']),
+  error: v.nullish(v.string()),
   kept_since_ms: v.nullish(v.number()),
   stopped_at_ms: v.nullish(v.number()),
   copied_by: v.nullish(v.array(v.string())),
-  missing: v.nullish(v.array(v.object({ since_ms: v.number(), until_ms: v.nullish(v.number()) }))),
+  missing: v.nullish(v.array(period)),
   lacks_machines: v.nullish(v.boolean()),
   lacks_worlds: v.nullish(v.array(v.string())),
 })
+
+/** A server before 0.7.0 omits them. */
+const shortfalls = v.optional(
+  v.array(
+    v.object({ server_id: v.string(), cause: v.string(), period: v.nullish(period), message: v.string() }),
+  ),
+)
 
 const ledgerFilter = {
   item: optionalText,
@@ -342,6 +352,7 @@ export const reportRoutes = {
         ]),
       ),
       servers: v.array(ledgerSource),
+      shortfalls,
       next: v.optional(nullableText),
     }),
   ),
@@ -364,6 +375,7 @@ export const reportRoutes = {
       total: v.number(),
       gaps: v.number(),
       servers: v.array(ledgerSource),
+      shortfalls,
     }),
   ),
   duplicates: stream(

@@ -94,6 +94,7 @@ export const rollbackRoutes = {
         cause: v.string(),
         time_ms: nullableNumber,
         offset_ms: v.optional(v.number()),
+        error: v.optional(v.string()),
       }),
       v.object({
         type: v.literal('skipped'),

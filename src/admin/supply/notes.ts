@@ -1,10 +1,6 @@
-import {
-  isAway as hasNotAnswered,
-  type LedgerSource,
-  lacksLines,
-  type MeshLedgerSums,
-} from '../../audit/mesh-ledger.js'
 import { describeSpan } from '../../base/util/span.js'
+import type { LedgerShortfall } from '../../history/core/shortfalls.js'
+import type { MeshLedgerSums } from '../../history/mesh-ledger.js'
 import { isAway } from '../../node/health/absences.js'
 import type { HealthFacts } from '../../node/health/health-facts.js'
 import { MAX_SUPPLY_ITEMS } from '../../node/status/supply-count.js'
@@ -52,29 +48,24 @@ export function notesOnTotals(
   })
 }
 
-export function notesOnLedgers({ gaps, servers, sums, total }: MeshLedgerSums): Note[] {
-  const lack = (which: string, matches: (source: LedgerSource) => boolean) => {
-    const names = servers.filter(matches).map(({ serverId }) => serverId)
+export function notesOnLedgers({ gaps, shortfalls, sums, total }: MeshLedgerSums): Note[] {
+  const lack = (which: string, ...causes: LedgerShortfall['cause'][]) => {
+    const names = shortfalls.flatMap(({ cause, serverId }) => (causes.includes(cause) ? serverId : []))
     return names.length > 0 && `The deposits lack ${which}: ${some(names)}.`
   }
   return notesOf({
-    'ledgers-away': lack(
-      'the servers that did not answer',
-      (source) => hasNotAnswered(source) && (lacksLines(source) || source.lacksMachines === true),
-    ),
+    'ledgers-away': lack('whatever no keeper has copied from the servers that did not answer', 'away'),
     'ledgers-gone': lack(
-      'lines of servers that are gone, which no keeper has',
-      ({ lacksMachines, lacksWorlds, missing, state }) =>
-        state === 'gone' && (missing ?? lacksMachines ?? lacksWorlds) !== undefined,
+      'lines of servers that are gone or away, which no keeper has',
+      'lost',
+      'machines',
+      'worlds',
     ),
-    'ledgers-off': lack('the servers that keep no ledger', ({ state }) => state === 'no-ledger'),
-    'ledgers-truncated': lack(
-      'part of the servers that had too much to report',
-      ({ state }) => state === 'truncated',
-    ),
+    'ledgers-off': lack('the servers that keep no ledger', 'no-ledger'),
+    'ledgers-truncated': lack('part of the servers that had too much to report', 'truncated'),
     'ledgers-short': lack(
       'lines that servers have already removed, which may be only those of machines',
-      ({ keptSinceMs }) => keptSinceMs !== undefined,
+      'removed',
     ),
     'ledger-gaps':
       gaps > 0 && `The deposits lack the lines in gaps of the ledgers, of which there are ${gaps}.`,

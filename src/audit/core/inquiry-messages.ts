@@ -9,10 +9,7 @@ import {
 import { MessageType } from '../../base/codec/message-type.js'
 import type { WireTuple, WireValue } from '../../base/codec/wire-value.js'
 import { FrameError } from '../../base/model/errors.js'
-import type { CopiedSpan, OwnRun } from '../../durable/ledger/core/spans.js'
 import type { LedgerFilter, LedgerGroup, LedgerSum } from '../../durable/ledger/entry.js'
-import { MAX_KEY_LENGTH } from '../../state/model/limits.js'
-import type { HeldRun } from '../copies/core/passing.js'
 import {
   batchFromWire,
   batchToWire,
@@ -25,17 +22,21 @@ import {
   rangesToWire,
   spansFromWire,
   spansToWire,
-} from './copy-messages.js'
+} from '../../history/core/copy-messages.js'
+import type { HeldRun } from '../../history/core/passing.js'
+import {
+  type FailedReply,
+  type LedgerDetails,
+  type LedgerReply,
+  type LedgerSearch,
+  MAX_ANSWER_BYTES,
+  MAX_DEFINITIONS_ASKED,
+  MAX_LINES_ASKED,
+  MAX_SUMS_SENT,
+  SPANS_ASKED,
+} from '../../history/core/search.js'
+import { MAX_KEY_LENGTH } from '../../state/model/limits.js'
 import { cutFromWire, cutToWire, type LedgerCut } from './unsettled.js'
-
-/** The most ledger lines that one server sends to another. Encoding them takes a few milliseconds. */
-export const MAX_LINES_ASKED = 2_000
-/** The size limit of those lines. The oldest are left out beyond it. */
-export const MAX_ANSWER_BYTES = 2 * 1024 * 1024
-/** The most sums that one server sends to another. Those nearest to zero are left out beyond it. */
-export const MAX_SUMS_SENT = 20_000
-/** The most definitions of large items that one search asks for. */
-export const MAX_DEFINITIONS_ASKED = 64
 
 /** Inquiries travel as audit messages, under question numbers that servers of earlier versions ignore. */
 const CLOCK = 16
@@ -43,37 +44,9 @@ const LEDGER = 17
 const HEALTH = 18
 const CUT = 19
 const PASS = 20
-const SPANS = [undefined, 'own', 'all'] as const
+const FAILED = 21
+const MAX_ERROR_LENGTH = 1_000
 const GROUPS: readonly LedgerGroup[] = ['by', 'item', 'storage']
-
-/** With `ranges` it searches a keeper's copies instead of its ledger, and with `definitions` both. */
-export interface LedgerSearch extends LedgerFilter {
-  readonly limit: number
-  /** Only entries before this position. */
-  readonly before?: number | undefined
-  /** Asks for sums instead of lines. */
-  readonly groupBy?: readonly LedgerGroup[] | undefined
-  /** Also asks for the runs in the server's ledger, and with 'all' for its copies as well. */
-  readonly withSpans?: (typeof SPANS)[number]
-}
-
-/** What a server of version 0.2 leaves out of its answer. It ignores `untilMs`, `before` and `groupBy` as well. */
-export interface LedgerDetails {
-  /** The position of each line. */
-  readonly positions: readonly number[]
-  readonly hasOlder: boolean
-  readonly keptSinceMs: number | undefined
-  readonly sums: readonly Omit<LedgerSum, 'net'>[]
-  /** The number of gaps among the summed entries. */
-  readonly gaps: number
-  /** Whether the server knows scopes and item patterns. One of version 0.5 or earlier ignores both in a search. */
-  readonly hasScopes: boolean
-  /** See `LedgerSearch.withSpans`. */
-  readonly runs?: readonly OwnRun[] | undefined
-  readonly copies?: readonly CopiedSpan[] | undefined
-  /** The time before which it has removed copies, if it has. */
-  readonly copiesSinceMs?: number | undefined
-}
 
 /** A question that one message answers. */
 export type Inquiry =
@@ -99,13 +72,8 @@ export type Reply =
   | ({ readonly type: 'cut' } & LedgerCut)
   | { readonly type: 'clock'; readonly wallMs: number }
   | ({ readonly type: 'health' } & HealthAnswer)
-  | {
-      readonly type: 'ledger'
-      /** The lines in the format of the ledger's files, or undefined if the server keeps no ledger. */
-      readonly lines: Uint8Array | undefined
-      readonly isTruncated: boolean
-      readonly details?: LedgerDetails | undefined
-    }
+  | LedgerReply
+  | FailedReply
 
 export function inquiryToTuple(id: number, inquiry: Inquiry): WireTuple {
   if (inquiry.type === 'clock') return [MessageType.audit, id, CLOCK]
@@ -134,7 +102,7 @@ export function inquiryToTuple(id: number, inquiry: Inquiry): WireTuple {
   const later = [
     scope,
     isByPlayer,
-    SPANS.indexOf(withSpans),
+    SPANS_ASKED.indexOf(withSpans),
     ranges ? rangesToWire(ranges) : null,
     definitions ? [...definitions] : null,
     ...(pattern === undefined ? [] : [pattern]),
@@ -178,7 +146,7 @@ export function inquiryFromTuple(tuple: WireTuple): { id: number; inquiry: Inqui
     groupBy: groupBy?.map((group) => (group === 'by' && isByPlayer === true ? 'player' : group)),
     scope: nameOf(scope),
     pattern: nameOf(tuple[18] ?? null),
-    withSpans: SPANS[expectUint(spans, 'inquiry.spans')],
+    withSpans: SPANS_ASKED[expectUint(spans, 'inquiry.spans')],
     ranges: ranges === null ? undefined : rangesFromWire(ranges),
     definitions:
       definitions === null
@@ -208,6 +176,8 @@ export function replyToTuple(id: number, reply: Reply): WireTuple {
     return [MessageType.auditAnswer, id, HEALTH, reply.findings, ...(reply.sessions ? [reply.sessions] : [])]
   if (reply.type === 'pass')
     return [MessageType.auditAnswer, id, PASS, reply.held ? heldToWire(reply.held) : null]
+  if (reply.type === 'failed')
+    return [MessageType.auditAnswer, id, FAILED, reply.error.slice(0, MAX_ERROR_LENGTH)]
   if (reply.type === 'cut') return [MessageType.auditAnswer, id, CUT, ...cutToWire(reply)]
   return reply.type === 'clock'
     ? [MessageType.auditAnswer, id, CLOCK, Math.max(0, Math.floor(reply.wallMs))]
@@ -234,6 +204,10 @@ export function replyFromTuple(tuple: WireTuple): { id: number; reply: Reply } |
   if (tuple[2] === PASS) {
     const held = tuple[3] === null ? undefined : heldFromWire(tuple[3])
     return { id: expectUint(tuple[1], 'reply.id'), reply: { type: 'pass', held } }
+  }
+  if (tuple[2] === FAILED) {
+    const error = expectString(tuple[3], MAX_ERROR_LENGTH, 'reply.error')
+    return { id: expectUint(tuple[1], 'reply.id'), reply: { type: 'failed', error } }
   }
   if (tuple[2] === CUT)
     return { id: expectUint(tuple[1], 'reply.id'), reply: { type: 'cut', ...cutFromWire(tuple.slice(3)) } }

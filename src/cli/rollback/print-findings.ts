@@ -1,7 +1,9 @@
 import { describeSpan } from '../../base/util/span.js'
 import { isoTime } from '../../base/util/time-text.js'
+import { whyUnanswered } from '../../history/core/shortfalls.js'
 import type { TextSink } from '../../terminal/context.js'
 import { printTable } from '../../terminal/output.js'
+import { plain } from '../../terminal/visible.js'
 import { type ItemDisplay, placeName } from '../item-display.js'
 import type { Findings, Plan, Row } from './findings.js'
 
@@ -10,10 +12,7 @@ const ROWS_SHOWN = 200
 
 const LEFT_OUT = 'so its operations are left for later'
 const DOUBTS: Readonly<Record<string, string>> = {
-  unreachable: `cannot be reached, ${LEFT_OUT}`,
-  silent: `did not answer in time (see --timeout-ms) or runs an earlier version, ${LEFT_OUT}`,
   unsettled: `has too many operations that are not saved yet, ${LEFT_OUT}`,
-  'no-ledger': 'keeps no ledger, so its operations are missing',
   retiring: `is gone, but its retirement is not over (see \`silo-mesh status\`), ${LEFT_OUT}`,
   'copy-away': `is gone, and a keeper that may have more of its lines is away, ${LEFT_OUT}`,
   'copy-only':
@@ -140,8 +139,15 @@ export function printDoubts(sink: TextSink, { doubts }: Findings): void {
     sink.write(
       `warning: servers that have left or were retired may have had lines in this time that no keeper has: ${departed.join(', ')}\n`,
     )
-  for (const { cause, offset_ms: offsetMs, server_id, time_ms: timeMs } of doubts) {
+  for (const { cause, error, offset_ms: offsetMs, server_id, time_ms: timeMs } of doubts) {
     if (cause === 'departed') continue
+    if (cause === 'unreachable' || cause === 'silent' || cause === 'no-ledger') {
+      const why = whyUnanswered({ state: cause, ...(error && { error }) })
+      sink.write(
+        `warning: ${server_id} ${plain(why)}, ${cause === 'no-ledger' ? 'so its operations are missing' : LEFT_OUT}\n`,
+      )
+      continue
+    }
     const when = isoTime(timeMs ?? 0)
     const gap =
       cause === 'removed'

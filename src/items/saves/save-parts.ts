@@ -1,3 +1,4 @@
+import type { ReplicaId } from '../../base/model/identity.js'
 import type { ItemKey, PreparedItem } from '../../base/model/items/item-key.js'
 import type { Logger } from '../../base/model/logger.js'
 import type { Limit } from '../../base/util/deadline.js'
@@ -37,6 +38,7 @@ export interface SaveParts extends CheckpointParts {
   readonly acknowledge: (withdrawalId: string) => boolean
   /** The present key and the full text of an item that may have been renamed. */
   readonly describeItem: (key: string) => { readonly item: string; readonly text: string }
+  readonly replica: () => ReplicaId
   readonly acceptances: Acceptances
   readonly stores: KnownStores
   readonly outdated: OutdatedSaves

@@ -1,12 +1,3 @@
-import { type LedgerSearch, MAX_LINES_ASKED } from '../../audit/core/inquiry-messages.js'
-import {
-  type MeshLedger,
-  type MeshLedgerSums,
-  mergeLedgers,
-  mergeSums,
-  type PageCursor,
-  readCursor,
-} from '../../audit/mesh-ledger.js'
 import { ConfigError, InvalidArgumentError } from '../../base/model/errors.js'
 import { requireKnownOptions } from '../../base/model/options.js'
 import { jsonSafe } from '../../base/util/json-safe.js'
@@ -14,7 +5,16 @@ import { inSlices } from '../../base/util/slices.js'
 import type { LedgerGroup } from '../../durable/ledger/entry.js'
 import { LEDGER_GROUPS, type LedgerEntry } from '../../durable/ledger/entry.js'
 import { checkQuery, type LedgerOptions } from '../../durable/ledger/query.js'
-import { type AllLedgers, searchAll } from '../history/search-all.js'
+import { type LedgerSearch, MAX_LINES_ASKED } from '../../history/core/search.js'
+import {
+  type MeshLedger,
+  type MeshLedgerSums,
+  mergeLedgers,
+  mergeSums,
+  type PageCursor,
+  readCursor,
+} from '../../history/mesh-ledger.js'
+import { type AllLedgers, searchAll } from '../../history/search-all.js'
 import type { NodeCore } from '../node-core.js'
 
 /** Options of `node.ledger.search()`. */
@@ -95,7 +95,7 @@ export class LedgerView {
     const query = { ...checkQuery(options, this.#core.vocabulary), limit }
     const { cursor, describe, ledgers } = await this.#askAll(query, options, readCursor(options.before))
     const { entries, next, servers } = mergeLedgers(ledgers, limit, cursor)
-    return { entries: entries.map(jsonSafe), servers: describe(servers), next }
+    return { entries: entries.map(jsonSafe), ...describe(servers), next }
   }
 
   /**
@@ -125,7 +125,7 @@ export class LedgerView {
     )
     const page = sums.slice(offset, offset + limit)
     await inSlices(environment, page, jsonSafe)
-    return { sums: page, ...rest, servers: describe(rest.servers) }
+    return { sums: page, ...rest, ...describe(rest.servers) }
   }
 
   #askAll(

@@ -54,7 +54,7 @@ export class Players {
    */
   async planRestore(id: string, options: RestorePlanOptions): Promise<RestorePlan> {
     requireKnownOptions('players.planRestore', options, PLAN_OPTIONS)
-    return (await draftRestore(this.#core, this.#ledger, requestOf('players.planRestore', id, options))).plan
+    return (await draftRestore(this.#core, requestOf('players.planRestore', id, options))).plan
   }
 
   /**
@@ -66,7 +66,7 @@ export class Players {
   async restore(id: string, options: RestoreOptions): Promise<RestoreResult> {
     requireKnownOptions('players.restore', options, { ...PLAN_OPTIONS, acceptDoubling: true, revision: true })
     const request = requestOf('players.restore', id, options)
-    const makeDraft = () => draftRestore(this.#core, this.#ledger, request)
+    const makeDraft = () => draftRestore(this.#core, request)
     const draft = await makeDraft()
     const { needsConsent, revision, uncovered, unpaid } = draft.plan
     if ((options.revision ?? revision) !== revision) throw outdatedPlanError(draft.player.scope)

@@ -105,6 +105,7 @@ function saveParts(core: NodeCore, parts: CheckpointParts): SaveParts {
       const hasText = definitions.textOf(item) !== undefined
       return { item, text: hasText ? prepare(item).text : item }
     },
+    replica: () => core.durableState.incarnation.replica,
     acceptances,
     stores: knownStores(core),
     outdated: new OutdatedSaves({ ...parts, acceptances, alert }),

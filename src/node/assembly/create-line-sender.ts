@@ -1,5 +1,5 @@
-import { LineSender } from '../../audit/copies/line-sender.js'
 import type { ReportRequests } from '../../audit/report-requests.js'
+import { LineSender } from '../../history/line-sender.js'
 import type { MemberDirectory } from '../../mesh/membership/members.js'
 import { isBefore } from '../../version.js'
 import type { NodeParts } from './node-parts.js'

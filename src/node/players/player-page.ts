@@ -1,9 +1,8 @@
-import type { MeshLedgerEntry } from '../../audit/mesh-ledger.js'
-import { lacksLines } from '../../audit/mesh-ledger.js'
 import type { Limit } from '../../base/util/deadline.js'
 import { jsonSafe } from '../../base/util/json-safe.js'
 import { nextTurn } from '../../base/util/next-turn.js'
 import type { LedgerLine } from '../../durable/ledger/entry.js'
+import type { MeshLedgerEntry } from '../../history/mesh-ledger.js'
 import { parseSaveMark } from '../../items/saves/core/save-mark.js'
 import type { EarlierSave } from '../../items/saves/save-archive.js'
 import type { LedgerView } from '../api/ledger-view.js'
@@ -11,7 +10,7 @@ import type { NodeCore } from '../node-core.js'
 import { difference } from './core/restoration.js'
 import { type LentSaves, requireLent } from './lent-saves.js'
 import { allOf, type HeldItems, type ItemAmount, SaveReader } from './save-reader.js'
-import { type PlayerStatus, readPlayer, serversAwaitedBy, shortfallOf } from './stored-player.js'
+import { type PlayerStatus, readPlayer, serversAwaitedBy } from './stored-player.js'
 
 const LATEST_MOVES = 20
 
@@ -70,8 +69,16 @@ export async function playerPage(
     next = held
   }
 
-  const { entries, servers } = await ledger.search({ scope: { player: id }, limit: LATEST_MOVES, timeoutMs })
-  notes.push(...servers.filter(lacksLines).map(shortfallOf))
+  const { entries, shortfalls } = await ledger.search({
+    scope: { player: id },
+    limit: LATEST_MOVES,
+    timeoutMs,
+  })
+  notes.push(
+    ...shortfalls.flatMap(({ cause, message }) =>
+      cause === 'machines' || cause === 'removed' ? [] : message,
+    ),
+  )
   const moves = entries.filter((entry) => entry.type !== 'gap').reverse()
   if (moves.length < entries.length) notes.push('the ledgers have gaps, so moves may be missing')
   const { debts, items } = current

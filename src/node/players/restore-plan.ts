@@ -5,19 +5,18 @@ import type { Limit } from '../../base/util/deadline.js'
 import { jsonSafe } from '../../base/util/json-safe.js'
 import { isoTime } from '../../base/util/time-text.js'
 import { effectOf } from '../../durable/ledger/sums.js'
-import { unwrapState } from '../../items/saves/core/save-envelope.js'
+import { LargeItemTexts } from '../../history/large-item-texts.js'
+import { openingsOf, unwrapState } from '../../items/saves/core/save-envelope.js'
 import { markOfStored, parseSaveMark } from '../../items/saves/core/save-mark.js'
 import type { EarlierSave } from '../../items/saves/save-archive.js'
-import type { LedgerView } from '../api/ledger-view.js'
-import { LargeItemTexts } from '../history/large-item-texts.js'
-import { type LinesAfterMark, linesAfterMark } from '../lines-after-mark.js'
 import type { NodeCore } from '../node-core.js'
 import type { ItemHistory } from '../rollback/core/item-history.js'
 import { itemHistoryOf } from '../rollback/item-history-of.js'
 import { type Count, restoration } from './core/restoration.js'
 import { type LentSaves, requireLent } from './lent-saves.js'
+import { type LinesAfterMark, linesAfterMark } from './lines-after-mark.js'
 import { allOf, type Belongings, type ItemAmount, SaveReader } from './save-reader.js'
-import { readPlayer, type StoredPlayer, serversAwaitedBy, shortfallOf } from './stored-player.js'
+import { readPlayer, type StoredPlayer, serversAwaitedBy } from './stored-player.js'
 
 const REVISION_DIGITS = 16
 
@@ -65,7 +64,7 @@ export interface Draft {
 }
 
 /** @throws as `Players.planRestore` */
-export async function draftRestore(core: NodeCore, ledger: LedgerView, request: PlanRequest): Promise<Draft> {
+export async function draftRestore(core: NodeCore, request: PlanRequest): Promise<Draft> {
   const { id, saves, to } = request
   const store = requireLent(saves, 'store')
   const player = await readPlayer(core, store, id)
@@ -83,8 +82,15 @@ export async function draftRestore(core: NodeCore, ledger: LedgerView, request: 
   const visits = copies
     .filter((copy) => copy.reason !== 'restore' && (copy !== save || copy.reason === 'play'))
     .map(({ mark, timeMs }) => ({ serverId: parseSaveMark(mark)!.owner, timeMs }))
-  const checkpoint = { mark, savedAtMs: save.timeMs, isDatedByOwner: save.reason !== 'restore', visits }
-  const found = await linesAfterMark(core, ledger, checkpoint, request)
+  const openings = { earlier: openingsOf(save.state), present: openingsOf(player.state) }
+  const checkpoint = {
+    mark,
+    savedAtMs: save.timeMs,
+    isDatedByOwner: save.reason !== 'restore',
+    visits,
+    openings,
+  }
+  const found = await linesAfterMark(core, checkpoint, request)
   const moves = netMovesOf(found, history)
   const result = restoration({ earlier: allOf(earlier), current: allOf(current), taken: moves })
 
@@ -172,12 +178,11 @@ function netMovesOf({ lines }: LinesAfterMark, history: ItemHistory): Omit<NetMo
   return [...sums.values()].filter(({ amount }) => amount !== 0n)
 }
 
-function doubtsAbout({ byClock, gaps, incomplete, lines }: LinesAfterMark): string[] {
+function doubtsAbout({ byClock, doubts: ofLedgers, lines }: LinesAfterMark): string[] {
   const isShared = ({ scopes = [] }: (typeof lines)[number]) =>
     scopes.filter((scope) => scope.startsWith('player:')).length > 1
   const doubts = [
-    ...incomplete.map(shortfallOf),
-    ...gaps.map(({ reason, serverId }) => `the ledger of server ${serverId} has a gap (${reason})`),
+    ...ofLedgers.map(({ message }) => message),
     ...byClock.map(
       ({ serverId }) =>
         `the clocks cannot tell whether a move on server ${serverId} came before the save or after it`,

@@ -1,6 +1,4 @@
-import type { LedgerSource } from '../../audit/mesh-ledger.js'
 import { NotFoundError } from '../../base/model/errors.js'
-import { isoTime } from '../../base/util/time-text.js'
 import { scopeKey } from '../../durable/checkpoints/scope.js'
 import { takeOverFactsOf } from '../../items/saves/core/save-envelope.js'
 import { isFenced, markOfStored, processTagOf, type SaveMark } from '../../items/saves/core/save-mark.js'
@@ -52,16 +50,4 @@ function statusOf({ config, links, saves, view }: NodeCore, mark: SaveMark | und
   const tag = processTagOf(mark)
   if (links.processes.hasEnded(mark.owner, tag)) return 'unreconciled'
   return links.processes.isLinked(mark.owner, tag) ? 'online' : 'unconfirmed'
-}
-
-/** Says in a sentence what a search of the ledgers lacks of one server. */
-export function shortfallOf({ keptSinceMs, serverId, state, stoppedAtMs }: LedgerSource): string {
-  if (stoppedAtMs !== undefined)
-    return `server ${serverId} is stopped, and no keeper has all of its lines up to ${isoTime(stoppedAtMs)}`
-  if (state === 'no-ledger') return `server ${serverId} keeps no ledger`
-  if (state === 'answered' && keptSinceMs !== undefined)
-    return `the ledger of server ${serverId} begins at ${isoTime(keptSinceMs)}`
-  if (state === 'answered' || state === 'gone')
-    return `server ${serverId} has left or was replaced, and some of its lines may have reached no keeper`
-  return `lines of server ${serverId} are missing (${state})`
 }

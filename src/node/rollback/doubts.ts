@@ -27,6 +27,8 @@ export interface Doubt {
     | 'provisional'
     | 'clock'
     | LedgerGap['reason']
+  /** Why a 'silent' server cannot read its ledger, if it has said so. */
+  readonly error?: string
   /** The time of the latest such gap. */
   readonly timeMs?: number
   /** How far its clock is ahead of this server's. */

@@ -1,7 +1,4 @@
-import { type CopyPart, overlaps, type ServerHistory } from '../../audit/copies/core/server-history.js'
-import { type LedgerSearch, MAX_LINES_ASKED } from '../../audit/core/inquiry-messages.js'
 import type { LedgerCut } from '../../audit/core/unsettled.js'
-import type { ServerLedger } from '../../audit/mesh-ledger.js'
 import { NotRunningError } from '../../base/model/errors.js'
 import type { Limit } from '../../base/util/deadline.js'
 import { inSlices } from '../../base/util/slices.js'
@@ -10,12 +7,16 @@ import { originIn, type Positions } from '../../durable/ledger/core/spans.js'
 import type { UnsureMoves } from '../../durable/ledger/core/unsure.js'
 import { type LedgerLine, RESTORE_BY, type StoredEntry, type StoredLine } from '../../durable/ledger/entry.js'
 import { mayBeMachine } from '../../durable/ledger/machines.js'
+import { askLedger } from '../../history/ask-ledger.js'
+import { measureOffsetMs, offsetOfCopyMs } from '../../history/clock-offsets.js'
+import { type LedgerSearch, MAX_LINES_ASKED } from '../../history/core/search.js'
+import { type CopyPart, overlaps, type ServerHistory } from '../../history/core/server-history.js'
+import { whyUnanswered } from '../../history/core/shortfalls.js'
+import type { ServerLedger } from '../../history/mesh-ledger.js'
+import { rangesOf } from '../../history/search-all.js'
 import { TAKEN_BACK_BY } from '../../items/retries/take-back.js'
 import type { RollbackAccess } from '../access/rollback.js'
-import { askLedger } from '../ask-ledger.js'
 import { THRESHOLDS } from '../health/checks.js'
-import { measureOffsetMs, offsetOfCopyMs } from '../history/clock-offsets.js'
-import { rangesOf } from '../history/search-all.js'
 import type { Cover, Planner, Selection } from './core/planner.js'
 import { cutLedger, duplicatesOf } from './cut-ledger.js'
 import type { Doubt } from './doubts.js'
@@ -90,8 +91,16 @@ export class LedgerReading {
     return { ...ledger.cover(), runs, ...(!this.hasLedger && { isCopyOnly: true }) }
   }
 
-  doubt(cause: Doubt['cause'], facts: Pick<Doubt, 'offsetMs' | 'timeMs'> = {}): undefined {
+  doubt(cause: Doubt['cause'], facts: Pick<Doubt, 'error' | 'offsetMs' | 'timeMs'> = {}): undefined {
     if (!this.doubts.has(cause)) this.doubts.set(cause, { serverId: this.serverId, cause, ...facts })
+  }
+
+  /** The member has supplied no lines. */
+  doubtAbsence({ error, state }: Pick<ServerLedger, 'error' | 'state'>): undefined {
+    this.doubt(
+      state === 'no-ledger' || state === 'unreachable' ? state : 'silent',
+      error === undefined ? {} : { error },
+    )
   }
 
   private async cut(selection: Selection): Promise<LedgerCut | undefined> {
@@ -166,14 +175,16 @@ export class LedgerReading {
     }
     for (let before: number | undefined; ; ) {
       const answer = await ask(before)
-      const { details, keptSinceMs, state } = answer
+      const { details, error, keptSinceMs } = answer
       if (!details) {
         // The planner cannot give back the lines that it has been fed.
         if (before !== undefined || keeper !== undefined)
           throw new NotRunningError(
-            `${keeper ?? this.serverId} stopped answering while its ledger was read: repeat the command`,
+            error === undefined
+              ? `${keeper ?? this.serverId} stopped answering while its ledger was read: repeat the command`
+              : `${keeper ?? this.serverId} ${whyUnanswered(answer)}: repair that, and repeat the command`,
           )
-        return this.doubt(state === 'no-ledger' || state === 'unreachable' ? state : 'silent') ?? false
+        return this.doubtAbsence(answer) ?? false
       }
       if (keptSinceMs !== undefined && keptSinceMs > sinceMs) this.doubt('removed', { timeMs: keptSinceMs })
       await inSlices(core.environment, this.withOrigins(answer).reverse(), take)

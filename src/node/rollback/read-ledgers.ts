@@ -1,13 +1,12 @@
-import type { ServerLedger } from '../../audit/mesh-ledger.js'
 import { AbortedError } from '../../base/model/errors.js'
 import type { ReplicaId } from '../../base/model/identity.js'
 import type { Limit } from '../../base/util/deadline.js'
 import { LINE_LAG_MS } from '../../durable/ledger/core/reversals.js'
 import { type LedgerLine, RESTORE_BY } from '../../durable/ledger/entry.js'
 import { mayBeMachine } from '../../durable/ledger/machines.js'
+import { askLedger } from '../../history/ask-ledger.js'
+import { surveyLedgers } from '../../history/survey.js'
 import type { RollbackAccess } from '../access/rollback.js'
-import { askLedger } from '../ask-ledger.js'
-import { historiesOf, stopsAmong } from '../history/survey.js'
 import type { Cover, Planner, Selection } from './core/planner.js'
 import { type Restore, restoreOf } from './core/restores.js'
 import { type CopyFacts, isExcused, usableCopies } from './core/usable-copies.js'
@@ -60,10 +59,7 @@ async function readingsOf(
   { by, sinceMs, untilMs = Number.MAX_SAFE_INTEGER }: Pick<Selection, 'by' | 'sinceMs'> & Partial<Selection>,
   limit: Limit,
 ): Promise<LedgerReading[]> {
-  const survey = { before: 0, limit: 1, withSpans: 'all' } as const
-  const answers = await Promise.all(core.view.knownServers().map((id) => askLedger(core, id, survey, limit)))
-  const stops = await stopsAmong(core, answers, limit)
-  const histories = historiesOf(core, answers, stops)
+  const { answers, histories, stops } = await surveyLedgers(core, limit)
   const range = { sinceMs: sinceMs - LINE_LAG_MS, untilMs, mayBeMachine: mayBeMachine(by) }
   const members = new Map(answers.map((answer) => [answer.serverId, answer]))
   const isKeeperAway = answers.some(
@@ -93,15 +89,12 @@ async function readingsOf(
       facts.history,
     )
     const isAway = answer !== undefined && !answer.details
-    if (isAway && !excused) reading.doubt(stop && stop.run === undefined ? 'no-ledger' : causeOf(answer))
+    if (isAway && !excused)
+      reading.doubtAbsence(stop && stop.run === undefined ? { state: 'no-ledger' } : answer)
     // What a member that is away has not passed on is still in its own ledger.
     for (const cause of copies.doubts) if (!(isAway && cause === 'departed')) reading.doubt(cause)
     return reading
   })
-}
-
-function causeOf({ state }: ServerLedger): Doubt['cause'] {
-  return state === 'no-ledger' || state === 'unreachable' ? state : 'silent'
 }
 
 function standingOf(core: RollbackAccess, serverId: string, replica: ReplicaId) {

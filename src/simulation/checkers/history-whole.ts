@@ -1,5 +1,5 @@
-import { overlaps } from '../../audit/copies/core/server-history.js'
-import type { MeshLedger } from '../../audit/mesh-ledger.js'
+import { overlaps } from '../../history/core/server-history.js'
+import type { MeshLedger } from '../../history/mesh-ledger.js'
 import type { MeshNode } from '../../node/mesh-node.js'
 import type { Run } from '../run/run.js'
 import { HONEST_AMOUNT, LOOT } from './reversed-once.js'

@@ -1,5 +1,5 @@
-import { LineSender } from '../../audit/copies/line-sender.js'
 import { CopyStore } from '../../durable/ledger/copy-store.js'
+import { LineSender } from '../../history/line-sender.js'
 import { PlanRecords } from '../../node/rollback/plan-records.js'
 import type { Mutant } from './mutant.js'
 

@@ -1,5 +1,6 @@
 import t, { type Test } from 'tap'
 import { type ItemCounts, type MeshNode, memorySaves, type RestoreOptions } from '../../../src/index.js'
+import { SupportNotes } from '../../../src/items/saves/support-notes.js'
 import { coreOf } from '../../../src/node/internals.js'
 import type { TestNodeOptions } from '../../../src/testing.js'
 import { until } from '../../until.js'
@@ -58,22 +59,54 @@ function shiftClock(node: MeshNode, byMs: number): void {
   clock.wallMs = () => wallMs() + byMs
 }
 
+/** Lets sessions save as those of version 0.6.0 do, without a list of openings. */
+function withoutOpenings(t: Test): void {
+  t.capture(SupportNotes.prototype, 'loaded')
+}
+
 for (const wrong of ['mover', 'saver', 'mover that has left'])
   for (const offsetMs of [-HOUR_MS, HOUR_MS])
-    t.test(`a clock of the ${wrong} that is off by ${offsetMs} ms needs consent`, async (t) => {
-      const { b, bank, items, leave, lose, play, restore, zone } = await network(t)
-      const mover = await zone()
-      shiftClock(wrong === 'saver' ? b : mover, offsetMs)
-      await play(mover, bank(1))
-      const to = await play(b)
-      await play(mover, bank(30))
-      await play(mover, lose)
-      if (wrong.endsWith('left')) await leave(mover)
-      await t.rejects(restore(to), /may double items/)
-      const { uncovered } = await restore(to, { acceptDoubling: true })
-      t.match(uncovered.join(), /clocks cannot tell whether a move on server zone/)
-      t.strictSame(await items(), { [GOLD]: 69 })
+    t.test(`a clock of the ${wrong} that is off by ${offsetMs} ms`, async (t) => {
+      const robbed = async (t: Test) => {
+        const { b, bank, items, leave, lose, play, restore, zone } = await network(t)
+        const mover = await zone()
+        shiftClock(wrong === 'saver' ? b : mover, offsetMs)
+        await play(mover, bank(1))
+        const to = await play(b)
+        await play(mover, bank(30))
+        await play(mover, lose)
+        if (wrong.endsWith('left')) await leave(mover)
+        return { items, restore, to }
+      }
+      await t.test('puts no move on the wrong side of a save that lists its openings', async (t) => {
+        const { items, restore, to } = await robbed(t)
+        const { uncovered } = await restore(to, { acceptDoubling: true })
+        // A clock that was set back dates the session before the first line of its server's ledger.
+        const mayPrecedeLedger = wrong !== 'saver' && offsetMs < 0
+        t.match(uncovered.join(), mayPrecedeLedger ? /^the ledger of server zone begins at \S+$/ : /^$/)
+        t.strictSame(await items(), { [GOLD]: 69 })
+      })
+      await t.test('needs consent for a save of version 0.6.0', async (t) => {
+        withoutOpenings(t)
+        const { items, restore, to } = await robbed(t)
+        await t.rejects(restore(to), /may double items/)
+        const { uncovered } = await restore(to, { acceptDoubling: true })
+        t.match(uncovered.join(), /clocks cannot tell whether a move on server zone/)
+        t.strictSame(await items(), { [GOLD]: 69 })
+      })
     })
+
+t.test('a clock that is ahead hides no moves on a stopped member', async (t) => {
+  const { bank, c, lose, mesh, play, restore, zone } = await network(t)
+  const weekend = await zone('weekend', { standingReport: true })
+  mesh.crash('a')
+  shiftClock(c, 60_000)
+  const to = await play(c)
+  await play(weekend, bank(10))
+  await mesh.passUntil(weekend.stop())
+  await play(c, lose)
+  await t.rejects(restore(to), /server weekend has been stopped/)
+})
 
 t.test('a wrong clock needs no consent for moves that are far from the save', async (t) => {
   const { a, b, bank, items, lose, mesh, play, restore } = await network(t)
@@ -86,23 +119,52 @@ t.test('a wrong clock needs no consent for moves that are far from the save', as
   t.strictSame(await items(), { [GOLD]: 70 })
 })
 
-t.test('marks of two servers that had the same name decide nothing without consent', async (t) => {
-  const { bank, leave, lose, mesh, play, restore, zone } = await network(t)
-  const first = await zone()
-  await mesh.pass(30_000)
-  const to = await play(first)
-  await leave(first)
-  const second = await zone('zone', { dataDir: '/second' })
-  await play(second, bank(30))
-  await play(second, lose)
-  await t.rejects(restore(to), /clocks cannot tell/)
+for (const version of ['0.6.0', '0.7.0'])
+  t.test(`marks of two servers of one name are not compared, for a save of ${version}`, async (t) => {
+    if (version === '0.6.0') withoutOpenings(t)
+    const { bank, items, leave, lose, mesh, play, restore, zone } = await network(t)
+    const first = await zone()
+    await mesh.pass(30_000)
+    const to = await play(first)
+    await leave(first)
+    const second = await zone('zone', { dataDir: '/second' })
+    await play(second, bank(30))
+    await play(second, lose)
+    await restore(to)
+    t.strictSame(await items(), { [GOLD]: 70 })
+  })
+
+t.test('a crash, a lost server and one that is away concern only the players who were there', async (t) => {
+  const { b, bank, items, lose, mesh, play, restore, retire, zone } = await network(t)
+  const to = await play(b)
+  for (const name of ['crashed', 'lost', 'away']) await zone(name)
+  await play(b, bank(30))
+  for (const name of ['crashed', 'lost', 'away']) mesh.crash(name)
+  await zone('crashed')
+  await retire('lost')
+  await play(b, lose)
+  await restore(to)
+  t.strictSame(await items(), { [GOLD]: 70 })
+})
+
+t.test('a login on a server of 0.6.0 ends the list, so that any server may have had the save', async (t) => {
+  const { b, lose, mesh, play, restore, zone } = await network(t)
+  const to = await play(b)
+  await zone('away')
+  await t.test('the login', async (t) => {
+    withoutOpenings(t)
+    await play(b)
+  })
+  mesh.crash('away')
+  await play(b, lose)
+  await t.rejects(restore(to), /server away did not answer/)
 })
 
 for (const [history, reason] of [
   ['had one before', /server zone has a gap \(off\)/],
   ['has never had one', /ledger of server zone begins at/],
   ['gets its first one and leaves', /ledger of server zone begins at/],
-  ['leaves without it', /server zone has left/],
+  ['leaves without it', /server zone (is gone|had the save)/],
 ] as const)
   t.test(`moves during a run without a ledger need consent, on a server that ${history}`, async (t) => {
     const { b, bank, leave, lose, mesh, play, restore, zone } = await network(t)
@@ -191,7 +253,7 @@ t.test('copies that a keeper has removed are not taken for a time without moves'
   await leave(await zone('zone', { dataDir: '/second' }))
   const later = await play(b)
   await play(b, lose)
-  await t.rejects(restore(to), /server zone has left/)
+  await t.rejects(restore(to), /server zone (is gone|had the save)/)
   await restore(later)
   t.strictSame(await world.items(), { [GOLD]: 70 })
 })

@@ -110,7 +110,7 @@ t.test('no consent restores a player who is online or not reconciled, or to a sa
   await t.rejects(restore(), { code: 'CONFLICT', message: /server b has yet to reconcile/ })
   t.match(await mesh.passUntil(a.node.players.page('steve', a.saves, 1_000)), {
     awaitedServers: ['b'],
-    notes: [/server b/],
+    notes: [/^b did not answer/],
   })
 
   const carrying = (await store.earlier('steve'))[0]!.id
@@ -127,7 +127,7 @@ t.test('no consent restores a player who is online or not reconciled, or to a sa
 
 t.test('a span that the ledgers do not cover needs consent', async (t) => {
   await using world = await network({})
-  await world.play(world.a, ({ items }) => delete items['a:sword'])
+  await world.play(world.b, ({ items }) => delete items['a:sword'])
   await t.rejects(world.restore(), { code: 'CONFLICT', message: /server b keeps no ledger.*acceptDoubling/ })
   t.equal((await world.items())['a:sword'], undefined)
   t.strictSame(shown((await world.restore({ acceptDoubling: true })).changes), ['1 a:sword'])

@@ -1,4 +1,5 @@
 import { InvalidArgumentError, SaveDamagedError } from '../../../base/model/errors.js'
+import { type Openings, parseOpenings } from './openings.js'
 import { parseSaveMark, type SaveMark } from './save-mark.js'
 
 /** Versions that know nothing of take-over drop unknown fields, so a save that carries marks has a format that they refuse. */
@@ -30,7 +31,14 @@ export interface SaveEnvelope<State> {
   readonly mayBeTakenOver?: true
   /** The marks of saves that were taken over, and that their owners have yet to reconcile. */
   readonly carried?: readonly string[]
+  /** In a player's save, the `identityComponent` of the session that wrote it. A restore goes by it. */
+  readonly identityComponent?: string
+  /** In a player's save, the replicas that have lately opened it. It tells a restore whose ledgers it needs. */
+  readonly openedBy?: string
 }
+
+/** What a player's save tells a restore. Version 0.6.0 ignores and drops it, which only makes a restore more cautious. */
+export type SupportFacts = Pick<SaveEnvelope<unknown>, 'identityComponent' | 'openedBy'>
 
 export interface TakeOverFacts {
   /** Only an owner that has set this knows what to do when it finds its mark carried. */
@@ -42,6 +50,7 @@ export function wrapState<State>(
   state: State,
   debts: readonly SaveDebt[],
   { carried, mayBeTakenOver }: TakeOverFacts,
+  forSupport: SupportFacts = {},
 ): SaveEnvelope<State> {
   return {
     siloMeshSave: carried.length > 0 ? CARRYING_VERSION : PLAIN_VERSION,
@@ -53,7 +62,18 @@ export function wrapState<State>(
     })),
     ...(mayBeTakenOver && { mayBeTakenOver }),
     ...(carried.length > 0 && { carried: carried.map(({ text }) => text) }),
+    ...forSupport,
   }
+}
+
+export function openingsOf(stored: unknown): Openings | undefined {
+  return isEnvelope(stored) ? parseOpenings(stored.openedBy) : undefined
+}
+
+export function identityComponentOf(stored: unknown): string | undefined {
+  return isEnvelope(stored) && typeof stored.identityComponent === 'string'
+    ? stored.identityComponent
+    : undefined
 }
 
 /** Skips whatever is damaged, since the save's owner may yet replace it. `unwrapState` refuses such an envelope. */

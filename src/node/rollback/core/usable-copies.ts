@@ -1,6 +1,6 @@
-import { type CopyPart, overlaps, type ServerHistory } from '../../../audit/copies/core/server-history.js'
 import type { ReplicaId } from '../../../base/model/identity.js'
 import type { OwnRun } from '../../../durable/ledger/core/spans.js'
+import { type CopyPart, overlaps, type ServerHistory } from '../../../history/core/server-history.js'
 import type { StoppedMember } from '../../../mesh/membership/core/stopped-member.js'
 
 export interface CopyFacts {

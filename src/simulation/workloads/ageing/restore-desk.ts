@@ -7,7 +7,7 @@ import { Customer } from './customer.js'
 import type { Host, Operator } from './operator.js'
 
 /** What a plan says of a server whose lines it could not get. */
-const AWAY = /^(?:lines of server (\S+) are missing|server (\S+) is stopped)/
+const AWAY = /^server (\S+) (?:did not answer|has been stopped)/
 
 /** A player who has lost coins, and the save from before that. */
 interface Case {

@@ -1,18 +1,18 @@
-import { SiloMeshError } from '../../base/model/errors.js'
-import { serverOfReplica } from '../../base/model/identity.js'
-import type { Logger } from '../../base/model/logger.js'
-import type { Environment, Timer } from '../../base/ports/environment.js'
-import { holdsWithin, type Limit } from '../../base/util/deadline.js'
-import type { DurableState } from '../../durable/commit/durable-state.js'
-import { partitionOfWorld, SHARED_PARTITION } from '../../durable/commit/partitions.js'
-import type { CopiedSpan } from '../../durable/ledger/core/spans.js'
-import type { StoredEntry } from '../../durable/ledger/entry.js'
-import type { Ledger } from '../../durable/ledger/ledger.js'
-import { encodeLines } from '../../durable/ledger/lines.js'
-import { heldRows } from '../../mesh/membership/core/host-entry.js'
-import { byRendezvous } from '../../mesh/overlay/core/link-plan.js'
-import type { LineBatch, NeededWrite } from '../core/copy-messages.js'
-import { type DueBatch, type HeldRun, nextBatch } from './core/passing.js'
+import { SiloMeshError } from '../base/model/errors.js'
+import { serverOfReplica } from '../base/model/identity.js'
+import type { Logger } from '../base/model/logger.js'
+import type { Environment, Timer } from '../base/ports/environment.js'
+import { holdsWithin, type Limit } from '../base/util/deadline.js'
+import type { DurableState } from '../durable/commit/durable-state.js'
+import { partitionOfWorld, SHARED_PARTITION } from '../durable/commit/partitions.js'
+import type { CopiedSpan } from '../durable/ledger/core/spans.js'
+import type { StoredEntry } from '../durable/ledger/entry.js'
+import type { Ledger } from '../durable/ledger/ledger.js'
+import { encodeLines } from '../durable/ledger/lines.js'
+import { heldRows } from '../mesh/membership/core/host-entry.js'
+import { byRendezvous } from '../mesh/overlay/core/link-plan.js'
+import type { LineBatch, NeededWrite } from './core/copy-messages.js'
+import { type DueBatch, type HeldRun, lastLineOf, nextBatch } from './core/passing.js'
 
 /** So many keepers get each line, so that the history of servers that are gone survives the loss of one. */
 export const KEEPERS_FED = 2
@@ -202,10 +202,10 @@ export class LineSender {
     const placed = read.filter(({ position }) => position <= run.upTo)
     const entries = placed.map(({ entry, position }) => ({ ...entry, origin: { run: run.id, position } }))
     const needs = await this.writesOf(entries)
-    const upTo = placed.at(-1)?.position ?? Math.max(after, run.upTo)
+    const upTo = placed.at(-1)?.position ?? Math.max(after, lastLineOf(run))
     const nowMs = wholeMs(environment.clock.wallMs())
     const times = entries.map(({ timeMs }) => wholeMs(timeMs))
-    const isLast = end !== undefined && upTo >= run.upTo
+    const isLast = end !== undefined && upTo >= lastLineOf(run)
     if (isLast && run.isCurrent) times.push(nowMs)
     const { beganMs, id, previous } = run
     const replica = run.isCurrent ? durableState.incarnation.replica : run.replica

@@ -1,16 +1,16 @@
-import { MAX_DEFINITIONS_ASKED } from '../../audit/core/inquiry-messages.js'
-import { definitionHash } from '../../base/model/items/large-item.js'
-import type { Limit } from '../../base/util/deadline.js'
-import { unpackItem } from '../../durable/ledger/item-text.js'
-import type { RollbackAccess } from '../access/rollback.js'
-import { askLedger } from '../ask-ledger.js'
+import { definitionHash } from '../base/model/items/large-item.js'
+import type { Limit } from '../base/util/deadline.js'
+import { unpackItem } from '../durable/ledger/item-text.js'
+import { askLedger } from './ask-ledger.js'
+import { MAX_DEFINITIONS_ASKED } from './core/search.js'
+import type { HistoryParts } from './history-parts.js'
 
 /** Finds the texts of large items that no storage holds any more, in the lines of their withdrawals on any server. */
 export class LargeItemTexts {
   /** The servers that have not answered, and are not waited for again. */
   readonly away = new Set<string>()
 
-  constructor(private readonly core: RollbackAccess) {}
+  constructor(private readonly core: HistoryParts) {}
 
   /** Returns the whole text of each of these keys for which a ledger or a copy has it. @throws DiskError */
   async find(keys: readonly string[], limit: Limit): Promise<Map<string, string>> {

@@ -2,7 +2,7 @@
  * Decides what a server sends to a keeper next, and whether the keeper takes it. The keeper's answer is the only state: each
  * batch names the position that it follows, so a repeat, a restart or a restore on either side never stores a line twice.
  */
-import type { CopiedSpan, OwnRun } from '../../../durable/ledger/core/spans.js'
+import type { CopiedSpan, OwnRun } from '../../durable/ledger/core/spans.js'
 
 /** How far a keeper's copy of a run reaches. */
 export interface HeldRun {
@@ -36,13 +36,18 @@ export function nextBatch(
   for (const run of runs.slice(first)) {
     const copy = heldOf(run)
     const isOpen = run.isCurrent && !isEnding
-    if (copy && copy.upTo >= run.upTo && (copy.isEnded || isOpen)) continue
+    if (copy && copy.upTo >= lastLineOf(run) && (copy.isEnded || isOpen)) continue
     if (!run.isCurrent && run.upTo <= floor) continue
     const follows = copy?.upTo ?? 0
     const skipped = floor > run.start ? floor : run.isShortened ? run.start : 0
     return { run, follows, after: Math.max(follows, skipped) }
   }
   return undefined
+}
+
+/** The position up to which a copy of the run must reach. It is 0 without lines, or the copy would seem to have some that the ledger lacks. */
+export function lastLineOf({ isShortened, start, upTo }: OwnRun): number {
+  return upTo === start && !isShortened ? 0 : upTo
 }
 
 export function heldRunOf(spans: readonly CopiedSpan[]): HeldRun {

@@ -1,20 +1,14 @@
-import { type CopyPart, overlaps, type ServerHistory } from '../../audit/copies/core/server-history.js'
-import type { LedgerSearch } from '../../audit/core/inquiry-messages.js'
-import {
-  AWAY,
-  isAway,
-  type LedgerSource,
-  type PageCursor,
-  type ServerLedger,
-  UNPAGED,
-} from '../../audit/mesh-ledger.js'
-import { AbortedError } from '../../base/model/errors.js'
-import type { Limit } from '../../base/util/deadline.js'
-import { LINE_LAG_MS } from '../../durable/ledger/core/reversals.js'
-import { originIn, type Positions, type RunRanges } from '../../durable/ledger/core/spans.js'
-import type { RollbackAccess } from '../access/rollback.js'
-import { askLedger } from '../ask-ledger.js'
-import { historiesOf, type Stops, stopsAmong } from './survey.js'
+import { AbortedError } from '../base/model/errors.js'
+import type { Limit } from '../base/util/deadline.js'
+import { LINE_LAG_MS } from '../durable/ledger/core/reversals.js'
+import { originIn, type Positions, type RunRanges } from '../durable/ledger/core/spans.js'
+import { askLedger } from './ask-ledger.js'
+import type { LedgerSearch } from './core/search.js'
+import { type CopyPart, overlaps, type ServerHistory } from './core/server-history.js'
+import { isAway, type LedgerShortfall, type LedgerSource, shortfallsOf } from './core/shortfalls.js'
+import type { HistoryParts } from './history-parts.js'
+import { AWAY, type PageCursor, type ServerLedger, UNPAGED } from './mesh-ledger.js'
+import { type Survey, surveyOf } from './survey.js'
 
 /** Follows a keeper's name to name its copies, in a cursor and among the answers. No server's name has a slash. */
 const COPIES = '/copies'
@@ -30,7 +24,7 @@ export interface AllLedgers {
   /** The given cursor, with the choices to which later pages must keep. */
   readonly cursor: PageCursor
   /** Turns the sources of the merged answers into one for each server whose lines are included or missing. */
-  describe(sources: readonly LedgerSource[]): LedgerSource[]
+  describe(sources: readonly LedgerSource[]): { servers: LedgerSource[]; shortfalls: LedgerShortfall[] }
 }
 
 /**
@@ -38,7 +32,7 @@ export interface AllLedgers {
  * @throws AbortedError, DiskError
  */
 export async function searchAll(
-  core: RollbackAccess,
+  core: HistoryParts,
   search: LedgerSearch,
   before: PageCursor,
   limit: Limit,
@@ -48,8 +42,8 @@ export async function searchAll(
   const keepers = keepersFor(answers, before)
   const preferredFor = (id: string) =>
     keepers.find(({ serverId }) => before.has(id + FROM + serverId))?.serverId
-  const stops = await stopsAmong(core, answers, limit)
-  const histories = historiesOf(core, answers, stops, keepers, preferredFor)
+  const survey = await surveyOf(core, answers, limit, { keepers, preferredFor })
+  const histories = new Map(survey.histories)
   const cursor = new Map(before)
   for (const { serverId } of keepers) cursor.set(serverId + COPIES, before.get(serverId + COPIES) ?? UNREAD)
   for (const answer of answers) noteSource(cursor, answer, histories.get(answer.serverId))
@@ -78,7 +72,10 @@ export async function searchAll(
   return {
     ledgers: [...answers, ...copies],
     cursor,
-    describe: (all) => describe(all, histories, stops, search),
+    describe(all) {
+      const servers = describe(all, { ...survey, histories }, search)
+      return { servers, shortfalls: servers.flatMap(shortfallsOf) }
+    },
   }
 }
 
@@ -124,7 +121,7 @@ export function rangesOf(parts: readonly CopyPart[]): RunRanges {
 }
 
 async function askMember(
-  core: RollbackAccess,
+  core: HistoryParts,
   serverId: string,
   search: LedgerSearch,
   before: number | undefined,
@@ -147,16 +144,16 @@ function keepersFor(answers: readonly ServerLedger[], before: PageCursor): Serve
 
 function describe(
   sources: readonly LedgerSource[],
-  histories: ReadonlyMap<string, ServerHistory>,
-  stops: Stops,
+  { histories, stops }: Survey,
   search: LedgerSearch,
 ): LedgerSource[] {
   const servers = new Map(sources.map((source) => [source.serverId, source]))
   const failed = new Set<string>()
-  for (const { serverId, state } of sources.filter((source) => source.serverId.endsWith(COPIES))) {
+  for (const { error, serverId, state } of sources.filter((source) => source.serverId.endsWith(COPIES))) {
     const keeper = serverId.slice(0, -COPIES.length)
     servers.delete(serverId)
-    if (state !== 'answered') servers.set(keeper, { ...servers.get(keeper)!, state })
+    if (state !== 'answered')
+      servers.set(keeper, { ...servers.get(keeper)!, state, ...(error !== undefined && { error }) })
     if (state !== 'answered' && state !== 'truncated') failed.add(keeper)
   }
   for (const [serverId, { atMs }] of stops)

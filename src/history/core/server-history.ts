@@ -2,11 +2,11 @@
  * The lines of one server name may lie in its own ledger and with several keepers, in parts that overlap. This gives each line
  * exactly one source, and finds the times for which no source may have all lines.
  */
-import type { ReplicaId } from '../../../base/model/identity.js'
-import { grouped } from '../../../base/util/grouped.js'
-import type { CopiedSpan, OwnRun, Positions, Run } from '../../../durable/ledger/core/spans.js'
-import type { UnsureMoves } from '../../../durable/ledger/core/unsure.js'
-import type { StoppedMember } from '../../../mesh/membership/core/stopped-member.js'
+import type { ReplicaId } from '../../base/model/identity.js'
+import { grouped } from '../../base/util/grouped.js'
+import type { CopiedSpan, OwnRun, Positions, Run } from '../../durable/ledger/core/spans.js'
+import type { UnsureMoves } from '../../durable/ledger/core/unsure.js'
+import type { StoppedMember } from '../../mesh/membership/core/stopped-member.js'
 
 /** A stretch of wall time. */
 export interface LedgerPeriod {

@@ -8,9 +8,8 @@ import { encodeLines, entryBytes } from '../durable/ledger/lines.js'
 import { newestOf } from '../durable/ledger/store.js'
 import { LedgerSums } from '../durable/ledger/sums.js'
 import { MAX_SPANS } from './core/copy-messages.js'
-import { type LedgerSearch, MAX_ANSWER_BYTES, MAX_SUMS_SENT, type Reply } from './core/inquiry-messages.js'
+import { type LedgerReply, type LedgerSearch, MAX_ANSWER_BYTES, MAX_SUMS_SENT } from './core/search.js'
 
-type LedgerReply = Extract<Reply, { type: 'ledger' }>
 type Searchable = Pick<Ledger | CopyStore, 'backwards'>
 
 const NOTHING = { positions: [], isTruncated: false, hasOlder: false, sums: [], gaps: 0 }

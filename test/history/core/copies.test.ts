@@ -1,7 +1,7 @@
 import t from 'tap'
-import { continues, nextBatch } from '../../../../src/audit/copies/core/passing.js'
-import { type HistoryFacts, historyOf } from '../../../../src/audit/copies/core/server-history.js'
-import type { CopiedSpan, OwnRun, Run } from '../../../../src/durable/ledger/core/spans.js'
+import type { CopiedSpan, OwnRun, Run } from '../../../src/durable/ledger/core/spans.js'
+import { continues, nextBatch } from '../../../src/history/core/passing.js'
+import { type HistoryFacts, historyOf } from '../../../src/history/core/server-history.js'
 
 const FIRST: Run = { id: 'zone/first', replica: 'zone@1', beganMs: 1_000, previous: undefined }
 const SECOND: Run = { id: 'zone/second', replica: 'zone@2', beganMs: 5_000, previous: FIRST.id }

@@ -10,7 +10,7 @@ import {
 import type { WireValue } from '../../base/codec/wire-value.js'
 import type { ReplicaId } from '../../base/model/identity.js'
 import type { CopiedSpan, OwnRun, Positions, Run, RunRanges } from '../../durable/ledger/core/spans.js'
-import type { HeldRun } from '../copies/core/passing.js'
+import type { HeldRun } from './passing.js'
 
 /** The most runs or spans in one message. The oldest are left out beyond it, and count as missing. */
 export const MAX_SPANS = 8_192

@@ -1,50 +1,17 @@
 import { InvalidArgumentError } from '../base/model/errors.js'
 import { inSlices, type Pacing } from '../base/util/slices.js'
-import { serverOfRun } from '../durable/ledger/core/spans.js'
+import { originIn, serverOfRun } from '../durable/ledger/core/spans.js'
 import type { LedgerGroup, LedgerSum } from '../durable/ledger/entry.js'
 import { type LedgerEntry, passes, type StoredEntry, shownEntry } from '../durable/ledger/entry.js'
 import { decodeLine, linesIn } from '../durable/ledger/lines.js'
 import { LedgerSums } from '../durable/ledger/sums.js'
-import type { LedgerPeriod } from './copies/core/server-history.js'
-import type { LedgerDetails, LedgerSearch, Reply } from './core/inquiry-messages.js'
+import type { FailedReply, LedgerDetails, LedgerReply, LedgerSearch } from './core/search.js'
+import type { LedgerShortfall, LedgerSource } from './core/shortfalls.js'
 
 /** A ledger entry, with the server that wrote it. */
 export type MeshLedgerEntry = LedgerEntry & {
   /** Name of that server. */
   readonly serverId: string
-}
-
-/** What one server contributed to a search of all ledgers. */
-export interface LedgerSource {
-  /** Name of the server. */
-  readonly serverId: string
-  /**
-   * - 'answered': its newest matching lines are included.
-   * - 'truncated': its answer was too large, so older lines or the smallest sums are left out.
-   * - 'no-ledger': it keeps no ledger.
-   * - 'unreachable': this server has no link to it.
-   * - 'silent': it did not answer in time, or runs a version that does not know the question.
-   * - 'gone': it has left or was retired. It is listed only if it has lines, or may have had some, in the time range.
-   */
-  readonly state: 'answered' | 'truncated' | 'no-ledger' | 'unreachable' | 'silent' | 'gone'
-  /**
-   * Set if it has not answered because it has stopped with a standing report: the time at which its ledger ends. The search then
-   * lacks only what the other fields name.
-   */
-  readonly stoppedAtMs?: number
-  /** The keepers from whose copies some of its lines come, or those of an earlier server of that name. */
-  readonly copiedBy?: readonly string[]
-  /** The periods within the search of which neither its ledger nor a copy is known to have all lines. */
-  readonly missing?: readonly LedgerPeriod[]
-  /** Set if those copies lack the lines of its machines, which are never copied. */
-  readonly lacksMachines?: boolean
-  /** The worlds whose lines those copies lack, because the keeper does not host them. */
-  readonly lacksWorlds?: readonly string[]
-  /**
-   * Set if the search reaches back further than its ledger: the time before which it has removed its lines. In a search by scope,
-   * the lines of earlier versions count as removed.
-   */
-  readonly keptSinceMs?: number
 }
 
 /** The result of `node.ledger.search()`. */
@@ -53,6 +20,8 @@ export interface MeshLedger {
   readonly entries: readonly MeshLedgerEntry[]
   /** Every server that can write, this one included, and those that are gone. */
   readonly servers: readonly LedgerSource[]
+  /** What the result lacks, apart from gaps. It is empty if the ledgers cover the search. */
+  readonly shortfalls: readonly LedgerShortfall[]
   /** Set if there are older entries. The same search with this value as `before` returns them. */
   readonly next: string | undefined
 }
@@ -67,6 +36,8 @@ export interface MeshLedgerSums {
   readonly gaps: number
   /** Every server that can write, this one included, and those that are gone. */
   readonly servers: readonly LedgerSource[]
+  /** What the result lacks, apart from gaps. It is empty if the ledgers cover the search. */
+  readonly shortfalls: readonly LedgerShortfall[]
 }
 
 export interface ServerLedger extends LedgerSource {
@@ -82,21 +53,12 @@ export const UNPAGED = -1
 /** In a cursor, marks a server whose lines come from copies, and must go on doing so although it may have returned. */
 export const AWAY = -2
 
-/** Whether a source may lack lines of players, apart from those that its ledger has removed. */
-export function lacksLines({ lacksWorlds, missing, state, stoppedAtMs }: LedgerSource): boolean {
-  const isAccountedFor = state === 'answered' || state === 'gone' || stoppedAtMs !== undefined
-  return !isAccountedFor || missing !== undefined || lacksWorlds !== undefined
-}
-
-export function isAway({ state }: Pick<LedgerSource, 'state'>): boolean {
-  return state === 'unreachable' || state === 'silent'
-}
-
 export function readReply(
   serverId: string,
   search: LedgerSearch,
-  reply: Extract<Reply, { type: 'ledger' }> | undefined,
+  reply: LedgerReply | FailedReply | undefined,
 ): ServerLedger {
+  if (reply?.type === 'failed') return { serverId, state: 'silent', error: reply.error, entries: [] }
   if (!reply?.lines) return { serverId, state: reply ? 'no-ledger' : 'silent', entries: [] }
   const { details } = reply
   if ((search.scope ?? search.pattern) !== undefined && !details?.hasScopes)
@@ -120,25 +82,26 @@ export function readReply(
 
 /**
  * Makes one page of the servers' answers. It takes entries from the end of each answer, so that one position for each
- * server separates this page from the next even if times repeat or a clock has stepped back.
+ * server separates this page from the next even if times repeat or a clock has stepped back. `runs` has the id of each entry's run.
  */
 export function mergeLedgers(
   ledgers: readonly ServerLedger[],
   limit: number,
   before: PageCursor,
-): MeshLedger {
+): Omit<MeshLedger, 'shortfalls'> & { readonly runs: ReadonlyMap<MeshLedgerEntry, string | undefined> } {
   const piles = ledgers.map((ledger) => ({ ...ledger, left: ledger.entries.length }))
   const topMs = ({ entries, left }: (typeof piles)[number]) =>
     entries[left - 1]?.timeMs ?? Number.NEGATIVE_INFINITY
-  const page: MeshLedgerEntry[] = []
-  while (page.length < limit) {
+  const runs = new Map<MeshLedgerEntry, string | undefined>()
+  while (runs.size < limit) {
     const pile = piles.reduce((newest, each) => (topMs(each) >= topMs(newest) ? each : newest))
     if (pile.left === 0) break
     const entry = pile.entries[--pile.left]!
-    page.push({
-      ...shownEntry(entry),
-      serverId: entry.origin ? serverOfRun(entry.origin.run) : pile.serverId,
-    })
+    const origin = entry.origin ?? originIn(pile.details?.runs ?? [], pile.details?.positions[pile.left] ?? 0)
+    runs.set(
+      { ...shownEntry(entry), serverId: origin ? serverOfRun(origin.run) : pile.serverId },
+      origin?.run,
+    )
     // That server's next line may be newer than all that are left here.
     if (pile.left === 0 && pile.details?.hasOlder) break
   }
@@ -153,7 +116,8 @@ export function mergeLedgers(
   const hasOlder = piles.some(({ details, left }) => details && (left > 0 || details.hasOlder))
   return {
     // The sort is stable, so lines of one server with equal times keep their order.
-    entries: page.reverse().sort((left, right) => left.timeMs - right.timeMs),
+    entries: [...runs.keys()].reverse().sort((left, right) => left.timeMs - right.timeMs),
+    runs,
     servers,
     next: hasOlder ? Buffer.from(JSON.stringify([...cursor])).toString('base64url') : undefined,
   }
@@ -177,7 +141,7 @@ export async function mergeSums(
   ledgers: readonly ServerLedger[],
   groupBy: readonly LedgerGroup[],
   presentKey: (item: string) => string,
-): Promise<MeshLedgerSums> {
+): Promise<Omit<MeshLedgerSums, 'shortfalls'>> {
   const all = new LedgerSums(groupBy)
   const servers: LedgerSource[] = []
   for (const ledger of ledgers) {
@@ -194,6 +158,11 @@ export async function mergeSums(
   return { sums, total: sums.length, gaps: all.gaps, servers }
 }
 
-function sourceOf({ keptSinceMs, serverId, state }: LedgerSource): LedgerSource {
-  return { serverId, state, ...(keptSinceMs !== undefined && { keptSinceMs }) }
+function sourceOf({ error, keptSinceMs, serverId, state }: LedgerSource): LedgerSource {
+  return {
+    serverId,
+    state,
+    ...(error !== undefined && { error }),
+    ...(keptSinceMs !== undefined && { keptSinceMs }),
+  }
 }

@@ -1,0 +1,32 @@
+import type { Limit } from '../base/util/deadline.js'
+import type { LedgerFilter } from '../durable/ledger/entry.js'
+import { MAX_LINES_ASKED } from './core/search.js'
+import type { LedgerShortfall } from './core/shortfalls.js'
+import type { HistoryParts } from './history-parts.js'
+import { type MeshLedgerEntry, mergeLedgers, readCursor } from './mesh-ledger.js'
+import { searchAll } from './search-all.js'
+
+/** An entry with the id of the run that wrote it, unless a version before 0.6.0 did. */
+export type ReadEntry = MeshLedgerEntry & { readonly run: string | undefined }
+
+/** Reads all matching entries of all ledgers and copies, oldest first, and says what is missing. @throws AbortedError, DiskError */
+export async function readLines(
+  core: HistoryParts,
+  filter: LedgerFilter,
+  limit: Limit,
+): Promise<{ entries: ReadEntry[]; shortfalls: LedgerShortfall[] }> {
+  const search = { ...filter, limit: MAX_LINES_ASKED }
+  const entries: ReadEntry[] = []
+  const shortfalls = new Map<string, LedgerShortfall>()
+  let before: string | undefined
+  do {
+    const { cursor, describe, ledgers } = await searchAll(core, search, readCursor(before), limit)
+    const page = mergeLedgers(ledgers, search.limit, cursor)
+    entries.unshift(...page.entries.map((entry) => ({ ...entry, run: page.runs.get(entry) })))
+    before = page.next
+    // The next page continues an answer that was cut for its size.
+    for (const shortfall of describe(page.servers).shortfalls)
+      if (shortfall.cause !== 'truncated' || !before) shortfalls.set(shortfall.message, shortfall)
+  } while (before)
+  return { entries, shortfalls: [...shortfalls.values()] }
+}
