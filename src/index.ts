@@ -419,7 +419,7 @@ export type { Players, RestoreOptions, RestorePlanOptions } from './node/api/pla
 export type { HolderOptions, HolderRanking, RankedHolder } from './node/players/holders.js'
 export type { LentSaves, SavedStack } from './node/players/lent-saves.js'
 export type { RestoreResult } from './node/players/restore.js'
-export type { NetMove, RestorePlan } from './node/players/restore-plan.js'
+export type { NetMove, RestorePlan, WithheldChange } from './node/players/restore-plan.js'
 export type { ItemAmount } from './node/players/save-reader.js'
 
 // Backends, and the ports for writing your own

@@ -11,10 +11,10 @@ import { toWire } from '../wire.js'
 type Choice = HandlerInput<typeof playerRoutes.player_restore_plan>
 
 export function playerHandlers({ node, saves }: ServedNode): Handlers<typeof playerRoutes> {
-  const optionsOf = ({ at_ms: atMs, save, timeout_ms: timeoutMs }: Choice) => {
+  const optionsOf = ({ at_ms: atMs, pattern, save, timeout_ms: timeoutMs }: Choice) => {
     if ((save === undefined) === (atMs === undefined))
       throw new InvalidArgumentError('exactly one of save and at_ms expected')
-    return { to: (save ?? atMs)!, saves, timeoutMs }
+    return { to: (save ?? atMs)!, pattern, saves, timeoutMs }
   }
   return {
     holders: async ({ pattern, ...options }) =>
@@ -33,8 +33,13 @@ export function playerHandlers({ node, saves }: ServedNode): Handlers<typeof pla
     },
     player_restore_plan: async (choice) =>
       describePlan(await node.players.planRestore(choice.player, optionsOf(choice))),
-    player_restore: async ({ accept_doubling: acceptDoubling, revision, ...choice }) => {
-      const options = { ...optionsOf(choice), acceptDoubling, revision }
+    player_restore: async ({
+      accept_doubling: acceptDoubling,
+      accept_items: acceptItems,
+      revision,
+      ...choice
+    }) => {
+      const options = { ...optionsOf(choice), acceptDoubling, acceptItems, revision }
       const { undo = null, ...plan } = await node.players.restore(choice.player, options)
       return { ...describePlan(plan), undo }
     },
@@ -47,12 +52,14 @@ function describePlan({
   moves,
   save: { id, keptFor, reason, timeMs },
   unpaid,
+  withheld,
   ...plan
 }: RestorePlan) {
   return toWire({
     ...plan,
     save: { id, timeMs, reason, keptFor },
     changes: changes.map(labelled),
+    withheld: withheld.map(labelled),
     moves: moves.map(labelled),
     unpaid: unpaid.map(labelled),
   })

@@ -17,11 +17,33 @@ const earlierSave = {
   kept_for: nullableText,
 }
 /** Exactly one of `save` and `at_ms` chooses the earlier save. */
-const choice = { player: v.string(), save: optionalText, at_ms: optionalNumber, timeout_ms: timeoutMs }
+const choice = {
+  player: v.string(),
+  save: optionalText,
+  at_ms: optionalNumber,
+  pattern: optionalText,
+  timeout_ms: timeoutMs,
+}
+const holders = v.array(
+  v.object({ kind: v.picklist(['storage', 'player']), id: v.string(), world: nullableText, quantity }),
+)
 const plan = {
   save: v.object(earlierSave),
   revision: v.string(),
   changes: amounts,
+  // Version 0.6.0 sends neither of these two.
+  withheld: v.optional(
+    v.array(
+      v.object({
+        ...itemAmount,
+        cause: v.picklist(['held', 'doubt']),
+        reason: v.string(),
+        follows: v.optional(nullableText),
+        holders,
+      }),
+    ),
+  ),
+  unsearched: v.optional(texts),
   moves: v.array(v.object({ ...itemAmount, storage: v.string(), world: nullableText })),
   unpaid: amounts,
   uncovered: texts,
@@ -40,9 +62,7 @@ export const playerRoutes = {
       limit: v.exactOptional(v.pipe(v.number(), v.integer(), v.minValue(1), v.maxValue(MAX_BROWSED))),
     },
     v.object({
-      holders: v.array(
-        v.object({ kind: v.picklist(['storage', 'player']), id: v.string(), world: nullableText, quantity }),
-      ),
+      holders,
       count: v.number(),
       total: quantity,
       unreadable: v.number(),
@@ -80,7 +100,7 @@ export const playerRoutes = {
   player_restore: call(
     'POST /v1/player/restore',
     "Restore a player's items to an earlier save",
-    { ...choice, revision: optionalText, accept_doubling: flag },
+    { ...choice, revision: optionalText, accept_doubling: flag, accept_items: v.exactOptional(texts) },
     v.object({ ...plan, undo: nullableText }),
   ),
 }

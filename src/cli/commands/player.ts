@@ -10,6 +10,7 @@ const SAVE_ID = /^[0-9a-f]{12}$/
 const RESTORING = `
 The player gets the items of the earlier save, together with every move through a storage since. What was lost outside
 storages returns, and what was gained outside them goes. The rest of the save stays. The player must be offline.
+A unique item that somebody still has is left out, and the plan says who has it.
 Saves that the Java client stores are not covered.`
 
 /** Below `silo-mesh saves`: the support desk. */
@@ -28,8 +29,14 @@ export function addPlayerCommands(saves: Command, context: CommandContext): void
       'the id of an earlier save, or a time like 18:00 or 2h, which chooses the last save until then',
       saveOrMoment,
     )
+    .option('--pattern <pattern>', "return only the matching items, such as '*_sword', and take nothing away")
     .option('--dry-run', 'only show the plan')
     .option('--accept-doubling', 'go ahead although the plan says that items will probably be doubled')
+    .option(
+      '--accept-item <item>',
+      'also restore this item, which the plan leaves out; may be repeated',
+      (item: string, before: string[] = []) => [...before, item],
+    )
     .option('-y, --yes', 'do not ask')
     .addHelpText('after', RESTORING)
     .action((options: RestoreCommandOptions) => restorePlayer(context, options))

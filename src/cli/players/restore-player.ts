@@ -14,7 +14,9 @@ import { nameOf, type PlayerOptions, READING_MS, reasonOf } from './show-player.
 export interface RestoreCommandOptions extends PlayerOptions {
   readonly to: string | Moment
   readonly dryRun?: boolean
+  readonly pattern?: string
   readonly acceptDoubling?: boolean
+  readonly acceptItem?: readonly string[]
   readonly yes?: boolean
 }
 
@@ -22,8 +24,8 @@ type Plan = Given<'player_restore_plan'>
 
 export async function restorePlayer(context: CommandContext, options: RestoreCommandOptions): Promise<void> {
   const { stderr, stdout } = context
-  const { acceptDoubling = false, json, player, timeoutMs } = options
-  const common = { player, timeout_ms: timeoutMs }
+  const { acceptDoubling = false, json, pattern, player, timeoutMs } = options
+  const common = { player, timeout_ms: timeoutMs, ...(pattern !== undefined && { pattern }) }
   const waitMs = timeoutMs + READING_MS
   const plan = await ask(
     context,
@@ -32,12 +34,15 @@ export async function restorePlayer(context: CommandContext, options: RestoreCom
     { ...common, ...choiceOf(context, options) },
     waitMs,
   )
-  if (!json) await printPlan(context, options, plan)
-  if (options.dryRun || plan.changes.length === 0) {
+  const accepted = acceptedOf(plan, options)
+  if (!json) await printPlan(context, options, plan, accepted)
+  if (options.dryRun || (plan.changes.length + accepted.length === 0 && !plan.needs_consent)) {
     if (json) printJson(stdout, { ...plan, undo: null })
     return
   }
-  if (plan.needs_consent && !acceptDoubling) {
+  const isAllInDoubt = plan.changes.length === 0 && accepted.length === 0
+  const hasDoubts = plan.changes.length > 0 ? plan.needs_consent : isAllInDoubt
+  if (hasDoubts && !acceptDoubling) {
     if (json) printJson(stdout, { ...plan, undo: null })
     throw new RefusedError(
       'this restore may double items, so nothing has changed. Pass --accept-doubling to consent',
@@ -45,7 +50,11 @@ export async function restorePlayer(context: CommandContext, options: RestoreCom
   }
   await confirm(context, 'Go ahead?', options.yes)
   // A consent to one plan must not cover the doubts that arise while its owner reads it.
-  const consent = { accept_doubling: plan.needs_consent, revision: plan.revision }
+  const consent = {
+    accept_doubling: acceptDoubling && (plan.uncovered.length > 0 || plan.unpaid.length > 0),
+    revision: plan.revision,
+    ...(accepted.length > 0 && { accept_items: accepted }),
+  }
   const done = await ask(
     context,
     options,
@@ -63,6 +72,21 @@ export async function restorePlayer(context: CommandContext, options: RestoreCom
     )
 }
 
+/** The keys of the withheld items to which the operator has consented. @throws RefusedError if a named one is not in the plan */
+function acceptedOf(
+  { changes, withheld = [] }: Plan,
+  { acceptDoubling, acceptItem = [] }: RestoreCommandOptions,
+): string[] {
+  const unknown = acceptItem.find((item) => ![...changes, ...withheld].some((each) => each.item === item))
+  if (unknown !== undefined && withheld.length > 0)
+    throw new RefusedError(
+      `the plan has no change of ${plain(unknown)}. Give --accept-item the item exactly as --dry-run prints it`,
+    )
+  return withheld.flatMap(({ cause, follows, item }) =>
+    acceptItem.includes(follows ?? item) || (cause === 'doubt' && acceptDoubling) ? item : [],
+  )
+}
+
 function choiceOf({ environment, stderr }: CommandContext, { to }: RestoreCommandOptions) {
   if (typeof to === 'string') return { save: to }
   const nowMs = environment.clock.wallMs()
@@ -71,14 +95,28 @@ function choiceOf({ environment, stderr }: CommandContext, { to }: RestoreComman
   return { at_ms: to.at(nowMs) }
 }
 
-async function printPlan(context: CommandContext, options: PlayerOptions, plan: Plan): Promise<void> {
+async function printPlan(
+  context: CommandContext,
+  options: PlayerOptions,
+  plan: Plan,
+  accepted: readonly string[],
+): Promise<void> {
   const { stderr, stdout } = context
-  const { changes, moves, save, skipped, uncovered, unpaid } = plan
+  const { moves, save, skipped, uncovered, unpaid, unsearched = [], withheld = [] } = plan
+  const consented = withheld.filter(({ item }) => accepted.includes(item))
+  const leftOut = withheld.filter(({ item }) => !accepted.includes(item))
+  const changes = [...plan.changes, ...consented]
   const display = await displayOf(context, options)
   stdout.write(`earlier save ${save.id} of ${isoTime(save.time_ms)} (${reasonOf(save)})\n`)
   const cellsOf = (each: Plan['changes'][number]) => [nameOf(each), display.change(each.item, each.amount)]
-  if (changes.length === 0) stdout.write('the player already has these items, so nothing changes\n')
-  else printTable(stdout, ['the restore changes', 'by'], changes.map(cellsOf))
+  if (changes.length > 0) printTable(stdout, ['the restore changes', 'by'], changes.map(cellsOf))
+  else if (leftOut.length === 0) stdout.write('the player already has these items, so nothing changes\n')
+  if (leftOut.length > 0)
+    printTable(
+      stdout,
+      ['left out without --accept-item', 'by', 'because'],
+      leftOut.map((each) => [...cellsOf(each), each.reason]),
+    )
   if (moves.length > 0)
     printTable(
       stdout,
@@ -86,6 +124,10 @@ async function printPlan(context: CommandContext, options: PlayerOptions, plan: 
       moves.map((move) => [...cellsOf(move), placeName(move)]),
     )
   const warnings = [
+    ...consented.map((each) => `${nameOf(each)} may be doubled, because ${each.reason}`),
+    ...(unsearched.length > 0
+      ? [`the unique items that return were not looked for in ${unsearched.join('; ')}`]
+      : []),
     ...uncovered.map((reason) => `${reason}, so what has moved through storages may be doubled or lost`),
     ...unpaid.map(
       (each) =>
@@ -100,5 +142,5 @@ async function printPlan(context: CommandContext, options: PlayerOptions, plan: 
     warnings.push(
       'the player also gets back what was taken from storages and then lost. A rollback of those withdrawals returns it a second time, so limit any rollback with --storage to where the loot went',
     )
-  for (const warning of warnings) stderr.write(`warning: ${warning}\n`)
+  for (const warning of warnings) stderr.write(`warning: ${plain(warning)}\n`)
 }

@@ -9,7 +9,14 @@ import type { LedgerView } from './ledger-view.js'
 
 /** The largest time that a `Date` holds. */
 const MAX_TIME_MS = 8.64e15
-const PLAN_OPTIONS = { to: true, saves: true, timeoutMs: true, signal: true } as const
+const PLAN_OPTIONS = {
+  to: true,
+  saves: true,
+  pattern: true,
+  acceptItems: true,
+  timeoutMs: true,
+  signal: true,
+} as const
 
 /** Options of `node.players.planRestore()`. */
 export interface RestorePlanOptions {
@@ -17,6 +24,10 @@ export interface RestorePlanOptions {
   readonly to: string | number
   /** The same as for `serveAdmin`. A plan needs its `store`, and a restore also its `open`. */
   readonly saves: LentSaves
+  /** Returns only the items that match this pattern, as that of `node.holders()`, and takes nothing away. */
+  readonly pattern?: string | undefined
+  /** The keys of the `withheld` items that the owner wants all the same. A unique item then exists twice. */
+  readonly acceptItems?: readonly string[] | undefined
   /** How long to wait for the ledgers of the other servers, in milliseconds. The default is 5,000. */
   readonly timeoutMs?: number | undefined
   /** Aborts the call, unless the inventory has been changed by then. */
@@ -25,7 +36,7 @@ export interface RestorePlanOptions {
 
 /** Options of `node.players.restore()`. */
 export interface RestoreOptions extends RestorePlanOptions {
-  /** The owner's consent to a plan with `needsConsent`, which may double items. */
+  /** The owner's consent to a plan with `needsConsent`, which may double items. It covers no unique item that exists already. */
   readonly acceptDoubling?: boolean | undefined
   /** The `revision` of a plan that the owner has seen. The restore is refused if the player has been saved since. */
   readonly revision?: string | undefined
@@ -65,14 +76,19 @@ export class Players {
    */
   async restore(id: string, options: RestoreOptions): Promise<RestoreResult> {
     requireKnownOptions('players.restore', options, { ...PLAN_OPTIONS, acceptDoubling: true, revision: true })
-    const request = requestOf('players.restore', id, options)
+    const request = {
+      ...requestOf('players.restore', id, options),
+      acceptDoubling: options.acceptDoubling === true,
+    }
     const makeDraft = () => draftRestore(this.#core, request)
     const draft = await makeDraft()
-    const { needsConsent, revision, uncovered, unpaid } = draft.plan
+    const { changes, needsConsent, revision, uncovered, unpaid, withheld } = draft.plan
     if ((options.revision ?? revision) !== revision) throw outdatedPlanError(draft.player.scope)
     if (needsConsent && options.acceptDoubling !== true) {
+      const doubt =
+        changes.length > 0 ? uncovered[0] : withheld.find(({ cause }) => cause === 'doubt')!.reason
       const reason =
-        uncovered[0] ?? `the earlier inventory cannot pay for the ${unpaid[0]!.item} that went into storages`
+        doubt ?? `the earlier inventory cannot pay for the ${unpaid[0]!.item} that went into storages`
       throw new ConflictError(
         `this restore may double items, because ${reason}; nothing has changed. Consent with acceptDoubling, or --accept-doubling`,
       )
@@ -83,10 +99,12 @@ export class Players {
 
 /** @throws InvalidArgumentError */
 function requestOf(call: string, id: string, options: RestorePlanOptions): PlanRequest {
-  const { saves, signal, timeoutMs = 5_000, to } = options
+  const { acceptItems = [], pattern, saves, signal, timeoutMs = 5_000, to } = options
   if (typeof to !== 'string' && !(typeof to === 'number' && Math.abs(to) <= MAX_TIME_MS))
     throw new InvalidArgumentError(
       `${call}: to must be the id of an earlier save, or a time such as Date.now() - 3_600_000`,
     )
-  return { id, to, saves: checkLentSaves(call, saves), timeoutMs, signal }
+  if (!Array.isArray(acceptItems) || acceptItems.some((item) => typeof item !== 'string'))
+    throw new InvalidArgumentError(`${call}: acceptItems must be an array of the keys in a plan's withheld`)
+  return { id, to, pattern, acceptItems, saves: checkLentSaves(call, saves), timeoutMs, signal }
 }

@@ -7,7 +7,7 @@ import { inSlices, SLICE_MS } from '../../base/util/slices.js'
 import type { NodeCore } from '../node-core.js'
 import { type Holding, scanHoldings } from '../status/storage-scan.js'
 import { checkLentSaves, type LentSaves, type SavedStack } from './lent-saves.js'
-import { allOf, SaveReader } from './save-reader.js'
+import { allOf, type HeldItems, SaveReader } from './save-reader.js'
 
 export const MAX_HOLDERS = 1_000
 
@@ -35,6 +35,8 @@ export interface RankedHolder {
   readonly quantity: bigint
 }
 
+export type Place = Omit<RankedHolder, 'quantity'>
+
 /** The result of `MeshNode.holders()`. */
 export interface HolderRanking {
   /** The largest first, and equal ones by their ids. */
@@ -48,11 +50,10 @@ export interface HolderRanking {
 }
 
 /** Keeps only the leading holders, so that a ranking needs no memory for the others. */
-class Ranking implements HolderRanking {
+class Ranking {
   readonly holders: RankedHolder[] = []
   count = 0
   total = 0n
-  unreadable = 0
 
   constructor(private readonly limit: number) {}
 
@@ -85,71 +86,92 @@ export async function rankHolders(
   checkLentSaves('holders', saves)
   const search = new ItemSearch(pattern, core.vocabulary)
   const ranking = new Ranking(limit)
-  const requireWanted = () => {
-    if (signal?.aborted) throw new AbortedError('the search for holders was aborted')
-    if (core.stopping) throw new NotRunningError('the node has stopped')
-  }
+  const requireWanted = whileWanted(core, signal)
   requireWanted()
-  await rankStorages(core, { ranking, search, requireWanted }, prefix)
-  await rankSaves(core, { ranking, search, requireWanted }, saves)
-  const { count, holders, total, unreadable } = ranking
+
+  let storage: Place | undefined
+  let inStorage = 0n
+  const turnTo = (next: Place | undefined) => {
+    if (storage) ranking.add({ ...storage, quantity: inStorage })
+    storage = next
+    inStorage = 0n
+  }
+  let unreadable = await scanStoredItems(core, requireWanted, (place, item, quantity) => {
+    if (place !== storage) turnTo(place)
+    if (place?.id.startsWith(prefix)) inStorage += search.countIn(item) * quantity
+  })
+  turnTo(undefined)
+  const mayMatch = (item: string) => search.mayBeIn(item)
+  unreadable += await scanSaves(core, saves, { requireWanted, mayMatch }, (place, held) => {
+    const quantity = held.reduce((sum, { amount, text }) => sum + search.countIn(text) * amount, 0n)
+    ranking.add({ ...place, quantity })
+  })
+  const { count, holders, total } = ranking
   return jsonSafe({ holders: holders.map(jsonSafe), count, total, unreadable })
 }
 
-interface Scan {
-  readonly ranking: Ranking
-  readonly search: ItemSearch
-  /** @throws AbortedError, NotRunningError */
-  requireWanted(): void
+/** Returns what ends a scan by throwing AbortedError or NotRunningError. */
+export function whileWanted(core: NodeCore, signal: AbortSignal | undefined): () => void {
+  return () => {
+    if (signal?.aborted) throw new AbortedError('the search for holders was aborted')
+    if (core.stopping) throw new NotRunningError('the node has stopped')
+  }
 }
 
-async function rankStorages(
+/**
+ * Visits the items of each storage one after another, all with the same object as their place. Items in transit have no place.
+ * Returns the number of damaged storages.
+ */
+export async function scanStoredItems(
   core: NodeCore,
-  { ranking, requireWanted, search }: Scan,
-  prefix: string,
-): Promise<void> {
-  let place: Holding['place']
-  let quantity = 0n
-  const turnTo = (next: Holding['place']) => {
-    requireWanted()
-    if (place) ranking.add({ kind: 'storage', id: place.storage, world: place.world, quantity })
-    place = next
-    quantity = 0n
-  }
+  requireWanted: () => void,
+  visit: (place: Place | undefined, item: string, quantity: bigint) => void,
+): Promise<number> {
+  let scanned: Holding['place']
+  let place: Place | undefined
+  let damaged = 0
   const onDamaged = () => {
-    ranking.unreadable += 1
+    damaged += 1
   }
   await inSlices(core.environment, scanHoldings(core, onDamaged), (holding) => {
-    if (holding.place !== place) turnTo(holding.place)
-    if (holding.quantity > 0 && place?.storage.startsWith(prefix))
-      quantity += search.countIn(holding.item) * BigInt(holding.quantity)
+    if (holding.place !== scanned) {
+      requireWanted()
+      scanned = holding.place
+      place = scanned && { kind: 'storage', id: scanned.storage, world: scanned.world }
+    }
+    if (holding.quantity > 0) visit(place, holding.item, BigInt(holding.quantity))
   })
-  turnTo(undefined)
+  requireWanted()
+  return damaged
 }
 
-async function rankSaves(
+/** Visits the items and debts of each stored save, as far as they may match. Returns the number of saves that cannot be read. */
+export async function scanSaves(
   core: NodeCore,
-  { ranking, requireWanted, search }: Scan,
   saves: LentSaves,
-): Promise<void> {
+  { mayMatch, requireWanted }: { mayMatch(item: string): boolean; requireWanted(): void },
+  visit: (place: Place, held: readonly HeldItems[]) => void,
+): Promise<number> {
   const { clock, scheduler } = core.environment
   const reader = new SaveReader(core.saves.itemParts, saves)
-  const isWanted = ({ item }: SavedStack) => typeof item !== 'string' || search.mayBeIn(item)
+  const isWanted = ({ item }: SavedStack) => typeof item !== 'string' || mayMatch(item)
   let hasReadOne = false
+  let unreadable = 0
   let failure: unknown
   let untilMs = clock.monotonicMs() + SLICE_MS
   for await (const { id, save } of saves.store?.readAll() ?? []) {
     requireWanted()
     try {
       if (save) {
-        const held = allOf(reader.read(save.state, `player:${id}`, isWanted))
-        const quantity = held.reduce((sum, { amount, text }) => sum + search.countIn(text) * amount, 0n)
-        ranking.add({ kind: 'player', id, world: undefined, quantity })
+        visit(
+          { kind: 'player', id, world: undefined },
+          allOf(reader.read(save.state, `player:${id}`, isWanted)),
+        )
         hasReadOne = true
-      } else ranking.unreadable += 1
+      } else unreadable += 1
     } catch (error) {
       failure ??= error
-      ranking.unreadable += 1
+      unreadable += 1
     }
     if (clock.monotonicMs() < untilMs) continue
     await nextTurn(scheduler)
@@ -157,4 +179,5 @@ async function rankSaves(
   }
   // If no save can be read, the fault is in `itemsOf` and not in the saves.
   if (failure !== undefined && !hasReadOne) throw failure
+  return unreadable
 }

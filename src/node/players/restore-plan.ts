@@ -1,4 +1,5 @@
 import { ConflictError, NotFoundError, SaveInUseError } from '../../base/model/errors.js'
+import { ItemSearch } from '../../base/model/items/item-search.js'
 import { definitionHash } from '../../base/model/items/large-item.js'
 import { contentHash } from '../../base/util/content-hash.js'
 import type { Limit } from '../../base/util/deadline.js'
@@ -6,15 +7,19 @@ import { jsonSafe } from '../../base/util/json-safe.js'
 import { isoTime } from '../../base/util/time-text.js'
 import { effectOf } from '../../durable/ledger/sums.js'
 import { LargeItemTexts } from '../../history/large-item-texts.js'
-import { openingsOf, unwrapState } from '../../items/saves/core/save-envelope.js'
+import { identityComponentOf, openingsOf, unwrapState } from '../../items/saves/core/save-envelope.js'
 import { markOfStored, parseSaveMark } from '../../items/saves/core/save-mark.js'
 import type { EarlierSave } from '../../items/saves/save-archive.js'
 import type { NodeCore } from '../node-core.js'
 import type { ItemHistory } from '../rollback/core/item-history.js'
 import { itemHistoryOf } from '../rollback/item-history-of.js'
 import { type Count, restoration } from './core/restoration.js'
+import { UniqueItems } from './core/unique-items.js'
+import { type Objection, withhold } from './core/withholding.js'
+import type { RankedHolder } from './holders.js'
 import { type LentSaves, requireLent } from './lent-saves.js'
 import { type LinesAfterMark, linesAfterMark } from './lines-after-mark.js'
+import { doubtedItems, heldItems } from './objections.js'
 import { allOf, type Belongings, type ItemAmount, SaveReader } from './save-reader.js'
 import { readPlayer, type StoredPlayer, serversAwaitedBy } from './stored-player.js'
 
@@ -28,6 +33,18 @@ export interface NetMove extends ItemAmount {
   readonly world: string | undefined
 }
 
+/** A change that a restore leaves out, unless `acceptItems` names its `item`. */
+export interface WithheldChange extends ItemAmount {
+  /** 'held': it is or holds a unique item that exists already. 'doubt': its amount may be wrong, and `acceptDoubling` includes it too. */
+  readonly cause: 'held' | 'doubt'
+  /** Says in a sentence where the item is, or what is in doubt. */
+  readonly reason: string
+  /** Set if it is left out only because it may be another state of that item. Consent to that one includes it. */
+  readonly follows?: string | undefined
+  /** Up to ten storages and players that have the unique item. */
+  readonly holders: readonly RankedHolder[]
+}
+
 /** What a restore would do. Whatever it gives back may exist twice, if the player has dropped it or handed it over. */
 export interface RestorePlan {
   /** The earlier save. Its `state` is the game's own, so that the game can copy more than items from it. */
@@ -36,6 +53,10 @@ export interface RestorePlan {
   readonly revision: string
   /** What the player gets, or with a negative amount gives up. */
   readonly changes: readonly ItemAmount[]
+  /** The further changes that need the owner's consent. The restore makes the others without them. */
+  readonly withheld: readonly WithheldChange[]
+  /** Where the plan could not look for the unique items that return. It never sees the ground, or the game's own chests. */
+  readonly unsearched: readonly string[]
   /** The moves through storages since the earlier save, which stay as they are. */
   readonly moves: readonly NetMove[]
   /** What has gone into storages although the earlier inventory lacks it. It stays there, and its ingredients return. */
@@ -44,7 +65,7 @@ export interface RestorePlan {
   readonly uncovered: readonly string[]
   /** The keys of the items that stay as they are, because their amount is no whole number or their text is not known. */
   readonly skipped: readonly string[]
-  /** Whether the restore would change something although `unpaid` or `uncovered` has entries. */
+  /** Whether the restore refuses without `acceptDoubling`: the ledgers lack lines, items return beside `unpaid` ones, or every change is in doubt. */
   readonly needsConsent: boolean
 }
 
@@ -52,6 +73,9 @@ export interface PlanRequest extends Limit {
   readonly id: string
   readonly to: string | number
   readonly saves: LentSaves
+  readonly pattern?: string | undefined
+  readonly acceptItems?: readonly string[] | undefined
+  readonly acceptDoubling?: boolean | undefined
 }
 
 /** A plan with what it rests on. */
@@ -67,6 +91,7 @@ export interface Draft {
 export async function draftRestore(core: NodeCore, request: PlanRequest): Promise<Draft> {
   const { id, saves, to } = request
   const store = requireLent(saves, 'store')
+  const search = request.pattern === undefined ? undefined : new ItemSearch(request.pattern, core.vocabulary)
   const player = await readPlayer(core, store, id)
   const { scope } = player
   requireRestorable(core, player)
@@ -92,20 +117,45 @@ export async function draftRestore(core: NodeCore, request: PlanRequest): Promis
   }
   const found = await linesAfterMark(core, checkpoint, request)
   const moves = netMovesOf(found, history)
-  const result = restoration({ earlier: allOf(earlier), current: allOf(current), taken: moves })
-
-  const texts = new Map([...allOf(earlier), ...allOf(current)].map(({ item, text }) => [item, text]))
-  for (const { item } of moves)
-    if (!texts.has(item)) texts.set(item, core.saves.itemParts.describeItem(item).text)
-  const isUnknown = ({ item }: Count) => definitionHash(texts.get(item)!) !== undefined
-  // A large item that was taken and then lost is in no save and no storage.
-  const lost = result.changes.filter(isUnknown).map(({ item }) => item)
-  for (const [item, text] of await new LargeItemTexts(core).find(lost, request)) texts.set(item, text)
+  const texts = await textsOf(core, [...allOf(earlier), ...allOf(current)], moves, request)
   const withText = <Some extends Count>(count: Some) => jsonSafe({ ...count, text: texts.get(count.item)! })
-  const unknown = result.changes.filter(isUnknown).map(({ item }) => item)
-  const skipped = new Set([...earlier.uncounted, ...current.uncounted, ...unknown])
-  const changes = result.changes.filter(({ item }) => !skipped.has(item)).map(withText)
-  const uncovered = doubtsAbout(found)
+
+  const uniques = new UniqueItems(
+    identityComponentOf(player.state) ?? identityComponentOf(save.state),
+    core.vocabulary,
+  )
+  const factsOf = (item: string) => uniques.factsOf(texts.get(item) ?? item)
+  const result = restoration({
+    earlier: allOf(earlier),
+    current: allOf(current),
+    taken: moves,
+    states: {
+      identityOf: (item) => factsOf(item).identity,
+      differInContents: (one, other) => uniques.differInContents(texts.get(one)!, texts.get(other)!),
+    },
+  })
+  const matches = ({ item }: Count) => search === undefined || search.countIn(texts.get(item)!) > 0n
+  const isKept = ({ amount }: Count) => search !== undefined && amount < 0n
+  const wanted = result.changes.filter((change) => matches(change) && !isKept(change))
+  const unknown = wanted.filter(({ item }) => definitionHash(texts.get(item)!) !== undefined)
+  const skipped = new Set([...earlier.uncounted, ...current.uncounted, ...unknown.map(({ item }) => item)])
+  const changes = wanted.filter(({ item }) => !skipped.has(item)).map(withText)
+
+  const inventories = { changes, current: allOf(current), kept: result.changes.filter(isKept), factsOf }
+  const held = await heldItems(core, request, uniques, inventories)
+  const objections = new Map([...doubtedItems(found, history, inventories), ...held.objections])
+  const isAccepted = ([item, { cause }]: [string, Objection]) =>
+    request.acceptItems?.includes(item) || (cause === 'doubt' && request.acceptDoubling)
+  const left = withhold(changes, new Map([...objections].filter((entry) => !isAccepted(entry))), factsOf)
+  const made = changes.filter(({ item }) => !left.has(item))
+  const withheld = changes.flatMap((change) =>
+    left.has(change.item) ? jsonSafe({ ...change, ...left.get(change.item)! }) : [],
+  )
+  const uncovered = found.doubts.map(({ message }) => message)
+  const acceptedDoubts = made.flatMap(({ item }) =>
+    objections.get(item)?.cause === 'doubt' ? objections.get(item)!.reason : [],
+  )
+  const mayBeMadeOfReturned = result.unpaid.some(matches) && made.some(({ amount }) => amount > 0n)
   const plan = {
     save: {
       id: save.id,
@@ -115,14 +165,35 @@ export async function draftRestore(core: NodeCore, request: PlanRequest): Promis
       state: unwrapState(save.state, scope).state,
     },
     revision: contentHash(player.mark?.text ?? '').slice(0, REVISION_DIGITS),
-    changes,
+    changes: made,
+    withheld,
+    unsearched: held.unsearched,
     moves: moves.map(withText),
     unpaid: result.unpaid.map(withText),
-    uncovered,
+    uncovered: [...new Set([...uncovered, ...acceptedDoubts])],
     skipped: [...skipped],
-    needsConsent: changes.length > 0 && result.unpaid.length + uncovered.length > 0,
+    needsConsent:
+      made.length > 0
+        ? uncovered.length > 0 || mayBeMadeOfReturned
+        : withheld.some(({ cause }) => cause === 'doubt'),
   }
   return { plan, player, current, earlier, reader }
+}
+
+/** By key, the full text of each item. A large one that no server knows any more keeps its key. */
+async function textsOf(
+  core: NodeCore,
+  saved: readonly ItemAmount[],
+  moves: readonly Count[],
+  limit: Limit,
+): Promise<Map<string, string>> {
+  const texts = new Map(saved.map(({ item, text }) => [item, text]))
+  for (const { item } of moves)
+    if (!texts.has(item)) texts.set(item, core.saves.itemParts.describeItem(item).text)
+  // A large item that was taken and then lost is in no save and no storage.
+  const lost = [...texts].flatMap(([item, text]) => (definitionHash(text) === undefined ? [] : item))
+  for (const [item, text] of await new LargeItemTexts(core).find(lost, limit)) texts.set(item, text)
+  return texts
 }
 
 /**
@@ -176,18 +247,4 @@ function netMovesOf({ lines }: LinesAfterMark, history: ItemHistory): Omit<NetMo
     sums.set(key, { storage, world, item, amount: (sums.get(key)?.amount ?? 0n) + withdrawn - deposited })
   }
   return [...sums.values()].filter(({ amount }) => amount !== 0n)
-}
-
-function doubtsAbout({ byClock, doubts: ofLedgers, lines }: LinesAfterMark): string[] {
-  const isShared = ({ scopes = [] }: (typeof lines)[number]) =>
-    scopes.filter((scope) => scope.startsWith('player:')).length > 1
-  const doubts = [
-    ...ofLedgers.map(({ message }) => message),
-    ...byClock.map(
-      ({ serverId }) =>
-        `the clocks cannot tell whether a move on server ${serverId} came before the save or after it`,
-    ),
-    ...(lines.some(isShared) ? ['an operation names several players, and counts wholly for this one'] : []),
-  ]
-  return [...new Set(doubts)]
 }

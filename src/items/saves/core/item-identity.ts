@@ -15,22 +15,22 @@ export function otherStatesOf(
   component: string,
   renamed: (item: PreparedItem) => PreparedItem,
 ): PreparedItem[] {
-  const identity = identityOf(owed, component)
+  const identity = identityOf(owed.components, component)
   if (identity === undefined) return []
   return held.filter(
     (item) =>
       renamed(item).id === owed.id &&
-      identityOf(item, component) === identity &&
+      identityOf(item.components, component) === identity &&
       !holdsItems(item.components, owed.components),
   )
 }
 
-function identityOf(item: PreparedItem, component: string): string | undefined {
-  const value = item.components[shortName(component)]
+export function identityOf(data: PreparedItem['components'], component: string): string | undefined {
+  const value = data[shortName(component)]
   return value === undefined ? undefined : printCompound({ value })
 }
 
-function holdsItems(held: PreparedItem['components'], owed: PreparedItem['components']): boolean {
+export function holdsItems(held: PreparedItem['components'], owed: PreparedItem['components']): boolean {
   return (
     Object.entries(held).some(([name, value]) => namesContents(name, value)) || hasOtherStacks(held, owed)
   )

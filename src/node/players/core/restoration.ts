@@ -16,6 +16,13 @@ interface Span {
   readonly current: readonly Count[]
   /** What has come out of storages since the earlier save. What has gone into them is negative. */
   readonly taken: readonly Count[]
+  readonly states?: ItemStates
+}
+
+/** Tells which keys are states of one unique item. */
+export interface ItemStates {
+  identityOf(item: string): string | undefined
+  differInContents(one: string, other: string): boolean
 }
 
 interface Restoration {
@@ -29,9 +36,9 @@ interface Restoration {
  * The player ends with the earlier inventory and every move through a storage since, so only what happened outside storages
  * is reversed. The goal does not depend on what the player has now, which is why a second restore changes nothing.
  */
-export function restoration({ current, earlier, taken }: Span): Restoration {
+export function restoration({ current, earlier, states, taken }: Span): Restoration {
   const [then, now, goals] = [totalsOf(earlier), totalsOf(current), totalsOf([...earlier, ...taken])]
-  const result: Restoration = { changes: [], unpaid: [] }
+  const result: Restoration = { changes: [], unpaid: states ? payWithOtherStates(goals, then, states) : [] }
   for (const item of [...new Set([...goals.keys(), ...now.keys()])].sort()) {
     const [held, goal] = [now.get(item) ?? 0n, goals.get(item) ?? 0n]
     // A restore makes no debt of what was found or made since, and forgives none that is due.
@@ -41,6 +48,31 @@ export function restoration({ current, earlier, taken }: Span): Restoration {
     if (amount !== 0n) result.changes.push({ item, amount })
   }
   return result
+}
+
+/**
+ * A unique item that has gone into a storage in one state is paid for by the state in which the player had got it. Returns those
+ * that may have been filled or emptied in between, since their contents are not paid for.
+ */
+function payWithOtherStates(
+  goals: Map<string, bigint>,
+  earlier: ReadonlyMap<string, bigint>,
+  states: ItemStates,
+): Count[] {
+  const unpaid: Count[] = []
+  for (const stored of goals.keys()) {
+    const identity = states.identityOf(stored)
+    // An earlier debt is no deposit.
+    const lacking = () => least(0n, earlier.get(stored) ?? 0n) - goals.get(stored)!
+    if (identity === undefined || lacking() <= 0n) continue
+    for (const [other, goal] of goals) {
+      const amount = least(lacking(), goal)
+      if (amount <= 0n || states.identityOf(other) !== identity) continue
+      goals.set(other, goal - amount).set(stored, goals.get(stored)! + amount)
+      if (states.differInContents(stored, other)) unpaid.push({ item: stored, amount })
+    }
+  }
+  return unpaid
 }
 
 /** What has to be added to `from` to give `to`. */

@@ -1,0 +1,127 @@
+import t from 'tap'
+import { type ItemAmount, type ItemCounts, memorySaves, type RestoreOptions } from '../../../src/index.js'
+import { TestMesh } from '../../../src/testing.js'
+import { gameOn, storedItems } from './game.js'
+
+const sword = (wear = 0, uid = 1) => `a:sword{uid:${uid},wear:${wear}}`
+const box = (...ids: string[]) => `a:box{items:[${ids.map((id) => `{count:1,id:${JSON.stringify(id)}}`)}]}`
+const shown = (counts: readonly ItemAmount[]) => counts.map(({ amount, item }) => `${amount} ${item}`)
+
+/** Ann has logged out with the kit, on a server whose game tells unique items by `uid`. */
+async function network(kit: ItemCounts, options: object = { identityComponent: 'uid' }) {
+  const mesh = new TestMesh()
+  const store = memorySaves({ keepEarlier: {} })
+  const { logIn, node, saves } = gameOn(await mesh.start('a', { ledger: {} }), store)
+  type Login = Awaited<ReturnType<typeof logIn>>
+  /** The player's inventory changes by `changes` outside storages, and then `act` runs. */
+  const play = async (player: string, changes: ItemCounts, act?: (login: Login) => unknown) => {
+    const login = await mesh.passUntil(logIn(player, {}, options))
+    for (const [item, amount] of Object.entries(changes)) {
+      login.items[item] = (login.items[item] ?? 0) + amount
+      if (login.items[item] === 0) delete login.items[item]
+    }
+    await mesh.passUntil(Promise.resolve(act?.(login)))
+    await mesh.passUntil(login.session.close())
+    await mesh.pass(1_000)
+  }
+  await play('ann', kit)
+  const to = (await store.earlier('ann'))[0]!.id
+  const restore = (more: Partial<RestoreOptions> = {}) =>
+    mesh.passUntil(node.players.restore('ann', { to, saves, ...more }))
+  const items = () => storedItems(store, 'ann')
+  return { mesh, node, play, restore, items, [Symbol.asyncDispose]: () => mesh.stop() }
+}
+
+t.test('a worn item that was banked is the earlier one, and needs no consent', async (t) => {
+  await using world = await network({ [sword()]: 1, 'a:helm': 1 })
+  await world.play('ann', { [sword()]: -1, [sword(7)]: 1, 'a:helm': -1 }, ({ session }) =>
+    session.storage('bank').insert(sword(7), 1),
+  )
+  t.match(await world.restore(), { needsConsent: false, unpaid: { length: 0 }, withheld: { length: 0 } })
+  t.strictSame(await world.items(), { 'a:helm': 1 })
+})
+
+t.test(
+  'a unique box that was filled and banked does not return, and its contents need consent',
+  async (t) => {
+    const [empty, filled] = ['a:bag{uid:5}', 'a:bag{items:[{count:9,id:"a:gem"}],uid:5}']
+    await using world = await network({ [empty]: 1, 'a:gem': 9 })
+    await world.play('ann', { [empty]: -1, 'a:gem': -9, [filled]: 1 }, ({ session }) =>
+      session.storage('bank').insert(filled, 1),
+    )
+    await t.rejects(world.restore(), /cannot pay for the a:bag/)
+    t.strictSame(shown((await world.restore({ acceptDoubling: true })).changes), ['9 a:gem'])
+  },
+)
+
+t.test('an item that somebody still has is left out until the owner consents to that item', async (t) => {
+  const stolen = { [sword(0, 1)]: 1, [sword(0, 2)]: 1, [sword(0, 3)]: 1, [sword(0, 4)]: 1, 'a:gold': 5 }
+  await using world = await network(stolen)
+  await world.play('ann', Object.fromEntries(Object.entries(stolen).map(([item, count]) => [item, -count])))
+  await world.play('thief', { [sword(9, 1)]: 1, [sword(3, 2)]: 1, [box(sword(1, 3))]: 1 }, ({ session }) =>
+    session.storage('stash').insert(sword(3, 2), 1),
+  )
+  const { changes, unsearched, withheld } = await world.restore({ acceptDoubling: true })
+  t.strictSame(shown(changes), ['5 a:gold', `1 ${sword(0, 4)}`])
+  t.match(withheld, [
+    { item: sword(0, 1), cause: 'held', reason: 'it is now with player thief' },
+    { item: sword(0, 2), holders: [{ kind: 'storage', id: 'stash', quantity: 1n }] },
+    { item: sword(0, 3), holders: [{ kind: 'player', id: 'thief' }] },
+  ])
+  t.strictSame(unsearched, [])
+  t.strictSame((await world.restore()).changes, [])
+  t.strictSame(shown((await world.restore({ acceptItems: [sword(0, 2)] })).changes), [`1 ${sword(0, 2)}`])
+})
+
+t.test('a box stays as it is if the earlier one holds a unique item that somebody has', async (t) => {
+  const [full, robbed] = [box(sword(), 'a:dirt'), box('a:dirt')]
+  await using world = await network({ [full]: 1 })
+  await world.play('ann', { [full]: -1, [robbed]: 1 })
+  await world.play('thief', { [sword(2)]: 1 })
+  const { changes, withheld } = await world.restore()
+  t.strictSame(changes, [])
+  t.match(
+    withheld.toSorted((left, right) => Number(left.amount - right.amount)),
+    [
+      { amount: -1n, follows: world.node.item(full).key },
+      { reason: 'an item in it is now with player thief' },
+    ],
+  )
+  await world.restore({ acceptItems: [world.node.item(full).key] })
+  t.strictSame(await world.items(), { [world.node.item(full).text]: 1 })
+})
+
+t.test('the plan says where it could not look', async (t) => {
+  await using world = await network({ [sword()]: 1 })
+  await world.mesh.passUntil((await world.mesh.start('far', { role: 'member', worlds: ['end'] })).ready)
+  await world.play('ann', { [sword()]: -1 })
+  world.mesh.crash('far')
+  await world.mesh.pass(60_000)
+  t.match((await world.restore()).unsearched, [/the world end/, /server far, which is away/])
+})
+
+t.test('a restore that is limited to a pattern keeps what the player has gained', async (t) => {
+  await using world = await network({ [sword(0, 1)]: 1, [sword(0, 2)]: 1, 'a:gold': 5 })
+  const since = {
+    [sword(0, 1)]: -1,
+    [sword(0, 2)]: -1,
+    [sword(4, 2)]: 1,
+    [sword(0, 9)]: 1,
+    'a:gold': -5,
+    'a:ore': 7,
+  }
+  await world.play('ann', since, ({ session }) => session.storage('bank').insert('a:ore', 3))
+  const { withheld } = await world.restore({ pattern: 'a:sword' })
+  t.match(withheld, [{ item: sword(0, 2), reason: 'it is now with player ann' }])
+  t.same(await world.items(), { [sword(0, 1)]: 1, [sword(4, 2)]: 1, [sword(0, 9)]: 1, 'a:ore': 4 })
+})
+
+t.test('without identities, a pattern does not return what the player may have worn', async (t) => {
+  await using world = await network({ [sword()]: 1, 'a:gold': 5 }, {})
+  await world.play('ann', { [sword()]: -1, [sword(4)]: 1, 'a:gold': -5 })
+  t.match(await world.restore({ pattern: '*' }), {
+    changes: [{ item: 'a:gold' }],
+    withheld: [{ cause: 'doubt' }],
+  })
+  await t.rejects(world.restore({ pattern: '*' }), /may be the same item in another state/)
+})
