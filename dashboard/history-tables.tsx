@@ -49,10 +49,10 @@ export function HistoryLines({ filter }: { readonly filter: Query }): JSX.Elemen
               ['Time', ({ time_ms }) => time(time_ms)],
               ['Server', ({ server_id }) => server_id],
               ['Who', ofLine(({ by }) => by !== null && <Name text={by} />)],
-              ['What', describe],
+              ['What', describeEntry],
               ['Amount', ofLine((line) => <Amount of={line} value={line.amount} />), 'number'],
               ['Item', ofLine((line) => <ItemName of={line} />)],
-              ['Storage', ofLine((line) => <StorageLink {...line} />)],
+              ['Storage', ofLine((line) => line.outcome !== 'restored' && <StorageLink {...line} />)],
             ]}
           />
           {next !== null && <p class="dim">Older lines follow on the next page.</p>}
@@ -139,12 +139,16 @@ function warningsOf(shortfalls: readonly Shortfall[] = []): (string | false)[] {
   ]
 }
 
-function describe(entry: Entry): JSX.Element | string {
+export function describeEntry(entry: Entry): JSX.Element | string {
   if (entry.type === 'gap') return <span class="warning">lines are missing ({entry.reason})</span>
   const { code, kind, outcome, type, undoes } = entry
   const undo = undoes && `undoes an operation${undoes.by === null ? '' : ` of ${undoes.by}`}`
   const scopes = entry.scopes?.filter((scope) => scope !== entry.by && scope !== undoes?.by) ?? []
-  const parts = [type, kind === 'provisional' && kind, outcome !== 'durable' && outcome, code, undo]
+  const parts =
+    outcome === 'restored'
+      ? [`${type === 'deposit' ? 'created' : 'removed'} by a restore`]
+      : [type, kind === 'provisional' && kind, outcome !== 'durable' && outcome, code, undo]
+  if (entry.operator) parts.push(`moved by ${entry.operator}`)
   if (scopes.length > 0) parts.push(`for ${scopes.join(', ')}`)
   return <Name text={parts.filter(Boolean).join(', ')} />
 }

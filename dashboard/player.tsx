@@ -1,6 +1,7 @@
 import type { JSX } from 'preact'
 import { useState } from 'preact/hooks'
 import { type Given, usePoll } from './api.js'
+import { describeEntry } from './history-tables.js'
 import { Amount, ItemName } from './items.js'
 import { type Column, Loaded, link, Name, Search, StorageLink, Table, time, Warnings } from './parts.js'
 
@@ -124,8 +125,6 @@ function Changes({ changes }: { readonly changes: Earlier['changes_after'] }): J
 }
 
 function LatestMoves({ moves, player }: { readonly player: string } & Pick<Page, 'moves'>): JSX.Element {
-  const describe = ({ outcome, type, undoes }: Page['moves'][number]) =>
-    `${type}${undoes ? ', undoing a move' : ''}${outcome === 'durable' ? '' : `, ${outcome}`}`
   return (
     <section class="wide">
       <h2>
@@ -141,10 +140,11 @@ function LatestMoves({ moves, player }: { readonly player: string } & Pick<Page,
         columns={[
           ['Time', ({ time_ms }) => time(time_ms)],
           ['Server', ({ server_id }) => server_id],
-          ['What', describe],
+          ['What', (move) => describeEntry({ ...move, scopes: null })],
+          ['Who', ({ by }) => by !== null && <Name text={by} />],
           ['Amount', (move) => <Amount of={move} value={move.amount} />, 'number'],
           ['Item', (move) => <ItemName of={move} />],
-          ['Storage', (move) => <StorageLink {...move} />],
+          ['Storage', (move) => move.outcome !== 'restored' && <StorageLink {...move} />],
         ]}
       />
     </section>

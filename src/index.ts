@@ -415,9 +415,10 @@ export type { NodeStatus, PartitionStatus, RaftPeerView, RaftView } from './node
 
 // The support desk: players, rankings and restores
 
-export type { Players, RestoreOptions, RestorePlanOptions } from './node/api/players.js'
+export type { PlayerMoveOptions, Players, RestoreOptions, RestorePlanOptions } from './node/api/players.js'
 export type { HolderOptions, HolderRanking, RankedHolder } from './node/players/holders.js'
 export type { LentSaves, SavedStack } from './node/players/lent-saves.js'
+export type { PlayerMove } from './node/players/move-items.js'
 export type { RestoreResult } from './node/players/restore.js'
 export type { NetMove, RestorePlan, WithheldChange } from './node/players/restore-plan.js'
 export type { ItemAmount } from './node/players/save-reader.js'

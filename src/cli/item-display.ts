@@ -2,13 +2,14 @@ import type { ControlClient } from '../admin/client.js'
 import { unlessUnknown } from '../admin/problem.js'
 import { MAX_ROWS_A_REQUEST } from '../admin/routes/inventory.js'
 import type { Routes } from '../admin/routes.js'
-import { formatDecimal } from '../base/model/decimal.js'
+import { formatDecimal, parseDecimal } from '../base/model/decimal.js'
 import { canonicalItemKey } from '../base/model/items/item-key.js'
 import { idOfKey } from '../base/model/items/item-names.js'
 import { definitionHash } from '../base/model/items/large-item.js'
 import type { CommandContext } from '../terminal/context.js'
 import { plain } from '../terminal/visible.js'
 import { type CommonOptions, withClient } from './commands/common.js'
+import { UsageError } from './errors.js'
 
 /** The most names of large items that a command which runs for long remembers. */
 const MAX_LABELS = 100_000
@@ -96,4 +97,18 @@ export function placeName({
   readonly world: string | null
 }): string {
   return world === null ? storage : `${storage} (${world})`
+}
+
+/** Checks what can be checked before a server is asked for the item's scale. @throws UsageError */
+export function requireAmount(given: string, mayHaveDecimals = true): void {
+  if (/^(0|[1-9]\d*)(\.\d+)?$/.test(given) && (mayHaveDecimals || !given.includes('.'))) return
+  throw new UsageError(
+    `amount ${JSON.stringify(given)}: a whole number expected, without a sign or leading zeros`,
+  )
+}
+
+/** Converts an amount as an operator has typed it to the item's smallest unit. @throws UsageError, InvalidArgumentError */
+export function unitsOf(given: string, item: string, display: ItemDisplay): string {
+  requireAmount(given, display.scaleOf(item) > 0)
+  return given.includes('.') ? String(parseDecimal(given, display.scaleOf(item))) : given
 }

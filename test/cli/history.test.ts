@@ -141,7 +141,7 @@ t.test('a theft on a server that has left is shown, and rolled back into a mailb
   await b.node.stop()
   t.match(await a.run(['ledger', '--all']), {
     exitCode: 75,
-    stderr: /b did not answer.*copy on a\nb may have written further lines since/,
+    stderr: /b did not answer.*copy on a, and may be missing since/,
   })
 })
 

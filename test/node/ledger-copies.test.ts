@@ -246,8 +246,9 @@ t.test('pages keep to their keeper, although the other one gets further between 
   for (let amount = 1; amount <= 4; amount++) node.storage('vault').deposit(DIAMOND, amount, STEVE)
   await mesh.pass(2_000)
   const { reportRequests } = coreOf(c).auditor
-  const ask = reportRequests.ask.bind(reportRequests)
-  reportRequests.ask = async (server, ...rest) => (server === 'zone' ? undefined : ask(server, ...rest))
+  const ask = reportRequests.searchThere.bind(reportRequests)
+  reportRequests.searchThere = async (server, ...rest) =>
+    server === 'zone' ? undefined : ask(server, ...rest)
   const page = await search({ limit: 2 })
   const first = { a, b }[page.servers.at(-1)!.copiedBy![0]!]!
   t.capture((await mesh.passUntil(coreOf(first).durableState.ledger!.copies()))!, 'append', async () => {})

@@ -344,7 +344,7 @@ t.test('a restore', async (t) => {
     t.match(await plan(after), { needsConsent: false, uncovered: [] })
     t.match(await plan(before), {
       needsConsent: true,
-      uncovered: [/^server weekend is stopped, and no keeper/],
+      uncovered: [/^server weekend has been stopped since .*, so its lines are missing/],
     })
   })
 })
@@ -390,5 +390,5 @@ t.test('a report of version 0.6.0 excuses its member from no backup, rollback or
   t.match(await gaps(), [{ server: 'weekend', detail: /is down or cut off/ }])
   t.match((await draft(INTO)).doubts, [{ serverId: 'weekend', cause: 'unreachable' }])
   const { uncovered } = await mesh.passUntil(c.players.planRestore('steve', restoreOptions(to)))
-  t.strictSame(uncovered, ['lines of server weekend are missing (unreachable)'])
+  t.match(uncovered, [/^server weekend did not answer/])
 })

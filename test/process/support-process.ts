@@ -30,7 +30,12 @@ const node = await MeshNode.start({
   raft: { ...RAFT, electionMs: 2_000 },
   ledger: {},
 })
-const game = gameOn(node, postgresSaves(pool, table, { keepEarlier: {} }))
+const game = gameOn(
+  node,
+  postgresSaves(pool, table, { keepEarlier: {} }),
+  {},
+  { identityComponent: 'serial' },
+)
 await serveAdmin(node, { saves: game.saves })
 
 const handlers = {

@@ -1,5 +1,4 @@
 import { join } from 'node:path'
-import { setTimeout as delay } from 'node:timers/promises'
 import pg from 'pg'
 import t, { type Test } from 'tap'
 import type { ItemCounts } from '../../src/index.js'
@@ -11,11 +10,26 @@ import type { Act, Arguments, Handlers } from './support-process.js'
 
 const GOLD = 'rpg:gold'
 const GEM = 'rpg:gem'
-const SWORD = 'rpg:sword{serial:17}'
-const KIT = { [GOLD]: 500, [GEM]: 20, [SWORD]: 1 }
-const DROPPED = { [GEM]: 14, [SWORD]: 1 }
-/** Longer than the time within which a restore distrusts the clocks of two servers. */
-const PAUSE_MS = 5_500
+const sword = (serial: number, wear = 0) => `rpg:sword{serial:${serial},wear:${wear}}`
+const SERIALS = [1, 2, 3, 4, 5]
+const KIT = { [GOLD]: 500, [GEM]: 20, ...Object.fromEntries(SERIALS.map((serial) => [sword(serial), 1])) }
+const DROPPED_GEMS = 14
+
+/** The acts of a player whose sword wears. */
+const wear = (serial: number, from: number, to: number): Act[] => [
+  ['drop', sword(serial, from), 1],
+  ['pick-up', sword(serial, to), 1],
+]
+
+/** Counts all states of a sword as one item. */
+function withoutWear(counts: ItemCounts): ItemCounts {
+  const totals: ItemCounts = {}
+  for (const [item, amount] of Object.entries(counts)) {
+    const name = item.replace(/,wear:\d+/, '')
+    totals[name] = (totals[name] ?? 0) + amount
+  }
+  return totals
+}
 
 async function network(t: Test) {
   const directory = await temporaryDirectory(t)
@@ -32,8 +46,17 @@ async function network(t: Test) {
     server.launch([JSON.stringify(settings)], { execArgv: [] })
     const visit = (player: string, acts: readonly Act[], kit: ItemCounts = {}) =>
       server.ask('visit', { player, kit, acts })
-    const run = (...words: string[]) =>
-      silo([...words, '--timeout-ms', '60000', '--yes', '--data-dir', dataDir])
+    const run = async (...words: string[]) => {
+      const { exitCode, stderr, stdout } = await silo([
+        ...words,
+        '--timeout-ms',
+        '60000',
+        '--data-dir',
+        dataDir,
+      ])
+      t.equal(exitCode, 0, `${words.slice(0, 2).join(' ')}: ${stderr}`)
+      return stdout
+    }
     return { server, visit, run, address: await server.ask('ready') }
   }
   const town = await start('town', [])
@@ -49,7 +72,7 @@ async function network(t: Test) {
     ])
       for (const [item, amount] of Object.entries<number>(names.test(name) ? items : {}))
         if (amount !== 0) totals[item] = (totals[item] ?? 0) + amount
-    return totals
+    return withoutWear(totals)
   }
   return { town, mine, count }
 }
@@ -61,7 +84,6 @@ for (const order of [
   t.test(`a robbery is mended by a ${order.join(' and then a ')}`, { skip: withoutPostgres }, async (t) => {
     const { count, mine, town } = await network(t)
     await town.visit('ann', [['insert', GOLD, 300, 'vault:ann']], KIT)
-    await delay(PAUSE_MS)
     await mine.visit('thief', [['insert', GOLD, 5, 'vault:thief']], { [GOLD]: 10 })
     await mine.visit('ann', [
       ['pick-up', GEM, 6],
@@ -69,38 +91,52 @@ for (const order of [
       ['take', GOLD, 20, 'vault:ann'],
     ])
     const evening = new Date().toISOString()
-    await delay(PAUSE_MS)
     await town.visit('ann', [
       ['insert', GOLD, 40, 'guild'],
       ['take', GEM, 1, 'vault:ann'],
+      ...wear(1, 0, 3),
+      ['insert', sword(1, 3), 1, 'armoury:ann'],
     ])
     const before = { all: await count(), ann: await count(/ann/) }
 
+    // The thief plays as Ann. Sword 2 goes by mail, swords 3 and 4 over the ground, and sword 5 into lava.
     const robbery = new Date().toISOString()
     await mine.visit('ann', [
       ['take', GOLD, 280, 'vault:ann'],
       ['take', GEM, 2, 'vault:ann'],
       ['insert', GOLD, 400, 'mailbox:thief'],
-      ['drop', GEM, DROPPED[GEM]],
-      ['drop', SWORD, 1],
+      ...wear(2, 0, 1),
+      ['insert', sword(2, 1), 1, 'mailbox:thief'],
+      ['drop', GEM, DROPPED_GEMS],
+      ...[3, 4, 5].map((serial): Act => ['drop', sword(serial), 1]),
     ])
     await mine.visit('thief', [
-      ['pick-up', GEM, DROPPED[GEM]],
-      ['pick-up', SWORD, 1],
+      ['pick-up', GEM, DROPPED_GEMS],
+      ['pick-up', sword(3, 8), 1],
+      ['insert', sword(3, 8), 1, 'vault:thief'],
     ])
-    t.strictSame(await count(), before.all)
+    await town.visit('accomplice', [['pick-up', sword(4, 6), 1]])
 
-    // A rollback of the withdrawals too would return the gems from the vault a second time.
-    const loot = ['--storage', 'mailbox:thief', '--into', 'mailbox:ann']
+    const intoMailbox = ['--into', 'mailbox:ann', '--since', robbery, '--yes']
     const commands = {
-      rollback: () => mine.run('rollback', '--by', 'ann', '--since', robbery, ...loot),
-      restore: () => town.run('saves', 'restore', '--player', 'ann', '--to', evening),
+      // A rollback of the withdrawals too would return the gems from the vault a second time.
+      rollback: () => mine.run('rollback', '--by', 'ann', '--storage', 'mailbox:thief', ...intoMailbox),
+      restore: () => town.run('saves', 'restore', '--player', 'ann', '--to', evening, '--yes'),
     }
-    for (const name of [...order, ...order]) {
-      const { exitCode, stderr } = await commands[name]()
-      t.equal(exitCode, 0, `${name}: ${stderr}`)
-    }
+    for (const name of [...order, ...order]) await commands[name]()
+    const plan = await commands.restore()
+    t.match(plan, /serial:3.*in storage vault:thief/)
+    t.match(plan, /serial:4.*with player accomplice/)
+
+    await mine.run('rollback', '--by', 'thief', '--item', sword(3, 8), ...intoMailbox)
+    await town.run('saves', 'take', '--player', 'accomplice', sword(4, 6), '1', '--into', 'mailbox:ann')
+    await mine.run('saves', 'take', '--player', 'thief', GEM, 'all', '--into', 'evidence', '--by', 'kim')
+    await town.run('saves', 'give', '--player', 'ann', sword(4, 6), '1', '--from', 'mailbox:ann')
+    await commands.restore()
     t.strictSame(await count(/ann/), before.ann, 'ann has what she had')
     t.strictSame(await count(/mailbox:thief|guild/), { [GOLD]: 40 })
-    t.strictSame(await count(), { ...before.all, [GEM]: before.all[GEM]! + DROPPED[GEM], [SWORD]: 2 })
+    t.strictSame(await count(/^(?!evidence)/), before.all, 'every sword exists once')
+    const ledger = await town.run('ledger', '--all')
+    t.match(ledger, /created +\(inventory\) +rpg:sword.serial:5.* restored +for player:ann/)
+    t.match(ledger, /deposit +evidence .* moved by kim/)
   })

@@ -16,7 +16,21 @@ export function playerHandlers({ node, saves }: ServedNode): Handlers<typeof pla
       throw new InvalidArgumentError('exactly one of save and at_ms expected')
     return { to: (save ?? atMs)!, pattern, saves, timeoutMs }
   }
+  const move =
+    (direction: 'take' | 'give') =>
+    async ({
+      amount,
+      player,
+      timeout_ms: timeoutMs,
+      ...options
+    }: HandlerInput<typeof playerRoutes.player_take>) => {
+      const most = amount === undefined ? undefined : BigInt(amount)
+      const done = await node.players[direction](player, { ...options, amount: most, saves, timeoutMs })
+      return toWire({ amount: done.amount, shortfall: done.shortfall && { reason: done.shortfall.reason } })
+    }
   return {
+    player_take: move('take'),
+    player_give: move('give'),
     holders: async ({ pattern, ...options }) =>
       toWire({
         ...(await node.holders(pattern, { ...options, saves })),
@@ -36,10 +50,11 @@ export function playerHandlers({ node, saves }: ServedNode): Handlers<typeof pla
     player_restore: async ({
       accept_doubling: acceptDoubling,
       accept_items: acceptItems,
+      by,
       revision,
       ...choice
     }) => {
-      const options = { ...optionsOf(choice), acceptDoubling, acceptItems, revision }
+      const options = { ...optionsOf(choice), acceptDoubling, acceptItems, by, revision }
       const { undo = null, ...plan } = await node.players.restore(choice.player, options)
       return { ...describePlan(plan), undo }
     },

@@ -1,7 +1,7 @@
 import * as v from 'valibot'
 import { call } from '../route.js'
 import { MAX_BROWSED } from './browse.js'
-import { flag, nullableText, optionalNumber, optionalText, quantity, timeoutMs } from './fields.js'
+import { amount, flag, nullableText, optionalNumber, optionalText, quantity, timeoutMs } from './fields.js'
 import { ledgerLine } from './reports.js'
 
 const texts = v.array(v.string())
@@ -50,6 +50,17 @@ const plan = {
   skipped: texts,
   needs_consent: v.boolean(),
 }
+/** Without `amount`, all of the item moves. */
+const move = {
+  player: v.string(),
+  storage: v.string(),
+  world: optionalText,
+  item: v.string(),
+  amount: v.exactOptional(amount),
+  by: optionalText,
+  timeout_ms: timeoutMs,
+}
+const moved = v.object({ amount: quantity, shortfall: v.nullable(v.object({ reason: v.string() })) })
 
 /** The support desk. All but `holders` need the saves that a game lends. */
 export const playerRoutes = {
@@ -100,7 +111,25 @@ export const playerRoutes = {
   player_restore: call(
     'POST /v1/player/restore',
     "Restore a player's items to an earlier save",
-    { ...choice, revision: optionalText, accept_doubling: flag, accept_items: v.exactOptional(texts) },
+    {
+      ...choice,
+      revision: optionalText,
+      accept_doubling: flag,
+      accept_items: v.exactOptional(texts),
+      by: optionalText,
+    },
     v.object({ ...plan, undo: nullableText }),
+  ),
+  player_take: call(
+    'POST /v1/player/take',
+    "Move items from an offline player's inventory into a storage",
+    move,
+    moved,
+  ),
+  player_give: call(
+    'POST /v1/player/give',
+    "Move items from a storage into an offline player's inventory",
+    move,
+    moved,
   ),
 }

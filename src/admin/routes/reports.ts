@@ -187,6 +187,7 @@ export const ledgerLine = {
   item: v.string(),
   amount: quantity,
   by: nullableText,
+  operator: v.nullish(v.string()),
   operation_id: nullableText,
   withdrawal_id: nullableText,
   kind: nullableText,

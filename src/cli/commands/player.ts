@@ -1,6 +1,7 @@
 import { type Command, InvalidArgumentError as CommanderArgumentError } from 'commander'
 import type { CommandContext } from '../../terminal/context.js'
 import { type Moment, parseMoment } from '../moment.js'
+import { type MoveCommandOptions, moveItems } from '../players/move-items.js'
 import { type RestoreCommandOptions, restorePlayer } from '../players/restore-player.js'
 import { type PlayerOptions, showPlayer } from '../players/show-player.js'
 import { addClientOptions, addTimeout } from './common.js'
@@ -12,6 +13,19 @@ The player gets the items of the earlier save, together with every move through 
 storages returns, and what was gained outside them goes. The rest of the save stays. The player must be offline.
 A unique item that somebody still has is left out, and the plan says who has it.
 Saves that the Java client stores are not covered.`
+
+const MOVES = [
+  {
+    direction: 'take',
+    flag: 'into',
+    description: "Move items from an offline player's inventory into a storage",
+  },
+  {
+    direction: 'give',
+    flag: 'from',
+    description: "Move items from a storage into an offline player's inventory",
+  },
+] as const
 
 /** Below `silo-mesh saves`: the support desk. */
 export function addPlayerCommands(saves: Command, context: CommandContext): void {
@@ -37,9 +51,20 @@ export function addPlayerCommands(saves: Command, context: CommandContext): void
       'also restore this item, which the plan leaves out; may be repeated',
       (item: string, before: string[] = []) => [...before, item],
     )
+    .option('--by <who>', 'the operator to record in the ledger')
     .option('-y, --yes', 'do not ask')
     .addHelpText('after', RESTORING)
     .action((options: RestoreCommandOptions) => restorePlayer(context, options))
+  for (const { description, direction, flag } of MOVES)
+    subcommand(direction, description)
+      .argument('<item>', 'an item as `silo-mesh saves show` or `storage show` prints it')
+      .argument('<amount>', "a whole number, money like 12.50, or 'all'")
+      .requiredOption(`--${flag} <storage>`, 'the storage')
+      .option('--world <world>', 'the world whose partition holds the storage')
+      .option('--by <who>', 'the operator to record in the ledger', 'operator')
+      .action((item: string, amount: string, options: MoveCommandOptions & Record<typeof flag, string>) =>
+        moveItems(context, { direction, storage: options[flag], item, amount }, options),
+      )
 }
 
 function saveOrMoment(text: string): string | Moment {

@@ -8,14 +8,12 @@ import {
   READ_LEVELS,
   type ReadLevel,
 } from '../../base/model/consistency.js'
-import { parseDecimal } from '../../base/model/decimal.js'
 import { gameText } from '../../base/model/items/game-text.js'
 import { definitionHash } from '../../base/model/items/large-item.js'
 import type { CommandContext } from '../../terminal/context.js'
 import { printJson, printTable } from '../../terminal/output.js'
 import { plain } from '../../terminal/visible.js'
-import { UsageError } from '../errors.js'
-import { displayOf } from '../item-display.js'
+import { displayOf, requireAmount, unitsOf } from '../item-display.js'
 import { adviceOnStorage } from '../unknown-storage.js'
 import { noteWorldsElsewhere } from '../worlds-elsewhere.js'
 import { addClientOptions, ask, askAll, type CommonOptions, wholeNumber } from './common.js'
@@ -236,13 +234,9 @@ async function change(
   { id, item, amount: given }: { id: string; item: string; amount: string },
   { level, timeoutMs, world, mode, by, operationId, ...options }: ChangeOptions,
 ): Promise<void> {
-  const refused = new UsageError(
-    `amount ${JSON.stringify(given)}: a whole number expected, without a sign or leading zeros`,
-  )
-  if (!/^(0|[1-9]\d*)(\.\d+)?$/.test(given)) throw refused
+  requireAmount(given)
   const display = await displayOf(context, options, [item])
-  if (given.includes('.') && display.scaleOf(item) === 0) throw refused
-  const amount = given.includes('.') ? String(parseDecimal(given, display.scaleOf(item))) : given
+  const amount = unitsOf(given, item, display)
   const asked = {
     storage: id,
     item,

@@ -29,10 +29,15 @@ export async function printEntry(
 
 function describeLine(line: Exclude<Entry, Gap>, display: ItemDisplay): string {
   const { type, item, amount, by, outcome, code, kind, undoes, withdrawal_id, operation_id } = line
-  const columns = [type, placeName(line), display.item(item), display.amount(item, amount), by ?? '-']
+  const what =
+    outcome === 'restored'
+      ? [type === 'deposit' ? 'created' : 'removed', '(inventory)']
+      : [type, placeName(line)]
+  const columns = [...what, display.item(item), display.amount(item, amount), by ?? '-']
   const scopes = line.scopes?.filter((scope) => scope !== by && scope !== undoes?.by) ?? []
   const details = [
     scopes.length > 0 && `for ${scopes.join(', ')}`,
+    line.operator ? `moved by ${line.operator}` : false,
     kind === 'provisional' && 'provisional',
     code !== null && code,
     withdrawal_id !== null && `withdrawal ${withdrawal_id}`,

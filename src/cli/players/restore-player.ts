@@ -17,6 +17,7 @@ export interface RestoreCommandOptions extends PlayerOptions {
   readonly pattern?: string
   readonly acceptDoubling?: boolean
   readonly acceptItem?: readonly string[]
+  readonly by?: string
   readonly yes?: boolean
 }
 
@@ -59,7 +60,7 @@ export async function restorePlayer(context: CommandContext, options: RestoreCom
     context,
     options,
     'player_restore',
-    { ...common, ...consent, save: plan.save.id },
+    { ...common, ...consent, save: plan.save.id, by: options.by },
     waitMs,
   )
   if (json) return printJson(stdout, done)

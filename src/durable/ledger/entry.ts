@@ -27,6 +27,8 @@ export interface LedgerLine {
    * The actor that the caller gave as `by`. For a transfer's move it is `transfer:` followed by the transfer's id.
    */
   readonly by: string | undefined
+  /** Who has made this move in the save of an offline player, through `node.players` or its commands. */
+  readonly operator?: string
   /** The operation id that the caller gave. */
   readonly operationId: string | undefined
   /** The withdrawal's id, on the lines of a provisional withdrawal and its settlement. */
@@ -43,8 +45,10 @@ export interface LedgerLine {
    * - 'durable': it succeeded, and was in this server's journal when the line was written.
    * - 'confirmed', 'compensated', 'kept', 'parked': the new state of a provisional withdrawal.
    * - 'refused': nothing happened; see `code`.
+   * - 'restored': a restore has created these items in the inventory of the player in `scopes`, or with the type 'withdraw' has
+   *   removed them there. No storage has changed, and `storage` is empty.
    */
-  readonly outcome: 'durable' | 'confirmed' | 'compensated' | 'kept' | 'parked' | 'refused'
+  readonly outcome: 'durable' | 'confirmed' | 'compensated' | 'kept' | 'parked' | 'refused' | 'restored'
   /** Code of the error with which it was refused. */
   readonly code: string | undefined
   /** On the lines of an undo: the actor and the time of the operation that a save has forgotten. */

@@ -17,6 +17,11 @@ export const MAX_LINE_BYTES = 384 * 1024
 const TYPES = new Set(['deposit', 'withdraw', 'settlement'])
 const OUTCOMES = new Set(['durable', 'confirmed', 'compensated', 'kept', 'parked', 'refused'])
 const REASONS = new Set(['crash', 'overload', 'disk', 'damage', 'journal', 'removed', 'off', 'restore'])
+/**
+ * The record of a restore is written as a refusal with this code. Version 0.6.0 would skip a line of a new kind without counting its
+ * position, and its keepers would not copy it.
+ */
+const RESTORE_RECORD = 'RESTORE_RECORD'
 const LINE_FEED = 0x0a
 const COMMA = 0x2c
 const SPAN_START = '{"type":"span"'
@@ -211,7 +216,7 @@ export function entryBytes(entry: StoredEntry): number {
   if (entry.type === 'gap')
     return (entry.unsure ?? []).reduce((sum, { scope = '' }) => sum + 3 * scope.length + 48, 192)
   const { amount, storage, world, item, by, operationId, withdrawalId } = entry
-  const texts = [storage, world, item, by, operationId, withdrawalId, entry.undoes?.by]
+  const texts = [storage, world, item, by, entry.operator, operationId, withdrawalId, entry.undoes?.by]
   const length = lengthOf(texts) + lengthOf(entry.scopes) + lengthOf(entry.marks)
   return 3 * length + (entry.definition?.length ?? 0) + (amount > Number.MAX_SAFE_INTEGER ? 384 : 192)
 }
@@ -221,17 +226,19 @@ function lengthOf(texts: readonly (string | undefined)[] | undefined): number {
 }
 
 function writeLine(writer: LineWriter, line: StoredLine): void {
-  writer.field('outcome', line.outcome)
+  const isRecord = line.outcome === 'restored'
+  writer.field('outcome', isRecord ? 'refused' : line.outcome)
   writer.field('storage', line.storage)
   writer.field('world', line.world)
   writer.field('item', line.item)
   writer.field('amount', line.amount.toString())
   writer.field('by', line.by)
+  writer.field('operator', line.operator)
   writer.field('operation_id', line.operationId)
   writer.field('withdrawal_id', line.withdrawalId)
   writer.field('kind', line.kind)
   writer.field('group', line.group)
-  writer.field('code', line.code)
+  writer.field('code', isRecord ? RESTORE_RECORD : line.code)
   writer.field('undoes', line.undoes && { by: line.undoes.by, time_ms: line.undoes.timeMs })
   writer.field('scopes', line.scopes)
   writer.field('marks', line.marks)
@@ -263,11 +270,12 @@ function gapFrom(timeMs: number, fields: Fields): StoredEntry | 'unknown' {
 
 function lineFrom(timeMs: number, fields: Fields): StoredLine {
   const undoes = fields.undoes as Fields | undefined
-  const { definition, marks, scopes } = fields as Partial<StoredLine>
+  const { code, definition, marks, operator, scopes } = fields as Partial<StoredLine>
+  const isRecord = code === RESTORE_RECORD
   return {
     type: fields.type!,
     timeMs,
-    outcome: fields.outcome!,
+    outcome: isRecord ? 'restored' : fields.outcome!,
     storage: fields.storage!,
     world: fields.world,
     item: fields.item!,
@@ -277,7 +285,8 @@ function lineFrom(timeMs: number, fields: Fields): StoredLine {
     withdrawalId: fields.withdrawal_id,
     kind: fields.kind,
     group: fields.group!,
-    code: fields.code,
+    code: isRecord ? undefined : code,
+    ...(operator && { operator }),
     ...(undoes && { undoes: { by: undoes.by, timeMs: undoes.time_ms! } }),
     ...(scopes && { scopes }),
     ...(marks && { marks }),

@@ -26,7 +26,7 @@ const entryOutput = v.object({
   outcome: v.optional(
     described(
       v.string(),
-      'durable or refused, or the new state of a provisional withdrawal in a settlement.',
+      'durable or refused, the new state of a provisional withdrawal in a settlement, or restored for what a restore has changed in an inventory.',
     ),
   ),
   undoes: v.optional(

@@ -66,6 +66,8 @@ export class LedgerRecorder {
   private readonly underWay = new Map<WriteGroup, LedgerLine[]>()
   /** The moves of transfers, by the group commit that carries them, until the journal holds it. */
   private readonly movesUnderWay = new Map<WriteGroup, Move[]>()
+  /** By scope, who is moving items in it for an offline player. Each is removed when that move ends. */
+  private readonly operators = new Map<string, string>()
   private readonly sums: MoveSums
   private areSumsWatched = false
   private linesUnderWay = 0
@@ -141,6 +143,28 @@ export class LedgerRecorder {
     this.ledger.record(this.line(operation, { by, scope }, { outcome: state, withdrawalId: id }))
   }
 
+  /** Names an operator in the lines of a scope, until the result is disposed of. */
+  onBehalfOf(scope: string, operator: string): Disposable {
+    this.operators.set(scope, operator)
+    return { [Symbol.dispose]: () => void this.operators.delete(scope) }
+  }
+
+  /** Records what a restore has changed in an inventory. Its save is stored already. */
+  restored(changes: readonly Pick<LedgerLine, 'item' | 'amount'>[], who: Attribution): void {
+    const group = ++this.lastGroup
+    for (const { amount, item } of changes) {
+      const type = amount > 0n ? 'deposit' : 'withdraw'
+      const operation = {
+        type,
+        storage: '',
+        world: undefined,
+        item,
+        amount: amount > 0n ? amount : -amount,
+      } as const
+      this.ledger.record(this.line(operation, who, { outcome: 'restored', group }))
+    }
+  }
+
   private takeMoves(group: WriteGroup): readonly Move[] {
     const moves = this.movesUnderWay.get(group) ?? []
     this.movesUnderWay.delete(group)
@@ -184,6 +208,7 @@ export class LedgerRecorder {
     const undoes = who?.undoes
     const scopes = undoes?.scopes ?? scopesOf(who)
     const marks = scopes && type !== 'settlement' ? this.marksBefore(scopes, undoes?.number) : undefined
+    const operator = scopes && !undoes ? this.operators.get(scopes[0]!) : undefined
     return {
       type,
       timeMs: this.environment.clock.wallMs(),
@@ -198,6 +223,7 @@ export class LedgerRecorder {
       group: rest.group ?? 0,
       outcome: rest.outcome,
       code: rest.code,
+      ...(operator && { operator }),
       ...(undoes && { undoes: { by: undoes.by, timeMs: undoes.madeAtMs } }),
       ...(scopes && { scopes }),
       ...(marks && { marks }),

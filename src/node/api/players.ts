@@ -1,7 +1,9 @@
 import { ConflictError, InvalidArgumentError } from '../../base/model/errors.js'
 import { requireKnownOptions } from '../../base/model/options.js'
+import { checkActor } from '../../durable/ledger/entry.js'
 import type { NodeCore } from '../node-core.js'
 import { checkLentSaves, type LentSaves } from '../players/lent-saves.js'
+import { type MoveRequest, moveItems, type PlayerMove } from '../players/move-items.js'
 import { type PlayerPage, playerPage } from '../players/player-page.js'
 import { applyRestore, outdatedPlanError, type RestoreResult, settleDraft } from '../players/restore.js'
 import { draftRestore, type PlanRequest, type RestorePlan } from '../players/restore-plan.js'
@@ -17,6 +19,17 @@ const PLAN_OPTIONS = {
   timeoutMs: true,
   signal: true,
 } as const
+const MOVE_OPTIONS = {
+  storage: true,
+  world: true,
+  item: true,
+  amount: true,
+  saves: true,
+  by: true,
+  timeoutMs: true,
+  signal: true,
+} as const
+const OPERATOR = 'operator'
 
 /** Options of `node.players.planRestore()`. */
 export interface RestorePlanOptions {
@@ -40,9 +53,31 @@ export interface RestoreOptions extends RestorePlanOptions {
   readonly acceptDoubling?: boolean | undefined
   /** The `revision` of a plan that the owner has seen. The restore is refused if the player has been saved since. */
   readonly revision?: string | undefined
+  /** Who the ledger names for the restore. The default is 'operator'. */
+  readonly by?: string | undefined
 }
 
-/** `node.players`: gives a player back what was lost outside storages. See docs/operations/support.md. */
+/** Options of `node.players.take()` and `give()`. */
+export interface PlayerMoveOptions {
+  /** The id of the storage. */
+  readonly storage: string
+  /** The world whose partition holds the storage. By default all servers share it. */
+  readonly world?: string | undefined
+  /** The item in any notation, or its key. */
+  readonly item: string
+  /** How many to move at most, in the item's smallest unit. The default is all. */
+  readonly amount?: number | bigint | undefined
+  /** The same as for `serveAdmin`. A move needs its `open`. */
+  readonly saves: LentSaves
+  /** The `operator` of the move's line in the ledger. The default is 'operator'. */
+  readonly by?: string | undefined
+  /** How long `give` waits for the rights that other servers hold, in milliseconds. The default is 5,000. */
+  readonly timeoutMs?: number | undefined
+  /** Aborts the call, unless the save is open by then. */
+  readonly signal?: AbortSignal | undefined
+}
+
+/** `node.players`: gives a player back what was lost outside storages, and moves an offline player's items. See docs/operations/support.md. */
 export class Players {
   readonly #core: NodeCore
   readonly #ledger: LedgerView
@@ -75,11 +110,17 @@ export class Players {
    * `SaveSession.close`. Only after a failure of `close` may the restore still be stored.
    */
   async restore(id: string, options: RestoreOptions): Promise<RestoreResult> {
-    requireKnownOptions('players.restore', options, { ...PLAN_OPTIONS, acceptDoubling: true, revision: true })
+    requireKnownOptions('players.restore', options, {
+      ...PLAN_OPTIONS,
+      acceptDoubling: true,
+      revision: true,
+      by: true,
+    })
     const request = {
       ...requestOf('players.restore', id, options),
       acceptDoubling: options.acceptDoubling === true,
     }
+    const operator = checkActor(options.by ?? OPERATOR)
     const makeDraft = () => draftRestore(this.#core, request)
     const draft = await makeDraft()
     const { changes, needsConsent, revision, uncovered, unpaid, withheld } = draft.plan
@@ -93,7 +134,49 @@ export class Players {
         `this restore may double items, because ${reason}; nothing has changed. Consent with acceptDoubling, or --accept-doubling`,
       )
     }
-    return applyRestore(this.#core, await settleDraft(this.#core, draft, request, makeDraft), request)
+    return applyRestore(
+      this.#core,
+      await settleDraft(this.#core, draft, request, makeDraft),
+      request,
+      operator,
+    )
+  }
+
+  /**
+   * Moves items from an offline player's inventory into a storage, as far as the player has them and the storage admits them.
+   * @throws SaveInUseError if the player is online; NotFoundError if the player has no save; ConfigError, InvalidArgumentError; as
+   * `Saves.open` and `SaveSession.close`. After a failure of `close`, the move is undone unless its save was stored.
+   */
+  async take(id: string, options: PlayerMoveOptions): Promise<PlayerMove> {
+    return moveItems(this.#core, moveOf('take', id, options))
+  }
+
+  /** Moves items from a storage into an offline player's inventory, as far as they are there and fit. @throws as `take` */
+  async give(id: string, options: PlayerMoveOptions): Promise<PlayerMove> {
+    return moveItems(this.#core, moveOf('give', id, options))
+  }
+}
+
+/** @throws InvalidArgumentError */
+function moveOf(direction: MoveRequest['direction'], id: string, options: PlayerMoveOptions): MoveRequest {
+  const call = `players.${direction}`
+  requireKnownOptions(call, options, MOVE_OPTIONS)
+  const { amount, by = OPERATOR, item, saves, signal, storage, timeoutMs = 5_000, world } = options
+  if (amount !== undefined && !((typeof amount === 'bigint' || Number.isSafeInteger(amount)) && amount >= 0))
+    throw new InvalidArgumentError(`${call}: amount must be a whole number, or be left out to move all`)
+  const most = amount === undefined ? undefined : BigInt(amount)
+  const lent = checkLentSaves(call, saves)
+  return {
+    direction,
+    id,
+    saves: lent,
+    storage,
+    world,
+    item,
+    most,
+    operator: checkActor(by),
+    timeoutMs,
+    signal,
   }
 }
 

@@ -41,6 +41,7 @@ export async function applyRestore(
   core: NodeCore,
   draft: Draft,
   request: PlanRequest,
+  operator: string,
 ): Promise<RestoreResult> {
   const { plan, player } = draft
   const { id, saves, signal } = request
@@ -54,7 +55,12 @@ export async function applyRestore(
   await using session = await core.saves.lent.call(open, { player: id }, signal)
   if (session.loadedMark !== mark.text) throw outdatedPlanError(scope)
   correct(session, draft)
+  // The log comes first, because a save whose write has failed may still be stored.
+  const changes = plan.changes.map(({ amount, item }) => `${amount} ${item}`)
+  core.config.logger.info({ scope, by: operator, to: plan.save.id, undo, changes }, 'restoring a player')
   await session.close()
+  core.recorder?.restored(plan.changes, { by: operator, scope: session.scope })
+  await core.durableState.ledger?.flush()
   return { ...plan, undo }
 }
 

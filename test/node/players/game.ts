@@ -9,10 +9,21 @@ import {
 } from '../../../src/index.js'
 
 /** One server of a game whose players have plain inventories. */
-export function gameOn(node: MeshNode, store: ArchivingSaveStores, limits: PlainInventoryOptions = {}) {
+export function gameOn(
+  node: MeshNode,
+  store: ArchivingSaveStores,
+  limits: PlainInventoryOptions = {},
+  ofSessions: object = {},
+) {
   const logIn = async (player: string, kit: ItemCounts = {}, options: object = {}) => {
     const items = { ...kit }
-    const all = { ...store.of(player), ...PLAYER_OPTIONS, ...plainInventory(items, limits), ...options }
+    const all = {
+      ...store.of(player),
+      ...PLAYER_OPTIONS,
+      ...plainInventory(items, limits),
+      ...ofSessions,
+      ...options,
+    }
     return { items, session: await node.saves.open({ player }, all) }
   }
   const saves: LentSaves = {
