@@ -2,6 +2,7 @@ import t, { type Test } from 'tap'
 import { readTextFile, writeTextFile } from '../../src/base/util/text-file.js'
 import { STANDING_PREFIX } from '../../src/consensus/kv/group-keys.js'
 import { type MeshNode, memorySaves, plainInventory } from '../../src/index.js'
+import { SupportNotes } from '../../src/items/saves/support-notes.js'
 import { decodeStanding, encodeStanding } from '../../src/mesh/membership/core/retirement.js'
 import { writeStanding } from '../../src/mesh/membership/retirement-records.js'
 import { coreOf } from '../../src/node/internals.js'
@@ -384,6 +385,8 @@ t.test('a departure', async (t) => {
 
 t.test('a report of version 0.6.0 excuses its member from no backup, rollback or restore', async (t) => {
   const { c, draft, gaps, makeOlder, mesh, play, restoreOptions, stop, weekend } = await network(t)
+  // A save of that version does not list its openings either.
+  t.capture(SupportNotes.prototype, 'loaded')
   await stop(weekend)
   await makeOlder()
   const to = await play(c, 5)

@@ -1,4 +1,5 @@
 import t from 'tap'
+import type { SaveEnvelope } from '../../../src/items/saves/core/save-envelope.js'
 import { Bag, carrierOnTwoServers, EMERALD } from './carrier.js'
 import { DIAMOND, inVault, Login, STEVE } from './player.js'
 
@@ -169,7 +170,8 @@ t.test(
     const second = await login(hub)
     t.same([second.bag.items, second.session.debts], [{}, [{ text: DIAMOND, amount: -36n, by: undefined }]])
     await mesh.passUntil(second.session.close())
-    t.same(row.stored?.state, { siloMeshSave: 1, state: {}, debts: [{ text: DIAMOND, amount: '-36' }] })
+    const { openedBy: _, ...envelope } = row.stored!.state as SaveEnvelope<unknown>
+    t.same(envelope, { siloMeshSave: 1, state: {}, debts: [{ text: DIAMOND, amount: '-36' }] })
     const plain = { ...new Login(hub, world.file).callbacks, read: () => row.stored as never }
     await t.rejects(mesh.passUntil(hub.saves.open(STEVE, plain)), /has debts, so it needs an inventory/)
     await mesh.passUntil(hub.renames.create('diamond', 'gem'))

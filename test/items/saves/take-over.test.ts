@@ -1,5 +1,6 @@
 import t from 'tap'
 import type { MeshNode, SaveReconciliation, SessionOptions } from '../../../src/index.js'
+import type { SaveEnvelope } from '../../../src/items/saves/core/save-envelope.js'
 import { MAX_CARRIED_MARKS } from '../../../src/items/saves/core/save-envelope.js'
 import { makeSaveMark, parseSaveMark } from '../../../src/items/saves/core/save-mark.js'
 import { Bag, carrierOnTwoServers, type Items, warningsOf } from './carrier.js'
@@ -63,7 +64,8 @@ t.test(
     const game = await mesh.start('game')
     await mesh.pass(10_000)
     t.same([diamonds(), inVault(hub), session.awaitedServers], [64, 0, []])
-    t.same(row.stored?.state, { siloMeshSave: 1, state: { [DIAMOND]: 64 }, debts: [], mayBeTakenOver: true })
+    const { openedBy: _, ...envelope } = row.stored!.state as SaveEnvelope<unknown>
+    t.same(envelope, { siloMeshSave: 1, state: { [DIAMOND]: 64 }, debts: [], mayBeTakenOver: true })
     t.equal(reports.length, 1)
     t.match(reports[0], {
       serverId: 'game',
