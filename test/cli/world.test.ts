@@ -80,7 +80,13 @@ t.test('a stopped host is listed, and its retirement names the worlds that go wi
   await until(() => one.node.members.list()[1]?.status, { is: 'left' })
   t.strictSame(await json(['world', 'list', ...one.words]), {
     worlds: [
-      { world: 'end', hosted: true, hosts: ['one', 'two'], lasting_hosts: ['one', 'two'] },
+      {
+        world: 'end',
+        hosted: true,
+        hosts: ['one', 'two'],
+        lasting_hosts: ['one', 'two'],
+        doubtful_hosts: ['one', 'two'],
+      },
       { world: 'nether', hosted: false, hosts: ['two'], lasting_hosts: ['two'] },
     ],
   })
@@ -179,3 +185,24 @@ for (const cause of ['is overloaded', 'does not know the route'])
         stderr: /was not checked because[\s\S]*Retire all the same\?/,
       })
   })
+
+t.test('a terminal is asked before a retirement leaves a world to a host that is off', async (t) => {
+  const one = await serveNode(t, { serverId: 'one', found: true })
+  for (const serverId of ['two', 'three']) {
+    const settings = { serverId, role: 'member', peers: [one.node.address], worlds: ['nether'] } as const
+    const host = await MeshNode.start({ ...common, ...settings, dataDir: await temporaryDirectory(t) })
+    await host.ready
+    await until(() => one.node.worlds.otherHosts('nether').includes(serverId))
+    await host.stop()
+    await until(() => one.node.members.list().find((each) => each.serverId === serverId)?.status, {
+      is: 'left',
+    })
+  }
+  t.match(
+    await silo(['members', 'retire', 'three', ...one.words], { isTTY: true, isTyped: true, stdin: 'n\n' }),
+    {
+      exitCode: 77,
+      stderr: /remaining hosts of these worlds are away.*nether \(two\)/,
+    },
+  )
+})

@@ -107,6 +107,19 @@ t.test(
   },
 )
 
+t.test('it does so although another server has tried to add the world while it was away', async (t) => {
+  const { comeBack, keeper, mesh } = await network(t)
+  chestOf(await mesh.ready('host', HOST)).deposit(DIRT, 40)
+  await mesh.pass(3_000)
+  mesh.crash('host')
+  await mesh.pass(10_000)
+  await t.rejects(mesh.passUntil(keeper.worlds.add('nether', { timeoutMs: 3_000 })))
+  t.ok(adminAccess(keeper).mayLackWrites('keeper', 'nether'), 'a terminal is asked')
+  await mesh.passUntil(keeper.members.retire(['host']))
+  await mesh.pass(15_000)
+  t.strictSame((await comeBack()).kept, ['lost 40'])
+})
+
 t.test('it does so although another server has begun the world anew', async (t) => {
   const { comeBack, keeper, mesh } = await network(t)
   chestOf(await mesh.ready('host', HOST)).deposit(DIRT, 500)

@@ -5,7 +5,7 @@ import type { worldRoutes } from '../routes/worlds.js'
 
 export function worldHandlers(node: MeshNode): Handlers<typeof worldRoutes> {
   const { members, worlds } = node
-  const { hasDeparted, isLastingHost } = adminAccess(node)
+  const { hasDeparted, isLastingHost, mayLackWrites } = adminAccess(node)
   return {
     worlds: async (_, send, signal) => {
       const present = members.list().filter(({ serverId }) => !hasDeparted(serverId))
@@ -15,7 +15,15 @@ export function worldHandlers(node: MeshNode): Handlers<typeof worldRoutes> {
         const hosts = present.flatMap((member) => (member.worlds.includes(world) ? [member.serverId] : []))
         hosts.sort()
         const hosted = worlds.list().includes(world)
-        await send({ world, hosted, hosts, lasting_hosts: hosts.filter(isLastingHost) })
+        const lasting = hosts.filter(isLastingHost)
+        const doubtful = lasting.length > 1 ? lasting.filter((host) => mayLackWrites(host, world)) : []
+        await send({
+          world,
+          hosted,
+          hosts,
+          lasting_hosts: lasting,
+          ...(doubtful.length > 0 && { doubtful_hosts: doubtful }),
+        })
       }
     },
     world_add: async ({ timeout_ms: timeoutMs, world }) => {

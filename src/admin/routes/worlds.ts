@@ -15,12 +15,16 @@ export const worldRoutes = {
     'GET /v1/worlds',
     'List the worlds of the mesh, with the servers that host them',
     {},
-    /** `hosted`: by the server that answers. `lasting_hosts`: those that can keep the world; versions before 0.7.0 omit it. */
+    /**
+     * `hosted`: by the server that answers. `lasting_hosts`: those that can keep the world; versions before 0.7.0 omit it.
+     * `doubtful_hosts`: those among them that may lack the writes of the others.
+     */
     v.object({
       world,
       hosted: v.boolean(),
       hosts: v.array(v.string()),
       lasting_hosts: v.optional(v.array(v.string())),
+      doubtful_hosts: v.optional(v.array(v.string())),
     }),
   ),
   world_add: call(

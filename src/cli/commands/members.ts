@@ -1,5 +1,6 @@
 import type { Command } from 'commander'
 import { ReportedError } from '../../admin/problem.js'
+import type { Given } from '../../admin/routes.js'
 import { OverloadedError } from '../../base/model/errors.js'
 import { describeSpan } from '../../base/util/span.js'
 import { REASONS } from '../../mesh/gossip/core/membership.js'
@@ -128,12 +129,29 @@ async function riskToWorlds(
   const lost = worlds.filter(
     ({ hosts, lasting_hosts = hosts }) => hosts.some(isRetired) && lasting_hosts.every(isRetired),
   )
-  if (lost.length === 0) return undefined
+  const outdated = riskOfOutdatedHosts(
+    worlds.filter((world) => !lost.includes(world)),
+    isRetired,
+  )
+  if (lost.length === 0) return outdated
   const names = plain(lost.map(({ world }) => world).join(', '))
   const loss = lost.every(({ hosts }) => hosts.every(isRetired))
     ? `no other server hosts ${names}, so this retirement would lose the items there`
     : `no other lasting server hosts ${names}, so the items there would be lost with this retirement or with the remaining hosts. Run \`silo-mesh world add\` on a lasting server while one of those runs`
-  return `${loss}. Keep the data directories of the former hosts. One that starts again writes those items into a file for \`silo-mesh storage import\`.`
+  return `${loss}. Keep the data directories of the former hosts. One that starts again writes those items into a file for \`silo-mesh storage import\`.${outdated ? ` Besides, ${outdated}` : ''}`
+}
+
+function riskOfOutdatedHosts(
+  worlds: readonly Given<'worlds'>[],
+  isRetired: (host: string) => boolean,
+): string | undefined {
+  const risks = worlds.flatMap(({ doubtful_hosts: doubtful = [], lasting_hosts: lasting = [], world }) => {
+    const remaining = lasting.filter((host) => !isRetired(host))
+    const isAtRisk = remaining.length < lasting.length && remaining.every((host) => doubtful.includes(host))
+    return isAtRisk ? `${plain(world)} (${remaining.join(', ')})` : []
+  })
+  if (risks.length === 0) return undefined
+  return `the remaining hosts of these worlds are away, or have not received them: ${risks.join('; ')}. Whatever they lack is lost with this retirement, so start the server once more if you can, and keep its data directory.`
 }
 
 async function takeOver(context: CommandContext, options: CommonOptions): Promise<void> {

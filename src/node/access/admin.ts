@@ -1,5 +1,6 @@
 import { ServerRetiredError } from '../../base/model/errors.js'
 import type { StrongOptions } from '../../consensus/group/strong-store.js'
+import { partitionOfWorld } from '../../durable/commit/partitions.js'
 import type { Ledger } from '../../durable/ledger/ledger.js'
 import type { OpenOffline } from '../../items/saves/offline-reconciler.js'
 import { judgeMesh } from '../health/mesh-health.js'
@@ -21,6 +22,8 @@ export interface AdminAccess extends Pick<NodeCore, 'config' | 'environment' | '
   hasDeparted(server: string): boolean
   /** Whether the server can keep a world: it has a disk, and is neither disposable nor an observer. */
   isLastingHost(server: string): boolean
+  /** Whether a host may lack a world's latest writes: it is away, or it is this server and holds none. */
+  mayLackWrites(server: string, world: string): boolean
   /** Gives backups and departures the game's way of opening a save, or takes it back. */
   lendSaves(open: OpenOffline | undefined): void
   /** Whether this server is disposable and has been retired, so that it can only begin anew. */
@@ -57,6 +60,11 @@ export function adminAccess(node: MeshNode): AdminAccess {
     isWritable: () => core.isWritable,
     hasDeparted: (server) => core.view.hasDeparted(server),
     isLastingHost: (server) => core.view.isLasting(server) && !core.view.isObserver(server),
+    mayLackWrites: (server, world) => {
+      if (server !== core.config.serverId) return !core.view.hostsOf(world).includes(server)
+      const writers = core.partition(partitionOfWorld(world))?.replicas() ?? []
+      return writers.every(({ known }) => known === 0)
+    },
     lendSaves: (open) => {
       core.saves.reconciler.open = open
     },

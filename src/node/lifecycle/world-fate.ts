@@ -59,7 +59,10 @@ export function originsOf(partition: Partition): Origins {
 /** 'kept' holds at once. The other answers need a copy here that has caught up with every host. */
 export function fateOf(former: FormerWorld, { hasOtherHost, here, isCurrent }: PresentWorld): Fate {
   if (here === undefined && hasOtherHost) return 'uncertain'
-  const { folded = [], writers = [] } = here ?? {}
+  const { writers = [] } = here ?? {}
+  // A host that has never received the world still writes a fold of the retired replica, with nothing in it.
+  const isEmptyFold = (replica: ReplicaId) => replica === former.retired && !former.share && former.isLatest
+  const folded = here?.folded.filter((replica) => !isEmptyFold(replica)) ?? []
   const isHere = (replica: ReplicaId) => writers.includes(replica) || folded.includes(replica)
   if (here?.isComplete && isKept(former, isHere)) return 'kept'
   const mayShareWrites =
