@@ -10,8 +10,8 @@ import type { HistoryParts } from '../../history/history-parts.js'
 import { runsOf, type Survey } from '../../history/survey.js'
 import { type Opening, replicaTag } from '../../items/saves/core/openings.js'
 
-/** These gaps stand for lines that would have followed all the lines before them. */
-const AT_THE_END: ReadonlySet<LedgerGap['reason']> = new Set(['crash', 'off', 'restore'])
+/** These gaps stand for lines that would have followed all the lines before them. That of a restored directory is written late. */
+const AT_THE_END: ReadonlySet<LedgerGap['reason']> = new Set(['crash', 'off'])
 /** A ledger that has a line from so long after a logout had synced that session's lines. */
 const SYNCED_AFTER_MS = 5_000
 /** Other gaps may directly precede one. */
@@ -90,15 +90,18 @@ function unrecorded({ openings, sinceMsOn, survey, visits }: Evidence): LedgerDo
   const runs = runsOf(survey)
   const spans = [...survey.histories.values()].flatMap((history) => history.spans)
   const isOf = (serverId: string, run: Run) => serverOfRun(run.id) === serverId
-  const sessions = openings?.map(({ serverId, sinceMs }) => ({
-    serverId,
-    timeMs: Math.max(sinceMs, sinceMsOn(serverId)),
-  }))
-  const beforeLedger = (sessions ?? visits).flatMap(({ serverId, timeMs }) => {
+  const sessions =
+    openings?.map(({ serverId, sinceMs, untilMs = Number.POSITIVE_INFINITY }) => ({
+      serverId,
+      timeMs: Math.max(sinceMs, sinceMsOn(serverId)),
+      endMs: untilMs,
+    })) ?? visits.map((visit) => ({ ...visit, endMs: visit.timeMs }))
+  const beforeLedger = sessions.flatMap(({ endMs, serverId, timeMs }) => {
     const firstRuns = runs.filter((run) => isOf(serverId, run) && run.previous === undefined)
     const beganMs = Math.max(0, ...firstRuns.map((run) => run.beganMs))
     const isCopied = spans.some(
-      ({ run, untilMs }) => isOf(serverId, run) && run.beganMs <= timeMs && timeMs <= untilMs,
+      ({ run, untilMs }) =>
+        isOf(serverId, run) && run.beganMs <= timeMs && Math.min(endMs, beganMs) <= untilMs,
     )
     const isMissed = sinceMsOn(serverId) <= timeMs && timeMs < beganMs && !isCopied
     return isMissed

@@ -4,6 +4,7 @@ import { SupportNotes } from '../../../src/items/saves/support-notes.js'
 import { coreOf } from '../../../src/node/internals.js'
 import type { TestNodeOptions } from '../../../src/testing.js'
 import { until } from '../../until.js'
+import { copyDirectory } from '../changing-mesh.js'
 import { historyMesh } from '../history-mesh.js'
 import { gameOn, storedItems } from './game.js'
 
@@ -184,6 +185,54 @@ for (const [history, reason] of [
     }
     await play(b, lose)
     await t.rejects(restore(to), reason)
+  })
+
+t.test('a save that was put back to an older copy needs consent for the sessions that follow', async (t) => {
+  const { a, b, bank, c, lose, play, restore, store, zone } = await network(t)
+  const without = await zone('zone', { ledger: undefined } as unknown as TestNodeOptions)
+  await play(b)
+  const older = (await store.of('steve').read<object>())!
+  const to = await play(a)
+  const replaces = (await store.of('steve').read())!.mark!
+  await store.of('steve').write({ state: older.state, mark: older.mark! }, { replaces })
+  await play(without, bank(30))
+  await play(c, lose)
+  await t.rejects(restore(to), /server zone keeps no ledger/)
+})
+
+t.test('a clock that is set back between two sessions puts no move before the save', async (t) => {
+  const { b, bank, logIn, lose, mesh, play, restore, store, zone } = await network(t)
+  const mover = await zone()
+  shiftClock(mover, 20_000)
+  for (const node of [mover, b]) await mesh.passUntil((await logIn(node)).session.close())
+  const to = (await store.earlier('steve')).find(({ mark }) => mark.includes(':b:'))!.id
+  shiftClock(mover, -20_000)
+  await play(mover, bank(30))
+  await play(mover, lose)
+  await t.rejects(restore(to), /clocks cannot tell/)
+})
+
+for (const loss of ['its directory is put back from a copy', 'its ledger is deleted'])
+  t.test(`moves that no keeper has need consent if a server restarts and ${loss}`, async (t) => {
+    const { b, bank, lose, mesh, play, restore, start, zone } = await network(t)
+    const first = await zone()
+    const { disk } = coreOf(first).environment
+    const to = await play(b)
+    await play(first, bank(1))
+    await mesh.passUntil(copyDirectory(disk, '/copy'))
+    mesh.crash('a')
+    await play(first, bank(30))
+    await mesh.passUntil(first.stop())
+    await mesh.pass(20_000)
+    const isDeleted = loss.endsWith('deleted')
+    for (const name of isDeleted ? await mesh.passUntil(disk.list('/data')) : [])
+      if (name.startsWith('ledger')) await mesh.passUntil(disk.remove(`/data/${name}`))
+    const again = await start('zone', { role: 'member', dataDir: isDeleted ? '/data' : '/copy' })
+    again.storage('farm').deposit('a:wheat', 1, { by: 'machine:farm' })
+    await start('a')
+    await mesh.pass(20_000)
+    await play(b, lose)
+    await t.rejects(restore(to), /ledger of server zone/)
   })
 
 t.test('the moves of a bag that is named like a machine outlive their server', async (t) => {

@@ -50,8 +50,12 @@ export function replicaTag(replica: ReplicaId): string {
 }
 
 export function withLogin(before: Openings | undefined, login: Login): Openings {
-  const { entries, id } = before ?? { id: login.session, entries: [] }
   const [replica, process] = [replicaTag(login.replica), login.session.slice(0, TAG_DIGITS)]
+  // The times of a replica order its sessions only while its clock has not been set back.
+  const isAhead = (entry: Opening) =>
+    entry.replica === replica && (entry.untilMs ?? entry.sinceMs) > wholeMs(login.nowMs)
+  const { entries, id } =
+    before && !before.entries.some(isAhead) ? before : { id: login.session, entries: [] }
   const own = entries.find((entry) => entry.replica === replica && entry.process === process)
   const opening = {
     serverId: login.serverId,
@@ -84,7 +88,11 @@ export function openingsBetween(
   // Whatever a full list has dropped is older than its first entry.
   const reachesBack = entries.length < MAX_OPENINGS || entries[0]!.number <= first
   if (!reachesBack || entries.at(-1)!.number < last.number) return undefined
-  return entries.filter(({ number }) => number >= first)
+  // A save that was put back to an older copy gives the same numbers to other sessions.
+  const isForked = ({ number, process }: Opening) =>
+    number <= last.number &&
+    !earlier.entries.some((each) => each.number === number && each.process === process)
+  return entries.some(isForked) ? undefined : entries.filter(({ number }) => number >= first)
 }
 
 export function printOpenings({ entries, id }: Openings): string {

@@ -47,8 +47,9 @@ function followsByOpenings(
   { replica, timeMs }: LineToOrder,
   { before, since }: SaveToOrder,
 ): boolean | undefined {
+  if (!since) return undefined
   const last = before?.findLast((each) => each.replica === replica)
   if (last?.untilMs !== undefined && timeMs <= last.untilMs) return false
   if (last && last.untilMs === undefined) return undefined
-  return since?.some((each) => each.replica === replica && each.sinceMs <= timeMs) || undefined
+  return since.some((each) => each.replica === replica && each.sinceMs <= timeMs) || undefined
 }
