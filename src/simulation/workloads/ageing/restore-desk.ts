@@ -36,6 +36,8 @@ export class RestoreDesk {
     await customer.visit(random.chance(0.7) ? bank : operator.steady, { banks: random.integer(1, 20) })
     const save = customer.earlier[0]!
     await customer.visit(bank, { banks: random.integer(1, 20), loses: random.integer(1, 20) })
+    // The present save is then of another server, and only its list of openings leads to the bank.
+    if (random.chance(0.5)) await customer.visit(operator.steady, { banks: 0 })
     this.cases.push({ customer, save, bank })
   }
 
@@ -54,7 +56,7 @@ export class RestoreDesk {
     const { absences, run } = this
     const { bank, customer, save } = each
     const options = { to: save.id, saves: customer.lentTo(node), timeoutMs: 3_000 }
-    const { uncovered } = await node.players.planRestore(customer.id, options)
+    const { uncovered, withheld } = await node.players.planRestore(customer.id, options)
     const needless = uncovered.find((doubt) =>
       [...absences.standing].some(
         (member) =>
@@ -62,10 +64,11 @@ export class RestoreDesk {
       ),
     )
     if (needless) return `the restore of ${customer.id} needs consent, because ${needless}`
-    if (uncovered.some((doubt) => doubt.includes(`server ${bank.name} `))) return undefined
+    const doubts = [...uncovered, ...withheld.map(({ reason }) => reason)]
+    if (doubts.some((doubt) => doubt.includes(`server ${bank.name} `))) return undefined
     const result = await node.players.restore(customer.id, {
       ...options,
-      acceptDoubling: uncovered.length > 0,
+      acceptDoubling: doubts.length > 0,
     })
     this.cases.splice(this.cases.indexOf(each), 1)
     if (result.uncovered.some((doubt) => doubt.includes(`server ${bank.name} `))) return undefined
