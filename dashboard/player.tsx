@@ -166,5 +166,6 @@ function statusOf({ server_id: server, status }: Page): string {
     online: `is online on ${server}`,
     unreconciled: `is not reconciled since a session on ${server} ended without a last save`,
     unconfirmed: `has an open save on ${server}, which may no longer run`,
+    damaged: 'has a damaged save, which a restore of an earlier one replaces',
   }[status]
 }

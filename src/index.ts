@@ -346,7 +346,7 @@ export type {
   PlainInventory,
   PlainInventoryOptions,
 } from './items/saves/plain-inventory.js'
-export type { EarlierSave, IdentifiedSave, SaveArchive } from './items/saves/save-archive.js'
+export type { EarlierSave, IdentifiedSave, RawSave, SaveArchive } from './items/saves/save-archive.js'
 export type {
   NewSave,
   RequestedCopy,

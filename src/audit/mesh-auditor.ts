@@ -43,7 +43,10 @@ export interface AuditProgress {
 }
 
 export interface MeshAuditorOptions
-  extends Pick<ReportRequestsOptions, 'cutLedger' | 'findings' | 'logger' | 'vocabulary' | 'writeSums'> {
+  extends Pick<
+    ReportRequestsOptions,
+    'cutLedger' | 'findings' | 'isSaveBusy' | 'logger' | 'vocabulary' | 'writeSums'
+  > {
   readonly environment: Environment
   readonly serverId: string
   readonly keeper: boolean
@@ -111,6 +114,7 @@ export class MeshAuditor {
       writeSums: options.writeSums,
       findings: options.findings,
       cutLedger: options.cutLedger,
+      isSaveBusy: options.isSaveBusy,
       logger: options.logger,
       keeper: new LineKeeper({
         environment: options.environment,

@@ -42,6 +42,8 @@ export interface ReportRequestsOptions {
   readonly findings: (isRoutine: boolean) => Promise<HealthAnswer>
   /** Resolves to undefined if that planner must not have this server's lines. */
   readonly cutLedger: (filter: LedgerFilter, knowsScopes: boolean) => Promise<LedgerCut | undefined>
+  /** See `Saves.isBusy`. */
+  readonly isSaveBusy: (scope: string) => boolean
   readonly keeper: LineKeeper
   readonly logger: Logger
   readonly linkTo: (server: string) => PeerLink | undefined
@@ -116,7 +118,11 @@ export class ReportRequests {
     else if (inquiry.type === 'pass') void this.store(server, id, inquiry.batch)
     else if (inquiry.type === 'health') void this.checkHealth(server, id, inquiry.isRoutine === true)
     else {
-      const reply = { type: 'clock', wallMs: this.options.environment.clock.wallMs() } as const
+      const { environment, isSaveBusy } = this.options
+      const reply: Reply =
+        inquiry.type === 'save'
+          ? { type: 'save', isBusy: isSaveBusy(inquiry.scope) }
+          : { type: 'clock', wallMs: environment.clock.wallMs() }
       this.options.linkTo(server)?.sendControl(encodeMessage(replyToTuple(id, reply)))
     }
     return true

@@ -548,6 +548,7 @@ export class NodeCore implements StorageHost, DurableStateOwner {
       settlements,
       view,
       writeSums: () => this.recorder?.writeSums(),
+      isSaveBusy: (scope) => this.saves.isBusy(scope),
       findings: (isRoutine) => answerDoctor(this, isRoutine),
       cutLedger: async (filter, knowsScopes) =>
         knowsScopes || !hasPlanByScope(this.registry.parts.store) ? cutLedger(this, filter) : undefined,

@@ -31,7 +31,8 @@ const plan = {
   save: v.object(earlierSave),
   revision: v.string(),
   changes: amounts,
-  // Version 0.6.0 sends neither of these two.
+  // Version 0.6.0 sends none of these three.
+  replaces_damaged: v.optional(v.boolean()),
   withheld: v.optional(
     v.array(
       v.object({
@@ -85,7 +86,7 @@ export const playerRoutes = {
     "Get a player's status, stored inventory, debts, earlier saves and latest moves",
     { player: v.string(), timeout_ms: timeoutMs },
     v.object({
-      status: v.picklist(['offline', 'online', 'unreconciled', 'unconfirmed']),
+      status: v.picklist(['offline', 'online', 'unreconciled', 'unconfirmed', 'damaged']),
       server_id: nullableText,
       items: held,
       debts: held,

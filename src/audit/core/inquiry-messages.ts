@@ -45,12 +45,15 @@ const HEALTH = 18
 const CUT = 19
 const PASS = 20
 const FAILED = 21
+const SAVE = 22
 const MAX_ERROR_LENGTH = 1_000
 const GROUPS: readonly LedgerGroup[] = ['by', 'item', 'storage']
 
 /** A question that one message answers. */
 export type Inquiry =
   | { readonly type: 'clock' }
+  /** Asks whether the server has a session of that save, or moves of it that are not final. */
+  | { readonly type: 'save'; readonly scope: string }
   /** A routine question is repeated every few seconds, and content with the latest measurements. */
   | { readonly type: 'health'; readonly isRoutine?: boolean }
   | ({ readonly type: 'ledger' } & LedgerSearch)
@@ -72,11 +75,13 @@ export type Reply =
   | ({ readonly type: 'cut' } & LedgerCut)
   | { readonly type: 'clock'; readonly wallMs: number }
   | ({ readonly type: 'health' } & HealthAnswer)
+  | { readonly type: 'save'; readonly isBusy: boolean }
   | LedgerReply
   | FailedReply
 
 export function inquiryToTuple(id: number, inquiry: Inquiry): WireTuple {
   if (inquiry.type === 'clock') return [MessageType.audit, id, CLOCK]
+  if (inquiry.type === 'save') return [MessageType.audit, id, SAVE, inquiry.scope]
   if (inquiry.type === 'health') return [MessageType.audit, id, HEALTH, ...(inquiry.isRoutine ? [true] : [])]
   if (inquiry.type === 'pass')
     return [MessageType.audit, id, PASS, inquiry.batch ? batchToWire(inquiry.batch) : null]
@@ -122,6 +127,10 @@ export function inquiryFromTuple(tuple: WireTuple): { id: number; inquiry: Inqui
   if (tuple[2] === PASS) {
     const batch = tuple[3] === null ? undefined : batchFromWire(tuple[3])
     return { id: expectUint(tuple[1], 'inquiry.id'), inquiry: { type: 'pass', batch } }
+  }
+  if (tuple[2] === SAVE) {
+    const scope = expectString(tuple[3], MAX_KEY_LENGTH, 'inquiry.scope')
+    return { id: expectUint(tuple[1], 'inquiry.id'), inquiry: { type: 'save', scope } }
   }
   if (tuple[2] === CUT) return { id: expectUint(tuple[1], 'inquiry.id'), inquiry: cutInquiryOf(tuple) }
   if (tuple[2] !== CLOCK && tuple[2] !== LEDGER) return undefined
@@ -178,6 +187,7 @@ export function replyToTuple(id: number, reply: Reply): WireTuple {
     return [MessageType.auditAnswer, id, PASS, reply.held ? heldToWire(reply.held) : null]
   if (reply.type === 'failed')
     return [MessageType.auditAnswer, id, FAILED, reply.error.slice(0, MAX_ERROR_LENGTH)]
+  if (reply.type === 'save') return [MessageType.auditAnswer, id, SAVE, reply.isBusy]
   if (reply.type === 'cut') return [MessageType.auditAnswer, id, CUT, ...cutToWire(reply)]
   return reply.type === 'clock'
     ? [MessageType.auditAnswer, id, CLOCK, Math.max(0, Math.floor(reply.wallMs))]
@@ -205,6 +215,8 @@ export function replyFromTuple(tuple: WireTuple): { id: number; reply: Reply } |
     const held = tuple[3] === null ? undefined : heldFromWire(tuple[3])
     return { id: expectUint(tuple[1], 'reply.id'), reply: { type: 'pass', held } }
   }
+  if (tuple[2] === SAVE)
+    return { id: expectUint(tuple[1], 'reply.id'), reply: { type: 'save', isBusy: tuple[3] !== false } }
   if (tuple[2] === FAILED) {
     const error = expectString(tuple[3], MAX_ERROR_LENGTH, 'reply.error')
     return { id: expectUint(tuple[1], 'reply.id'), reply: { type: 'failed', error } }

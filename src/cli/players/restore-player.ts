@@ -37,13 +37,16 @@ export async function restorePlayer(context: CommandContext, options: RestoreCom
   )
   const accepted = acceptedOf(plan, options)
   if (!json) await printPlan(context, options, plan, accepted)
-  if (options.dryRun || (plan.changes.length + accepted.length === 0 && !plan.needs_consent)) {
+  if (
+    options.dryRun ||
+    (plan.changes.length + accepted.length === 0 && !plan.needs_consent && !plan.replaces_damaged)
+  ) {
     if (json) printJson(stdout, { ...plan, undo: null })
     return
   }
-  const isAllInDoubt = plan.changes.length === 0 && accepted.length === 0
-  const hasDoubts = plan.changes.length > 0 ? plan.needs_consent : isAllInDoubt
-  if (hasDoubts && !acceptDoubling) {
+  // A plan whose only changes are in doubt also goes ahead for the items that the operator has named.
+  const hasConsent = acceptDoubling || (plan.changes.length === 0 && accepted.length > 0)
+  if (plan.needs_consent && !hasConsent) {
     if (json) printJson(stdout, { ...plan, undo: null })
     throw new RefusedError(
       'this restore may double items, so nothing has changed. Pass --accept-doubling to consent',
@@ -65,7 +68,9 @@ export async function restorePlayer(context: CommandContext, options: RestoreCom
   )
   if (json) return printJson(stdout, done)
   stdout.write(
-    done.undo === null ? 'nothing was left to change\n' : `restored the items of ${plain(player)}\n`,
+    done.undo === null && !done.replaces_damaged
+      ? 'nothing was left to change\n'
+      : `restored the items of ${plain(player)}\n`,
   )
   if (done.undo !== null)
     stderr.write(
@@ -111,7 +116,8 @@ async function printPlan(
   stdout.write(`earlier save ${save.id} of ${isoTime(save.time_ms)} (${reasonOf(save)})\n`)
   const cellsOf = (each: Plan['changes'][number]) => [nameOf(each), display.change(each.item, each.amount)]
   if (changes.length > 0) printTable(stdout, ['the restore changes', 'by'], changes.map(cellsOf))
-  else if (leftOut.length === 0) stdout.write('the player already has these items, so nothing changes\n')
+  else if (leftOut.length === 0 && !plan.replaces_damaged)
+    stdout.write('the player already has these items, so nothing changes\n')
   if (leftOut.length > 0)
     printTable(
       stdout,
@@ -125,6 +131,11 @@ async function printPlan(
       moves.map((move) => [...cellsOf(move), placeName(move)]),
     )
   const warnings = [
+    ...(plan.replaces_damaged
+      ? [
+          'the save is damaged, so the whole state goes back to the earlier save, and not only the items. The damaged one is kept among the earlier saves',
+        ]
+      : []),
     ...consented.map((each) => `${nameOf(each)} may be doubled, because ${each.reason}`),
     ...(unsearched.length > 0
       ? [`the unique items that return were not looked for in ${unsearched.join('; ')}`]

@@ -41,7 +41,8 @@ export async function showPlayer(context: CommandContext, options: PlayerOptions
     const shown = (cells: string[]) => (hasContainers ? cells : cells.slice(0, -1))
     printTable(stdout, shown([heading, 'amount', 'container']), rows.map(shown))
   }
-  printHeld('inventory', page.items, (item, units) => display.amount(item, units))
+  if (page.status !== 'damaged')
+    printHeld('inventory', page.items, (item, units) => display.amount(item, units))
   if (page.debts.length > 0)
     printHeld('debts (+ is due to the player)', page.debts, (item, units) => display.change(item, units))
   if (page.earlier.length === 0) stdout.write('no earlier saves\n')
@@ -81,6 +82,7 @@ function statusOf({ server_id: server, status }: Page): string {
     online: `is online on ${server}; this is the stored save`,
     unreconciled: `has not been reconciled since a session on ${server} ended without a last save`,
     unconfirmed: `has an open save on ${server}, of which this server cannot tell whether it still runs`,
+    damaged: 'has a damaged save, which `silo-mesh saves restore` replaces with an earlier one',
   }[status]
 }
 

@@ -3,13 +3,16 @@ import { FileNotFoundError, SaveDamagedError } from '../../base/model/errors.js'
 import type { Environment } from '../../base/ports/environment.js'
 import { decodeText } from '../../base/util/decode-text.js'
 import { removeIfThere } from '../../base/util/text-file.js'
+import type { RawSave } from '../../items/saves/save-archive.js'
 import type { StoredSave } from '../../items/saves/save-options.js'
 import { encodeSaveFile, parseSaveFile, readSaveFile } from '../save-format.js'
-import { DELETED, type SaveSlot, type SerialisedSave } from './save-slot.js'
+import { DELETED, type OwnSlot, type SerialisedSave } from './save-slot.js'
 
 export const SAVE_FILE = 'save.json'
 const ATTEMPT_SUFFIX = '.attempt'
 const MAX_PAUSE_MS = 250
+/** Stands for the mark of a file that is too damaged to show it. */
+const ILLEGIBLE = 'illegible'
 const LEADING_MARK = /^\s*\{\s*"mark"\s*:\s*("(?:[^"\\]|\\.)*")/
 
 /**
@@ -20,7 +23,7 @@ const LEADING_MARK = /^\s*\{\s*"mark"\s*:\s*("(?:[^"\\]|\\.)*")/
  * that file, so that the other's rename fails, or comes too late and then reads the other's mark. So no two attempts
  * replace the same save. Each save has its own directory, which keeps the listing short.
  */
-export class FileSlot implements SaveSlot {
+export class FileSlot implements OwnSlot {
   private readonly file: string
 
   constructor(
@@ -40,6 +43,11 @@ export class FileSlot implements SaveSlot {
     await disk.syncDirectory(this.directory)
     const { mark, state } = parseSaveFile(bytes, this.file)
     return mark === DELETED.mark ? undefined : { state, mark }
+  }
+
+  async readRaw(): Promise<RawSave | undefined> {
+    const bytes = await readSaveFile(this.environment.disk, this.file)
+    return bytes && { bytes, mark: this.markIn(bytes) }
   }
 
   async swap(expected: string | null, { json, mark }: SerialisedSave, signal: AbortSignal): Promise<boolean> {
@@ -90,14 +98,23 @@ export class FileSlot implements SaveSlot {
   private async holds(expected: string | null): Promise<boolean> {
     const bytes = await readSaveFile(this.environment.disk, this.file)
     if (!bytes) return expected === null
+    const mark = this.markIn(bytes)
+    // An open session replaces a damaged save.
+    if (mark === ILLEGIBLE) return expected !== null
+    return (mark === DELETED.mark ? null : mark) === expected
+  }
+
+  /** The mark comes first in the file, so that a damaged one usually still fences other writers. */
+  private markIn(bytes: Uint8Array): string | null {
     try {
-      const { mark } = parseSaveFile(bytes, this.file)
-      return (mark === DELETED.mark ? null : mark) === expected
+      return parseSaveFile(bytes, this.file).mark
     } catch (error) {
       if (!(error instanceof SaveDamagedError)) throw error
-      // An open session replaces a damaged save. The mark comes first in the file, so that it usually still fences others.
-      const legible = LEADING_MARK.exec(decodeText(bytes).text)?.[1]
-      return legible === undefined ? expected !== null : legible === JSON.stringify(expected)
+    }
+    try {
+      return JSON.parse(LEADING_MARK.exec(decodeText(bytes).text)?.[1] ?? '')
+    } catch {
+      return ILLEGIBLE
     }
   }
 

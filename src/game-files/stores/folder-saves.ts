@@ -9,7 +9,7 @@ import { Creation, type SaveStoresOptions, settingsOf } from './creation.js'
 import { FolderShelf } from './earlier/folder-shelf.js'
 import { FileSlot, SAVE_FILE } from './file-slot.js'
 import { folderRecords } from './identity/folder-records.js'
-import { isMoved, type ListedSave, type SaveSlot } from './save-slot.js'
+import { isMoved, type ListedSave, type OwnSlot } from './save-slot.js'
 import { type ArchivingSaveStores, saveStores } from './save-stores.js'
 
 const MAX_FILE_NAME_BYTES = 255
@@ -44,7 +44,7 @@ class SaveFolder {
     private readonly creation: Creation,
   ) {}
 
-  slotOf(id: string): SaveSlot {
+  slotOf(id: string): OwnSlot {
     const directory = join(this.root, directoryNameOf(id))
     const slot = new FileSlot(this.environment, directory, legiblePartOf(id) === id ? undefined : id)
     const changing = async (change: () => Promise<boolean>) => {
@@ -60,6 +60,7 @@ class SaveFolder {
         else await this.exists()
         return save
       },
+      readRaw: () => slot.readRaw(),
       swap: (expected, save, signal) => changing(() => slot.swap(expected, save, signal)),
       remove: (expected, signal) => changing(() => slot.remove(expected, signal)),
     }

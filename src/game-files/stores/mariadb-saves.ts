@@ -1,4 +1,5 @@
 import { InvalidArgumentError } from '../../base/model/errors.js'
+import type { RawSave } from '../../items/saves/save-archive.js'
 import type { StoredSave } from '../../items/saves/save-options.js'
 import { warnIfUntested } from '../../platform/driver-versions.js'
 import { parseJsonBytes } from '../save-format.js'
@@ -55,6 +56,7 @@ export function mariadbSaves(
   return saveStores({
     slotOf: (id) => ({
       read: (context) => saves.read(id, context),
+      readRaw: (signal) => saves.readRaw(id, signal),
       swap: (expected, save, signal) => saves.swap(id, expected, save, signal),
       remove: (expected, signal) => saves.remove(id, expected, signal),
     }),
@@ -78,6 +80,11 @@ class SaveTable {
   ) {}
 
   async read(id: string, { needsPrimary, signal }: ReadContext): Promise<StoredSave<unknown> | undefined> {
+    const raw = await this.readRaw(id, signal, needsPrimary)
+    return raw && { state: parseJsonBytes(raw.bytes, `${id} in table ${this.name}`), mark: raw.mark }
+  }
+
+  async readRaw(id: string, signal: AbortSignal, needsPrimary = false): Promise<RawSave | undefined> {
     // Either lock sees the latest commit, whatever the isolation level. A read-only server refuses the first.
     const lock = needsPrimary ? 'FOR UPDATE' : 'LOCK IN SHARE MODE'
     const [row] = await this.run(signal, (execute, hint) =>
@@ -88,7 +95,7 @@ class SaveTable {
     )
     if (!row) return undefined
     const [state, mark] = row
-    return { state: parseJsonBytes(state, `${id} in table ${this.name}`), mark: mark?.toString() ?? null }
+    return { bytes: state, mark: mark?.toString() ?? null }
   }
 
   swap(

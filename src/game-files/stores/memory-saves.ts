@@ -1,6 +1,6 @@
 import { type SaveStoresOptions, settingsOf } from './creation.js'
 import { memoryShelf } from './earlier/shelf.js'
-import type { SaveSlot, SerialisedSave } from './save-slot.js'
+import type { OwnSlot, SerialisedSave } from './save-slot.js'
 import { type ArchivingSaveStores, saveStores } from './save-stores.js'
 
 /**
@@ -12,10 +12,14 @@ export function memorySaves(options: SaveStoresOptions = {}): ArchivingSaveStore
   const { retention } = settingsOf('memorySaves', options)
   /** One entry for each id that was written and not deleted, for as long as the test keeps the stores. */
   const saves = new Map<string, SerialisedSave>()
-  const slotOf = (id: string): SaveSlot => ({
+  const slotOf = (id: string): OwnSlot => ({
     async read() {
       const save = saves.get(id)
       return save && { state: JSON.parse(save.json), mark: save.mark }
+    },
+    async readRaw() {
+      const save = saves.get(id)
+      return save && { bytes: Buffer.from(save.json), mark: save.mark }
     },
     async swap(expected, save) {
       if ((saves.get(id)?.mark ?? null) !== expected) return false

@@ -1,4 +1,5 @@
 import { InvalidArgumentError, SaveCallbackError } from '../../base/model/errors.js'
+import type { RawSave } from '../../items/saves/save-archive.js'
 import type { StoredSave } from '../../items/saves/save-options.js'
 import { warnIfUntested } from '../../platform/driver-versions.js'
 import { UnconfirmedCommitError } from '../../platform/postgres-client.js'
@@ -69,6 +70,7 @@ export function postgresSaves(
   return saveStores({
     slotOf: (id) => ({
       read: (context) => saves.read(id, context),
+      readRaw: (signal) => saves.readRaw(id, signal),
       swap: (expected, save, signal) => saves.swap(id, expected, save, signal),
       remove: (expected, signal) => saves.remove(id, expected, signal),
     }),
@@ -91,8 +93,18 @@ class SaveTable {
     private readonly creation: Creation,
   ) {}
 
+  async read(id: string, context: ReadContext): Promise<StoredSave<unknown> | undefined> {
+    const row = await this.select(id, context)
+    return row && { state: parseJson(row.json, `${id} in table ${this.name}`), mark: row.mark }
+  }
+
+  async readRaw(id: string, signal: AbortSignal): Promise<RawSave | undefined> {
+    const row = await this.select(id, { signal, needsPrimary: false })
+    return row && { bytes: Buffer.from(row.json ?? ''), mark: row.mark }
+  }
+
   /** The join yields a row for a missing save too, so that one statement also shows whether its absence can be believed. */
-  async read(id: string, { needsPrimary, signal }: ReadContext): Promise<StoredSave<unknown> | undefined> {
+  private async select(id: string, { needsPrimary, signal }: ReadContext) {
     const text = `SELECT id::text, state::text, mark, current_setting('transaction_read_only') AS read_only,
       CASE WHEN id IS NULL THEN (SELECT 'yes'::text FROM pg_class WHERE oid = '${this.name}'::regclass AND relkind = 'r'
         AND NOT EXISTS (SELECT FROM pg_index WHERE indrelid = pg_class.oid AND indisunique)) END AS lacks_key
@@ -100,10 +112,7 @@ class SaveTable {
     const [row] = await this.run({ text, names: [id], needsPrimary }, signal)
     if (row?.lacks_key) throw this.keylessError()
     if (!row?.id) return undefined
-    return {
-      state: parseJson(row.state!, `${id} in table ${this.name}`),
-      mark: unescapeText(row.mark ?? null),
-    }
+    return { json: row.state!, mark: unescapeText(row.mark ?? null) }
   }
 
   async swap(

@@ -1,4 +1,5 @@
 import { MOVED } from '../../items/saves/core/save-mark.js'
+import type { RawSave } from '../../items/saves/save-archive.js'
 import type { LoginReadContext, StoredSave } from '../../items/saves/save-options.js'
 
 /**
@@ -37,6 +38,11 @@ export interface SaveSlot {
   swap(expected: string | null, save: SerialisedSave, signal: AbortSignal): Promise<boolean>
   /** Removes the save durably if its mark is the expected one, and returns whether it did. */
   remove(expected: string | null, signal: AbortSignal): Promise<boolean>
+}
+
+/** A place in a store itself, as opposed to one that also looks into former stores. */
+export interface OwnSlot extends SaveSlot {
+  readRaw(signal: AbortSignal): Promise<RawSave | undefined>
 }
 
 export function isMoved(save: Pick<ListedSave, 'mark'> | undefined): boolean {

@@ -16,7 +16,14 @@ import { EarlierSaves } from './earlier/earlier-saves.js'
 import type { Retention } from './earlier/retention.js'
 import { memoryShelf, type Shelf } from './earlier/shelf.js'
 import { identify, type StoreRecords } from './identity/store-records.js'
-import { DELETED, isMoved, type ListedSave, type ReadContext, type SaveSlot } from './save-slot.js'
+import {
+  DELETED,
+  isMoved,
+  type ListedSave,
+  type OwnSlot,
+  type ReadContext,
+  type SaveSlot,
+} from './save-slot.js'
 
 /** In UTF-8 these fit into the 767 bytes that every row format of InnoDB allows for a key. */
 const MAX_ID_LENGTH = 255
@@ -86,7 +93,7 @@ export interface ArchivingSaveStores extends ManagedSaveStores, Omit<SaveArchive
 
 /** All that a kind of store has to implement. */
 interface StoreKind {
-  slotOf(id: string): SaveSlot
+  slotOf(id: string): OwnSlot
   readonly records: StoreRecords
   readonly shelf: Shelf | undefined
   readonly retention: Retention | undefined
@@ -135,6 +142,19 @@ export function saveStores(kind: StoreKind): ArchivingSaveStores {
     async keepBeforeRestore(id, { mark, state, timeMs }) {
       checkId(id)
       return earlier.keepBeforeRestore(id, { json: strictJson(state), mark, state }, timeMs)
+    },
+    async readRaw(id) {
+      checkId(id)
+      const raw = await slotOf(id).readRaw(signalOf())
+      return isMoved(raw) ? undefined : raw
+    },
+    async replaceDamaged(id, damaged, { mark, state, timeMs }) {
+      checkId(id)
+      await earlier.keepDamaged(id, damaged, { mark, timeMs })
+      if (!(await slotOf(id).swap(damaged.mark, { json: strictJson(state), mark }, signalOf())))
+        throw new ConflictError(
+          `the save of ${id} has been replaced since it was read, so nothing was restored`,
+        )
     },
     async delete(id, options = {}) {
       checkId(id)

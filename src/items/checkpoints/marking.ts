@@ -11,6 +11,16 @@ export interface NewMark {
   durable(): Promise<void>
 }
 
+/** A mark that follows all others of the scope on this server. It is not in the journal yet. */
+export function nextMark(parts: CheckpointParts, scope: string): MarkFacts {
+  const { host, log, runningTime, serverId } = parts
+  const madeMs = log.madeMs(scope, runningTime.nowMs())
+  const random = host.environment.random.bytes(MARK_RANDOM_BYTES)
+  const restore = parts.latestRestore()
+  if (restore !== undefined) random.set(restoreTag(restore))
+  return { text: markText(serverId, { scope, madeMs }, random), scope, madeMs }
+}
+
 /** Marks the present moment of a scope. @throws NotRunningError, DiskFullError, JournalFailedError, OverloadedError */
 export function beginMark(
   parts: CheckpointParts,
@@ -18,13 +28,9 @@ export function beginMark(
   kind: MarkKind,
   stage?: RemoteStage,
 ): NewMark {
-  const { host, journal, log, openGroups, runningTime, serverId, whenDurable } = parts
+  const { host, journal, log, openGroups, whenDurable } = parts
   host.requireWritable()
-  const madeMs = log.madeMs(scope, runningTime.nowMs())
-  const random = host.environment.random.bytes(MARK_RANDOM_BYTES)
-  const restore = parts.latestRestore()
-  if (restore !== undefined) random.set(restoreTag(restore))
-  const facts = { text: markText(serverId, { scope, madeMs }, random), scope, madeMs }
+  const facts = nextMark(parts, scope)
   // Writes that a flush has already taken precede the mark in the journal; the others have to be awaited separately.
   const earlier = openGroups()
   const position: JournalPosition = changeMarks(journal, log.beginning(facts, kind, stage))

@@ -22,6 +22,13 @@ export interface IdentifiedSave {
   readonly save: StoredSave<unknown> | undefined
 }
 
+/** What a store holds of a save, whether or not it can be read. */
+export interface RawSave {
+  readonly bytes: Uint8Array
+  /** The mark by which the store compares it. */
+  readonly mark: string | null
+}
+
 /** What the tools of a support desk need of a store. The four stores of the package provide it. */
 export interface SaveArchive {
   /** Returns the store of one save. */
@@ -38,4 +45,15 @@ export interface SaveArchive {
    * @throws InvalidArgumentError without the option `keepEarlier`; what the store throws
    */
   keepBeforeRestore(id: string, save: Pick<EarlierSave, 'mark' | 'state' | 'timeMs'>): Promise<string>
+  /** Returns undefined if the store has no such save of its own. Without this method, a damaged save cannot be restored. */
+  readRaw?(id: string): Promise<RawSave | undefined>
+  /**
+   * Keeps a damaged save among the earlier ones, and then stores another in its place.
+   * @throws ConflictError if the store no longer holds `damaged`; as `keepBeforeRestore`
+   */
+  replaceDamaged?(
+    id: string,
+    damaged: RawSave,
+    save: Pick<EarlierSave, 'mark' | 'state' | 'timeMs'>,
+  ): Promise<void>
 }

@@ -6,7 +6,7 @@ import { checkLentSaves, type LentSaves } from '../players/lent-saves.js'
 import { type MoveRequest, moveItems, type PlayerMove } from '../players/move-items.js'
 import { type PlayerPage, playerPage } from '../players/player-page.js'
 import { applyRestore, outdatedPlanError, type RestoreResult, settleDraft } from '../players/restore.js'
-import { draftRestore, type PlanRequest, type RestorePlan } from '../players/restore-plan.js'
+import { type Draft, draftRestore, type PlanRequest, type RestorePlan } from '../players/restore-plan.js'
 import type { LedgerView } from './ledger-view.js'
 
 /** The largest time that a `Date` holds. */
@@ -121,7 +121,7 @@ export class Players {
       acceptDoubling: options.acceptDoubling === true,
     }
     const operator = checkActor(options.by ?? OPERATOR)
-    const makeDraft = () => draftRestore(this.#core, request)
+    const makeDraft = (before?: Draft) => draftRestore(this.#core, request, before)
     const draft = await makeDraft()
     const { changes, needsConsent, revision, uncovered, unpaid, withheld } = draft.plan
     if ((options.revision ?? revision) !== revision) throw outdatedPlanError(draft.player.scope)

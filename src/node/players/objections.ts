@@ -91,6 +91,8 @@ export async function heldItems(
   await lookInStorages()
   const mayMatch = (item: string) => uniques.mayBeIn(item)
   const unreadableSaves = await scanSaves(core, request.saves, { requireWanted, mayMatch }, (place, held) => {
+    // The plan has its own reading of this player, and takes nothing from a damaged save.
+    if (place.id === request.id) return
     const counts = held.map(({ amount, text }) => ({ item: text, amount }))
     for (const [identity, quantity] of uniquesIn(counts, (text) => uniques.factsOf(text)))
       note(place, identity, quantity)

@@ -3,13 +3,14 @@ import { jsonSafe } from '../../base/util/json-safe.js'
 import { nextTurn } from '../../base/util/next-turn.js'
 import type { LedgerLine } from '../../durable/ledger/entry.js'
 import type { MeshLedgerEntry } from '../../history/mesh-ledger.js'
+import { isKeptAsDamaged } from '../../items/saves/core/save-envelope.js'
 import { parseSaveMark } from '../../items/saves/core/save-mark.js'
 import type { EarlierSave } from '../../items/saves/save-archive.js'
 import type { LedgerView } from '../api/ledger-view.js'
 import type { NodeCore } from '../node-core.js'
 import { difference } from './core/restoration.js'
 import { type LentSaves, requireLent } from './lent-saves.js'
-import { allOf, type HeldItems, type ItemAmount, SaveReader } from './save-reader.js'
+import { allOf, type HeldItems, type ItemAmount, NO_BELONGINGS, SaveReader } from './save-reader.js'
 import { type PlayerStatus, readPlayer, serversAwaitedBy } from './stored-player.js'
 
 const LATEST_MOVES = 20
@@ -46,13 +47,14 @@ export async function playerPage(
   { id, saves, timeoutMs }: { readonly id: string; readonly saves: LentSaves } & Pick<Limit, 'timeoutMs'>,
 ): Promise<PlayerPage> {
   const store = requireLent(saves, 'store')
-  const { awaitedServers, mark, scope, state, status } = await readPlayer(core, store, id)
+  const { awaitedServers, damage, mark, scope, state, status } = await readPlayer(core, store, id)
   const reader = new SaveReader(core.saves.itemParts, saves)
-  const current = reader.read(state, scope)
+  const current = damage ? NO_BELONGINGS : reader.read(state, scope)
   const notes = current.uncounted.map((item) => `the amount of ${item} is no whole number, and is left out`)
+  if (damage) notes.push(damage.message)
 
   const earlier: ListedEarlierSave[] = []
-  let next: HeldItems[] | undefined = allOf(current)
+  let next: HeldItems[] | undefined = damage ? undefined : allOf(current)
   const copies = await store.earlier(id).catch((error: unknown) => {
     notes.push(`the earlier saves cannot be read (${String(error)})`)
     return []
@@ -61,7 +63,7 @@ export async function playerPage(
     await nextTurn(core.environment.scheduler)
     let held: HeldItems[] | undefined
     try {
-      held = allOf(reader.read(save.state, scope))
+      if (!isKeptAsDamaged(save.state)) held = allOf(reader.read(save.state, scope))
     } catch (error) {
       notes.push(`the earlier save ${save.id} cannot be read (${String(error)})`)
     }

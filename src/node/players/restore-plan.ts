@@ -7,20 +7,26 @@ import { jsonSafe } from '../../base/util/json-safe.js'
 import { isoTime } from '../../base/util/time-text.js'
 import { effectOf } from '../../durable/ledger/sums.js'
 import { LargeItemTexts } from '../../history/large-item-texts.js'
-import { identityComponentOf, openingsOf, unwrapState } from '../../items/saves/core/save-envelope.js'
+import {
+  identityComponentOf,
+  isKeptAsDamaged,
+  openingsOf,
+  unwrapState,
+} from '../../items/saves/core/save-envelope.js'
 import { markOfStored, parseSaveMark } from '../../items/saves/core/save-mark.js'
-import type { EarlierSave } from '../../items/saves/save-archive.js'
+import type { EarlierSave, RawSave } from '../../items/saves/save-archive.js'
 import type { NodeCore } from '../node-core.js'
 import type { ItemHistory } from '../rollback/core/item-history.js'
 import { itemHistoryOf } from '../rollback/item-history-of.js'
 import { type Count, restoration } from './core/restoration.js'
 import { UniqueItems } from './core/unique-items.js'
 import { type Objection, withhold } from './core/withholding.js'
+import { confirmDamage } from './damaged-save.js'
 import type { RankedHolder } from './holders.js'
 import { type LentSaves, requireLent } from './lent-saves.js'
 import { type LinesAfterMark, linesAfterMark } from './lines-after-mark.js'
 import { doubtedItems, heldItems } from './objections.js'
-import { allOf, type Belongings, type ItemAmount, SaveReader } from './save-reader.js'
+import { allOf, type Belongings, type ItemAmount, NO_BELONGINGS, SaveReader } from './save-reader.js'
 import { readPlayer, type StoredPlayer, serversAwaitedBy } from './stored-player.js'
 
 const REVISION_DIGITS = 16
@@ -51,6 +57,8 @@ export interface RestorePlan {
   readonly save: Omit<EarlierSave, 'mark'>
   /** Identifies the player's present save. See `RestoreOptions.revision`. */
   readonly revision: string
+  /** Whether the present save is damaged. The player then gets the whole state of the earlier save, and `changes` lists all items. */
+  readonly replacesDamaged: boolean
   /** What the player gets, or with a negative amount gives up. */
   readonly changes: readonly ItemAmount[]
   /** The further changes that need the owner's consent. The restore makes the others without them. */
@@ -85,22 +93,31 @@ export interface Draft {
   readonly current: Belongings
   readonly earlier: Belongings
   readonly reader: SaveReader
+  readonly copies: readonly EarlierSave[]
+  /** The earlier save's state with its envelope. */
+  readonly stored: unknown
+  /** What the store holds of a damaged save. */
+  readonly damaged: RawSave | undefined
+  /** The names of the containers that the earlier save and the moves since show. */
+  readonly containers: readonly (string | undefined)[]
 }
 
 /** @throws as `Players.planRestore` */
-export async function draftRestore(core: NodeCore, request: PlanRequest): Promise<Draft> {
+export async function draftRestore(core: NodeCore, request: PlanRequest, before?: Draft): Promise<Draft> {
   const { id, saves, to } = request
   const store = requireLent(saves, 'store')
   const search = request.pattern === undefined ? undefined : new ItemSearch(request.pattern, core.vocabulary)
   const player = await readPlayer(core, store, id)
   const { scope } = player
-  requireRestorable(core, player)
-  const copies = await store.earlier(id)
+  const damaged = player.damage && (await confirmDamage(core, player, request))
+  if (!damaged) requireRestorable(core, player)
+  // The copy of a logout since the first draft may have pushed the chosen save out.
+  const copies = before?.copies ?? (await store.earlier(id)).filter(({ state }) => !isKeptAsDamaged(state))
   const save = chosenSave(copies, to, scope)
   const reader = new SaveReader(core.saves.itemParts, saves)
   const history = itemHistoryOf(core)
   const earlier = reader.asOf(history, save.timeMs).read(save.state, scope)
-  const current = reader.read(player.state, scope)
+  const current = damaged ? NO_BELONGINGS : reader.read(player.state, scope)
 
   const mark = markOfStored(save, scope)!.checkpoint.text
   // The server that restores dates the copy which it keeps.
@@ -164,7 +181,10 @@ export async function draftRestore(core: NodeCore, request: PlanRequest): Promis
       ...(save.keptFor !== undefined && { keptFor: save.keptFor }),
       state: unwrapState(save.state, scope).state,
     },
-    revision: contentHash(player.mark?.text ?? '').slice(0, REVISION_DIGITS),
+    revision: contentHash(
+      damaged ? Buffer.from(damaged.bytes).toString('base64') : (player.mark?.text ?? ''),
+    ).slice(0, REVISION_DIGITS),
+    replacesDamaged: damaged !== undefined,
     changes: made,
     withheld,
     unsearched: held.unsearched,
@@ -177,7 +197,12 @@ export async function draftRestore(core: NodeCore, request: PlanRequest): Promis
         ? uncovered.length > 0 || mayBeMadeOfReturned
         : withheld.some(({ cause }) => cause === 'doubt'),
   }
-  return { plan, player, current, earlier, reader }
+  const named = [
+    ...allOf(earlier).map(({ by }) => by),
+    ...found.lines.map(({ by }) => (by === scope ? undefined : by)),
+  ]
+  const containers = named.length > 0 ? [...new Set(named)] : [undefined]
+  return { plan, player, current, earlier, reader, copies, stored: save.state, damaged, containers }
 }
 
 /** By key, the full text of each item. A large one that no server knows any more keeps its key. */

@@ -1,14 +1,16 @@
 import { ConfigError, ConflictError } from '../../base/model/errors.js'
+import { requireNotAborted } from '../../items/saves/save-loader.js'
 import type { SaveSession } from '../../items/saves/save-session.js'
 import type { NodeCore } from '../node-core.js'
 import { difference, sharesOf } from './core/restoration.js'
+import { replaceDamaged } from './damaged-save.js'
 import { requireLent } from './lent-saves.js'
 import { awaitedError, type Draft, type PlanRequest, type RestorePlan } from './restore-plan.js'
 import { allOf } from './save-reader.js'
 
 /** The result of `Players.restore()`. */
 export interface RestoreResult extends RestorePlan {
-  /** The earlier save that has the inventory from before this restore. Restore to it to take this one back. Undefined if nothing has changed. */
+  /** The earlier save that has the inventory from before this restore. Restore to it to take this one back. Undefined if nothing has changed, or the save was damaged. */
   readonly undo: string | undefined
 }
 
@@ -21,14 +23,14 @@ export async function settleDraft(
   core: NodeCore,
   draft: Draft,
   { id, saves, signal }: PlanRequest,
-  redraft: () => Promise<Draft>,
+  redraft: (before: Draft) => Promise<Draft>,
 ): Promise<Draft> {
   const awaitedBy = ({ player }: Draft) =>
     player.awaitedServers.filter((server) => !core.view.hasDeparted(server))
   const isSettled = (some: Draft) => some.player.status === 'offline' && awaitedBy(some).length === 0
-  if (isSettled(draft) || draft.plan.changes.length === 0) return draft
+  if (draft.damaged || isSettled(draft) || draft.plan.changes.length === 0) return draft
   await (await core.saves.lent.call(requireLent(saves, 'open'), { player: id }, signal)).close()
-  const settled = await redraft()
+  const settled = await redraft(draft)
   const { scope } = settled.player
   if (awaitedBy(settled).length > 0) throw awaitedError(scope, awaitedBy(settled))
   if (!isSettled(settled) || difference(draft.plan.changes, settled.plan.changes).length > 0)
@@ -43,10 +45,23 @@ export async function applyRestore(
   request: PlanRequest,
   operator: string,
 ): Promise<RestoreResult> {
-  const { plan, player } = draft
+  const { damaged, plan, player } = draft
   const { id, saves, signal } = request
-  if (plan.changes.length === 0) return { ...plan, undo: undefined }
   const { mark, scope, state } = player
+  // The log comes first, because a save whose write has failed may still be stored.
+  const recording = async (undo: string | undefined, write: () => Promise<unknown>) => {
+    const changes = plan.changes.map(({ amount, item }) => `${amount} ${item}`)
+    core.config.logger.info({ scope, by: operator, to: plan.save.id, undo, changes }, 'restoring a player')
+    await write()
+    core.recorder?.restored(plan.changes, { by: operator, scope: { player: id } })
+    await core.durableState.ledger?.flush()
+    return { ...plan, undo }
+  }
+  if (damaged) {
+    requireNotAborted(signal, scope)
+    return recording(undefined, () => replaceDamaged(core, draft, damaged, request))
+  }
+  if (plan.changes.length === 0) return { ...plan, undo: undefined }
   if (!mark)
     throw new ConflictError(`the save of ${scope} has lost its mark; try again after a login and a logout`)
   const open = requireLent(saves, 'open')
@@ -55,13 +70,7 @@ export async function applyRestore(
   await using session = await core.saves.lent.call(open, { player: id }, signal)
   if (session.loadedMark !== mark.text) throw outdatedPlanError(scope)
   correct(session, draft)
-  // The log comes first, because a save whose write has failed may still be stored.
-  const changes = plan.changes.map(({ amount, item }) => `${amount} ${item}`)
-  core.config.logger.info({ scope, by: operator, to: plan.save.id, undo, changes }, 'restoring a player')
-  await session.close()
-  core.recorder?.restored(plan.changes, { by: operator, scope: session.scope })
-  await core.durableState.ledger?.flush()
-  return { ...plan, undo }
+  return await recording(undo, () => session.close())
 }
 
 export function outdatedPlanError(scope: string): ConflictError {

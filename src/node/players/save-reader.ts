@@ -31,6 +31,8 @@ export interface Belongings {
   readonly uncounted: string[]
 }
 
+export const NO_BELONGINGS: Belongings = { items: [], debts: [], uncounted: [] }
+
 export type ItemParts = Pick<SaveParts, 'prepare' | 'renamed' | 'settings'>
 
 /** Counts the items in stored saves as a session would count them after a login. */

@@ -96,4 +96,18 @@ async function checkThinning(t: Test, open: (options: SaveStoresOptions) => Arch
   await tight.keepBeforeRestore('hopper', (await roomy.earlier('hopper'))[0]!)
   t.match(await minutesOf('hopper'), /^2059,2059,(\d+,){3}2000$/)
   t.equal(await minutesOf('idler'), '2014,2013,2012,2002,2001,2000')
+
+  const { mark, timeMs } = (await tight.earlier('idler'))[0]!
+  await tight.of('idler').write({ state: '界', mark: 'cut' }, { replaces: mark })
+  const damaged = (await tight.readRaw!('idler'))!
+  await tight.replaceDamaged!('idler', damaged, { state: 'mended', mark, timeMs: timeMs + 1 })
+  t.same(await tight.of('idler').read(), { state: 'mended', mark })
+  t.match((await tight.earlier('idler'))[0], {
+    keptFor: 'the damaged save',
+    state: { state: { mark: 'cut' } },
+  })
+  await t.rejects(tight.replaceDamaged!('idler', damaged, { state: 'again', mark, timeMs }), {
+    code: 'CONFLICT',
+  })
+  t.equal(await tight.readRaw!('nobody'), undefined)
 }

@@ -2,11 +2,12 @@ import { InvalidArgumentError } from '../../../base/model/errors.js'
 import { armLimit, pause } from '../../../base/util/deadline.js'
 import { remember } from '../../../base/util/remember.js'
 import { strictJson } from '../../../base/util/strict-json.js'
+import { wrapDamaged } from '../../../items/saves/core/save-envelope.js'
 import { parseSaveMark } from '../../../items/saves/core/save-mark.js'
-import type { EarlierSave } from '../../../items/saves/save-archive.js'
+import type { EarlierSave, RawSave } from '../../../items/saves/save-archive.js'
 import type { SaveMoment } from '../../../items/saves/save-options.js'
 import { createRealEnvironment } from '../../../platform/real-environment.js'
-import type { SaveSlot } from '../save-slot.js'
+import { DELETED, type OwnSlot } from '../save-slot.js'
 import { decodeCopy, describeCopy, encodeCopy, type Original } from './copy-format.js'
 import type { Retention } from './retention.js'
 import { type Shelf, ShelfDeniedError } from './shelf.js'
@@ -40,7 +41,7 @@ export class EarlierSaves {
 
   constructor(
     private readonly shelf: Shelf,
-    private readonly slotOf: (id: string) => SaveSlot,
+    private readonly slotOf: (id: string) => OwnSlot,
     /** Undefined if this store makes no copies. It still reads and deletes those of other servers. */
     private readonly retention: Retention | undefined,
   ) {}
@@ -64,7 +65,25 @@ export class EarlierSaves {
     if (isLast) await pause(environment.scheduler, LOGOUT_WAIT_MS, over.signal)
   }
 
-  async keepBeforeRestore(id: string, save: Save, timeMs: number): Promise<string> {
+  /** The copy has the mark of the save that replaces it, since every copy needs one. */
+  async keepDamaged(
+    id: string,
+    damaged: RawSave,
+    { mark, timeMs }: Pick<Original, 'mark' | 'timeMs'>,
+  ): Promise<void> {
+    const state = wrapDamaged(damaged)
+    await this.keepBeforeRestore(
+      id,
+      { json: strictJson(state), mark, state, keptFor: 'the damaged save' },
+      timeMs,
+    )
+  }
+
+  async keepBeforeRestore(
+    id: string,
+    save: Save & Pick<Original, 'keptFor'>,
+    timeMs: number,
+  ): Promise<string> {
     if (!this.retention)
       throw new InvalidArgumentError('a restore needs a store with keepEarlier, so that it can be taken back')
     return this.keep(id, { ...save, reason: 'restore', timeMs }, this.retention)
@@ -109,8 +128,8 @@ export class EarlierSaves {
     const add = async (signal: AbortSignal) => {
       await this.shelf.add(id, copy, signal)
       // A deletion may have overtaken this copy.
-      const isThere = await this.slotOf(id).read({ signal, needsPrimary: false })
-      if (!isThere) return this.shelf.clear(id, signal)
+      const stored = await this.slotOf(id).readRaw(signal)
+      if (!stored || stored.mark === DELETED.mark) return this.shelf.clear(id, signal)
       const surplus = surplusOf((await this.shelf.list(id, signal)).map(describeCopy), copy, retention)
       if (surplus.length > 0) await this.shelf.remove(id, surplus, signal)
     }

@@ -5,6 +5,7 @@ import { parseSaveMark, type SaveMark } from './save-mark.js'
 /** Versions that know nothing of take-over drop unknown fields, so a save that carries marks has a format that they refuse. */
 const PLAIN_VERSION = 1
 const CARRYING_VERSION = 2
+const DAMAGED_VERSION = 0
 /** A save that carries so many marks, each of another absent server, is not taken over again. */
 export const MAX_CARRIED_MARKS = 16
 const WHOLE_NUMBER = /^-?\d{1,160}$/
@@ -64,6 +65,24 @@ export function wrapState<State>(
     ...(carried.length > 0 && { carried: carried.map(({ text }) => text) }),
     ...forSupport,
   }
+}
+
+/** Keeps the content of a damaged save in an envelope of the format 0, which no version loads or restores. */
+export function wrapDamaged({
+  bytes,
+  mark,
+}: {
+  readonly bytes: Uint8Array
+  readonly mark: string | null
+}): object {
+  const buffer = Buffer.from(bytes)
+  const text = buffer.toString()
+  const content = Buffer.from(text).equals(buffer) ? { text } : { base64: buffer.toString('base64') }
+  return { siloMeshSave: DAMAGED_VERSION, state: { mark, ...content } }
+}
+
+export function isKeptAsDamaged(stored: unknown): boolean {
+  return isEnvelope(stored) && Number(stored.siloMeshSave) === DAMAGED_VERSION
 }
 
 export function openingsOf(stored: unknown): Openings | undefined {

@@ -1,0 +1,97 @@
+/**
+ * A damaged save cannot be opened, and its mark may be gone, so it names no server that could reconcile it. A restore therefore asks
+ * every server about the player, and replaces the save in the store.
+ */
+import { ConflictError, InvalidArgumentError } from '../../base/model/errors.js'
+import {
+  identityComponentOf,
+  type SaveDebt,
+  unwrapState,
+  wrapState,
+} from '../../items/saves/core/save-envelope.js'
+import type { RawSave } from '../../items/saves/save-archive.js'
+import type { NodeCore } from '../node-core.js'
+import { difference, sharesOf } from './core/restoration.js'
+import { requireLent } from './lent-saves.js'
+import type { Draft, PlanRequest } from './restore-plan.js'
+import { allOf } from './save-reader.js'
+import { readPlayer, type StoredPlayer } from './stored-player.js'
+
+/** Returns what the store holds, once no server can change that save or undo one of its moves. @throws ConflictError */
+export async function confirmDamage(
+  core: NodeCore,
+  { damage, scope }: StoredPlayer,
+  request: PlanRequest,
+): Promise<RawSave> {
+  const { id, pattern, saves } = request
+  if (pattern !== undefined)
+    throw new InvalidArgumentError(
+      `the save of ${scope} is damaged, so a restore has to replace all of it; leave the pattern out`,
+    )
+  const store = requireLent(saves, 'store')
+  const raw = await store.readRaw?.(id)
+  if (!raw) throw damage
+  if (!(await readPlayer(core, store, id)).damage)
+    throw new ConflictError(`the save of ${scope} has just been replaced; try again`)
+
+  const others = core.view.otherServers()
+  const answers = await Promise.all(
+    others.map(async (server) => {
+      const reply =
+        core.gossip.linkTo(server) &&
+        (await core.auditor.reportRequests.ask(server, { type: 'save', scope }, request))
+      return { server, isBusy: reply?.isBusy }
+    }),
+  )
+  answers.push({ server: core.config.serverId, isBusy: core.saves.isBusy(scope) })
+  const busy = answers.find(({ isBusy }) => isBusy)
+  if (busy)
+    throw new ConflictError(
+      `the save of ${scope} is damaged, and server ${busy.server} has a session or unreconciled moves of that player. A session replaces the save by itself. Otherwise make those moves final with \`silo-mesh saves settle\` on that server, and try again`,
+    )
+  const silent = answers.flatMap(({ isBusy, server }) => (isBusy === undefined ? server : []))
+  const stops = await core.stoppedMembers.read(silent, request)
+  const missing = silent.filter((server) => stops.get(server)?.unsettled !== 0)
+  if (missing.length > 0)
+    throw new ConflictError(
+      `the save of ${scope} is damaged, and server ${missing.join(', ')} has not confirmed that it has no session or unreconciled move of that player. Start it, upgrade it to version 0.7.0, or retire it`,
+    )
+  return raw
+}
+
+/**
+ * Stores the earlier state as a closed save, in one write. The library cannot change the items in a game's state, so the difference
+ * to the plan becomes debts, which the next login settles before the player can move anything.
+ */
+export async function replaceDamaged(
+  core: NodeCore,
+  draft: Draft,
+  damaged: RawSave,
+  { id, saves }: PlanRequest,
+): Promise<void> {
+  const { containers, earlier, plan, player, reader, stored } = draft
+  const { debts, state } = unwrapState(stored, player.scope)
+  // A login reads the state without the renames that have ended since.
+  const loaded = allOf(reader.read(stored, player.scope))
+  const texts = new Map([...loaded, ...plan.changes].map(({ item, text }) => [item, text]))
+  const corrections = difference(loaded, plan.changes).flatMap((change): SaveDebt[] =>
+    sharesOf(change, containers, { current: loaded, earlier: allOf(earlier) }).map(({ amount, by }) => ({
+      text: texts.get(change.item)!,
+      amount,
+      by,
+    })),
+  )
+  const identityComponent = identityComponentOf(stored)
+  const envelope = wrapState(
+    state,
+    [...debts, ...corrections],
+    { mayBeTakenOver: false, carried: [] },
+    identityComponent ? { identityComponent } : {},
+  )
+  const save = {
+    state: envelope,
+    mark: core.saves.closedMark(player.scope),
+    timeMs: core.environment.clock.wallMs(),
+  }
+  await requireLent(saves, 'store').replaceDamaged!(id, damaged, save)
+}
