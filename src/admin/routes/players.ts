@@ -14,7 +14,7 @@ const earlierSave = {
   id: v.string(),
   time_ms: v.number(),
   reason: v.picklist(['logout', 'play', 'restore']),
-  kept_for: nullableText,
+  kept_for: v.nullish(v.string()),
 }
 /** Exactly one of `save` and `at_ms` chooses the earlier save. */
 const choice = {

@@ -51,7 +51,7 @@ export interface RestorePlanOptions {
 export interface RestoreOptions extends RestorePlanOptions {
   /** The owner's consent to a plan with `needsConsent`, which may double items. It covers no unique item that exists already. */
   readonly acceptDoubling?: boolean | undefined
-  /** The `revision` of a plan that the owner has seen. The restore is refused if the player has been saved since. */
+  /** The `revision` of a plan that the owner has seen. The restore is refused if the player has been saved since, or other items need consent. */
   readonly revision?: string | undefined
   /** Who the ledger names for the restore. The default is 'operator'. */
   readonly by?: string | undefined
@@ -123,11 +123,10 @@ export class Players {
     const operator = checkActor(options.by ?? OPERATOR)
     const makeDraft = (before?: Draft) => draftRestore(this.#core, request, before)
     const draft = await makeDraft()
-    const { changes, needsConsent, revision, uncovered, unpaid, withheld } = draft.plan
+    const { needsConsent, revision, uncovered, unpaid, withheld } = draft.plan
     if ((options.revision ?? revision) !== revision) throw outdatedPlanError(draft.player.scope)
     if (needsConsent && options.acceptDoubling !== true) {
-      const doubt =
-        changes.length > 0 ? uncovered[0] : withheld.find(({ cause }) => cause === 'doubt')!.reason
+      const doubt = uncovered[0] ?? withheld.find(({ cause }) => cause === 'doubt')?.reason
       const reason =
         doubt ?? `the earlier inventory cannot pay for the ${unpaid[0]!.item} that went into storages`
       throw new ConflictError(

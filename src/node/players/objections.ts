@@ -1,12 +1,14 @@
 /** Finds the changes of a restore that may double an item, and where each unique item that would return is now. */
+import { jsonSafe } from '../../base/util/json-safe.js'
 import type { NodeCore } from '../node-core.js'
 import type { ItemHistory } from '../rollback/core/item-history.js'
 import type { Count } from './core/restoration.js'
-import type { ItemFacts, UniqueItems } from './core/unique-items.js'
-import { type Objection, uniquesIn } from './core/withholding.js'
+import { type ItemFacts, mayOverlap, type UniqueItems } from './core/unique-items.js'
+import { type Objection, surplusOf, uniquesIn, withhold } from './core/withholding.js'
 import { type Place, type RankedHolder, scanSaves, scanStoredItems, whileWanted } from './holders.js'
 import type { LinesAfterMark } from './lines-after-mark.js'
-import type { PlanRequest } from './restore-plan.js'
+import type { PlanRequest, WithheldChange } from './restore-plan.js'
+import type { ItemAmount } from './save-reader.js'
 
 /** The most holders that a plan names for one item. */
 const MAX_NAMED = 10
@@ -17,12 +19,43 @@ export interface PlacedObjection extends Objection {
 
 export interface Inventories {
   /** What the restore would change. */
-  readonly changes: readonly Count[]
+  readonly changes: readonly ItemAmount[]
+  readonly earlier: readonly Count[]
   /** What the player has now. */
   readonly current: readonly Count[]
   /** What a full restore would take away, and one that is limited to a pattern lets the player keep. */
   readonly kept: readonly Count[]
   factsOf(item: string): ItemFacts
+}
+
+const RETURNS_ONCE: PlacedObjection = {
+  cause: 'held',
+  reason: 'the player has taken it from a storage since, and gets it back only once',
+  holders: [],
+}
+
+/** Divides the changes into those that the restore makes, and those that lack the owner's consent. */
+export function divideChanges(
+  inventories: Inventories,
+  found: ReadonlyMap<string, PlacedObjection>,
+  { acceptDoubling, acceptItems = [] }: PlanRequest,
+): { made: ItemAmount[]; withheld: WithheldChange[]; objections: Map<string, PlacedObjection> } {
+  const { changes, factsOf } = inventories
+  const surplus = surplusOf(changes, inventories, factsOf)
+  const whole = changes.filter(({ amount, item }) => surplus.get(item) === amount)
+  const objections = new Map([...whole.map(({ item }) => [item, RETURNS_ONCE] as const), ...found])
+  const stands = ([item, { cause }]: [string, Objection]) =>
+    !acceptItems.includes(item) && !(cause === 'doubt' && acceptDoubling)
+  const left = withhold(changes, new Map([...objections].filter(stands)), factsOf)
+  const made: ItemAmount[] = []
+  const withheld: WithheldChange[] = []
+  for (const change of changes) {
+    const { amount, item } = change
+    const cut = left.has(item) ? amount : acceptItems.includes(item) ? 0n : (surplus.get(item) ?? 0n)
+    if (cut !== amount) made.push(jsonSafe({ ...change, amount: amount - cut }))
+    if (cut !== 0n) withheld.push(jsonSafe({ ...change, amount: cut, ...(left.get(item) ?? RETURNS_ONCE) }))
+  }
+  return { made, withheld, objections }
 }
 
 /** By key, the items whose amounts rest on a guess. */
@@ -34,11 +67,8 @@ export function doubtedItems(
   const doubts = new Map<string, PlacedObjection>()
   const doubt = (item: string, reason: string) => doubts.set(item, { cause: 'doubt', reason, holders: [] })
   for (const { item } of changes) {
-    const { id, identity } = factsOf(item)
-    const other = kept.find(
-      (each) => factsOf(each.item).id === id && factsOf(each.item).identity === identity,
-    )
-    if (other) doubt(item, `the player keeps ${other.item}, which may be the same item in another state`)
+    const other = kept.find((each) => mayOverlap(factsOf(each.item), factsOf(item)))
+    if (other) doubt(item, `the player keeps ${other.item}, which may be or hold the same item`)
   }
   for (const { item, scopes = [], timeMs } of lines)
     if (scopes.filter((scope) => scope.startsWith('player:')).length > 1)

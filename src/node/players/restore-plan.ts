@@ -20,12 +20,11 @@ import type { ItemHistory } from '../rollback/core/item-history.js'
 import { itemHistoryOf } from '../rollback/item-history-of.js'
 import { type Count, restoration } from './core/restoration.js'
 import { UniqueItems } from './core/unique-items.js'
-import { type Objection, withhold } from './core/withholding.js'
 import { confirmDamage } from './damaged-save.js'
 import type { RankedHolder } from './holders.js'
 import { type LentSaves, requireLent } from './lent-saves.js'
 import { type LinesAfterMark, linesAfterMark } from './lines-after-mark.js'
-import { doubtedItems, heldItems } from './objections.js'
+import { divideChanges, doubtedItems, heldItems } from './objections.js'
 import { allOf, type Belongings, type ItemAmount, NO_BELONGINGS, SaveReader } from './save-reader.js'
 import { readPlayer, type StoredPlayer, serversAwaitedBy } from './stored-player.js'
 
@@ -45,7 +44,7 @@ export interface WithheldChange extends ItemAmount {
   readonly cause: 'held' | 'doubt'
   /** Says in a sentence where the item is, or what is in doubt. */
   readonly reason: string
-  /** Set if it is left out only because it may be another state of that item. Consent to that one includes it. */
+  /** Set if it is left out only because it may be another state of that item, or have gone into or come out of it. Consent to that one includes it. */
   readonly follows?: string | undefined
   /** Up to ten storages and players that have the unique item. */
   readonly holders: readonly RankedHolder[]
@@ -55,7 +54,7 @@ export interface WithheldChange extends ItemAmount {
 export interface RestorePlan {
   /** The earlier save. Its `state` is the game's own, so that the game can copy more than items from it. */
   readonly save: Omit<EarlierSave, 'mark'>
-  /** Identifies the player's present save. See `RestoreOptions.revision`. */
+  /** Identifies the player's present save, and which items need consent. See `RestoreOptions.revision`. */
   readonly revision: string
   /** Whether the present save is damaged. The player then gets the whole state of the earlier save, and `changes` lists all items. */
   readonly replacesDamaged: boolean
@@ -98,6 +97,7 @@ export interface Draft {
   readonly stored: unknown
   /** What the store holds of a damaged save. */
   readonly damaged: RawSave | undefined
+  readonly identityComponent: string | undefined
   /** The names of the containers that the earlier save and the moves since show. */
   readonly containers: readonly (string | undefined)[]
 }
@@ -137,10 +137,10 @@ export async function draftRestore(core: NodeCore, request: PlanRequest, before?
   const texts = await textsOf(core, [...allOf(earlier), ...allOf(current)], moves, request)
   const withText = <Some extends Count>(count: Some) => jsonSafe({ ...count, text: texts.get(count.item)! })
 
-  const uniques = new UniqueItems(
-    identityComponentOf(player.state) ?? identityComponentOf(save.state),
-    core.vocabulary,
-  )
+  // A save of version 0.6.0 does not say which component the game has.
+  const identityComponent =
+    identityComponentOf(player.state) ?? identityComponentOf(save.state) ?? core.saves.identityComponent
+  const uniques = new UniqueItems(identityComponent, core.vocabulary)
   const factsOf = (item: string) => uniques.factsOf(texts.get(item) ?? item)
   const result = restoration({
     earlier: allOf(earlier),
@@ -158,17 +158,23 @@ export async function draftRestore(core: NodeCore, request: PlanRequest, before?
   const skipped = new Set([...earlier.uncounted, ...current.uncounted, ...unknown.map(({ item }) => item)])
   const changes = wanted.filter(({ item }) => !skipped.has(item)).map(withText)
 
-  const inventories = { changes, current: allOf(current), kept: result.changes.filter(isKept), factsOf }
+  const kept = result.changes.filter(isKept)
+  const inventories = { changes, earlier: allOf(earlier), current: allOf(current), kept, factsOf }
   const held = await heldItems(core, request, uniques, inventories)
-  const objections = new Map([...doubtedItems(found, history, inventories), ...held.objections])
-  const isAccepted = ([item, { cause }]: [string, Objection]) =>
-    request.acceptItems?.includes(item) || (cause === 'doubt' && request.acceptDoubling)
-  const left = withhold(changes, new Map([...objections].filter((entry) => !isAccepted(entry))), factsOf)
-  const made = changes.filter(({ item }) => !left.has(item))
-  const withheld = changes.flatMap((change) =>
-    left.has(change.item) ? jsonSafe({ ...change, ...left.get(change.item)! }) : [],
+  const doubted = doubtedItems(found, history, inventories)
+  const { made, objections, withheld } = divideChanges(
+    inventories,
+    new Map([...doubted, ...held.objections]),
+    request,
   )
-  const uncovered = found.doubts.map(({ message }) => message)
+  // In place of a damaged save there is no present state that could stay.
+  const lostBoxes = damaged ? withheld.filter(({ item }) => factsOf(item).kinds.size > 1) : []
+  const uncovered = [
+    ...found.doubts.map(({ message }) => message),
+    ...lostBoxes.map(({ item }) => `the player loses ${item} with all that is in it, since it is left out`),
+  ]
+  const isInDoubt = withheld.some(({ cause }) => cause === 'doubt')
+  const stored = damaged ? Buffer.from(damaged.bytes).toString('base64') : (player.mark?.text ?? '')
   const acceptedDoubts = made.flatMap(({ item }) =>
     objections.get(item)?.cause === 'doubt' ? objections.get(item)!.reason : [],
   )
@@ -181,9 +187,7 @@ export async function draftRestore(core: NodeCore, request: PlanRequest, before?
       ...(save.keptFor !== undefined && { keptFor: save.keptFor }),
       state: unwrapState(save.state, scope).state,
     },
-    revision: contentHash(
-      damaged ? Buffer.from(damaged.bytes).toString('base64') : (player.mark?.text ?? ''),
-    ).slice(0, REVISION_DIGITS),
+    revision: contentHash([stored, ...[...objections.keys()].sort()].join('\n')).slice(0, REVISION_DIGITS),
     replacesDamaged: damaged !== undefined,
     changes: made,
     withheld,
@@ -193,16 +197,27 @@ export async function draftRestore(core: NodeCore, request: PlanRequest, before?
     uncovered: [...new Set([...uncovered, ...acceptedDoubts])],
     skipped: [...skipped],
     needsConsent:
-      made.length > 0
-        ? uncovered.length > 0 || mayBeMadeOfReturned
-        : withheld.some(({ cause }) => cause === 'doubt'),
+      damaged || made.length > 0
+        ? uncovered.length > 0 || mayBeMadeOfReturned || (damaged !== undefined && isInDoubt)
+        : isInDoubt,
   }
   const named = [
     ...allOf(earlier).map(({ by }) => by),
     ...found.lines.map(({ by }) => (by === scope ? undefined : by)),
   ]
   const containers = named.length > 0 ? [...new Set(named)] : [undefined]
-  return { plan, player, current, earlier, reader, copies, stored: save.state, damaged, containers }
+  return {
+    plan,
+    player,
+    current,
+    earlier,
+    reader,
+    copies,
+    stored: save.state,
+    damaged,
+    containers,
+    identityComponent,
+  }
 }
 
 /** By key, the full text of each item. A large one that no server knows any more keeps its key. */

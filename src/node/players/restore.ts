@@ -68,14 +68,16 @@ export async function applyRestore(
   const before = { state, mark: mark.text, timeMs: core.environment.clock.wallMs() }
   const undo = await requireLent(saves, 'store').keepBeforeRestore(id, before)
   await using session = await core.saves.lent.call(open, { player: id }, signal)
-  if (session.loadedMark !== mark.text) throw outdatedPlanError(scope)
+  // This may be the server's first session, and so the first to show that the game has unique items.
+  const lacksIdentity = draft.identityComponent === undefined && core.saves.identityComponent !== undefined
+  if (session.loadedMark !== mark.text || lacksIdentity) throw outdatedPlanError(scope)
   correct(session, draft)
   return await recording(undo, () => session.close())
 }
 
 export function outdatedPlanError(scope: string): ConflictError {
   return new ConflictError(
-    `the save of ${scope} has changed since the plan was made, so nothing was restored; try again`,
+    `the save of ${scope}, or who has its unique items, has changed since the plan was made, so nothing was restored; try again`,
   )
 }
 

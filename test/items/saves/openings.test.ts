@@ -18,12 +18,13 @@ function logIn(before: Openings | undefined, process: number, nowMs = 1_000): Op
   return withLogin(before, { serverId, replica: `${serverId}@01`, session, nowMs })
 }
 
-const visit = (before: Openings | undefined, process: number) => withLogout(logIn(before, process), 2_000)
+const visit = (before: Openings | undefined, process: number) =>
+  withLogout(logIn(before, process, 2_000), 2_000)
 const serversBetween = (earlier: Openings, later: Openings) =>
   openingsBetween(earlier, later)?.map(({ serverId }) => serverId)
 
 t.test('list 1 opens, and is written byte for byte', async (t) => {
-  const list = logIn(visit(undefined, 1), 2, 3_000)
+  const list = logIn(withLogout(logIn(undefined, 1), 2_000), 2, 3_000)
   t.equal(printOpenings(list), LIST_1)
   t.strictSame(parseOpenings(LIST_1), list)
   for (const other of [`2${LIST_1.slice(1)}`, LIST_1.slice(0, -9), '1 id', '', 7, undefined])

@@ -7,6 +7,9 @@ const sword = (wear = 0, uid = 1) => `a:sword{uid:${uid},wear:${wear}}`
 const box = (...ids: string[]) => `a:box{items:[${ids.map((id) => `{count:1,id:${JSON.stringify(id)}}`)}]}`
 const shown = (counts: readonly ItemAmount[]) => counts.map(({ amount, item }) => `${amount} ${item}`)
 
+const without = (items: ItemCounts) =>
+  Object.fromEntries(Object.entries(items).map(([item, count]) => [item, -count]))
+
 /** Ann has logged out with the kit, on a server whose game tells unique items by `uid`. */
 async function network(kit: ItemCounts, options: object = { identityComponent: 'uid' }) {
   const mesh = new TestMesh()
@@ -29,7 +32,7 @@ async function network(kit: ItemCounts, options: object = { identityComponent: '
   const restore = (more: Partial<RestoreOptions> = {}) =>
     mesh.passUntil(node.players.restore('ann', { to, saves, ...more }))
   const items = () => storedItems(store, 'ann')
-  return { mesh, node, play, restore, items, [Symbol.asyncDispose]: () => mesh.stop() }
+  return { mesh, node, store, saves, to, play, restore, items, [Symbol.asyncDispose]: () => mesh.stop() }
 }
 
 t.test('a worn item that was banked is the earlier one, and needs no consent', async (t) => {
@@ -57,7 +60,7 @@ t.test(
 t.test('an item that somebody still has is left out until the owner consents to that item', async (t) => {
   const stolen = { [sword(0, 1)]: 1, [sword(0, 2)]: 1, [sword(0, 3)]: 1, [sword(0, 4)]: 1, 'a:gold': 5 }
   await using world = await network(stolen)
-  await world.play('ann', Object.fromEntries(Object.entries(stolen).map(([item, count]) => [item, -count])))
+  await world.play('ann', without(stolen))
   await world.play('thief', { [sword(9, 1)]: 1, [sword(3, 2)]: 1, [box(sword(1, 3))]: 1 }, ({ session }) =>
     session.storage('stash').insert(sword(3, 2), 1),
   )
@@ -123,5 +126,66 @@ t.test('without identities, a pattern does not return what the player may have w
     changes: [{ item: 'a:gold' }],
     withheld: [{ cause: 'doubt' }],
   })
-  await t.rejects(world.restore({ pattern: '*' }), /may be the same item in another state/)
+  await t.rejects(world.restore({ pattern: '*' }), /may be or hold the same item/)
+})
+
+for (const [what, earlier, now] of [
+  ['gone into', { [box(sword())]: 1, [sword(0, 2)]: 1, 'a:gem': 1 }, { [box(sword(0, 2), 'a:gem')]: 1 }],
+  ['come out of', { [box(sword(), sword(0, 2), 'a:gem')]: 1 }, { [sword(0, 2)]: 1, 'a:gem': 1 }],
+] as [string, ItemCounts, ItemCounts][])
+  t.test(`what has ${what} a box that is left out stays where it is`, async (t) => {
+    await using world = await network({ ...earlier, 'a:gold': 5 })
+    await world.play('ann', { ...without(earlier), ...now, 'a:gold': -5 })
+    await world.play('thief', { [sword(2)]: 1 })
+    t.strictSame(shown((await world.restore()).changes), ['5 a:gold'])
+  })
+
+for (const wear of [0, 7])
+  t.test(
+    `an item that came back through a storage with wear ${wear}, and was lost again, returns once`,
+    async (t) => {
+      await using world = await network({ [sword()]: 1 })
+      await world.play('ann', { [sword()]: -1 })
+      world.node.storage('mailbox').deposit(sword(wear), 1)
+      await world.play('ann', {}, ({ session }) => session.storage('mailbox').take(sword(wear), 1))
+      await world.play('ann', { [sword(wear)]: -1 })
+      t.match(await world.restore(), { withheld: [{ item: sword(), amount: 1n }] })
+      await world.restore()
+      t.same(await world.items(), { [sword(wear)]: 1 })
+    },
+  )
+
+t.test('a plan is outdated once the holder of a withheld item has given it up', async (t) => {
+  await using world = await network({ [sword()]: 1, 'a:gold': 5 })
+  const { mesh, node, saves, to } = world
+  await world.play('ann', { [sword()]: -1, 'a:gold': -5 })
+  await world.play('thief', { [sword()]: 1 })
+  const { revision } = await mesh.passUntil(node.players.planRestore('ann', { to, saves }))
+  await world.play('thief', { [sword()]: -1 })
+  await t.rejects(world.restore({ revision }), /has changed since the plan/)
+})
+
+t.test("saves that name no identity are restored by that of the server's sessions", async (t) => {
+  await using world = await network({ [sword()]: 1 }, {})
+  const { mesh, node, store, to } = world
+  await world.play('ann', { [sword()]: -1 })
+  await world.play('thief', { [sword(3)]: 1 })
+  const { saves } = gameOn(node, store, {}, { identityComponent: 'uid' })
+  const restore = () => mesh.passUntil(node.players.restore('ann', { to, saves }))
+  await t.rejects(restore(), /try again/)
+  t.match(await restore(), { changes: [], withheld: [{ item: sword() }] })
+})
+
+t.test('a pattern does not return what the player has only put into a box', async (t) => {
+  await using world = await network({ 'a:gem': 1, [box()]: 1 })
+  await world.play('ann', { 'a:gem': -1, [box()]: -1, [box('a:gem')]: 1 })
+  await t.rejects(world.restore({ pattern: 'a:gem' }), /may be or hold the same item/)
+})
+
+t.test('replacing a damaged save needs consent if the player would lose a box', async (t) => {
+  await using world = await network({ [box(sword(), sword(0, 2))]: 1 })
+  await world.play('friend', { [sword()]: 1 })
+  const { mark, state } = (await world.store.of('ann').read())!
+  await world.store.of('ann').write({ state, mark: 'cut' }, { replaces: mark })
+  await t.rejects(world.restore(), /the player loses a:box.* with all that is in it/)
 })

@@ -38,7 +38,7 @@ export interface SaveEnvelope<State> {
   readonly openedBy?: string
 }
 
-/** What a player's save tells a restore. Version 0.6.0 ignores and drops it, which only makes a restore more cautious. */
+/** What a player's save tells a restore. Version 0.6.0 ignores and drops it. */
 export type SupportFacts = Pick<SaveEnvelope<unknown>, 'identityComponent' | 'openedBy'>
 
 export interface TakeOverFacts {

@@ -15,7 +15,14 @@ export interface ItemFacts {
   readonly identity: string | undefined
   /** By identity, the unique items that it is or holds. */
   readonly uniques: ReadonlyMap<string, bigint>
+  /** The identity, or else the id, of itself and of everything in it. */
+  readonly kinds: ReadonlySet<string>
   readonly data: ItemCompound
+}
+
+/** Whether one item may be the other in another state, or may have gone into it or come out of it. */
+export function mayOverlap(one: ItemFacts, other: ItemFacts): boolean {
+  return [...one.kinds].some((kind) => other.kinds.has(kind))
 }
 
 /** Tells unique items by the game's `identityComponent`. Without one, no item is unique. */
@@ -55,13 +62,18 @@ export class UniqueItems {
       const value = this.component && identityOf(data, this.component)
       const identity = value && `${id} ${value}`
       if (identity) uniques.set(identity, 1n)
-      for (const stack of stacksWithin(data))
-        for (const [inner, count] of this.read(stack.name, stack.data).uniques)
-          uniques.set(inner, (uniques.get(inner) ?? 0n) + count * stack.count)
-      return { id, identity, uniques, data }
+      const kinds = new Set([identity ?? id])
+      for (const stack of stacksWithin(data)) {
+        const inner = this.read(stack.name, stack.data)
+        for (const kind of inner.kinds) kinds.add(kind)
+        for (const [each, count] of inner.uniques)
+          uniques.set(each, (uniques.get(each) ?? 0n) + count * stack.count)
+      }
+      return { id, identity, uniques, kinds, data }
     } catch (error) {
       // What only looks like a stack, or is a large item whose text is not known, has no identity.
-      if (error instanceof SiloMeshError) return { id: name, identity: undefined, uniques, data: {} }
+      if (error instanceof SiloMeshError)
+        return { id: name, identity: undefined, uniques, kinds: new Set([name]), data: {} }
       throw error
     }
   }
