@@ -74,12 +74,16 @@ export class ItemDisplay {
 
   /** The number of decimals of an item, given as a key or as an operator types it. */
   scaleOf(item: string): number {
-    if (this.scales.size === 0) return 0
+    return this.scales.size === 0 ? 0 : (this.scales.get(idOfKey(this.keyOf(item))) ?? 0)
+  }
+
+  /** The key of an item as an operator types it. */
+  keyOf(item: string): string {
     try {
-      return this.scales.get(idOfKey(canonicalItemKey(item, this.namespace))) ?? 0
+      return canonicalItemKey(item, this.namespace)
     } catch {
       // The key is of a later version, or has been escaped for the terminal.
-      return this.scales.get(idOfKey(item)) ?? 0
+      return item
     }
   }
 }

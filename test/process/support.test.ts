@@ -127,8 +127,13 @@ for (const order of [
     const plan = await commands.restore()
     t.match(plan, /serial:3.*in storage vault:thief/)
     t.match(plan, /serial:4.*with player accomplice/)
+    const consenting = ['--accept-item', 'rpg:sword[wear=0,serial=4]', '--dry-run']
+    t.notMatch(
+      await town.run('saves', 'restore', '--player', 'ann', '--to', evening, ...consenting),
+      /accomplice/,
+    )
 
-    await mine.run('rollback', '--by', 'thief', '--item', sword(3, 8), ...intoMailbox)
+    await mine.run('rollback', '--storage', 'vault:thief', '--item', sword(3, 8), ...intoMailbox)
     await town.run('saves', 'take', '--player', 'accomplice', sword(4, 6), '1', '--into', 'mailbox:ann')
     await mine.run('saves', 'take', '--player', 'thief', GEM, 'all', '--into', 'evidence', '--by', 'kim')
     await town.run('saves', 'give', '--player', 'ann', sword(4, 6), '1', '--from', 'mailbox:ann')

@@ -30,7 +30,15 @@ export async function moveItems(
   const amount = move.amount === 'all' ? undefined : unitsOf(move.amount, item, display)
   const input = { player, storage, world, item, amount, by, timeout_ms: timeoutMs }
   const done = await ask(context, options, `player_${direction}`, input, timeoutMs + READING_MS)
-  const why = done.shortfall?.reason ?? 'the player has no more'
+  const reasons: Record<string, string> = {
+    'storage-lacks': `${plain(storage)} has no more of that item`,
+    'storage-full': `${plain(storage)} is full`,
+    'inventory-full': 'the inventory is full',
+    'rights-unreachable': 'the rights to the items are out of reach; see `silo-mesh doctor`',
+  }
+  const why = done.shortfall
+    ? (reasons[done.shortfall.reason] ?? done.shortfall.reason)
+    : 'the player has no more'
   if (options.json) printJson(context.stdout, done)
   if (done.amount === '0' && amount !== '0') {
     const lacking = `${plain(player)} has no ${plain(item)}. Give the item exactly as \`silo-mesh saves show\` prints it`

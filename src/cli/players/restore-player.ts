@@ -6,7 +6,7 @@ import { plain } from '../../terminal/visible.js'
 import { ask } from '../commands/common.js'
 import { confirm } from '../confirm.js'
 import { RefusedError } from '../errors.js'
-import { displayOf, placeName } from '../item-display.js'
+import { displayOf, type ItemDisplay, placeName } from '../item-display.js'
 import { describeReadings, type Moment } from '../moment.js'
 import { shellWord } from '../shell-word.js'
 import { nameOf, type PlayerOptions, READING_MS, reasonOf } from './show-player.js'
@@ -35,8 +35,13 @@ export async function restorePlayer(context: CommandContext, options: RestoreCom
     { ...common, ...choiceOf(context, options) },
     waitMs,
   )
-  const accepted = acceptedOf(plan, options)
-  if (!json) await printPlan(context, options, plan, accepted)
+  const display = await displayOf(context, options)
+  const accepted = acceptedOf(
+    plan,
+    options.acceptItem?.map((item) => display.keyOf(item)) ?? [],
+    acceptDoubling,
+  )
+  if (!json) printPlan(context, display, plan, accepted)
   if (
     options.dryRun ||
     (plan.changes.length + accepted.length === 0 && !plan.needs_consent && !plan.replaces_damaged)
@@ -81,7 +86,8 @@ export async function restorePlayer(context: CommandContext, options: RestoreCom
 /** The keys of the withheld items to which the operator has consented. @throws RefusedError if a named one is not in the plan */
 function acceptedOf(
   { changes, withheld = [] }: Plan,
-  { acceptDoubling, acceptItem = [] }: RestoreCommandOptions,
+  acceptItem: readonly string[],
+  acceptDoubling: boolean,
 ): string[] {
   const unknown = acceptItem.find((item) => ![...changes, ...withheld].some((each) => each.item === item))
   if (unknown !== undefined && withheld.length > 0)
@@ -101,18 +107,17 @@ function choiceOf({ environment, stderr }: CommandContext, { to }: RestoreComman
   return { at_ms: to.at(nowMs) }
 }
 
-async function printPlan(
+function printPlan(
   context: CommandContext,
-  options: PlayerOptions,
+  display: ItemDisplay,
   plan: Plan,
   accepted: readonly string[],
-): Promise<void> {
+): void {
   const { stderr, stdout } = context
   const { moves, save, skipped, uncovered, unpaid, unsearched = [], withheld = [] } = plan
   const consented = withheld.filter(({ item }) => accepted.includes(item))
   const leftOut = withheld.filter(({ item }) => !accepted.includes(item))
   const changes = [...plan.changes, ...consented]
-  const display = await displayOf(context, options)
   stdout.write(`earlier save ${save.id} of ${isoTime(save.time_ms)} (${reasonOf(save)})\n`)
   const cellsOf = (each: Plan['changes'][number]) => [nameOf(each), display.change(each.item, each.amount)]
   if (changes.length > 0) printTable(stdout, ['the restore changes', 'by'], changes.map(cellsOf))

@@ -144,7 +144,7 @@ export class Players {
   /**
    * Moves items from an offline player's inventory into a storage, as far as the player has them and the storage admits them.
    * @throws SaveInUseError if the player is online; NotFoundError if the player has no save; ConfigError, InvalidArgumentError; as
-   * `Saves.open` and `SaveSession.close`. After a failure of `close`, the move is undone unless its save was stored.
+   * `Saves.open`. OutcomeUnknownError if the items have moved and the save is not stored: the move is undone unless it still is.
    */
   async take(id: string, options: PlayerMoveOptions): Promise<PlayerMove> {
     return moveItems(this.#core, moveOf('take', id, options))

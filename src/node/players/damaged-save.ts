@@ -31,7 +31,7 @@ export async function confirmDamage(
   const store = requireLent(saves, 'store')
   const raw = await store.readRaw?.(id)
   if (!raw) throw damage
-  if (!(await readPlayer(core, store, id)).damage)
+  if (!(await readPlayer(core, saves, id)).damage)
     throw new ConflictError(`the save of ${scope} has just been replaced; try again`)
 
   const others = core.view.otherServers()
@@ -54,7 +54,7 @@ export async function confirmDamage(
   const missing = silent.filter((server) => stops.get(server)?.unsettled !== 0)
   if (missing.length > 0)
     throw new ConflictError(
-      `the save of ${scope} is damaged, and server ${missing.join(', ')} has not confirmed that it has no session or unreconciled move of that player. Start it, upgrade it to version 0.7.0, or retire it`,
+      `the save of ${scope} is damaged, and server ${missing.join(', ')} has not confirmed that it has no session or unreconciled move of that player. Start or retire that server; one that runs a version before 0.7.0 cannot confirm it`,
     )
   return raw
 }

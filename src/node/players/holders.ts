@@ -102,7 +102,10 @@ export async function rankHolders(
   })
   turnTo(undefined)
   const mayMatch = (item: string) => search.mayBeIn(item)
-  unreadable += await scanSaves(core, saves, { requireWanted, mayMatch }, (place, held) => {
+  const onUnreadable = () => {
+    unreadable += 1
+  }
+  await scanSaves(core, saves, { requireWanted, mayMatch, onUnreadable }, (place, held) => {
     const quantity = held.reduce((sum, { amount, text }) => sum + search.countIn(text) * amount, 0n)
     ranking.add({ ...place, quantity })
   })
@@ -145,22 +148,32 @@ export async function scanStoredItems(
   return damaged
 }
 
-/** Visits the items and debts of each stored save, as far as they may match. Returns the number of saves that cannot be read. */
+/** Visits the items and debts of each stored save, as far as they may match. `onUnreadable` gets the ids of the others. */
 export async function scanSaves(
   core: NodeCore,
   saves: LentSaves,
-  { mayMatch, requireWanted }: { mayMatch(item: string): boolean; requireWanted(): void },
+  {
+    mayMatch,
+    onUnreadable,
+    requireWanted,
+    skipped,
+  }: {
+    mayMatch(item: string): boolean
+    skipped?: string
+    onUnreadable(id: string): void
+    requireWanted(): void
+  },
   visit: (place: Place, held: readonly HeldItems[]) => void,
-): Promise<number> {
+): Promise<void> {
   const { clock, scheduler } = core.environment
   const reader = new SaveReader(core.saves.itemParts, saves)
   const isWanted = ({ item }: SavedStack) => typeof item !== 'string' || mayMatch(item)
   let hasReadOne = false
-  let unreadable = 0
   let failure: unknown
   let untilMs = clock.monotonicMs() + SLICE_MS
   for await (const { id, save } of saves.store?.readAll() ?? []) {
     requireWanted()
+    if (id === skipped) continue
     try {
       if (save) {
         visit(
@@ -168,16 +181,15 @@ export async function scanSaves(
           allOf(reader.read(save.state, `player:${id}`, isWanted)),
         )
         hasReadOne = true
-      } else unreadable += 1
+      } else onUnreadable(id)
     } catch (error) {
       failure ??= error
-      unreadable += 1
+      onUnreadable(id)
     }
     if (clock.monotonicMs() < untilMs) continue
     await nextTurn(scheduler)
     untilMs = clock.monotonicMs() + SLICE_MS
   }
-  // If no save can be read, the fault is in `itemsOf` and not in the saves.
-  if (failure !== undefined && !hasReadOne) throw failure
-  return unreadable
+  // If no save can be read, the fault is in `itemsOf` and not in the saves. A caller that skips a save has tried it already.
+  if (failure !== undefined && !hasReadOne && skipped === undefined) throw failure
 }

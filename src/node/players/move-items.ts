@@ -1,12 +1,14 @@
-import { AbortedError } from '../../base/model/errors.js'
+import { AbortedError, OutcomeUnknownError } from '../../base/model/errors.js'
 import type { Shortfall } from '../../base/model/shortfall.js'
 import type { Limit } from '../../base/util/deadline.js'
 import { jsonSafe } from '../../base/util/json-safe.js'
 import { scopeKey } from '../../durable/checkpoints/scope.js'
 import type { Tally } from '../../items/containers/tally.js'
+import type { SaveSession } from '../../items/saves/save-session.js'
 import type { Amount } from '../../items/storage/amounts.js'
 import type { NodeCore } from '../node-core.js'
-import { type LentSaves, requireLent } from './lent-saves.js'
+import type { LentSaves } from './lent-saves.js'
+import { inLentSession } from './lent-session.js'
 
 /** The result of `Players.take()` and `Players.give()`. */
 export interface PlayerMove {
@@ -28,9 +30,12 @@ export interface MoveRequest extends Limit {
 }
 
 /** Opens an offline player's save, moves items as that player would, and closes it. @throws as `Players.take` */
-export async function moveItems(core: NodeCore, request: MoveRequest): Promise<PlayerMove> {
-  const { direction, id, most, operator, saves, signal, storage, timeoutMs, world } = request
-  await using session = await core.saves.lent.call(requireLent(saves, 'open'), { player: id }, signal)
+export function moveItems(core: NodeCore, request: MoveRequest): Promise<PlayerMove> {
+  return inLentSession(core, request, (session) => moveIn(session, core, request))
+}
+
+async function moveIn(session: SaveSession, core: NodeCore, request: MoveRequest): Promise<PlayerMove> {
+  const { direction, id, most, operator, signal, storage, timeoutMs, world } = request
   if (signal?.aborted) throw new AbortedError('the move was aborted')
   const containers = session.count()
   const item = textIn(containers, request.item)
@@ -49,7 +54,13 @@ export async function moveItems(core: NodeCore, request: MoveRequest): Promise<P
       if (shortfall && shortfall.reason !== 'inventory-full') break
     }
   }
-  await session.close()
+  await session.close().catch((cause: unknown) => {
+    if (amount === 0n) throw cause
+    throw new OutcomeUnknownError(
+      `${amount} of the items have moved, but the save of player ${id} is not stored (${String(cause)}). The move stays if the store still takes that save, and is undone otherwise. Look at the player before you repeat it`,
+      { cause },
+    )
+  })
   return jsonSafe({ amount, shortfall })
 }
 

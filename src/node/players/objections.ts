@@ -10,7 +10,7 @@ import type { LinesAfterMark } from './lines-after-mark.js'
 import type { PlanRequest, WithheldChange } from './restore-plan.js'
 import type { ItemAmount } from './save-reader.js'
 
-/** The most holders that a plan names for one item. */
+/** The most holders of one item, and the most unreadable saves, that a plan names. */
 const MAX_NAMED = 10
 
 export interface PlacedObjection extends Objection {
@@ -120,13 +120,22 @@ export async function heldItems(
     })
   await lookInStorages()
   const mayMatch = (item: string) => uniques.mayBeIn(item)
-  const unreadableSaves = await scanSaves(core, request.saves, { requireWanted, mayMatch }, (place, held) => {
-    // The plan has its own reading of this player, and takes nothing from a damaged save.
-    if (place.id === request.id) return
-    const counts = held.map(({ amount, text }) => ({ item: text, amount }))
-    for (const [identity, quantity] of uniquesIn(counts, (text) => uniques.factsOf(text)))
-      note(place, identity, quantity)
-  })
+  const unreadable: string[] = []
+  let unreadableSaves = 0
+  const onUnreadable = (id: string) => {
+    if (++unreadableSaves <= MAX_NAMED) unreadable.push(`the save of player ${id}, which cannot be read`)
+  }
+  // The plan has its own reading of this player, and takes nothing from a damaged save.
+  await scanSaves(
+    core,
+    request.saves,
+    { requireWanted, mayMatch, onUnreadable, skipped: request.id },
+    (place, held) => {
+      const counts = held.map(({ amount, text }) => ({ item: text, amount }))
+      for (const [identity, quantity] of uniquesIn(counts, (text) => uniques.factsOf(text)))
+        note(place, identity, quantity)
+    },
+  )
   // An item may have moved between a storage and a save meanwhile, in either direction.
   const unreadableStorages = await lookInStorages()
 
@@ -144,7 +153,10 @@ export async function heldItems(
   const unsearched = [
     ...placesOutOfReach(core),
     ...(unreadableStorages > 0 ? [`${unreadableStorages} storages that cannot be read`] : []),
-    ...(unreadableSaves > 0 ? [`${unreadableSaves} saves that cannot be read`] : []),
+    ...unreadable,
+    ...(unreadableSaves > MAX_NAMED
+      ? [`${unreadableSaves - MAX_NAMED} further saves that cannot be read`]
+      : []),
   ]
   return { objections, unsearched }
 }

@@ -11,7 +11,7 @@ import type { NodeCore } from '../node-core.js'
 import { difference } from './core/restoration.js'
 import { type LentSaves, requireLent } from './lent-saves.js'
 import { allOf, type HeldItems, type ItemAmount, NO_BELONGINGS, SaveReader } from './save-reader.js'
-import { type PlayerStatus, readPlayer, serversAwaitedBy } from './stored-player.js'
+import { type PlayerStatus, readPlayer, serversAwaitedBy, UnlistedItemsError } from './stored-player.js'
 
 const LATEST_MOVES = 20
 
@@ -47,13 +47,14 @@ export async function playerPage(
   { id, saves, timeoutMs }: { readonly id: string; readonly saves: LentSaves } & Pick<Limit, 'timeoutMs'>,
 ): Promise<PlayerPage> {
   const store = requireLent(saves, 'store')
-  const { awaitedServers, damage, mark, scope, state, status } = await readPlayer(core, store, id)
+  const { awaitedServers, damage, mark, scope, state, status } = await readPlayer(core, saves, id)
   const reader = new SaveReader(core.saves.itemParts, saves)
   const current = damage ? NO_BELONGINGS : reader.read(state, scope)
   const notes = current.uncounted.map((item) => `the amount of ${item} is no whole number, and is left out`)
   if (damage) notes.push(damage.message)
 
   const earlier: ListedEarlierSave[] = []
+  let hasReadOne = false
   let next: HeldItems[] | undefined = damage ? undefined : allOf(current)
   const copies = await store.earlier(id).catch((error: unknown) => {
     notes.push(`the earlier saves cannot be read (${String(error)})`)
@@ -69,7 +70,9 @@ export async function playerPage(
     }
     earlier.push({ ...listed(save, scope), changesAfter: held && next && changesBetween(held, next) })
     next = held
+    hasReadOne ||= held !== undefined
   }
+  if (damage instanceof UnlistedItemsError && !hasReadOne) throw damage.cause
 
   const { entries, shortfalls } = await ledger.search({
     scope: { player: id },

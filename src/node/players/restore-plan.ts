@@ -20,13 +20,14 @@ import type { ItemHistory } from '../rollback/core/item-history.js'
 import { itemHistoryOf } from '../rollback/item-history-of.js'
 import { type Count, restoration } from './core/restoration.js'
 import { UniqueItems } from './core/unique-items.js'
+import { uniquesIn } from './core/withholding.js'
 import { confirmDamage } from './damaged-save.js'
 import type { RankedHolder } from './holders.js'
 import { type LentSaves, requireLent } from './lent-saves.js'
 import { type LinesAfterMark, linesAfterMark } from './lines-after-mark.js'
 import { divideChanges, doubtedItems, heldItems } from './objections.js'
 import { allOf, type Belongings, type ItemAmount, NO_BELONGINGS, SaveReader } from './save-reader.js'
-import { readPlayer, type StoredPlayer, serversAwaitedBy } from './stored-player.js'
+import { readPlayer, type StoredPlayer, serversAwaitedBy, UnlistedItemsError } from './stored-player.js'
 
 const REVISION_DIGITS = 16
 
@@ -107,16 +108,17 @@ export async function draftRestore(core: NodeCore, request: PlanRequest, before?
   const { id, saves, to } = request
   const store = requireLent(saves, 'store')
   const search = request.pattern === undefined ? undefined : new ItemSearch(request.pattern, core.vocabulary)
-  const player = await readPlayer(core, store, id)
+  const player = await readPlayer(core, saves, id)
   const { scope } = player
-  const damaged = player.damage && (await confirmDamage(core, player, request))
-  if (!damaged) requireRestorable(core, player)
+  if (!player.damage) requireRestorable(core, player)
   // The copy of a logout since the first draft may have pushed the chosen save out.
   const copies = before?.copies ?? (await store.earlier(id)).filter(({ state }) => !isKeptAsDamaged(state))
   const save = chosenSave(copies, to, scope)
   const reader = new SaveReader(core.saves.itemParts, saves)
   const history = itemHistoryOf(core)
   const earlier = reader.asOf(history, save.timeMs).read(save.state, scope)
+  // The earlier save is read first, so that a fault of `itemsOf` does not pass for damage.
+  const damaged = player.damage && (await confirmDamage(core, player, request))
   const current = damaged ? NO_BELONGINGS : reader.read(player.state, scope)
 
   const mark = markOfStored(save, scope)!.checkpoint.text
@@ -171,6 +173,11 @@ export async function draftRestore(core: NodeCore, request: PlanRequest, before?
   const lostBoxes = damaged ? withheld.filter(({ item }) => factsOf(item).kinds.size > 1) : []
   const uncovered = [
     ...found.doubts.map(({ message }) => message),
+    ...(player.damage instanceof UnlistedItemsError
+      ? [
+          `the present save is taken for damaged only because the game cannot list its items (${String(player.damage.cause)})`,
+        ]
+      : []),
     ...lostBoxes.map(({ item }) => `the player loses ${item} with all that is in it, since it is left out`),
   ]
   const isInDoubt = withheld.some(({ cause }) => cause === 'doubt')
@@ -178,7 +185,17 @@ export async function draftRestore(core: NodeCore, request: PlanRequest, before?
   const acceptedDoubts = made.flatMap(({ item }) =>
     objections.get(item)?.cause === 'doubt' ? objections.get(item)!.reason : [],
   )
-  const mayBeMadeOfReturned = result.unpaid.some(matches) && made.some(({ amount }) => amount > 0n)
+  // A unique item that was unpacked from one of the player's boxes is made of nothing else, and keeps that box from returning.
+  const packed = uniquesIn(
+    allOf(earlier).filter(({ item }) => factsOf(item).kinds.size > 1),
+    factsOf,
+  )
+  const isUnpacked = ({ item }: Count) =>
+    factsOf(item).kinds.size === 1 &&
+    packed.has(factsOf(item).identity ?? '') &&
+    !allOf(earlier).some((each) => factsOf(each.item).identity === factsOf(item).identity)
+  const unpaid = result.unpaid.filter((each) => !isUnpacked(each))
+  const mayBeMadeOfReturned = unpaid.some(matches) && made.some(({ amount }) => amount > 0n)
   const plan = {
     save: {
       id: save.id,
@@ -193,7 +210,7 @@ export async function draftRestore(core: NodeCore, request: PlanRequest, before?
     withheld,
     unsearched: held.unsearched,
     moves: moves.map(withText),
-    unpaid: result.unpaid.map(withText),
+    unpaid: unpaid.map(withText),
     uncovered: [...new Set([...uncovered, ...acceptedDoubts])],
     skipped: [...skipped],
     needsConsent:

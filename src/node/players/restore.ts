@@ -5,6 +5,7 @@ import type { NodeCore } from '../node-core.js'
 import { difference, sharesOf } from './core/restoration.js'
 import { replaceDamaged } from './damaged-save.js'
 import { requireLent } from './lent-saves.js'
+import { inLentSession } from './lent-session.js'
 import { awaitedError, type Draft, type PlanRequest, type RestorePlan } from './restore-plan.js'
 import { allOf } from './save-reader.js'
 
@@ -64,15 +65,16 @@ export async function applyRestore(
   if (plan.changes.length === 0) return { ...plan, undo: undefined }
   if (!mark)
     throw new ConflictError(`the save of ${scope} has lost its mark; try again after a login and a logout`)
-  const open = requireLent(saves, 'open')
+  requireLent(saves, 'open')
   const before = { state, mark: mark.text, timeMs: core.environment.clock.wallMs() }
   const undo = await requireLent(saves, 'store').keepBeforeRestore(id, before)
-  await using session = await core.saves.lent.call(open, { player: id }, signal)
-  // This may be the server's first session, and so the first to show that the game has unique items.
-  const lacksIdentity = draft.identityComponent === undefined && core.saves.identityComponent !== undefined
-  if (session.loadedMark !== mark.text || lacksIdentity) throw outdatedPlanError(scope)
-  correct(session, draft)
-  return await recording(undo, () => session.close())
+  return inLentSession(core, request, async (session) => {
+    // This may be the server's first session, and so the first to show that the game has unique items.
+    const lacksIdentity = draft.identityComponent === undefined && core.saves.identityComponent !== undefined
+    if (session.loadedMark !== mark.text || lacksIdentity) throw outdatedPlanError(scope)
+    correct(session, draft)
+    return recording(undo, () => session.close())
+  })
 }
 
 export function outdatedPlanError(scope: string): ConflictError {

@@ -9,9 +9,10 @@ import {
   processTagOf,
   type SaveMark,
 } from '../../items/saves/core/save-mark.js'
-import type { SaveArchive } from '../../items/saves/save-archive.js'
 import type { StoredSave } from '../../items/saves/save-options.js'
 import type { NodeCore } from '../node-core.js'
+import { type LentSaves, requireLent } from './lent-saves.js'
+import { SaveReader } from './save-reader.js'
 
 /**
  * What a stored save and this server's links say about a player:
@@ -38,18 +39,17 @@ export interface StoredPlayer {
  * Reads the store and asks no server, so it cannot disturb a session.
  * @throws NotFoundError; SaveDamagedError for an intact save that belongs elsewhere
  */
-export async function readPlayer(core: NodeCore, store: SaveArchive, id: string): Promise<StoredPlayer> {
+export async function readPlayer(core: NodeCore, saves: LentSaves, id: string): Promise<StoredPlayer> {
+  const store = requireLent(saves, 'store')
   const scope = scopeKey({ player: id })
   let stored: StoredSave<unknown> | undefined
   try {
     stored = (await store.of(id).read()) as StoredSave<unknown> | undefined
-    if (stored === undefined)
-      throw new NotFoundError(
-        `the store has no save with the id ${JSON.stringify(id)}; ids are compared exactly`,
-      )
+    if (stored === undefined) throw noSaveError(id)
     const mark = markOfStored(stored, scope)
     const { state } = stored
     unwrapState(state, scope)
+    requireItems(new SaveReader(core.saves.itemParts, saves), state, scope)
     return {
       scope,
       state,
@@ -61,6 +61,24 @@ export async function readPlayer(core: NodeCore, store: SaveArchive, id: string)
     if (!(error instanceof SaveDamagedError) || belongsElsewhere(stored?.mark)) throw error
     return { scope, state: undefined, mark: undefined, status: 'damaged', awaitedServers: [], damage: error }
   }
+}
+
+/** The save is intact, but the game cannot list its items. The fault may as well be in `itemsOf`, which the earlier saves show. */
+export class UnlistedItemsError extends SaveDamagedError {}
+
+function requireItems(reader: SaveReader, state: unknown, scope: string): void {
+  try {
+    reader.read(state, scope)
+  } catch (cause) {
+    throw new UnlistedItemsError(scope, `its items cannot be listed (${String(cause)})`, { cause })
+  }
+}
+
+export function noSaveError(id: string, options?: ErrorOptions): NotFoundError {
+  return new NotFoundError(
+    `the store has no save with the id ${JSON.stringify(id)}; ids are compared exactly. If the save was lost, its earlier ones can be restored after the player's next login`,
+    options,
+  )
 }
 
 /** Whether a save has moved to another store, or is one that the game reconciles by hand. */

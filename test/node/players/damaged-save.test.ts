@@ -85,3 +85,24 @@ t.test('a save that has moved to another store is not replaced', async (t) => {
   await t.rejects(restore({ acceptDoubling: true }), /carried over to another store/)
   await t.rejects(page(), /carried over to another store/)
 })
+
+t.test(
+  'a state whose items the game cannot list is replaced with consent, unless no save can be listed',
+  async (t) => {
+    const { c, logIn, mesh, overwrite, page, restore, store, to } = await network(t)
+    const itemsOf = () => {
+      throw new Error('a fault of the game')
+    }
+    const saves = { ...gameOn(c, store).saves, itemsOf }
+    await t.rejects(mesh.passUntil(c.players.page('steve', saves, 1_000)), /^a fault/)
+    await t.rejects(
+      mesh.passUntil(c.players.restore('steve', { to, saves, acceptDoubling: true })),
+      /^a fault/,
+    )
+    await overwrite({ state: { siloMeshSave: 1, state: { [DIAMOND]: 'lots' }, debts: [] } })
+    t.match(await page(), { status: 'damaged' })
+    await t.rejects(restore(), /cannot list its items/)
+    await restore({ acceptDoubling: true })
+    t.same((await logIn()).items, { [DIAMOND]: 70, [SWORD]: 1 })
+  },
+)

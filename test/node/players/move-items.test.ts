@@ -65,6 +65,20 @@ t.test('a move refuses a player who is online or unknown, and leaves what does n
   t.equal((await lines()).at(-1)!.operator, undefined)
 })
 
+t.test('a move whose save is not stored says that its outcome is open', async (t) => {
+  const { c, mesh, store } = await network(t)
+  const stored = store.of('steve')
+  let writes = 0
+  const write = (...all: Parameters<typeof stored.write>) =>
+    writes++ === 0 ? stored.write(...all) : new Promise(() => {})
+  const { saves } = gameOn(c, store, {}, { write })
+  const taking = c.players.take('steve', { storage: 'bank', item: DIAMOND, saves })
+  await t.rejects(mesh.passUntil(taking, { timeoutMs: 300_000 }), {
+    code: 'OUTCOME_UNKNOWN',
+    message: /^10 of the items have moved/,
+  })
+})
+
 t.test('a move goes through all containers, and finds a large item by its key', async (t) => {
   const { c, mesh, store } = await network(t)
   const book = c.item(`a:book{text:"${'x'.repeat(2_000)}"}`)

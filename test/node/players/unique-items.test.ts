@@ -189,3 +189,11 @@ t.test('replacing a damaged save needs consent if the player would lose a box', 
   await world.store.of('ann').write({ state, mark: 'cut' }, { replaces: mark })
   await t.rejects(world.restore(), /the player loses a:box.* with all that is in it/)
 })
+
+t.test('an item that was unpacked, worn and banked needs no consent for the rest', async (t) => {
+  await using world = await network({ [box(sword())]: 1, 'a:gold': 5 })
+  await world.play('ann', { [box(sword())]: -1, [box()]: 1, [sword(3)]: 1, 'a:gold': -5 }, ({ session }) =>
+    session.storage('bank').insert(sword(3), 1),
+  )
+  t.strictSame(shown((await world.restore()).changes), ['5 a:gold'])
+})
