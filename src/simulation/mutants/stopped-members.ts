@@ -1,5 +1,7 @@
 import type { Finding } from '../../items/hold/core/hold-messages.js'
 import { ServerHold } from '../../items/hold/server-hold.js'
+import type { Openings } from '../../items/saves/core/openings.js'
+import { SupportNotes } from '../../items/saves/support-notes.js'
 import { StoppedMembers } from '../../mesh/membership/stopped-members.js'
 import { WorldHosts } from '../../mesh/membership/world-hosts.js'
 import { coreOf } from '../../node/internals.js'
@@ -96,6 +98,20 @@ export const stoppedMemberMutants: readonly Mutant[] = [
         return function (this: StoppedMembers, member) {
           const stopped = get.call(this, member)
           return stopped && { ...stopped, atMs: 0 }
+        }
+      })
+    },
+  },
+  {
+    ...common,
+    name: 'a-save-lists-only-its-last-opening',
+    invariant: 'G6',
+    replaceOptions: (drawn) => ({ ...common.replaceOptions(drawn), keepers: [] }),
+    apply(run) {
+      const target = SupportNotes.prototype as unknown as { note(openings: Openings): void }
+      run.override(target, 'note', (note) => {
+        return function (this: unknown, { entries, id }) {
+          note.call(this, { id, entries: entries.slice(-1) })
         }
       })
     },

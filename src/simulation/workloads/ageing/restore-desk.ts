@@ -1,4 +1,5 @@
 import type { SeededRandom } from '../../../base/util/seeded-random.js'
+import type { SaveEnvelope } from '../../../items/saves/core/save-envelope.js'
 import type { MeshNode } from '../../../node/mesh-node.js'
 import type { Run } from '../../run/run.js'
 import { STARTING_ITEMS } from '../../run/travellers.js'
@@ -35,6 +36,9 @@ export class RestoreDesk {
     const customer = new Customer(operator, `claimant-${this.customers++}`)
     await customer.visit(random.chance(0.7) ? bank : operator.steady, { banks: random.integer(1, 20) })
     const save = customer.earlier[0]!
+    // Version 0.6.0 lists no openings in a save, so that every server's ledger counts.
+    const { openedBy: _, ...older } = save.state as SaveEnvelope<unknown>
+    if (random.chance(0.5)) customer.earlier[0] = { ...save, state: older }
     await customer.visit(bank, { banks: random.integer(1, 20), loses: random.integer(1, 20) })
     // The present save is then of another server, and only its list of openings leads to the bank.
     if (random.chance(0.5)) await customer.visit(operator.steady, { banks: 0 })
