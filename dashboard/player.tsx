@@ -141,10 +141,10 @@ function LatestMoves({ moves, player }: { readonly player: string } & Pick<Page,
           ['Time', ({ time_ms }) => time(time_ms)],
           ['Server', ({ server_id }) => server_id],
           ['What', (move) => describeEntry({ ...move, scopes: null })],
-          ['Who', ({ by }) => by !== null && <Name text={by} />],
           ['Amount', (move) => <Amount of={move} value={move.amount} />, 'number'],
           ['Item', (move) => <ItemName of={move} />],
           ['Storage', (move) => move.outcome !== 'restored' && <StorageLink {...move} />],
+          ['Who', ({ by }) => by !== null && <Name text={by} />],
         ]}
       />
     </section>

@@ -47,6 +47,14 @@ export function playerHandlers({ node, saves }: ServedNode): Handlers<typeof pla
     },
     player_restore_plan: async (choice) =>
       describePlan(await node.players.planRestore(choice.player, optionsOf(choice))),
+    player_restore_preview: async ({
+      accept_doubling: acceptDoubling,
+      accept_items: acceptItems,
+      ...choice
+    }) =>
+      describePlan(
+        await node.players.planRestore(choice.player, { ...optionsOf(choice), acceptDoubling, acceptItems }),
+      ),
     player_restore: async ({
       accept_doubling: acceptDoubling,
       accept_items: acceptItems,

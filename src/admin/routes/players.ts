@@ -109,6 +109,12 @@ export const playerRoutes = {
     choice,
     v.object(plan),
   ),
+  player_restore_preview: call(
+    'POST /v1/player/restore/preview',
+    "Work out what a restore would do with the owner's consent, and change nothing",
+    { ...choice, accept_doubling: flag, accept_items: v.exactOptional(texts) },
+    v.object(plan),
+  ),
   player_restore: call(
     'POST /v1/player/restore',
     "Restore a player's items to an earlier save",

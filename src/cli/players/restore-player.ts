@@ -22,13 +22,14 @@ export interface RestoreCommandOptions extends PlayerOptions {
 }
 
 type Plan = Given<'player_restore_plan'>
+type Withheld = NonNullable<Plan['withheld']>[number]
 
 export async function restorePlayer(context: CommandContext, options: RestoreCommandOptions): Promise<void> {
   const { stderr, stdout } = context
   const { acceptDoubling = false, json, pattern, player, timeoutMs } = options
   const common = { player, timeout_ms: timeoutMs, ...(pattern !== undefined && { pattern }) }
   const waitMs = timeoutMs + READING_MS
-  const plan = await ask(
+  const cautious = await ask(
     context,
     options,
     'player_restore_plan',
@@ -36,22 +37,28 @@ export async function restorePlayer(context: CommandContext, options: RestoreCom
     waitMs,
   )
   const display = await displayOf(context, options)
-  const accepted = acceptedOf(
-    plan,
-    options.acceptItem?.map((item) => display.keyOf(item)) ?? [],
-    acceptDoubling,
-  )
+  const accepted = acceptedOf(cautious, options.acceptItem?.map((item) => display.keyOf(item)) ?? [])
+  const chosen = {
+    ...common,
+    save: cautious.save.id,
+    ...(accepted.length > 0 && { accept_items: accepted.map(({ item }) => item) }),
+  }
+  const plan =
+    accepted.length > 0 || (acceptDoubling && cautious.withheld?.some(({ cause }) => cause === 'doubt'))
+      ? await ask(
+          context,
+          options,
+          'player_restore_preview',
+          { ...chosen, accept_doubling: acceptDoubling },
+          waitMs,
+        )
+      : cautious
   if (!json) printPlan(context, display, plan, accepted)
-  if (
-    options.dryRun ||
-    (plan.changes.length + accepted.length === 0 && !plan.needs_consent && !plan.replaces_damaged)
-  ) {
+  if (options.dryRun || (plan.changes.length === 0 && !plan.needs_consent && !plan.replaces_damaged)) {
     if (json) printJson(stdout, { ...plan, undo: null })
     return
   }
-  // A plan whose only changes are in doubt also goes ahead for the items that the operator has named.
-  const hasConsent = acceptDoubling || (plan.changes.length === 0 && accepted.length > 0)
-  if (plan.needs_consent && !hasConsent) {
+  if (plan.needs_consent && !acceptDoubling) {
     if (json) printJson(stdout, { ...plan, undo: null })
     throw new RefusedError(
       'this restore may double items, so nothing has changed. Pass --accept-doubling to consent',
@@ -60,15 +67,14 @@ export async function restorePlayer(context: CommandContext, options: RestoreCom
   await confirm(context, 'Go ahead?', options.yes)
   // A consent to one plan must not cover the doubts that arise while its owner reads it.
   const consent = {
-    accept_doubling: acceptDoubling && (plan.uncovered.length > 0 || plan.unpaid.length > 0),
+    accept_doubling: acceptDoubling && (plan.needs_consent || plan.uncovered.length > 0),
     revision: plan.revision,
-    ...(accepted.length > 0 && { accept_items: accepted }),
   }
   const done = await ask(
     context,
     options,
     'player_restore',
-    { ...common, ...consent, save: plan.save.id, by: options.by },
+    { ...chosen, ...consent, by: options.by },
     waitMs,
   )
   if (json) return printJson(stdout, done)
@@ -83,20 +89,14 @@ export async function restorePlayer(context: CommandContext, options: RestoreCom
     )
 }
 
-/** The keys of the withheld items to which the operator has consented. @throws RefusedError if a named one is not in the plan */
-function acceptedOf(
-  { changes, withheld = [] }: Plan,
-  acceptItem: readonly string[],
-  acceptDoubling: boolean,
-): string[] {
-  const unknown = acceptItem.find((item) => ![...changes, ...withheld].some((each) => each.item === item))
+/** The withheld changes that the operator has named. @throws RefusedError if a named item is not in the plan */
+function acceptedOf({ changes, withheld = [] }: Plan, named: readonly string[]): Withheld[] {
+  const unknown = named.find((item) => ![...changes, ...withheld].some((each) => each.item === item))
   if (unknown !== undefined && withheld.length > 0)
     throw new RefusedError(
       `the plan has no change of ${plain(unknown)}. Give --accept-item the item exactly as --dry-run prints it`,
     )
-  return withheld.flatMap(({ cause, follows, item }) =>
-    acceptItem.includes(follows ?? item) || (cause === 'doubt' && acceptDoubling) ? item : [],
-  )
+  return withheld.filter(({ item }) => named.includes(item))
 }
 
 function choiceOf({ environment, stderr }: CommandContext, { to }: RestoreCommandOptions) {
@@ -111,13 +111,10 @@ function printPlan(
   context: CommandContext,
   display: ItemDisplay,
   plan: Plan,
-  accepted: readonly string[],
+  accepted: readonly Withheld[],
 ): void {
   const { stderr, stdout } = context
-  const { moves, save, skipped, uncovered, unpaid, unsearched = [], withheld = [] } = plan
-  const consented = withheld.filter(({ item }) => accepted.includes(item))
-  const leftOut = withheld.filter(({ item }) => !accepted.includes(item))
-  const changes = [...plan.changes, ...consented]
+  const { changes, moves, save, skipped, uncovered, unpaid, unsearched = [], withheld: leftOut = [] } = plan
   stdout.write(`earlier save ${save.id} of ${isoTime(save.time_ms)} (${reasonOf(save)})\n`)
   const cellsOf = (each: Plan['changes'][number]) => [nameOf(each), display.change(each.item, each.amount)]
   if (changes.length > 0) printTable(stdout, ['the restore changes', 'by'], changes.map(cellsOf))
@@ -141,7 +138,7 @@ function printPlan(
           'the save is damaged, so the whole state goes back to the earlier save, and not only the items. The damaged one is kept among the earlier saves',
         ]
       : []),
-    ...consented.map((each) => `${nameOf(each)} may be doubled, because ${each.reason}`),
+    ...accepted.map((each) => `${nameOf(each)} may be doubled, because ${each.reason}`),
     ...(unsearched.length > 0
       ? [`the unique items that return were not looked for in ${unsearched.join('; ')}`]
       : []),

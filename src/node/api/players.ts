@@ -2,6 +2,7 @@ import { ConflictError, InvalidArgumentError } from '../../base/model/errors.js'
 import { requireKnownOptions } from '../../base/model/options.js'
 import { checkActor } from '../../durable/ledger/entry.js'
 import type { NodeCore } from '../node-core.js'
+import { stillHolds } from '../players/core/revision.js'
 import { checkLentSaves, type LentSaves } from '../players/lent-saves.js'
 import { type MoveRequest, moveItems, type PlayerMove } from '../players/move-items.js'
 import { type PlayerPage, playerPage } from '../players/player-page.js'
@@ -16,6 +17,7 @@ const PLAN_OPTIONS = {
   saves: true,
   pattern: true,
   acceptItems: true,
+  acceptDoubling: true,
   timeoutMs: true,
   signal: true,
 } as const
@@ -41,6 +43,8 @@ export interface RestorePlanOptions {
   readonly pattern?: string | undefined
   /** The keys of the `withheld` items that the owner wants all the same. A unique item then exists twice. */
   readonly acceptItems?: readonly string[] | undefined
+  /** The owner's consent to a plan with `needsConsent`, which may double items. It covers no unique item that exists already. */
+  readonly acceptDoubling?: boolean | undefined
   /** How long to wait for the ledgers of the other servers, in milliseconds. The default is 5,000. */
   readonly timeoutMs?: number | undefined
   /** Aborts the call, unless the inventory has been changed by then. */
@@ -49,8 +53,6 @@ export interface RestorePlanOptions {
 
 /** Options of `node.players.restore()`. */
 export interface RestoreOptions extends RestorePlanOptions {
-  /** The owner's consent to a plan with `needsConsent`, which may double items. It covers no unique item that exists already. */
-  readonly acceptDoubling?: boolean | undefined
   /** The `revision` of a plan that the owner has seen. The restore is refused if the player has been saved since, or other items need consent. */
   readonly revision?: string | undefined
   /** Who the ledger names for the restore. The default is 'operator'. */
@@ -112,19 +114,15 @@ export class Players {
   async restore(id: string, options: RestoreOptions): Promise<RestoreResult> {
     requireKnownOptions('players.restore', options, {
       ...PLAN_OPTIONS,
-      acceptDoubling: true,
       revision: true,
       by: true,
     })
-    const request = {
-      ...requestOf('players.restore', id, options),
-      acceptDoubling: options.acceptDoubling === true,
-    }
+    const request = requestOf('players.restore', id, options)
     const operator = checkActor(options.by ?? OPERATOR)
     const makeDraft = (before?: Draft) => draftRestore(this.#core, request, before)
     const draft = await makeDraft()
     const { needsConsent, revision, uncovered, unpaid, withheld } = draft.plan
-    if ((options.revision ?? revision) !== revision) throw outdatedPlanError(draft.player.scope)
+    if (!stillHolds(options.revision ?? revision, revision)) throw outdatedPlanError(draft.player.scope)
     if (needsConsent && options.acceptDoubling !== true) {
       const doubt = uncovered[0] ?? withheld.find(({ cause }) => cause === 'doubt')?.reason
       const reason =
@@ -188,5 +186,14 @@ function requestOf(call: string, id: string, options: RestorePlanOptions): PlanR
     )
   if (!Array.isArray(acceptItems) || acceptItems.some((item) => typeof item !== 'string'))
     throw new InvalidArgumentError(`${call}: acceptItems must be an array of the keys in a plan's withheld`)
-  return { id, to, pattern, acceptItems, saves: checkLentSaves(call, saves), timeoutMs, signal }
+  return {
+    id,
+    to,
+    pattern,
+    acceptItems,
+    acceptDoubling: options.acceptDoubling === true,
+    saves: checkLentSaves(call, saves),
+    timeoutMs,
+    signal,
+  }
 }

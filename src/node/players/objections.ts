@@ -39,23 +39,34 @@ export function divideChanges(
   inventories: Inventories,
   found: ReadonlyMap<string, PlacedObjection>,
   { acceptDoubling, acceptItems = [] }: PlanRequest,
-): { made: ItemAmount[]; withheld: WithheldChange[]; objections: Map<string, PlacedObjection> } {
+): { made: ItemAmount[]; withheld: WithheldChange[] } {
   const { changes, factsOf } = inventories
-  const surplus = surplusOf(changes, inventories, factsOf)
+  const accepted = new Set(acceptItems)
+  const standing = [...found].filter(([, { cause }]) => !(cause === 'doubt' && acceptDoubling))
+  const leftBy = (objections: readonly (readonly [string, PlacedObjection])[]) =>
+    withhold(
+      changes.filter(({ item }) => !accepted.has(item)),
+      new Map(objections),
+      factsOf,
+    )
+  // What is left out anyway is no reason to cut another state of the same item.
+  const leftAnyway = leftBy(standing)
+  const surplus = surplusOf(
+    changes.filter(({ item }) => !leftAnyway.has(item)),
+    inventories,
+    factsOf,
+  )
   const whole = changes.filter(({ amount, item }) => surplus.get(item) === amount)
-  const objections = new Map([...whole.map(({ item }) => [item, RETURNS_ONCE] as const), ...found])
-  const stands = ([item, { cause }]: [string, Objection]) =>
-    !acceptItems.includes(item) && !(cause === 'doubt' && acceptDoubling)
-  const left = withhold(changes, new Map([...objections].filter(stands)), factsOf)
+  const left = leftBy([...whole.map(({ item }) => [item, RETURNS_ONCE] as const), ...standing])
   const made: ItemAmount[] = []
   const withheld: WithheldChange[] = []
   for (const change of changes) {
     const { amount, item } = change
-    const cut = left.has(item) ? amount : acceptItems.includes(item) ? 0n : (surplus.get(item) ?? 0n)
+    const cut = left.has(item) ? amount : accepted.has(item) ? 0n : (surplus.get(item) ?? 0n)
     if (cut !== amount) made.push(jsonSafe({ ...change, amount: amount - cut }))
     if (cut !== 0n) withheld.push(jsonSafe({ ...change, amount: cut, ...(left.get(item) ?? RETURNS_ONCE) }))
   }
-  return { made, withheld, objections }
+  return { made, withheld }
 }
 
 /** By key, the items whose amounts rest on a guess. */

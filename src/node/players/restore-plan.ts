@@ -1,7 +1,6 @@
 import { ConflictError, NotFoundError, SaveInUseError } from '../../base/model/errors.js'
 import { ItemSearch } from '../../base/model/items/item-search.js'
 import { definitionHash } from '../../base/model/items/large-item.js'
-import { contentHash } from '../../base/util/content-hash.js'
 import type { Limit } from '../../base/util/deadline.js'
 import { jsonSafe } from '../../base/util/json-safe.js'
 import { isoTime } from '../../base/util/time-text.js'
@@ -19,6 +18,7 @@ import type { NodeCore } from '../node-core.js'
 import type { ItemHistory } from '../rollback/core/item-history.js'
 import { itemHistoryOf } from '../rollback/item-history-of.js'
 import { type Count, restoration } from './core/restoration.js'
+import { revisionOf } from './core/revision.js'
 import { UniqueItems } from './core/unique-items.js'
 import { uniquesIn } from './core/withholding.js'
 import { confirmDamage } from './damaged-save.js'
@@ -28,8 +28,6 @@ import { type LinesAfterMark, linesAfterMark } from './lines-after-mark.js'
 import { divideChanges, doubtedItems, heldItems } from './objections.js'
 import { allOf, type Belongings, type ItemAmount, NO_BELONGINGS, SaveReader } from './save-reader.js'
 import { readPlayer, type StoredPlayer, serversAwaitedBy, UnlistedItemsError } from './stored-player.js'
-
-const REVISION_DIGITS = 16
 
 /** What has moved between a player and one storage. */
 export interface NetMove extends ItemAmount {
@@ -164,11 +162,8 @@ export async function draftRestore(core: NodeCore, request: PlanRequest, before?
   const inventories = { changes, earlier: allOf(earlier), current: allOf(current), kept, factsOf }
   const held = await heldItems(core, request, uniques, inventories)
   const doubted = doubtedItems(found, history, inventories)
-  const { made, objections, withheld } = divideChanges(
-    inventories,
-    new Map([...doubted, ...held.objections]),
-    request,
-  )
+  const objections = new Map([...doubted, ...held.objections])
+  const { made, withheld } = divideChanges(inventories, objections, request)
   // In place of a damaged save there is no present state that could stay.
   const lostBoxes = damaged ? withheld.filter(({ item }) => factsOf(item).kinds.size > 1) : []
   const uncovered = [
@@ -182,15 +177,21 @@ export async function draftRestore(core: NodeCore, request: PlanRequest, before?
   ]
   const isInDoubt = withheld.some(({ cause }) => cause === 'doubt')
   const stored = damaged ? Buffer.from(damaged.bytes).toString('base64') : (player.mark?.text ?? '')
-  const acceptedDoubts = made.flatMap(({ item }) =>
-    objections.get(item)?.cause === 'doubt' ? objections.get(item)!.reason : [],
-  )
-  // A unique item that was unpacked from one of the player's boxes is made of nothing else, and keeps that box from returning.
+  const acceptedDoubts = changes.flatMap(({ item }) => {
+    const isAccepted = request.acceptDoubling || request.acceptItems?.includes(item)
+    return isAccepted && objections.get(item)?.cause === 'doubt' ? objections.get(item)!.reason : []
+  })
+  // A unique item that was unpacked from one of the player's boxes is made of nothing else, and matters only if that box returns.
   const packed = uniquesIn(
     allOf(earlier).filter(({ item }) => factsOf(item).kinds.size > 1),
     factsOf,
   )
+  const returning = uniquesIn(
+    made.filter(({ amount }) => amount > 0n),
+    factsOf,
+  )
   const isUnpacked = ({ item }: Count) =>
+    !returning.has(factsOf(item).identity ?? '') &&
     factsOf(item).kinds.size === 1 &&
     packed.has(factsOf(item).identity ?? '') &&
     !allOf(earlier).some((each) => factsOf(each.item).identity === factsOf(item).identity)
@@ -204,7 +205,7 @@ export async function draftRestore(core: NodeCore, request: PlanRequest, before?
       ...(save.keptFor !== undefined && { keptFor: save.keptFor }),
       state: unwrapState(save.state, scope).state,
     },
-    revision: contentHash([stored, ...[...objections.keys()].sort()].join('\n')).slice(0, REVISION_DIGITS),
+    revision: revisionOf(stored, save.id, objections),
     replacesDamaged: damaged !== undefined,
     changes: made,
     withheld,

@@ -1,4 +1,5 @@
 import { ConfigError, ConflictError } from '../../base/model/errors.js'
+import { openingsOf } from '../../items/saves/core/save-envelope.js'
 import { requireNotAborted } from '../../items/saves/save-loader.js'
 import type { SaveSession } from '../../items/saves/save-session.js'
 import type { NodeCore } from '../node-core.js'
@@ -29,7 +30,10 @@ export async function settleDraft(
   const awaitedBy = ({ player }: Draft) =>
     player.awaitedServers.filter((server) => !core.view.hasDeparted(server))
   const isSettled = (some: Draft) => some.player.status === 'offline' && awaitedBy(some).length === 0
-  if (draft.damaged || isSettled(draft) || draft.plan.changes.length === 0) return draft
+  // Only a session shows whether a game has unique items, if a version before 0.7.0 has written the save.
+  const mayLackIdentity =
+    draft.identityComponent === undefined && !core.saves.hasOpenedPlayer && !openingsOf(draft.player.state)
+  if (draft.damaged || (isSettled(draft) && !mayLackIdentity) || draft.plan.changes.length === 0) return draft
   await (await core.saves.lent.call(requireLent(saves, 'open'), { player: id }, signal)).close()
   const settled = await redraft(draft)
   const { scope } = settled.player

@@ -1,5 +1,7 @@
 import t from 'tap'
 import { type ItemAmount, type ItemCounts, memorySaves, type RestoreOptions } from '../../../src/index.js'
+import { SupportNotes } from '../../../src/items/saves/support-notes.js'
+import { revisionOf, stillHolds } from '../../../src/node/players/core/revision.js'
 import { TestMesh } from '../../../src/testing.js'
 import { gameOn, storedItems } from './game.js'
 
@@ -196,4 +198,54 @@ t.test('an item that was unpacked, worn and banked needs no consent for the rest
     session.storage('bank').insert(sword(3), 1),
   )
   t.strictSame(shown((await world.restore()).changes), ['5 a:gold'])
+})
+
+t.test('a box whose unpacked item has gone through a storage, and is not found, needs consent', async (t) => {
+  await using world = await network({ [box(sword())]: 1 })
+  await world.play('ann', { [box(sword())]: -1, [sword()]: 1 }, ({ session }) =>
+    session.storage('market').insert(sword(), 1),
+  )
+  world.node.storage('market').tryWithdraw(sword(), 1)
+  await t.rejects(world.restore(), /cannot pay for the a:sword/)
+})
+
+t.test('a box that the owner accepts returns, although another one is left out', async (t) => {
+  const [first, second] = [box(sword(0, 1)), box(sword(0, 2))]
+  await using world = await network({ [first]: 1, [second]: 1 })
+  await world.play('ann', { [first]: -1, [second]: -1, [box()]: 1 })
+  await world.play('thief', { [sword(0, 1)]: 1, [sword(0, 2)]: 1 })
+  const { key } = world.node.item(first)
+  t.strictSame(shown((await world.restore({ acceptItems: [key] })).changes), [`1 ${key}`])
+})
+
+t.test('an item is not cut for the sake of a box that is left out itself', async (t) => {
+  const both = box(sword(), sword(0, 2))
+  await using world = await network({ [sword()]: 1 })
+  world.node.storage('mailbox').deposit(both, 1)
+  await world.play('ann', { [sword()]: -1 }, ({ session }) => session.storage('mailbox').take(both, 1))
+  await world.play('ann', { [world.node.item(both).text]: -1 })
+  await world.play('thief', { [sword(0, 2)]: 1 })
+  t.strictSame(shown((await world.restore()).changes), [`1 ${sword()}`])
+})
+
+t.test('a revision ends when a doubt turns into a holder, and serves another earlier save', async (t) => {
+  const of = (cause: 'held' | 'doubt', earlier = 'one') =>
+    revisionOf('mark', earlier, new Map([[sword(), { cause, reason: '' }]]))
+  t.equal(stillHolds(of('doubt'), of('held')), false)
+  t.equal(stillHolds(of('doubt'), of('held', 'other')), true)
+  t.equal(stillHolds(of('held'), revisionOf('later', 'other', new Map())), false)
+})
+
+t.test('the first restore on a server learns the identity from a session, for a save of 0.6.0', async (t) => {
+  const notes = t.capture(SupportNotes.prototype, 'loaded')
+  await using world = await network({ 'a:gem': 1 })
+  const { mesh, store, to } = world
+  await world.play('ann', { 'a:gem': -1 })
+  notes.restore()
+  const fresh = await mesh.start('fresh', { ledger: {} })
+  await mesh.passUntil(fresh.ready)
+  const { saves } = gameOn(fresh, store, {}, { identityComponent: 'uid' })
+  t.strictSame(shown((await mesh.passUntil(fresh.players.restore('ann', { to, saves }))).changes), [
+    '1 a:gem',
+  ])
 })

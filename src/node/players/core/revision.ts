@@ -1,0 +1,22 @@
+/** A plan's revision names the present save, the earlier one, and the objections to its changes, which depend on other players too. */
+import { contentHash } from '../../../base/util/content-hash.js'
+import type { Objection } from './withholding.js'
+
+const DIGITS = 16
+
+export function revisionOf(
+  present: string,
+  earlierId: string,
+  objections: ReadonlyMap<string, Objection>,
+): string {
+  const listed = [...objections].map(([item, { cause }]) => `${cause} ${item}`).sort()
+  const hashOf = (text: string) => contentHash(text).slice(0, DIGITS)
+  return [hashOf(present), hashOf(earlierId), hashOf(listed.join('\n'))].join('-')
+}
+
+/** A revision also serves a restore to another earlier save, whose objections the owner has not seen anyway. */
+export function stillHolds(seen: string, now: string): boolean {
+  const [present, earlier, objections] = String(seen).split('-')
+  const current = now.split('-')
+  return present === current[0] && (earlier !== current[1] || objections === current[2])
+}
