@@ -78,6 +78,8 @@ export async function restorePlayer(context: CommandContext, options: RestoreCom
     waitMs,
   )
   if (json) return printJson(stdout, done)
+  if (!plan.unsearched?.length)
+    for (const warning of warningOfUnsearched(done)) stderr.write(`warning: ${plain(warning)}\n`)
   stdout.write(
     done.undo === null && !done.replaces_damaged
       ? 'nothing was left to change\n'
@@ -114,7 +116,7 @@ function printPlan(
   accepted: readonly Withheld[],
 ): void {
   const { stderr, stdout } = context
-  const { changes, moves, save, skipped, uncovered, unpaid, unsearched = [], withheld: leftOut = [] } = plan
+  const { changes, moves, save, skipped, uncovered, unpaid, withheld: leftOut = [] } = plan
   stdout.write(`earlier save ${save.id} of ${isoTime(save.time_ms)} (${reasonOf(save)})\n`)
   const cellsOf = (each: Plan['changes'][number]) => [nameOf(each), display.change(each.item, each.amount)]
   if (changes.length > 0) printTable(stdout, ['the restore changes', 'by'], changes.map(cellsOf))
@@ -139,9 +141,7 @@ function printPlan(
         ]
       : []),
     ...accepted.map((each) => `${nameOf(each)} may be doubled, because ${each.reason}`),
-    ...(unsearched.length > 0
-      ? [`the unique items that return were not looked for in ${unsearched.join('; ')}`]
-      : []),
+    ...warningOfUnsearched(plan),
     ...uncovered.map((reason) => `${reason}, so what has moved through storages may be doubled or lost`),
     ...unpaid.map(
       (each) =>
@@ -157,4 +157,10 @@ function printPlan(
       'the player also gets back what was taken from storages and then lost. A rollback of those withdrawals returns it a second time, so limit any rollback with --storage to where the loot went',
     )
   for (const warning of warnings) stderr.write(`warning: ${plain(warning)}\n`)
+}
+
+function warningOfUnsearched({ unsearched = [] }: Plan): string[] {
+  return unsearched.length > 0
+    ? [`the unique items that return were not looked for in ${unsearched.join('; ')}`]
+    : []
 }

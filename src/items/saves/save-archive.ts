@@ -46,14 +46,14 @@ export interface SaveArchive {
    */
   keepBeforeRestore(id: string, save: Pick<EarlierSave, 'mark' | 'state' | 'timeMs'>): Promise<string>
   /** Returns undefined if the store has no such save of its own. Without this method, a damaged save cannot be restored. */
-  readRaw?(id: string): Promise<RawSave | undefined>
+  readonly readRaw?: (id: string) => Promise<RawSave | undefined>
   /**
    * Keeps a damaged save among the earlier ones, and then stores another in its place.
    * @throws ConflictError if the store no longer holds `damaged`; as `keepBeforeRestore`
    */
-  replaceDamaged?(
+  readonly replaceDamaged?: (
     id: string,
     damaged: RawSave,
     save: Pick<EarlierSave, 'mark' | 'state' | 'timeMs'>,
-  ): Promise<void>
+  ) => Promise<void>
 }

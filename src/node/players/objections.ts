@@ -69,6 +69,24 @@ export function divideChanges(
   return { made, withheld }
 }
 
+/** A box that the owner has accepted returns although its present state may stay, for the sake of another box. */
+export function keptContents(
+  made: readonly Count[],
+  withheld: readonly Count[],
+  factsOf: Inventories['factsOf'],
+): string[] {
+  return withheld.flatMap(({ amount, item }) => {
+    const { id, identity, kinds } = factsOf(item)
+    const contents = amount < 0n ? [...kinds].filter((kind) => kind !== (identity ?? id)) : []
+    const twin = made.find(
+      (each) => each.amount > 0n && contents.some((kind) => factsOf(each.item).kinds.has(kind)),
+    )
+    return twin
+      ? `the player keeps ${item}, whose contents also return with ${twin.item}, unless you accept both`
+      : []
+  })
+}
+
 /** By key, the items whose amounts rest on a guess. */
 export function doubtedItems(
   { byClock, lines }: LinesAfterMark,

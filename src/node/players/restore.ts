@@ -40,7 +40,7 @@ export async function settleDraft(
   if (awaitedBy(settled).length > 0) throw awaitedError(scope, awaitedBy(settled))
   if (!isSettled(settled) || difference(draft.plan.changes, settled.plan.changes).length > 0)
     throw outdatedPlanError(scope)
-  return { ...settled, plan: draft.plan }
+  return { ...settled, plan: { ...draft.plan, unsearched: settled.plan.unsearched } }
 }
 
 /** Applies a plan in one save, so that a crash leaves all of it or none. @throws as `Players.restore` */

@@ -249,3 +249,27 @@ t.test('the first restore on a server learns the identity from a session, for a 
     '1 a:gem',
   ])
 })
+
+t.test('an accepted box needs further consent if the player keeps some of its contents', async (t) => {
+  const [first, second, kept] = [box(sword(0, 1), sword(0, 3)), box(sword(0, 2)), box(sword(0, 3))]
+  await using world = await network({ [first]: 1, [second]: 1 })
+  await world.play('ann', { [first]: -1, [second]: -1, [kept]: 1 })
+  await world.play('thief', { [sword(0, 1)]: 1, [sword(0, 2)]: 1 })
+  const keysOf = (...items: string[]) => items.map((item) => world.node.item(item).key)
+  await t.rejects(world.restore({ acceptItems: keysOf(first) }), /whose contents also return/)
+  await world.restore({ acceptItems: keysOf(first, kept) })
+  t.same(await world.items(), { [world.node.item(first).text]: 1 })
+})
+
+t.test('a repetition changes nothing after a box has been cut for two items', async (t) => {
+  const [own, both] = [box(sword(0, 2)), box(sword(0, 2), sword(0, 1))]
+  await using world = await network({ [own]: 1 })
+  await world.play('ann', { [own]: -1 })
+  for (const item of [sword(0, 1), both]) {
+    world.node.storage('mailbox').deposit(item, 1)
+    await world.play('ann', {}, ({ session }) => session.storage('mailbox').take(item, 1))
+    await world.play('ann', { [world.node.item(item).text]: -1 })
+  }
+  t.equal((await world.restore()).changes.length, 2)
+  t.strictSame((await world.restore()).changes, [])
+})

@@ -47,6 +47,13 @@ export function surplusOf(
     surplus.set(item, cut)
     for (const [identity, count] of uniques) after.set(identity, after.get(identity)! - cut * count)
   }
+  // The cut of a box may have made room for an item that was cut before it.
+  for (const [item, cut] of surplus) {
+    const { uniques } = factsOf(item)
+    if ([...uniques].some(([identity, count]) => excessOf(identity) + cut * count > 0n)) continue
+    surplus.delete(item)
+    for (const [identity, count] of uniques) after.set(identity, after.get(identity)! + cut * count)
+  }
   return surplus
 }
 
