@@ -140,7 +140,10 @@ function printPlan(
           'the save is damaged, so the whole state goes back to the earlier save, and not only the items. The damaged one is kept among the earlier saves',
         ]
       : []),
-    ...accepted.map((each) => `${nameOf(each)} may be doubled, because ${each.reason}`),
+    ...accepted.map(
+      (each) =>
+        `${nameOf(each)} may be ${each.amount.startsWith('-') ? 'lost' : 'doubled'}, because ${each.reason}`,
+    ),
     ...warningOfUnsearched(plan),
     ...uncovered.map((reason) => `${reason}, so what has moved through storages may be doubled or lost`),
     ...unpaid.map(

@@ -53,7 +53,7 @@ export function divideChanges(
   const leftAnyway = leftBy(standing)
   const surplus = surplusOf(
     changes.filter(({ item }) => !leftAnyway.has(item)),
-    inventories,
+    { ...inventories, accepted },
     factsOf,
   )
   const whole = changes.filter(({ amount, item }) => surplus.get(item) === amount)
@@ -62,28 +62,31 @@ export function divideChanges(
   const withheld: WithheldChange[] = []
   for (const change of changes) {
     const { amount, item } = change
-    const cut = left.has(item) ? amount : accepted.has(item) ? 0n : (surplus.get(item) ?? 0n)
+    const cut = left.has(item) ? amount : (surplus.get(item) ?? 0n)
     if (cut !== amount) made.push(jsonSafe({ ...change, amount: amount - cut }))
     if (cut !== 0n) withheld.push(jsonSafe({ ...change, amount: cut, ...(left.get(item) ?? RETURNS_ONCE) }))
   }
   return { made, withheld }
 }
 
-/** A box that the owner has accepted returns although its present state may stay, for the sake of another box. */
-export function keptContents(
+/** A change that the owner has accepted is made although an opposite one may stay out for the sake of another box. */
+export function contentsAtRisk(
   made: readonly Count[],
   withheld: readonly Count[],
   factsOf: Inventories['factsOf'],
 ): string[] {
-  return withheld.flatMap(({ amount, item }) => {
-    const { id, identity, kinds } = factsOf(item)
-    const contents = amount < 0n ? [...kinds].filter((kind) => kind !== (identity ?? id)) : []
-    const twin = made.find(
-      (each) => each.amount > 0n && contents.some((kind) => factsOf(each.item).kinds.has(kind)),
+  const kindOf = (item: string) => factsOf(item).identity ?? factsOf(item).id
+  const shareContents = (one: string, other: string) =>
+    [...factsOf(one).kinds].some(
+      (kind) => factsOf(other).kinds.has(kind) && (kind !== kindOf(one) || kind !== kindOf(other)),
     )
-    return twin
-      ? `the player keeps ${item}, whose contents also return with ${twin.item}, unless you accept both`
-      : []
+  return withheld.flatMap(({ amount, item }) => {
+    const opposite = made.find((each) => each.amount * amount < 0n && shareContents(each.item, item))
+    // A change that is only cut brings its contents back once.
+    if (!opposite || made.some((each) => each.item === item)) return []
+    return amount < 0n
+      ? `the player keeps ${item}, and some of that also returns with ${opposite.item}`
+      : `the player gives up ${opposite.item}, and loses what would have returned with ${item}`
   })
 }
 

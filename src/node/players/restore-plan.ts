@@ -25,7 +25,7 @@ import { confirmDamage } from './damaged-save.js'
 import type { RankedHolder } from './holders.js'
 import { type LentSaves, requireLent } from './lent-saves.js'
 import { type LinesAfterMark, linesAfterMark } from './lines-after-mark.js'
-import { divideChanges, doubtedItems, heldItems, keptContents } from './objections.js'
+import { contentsAtRisk, divideChanges, doubtedItems, heldItems } from './objections.js'
 import { allOf, type Belongings, type ItemAmount, NO_BELONGINGS, SaveReader } from './save-reader.js'
 import { readPlayer, type StoredPlayer, serversAwaitedBy, UnlistedItemsError } from './stored-player.js'
 
@@ -173,7 +173,7 @@ export async function draftRestore(core: NodeCore, request: PlanRequest, before?
           `the present save is taken for damaged only because the game cannot list its items (${String(player.damage.cause)})`,
         ]
       : []),
-    ...keptContents(made, withheld, factsOf),
+    ...contentsAtRisk(made, withheld, factsOf),
     ...lostBoxes.map(({ item }) => `the player loses ${item} with all that is in it, since it is left out`),
   ]
   const isInDoubt = withheld.some(({ cause }) => cause === 'doubt')

@@ -256,7 +256,7 @@ t.test('an accepted box needs further consent if the player keeps some of its co
   await world.play('ann', { [first]: -1, [second]: -1, [kept]: 1 })
   await world.play('thief', { [sword(0, 1)]: 1, [sword(0, 2)]: 1 })
   const keysOf = (...items: string[]) => items.map((item) => world.node.item(item).key)
-  await t.rejects(world.restore({ acceptItems: keysOf(first) }), /whose contents also return/)
+  await t.rejects(world.restore({ acceptItems: keysOf(first) }), /some of that also returns/)
   await world.restore({ acceptItems: keysOf(first, kept) })
   t.same(await world.items(), { [world.node.item(first).text]: 1 })
 })
@@ -272,4 +272,49 @@ t.test('a repetition changes nothing after a box has been cut for two items', as
   }
   t.equal((await world.restore()).changes.length, 2)
   t.strictSame((await world.restore()).changes, [])
+})
+
+t.test(
+  'accepted boxes need further consent if unpacked items would double, or repacked ones be lost',
+  async (t) => {
+    const [first, second] = [box(sword(0, 1), sword(0, 3), 'a:gem'), box(sword(0, 2), sword(0, 4), 'a:gem')]
+    const repacked = box(sword(0, 3), sword(0, 4))
+    await using world = await network({ [first]: 1, [second]: 1 })
+    await world.play('ann', { [first]: -1, [second]: -1, [repacked]: 1, 'a:gem': 2 })
+    await world.play('thief', { [sword(0, 1)]: 1, [sword(0, 2)]: 1 })
+    const { mesh, node, saves, to } = world
+    const acceptItems = [first, repacked].map((item) => node.item(item).key)
+    const { needsConsent, uncovered } = await mesh.passUntil(
+      node.players.planRestore('ann', { to, saves, acceptItems }),
+    )
+    t.ok(needsConsent)
+    t.match(uncovered, [
+      /gives up a:box.* loses what would have returned/,
+      /keeps a:gem, and some of that also returns/,
+    ])
+  },
+)
+
+t.test('the other states of its contents give way to an accepted box', async (t) => {
+  const [own, large] = [box(sword(0, 2)), box(sword(0, 2), sword(0, 1), sword(0, 3))]
+  await using world = await network({ [own]: 1 })
+  await world.play('ann', { [own]: -1 })
+  for (const item of [sword(0, 1), large]) {
+    world.node.storage('mailbox').deposit(item, 1)
+    await world.play('ann', {}, ({ session }) => session.storage('mailbox').take(item, 1))
+    await world.play('ann', { [world.node.item(item).text]: -1 })
+  }
+  await world.play('thief', { [sword(0, 3)]: 1 })
+  const { key } = world.node.item(large)
+  t.strictSame(shown((await world.restore({ acceptItems: [key] })).changes), [`1 ${key}`])
+})
+
+t.test('a box that returns once in place of twice needs no consent', async (t) => {
+  const full = box(sword(), 'a:gem')
+  await using world = await network({ [full]: 1 })
+  world.node.storage('mailbox').deposit(full, 1)
+  await world.play('ann', { [full]: -1 }, ({ session }) => session.storage('mailbox').take(full, 1))
+  await world.play('ann', { [world.node.item(full).text]: -1, 'a:gem': 1 })
+  await world.restore()
+  t.same(await world.items(), { [world.node.item(full).text]: 1 })
 })

@@ -24,11 +24,15 @@ export function uniquesIn(counts: readonly Count[], factsOf: FactsOf): Map<strin
 
 /**
  * By key, how much of a change would leave the player with a unique item twice. That happens if it has left the inventory outside
- * storages, and has come back through one. The state in the earlier save is the first to give way.
+ * storages, and has come back through one. The state in the earlier save is the first to give way, and an accepted item never does.
  */
 export function surplusOf(
   changes: readonly Count[],
-  { current, earlier }: Readonly<Record<'current' | 'earlier', readonly Count[]>>,
+  {
+    accepted,
+    current,
+    earlier,
+  }: Readonly<Record<'current' | 'earlier', readonly Count[]>> & { readonly accepted: ReadonlySet<string> },
   factsOf: FactsOf,
 ): Map<string, bigint> {
   const before = [uniquesIn(earlier, factsOf), uniquesIn(current, factsOf)]
@@ -43,7 +47,7 @@ export function surplusOf(
     let cut = 0n
     for (const identity of uniques.keys()) if (excessOf(identity) > cut) cut = excessOf(identity)
     if (cut > amount) cut = amount
-    if (cut <= 0n) continue
+    if (cut <= 0n || accepted.has(item)) continue
     surplus.set(item, cut)
     for (const [identity, count] of uniques) after.set(identity, after.get(identity)! - cut * count)
   }
