@@ -1,5 +1,7 @@
 import t from 'tap'
 import type { Given } from '../../src/admin/routes.js'
+import { toWire } from '../../src/admin/wire.js'
+import { shortfallsOf } from '../../src/history/core/shortfalls.js'
 import { cutLinks } from '../../src/node/internals.js'
 import { withoutChromium } from '../chaos/chromium.js'
 import { Login, SaveFile } from '../items/saves/player.js'
@@ -168,7 +170,7 @@ t.test(
     await page.goto(a.admin.dashboardUrl!)
     await open('History')
     await row('History', /c\s*backpack\s*deposit, for player:oscar\s*5/)
-    await page.getByText('The lines of machines are not copied, and are missing from: c.').waitFor()
+    await page.getByText('The server c had machines, whose lines are not copied.').waitFor()
     await picture('history-gone')
     t.same(complaints, [])
     await page.close()
@@ -247,18 +249,19 @@ t.test(
     await row('Duplicates', 'deposit 19.99 shop:coins on a')
 
     const servers = [
-      { server_id: 'b', state: 'truncated', kept_since_ms: 1 },
-      { server_id: 'c', state: 'no-ledger' },
-    ]
+      { serverId: 'b', state: 'truncated', keptSinceMs: 1 },
+      { serverId: 'c', state: 'no-ledger' },
+    ] as const
+    const lacking = toWire({ servers, shortfalls: servers.flatMap(shortfallsOf) })
     await page.route(/v1\/ledger\/sums/, (route) =>
-      route.fulfill({ json: { sums: [], total: 0, gaps: 2, servers } }),
+      route.fulfill({ json: { sums: [], total: 0, gaps: 2, ...lacking } }),
     )
     await open('History')
     await page.getByLabel('Show').selectOption('by')
     for (const warning of [
-      /narrow the search: b\./,
-      /no ledger: c\./,
-      /removed on b\./,
+      /server b has more .* narrow the search/,
+      /server c keeps no ledger/,
+      /server b has removed lines/,
       /gaps of the ledgers/,
     ])
       await page.getByText(warning).waitFor()

@@ -24,6 +24,7 @@ export interface IdentifiedSave {
 
 /** What a store holds of a save, whether or not it can be read. */
 export interface RawSave {
+  /** The content of its file, or of its row's state. */
   readonly bytes: Uint8Array
   /** The mark by which the store compares it. */
   readonly mark: string | null
