@@ -1,14 +1,14 @@
 import { existsSync, readdirSync, readFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
-import type { Command } from 'commander'
 import t from 'tap'
 import ts from 'typescript'
 import { CONFIG_KEYS, FILE_OPTIONS } from '../../src/cli/config-file.js'
-import { createProgram } from '../../src/cli/program.js'
 import { NODE_OPTIONS } from '../../src/node/config/node-options.js'
 import { describeOptions, snakeCase } from '../../src/node/config/option-table.js'
+import { SYNC_OPTIONS } from '../../src/node/provider/sync-config.js'
 import { MUTANTS } from '../../src/simulation/mutants/all.js'
 import { ROOT } from '../project.js'
+import { commandSections, exitCodeTable } from './command-line.js'
 import { holdTables, table } from './tables.js'
 
 const read = (path: string) => readFileSync(join(ROOT, path), 'utf8')
@@ -207,8 +207,9 @@ t.test('what a plugin author must read stays short', async (t) => {
 
 t.test('the command line is described as it is', async (t) => {
   holdTables(t, 'docs/reference/cli.md', {
-    commands: table(['command', 'subcommands'], commandRows(program())),
-    keys: table(['key', 'difference'], differencesOfFile()),
+    commands: commandSections(),
+    'exit codes': exitCodeTable(),
+    keys: table(['key', 'meaning in this file'], differencesOfFile()),
   })
 })
 
@@ -219,7 +220,7 @@ function differencesOfFile(): string[][] {
   )
   const differing = describeOptions(FILE_OPTIONS, { nameOf: snakeCase })
     .filter(({ name, meaning }) => !isOfSecondBackend(name) && meaning !== meanings.get(name))
-    .map(({ name }) => [`\`${name}\``, CONFIG_KEYS[name]!.replace(`${meanings.get(name)}; `, '')])
+    .map(({ name }) => [`\`${name}\``, CONFIG_KEYS[name]!])
   const absent = [...meanings.keys()].filter((key) => !(key in CONFIG_KEYS) && !key.includes('.'))
   return [...differing, [absent.map((key) => `\`${key}\``).join(', '), 'not in this file']]
 }
@@ -230,37 +231,15 @@ function isOfSecondBackend(name: string): boolean {
 }
 
 t.test('the options of a node are described as they are', async (t) => {
-  holdTables(t, 'docs/reference/options.md', { options: optionTable(NODE_OPTIONS) })
+  holdTables(t, 'docs/reference/options.md', {
+    options: optionTable(NODE_OPTIONS),
+    provider: optionTable(SYNC_OPTIONS),
+  })
 })
 
 function optionTable(options: Parameters<typeof describeOptions>[0]): string {
   const rows = describeOptions(options)
     .filter(({ name }) => !isOfSecondBackend(name))
-    .map(({ name, default: otherwise, meaning }) => [`\`${name}\``, otherwise, withoutTuning(name, meaning)])
+    .map(({ name, default: otherwise, meaning }) => [`\`${name}\``, otherwise, meaning])
   return table(['option', 'default', 'meaning'], rows)
-}
-
-/** `init --help` says what too low or too high a value costs, but only for the keys of config.json. */
-function withoutTuning(name: string, meaning: string): string {
-  return snakeCase(name) in CONFIG_KEYS ? meaning.replace(/; too (?:low|high): .*/, '') : meaning
-}
-
-function program(): Command {
-  const nothing = { write: () => true }
-  const context = { stdout: nothing, stderr: nothing, variables: {} }
-  return createProgram(context as unknown as Parameters<typeof createProgram>[0], () => undefined)
-}
-
-/** Only the names are listed, because `--help` describes each command and its options. */
-function commandRows(root: Command): string[][] {
-  const names = (commands: readonly Command[]) => commands.map((each) => `\`${each.name()}\``).join(', ')
-  const shown = root
-    .createHelp()
-    .visibleCommands(root)
-    .filter((each) => each.name() !== 'help')
-  const groups = shown.filter(({ commands }) => commands.length > 0)
-  return [
-    [names(shown.filter((each) => !groups.includes(each))), 'none'],
-    ...groups.map((group) => [names([group]), names(group.commands)]),
-  ]
 }

@@ -5,6 +5,7 @@ import { OPERATIONS } from '../../src/game-api/operations.js'
 import { ROUTES } from '../../src/game-api/routes.js'
 import { TestMesh } from '../../src/testing/test-mesh.js'
 import { ROOT } from '../project.js'
+import { commandsByName } from './command-line.js'
 import { holdTables, table } from './tables.js'
 
 /** The names that do a job in one language, or the reason why there are none. */
@@ -182,13 +183,9 @@ t.test(
       'Java',
     )
 
-    const groups = read('docs/reference/cli.md')
-      .split('\n')
-      .filter((line) => line.startsWith('|'))
-    const isCommand = (name: string) =>
-      groups.some((group) => name.split(' ').every((word) => group.includes(`\`${word}\``)))
+    const commands = commandsByName()
     t.same(
-      namesIn(4).filter((name) => !isCommand(name)),
+      namesIn(4).filter((name) => !commands.has(name)),
       [],
       'command line',
     )

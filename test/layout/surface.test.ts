@@ -83,13 +83,8 @@ function errorFacts(path: string): ErrorFact[] {
 const libraryErrors = () => LIBRARY_SOURCES.flatMap(errorFacts)
 const programErrors = () => PROGRAM_SOURCES.flatMap(errorFacts)
 
-/** The table has the first sentence of each doc comment, and the API reference has the rest. */
 function rowsOf(facts: readonly ErrorFact[]): string[] {
-  const rows = facts.map(({ name, code, meaning }) => {
-    const isRegular = name.toUpperCase() === `${code.replaceAll('_', '')}ERROR`
-    const names = isRegular ? `\`${code}\`` : `\`${code}\`, \`${name}\``
-    return `| ${names} | ${meaning.replace(/(?<=\.) [A-Z].*/, '')} |`
-  })
+  const rows = facts.map(({ name, code, meaning }) => `| \`${code}\`, \`${name}\` | ${meaning} |`)
   return ['| code, class | meaning |', '| --- | --- |', ...rows.sort()]
 }
 
@@ -111,7 +106,6 @@ function errorsTable(): string {
     'Every error that silo-mesh raises on purpose has its own class and a stable `code`. An error is *retryable* if the',
     'same call may succeed later. It is *indeterminate* if the operation may have happened or may still happen, in which',
     'case it is only safe to retry with the same operation id. After any other error, a move has not happened.',
-    'A class is listed unless it is named after its code, as `NoQuorumError` is after `NO_QUORUM`. Its doc comment says more.',
     '',
     ...section('Retryable', true, false),
     ...section('Retryable and indeterminate', true, true),
@@ -121,8 +115,8 @@ function errorsTable(): string {
     '',
     '## Errors of the command line',
     '',
-    'The library never raises these, and importing their classes from it is deprecated. So is `GapError` (`DELTA_GAP`), which',
-    `nothing raises. Only ${retryableCodes(programErrors())} is retryable.`,
+    `Only the \`silo-mesh\` program reports these errors, of which only ${retryableCodes(programErrors())} is retryable.`,
+    'Importing their classes from the library is deprecated. So is `GapError` (`DELTA_GAP`), which nothing raises.',
     '',
     ...rowsOf(programErrors()),
     '',
