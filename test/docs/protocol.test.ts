@@ -84,7 +84,7 @@ t.test('lists by position: refusals, change kinds, results', async (t) => {
 })
 
 t.test('the limits of the state machine', async (t) => {
-  const limits = [...PROTOCOL.matchAll(/`(max[A-Z]\w+)` (\d+)/g)]
+  const limits = [...PROTOCOL.matchAll(/^\| `(max[A-Z]\w+)` \| (\d+) \|$/gm)]
   t.ok(limits.length > 10)
   for (const [, name, value] of limits)
     t.equal(Number(value), STATE_MACHINE_LIMITS[name as keyof typeof STATE_MACHINE_LIMITS], name!)
