@@ -1,17 +1,18 @@
 /** The game of `bench busy` on silo-mesh, as the recipes teach it. */
-import { randomUUID } from 'node:crypto'
 import {
   type MeshNode,
+  type MeshNodeOptions,
   PLAYER_OPTIONS,
   type PreparedItem,
   plainInventory,
   type SaveStores,
 } from '../../src/index.js'
+import { NODE_OPTIONS } from '../../src/node/config/node-options.js'
 import {
   baseOf,
   type Contender,
   type Counts,
-  HOPPER_RATE,
+  HOPPER_RATES,
   HOPPERS_A_CHUNK,
   type Hoppers,
   hopperKitOf,
@@ -19,6 +20,7 @@ import {
   KINDS,
   type Player,
   type Size,
+  STACK,
   stockOf,
   WINDOW_SLOTS,
 } from './busy-game.js'
@@ -29,6 +31,11 @@ const PATIENT = { timeoutMs: 120_000 }
 const STOCKING = { by: 'machine:stock' }
 const HOPPER_SLOTS = 5
 
+/** What `silo-mesh/server` turns on. Options that this build lacks are left out, so that these files can also measure an earlier release. */
+export const SERVER_OPTIONS: Partial<MeshNodeOptions> = Object.fromEntries(
+  Object.entries({ ledger: {} }).filter(([name]) => name in NODE_OPTIONS),
+)
+
 export class MeshContender implements Contender {
   private readonly server: string
 
@@ -36,6 +43,8 @@ export class MeshContender implements Contender {
     private readonly node: MeshNode,
     private readonly saves: SaveStores,
     private readonly size: Size,
+    /** Gets the container of each hopper before the node does. */
+    private readonly onHopper?: (container: object) => void,
   ) {
     this.server = node.identity.serverId
   }
@@ -59,9 +68,8 @@ export class MeshContender implements Contender {
         node.containerTransfers.create(
           {
             ...this.placeOf(chunk, hopper),
-            id: randomUUID(),
             anchor: anchor.id,
-            rate: HOPPER_RATE,
+            rate: HOPPER_RATES.rate,
             direction: hopper % 2 === 0 ? 'input' : 'output',
             ...(hopper % 4 === 1 && { items: [plainItem(hopper - 1)] }),
           },
@@ -76,16 +84,37 @@ export class MeshContender implements Contender {
   }
 
   async logIn(player: string, kit: Counts): Promise<Player> {
-    const options = { ...this.saves.of(player), ...PLAYER_OPTIONS, ...plainInventory(kit), ...PATIENT }
-    const session = await this.node.saves.open({ player }, options)
+    const [store, items] = [this.saves.of(player), plainInventory(kit)]
+    // The `onSaved` of each move passes from the first list to the second with a snapshot.
+    const [uncaptured, unstored]: [(() => void)[], (() => void)[]] = [[], []]
+    const session = await this.node.saves.open<Counts>(
+      { player },
+      {
+        ...store,
+        ...items,
+        ...PLAYER_OPTIONS,
+        ...PATIENT,
+        snapshot() {
+          unstored.push(...uncaptured.splice(0))
+          return items.snapshot()
+        },
+        async write(save, context) {
+          await store.write(save, context)
+          for (const onSaved of unstored.splice(0)) onSaved()
+        },
+      },
+    )
     const draw = async (storage: string, signal: AbortSignal) => {
       for await (const page of session.storage(storage).watch({ limit: WINDOW_SLOTS, signal })) void page
     }
     return {
-      move: async ({ amount, item, storage }) =>
-        amount > 0
-          ? session.storage(storage).insert(item, amount)
-          : session.storage(storage).take(item, -amount, { timeoutMs: 500 }),
+      async move({ amount, item, storage }, onSaved) {
+        const moved =
+          amount > 0
+            ? session.storage(storage).insert(item, amount)
+            : await session.storage(storage).take(item, -amount, { timeoutMs: 500 })
+        if (moved.amount > 0n) uncaptured.push(onSaved)
+      },
       async openWindow(storage, { preloads, signal }) {
         void draw(storage, signal)
         if (preloads) await session.storage(storage).preload({ signal })
@@ -94,7 +123,8 @@ export class MeshContender implements Contender {
     }
   }
 
-  async loadChunks(): Promise<Hoppers> {
+  async loadChunks(rate: number): Promise<Hoppers> {
+    for (const chunk of range(this.size.chunks)) await this.setRates(chunk, rate)
     const chunks = await inBatches(this.size.chunks, (chunk) => this.loadChunk(chunk))
     return {
       slots: chunks.map(({ slots }) => slots),
@@ -102,26 +132,37 @@ export class MeshContender implements Contender {
         chunks
           .flatMap(({ attached }) => attached)
           .reduce((sum, each) => sum + Number(each.progress()[0]?.moved ?? 0), 0),
+      autosave: (chunk) => chunks[chunk]!.session.save(),
       unload: () => inBatches(chunks.length, (chunk) => chunks[chunk]!.session.close()),
     }
   }
 
+  private async setRates(chunk: number, rate: number): Promise<void> {
+    const { containerTransfers } = this.node
+    const transfers = range(HOPPERS_A_CHUNK).flatMap((hopper) =>
+      containerTransfers.at(this.placeOf(chunk, hopper)),
+    )
+    const outdated = transfers.filter((transfer) => transfer.rate !== rate)
+    await Promise.all(outdated.map(({ id }) => containerTransfers.update(id, { rate }, PATIENT)))
+  }
+
   private async loadChunk(chunk: number) {
-    const { node } = this
+    const { node, onHopper } = this
     const scope = { world: `${this.server}/${chunk}` }
     const slots = range(HOPPERS_A_CHUNK).map(hopperKitOf)
     const hoppers = slots.map((counts) => {
       const spaceFor = ({ text }: PreparedItem) =>
         text in counts || Object.keys(counts).length < HOPPER_SLOTS
-          ? Math.max(0, 64 - (counts[text] ?? 0))
+          ? Math.max(0, STACK - (counts[text] ?? 0))
           : 0
-      return plainInventory(counts, { spaceFor })
+      const hopper = plainInventory(counts, { spaceFor })
+      onHopper?.(hopper.inventory)
+      return hopper
     })
     const session = await node.saves.open<Counts[]>(scope, {
       ...this.saves.of(scope.world),
       ...PATIENT,
       refuseOutdated: true,
-      autosaveMs: 30_000,
       inventory: new Map(hoppers.map(({ inventory }, hopper) => [`hopper:${hopper}`, inventory])),
       snapshot: () => slots,
       apply: (saved) => saved?.forEach((counts, hopper) => void hoppers[hopper]!.apply(counts)),

@@ -6,7 +6,6 @@ import {
   baseOf,
   type Contender,
   type Counts,
-  HOPPER_RATE,
   HOPPERS_A_CHUNK,
   type Hoppers,
   hopperKitOf,
@@ -14,6 +13,7 @@ import {
   type Move,
   type Player,
   type Size,
+  STACK,
   stockOf,
 } from './busy-game.js'
 import { plainItem, range } from './core-game.js'
@@ -69,14 +69,17 @@ export class PostgresContender implements Contender {
     const items = await this.load(player, kit)
     // A player's next click waits for the previous one, since each writes the whole inventory.
     let previous: Promise<unknown> = Promise.resolve()
-    const move = ({ amount, item, storage }: Move) =>
-      this.transact([{ storage, item, amount: Math.min(amount, items[item]!) }], ([change]) => {
+    const move = async ({ amount, item, storage }: Move, onSaved: () => void) => {
+      const before = items[item]!
+      await this.transact([{ storage, item, amount: Math.min(amount, before) }], ([change]) => {
         items[item]! -= change!
         return [[player, items]]
       })
+      if (items[item] !== before) onSaved()
+    }
     return {
-      move(wish) {
-        previous = previous.then(() => move(wish))
+      move(wish, onSaved) {
+        previous = previous.then(() => move(wish, onSaved))
         return previous
       },
       openWindow: (storage, { signal }) => this.openWindow(storage, signal),
@@ -84,7 +87,7 @@ export class PostgresContender implements Contender {
     }
   }
 
-  async loadChunks(): Promise<Hoppers> {
+  async loadChunks(rate: number): Promise<Hoppers> {
     const idOf = (chunk: number) => `${this.server}/${chunk}`
     const slots: Counts[][] = []
     for (const chunk of range(this.size.chunks))
@@ -99,11 +102,11 @@ export class PostgresContender implements Contender {
     )
     let [moved, isLoaded] = [0, true]
     const batch = () => {
-      const offers = pairs.map(({ input, item }) => Math.min(HOPPER_RATE, input[item] ?? 0))
-      const moves = pairs.map(({ item, storage }, at) => ({
+      const offers = pairs.map(({ input, item }) => Math.min(rate, input[item] ?? 0))
+      const moves = pairs.map(({ item, output, storage }, at) => ({
         storage,
         item,
-        amount: offers[at]! - HOPPER_RATE,
+        amount: offers[at]! - Math.min(rate, STACK - (output[item] ?? 0)),
       }))
       return this.transact(moves, (changes) => {
         for (const [at, { input, item, output }] of pairs.entries()) {
@@ -121,6 +124,8 @@ export class PostgresContender implements Contender {
     return {
       slots,
       moved: () => moved,
+      // Every batch saves all chunks.
+      autosave: () => Promise.resolve(),
       unload() {
         isLoaded = false
         return running

@@ -3,11 +3,11 @@ import { fileURLToPath } from 'node:url'
 import pg from 'pg'
 import { MeshNode, type MeshNodeOptions, postgresSaves } from '../../src/index.js'
 import { BusyGame, type Contender, type Load, paceOf, type Size, stockOf } from './busy-game.js'
-import { MeshContender } from './busy-mesh.js'
+import { MeshContender, SERVER_OPTIONS } from './busy-mesh.js'
 import { PostgresContender } from './busy-postgres.js'
 import { serveParent } from './child.js'
 import { countCalls } from './databases.js'
-import { threadCpuMs } from './thread-time.js'
+import { processCpuMs, threadCpuMs } from './thread-time.js'
 import { TurnWatch } from './turn-watch.js'
 
 export const SAVES_TABLE = 'saves'
@@ -41,7 +41,7 @@ const handlers = {
     node = await MeshNode.start({
       clusterId: 'bench',
       listen: { host: '127.0.0.1', port: 0 },
-      ledger: {},
+      ...SERVER_OPTIONS,
       ...options,
     })
     await node.ready
@@ -62,11 +62,13 @@ const handlers = {
   },
   async play(seconds: number) {
     const [beganMs, threadMs, statements] = [performance.now(), threadCpuMs(), counter.statements]
+    const processMs = processCpuMs()
     const played = await game.play(seconds)
     const elapsedMs = performance.now() - beganMs
     return {
       ...played,
       thread: (threadCpuMs() - threadMs) / elapsedMs,
+      process: (processCpuMs() - processMs) / elapsedMs,
       statementsASecond: (1_000 * (counter.statements - statements)) / elapsedMs,
       pace: paceOf(played, setting.size, load, elapsedMs),
     }

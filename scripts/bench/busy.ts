@@ -2,6 +2,7 @@ import { randomBytes } from 'node:crypto'
 import pg from 'pg'
 import { postgresSaves, type SaveEnvelope } from '../../src/index.js'
 import { type Benchmark, type BenchmarkContext, UsageError } from './benchmark.js'
+import { postgresCpuClock } from './busy-database-cpu.js'
 import {
   type Counts,
   HOPPERS_A_CHUNK,
@@ -9,7 +10,6 @@ import {
   KINDS,
   kitOf,
   type Load,
-  SERVERS,
   type Size,
   stockOf,
   sumOf,
@@ -22,22 +22,29 @@ import { DATABASES, ownDatabase, settingsOf } from './databases.js'
 import { rounded } from './report.js'
 import { median, percentile } from './statistics.js'
 
+const SERVERS = ['a', 'b', 'c']
 const KEEPERS = 2
+const MOVE_EVERY_MS = 3_000
 const ROWS: Readonly<Record<string, Load>> = {
-  everything: { players: 'single', hasHoppers: true },
-  players: { players: 'single', hasHoppers: false },
-  hoppers: { players: 'none', hasHoppers: true },
+  everything: { players: 'single', hoppers: 'rate' },
+  players: { players: 'single', hoppers: 'none' },
+  hoppers: { players: 'none', hoppers: 'rate' },
+  supplied: { players: 'none', hoppers: 'supply' },
   // It comes last, because its preloads would leave the rights in place for the other rows.
-  bursts: { players: 'bursts', hasHoppers: true },
+  bursts: { players: 'bursts', hoppers: 'rate' },
 }
 /** Below this share of the due work, the machine was too busy, and the thread's share is too low. */
 const FULL_PACE = 0.9
 
 const LABELS = {
   thread_percent: "% of the game's thread",
+  all_cpu_percent: '% of a core for all servers and the database',
+  database_cpu_percent: 'of which the database',
   longest_turn_ms: 'ms in the longest turn',
   seen_p50_ms: 'ms until a player sees a move, median',
   seen_p99_ms: 'the same, 99th percentile',
+  saved_p50_ms: 'ms until a move is saved, median',
+  saved_p99_ms: 'the same, 99th percentile',
   open_p50_ms: 'ms until a new window can be used, median',
   open_p99_ms: 'the same, 99th percentile',
   vault_takes_waited_percent: '% of the takes from vaults that leave their turn',
@@ -53,8 +60,12 @@ type Server = Child<BusyServerChild>
  * A busy game on three servers with journals and ledgers, two of them keepers, beside the same game on PostgreSQL alone.
  *
  * Each server has 200 players on PostgreSQL who move every three seconds, 20 open windows, and 1,000 hoppers in 50 chunks, of which
- * half move four items a second. In the row `bursts` a player instead opens a window every 15 seconds for five moves, and a vault's
- * window preloads it. Each row first plays for as long as it is measured, and the first one twice as long. Every item is counted at the end.
+ * half move four items a second. Each chunk is saved every 30 seconds, at a time of its own. In the row `supplied`, the hoppers could
+ * move 64 items a second, and their machines handle one every quarter of a second. In the row `bursts`, a player opens a window every
+ * 15 seconds for five moves, and a vault's window preloads it. Each row first plays for as long as it is measured, and the first one
+ * twice as long. Every item is counted at the end.
+ *
+ * To measure an earlier release from 0.6.0 on, copy `scripts/bench/busy*.ts` into its checkout and build that.
  */
 export const busy: Benchmark = {
   description:
@@ -72,7 +83,12 @@ export const busy: Benchmark = {
     const players = Number(flags.players ?? 200)
     if (!Number.isSafeInteger(players) || players < 4)
       throw new UsageError('--players: a whole number from 4 on')
-    const size = { players, chunks: Math.round((5 * players) / HOPPERS_A_CHUNK) }
+    const size = {
+      servers: SERVERS,
+      players,
+      moveEveryMs: MOVE_EVERY_MS,
+      chunks: Math.round((5 * players) / HOPPERS_A_CHUNK),
+    }
     const url = await ownDatabase(DATABASES.find(({ kind }) => kind === 'postgres')!, context)
     if (!url) {
       report.line('no PostgreSQL found')
@@ -145,22 +161,30 @@ async function onPostgres(stage: Stage): Promise<Figures[]> {
 }
 
 async function playRows(
-  { context: { seconds }, loads }: Stage,
+  { context: { seconds }, loads, pool }: Stage,
   servers: readonly Server[],
 ): Promise<Figures[]> {
   const onAll = <Result>(ask: (server: Server) => Promise<Result>) => Promise.all(servers.map(ask))
+  const databaseCpuMs = await postgresCpuClock(pool)
   const rows: Figures[] = []
   for (const load of loads) {
     await onAll((server) => server.ask('begin', load))
     await onAll((server) => server.ask('play', rows.length === 0 ? 2 * seconds : seconds))
+    const [beganMs, databaseMs] = [performance.now(), databaseCpuMs?.() ?? 0]
     const runs = await onAll((server) => server.ask('play', seconds))
+    const database = databaseCpuMs && (databaseCpuMs() - databaseMs) / (performance.now() - beganMs)
     const turns = await onAll((server) => server.ask('longestTurnMs', seconds / 2))
     await onAll((server) => server.ask('end'))
     const sum = (read: (run: (typeof runs)[number]) => number) =>
       runs.reduce((all, run) => all + read(run), 0)
     const [seenMs, openedMs] = [runs.flatMap((run) => run.seenMs), runs.flatMap((run) => run.openedMs)]
+    const savedMs = runs.flatMap((run) => run.savedMs)
     rows.push({
       thread_percent: (100 * sum(({ thread }) => thread)) / runs.length,
+      ...(database !== undefined && {
+        all_cpu_percent: 100 * (sum((run) => run.process) + database),
+        database_cpu_percent: 100 * database,
+      }),
       longest_turn_ms: Math.max(...turns),
       ...(seenMs.length > 0 && {
         seen_p50_ms: median(seenMs),
@@ -173,6 +197,7 @@ async function playRows(
           ),
         refused: sum(({ refused }) => refused),
       }),
+      ...(savedMs.length > 0 && { saved_p50_ms: median(savedMs), saved_p99_ms: percentile(savedMs, 0.99) }),
       ...(openedMs.length > 0 && { open_p50_ms: median(openedMs), open_p99_ms: percentile(openedMs, 0.99) }),
       statements_per_s: sum(({ statementsASecond }) => statementsASecond) / runs.length,
       pace: sum(({ pace }) => pace) / runs.length,
@@ -212,7 +237,7 @@ function itemsIn(state: Counts | Counts[]): number {
 function requireCount({ loads, size }: Stage, counted: number): void {
   const stocked = stockOf(size).reduce((sum, [, amount]) => sum + KINDS * amount, 0)
   const ofPlayers = loads.some(({ players }) => players !== 'none') ? size.players * sumOf(kitOf(0)) : 0
-  const ofChunks = loads.some(({ hasHoppers }) => hasHoppers)
+  const ofChunks = loads.some(({ hoppers }) => hoppers !== 'none')
     ? size.chunks * itemsIn(range(HOPPERS_A_CHUNK).map(hopperKitOf))
     : 0
   const expected = stocked + SERVERS.length * (ofPlayers + ofChunks)

@@ -150,7 +150,7 @@ t.test('a small busy game counts every item on both sides', { skip: withoutPostg
   const { bursts } = JSON.parse(
     (await promisify(execFile)(process.execPath, [program, 'busy', ...flags])).stdout,
   ).rows
-  for (const figure of ['thread_percent', 'statements_per_s', 'seen_p50_ms', 'open_p50_ms'])
+  for (const figure of ['thread_percent', 'statements_per_s', 'seen_p50_ms', 'saved_p99_ms', 'open_p50_ms'])
     t.ok(bursts[figure].ours >= 0 && bursts[figure].peer > 0, figure)
 })
 
