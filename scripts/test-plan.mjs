@@ -154,6 +154,7 @@ export const SLOW = [
   'chaos/page',
   // Benchmarks.
   'scripts/bench',
+  'scripts/busy-counts',
   // Whole simulations, including the seeds that once failed.
   'simulation/regressions',
   'simulation/simulate',
