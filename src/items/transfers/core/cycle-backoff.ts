@@ -5,8 +5,8 @@ export const MAX_CIRCLING = 65_536
 /** The initial and the maximum delay for an item that has come back. The delay doubles each time. */
 export const MIN_REST_US = 1_000_000
 export const MAX_REST_US = 60_000_000
-/** The cycle is forgotten when nothing has come back for this long. */
-const FORGET_US = 2 * MAX_REST_US
+/** The delay begins again at its minimum when nothing has come back for this long. */
+const QUIET_US = 2 * MAX_REST_US
 
 /**
  * Applies exponential backoff to a cycle of transfers. When a transfer empties its source of an item that other
@@ -16,49 +16,54 @@ const FORGET_US = 2 * MAX_REST_US
  */
 export class CycleBackoff {
   /**
-   * The kinds that other transfers bring back, until they stop circling. Beyond `MAX_CIRCLING`, further ones are moved on
-   * at once.
+   * The kinds that other transfers will bring back, each with the time at which it left, oldest first. They go by their keys,
+   * because the row of an item may be collected while the item is away. A long cycle takes many minutes, so a kind stays
+   * until it has returned, or until its place among `MAX_CIRCLING` is needed.
    */
-  private readonly circling = new Set<EntryRow>()
-  /** The circling items that are held back now, for up to two minutes. */
-  private readonly resting = new Set<EntryRow>()
+  private readonly expected = new Map<string, number>()
+  /** The keys of the items that have returned and are held back now, for up to a minute. */
+  private readonly resting = new Map<EntryRow, string>()
   private lengthUs = MIN_REST_US
-  private overUs = 0
+  private overUs: number | undefined
 
-  /** When `end` is to be called; undefined while nothing is expected to come back. */
+  /** When `end` is to be called; undefined while nothing rests or has left lately. */
   get endsUs(): number | undefined {
-    return this.circling.size > 0 ? this.overUs : undefined
+    return this.overUs
   }
 
   /** Records that the last of this item has moved on and is expected back. */
-  expect(entry: EntryRow, nowUs: number): void {
-    if (this.circling.size >= MAX_CIRCLING) return
-    this.circling.add(entry)
-    if (this.resting.size === 0) this.overUs = nowUs + FORGET_US
+  expect(item: string, nowUs: number): void {
+    if (this.expected.size >= MAX_CIRCLING) {
+      const [oldest, leftUs] = this.expected.entries().next().value!
+      if (nowUs - leftUs < QUIET_US) return
+      this.expected.delete(oldest)
+    }
+    this.expected.set(item, nowUs)
+    if (this.resting.size === 0) this.overUs = nowUs + QUIET_US
   }
 
   /** Whether an item in the source must rest. If so, `end` returns it once the rest is over. */
-  holds(entry: EntryRow, nowUs: number): boolean {
-    if (!this.circling.has(entry)) return false
+  holds(entry: EntryRow, item: string, nowUs: number): boolean {
+    if (!this.expected.has(item)) return false
     if (this.resting.size === 0) this.overUs = nowUs + this.lengthUs
-    this.resting.add(entry)
+    this.resting.set(entry, item)
     return true
   }
 
+  /** An entry of the source is about to lose its row. */
   forget(entry: EntryRow): void {
-    this.circling.delete(entry)
     this.resting.delete(entry)
   }
 
   /** Ends a rest that is over. Returns the kinds that may go on. */
   end(nowUs: number): readonly EntryRow[] {
-    if (this.circling.size === 0 || nowUs < this.overUs) return []
-    const rested = [...this.resting]
+    if (this.overUs === undefined || nowUs < this.overUs) return []
+    const rested = [...this.resting.keys()]
+    for (const item of this.resting.values()) this.expected.delete(item)
     this.resting.clear()
-    if (rested.length === 0) this.circling.clear()
-    else for (const entry of rested) this.circling.delete(entry)
-    this.lengthUs = rested.length === 0 ? MIN_REST_US : Math.min(MAX_REST_US, 2 * this.lengthUs)
-    this.overUs = nowUs + FORGET_US
+    const isQuiet = rested.length === 0
+    this.lengthUs = isQuiet ? MIN_REST_US : Math.min(MAX_REST_US, 2 * this.lengthUs)
+    this.overUs = isQuiet || this.expected.size === 0 ? undefined : nowUs + QUIET_US
     return rested
   }
 }

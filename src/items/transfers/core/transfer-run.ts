@@ -177,9 +177,9 @@ export class TransferRun {
   private take(entry: EntryRow, credit: number, nowUs: number, siblings: ReadonlySet<TransferRun>): number {
     const { available, partition, wanted } = this.ports
     const total = this.surplus(entry)
-    if (total <= 0 || this.backoff.holds(entry, nowUs)) return 0
+    if (total <= 0) return 0
     const item = partition.table.keyOf(entry)
-    if (!this.route.matches(item)) return 0
+    if (this.backoff.holds(entry, item, nowUs) || !this.route.matches(item)) return 0
     // The conversion is exact, because the result is at most `credit`, which is a number.
     const due = Number(lesser(total, credit))
     const most = this.route.fits?.(item, due) ?? due
@@ -196,7 +196,7 @@ export class TransferRun {
         return 0
       }
       this.move(entry, item, amount, circles)
-      if (circles && total <= amount) this.backoff.expect(entry, nowUs)
+      if (circles && total <= amount) this.backoff.expect(item, nowUs)
     }
     if (amount === due && total > due) this.candidates.mark(entry)
     if (amount < most) {

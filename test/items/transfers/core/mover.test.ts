@@ -407,6 +407,28 @@ t.test('what goes round in a cycle is slowed down to about a move a minute, and 
   t.equal(bench.mover.nextUs(), undefined)
 })
 
+for (const awayS of [10, 600])
+  t.test(
+    `an item rests on its return after ${awayS} s, although its row was collected meanwhile`,
+    async (t) => {
+      const bench = new Bench()
+      bench.ways.set('left', 'right')
+      bench.run('back', { source: 'right', target: 'left', rate: 1_000 })
+      bench.pass(SECOND_US)
+      bench.deposit('right', 'gold', 3)
+      bench.pass(SECOND_US)
+      t.equal(bench.moved(), 3)
+      bench.mover.forget(bench.entry('right', 'gold'))
+      bench.pass(awayS * SECOND_US)
+
+      bench.deposit('right', 'gold', 3)
+      bench.pass(0.9 * SECOND_US)
+      t.equal(bench.quantity('right', 'gold'), 3, 'a way out that another server runs has time to take it')
+      bench.pass(SECOND_US)
+      t.equal(bench.moved(), 6)
+    },
+  )
+
 t.test('a way out of a cycle gets all there is, and a large stock goes on at its rate', async (t) => {
   const bench = new Bench()
   ring(bench)
