@@ -417,7 +417,7 @@ export type { NodeStatus, PartitionStatus, RaftPeerView, RaftView } from './node
 
 export type { PlayerMoveOptions, Players, RestoreOptions, RestorePlanOptions } from './node/api/players.js'
 export type { HolderOptions, HolderRanking, RankedHolder } from './node/players/holders.js'
-export type { LentSaves, SavedStack } from './node/players/lent-saves.js'
+export type { LentChunks, LentSaves, SavedStack } from './node/players/lent-saves.js'
 export type { PlayerMove } from './node/players/move-items.js'
 export type { RestoreResult } from './node/players/restore.js'
 export type { NetMove, RestorePlan, WithheldChange } from './node/players/restore-plan.js'

@@ -63,11 +63,16 @@ function openChunk(world: string, options: OpenOptions) {
   )
 }
 
+const stacksOf = (counts: ItemCounts) => Object.entries(counts).map(([item, amount]) => ({ item, amount }))
 const saves: LentSaves = {
   store: players,
   open: (scope, options) =>
     'player' in scope ? logIn(scope.player, newHero(), options) : openChunk(scope.world, options),
-  itemsOf: ({ bag }: Hero) => Object.entries(bag).map(([item, amount]) => ({ item, amount })),
+  itemsOf: ({ bag }: Hero) => stacksOf(bag),
+  chunks: {
+    store: chunks,
+    itemsOf: (slots: Record<string, ItemCounts>) => Object.values(slots).flatMap(stacksOf),
+  },
 }
 
 async function play() {

@@ -106,10 +106,13 @@ export class GameServer<Player = unknown, Chunk = unknown> implements AsyncDispo
           ? this.#openPlayer(scope.player, options)
           : this.#openChunk(scope.world, options))
       ).session
+    const itemsBy = (description: SaveDescription<unknown>) => (state: unknown) =>
+      stacksOf(description, stateOf(description, state, node))
     this.saves = {
       store: stores.players,
       open,
-      itemsOf: (state) => stacksOf(game.player, stateOf(game.player, state, node)),
+      itemsOf: itemsBy(game.player),
+      chunks: game.chunk && { store: stores.chunks!, itemsOf: itemsBy(game.chunk) },
     }
     this.#access.lend(open, {
       ...protectionsOfOptions(tuningOf('player', game.player)),

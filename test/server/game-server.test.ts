@@ -2,6 +2,7 @@ import t from 'tap'
 import {
   type Container,
   type ItemCounts,
+  type LentSaves,
   memorySaves,
   PLAYER_OPTIONS,
   plainInventory,
@@ -94,6 +95,35 @@ t.test('a container of the game, and a limit on counts, apply to moves', async (
   t.same(state, { bag: {}, belt: { 'mmo:gold': 2 } })
   t.same([...server.saves.itemsOf!(state)], [{ item: 'mmo:gold', amount: 2, by: 'belt' }])
   await t.rejects(server.loadChunk('0,0'), { code: 'CONFIG_INVALID' })
+})
+
+t.test('a restore finds a unique item in the machine of a chunk', async (t) => {
+  await using mesh = new TestMesh()
+  const SWORD = 'minecraft:sword{serial:7}'
+  const armed: SaveDescription<Hero> = {
+    ...player,
+    create: () => ({ level: 1, bag: { [SWORD]: 1 } }),
+    identityComponent: 'serial',
+  }
+  const zone = await mesh.startServer('zone', { player: armed, chunk })
+  await mesh.passUntil((await mesh.passUntil(zone.logIn('ann'))).session.close())
+  const to = (await zone.players.earlier('ann'))[0]!.id
+  const [ann, mill] = await mesh.passUntil(Promise.all([zone.logIn('ann'), zone.loadChunk('0,0')]))
+  ann.state.bag = {}
+  mill.state.hopper = { [SWORD]: 1 }
+  await mesh.passUntil(Promise.all([ann.session.close(), mill.session.close()]))
+  await mesh.pass(5_000)
+
+  const plan = (saves: LentSaves) => mesh.passUntil(zone.node.players.planRestore('ann', { to, saves }))
+  t.match(await plan(zone.saves), {
+    changes: [],
+    withheld: [{ item: SWORD, reason: 'it is now in a machine of chunk 0,0', holders: [] }],
+    unsearched: [],
+  })
+  t.match(await plan({ ...zone.saves, chunks: undefined }), {
+    changes: [{ item: SWORD }],
+    unsearched: [/a store of chunks that the game has not lent/],
+  })
 })
 
 /** A zone whose hopper has emptied itself into the bank, and that has crashed before the chunk's save. */

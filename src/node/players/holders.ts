@@ -4,9 +4,10 @@ import { requireKnownOptions } from '../../base/model/options.js'
 import { jsonSafe } from '../../base/util/json-safe.js'
 import { nextTurn } from '../../base/util/next-turn.js'
 import { inSlices, SLICE_MS } from '../../base/util/slices.js'
+import type { SaveKind } from '../../items/saves/core/store-uses.js'
 import type { NodeCore } from '../node-core.js'
 import { type Holding, scanHoldings } from '../status/storage-scan.js'
-import { checkLentSaves, type LentSaves, type SavedStack } from './lent-saves.js'
+import { checkLentSaves, type LentChunks, type LentSaves, type SavedStack } from './lent-saves.js'
 import { allOf, type HeldItems, SaveReader } from './save-reader.js'
 
 export const MAX_HOLDERS = 1_000
@@ -101,14 +102,22 @@ export async function rankHolders(
     if (place?.id.startsWith(prefix)) inStorage += search.countIn(item) * quantity
   })
   turnTo(undefined)
-  const mayMatch = (item: string) => search.mayBeIn(item)
-  const onUnreadable = () => {
-    unreadable += 1
-  }
-  await scanSaves(core, saves, { requireWanted, mayMatch, onUnreadable }, (place, held) => {
-    const quantity = held.reduce((sum, { amount, text }) => sum + search.countIn(text) * amount, 0n)
-    ranking.add({ ...place, quantity })
+  let failure: unknown
+  const read = await scanSaves(core, saves, {
+    kind: 'player',
+    requireWanted,
+    mayMatch: (item) => search.mayBeIn(item),
+    onSave: (id, held) => {
+      const quantity = held.reduce((sum, { amount, text }) => sum + search.countIn(text) * amount, 0n)
+      ranking.add({ kind: 'player', id, world: undefined, quantity })
+    },
+    onUnreadable: (_id, error) => {
+      unreadable += 1
+      failure ??= error
+    },
   })
+  // If no save can be read, the fault is in `itemsOf` and not in the saves.
+  if (failure !== undefined && read === 0) throw failure
   const { count, holders, total } = ranking
   return jsonSafe({ holders: holders.map(jsonSafe), count, total, unreadable })
 }
@@ -148,48 +157,43 @@ export async function scanStoredItems(
   return damaged
 }
 
-/** Visits the items and debts of each stored save, as far as they may match. `onUnreadable` gets the ids of the others. */
+export interface SaveScan {
+  readonly kind: SaveKind
+  /** The id of a save that is not read. */
+  readonly skipped?: string
+  mayMatch(item: string): boolean
+  /** Gets the items and debts of a save, as far as they may match. */
+  onSave(id: string, held: readonly HeldItems[]): void
+  /** Gets a save that is damaged, or whose items cannot be listed. */
+  onUnreadable(id: string, error?: unknown): void
+  requireWanted(): void
+}
+
+/** Visits each save of a store, if one is lent, and returns how many it has read. */
 export async function scanSaves(
   core: NodeCore,
-  saves: LentSaves,
-  {
-    mayMatch,
-    onUnreadable,
-    requireWanted,
-    skipped,
-  }: {
-    mayMatch(item: string): boolean
-    skipped?: string
-    onUnreadable(id: string): void
-    requireWanted(): void
-  },
-  visit: (place: Place, held: readonly HeldItems[]) => void,
-): Promise<void> {
+  saves: Partial<LentChunks> | LentSaves,
+  { kind, mayMatch, onSave, onUnreadable, requireWanted, skipped }: SaveScan,
+): Promise<number> {
   const { clock, scheduler } = core.environment
   const reader = new SaveReader(core.saves.itemParts, saves)
   const isWanted = ({ item }: SavedStack) => typeof item !== 'string' || mayMatch(item)
-  let hasReadOne = false
-  let failure: unknown
+  let read = 0
   let untilMs = clock.monotonicMs() + SLICE_MS
   for await (const { id, save } of saves.store?.readAll() ?? []) {
     requireWanted()
     if (id === skipped) continue
     try {
       if (save) {
-        visit(
-          { kind: 'player', id, world: undefined },
-          allOf(reader.read(save.state, `player:${id}`, isWanted)),
-        )
-        hasReadOne = true
+        onSave(id, allOf(reader.read(save.state, `${kind}:${id}`, isWanted)))
+        read += 1
       } else onUnreadable(id)
     } catch (error) {
-      failure ??= error
-      onUnreadable(id)
+      onUnreadable(id, error)
     }
     if (clock.monotonicMs() < untilMs) continue
     await nextTurn(scheduler)
     untilMs = clock.monotonicMs() + SLICE_MS
   }
-  // If no save can be read, the fault is in `itemsOf` and not in the saves. A caller that skips a save has tried it already.
-  if (failure !== undefined && !hasReadOne && skipped === undefined) throw failure
+  return read
 }

@@ -33,17 +33,35 @@ export interface LentSaves {
    * has saved needs no such function.
    */
   itemsOf?(state: unknown): Iterable<SavedStack>
+  /** The saves of chunks with machines, in which a restore looks for the unique items that it would bring back. */
+  readonly chunks?: LentChunks | undefined
+}
+
+/** The saves of a game's chunks. They are only read. */
+export interface LentChunks {
+  /** The store of the chunks' saves. */
+  readonly store: Pick<SaveArchive, 'readAll'>
+  /** Lists the items in all machines of a chunk's saved state. */
+  itemsOf(state: unknown): Iterable<SavedStack>
 }
 
 /** @throws InvalidArgumentError */
 export function checkLentSaves(call: string, saves: LentSaves): LentSaves {
-  requireKnownOptions(`${call}: saves`, saves, { open: true, store: true, itemsOf: true })
+  requireKnownOptions(`${call}: saves`, saves, { open: true, store: true, itemsOf: true, chunks: true })
   for (const name of ['open', 'itemsOf'] as const)
     if (saves[name] !== undefined && typeof saves[name] !== 'function')
       throw new InvalidArgumentError(`${call}: saves.${name} must be a function`)
   if (saves.store !== undefined && typeof saves.store?.earlier !== 'function')
     throw new InvalidArgumentError(
       `${call}: saves.store must be the store of all players, such as postgresSaves(pool, table)`,
+    )
+  const { chunks } = saves
+  if (
+    chunks !== undefined &&
+    (typeof chunks?.store?.readAll !== 'function' || typeof chunks.itemsOf !== 'function')
+  )
+    throw new InvalidArgumentError(
+      `${call}: saves.chunks needs the store of all chunks, and an itemsOf that lists the items of a chunk's state`,
     )
   return saves
 }

@@ -17,15 +17,17 @@ import type { EarlierSave, RawSave } from '../../items/saves/save-archive.js'
 import type { NodeCore } from '../node-core.js'
 import type { ItemHistory } from '../rollback/core/item-history.js'
 import { itemHistoryOf } from '../rollback/item-history-of.js'
-import { type Count, restoration } from './core/restoration.js'
+import { decide } from './core/decision.js'
+import { objectionsTo } from './core/objections.js'
+import { propose } from './core/proposal.js'
+import type { Count } from './core/restoration.js'
 import { revisionOf } from './core/revision.js'
 import { UniqueItems } from './core/unique-items.js'
-import { uniquesIn } from './core/withholding.js'
 import { confirmDamage } from './damaged-save.js'
+import { findUniques } from './find-uniques.js'
 import type { RankedHolder } from './holders.js'
 import { type LentSaves, requireLent } from './lent-saves.js'
 import { type LinesAfterMark, linesAfterMark } from './lines-after-mark.js'
-import { contentsAtRisk, divideChanges, doubtedItems, heldItems } from './objections.js'
 import { allOf, type Belongings, type ItemAmount, NO_BELONGINGS, SaveReader } from './save-reader.js'
 import { readPlayer, type StoredPlayer, serversAwaitedBy, UnlistedItemsError } from './stored-player.js'
 
@@ -45,7 +47,7 @@ export interface WithheldChange extends ItemAmount {
   readonly reason: string
   /** Set if it is left out only because it may be another state of that item, or have gone into or come out of it. Consent to that one includes it. */
   readonly follows?: string | undefined
-  /** Up to ten storages and players that have the unique item. */
+  /** Up to ten storages and players that have the unique item. Only `reason` names a chunk. */
   readonly holders: readonly RankedHolder[]
 }
 
@@ -119,112 +121,56 @@ export async function draftRestore(core: NodeCore, request: PlanRequest, before?
   const damaged = player.damage && (await confirmDamage(core, player, request))
   const current = damaged ? NO_BELONGINGS : reader.read(player.state, scope)
 
-  const mark = markOfStored(save, scope)!.checkpoint.text
-  // The server that restores dates the copy which it keeps.
-  const visits = copies
-    .filter((copy) => copy.reason !== 'restore' && (copy !== save || copy.reason === 'play'))
-    .map(({ mark, timeMs }) => ({ serverId: parseSaveMark(mark)!.owner, timeMs }))
-  const openings = { earlier: openingsOf(save.state), present: openingsOf(player.state) }
-  const checkpoint = {
-    mark,
-    savedAtMs: save.timeMs,
-    isDatedByOwner: save.reason !== 'restore',
-    visits,
-    openings,
-  }
-  const found = await linesAfterMark(core, checkpoint, request)
-  const moves = netMovesOf(found, history)
+  const ledgers = await linesAfterMark(core, checkpointOf(save, copies, player), request)
+  const moves = netMovesOf(ledgers, history)
   const texts = await textsOf(core, [...allOf(earlier), ...allOf(current)], moves, request)
-  const withText = <Some extends Count>(count: Some) => jsonSafe({ ...count, text: texts.get(count.item)! })
-
+  const textOf = (item: string) => texts.get(item) ?? item
   // A save of version 0.6.0 does not say which component the game has.
   const identityComponent =
     identityComponentOf(player.state) ?? identityComponentOf(save.state) ?? core.saves.identityComponent
   const uniques = new UniqueItems(identityComponent, core.vocabulary)
-  const factsOf = (item: string) => uniques.factsOf(texts.get(item) ?? item)
-  const result = restoration({
-    earlier: allOf(earlier),
-    current: allOf(current),
-    taken: moves,
-    states: {
-      identityOf: (item) => factsOf(item).identity,
-      differInContents: (one, other) => uniques.differInContents(texts.get(one)!, texts.get(other)!),
+  const proposal = propose(
+    {
+      earlier: allOf(earlier),
+      current: allOf(current),
+      taken: moves,
+      uncounted: [...earlier.uncounted, ...current.uncounted],
     },
-  })
-  const matches = ({ item }: Count) => search === undefined || search.countIn(texts.get(item)!) > 0n
-  const isKept = ({ amount }: Count) => search !== undefined && amount < 0n
-  const wanted = result.changes.filter((change) => matches(change) && !isKept(change))
-  const unknown = wanted.filter(({ item }) => definitionHash(texts.get(item)!) !== undefined)
-  const skipped = new Set([...earlier.uncounted, ...current.uncounted, ...unknown.map(({ item }) => item)])
-  const changes = wanted.filter(({ item }) => !skipped.has(item)).map(withText)
+    {
+      factsOf: (item) => uniques.factsOf(textOf(item)),
+      differInContents: (one, other) => uniques.differInContents(textOf(one), textOf(other)),
+      hasText: (item) => definitionHash(textOf(item)) === undefined,
+    },
+    search && ((item) => search.countIn(textOf(item)) > 0n),
+  )
 
-  const kept = result.changes.filter(isKept)
-  const inventories = { changes, earlier: allOf(earlier), current: allOf(current), kept, factsOf }
-  const held = await heldItems(core, request, uniques, inventories)
-  const doubted = doubtedItems(found, history, inventories)
-  const objections = new Map([...doubted, ...held.objections])
-  const { made, withheld } = divideChanges(inventories, objections, request)
-  // In place of a damaged save there is no present state that could stay.
-  const lostBoxes = damaged ? withheld.filter(({ item }) => factsOf(item).kinds.size > 1) : []
-  const uncovered = [
-    ...found.doubts.map(({ message }) => message),
-    ...(player.damage instanceof UnlistedItemsError
-      ? [
-          `the present save is taken for damaged only because the game cannot list its items (${String(player.damage.cause)})`,
-        ]
-      : []),
-    ...contentsAtRisk(made, withheld, factsOf),
-    ...lostBoxes.map(({ item }) => `the player loses ${item} with all that is in it, since it is left out`),
-  ]
-  const isInDoubt = withheld.some(({ cause }) => cause === 'doubt')
-  const stored = damaged ? Buffer.from(damaged.bytes).toString('base64') : (player.mark?.text ?? '')
-  const acceptedDoubts = changes.flatMap(({ item }) => {
-    const isAccepted = request.acceptDoubling || request.acceptItems?.includes(item)
-    return isAccepted && objections.get(item)?.cause === 'doubt' ? objections.get(item)!.reason : []
-  })
-  // A unique item that was unpacked from one of the player's boxes is made of nothing else, and matters only if that box returns.
-  const packed = uniquesIn(
-    allOf(earlier).filter(({ item }) => factsOf(item).kinds.size > 1),
-    factsOf,
+  const { found, unsearched } = await findUniques(core, request, uniques, proposal)
+  const objections = objectionsTo(proposal, found, guessesOf(ledgers, history))
+  const replacesDamaged = damaged !== undefined
+  const decision = decide(
+    proposal,
+    { ...objections, gaps: gapsOf(ledgers, player), replacesDamaged },
+    request,
   )
-  const returning = uniquesIn(
-    made.filter(({ amount }) => amount > 0n),
-    factsOf,
-  )
-  const isUnpacked = ({ item }: Count) =>
-    !returning.has(factsOf(item).identity ?? '') &&
-    factsOf(item).kinds.size === 1 &&
-    packed.has(factsOf(item).identity ?? '') &&
-    !allOf(earlier).some((each) => factsOf(each.item).identity === factsOf(item).identity)
-  const unpaid = result.unpaid.filter((each) => !isUnpacked(each))
-  const mayBeMadeOfReturned = unpaid.some(matches) && made.some(({ amount }) => amount > 0n)
-  const plan = {
-    save: {
-      id: save.id,
-      timeMs: save.timeMs,
-      reason: save.reason,
-      ...(save.keptFor !== undefined && { keptFor: save.keptFor }),
-      state: unwrapState(save.state, scope).state,
-    },
-    revision: revisionOf(stored, save.id, objections),
-    replacesDamaged: damaged !== undefined,
-    changes: made,
-    withheld,
-    unsearched: held.unsearched,
+
+  const withText = <Some extends Count>(count: Some) => jsonSafe({ ...count, text: textOf(count.item) })
+  const present = damaged ? Buffer.from(damaged.bytes).toString('base64') : (player.mark?.text ?? '')
+  const plan: RestorePlan = {
+    save: shownSave(save, scope),
+    revision: revisionOf(present, save.id, objections),
+    replacesDamaged,
+    changes: decision.made.map(withText),
+    withheld: decision.withheld.map(({ findings, ...change }) =>
+      withText({ ...change, holders: findings.flatMap(({ holder }) => holder ?? []) }),
+    ),
+    unsearched,
     moves: moves.map(withText),
-    unpaid: unpaid.map(withText),
-    uncovered: [...new Set([...uncovered, ...acceptedDoubts])],
-    skipped: [...skipped],
-    needsConsent:
-      damaged || made.length > 0
-        ? uncovered.length > 0 || mayBeMadeOfReturned || (damaged !== undefined && isInDoubt)
-        : isInDoubt,
+    unpaid: decision.unpaid.map(withText),
+    uncovered: decision.uncovered,
+    skipped: proposal.skipped,
+    needsConsent: decision.needsConsent,
   }
-  const named = [
-    ...allOf(earlier).map(({ by }) => by),
-    ...found.lines.map(({ by }) => (by === scope ? undefined : by)),
-  ]
-  const containers = named.length > 0 ? [...new Set(named)] : [undefined]
+  const containers = containersOf(earlier, ledgers, scope)
   return {
     plan,
     player,
@@ -237,6 +183,65 @@ export async function draftRestore(core: NodeCore, request: PlanRequest, before?
     containers,
     identityComponent,
   }
+}
+
+/** Where the ledgers' lines begin that the earlier save lacks, and which servers may have such lines. */
+function checkpointOf(save: EarlierSave, copies: readonly EarlierSave[], { scope, state }: StoredPlayer) {
+  // The server that restores dates the copy which it keeps.
+  const visits = copies
+    .filter((copy) => copy.reason !== 'restore' && (copy !== save || copy.reason === 'play'))
+    .map(({ mark, timeMs }) => ({ serverId: parseSaveMark(mark)!.owner, timeMs }))
+  return {
+    mark: markOfStored(save, scope)!.checkpoint.text,
+    savedAtMs: save.timeMs,
+    isDatedByOwner: save.reason !== 'restore',
+    visits,
+    openings: { earlier: openingsOf(save.state), present: openingsOf(state) },
+  }
+}
+
+/** By key, why the ledgers may give a wrong amount for an item. */
+function guessesOf({ byClock, lines }: LinesAfterMark, history: ItemHistory): Map<string, string> {
+  const guesses = new Map<string, string>()
+  for (const { item, scopes = [], timeMs } of lines)
+    if (scopes.filter((scope) => scope.startsWith('player:')).length > 1)
+      guesses.set(
+        history.present(item, timeMs),
+        'an operation names several players, and counts wholly for this one',
+      )
+  for (const { item, serverId, timeMs } of byClock)
+    guesses.set(
+      history.present(item, timeMs),
+      `the clocks cannot tell whether a move on server ${serverId} came before the save or after it`,
+    )
+  return guesses
+}
+
+function gapsOf({ doubts }: LinesAfterMark, { damage }: StoredPlayer): string[] {
+  const gaps = doubts.map(({ message }) => message)
+  if (damage instanceof UnlistedItemsError)
+    gaps.push(
+      `the present save is taken for damaged only because the game cannot list its items (${String(damage.cause)})`,
+    )
+  return gaps
+}
+
+function shownSave({ id, keptFor, reason, state, timeMs }: EarlierSave, scope: string): RestorePlan['save'] {
+  return {
+    id,
+    timeMs,
+    reason,
+    ...(keptFor !== undefined && { keptFor }),
+    state: unwrapState(state, scope).state,
+  }
+}
+
+function containersOf(earlier: Belongings, { lines }: LinesAfterMark, scope: string): Draft['containers'] {
+  const named = [
+    ...allOf(earlier).map(({ by }) => by),
+    ...lines.map(({ by }) => (by === scope ? undefined : by)),
+  ]
+  return named.length > 0 ? [...new Set(named)] : [undefined]
 }
 
 /** By key, the full text of each item. A large one that no server knows any more keeps its key. */

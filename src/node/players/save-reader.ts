@@ -41,7 +41,7 @@ export class SaveReader {
 
   constructor(
     private readonly parts: ItemParts,
-    private readonly saves: LentSaves,
+    private readonly saves: Pick<LentSaves, 'itemsOf'>,
   ) {}
 
   /**

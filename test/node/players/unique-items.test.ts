@@ -229,11 +229,14 @@ t.test('an item is not cut for the sake of a box that is left out itself', async
 })
 
 t.test('a revision ends when a doubt turns into a holder, and serves another earlier save', async (t) => {
-  const of = (cause: 'held' | 'doubt', earlier = 'one') =>
-    revisionOf('mark', earlier, new Map([[sword(), { cause, reason: '' }]]))
+  const none = { held: new Map(), doubts: new Map() }
+  const of = (cause: 'held' | 'doubt', earlier = 'one') => {
+    const objections = new Map([[sword(), { cause, reason: '', findings: [] }]])
+    return revisionOf('mark', earlier, { ...none, [cause === 'held' ? 'held' : 'doubts']: objections })
+  }
   t.equal(stillHolds(of('doubt'), of('held')), false)
   t.equal(stillHolds(of('doubt'), of('held', 'other')), true)
-  t.equal(stillHolds(of('held'), revisionOf('later', 'other', new Map())), false)
+  t.equal(stillHolds(of('held'), revisionOf('later', 'other', none)), false)
 })
 
 t.test('the first restore on a server learns the identity from a session, for a save of 0.6.0', async (t) => {

@@ -1,15 +1,11 @@
 /** A plan's revision names the present save, the earlier one, and the objections to its changes, which depend on other players too. */
 import { contentHash } from '../../../base/util/content-hash.js'
-import type { Objection } from './withholding.js'
+import type { Objections } from './objections.js'
 
 const DIGITS = 16
 
-export function revisionOf(
-  present: string,
-  earlierId: string,
-  objections: ReadonlyMap<string, Objection>,
-): string {
-  const listed = [...objections].map(([item, { cause }]) => `${cause} ${item}`).sort()
+export function revisionOf(present: string, earlierId: string, { doubts, held }: Objections): string {
+  const listed = [...doubts, ...held].map(([item, { cause }]) => `${cause} ${item}`).sort()
   const hashOf = (text: string) => contentHash(text).slice(0, DIGITS)
   return [hashOf(present), hashOf(earlierId), hashOf(listed.join('\n'))].join('-')
 }

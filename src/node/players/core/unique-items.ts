@@ -6,6 +6,7 @@ import type { ItemVocabulary } from '../../../base/model/items/item-search.js'
 import type { ItemCompound } from '../../../base/model/items/item-value.js'
 import { TextCache } from '../../../base/util/text-cache.js'
 import { holdsItems, identityOf } from '../../../items/saves/core/item-identity.js'
+import type { Count } from './restoration.js'
 
 /** What a restore needs to know of an item's text. */
 export interface ItemFacts {
@@ -23,6 +24,23 @@ export interface ItemFacts {
 /** Whether one item may be the other in another state, or may have gone into it or come out of it. */
 export function mayOverlap(one: ItemFacts, other: ItemFacts): boolean {
   return [...one.kinds].some((kind) => other.kinds.has(kind))
+}
+
+/** Whether an item holds others. */
+export function isBox({ kinds }: ItemFacts): boolean {
+  return kinds.size > 1
+}
+
+/** By identity, how many of each unique item these items are or hold. */
+export function uniquesIn(
+  counts: readonly Count[],
+  factsOf: (item: string) => ItemFacts,
+): Map<string, bigint> {
+  const totals = new Map<string, bigint>()
+  for (const { amount, item } of counts)
+    for (const [identity, count] of factsOf(item).uniques)
+      totals.set(identity, (totals.get(identity) ?? 0n) + amount * count)
+  return totals
 }
 
 /** Tells unique items by the game's `identityComponent`. Without one, no item is unique. */

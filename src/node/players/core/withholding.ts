@@ -1,39 +1,56 @@
-/** Decides which changes of a restore are left out, so that a doubt about one item does not hold up the others. */
+/** Decides which changes of a restore are left out, so that an objection to one item does not hold up the others. */
+import type { Finding, Objection } from './objections.js'
+import type { Proposal } from './proposal.js'
 import type { Count } from './restoration.js'
-import { type ItemFacts, mayOverlap } from './unique-items.js'
+import { mayOverlap, uniquesIn } from './unique-items.js'
 
-/** Why a change needs the owner's consent. */
-export interface Objection {
-  /** 'held': somebody has the unique item. 'doubt': its amount may be wrong. */
-  readonly cause: 'held' | 'doubt'
-  readonly reason: string
-  /** The item whose fate this one shares. */
-  readonly follows?: string | undefined
+export interface Division<Found extends Finding> {
+  readonly made: Count[]
+  readonly withheld: (Count & Objection<Found>)[]
 }
 
-type FactsOf = (item: string) => ItemFacts
+const RETURNS_ONCE: Objection<never> = {
+  cause: 'held',
+  reason: 'the player has taken it from a storage since, and gets it back only once',
+  findings: [],
+}
 
-/** By identity, how many of each unique item these items are or hold. */
-export function uniquesIn(counts: readonly Count[], factsOf: FactsOf): Map<string, bigint> {
-  const totals = new Map<string, bigint>()
-  for (const { amount, item } of counts)
-    for (const [identity, count] of factsOf(item).uniques)
-      totals.set(identity, (totals.get(identity) ?? 0n) + amount * count)
-  return totals
+/** Divides the changes into those that the restore makes and those that it leaves out. An `accepted` one is always made. */
+export function divideChanges<Found extends Finding>(
+  proposal: Proposal,
+  objections: ReadonlyMap<string, Objection<Found>>,
+  accepted: ReadonlySet<string>,
+): Division<Found> {
+  const { changes } = proposal
+  const unaccepted = changes.filter(({ item }) => !accepted.has(item))
+  // What is left out anyway is no reason to cut another state of the same item.
+  const leftAnyway = withOpposites(proposal, unaccepted, objections)
+  const surplus = surplusOf(
+    proposal,
+    changes.filter(({ item }) => !leftAnyway.has(item)),
+    accepted,
+  )
+  const cutWhole = changes.flatMap(({ amount, item }) =>
+    surplus.get(item) === amount ? [[item, RETURNS_ONCE] as const] : [],
+  )
+  const left = withOpposites(proposal, unaccepted, new Map([...cutWhole, ...objections]))
+  const division: Division<Found> = { made: [], withheld: [] }
+  for (const { amount, item } of changes) {
+    const cut = left.has(item) ? amount : (surplus.get(item) ?? 0n)
+    if (cut !== amount) division.made.push({ item, amount: amount - cut })
+    if (cut !== 0n) division.withheld.push({ item, amount: cut, ...(left.get(item) ?? RETURNS_ONCE) })
+  }
+  return division
 }
 
 /**
  * By key, how much of a change would leave the player with a unique item twice. That happens if it has left the inventory outside
  * storages, and has come back through one. The state in the earlier save is the first to give way, and an accepted item never does.
  */
-export function surplusOf(
+function surplusOf(
+  { current, earlier, factsOf }: Proposal,
   changes: readonly Count[],
-  {
-    accepted,
-    current,
-    earlier,
-  }: Readonly<Record<'current' | 'earlier', readonly Count[]>> & { readonly accepted: ReadonlySet<string> },
-  factsOf: FactsOf,
+  accepted: ReadonlySet<string>,
 ): Map<string, bigint> {
   const before = [uniquesIn(earlier, factsOf), uniquesIn(current, factsOf)]
   const after = uniquesIn([...current, ...changes], factsOf)
@@ -65,11 +82,11 @@ export function surplusOf(
  * Returns the objection to each change that is left out. A change that is withheld takes along the opposite ones that may concern the
  * same things. Otherwise the player would give up a box without getting the earlier one, or get back what is still in the present one.
  */
-export function withhold<Some extends Objection>(
+function withOpposites<Found extends Finding>(
+  { factsOf }: Proposal,
   changes: readonly Count[],
-  objections: ReadonlyMap<string, Some>,
-  factsOf: FactsOf,
-): Map<string, Some> {
+  objections: ReadonlyMap<string, Objection<Found>>,
+): Map<string, Objection<Found>> {
   const withheld = new Map(
     changes.flatMap(({ item }) => (objections.has(item) ? [[item, objections.get(item)!] as const] : [])),
   )

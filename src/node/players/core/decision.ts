@@ -1,0 +1,113 @@
+/**
+ * Decides what a restore does with the consent that it has, and whether it needs more. An objection to one item only leaves that item
+ * out. A risk that cannot be pinned on an item stops the whole restore until the owner accepts it.
+ */
+import type { Finding, Objection, Objections } from './objections.js'
+import type { Proposal } from './proposal.js'
+import type { Count } from './restoration.js'
+import { isBox, uniquesIn } from './unique-items.js'
+import { type Division, divideChanges } from './withholding.js'
+
+export interface Circumstances<Found extends Finding> extends Objections<Found> {
+  /** Why the saves or the moves since the earlier one may be misread as a whole. */
+  readonly gaps: readonly string[]
+  /** Whether the present save is damaged. Nothing of it can stay then, so a change that is left out is a loss. */
+  readonly replacesDamaged: boolean
+}
+
+export interface Consent {
+  /** Accepts every doubt, but no unique item that somebody has. */
+  readonly acceptDoubling?: boolean | undefined
+  /** Accepts every objection to these items. */
+  readonly acceptItems?: readonly string[] | undefined
+}
+
+export interface Decision<Found extends Finding> extends Division<Found> {
+  readonly unpaid: Count[]
+  /** The risks of the changes that are made, including the doubts that the owner has accepted. */
+  readonly uncovered: string[]
+  readonly needsConsent: boolean
+}
+
+export function decide<Found extends Finding>(
+  proposal: Proposal,
+  circumstances: Circumstances<Found>,
+  { acceptDoubling = false, acceptItems = [] }: Consent,
+): Decision<Found> {
+  const { doubts, gaps, replacesDamaged } = circumstances
+  const accepted = new Set(acceptItems)
+  const open = openObjections(circumstances, acceptDoubling)
+  const division = divideChanges(proposal, open, accepted)
+  const { made, withheld } = division
+  const returned = made.filter(({ amount }) => amount > 0n)
+  const unpaid = unpaidBeside(proposal, returned)
+
+  const risks = [
+    ...gaps,
+    ...contentsAtRisk(proposal, division),
+    ...(replacesDamaged ? lostBoxes(proposal, withheld) : []),
+  ]
+  const mayBeMadeOfReturned = returned.length > 0 && unpaid.some(({ item }) => proposal.matches(item))
+  const isRisky = risks.length > 0 || mayBeMadeOfReturned
+  const isInDoubt = withheld.some(({ cause }) => cause === 'doubt')
+  // A restore that changes nothing risks nothing, but it must not report success if only a doubt has kept it from acting.
+  const needsConsent = replacesDamaged ? isRisky || isInDoubt : made.length > 0 ? isRisky : isInDoubt
+
+  const acceptedDoubts = proposal.changes
+    .filter(({ item }) => accepted.has(item) || !open.has(item))
+    .flatMap(({ item }) => doubts.get(item)?.reason ?? [])
+  return { made, withheld, unpaid, uncovered: [...new Set([...risks, ...acceptedDoubts])], needsConsent }
+}
+
+/** Consent to an item that somebody has also accepts a doubt about it, so its objection names both. */
+function openObjections<Found extends Finding>(
+  { doubts, held }: Objections<Found>,
+  acceptDoubling: boolean,
+): Map<string, Objection<Found>> {
+  const open = new Map(acceptDoubling ? [] : doubts)
+  for (const [item, objection] of held) {
+    const doubt = doubts.get(item)
+    open.set(item, doubt ? { ...objection, reason: `${objection.reason}; also, ${doubt.reason}` } : objection)
+  }
+  return open
+}
+
+/** A change that the owner has accepted is made although an opposite one may stay out for the sake of another box. */
+function contentsAtRisk({ factsOf }: Proposal, { made, withheld }: Division<Finding>): string[] {
+  const kindOf = (item: string) => factsOf(item).identity ?? factsOf(item).id
+  const shareContents = (one: string, other: string) =>
+    [...factsOf(one).kinds].some(
+      (kind) => factsOf(other).kinds.has(kind) && (kind !== kindOf(one) || kind !== kindOf(other)),
+    )
+  return withheld.flatMap(({ amount, item }) => {
+    const opposite = made.find((each) => each.amount * amount < 0n && shareContents(each.item, item))
+    // A change that is only cut brings its contents back once.
+    if (!opposite || made.some((each) => each.item === item)) return []
+    return amount < 0n
+      ? `the player keeps ${item}, and some of that also returns with ${opposite.item}`
+      : `the player gives up ${opposite.item}, and loses what would have returned with ${item}`
+  })
+}
+
+function lostBoxes({ factsOf }: Proposal, withheld: readonly Count[]): string[] {
+  return withheld.flatMap(({ item }) =>
+    isBox(factsOf(item)) ? `the player loses ${item} with all that is in it, since it is left out` : [],
+  )
+}
+
+/** A unique item that was unpacked from one of the player's boxes is made of nothing else, and matters only if that box returns. */
+function unpaidBeside({ earlier, factsOf, unpaid }: Proposal, returned: readonly Count[]): Count[] {
+  const packed = uniquesIn(
+    earlier.filter(({ item }) => isBox(factsOf(item))),
+    factsOf,
+  )
+  const loose = new Set(earlier.map(({ item }) => factsOf(item).identity))
+  const returning = uniquesIn(returned, factsOf)
+  return unpaid.filter(({ item }) => {
+    const facts = factsOf(item)
+    const { identity } = facts
+    const wasUnpacked =
+      identity !== undefined && !isBox(facts) && packed.has(identity) && !loose.has(identity)
+    return !wasUnpacked || returning.has(identity)
+  })
+}
