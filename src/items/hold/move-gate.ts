@@ -2,24 +2,24 @@ import { AbortedError, OverloadedError } from '../../base/model/errors.js'
 import type { Clock } from '../../base/ports/environment.js'
 import { onAbort } from '../../base/util/abort.js'
 import { MAX_NAMED } from './core/hold-messages.js'
+import { InFlight } from './in-flight.js'
 
 /** The most calls that wait for the end of a hold. The saves and logins of all sessions fit twice. */
 const MAX_WAITING = 262_144
 
-/** Where a server's moves, saves and logins wait during the hold of a backup. `ServerHold` closes and opens it. */
+/**
+ * The gate that every move of a server passes. It keeps moves and snapshots apart: a snapshot waits for the work that has entered,
+ * and new work waits for the snapshot. `ServerHold` closes the whole gate for a backup, and each session has a `SessionGate` as its
+ * part of it, which the session's own saves close.
+ */
 export class MoveGate {
-  /** Whether a hold has begun. Logins and the asynchronous operations of sessions wait from then on. */
-  isClosing = false
-  /** Whether the sessions have taken their snapshots, so that nothing may move. */
-  isClosed = false
+  /** The calls of `session.run` that are under way, in all sessions. */
+  readonly runs = new InFlight()
   /** The writes since the gate was closed, and the first `MAX_NAMED` of their actors or storages. */
   unheld = { count: 0, names: new Set<string>() }
-  /** The calls that have written, and whose callers have yet to hear of it and change the game's side. */
-  unanswered = 0
-  /** The calls of `session.run` that are under way. */
-  running = 0
-  /** The jobs of the game that the present hold waits for. */
-  jobs = 0
+  private phase: 'open' | 'closing' | 'closed' = 'open'
+  private readonly unanswered = new InFlight()
+  private jobs = new InFlight()
   /** Each is removed when the gate opens or its signal fires. */
   private readonly waiting = new Set<() => void>()
   private readonly refusals = new WeakSet<object>()
@@ -29,24 +29,53 @@ export class MoveGate {
     private readonly holdsAllWrites: boolean,
   ) {}
 
-  /** Whether a new `session.run` has to wait. It may be part of a job, which the snapshots would then await in vain. */
-  get holdsRuns(): boolean {
-    return this.isClosed || (this.isClosing && this.jobs === 0)
+  /** Whether a hold has begun. Logins and the asynchronous operations of sessions wait from then on. */
+  get isClosing(): boolean {
+    return this.phase !== 'open'
   }
 
-  beginClosing(): void {
-    this.isClosing = true
-    this.jobs = 0
+  /** Whether the sessions have taken their snapshots, so that nothing may move. */
+  get isClosed(): boolean {
+    return this.phase === 'closed'
+  }
+
+  /** Whether a new `session.run` has to wait. It may be part of a job, which the snapshots would then await in vain. */
+  get holdsRuns(): boolean {
+    return this.isClosed || (this.isClosing && this.jobs.isIdle)
+  }
+
+  /**
+   * Whether a new awaited move of a session has to wait. It may be part of another session's `run`, as in a trade between two
+   * players, so all of them go on until no such call is left, and no job.
+   */
+  get holdsAwaitedMoves(): boolean {
+    return this.isClosed || (this.holdsRuns && this.runs.isIdle)
+  }
+
+  /** Whether the game's jobs have finished, and every caller has heard of its write. */
+  get isDrained(): boolean {
+    return this.jobs.isIdle && this.unanswered.isIdle
+  }
+
+  /** A call has written, and its caller has yet to hear of that and change the game's side. A hold waits until it is disposed of. */
+  enter(): Disposable {
+    return this.unanswered.enter()
+  }
+
+  /** Returns the count of the game's jobs for this hold, so that a job which outlasts it cannot delay the next one. */
+  beginClosing(): InFlight {
+    this.phase = 'closing'
     this.unheld = { count: 0, names: new Set() }
+    this.jobs = new InFlight()
+    return this.jobs
   }
 
   close(): void {
-    this.isClosed = true
+    this.phase = 'closed'
   }
 
   open(): void {
-    this.isClosing = false
-    this.isClosed = false
+    this.phase = 'open'
     for (const resume of [...this.waiting]) resume()
   }
 

@@ -7,6 +7,7 @@ import { type HoldEvent, type HoldState, NO_HOLD, standingOf, stepHold } from '.
 import type { Finding, HoldAnswer, HoldRequest } from './core/hold-messages.js'
 import { aboutSaves } from './core/verdict.js'
 import { type GameHoldReport, HeldGames } from './held-games.js'
+import type { InFlight } from './in-flight.js'
 import type { MoveGate } from './move-gate.js'
 
 const POLL_MS = 5
@@ -125,8 +126,7 @@ export class ServerHold {
       notify: () => {},
     }
     this.running = running
-    gate.beginClosing()
-    this.prepare(running, beganMs, untilMs - beganMs).catch((error: unknown) => {
+    this.prepare(running, gate.beginClosing(), beganMs, untilMs - beganMs).catch((error: unknown) => {
       logger.warn({ error }, 'this server could not hold its moves for a backup')
       this.handle({ kind: 'released', id })
     })
@@ -149,7 +149,7 @@ export class ServerHold {
     notify()
   }
 
-  private async prepare(running: Running, beganMs: number, limitMs: number): Promise<void> {
+  private async prepare(running: Running, jobs: InFlight, beganMs: number, limitMs: number): Promise<void> {
     const { announce, environment, gate, logger, publishWrites, saves } = this.parts
     const { games, id } = running
     const { signal } = running.ending
@@ -158,15 +158,11 @@ export class ServerHold {
       limitMs: Math.round(limitMs),
       released: gate.whenOpen().then(() => undefined),
       waitUntil: (job) => {
-        // A job that outlasts its hold must not count for the next one.
-        const count = (change: number) => {
-          if (!signal.aborted) gate.jobs += change
-        }
-        count(1)
+        const entered = jobs.enter()
         job.then(
-          () => count(-1),
+          () => entered[Symbol.dispose](),
           (error: unknown) => {
-            count(-1)
+            entered[Symbol.dispose]()
             jobFailure ??= String(error)
             logger.warn({ error }, 'a job that the game has given to the hold of a backup has failed')
           },
@@ -174,7 +170,7 @@ export class ServerHold {
       },
     })
     const isDrained = () =>
-      gate.jobs + gate.unanswered === 0 && saves.allowSnapshots && games.areSettled(this.nowMs())
+      gate.isDrained && saves.allowSnapshots && games.areSettled(this.nowMs())
     // A call that has written in this very turn counts as unanswered only once its promise has moved on.
     do await pause(environment.scheduler, POLL_MS, signal)
     while (!signal.aborted && !isDrained() && this.nowMs() < beganMs + DRAINING_SHARE * limitMs)
@@ -183,7 +179,7 @@ export class ServerHold {
 
     // Nothing is awaited between the last look at the sessions and their snapshots.
     gate.close()
-    const hasJobs = gate.jobs + gate.unanswered > 0
+    const hasJobs = !gate.isDrained
     const missedGames = games.missed()
     const sessions = saves.fixSnapshots()
     const unsaved = new Set(sessions.map(({ scope }) => scope))

@@ -71,6 +71,7 @@ export async function drain(
   const keys = [...view.items({})].map(({ item }) => item)
   const removed: DrainedItem[] = []
   let receipt = Receipt.ofNothing(host)
+  let unanswered: Disposable | undefined
   // What a loading server does not see yet is in neither list.
   let interruptedBy: Error | undefined = withdrawals.load.isLoading()
     ? new NotRunningError(LOADING_REMEDY)
@@ -91,7 +92,7 @@ export async function drain(
         const taken = takeHeld(item, amount, operation)
         if (taken.amount === 0n) continue
         // Until the drain returns, the items are neither in the storage nor with the game, so a hold waits for it.
-        if (removed.length === 0) moveGate.unanswered += 1
+        unanswered ??= moveGate.enter()
         removed.push(jsonSafe({ item, text, amount: taken.amount }))
         receipt = taken
       }
@@ -107,8 +108,9 @@ export async function drain(
   } catch (error) {
     if (removed.length === 0) throw error
     interruptedBy = error as Error
+  } finally {
+    unanswered?.[Symbol.dispose]()
   }
-  if (removed.length > 0) moveGate.unanswered -= 1
   // An interrupted drain has removed items too, and its caller must learn of them even if the journal fails.
   await whenDurable(parts, receipt).catch((error: Error) => {
     interruptedBy = error

@@ -11,14 +11,12 @@ export async function whenDurable<Made extends Receipt>(
   receipt: Made,
   advice = 'repeat it only with its operationId',
 ): Promise<Made> {
-  moveGate.unanswered += 1
+  using _ = moveGate.enter()
   try {
     if (awaitsDisk) await receipt.durable
     return receipt
   } catch (error) {
     const detail = `taken, but not on disk yet (${(error as Error).message}); ${advice}`
     throw new OutcomeUnknownError(detail, { cause: error })
-  } finally {
-    moveGate.unanswered -= 1
   }
 }

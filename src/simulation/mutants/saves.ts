@@ -2,7 +2,7 @@ import { GuardedContainer } from '../../items/containers/guarded-container.js'
 import { HandoverChannel } from '../../items/saves/handover-channel.js'
 import { HeldLogouts } from '../../items/saves/held-logouts.js'
 import { InheritedMarks } from '../../items/saves/inherited-marks.js'
-import { OperationGate } from '../../items/saves/operation-gate.js'
+import { SessionGate } from '../../items/hold/session-gate.js'
 import { OwnerWatch } from '../../items/saves/owner-watch.js'
 import { RemoteCarriedMarks } from '../../items/saves/remote-carried-marks.js'
 import { RemoteGames } from '../../items/saves/remote-games.js'
@@ -54,7 +54,7 @@ export const saveMutants: readonly Mutant[] = [
     name: 'a-snapshot-does-not-wait-for-operations-in-flight',
     withinSeeds: 30,
     apply(run) {
-      run.override(OperationGate.prototype, 'whenIdle', () => async (capture) => capture())
+      run.override(SessionGate.prototype, 'whenIdle', () => async (capture) => capture())
     },
   },
   {
@@ -191,7 +191,7 @@ export const saveMutants: readonly Mutant[] = [
     name: 'a-snapshot-overtakes-an-awaited-move',
     invariant: 'U8',
     apply(run) {
-      run.override(OperationGate.prototype, 'move', () => (call) => call(() => undefined))
+      run.override(SessionGate.prototype, 'move', () => (call) => call(() => undefined))
     },
   },
   {

@@ -1,71 +1,83 @@
-import { OverloadedError } from '../../base/model/errors.js'
+import { AbortedError, OverloadedError } from '../../base/model/errors.js'
 import type { Scheduler } from '../../base/ports/environment.js'
-import { onAbort } from '../../base/util/abort.js'
+import { eitherSignal, onAbort } from '../../base/util/abort.js'
 import { armLimit } from '../../base/util/deadline.js'
+import { InFlight } from './in-flight.js'
+import type { MoveGate } from './move-gate.js'
 
 /** The most operations of one session that may wait for a snapshot to be taken. */
 export const MAX_HELD_OPERATIONS = 10_000
 
 /**
- * A readers-writer lock between the asynchronous operations of a session and its snapshots. Operations run concurrently,
- * and a snapshot is taken only when none is in flight. A waiting snapshot holds back new operations, because a steady
- * stream of overlapping ones would otherwise starve it.
+ * One session's part of the `MoveGate`. It is a readers-writer lock between the session's asynchronous operations and its snapshots.
+ * Operations run concurrently, and a snapshot is taken only when none is in flight. A waiting snapshot holds back new operations,
+ * because a steady stream of overlapping ones would otherwise starve it. The hold of a backup holds them back too.
  *
  * A snapshot also waits until the game has heard of each awaited move, so that it has what the game ties to that move. That
  * ends with the session, since the game then discards the inventory.
  */
-export class OperationGate {
-  private running = 0
+export class SessionGate {
+  private readonly runs: InFlight
   /** The awaited moves that have happened, and to which the game has not yet had a turn to react. */
-  private unheard = 0
+  private readonly unheard = new InFlight(() => this.review())
   private held = 0
   private pending: { readonly take: () => void; readonly over: Promise<unknown> } | undefined
 
   constructor(
+    private readonly whole: MoveGate,
     private readonly scheduler: Scheduler,
     private readonly ending: AbortSignal,
   ) {
+    this.runs = whole.runs.part(() => this.review())
     // The session may end within a method of its inventory, and so in the middle of a move.
     onAbort(ending, () => void Promise.resolve().then(() => this.review()))
   }
 
   /** Whether no `run` is in flight. */
   get isIdle(): boolean {
-    return this.running === 0
+    return this.runs.isIdle
   }
 
   get allowsSnapshot(): boolean {
-    return this.isIdle && (this.unheard === 0 || this.ending.aborted)
+    return this.isIdle && (this.unheard.isIdle || this.ending.aborted)
   }
 
-  /** Runs an operation, starting synchronously unless a snapshot is waiting. */
+  /** Whether an awaited move has to call `outwaitHold` before it looks at the inventory. */
+  get isHeld(): boolean {
+    return this.whole.holdsAwaitedMoves && !this.ending.aborted
+  }
+
+  /** Waits for the end of a backup's hold, and returns whether the session is still open. @throws AbortedError */
+  async outwaitHold(aborting: AbortSignal | undefined): Promise<boolean> {
+    const { signal, release } = eitherSignal(this.ending, aborting)
+    await this.whole.whenOpen(signal).finally(release)
+    if (aborting?.aborted) throw new AbortedError('the signal fired during a backup; nothing has moved')
+    return !this.ending.aborted
+  }
+
+  /** Runs an operation, starting synchronously unless a snapshot or a hold is waiting. @throws why the session has ended */
   async run<Result>(operation: () => Result | Promise<Result>): Promise<Result> {
-    while (this.pending) await this.holdUntil(this.pending.over)
-    this.running += 1
-    try {
-      return await operation()
-    } finally {
-      this.running -= 1
-      this.review()
+    for (;;) {
+      this.ending.throwIfAborted()
+      if (this.whole.holdsRuns) await this.whole.whenOpen(this.ending)
+      else if (this.pending) await this.holdUntil(this.pending.over)
+      else break
     }
+    using _ = this.runs.enter()
+    return await operation()
   }
 
   /** Runs an awaited move, which calls `moving` in the turn in which it changes the inventory. Until then it delays no snapshot. */
   async move<Result>(call: (moving: () => void) => Promise<Result>): Promise<Result> {
     // While an operation is in flight, the move may be a part of it.
     while (this.pending && this.isIdle) await this.holdUntil(this.pending.over)
-    let hasMoved = false
+    let unheard: Disposable | undefined
     try {
       return await call(() => {
-        hasMoved = true
-        this.unheard += 1
+        unheard ??= this.unheard.enter()
       })
     } finally {
-      if (hasMoved)
-        this.scheduler.soon(() => {
-          this.unheard -= 1
-          this.review()
-        })
+      if (unheard) this.scheduler.soon(() => unheard![Symbol.dispose]())
     }
   }
 
