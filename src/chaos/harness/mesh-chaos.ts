@@ -3,19 +3,24 @@ import type { AddedKind, Chaos, Fault, StepOptions } from '../script.js'
 import { backUpWithSaves } from './backups.js'
 import { catchUp } from './catch-up.js'
 import * as backups from './faults/backups.js'
-import * as containers from './faults/containers.js'
 import * as disks from './faults/disks.js'
+import * as disposables from './faults/disposables.js'
 import * as network from './faults/network.js'
 import * as processes from './faults/processes.js'
 import { replace } from './faults/replacement.js'
 import { troubleStore } from './faults/store.js'
-import { type Deed, LastingFault } from './lasting-fault.js'
+import { type FaultRecipe, ScriptedFault } from './scripted-fault.js'
 import type { Stage } from './stage.js'
 
-/** Implements the interface for scripts on the servers of a stage. */
+/**
+ * Implements `Chaos`, whose doc comments describe each method, on the processes of one run. A method that returns a `Fault` only looks
+ * up its recipe in `faults/`. Nothing happens until the script begins that fault.
+ */
 export class MeshChaos implements Chaos {
   private readonly random: SeededRandom
-  private readonly lasting = new Set<() => Promise<void>>()
+  /** For each fault that has begun and not ended, the function that ends it. */
+  private readonly active = new Set<() => Promise<void>>()
+  /** By server, the copy of its data directory that `backUp` has made for `restoreDisk`. */
   private readonly backups = new Map<string, string>()
 
   constructor(private readonly stage: Stage) {
@@ -31,8 +36,8 @@ export class MeshChaos implements Chaos {
   }
 
   /** Ends the faults that the script has left, the latest first. */
-  async mendAll(): Promise<void> {
-    for (const end of [...this.lasting].reverse()) await end()
+  async endActiveFaults(): Promise<void> {
+    for (const end of [...this.active].reverse()) await end()
   }
 
   play(share: number, options?: StepOptions): Promise<void> {
@@ -48,15 +53,15 @@ export class MeshChaos implements Chaos {
   }
 
   putAway(): Promise<() => Promise<void>> {
-    return this.stage.requirePlayers().putAway()
+    return this.stage.requirePlayers().depositInNewVaults()
   }
 
   add(kind: AddedKind): Promise<string> {
-    return this.stage.progress.step(`a ${kind} server joins`, () => containers.addServer(this.stage, kind))
+    return this.stage.progress.step(`a ${kind} server joins`, () => disposables.addServer(this.stage, kind))
   }
 
   probeRecovery(): Promise<void> {
-    return this.stage.progress.step('the mesh recovers', () => containers.probeRecovery(this.stage))
+    return this.stage.progress.step('the mesh recovers', () => disposables.probeRecovery(this.stage))
   }
 
   async leader(): Promise<string> {
@@ -129,11 +134,11 @@ export class MeshChaos implements Chaos {
   }
 
   destroy(servers: readonly string[]): Fault {
-    return this.fault(containers.destroy(this.stage, servers))
+    return this.fault(disposables.destroy(this.stage, servers))
   }
 
   strand(server: string): Fault {
-    return this.fault(containers.strand(this.stage, server))
+    return this.fault(disposables.cutOffUntilRetired(this.stage, server))
   }
 
   freeze(servers: readonly string[]): Fault {
@@ -245,9 +250,9 @@ export class MeshChaos implements Chaos {
     this.backups.set(name, path)
   }
 
-  private fault(deed: Deed): Fault {
+  private fault(recipe: FaultRecipe): Fault {
     // A misspelt name must not give a fault that does nothing.
-    for (const name of deed.servers) this.stage.server(name)
-    return new LastingFault(this.stage, this.lasting, deed)
+    for (const name of recipe.servers) this.stage.server(name)
+    return new ScriptedFault(this.stage, this.active, recipe)
   }
 }

@@ -116,7 +116,7 @@ export class PlayerProxy {
   }
 
   /** See `Chaos.putAway`. */
-  async putAway(): Promise<() => Promise<void>> {
+  async depositInNewVaults(): Promise<() => Promise<void>> {
     const errand = ++this.errands
     const storages = Array.from({ length: ERRAND_VAULTS }, (_, index) => `vault:errand${errand}-${index}`)
     const run = (kind: 'insert' | 'take') =>

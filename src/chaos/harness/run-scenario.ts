@@ -43,7 +43,7 @@ export function runScenario(
     await progress.step(`${options.servers} servers start`, () => stage.open())
     const chaos = new MeshChaos(stage)
     await stage.orEnd(playScript(scenario, chaos))
-    await chaos.mendAll()
+    await chaos.endActiveFaults()
     const ending = await progress.step(
       'all faults have ended; the servers compare what they have',
       async () => converge(stage, await rest(stage)),

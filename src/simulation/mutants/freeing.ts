@@ -14,7 +14,7 @@ export const freeingMutants: readonly Mutant[] = [
     apply: (run) => {
       run.override(
         CellZeroing.prototype,
-        'isDone',
+        'isRemovable',
         () =>
           function (this: CellZeroing, row) {
             const { table } = this as unknown as {

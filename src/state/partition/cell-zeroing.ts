@@ -50,7 +50,7 @@ export class CellZeroing {
   }
 
   /** Whether a local cell is empty and no other cell depends on it, so that it can be removed. */
-  isDone(row: CellRow): boolean {
+  isRemovable(row: CellRow): boolean {
     const entry = this.table.entryOf(row)
     const value = this.table.counterValue(row)
     if (counterContribution(value) !== 0 || value.granted.length > 0) return false

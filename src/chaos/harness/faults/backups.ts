@@ -1,7 +1,7 @@
 import { ProcessFailure } from '../../../platform/forked-program.js'
 import { runOwnCommand } from '../../../platform/own-command.js'
 import { noteBackup, placeOfBackup } from '../backups.js'
-import type { Deed } from '../lasting-fault.js'
+import type { FaultRecipe } from '../scripted-fault.js'
 import type { Stage } from '../stage.js'
 import { kill } from './processes.js'
 import { seen } from './words.js'
@@ -12,7 +12,7 @@ const KILLED_HOLD_MS = 4_000
 const SLOW_DUMP = ['--saves-command', 'sleep 3', '--hold-ms', String(KILLED_HOLD_MS)]
 
 /** Leaves saves that only this server can reconcile, and no login that would have it do so. */
-export function crashAndStayAway(stage: Stage, name: string): Deed {
+export function crashAndStayAway(stage: Stage, name: string): FaultRecipe {
   const players = stage.requirePlayers()
   const server = stage.server(name)
   const begin = async () => {
@@ -36,7 +36,7 @@ export function crashAndStayAway(stage: Stage, name: string): Deed {
   return { title: `${name} has crashed, and its players stay away`, servers: [name], down: [name], begin }
 }
 
-export function killBackup(stage: Stage, copied: string): Deed {
+export function killBackup(stage: Stage, copied: string): FaultRecipe {
   const begin = async () => {
     const { command } = await beginSlowBackup(stage, copied)
     command.kill()
@@ -52,7 +52,7 @@ export function killBackup(stage: Stage, copied: string): Deed {
   }
 }
 
-export function killDuringBackup(stage: Stage, copied: string, victim: string): Deed {
+export function killDuringBackup(stage: Stage, copied: string, victim: string): FaultRecipe {
   const killing = kill(stage, [victim])
   const begin = async () => {
     const { command, path, start } = await beginSlowBackup(stage, copied)

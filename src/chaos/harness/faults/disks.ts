@@ -2,7 +2,7 @@ import { ProcessFailure } from '../../../platform/forked-program.js'
 import { copyTree, emptyDirectory, flipMiddleByte } from '../../../platform/temporary-directory.js'
 import type { DiskCondition } from '../../servers/faulty-disk.js'
 import type { ChaosServer } from '../chaos-server.js'
-import type { Deed } from '../lasting-fault.js'
+import type { FaultRecipe } from '../scripted-fault.js'
 import type { Stage } from '../stage.js'
 import { split } from './network.js'
 import { onRunning } from './processes.js'
@@ -11,11 +11,11 @@ import { list, seen, sum } from './words.js'
 /** A server that loses this file loses its identity as well. */
 const KEY_FILE = 'server.key'
 
-export function loseDisk(stage: Stage, name: string): Deed {
+export function loseDisk(stage: Stage, name: string): FaultRecipe {
   return changeDisk(stage, `${name} has lost its disk`, name, wipe)
 }
 
-export function restoreDisk(stage: Stage, name: string, backup: string | undefined): Deed {
+export function restoreDisk(stage: Stage, name: string, backup: string | undefined): FaultRecipe {
   if (backup === undefined) throw new ProcessFailure(`there is no backup of ${name}: call backUp before`)
   return changeDisk(stage, `the disk of ${name} is put back from a backup`, name, async ({ dataDir }) => {
     await copyTree(backup, dataDir)
@@ -24,7 +24,7 @@ export function restoreDisk(stage: Stage, name: string, backup: string | undefin
 }
 
 /** The server must refuse to start. Its operator then does what the message says, and empties the directory. */
-export function flipByte(stage: Stage, name: string): Deed {
+export function flipByte(stage: Stage, name: string): FaultRecipe {
   return changeDisk(stage, `a byte in the journal of ${name} is flipped`, name, async (server) => {
     const file = (await stage.environment.disk.list(server.dataDir)).findLast((each) =>
       each.startsWith('journal-'),
@@ -39,7 +39,7 @@ export function flipByte(stage: Stage, name: string): Deed {
 }
 
 /** Asks all running servers, since only one on the side of the majority can retire another. */
-export function retire(stage: Stage, name: string): Deed {
+export function retire(stage: Stage, name: string): FaultRecipe {
   return changeDisk(stage, `${name} is lost and retired`, name, async (server) => {
     await stage.until(`the retirement of ${name}`, async () =>
       (await Promise.all(stage.awake.map((other) => other.call('retire', name)))).includes(true),
@@ -48,7 +48,7 @@ export function retire(stage: Stage, name: string): Deed {
   })
 }
 
-export function tearWrite(stage: Stage, name: string): Deed {
+export function tearWrite(stage: Stage, name: string): FaultRecipe {
   const server = stage.server(name)
   const begin = async () => {
     const bytes = await server.call('tear', undefined)
@@ -61,7 +61,11 @@ export function tearWrite(stage: Stage, name: string): Deed {
   return { title: `${name} dies in the middle of a write`, servers: [name], down: [name], begin }
 }
 
-export function troubleDisks(stage: Stage, servers: readonly string[], condition: 'slow' | 'full'): Deed {
+export function troubleDisks(
+  stage: Stage,
+  servers: readonly string[],
+  condition: 'slow' | 'full',
+): FaultRecipe {
   const set = (to: DiskCondition) =>
     onRunning(stage, servers, (server) => {
       server.isStalled = to === 'full'
@@ -88,7 +92,7 @@ export function troubleDisks(stage: Stage, servers: readonly string[], condition
 }
 
 /** The original and its clone meet different halves. The clone stops before the network heals, and the original takes over. */
-export function clone(stage: Stage, name: string, others: readonly string[]): Deed {
+export function clone(stage: Stage, name: string, others: readonly string[]): FaultRecipe {
   const original = stage.server(name)
   const servers = [...stage.servers.keys()]
   const sides = [servers.filter((each) => !others.includes(each)), others] as const
@@ -127,7 +131,7 @@ function changeDisk(
   title: string,
   name: string,
   change: (server: ChaosServer) => Promise<string[]>,
-): Deed {
+): FaultRecipe {
   const server = stage.server(name)
   const begin = async () => {
     await server.kill()

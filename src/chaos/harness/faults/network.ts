@@ -1,8 +1,8 @@
 import type { SeededRandom } from '../../../base/util/seeded-random.js'
 import type { Lane } from '../../../platform/link-proxy.js'
 import { dropPackets } from '../../../platform/network-namespace.js'
-import type { Deed } from '../lasting-fault.js'
 import { BACKEND } from '../links.js'
+import type { FaultRecipe } from '../scripted-fault.js'
 import type { Stage } from '../stage.js'
 import { list, seen, sum, theyAre } from './words.js'
 
@@ -13,18 +13,18 @@ const SLOW_BYTES_PER_SECOND = 100_000
 type Names = readonly string[]
 
 /** A backend is on the side of `some`. */
-export function split(stage: Stage, some: Names, others: Names): Deed {
+export function split(stage: Stage, some: Names, others: Names): FaultRecipe {
   const near = stage.backend ? [...some, BACKEND] : some
   return cut(`${theyAre(near)} cut off from ${list(others)}`, [some, others], bothWays(stage, near, others))
 }
 
 /** A backend is on the side of `to`. */
-export function cutOneWay({ backend, network }: Stage, from: Names, to: Names): Deed {
+export function cutOneWay({ backend, network }: Stage, from: Names, to: Names): FaultRecipe {
   const far = backend ? [BACKEND] : to
   return cut(`nothing from ${list(from)} arrives at ${list(far)}`, [from, to], network.between(from, far))
 }
 
-export function slow(stage: Stage, servers: Names, random: SeededRandom): Deed {
+export function slow(stage: Stage, servers: Names, random: SeededRandom): FaultRecipe {
   const begin = async () => {
     const lanes = bothWays(stage, servers, everybody(stage))
     const passed = () => sum(lanes.map(({ passedBytes }) => passedBytes))
@@ -39,7 +39,7 @@ export function slow(stage: Stage, servers: Names, random: SeededRandom): Deed {
   return { title: `the network of ${list(servers)} is slow`, servers, begin }
 }
 
-export function reset(stage: Stage, servers: Names): Deed {
+export function reset(stage: Stage, servers: Names): FaultRecipe {
   const begin = async () => {
     const connections = stage.network.reset(servers, everybody(stage))
     return async () => seen(connections, 'connections were reset')
@@ -47,7 +47,7 @@ export function reset(stage: Stage, servers: Names): Deed {
   return { title: `the connections of ${list(servers)} are reset`, servers, begin }
 }
 
-export function reorder(stage: Stage, servers: Names, random: SeededRandom): Deed {
+export function reorder(stage: Stage, servers: Names, random: SeededRandom): FaultRecipe {
   const begin = async () => {
     let late = 0
     const connectDelayMs = () => {
@@ -64,7 +64,7 @@ export function reorder(stage: Stage, servers: Names, random: SeededRandom): Dee
   return { title: `new connections of ${list(servers)} overtake each other`, servers, begin }
 }
 
-export function losePackets({ servers }: Stage, share: number): Deed {
+export function losePackets({ servers }: Stage, share: number): FaultRecipe {
   const begin = async () => {
     const end = await dropPackets(share)
     return async () => seen(await end(), 'packets were dropped')
@@ -72,7 +72,7 @@ export function losePackets({ servers }: Stage, share: number): Deed {
   return { title: `the kernel drops ${100 * share} % of all packets`, servers: [...servers.keys()], begin }
 }
 
-function cut(title: string, sides: readonly [Names, Names], lanes: readonly Lane[]): Deed {
+function cut(title: string, sides: readonly [Names, Names], lanes: readonly Lane[]): FaultRecipe {
   const bytes = () => sum(lanes.map(({ heldBytes }) => heldBytes))
   const connections = () => sum(lanes.map(({ heldConnections }) => heldConnections))
   const begin = async () => {

@@ -1,27 +1,27 @@
 import { ProcessFailure } from '../../../platform/forked-program.js'
 import type { ChaosServer } from '../chaos-server.js'
-import type { Deed } from '../lasting-fault.js'
+import type { FaultRecipe } from '../scripted-fault.js'
 import type { Stage } from '../stage.js'
 import { list, seen, sum, theyAre } from './words.js'
 
 type Names = readonly string[]
 
-export function kill(stage: Stage, servers: Names): Deed {
+export function kill(stage: Stage, servers: Names): FaultRecipe {
   return gone(stage, `${theyAre(servers)} killed`, servers, (server) => server.kill())
 }
 
-export function stop(stage: Stage, servers: Names): Deed {
+export function stop(stage: Stage, servers: Names): FaultRecipe {
   return gone(stage, `${theyAre(servers)} stopped and started again`, servers, (server) => server.stop())
 }
 
-export function changeVersion(stage: Stage, name: string, to: 'upgraded' | 'downgraded'): Deed {
+export function changeVersion(stage: Stage, name: string, to: 'upgraded' | 'downgraded'): FaultRecipe {
   return gone(stage, `${name} is ${to}`, [name], (server) => {
     server.previous = to === 'upgraded' ? undefined : ''
     return server.stop()
   })
 }
 
-export function freeze(stage: Stage, servers: Names): Deed {
+export function freeze(stage: Stage, servers: Names): FaultRecipe {
   const begin = async () => {
     const frozen = servers.map((name) => stage.server(name))
     for (const server of frozen) server.freeze()
@@ -37,7 +37,7 @@ export function freeze(stage: Stage, servers: Names): Deed {
   return { title: `${theyAre(servers)} frozen`, servers, down: servers, begin }
 }
 
-export function stall(stage: Stage, name: string): Deed {
+export function stall(stage: Stage, name: string): FaultRecipe {
   const players = stage.requirePlayers()
   const frozen = freeze(stage, [name])
   const begin = async () => {
@@ -56,7 +56,7 @@ export function stall(stage: Stage, name: string): Deed {
   return { ...frozen, title: `the game on ${name} stalls`, begin }
 }
 
-export function setClock(stage: Stage, name: string, offsetMs: number): Deed {
+export function setClock(stage: Stage, name: string, offsetMs: number): FaultRecipe {
   const set = (offset: number) =>
     onRunning(stage, [name], (server) => server.call('clock', { offsetMs: offset }))
   const begin = async () => {
@@ -69,7 +69,7 @@ export function setClock(stage: Stage, name: string, offsetMs: number): Deed {
   return { title: `the clock of ${name} is off by ${offsetMs / 1000} s`, servers: [name], begin }
 }
 
-export function slowTicks(stage: Stage, servers: Names): Deed {
+export function slowTicks(stage: Stage, servers: Names): FaultRecipe {
   const set = (isSlow: boolean) => onRunning(stage, servers, (server) => server.call('slowTicks', isSlow))
   const begin = async () => {
     await set(true)
@@ -78,7 +78,7 @@ export function slowTicks(stage: Stage, servers: Names): Deed {
   return { title: `the game on ${list(servers)} has five ticks a second`, servers, begin }
 }
 
-export function loseBackend(stage: Stage, how: 'killed' | 'frozen'): Deed {
+export function loseBackend(stage: Stage, how: 'killed' | 'frozen'): FaultRecipe {
   const { backend } = stage
   if (!backend) throw new ProcessFailure('this fault needs --backend')
   const begin = async () => {
@@ -114,7 +114,7 @@ function gone(
   title: string,
   servers: Names,
   end: (server: ChaosServer) => Promise<void>,
-): Deed {
+): FaultRecipe {
   const begin = async () => {
     const startMs = stage.now()
     await onRunning(stage, servers, end)

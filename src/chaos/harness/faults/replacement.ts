@@ -1,10 +1,10 @@
 import { ProcessFailure } from '../../../platform/forked-program.js'
-import type { Deed } from '../lasting-fault.js'
+import type { FaultRecipe } from '../scripted-fault.js'
 import type { Stage } from '../stage.js'
 import { seen } from './words.js'
 
 /** A step of a rolling deployment. The new server takes players as soon as it is linked, which is sooner than it should. */
-export function replace(stage: Stage, name: string): Deed {
+export function replace(stage: Stage, name: string): FaultRecipe {
   const old = stage.server(name)
   const successor = stage.claimName()
   const begin = async () => {

@@ -2,8 +2,8 @@ import { pause } from '../../../base/util/deadline.js'
 import { openMariadb, openPostgres } from '../../players/database-pools.js'
 import type { StoreCondition } from '../../players/player-store.js'
 import type { ChaosBackend } from '../chaos-backend.js'
-import type { Deed } from '../lasting-fault.js'
 import { DATABASE } from '../links.js'
+import type { FaultRecipe } from '../scripted-fault.js'
 import type { Stage } from '../stage.js'
 import { seen, sum } from './words.js'
 
@@ -14,7 +14,7 @@ const HEAD_START_MS = 200
 type Trouble = Exclude<StoreCondition, 'good'>
 type Mend = () => unknown
 
-export function troubleStore(stage: Stage, trouble: Trouble): Deed {
+export function troubleStore(stage: Stage, trouble: Trouble): FaultRecipe {
   const { database } = stage
   const set = (condition: StoreCondition) =>
     Promise.all(stage.awake.map((server) => server.call('store', condition)))

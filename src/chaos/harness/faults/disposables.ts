@@ -2,7 +2,7 @@ import { ProcessFailure } from '../../../platform/forked-program.js'
 import { removeTree } from '../../../platform/temporary-directory.js'
 import type { AddedKind } from '../../script.js'
 import type { ChaosServer } from '../chaos-server.js'
-import type { Deed } from '../lasting-fault.js'
+import type { FaultRecipe } from '../scripted-fault.js'
 import { PATIENCE_MS, type Stage } from '../stage.js'
 import { split } from './network.js'
 import { list, seen, theyAre } from './words.js'
@@ -18,7 +18,7 @@ export async function addServer(stage: Stage, kind: AddedKind): Promise<string> 
   return name
 }
 
-export function destroy(stage: Stage, names: readonly string[]): Deed {
+export function destroy(stage: Stage, names: readonly string[]): FaultRecipe {
   const servers = names.map((name) => disposable(stage, name))
   const begin = async () => {
     const startMs = stage.now()
@@ -32,7 +32,7 @@ export function destroy(stage: Stage, names: readonly string[]): Deed {
   return { title, servers: names, down: names, lostDisk: names, begin }
 }
 
-export function strand(stage: Stage, name: string): Deed {
+export function cutOffUntilRetired(stage: Stage, name: string): FaultRecipe {
   const server = disposable(stage, name)
   const players = stage.requirePlayers()
   const begin = async () => {

@@ -2,7 +2,7 @@ import type { Fault, StepOptions } from '../script.js'
 import type { Stage } from './stage.js'
 
 /** The description and the implementation of a fault. */
-export interface Deed {
+export interface FaultRecipe {
   /** A clause that can follow "while", such as `s1 is frozen`. */
   readonly title: string
   readonly servers: readonly string[]
@@ -15,11 +15,12 @@ export interface Deed {
 }
 
 /** One fault of a run. It goes into the history when it is over. */
-export class LastingFault implements Fault {
+export class ScriptedFault implements Fault {
   constructor(
     private readonly stage: Stage,
-    private readonly lasting: Set<() => Promise<void>>,
-    private readonly deed: Deed,
+    /** Holds the function that ends this fault for as long as it lasts. */
+    private readonly active: Set<() => Promise<void>>,
+    private readonly recipe: FaultRecipe,
   ) {}
 
   async for(share: number, options?: StepOptions): Promise<void> {
@@ -29,15 +30,15 @@ export class LastingFault implements Fault {
   }
 
   async begin(): Promise<() => Promise<void>> {
-    const { stage, lasting, deed } = this
-    const { title, servers, down = [], lostDisk = [], cloned, sides } = deed
+    const { stage, active, recipe } = this
+    const { title, servers, down = [], lostDisk = [], cloned, sides } = recipe
     stage.progress.begin(title)
     const start = stage.now()
-    const mend = await stage.orEnd(deed.begin())
+    const mend = await stage.orEnd(recipe.begin())
     let ending: Promise<void> | undefined
     const end = () => {
       ending ??= (async () => {
-        lasting.delete(end)
+        active.delete(end)
         const effects = await stage.orEnd(mend())
         stage.faults.push({
           type: 'fault',
@@ -55,7 +56,7 @@ export class LastingFault implements Fault {
       })()
       return ending
     }
-    lasting.add(end)
+    active.add(end)
     return end
   }
 }
