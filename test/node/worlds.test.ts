@@ -37,6 +37,26 @@ t.test('a world comes to a running server with its data, and stays after a resta
   t.equal(chest(again).quantity(DIRT), 60n)
 })
 
+t.test('a server that cannot record its worlds says so once, and keeps trying', async (t) => {
+  await using mesh = new TestMesh()
+  const { a } = await netherOnA(mesh)
+  const said: string[] = []
+  const note = (_fields: object, message: string) => void said.push(message)
+  const c = await mesh.start('c', {
+    role: 'member',
+    logger: { debug() {}, info: note, warn: note, error: note },
+  })
+  await mesh.passUntil(c.ready)
+  const adding = t.rejects(c.worlds.add('nether'))
+  for (const other of ['a', 'b']) mesh.cut('c', other)
+  await mesh.pass(60_000)
+  t.equal(said.filter((message) => message.includes('which worlds this server hosts')).length, 1)
+  mesh.heal()
+  await mesh.passUntil(adding)
+  await mesh.pass(30_000)
+  t.same(a.worlds.otherHosts('nether'), ['c'])
+})
+
 t.test('a dropped world leaves nothing behind, and can come back', async (t) => {
   await using mesh = new TestMesh()
   const { a, b } = await netherOnA(mesh)
