@@ -1,6 +1,7 @@
 import { SiloMeshError } from '../base/model/errors.js'
 import { serverOfReplica } from '../base/model/identity.js'
 import type { Logger } from '../base/model/logger.js'
+import { LAST_LINES_MS } from '../base/model/timings.js'
 import type { Environment, Timer } from '../base/ports/environment.js'
 import { holdsWithin, type Limit } from '../base/util/deadline.js'
 import type { DurableState } from '../durable/commit/durable-state.js'
@@ -20,8 +21,6 @@ export const KEEPERS_FED = 2
 export const PASSED_BYTES_A_SECOND = 256 * 1024
 /** A keeper that is new, or has been away, gets about this much of the past. */
 export const MAX_BACKLOG_BYTES = 8 * 1024 * 1024
-/** How long a server that leaves waits for a keeper to hold its last lines. */
-export const DEPARTURE_WAIT_MS = 5_000
 /** The same at a plain stop, whose directory keeps the lines, and for the second keeper. */
 const STOP_WAIT_MS = 1_000
 const TICK_MS = 500
@@ -108,7 +107,7 @@ export class LineSender {
       for (const [keeper, feed] of behind) void this.step(keeper, feed)
       return behind.length === 0 || (heldMs !== undefined && nowMs - heldMs >= STOP_WAIT_MS)
     }
-    await holdsWithin(environment, isOver, isLeaving ? DEPARTURE_WAIT_MS : STOP_WAIT_MS, 5)
+    await holdsWithin(environment, isOver, isLeaving ? LAST_LINES_MS : STOP_WAIT_MS, 5)
     return heldMs !== undefined
   }
 

@@ -1,8 +1,9 @@
 import t from 'tap'
+import { LAST_LINES_MS } from '../../src/base/model/timings.js'
 import { SHARED_PARTITION } from '../../src/durable/commit/partitions.js'
 import { historyOf, overlaps } from '../../src/history/core/server-history.js'
 import { LineKeeper } from '../../src/history/line-keeper.js'
-import { DEPARTURE_WAIT_MS, LineSender, PASSED_BYTES_A_SECOND } from '../../src/history/line-sender.js'
+import { LineSender, PASSED_BYTES_A_SECOND } from '../../src/history/line-sender.js'
 import type { MeshLedgerEntry } from '../../src/index.js'
 import { coreOf } from '../../src/node/internals.js'
 import { DIAMOND, historyMesh, linesOf, MEMORY_ONLY, STEVE } from './history-mesh.js'
@@ -124,7 +125,7 @@ t.test('a departure waits five seconds for a keeper, and then leaves with a warn
   node.storage('vault').deposit(DIAMOND, 1, STEVE)
   const report = await mesh.passUntil(node.stop({ depart: true }))
   t.match(report, { notLeft: undefined, lostLines: /no keeper has confirmed them in time/ })
-  t.equal(Math.round(waitedMs / 100) * 100, DEPARTURE_WAIT_MS, 'in virtual time')
+  t.equal(Math.round(waitedMs / 100) * 100, LAST_LINES_MS, 'in virtual time')
   t.ok(warnings.some((text) => text.includes('loses ledger lines')))
   await retired()
   t.match((await search()).servers.at(-1), { serverId: 'zone', state: 'gone', missing: [{}] })

@@ -67,3 +67,40 @@ export const HAND_OVER_MS = 5_000
 export const PACK_AT_STOP_MS = 15_000
 /** When a supervised node that has not stopped kills itself, which its journal makes safe. The difference is for the last snapshot. */
 export const SUPERVISED_STOP_MS = PACK_AT_STOP_MS + 5_000
+/** How long a stopping server waits for its last messages to leave. */
+export const CLOSE_LINKS_MS = 1_500
+/** The time that the manual tells a process manager to allow for a stop. */
+export const STOP_GRACE_MS = 30_000
+
+// A departure, which also takes the last saves, the undo, the hand-over and the closing of links from a stop.
+
+/** How long a departure waits to hear of the Raft group, then for its majority, and at least for the write that records it. */
+export const DEPARTURE_QUORUM_MS = 5_000
+/** How long other servers get to confirm that they hold its worlds, and later all of its writes. */
+export const DEPARTURE_HELD_MS = 10_000
+/** How long it waits for a newly linked peer to announce its replica. */
+export const MEET_RECEIVERS_MS = 2_000
+/** How long it waits for its debts to be covered. */
+export const SETTLE_BEFORE_LEAVING_MS = 2_000
+/** How long a hand-over waits for the other keepers once one has acknowledged a write. */
+export const LAST_KEEPER_MS = 500
+/** How long a keeper gets to confirm the last lines of its ledger. */
+export const LAST_LINES_MS = 5_000
+/** The least time that it waits to be removed from the voters. */
+export const GIVE_UP_VOTE_MS = 10_000
+/** The limit for its writes, its vote and its record together. Each gets the time that the earlier ones leave, since peers may still be merging the handed rights. */
+export const LEAVE_GROUP_MS = DEPARTURE_HELD_MS + GIVE_UP_VOTE_MS + DEPARTURE_QUORUM_MS
+
+/** The longest that each step of a departure waits for a store or a peer, in their order. */
+export const DEPARTURE_STEPS_MS = {
+  askMajority: 2 * DEPARTURE_QUORUM_MS,
+  lastSaves: LAST_SAVES_MS,
+  undo: UNDO_AT_STOP_MS + UNDO_BORROW_MS,
+  worlds: DEPARTURE_HELD_MS,
+  rights: MEET_RECEIVERS_MS + SETTLE_BEFORE_LEAVING_MS + HAND_OVER_MS + LAST_KEEPER_MS + HAND_OVER_MS,
+  ledger: LAST_LINES_MS,
+  group: LEAVE_GROUP_MS,
+  links: CLOSE_LINKS_MS,
+} as const
+/** The time that the manual and the files in `deploy` allow for a departure. What its steps leave is for the last snapshot. */
+export const DEPARTURE_GRACE_MS = 90_000

@@ -1,6 +1,11 @@
 import { type ReplicaId, serverOfReplica } from '../../base/model/identity.js'
 import type { Logger } from '../../base/model/logger.js'
-import { HAND_OVER_MS } from '../../base/model/timings.js'
+import {
+  HAND_OVER_MS,
+  LAST_KEEPER_MS,
+  MEET_RECEIVERS_MS,
+  SETTLE_BEFORE_LEAVING_MS,
+} from '../../base/model/timings.js'
 import type { Environment } from '../../base/ports/environment.js'
 import type { ProbeEvents } from '../../base/ports/probe.js'
 import { holdsWithin } from '../../base/util/deadline.js'
@@ -65,10 +70,6 @@ export interface HandOverResult {
 
 type Given = [server: string, position: WritePosition]
 
-/** How long a server that leaves waits for its debts to be covered. */
-export const SETTLE_BEFORE_LEAVING_MS = 2_000
-/** How long a leaving server waits for a newly linked peer to announce its replica. */
-const MEET_MS = 2_000
 /** How long it waits for the journal or for a new pack of dormant storages, before it goes on to further ones. */
 const PACKING_MS = 120_000
 /** A stop makes no grants in this last part of its time, so that the earlier ones can still arrive. */
@@ -77,8 +78,6 @@ const DELIVERY_MS = 1_000
 const ANNOUNCE_MS = 500
 /** How long a stop waits for the first keeper to acknowledge a write. */
 const FIRST_ANSWER_MS = 2_000
-/** How long a hand-over waits for the other keepers once one has acknowledged a write. */
-const LAST_ANSWER_MS = 500
 const LOOK_EVERY_MS = 10
 /** Items in one turn of the event loop: a millisecond or two. */
 const ITEMS_PER_TURN = 1_000
@@ -107,7 +106,7 @@ export class HandOver {
    * before the peer's member cell has arrived.
    */
   async findsReceivers(): Promise<boolean> {
-    await this.until(() => this.hasReceivers() || !this.options.areMoreExpected(), MEET_MS)
+    await this.until(() => this.hasReceivers() || !this.options.areMoreExpected(), MEET_RECEIVERS_MS)
     return this.hasReceivers()
   }
 
@@ -201,7 +200,7 @@ export class HandOver {
     const { keepers, partitions, receivers } = this.options
     const candidates = () => [...partitions.values()].map((each) => [...keepers(each), ...receivers(each)])
     await this.until(() => candidates().every((all) => all.length === 0 || this.able(all).length > 0), forMs)
-    await this.until(() => candidates().every((all) => this.able(all).length === all.length), LAST_ANSWER_MS)
+    await this.until(() => candidates().every((all) => this.able(all).length === all.length), LAST_KEEPER_MS)
   }
 
   /** Leaves out the keepers that have acknowledged no write since the hand-over began, or have ceased to. */

@@ -12,6 +12,7 @@
 import { CertificateError, ConfigError, type RefusalReason } from '../../base/model/errors.js'
 import { type ReplicaId, replicaId } from '../../base/model/identity.js'
 import { SWARM_SCHEME } from '../../base/model/swarm-address.js'
+import { CLOSE_LINKS_MS } from '../../base/model/timings.js'
 import type { Channel, ChannelHandler, Listener } from '../../base/ports/environment.js'
 import { armLimit, pause } from '../../base/util/deadline.js'
 import { Admission } from './admission.js'
@@ -50,8 +51,6 @@ const DEFLATE_FEATURE = 'deflate'
  * milliseconds.
  */
 export const MAX_GREETINGS = 64
-/** How long `stop` waits for the last messages to leave. */
-const STOP_TIMEOUT_MS = 1_500
 
 /**
  * Keeps one link to each server it can reach: listens, dials, greets, refuses, reconnects.
@@ -238,7 +237,7 @@ export class LinkManager {
     const end = () => allEnded.abort()
     Promise.all(ends).then(end, end)
     const { scheduler } = this.options.environment
-    await Promise.all([this.listener?.close(), pause(scheduler, STOP_TIMEOUT_MS, allEnded.signal)])
+    await Promise.all([this.listener?.close(), pause(scheduler, CLOSE_LINKS_MS, allEnded.signal)])
     await Promise.all(this.ways.relays.map(({ relay }) => relay.stop()))
   }
 

@@ -1,5 +1,11 @@
 import { DepartureRefusedError, NoQuorumError, SiloMeshError } from '../../base/model/errors.js'
 import { serverOfReplica } from '../../base/model/identity.js'
+import {
+  DEPARTURE_HELD_MS,
+  DEPARTURE_QUORUM_MS,
+  GIVE_UP_VOTE_MS,
+  LEAVE_GROUP_MS,
+} from '../../base/model/timings.js'
 import type { Environment } from '../../base/ports/environment.js'
 import { holdsWithin } from '../../base/util/deadline.js'
 import type { GroupGuard } from '../../consensus/group/group-guard.js'
@@ -18,13 +24,6 @@ import type { HostedWorlds } from '../worlds/hosted-worlds.js'
 import { forgetLeaving, noteLeaving } from './interrupted-leave.js'
 import type { ReturnedServer } from './returned-server.js'
 
-/** How long a leaving server waits for a peer to acknowledge all of its writes. */
-const HELD_MS = 10_000
-/** The least time that it waits to be removed from the voters, and for a majority. */
-const UNCOUNTED_MS = 10_000
-const QUORUM_MS = 5_000
-/** The limit for all three steps. Each gets the time that the earlier ones leave, since peers may still be merging the handed rights. */
-const LEAVE_MS = HELD_MS + UNCOUNTED_MS + QUORUM_MS
 const BEING_RETIRED =
   'an operator is retiring it. `silo-mesh status` on another server shows when that is over'
 const LEAVE_AGAIN =
@@ -58,7 +57,11 @@ export async function requireMayLeave(core: LeavingParts): Promise<void> {
     )
   // Without a strong group, the departure is recorded only in the server's member cell. A server that is ready may
   // still be about to join a group, which the barrier waits for. A link that is new has yet to tell of the group.
-  await holdsWithin(environment, () => groups.hasHeardOfGroup || groups.hasAllAdvertisements, QUORUM_MS)
+  await holdsWithin(
+    environment,
+    () => groups.hasHeardOfGroup || groups.hasAllAdvertisements,
+    DEPARTURE_QUORUM_MS,
+  )
   if (core.stopping) return
   if (!groups.hasHeardOfGroup) {
     if (groups.hasAnyAdvertisement) return
@@ -67,7 +70,7 @@ export async function requireMayLeave(core: LeavingParts): Promise<void> {
       'no other server has answered since it was linked. Stop it instead, or leave when one answers',
     )
   }
-  await registry.parts.store.barrier({ timeoutMs: QUORUM_MS }).catch((cause: unknown) => {
+  await registry.parts.store.barrier({ timeoutMs: DEPARTURE_QUORUM_MS }).catch((cause: unknown) => {
     const advice = groups.knowsOfGroup
       ? 'no majority of the Raft group answers. Wait for it, or stop this server instead'
       : 'no linked server belongs to the Raft group. Wait for one, or restart this server first if the group is gone for good'
@@ -130,12 +133,16 @@ export async function handOverWorlds(core: LeavingParts): Promise<string | undef
   const { config, durableState, environment, groups } = core
   if (!groups.hasHeardOfGroup) return undefined
   const { committer, partitions } = durableState
-  const untilMs = environment.clock.monotonicMs() + HELD_MS
+  const untilMs = environment.clock.monotonicMs() + DEPARTURE_HELD_MS
   await committer.whenIdle()
   const problems = partitions.worlds().map(async (world) => {
     const hosted = () => partitions.byName.get(partitionOfWorld(world))
     // A drop that is under way uses the same entry.
-    await holdsWithin(environment, () => (hosted()?.takes ?? 'everything') === 'everything', HELD_MS)
+    await holdsWithin(
+      environment,
+      () => (hosted()?.takes ?? 'everything') === 'everything',
+      DEPARTURE_HELD_MS,
+    )
     const partition = hosted()
     // Nobody counts on a disposable server for the writes of others.
     if (!partition || (config.disposable && partition.ownReplica.known === 0)) return undefined
@@ -178,13 +185,17 @@ function isHeld({ durableState, gossip, links, view, worlds }: LeavingParts): bo
 export async function leaveMesh(core: LeavingParts): Promise<string | undefined> {
   const { config, durableState, environment, registry } = core
   const { replica } = durableState.incarnation
-  const untilMs = environment.clock.monotonicMs() + LEAVE_MS
+  const untilMs = environment.clock.monotonicMs() + LEAVE_GROUP_MS
   const restMs = () => untilMs - environment.clock.monotonicMs()
   const unheld = await awaitHolder(core)
   // Give up the vote first. Peers refuse a fenced server, so a group that still needed its vote would be stuck for
   // good.
   if (
-    !(await holdsWithin(environment, () => givesUpVote(core), Math.max(UNCOUNTED_MS, restMs() - QUORUM_MS)))
+    !(await holdsWithin(
+      environment,
+      () => givesUpVote(core),
+      Math.max(GIVE_UP_VOTE_MS, restMs() - DEPARTURE_QUORUM_MS),
+    ))
   )
     return `it still has a vote${unheld ? ', and may still hold rights' : ''}. ${LEAVE_AGAIN}`
   // A fence would shut out the writes that only this server has.
@@ -195,7 +206,7 @@ export async function leaveMesh(core: LeavingParts): Promise<string | undefined>
   const unrecorded = `its departure may not be recorded. If another server still lists it, run \`silo-mesh members retire ${serverId}\` there`
   try {
     if (directory !== undefined) await noteLeaving(environment.disk, directory, replica)
-    const limits = { timeoutMs: Math.max(QUORUM_MS, restMs()), signal: core.returned.signal }
+    const limits = { timeoutMs: Math.max(DEPARTURE_QUORUM_MS, restMs()), signal: core.returned.signal }
     await change(registry.parts, 'departure', limits, () =>
       planFences({ store: registry.parts.store, view: core.view }, serverId, [replica]),
     )
@@ -216,7 +227,7 @@ export async function leaveMesh(core: LeavingParts): Promise<string | undefined>
 /** Waits until other servers hold all writes, which include the handed rights. Returns the problem if they do not. */
 export async function awaitHolder(core: LeavingParts): Promise<string | undefined> {
   await core.durableState.committer.whenIdle()
-  if (await holdsWithin(core.environment, () => isHeld(core), HELD_MS)) return undefined
+  if (await holdsWithin(core.environment, () => isHeld(core), DEPARTURE_HELD_MS)) return undefined
   return `no other server is known to hold all of its writes and rights. ${LEAVE_AGAIN}`
 }
 

@@ -5,11 +5,8 @@ import { ArrivalHistory } from '../../../src/mesh/gossip/core/failure-detector.j
 import { DEAD_PHI } from '../../../src/mesh/gossip/gossip-driver.js'
 import { TestMesh } from '../../../src/testing/test-mesh.js'
 
-const java = (file: string) =>
-  readFileSync(
-    new URL(`../../../../integrations/java/src/main/java/silomesh/${file}.java`, import.meta.url),
-    'utf8',
-  )
+const read = (path: string) => readFileSync(new URL(`../../../../${path}`, import.meta.url), 'utf8')
+const java = (file: string) => read(`integrations/java/src/main/java/silomesh/${file}.java`)
 
 /** The silence after which the failure detector gives up a server whose heartbeats had been regular. */
 function deadAfterMs({
@@ -38,6 +35,27 @@ t.test('each step of a stop ends before the limit around it', async (t) => {
   t.strictSame(
     limits,
     [...new Set(limits)].sort((left, right) => left - right),
+  )
+})
+
+t.test('the steps of a stop and of a departure fit into the grace periods', async (t) => {
+  const snapshotMs = timings.SUPERVISED_STOP_MS - timings.PACK_AT_STOP_MS
+  const departureMs = Object.values(timings.DEPARTURE_STEPS_MS).reduce((sum, ms) => sum + ms)
+  t.ok(timings.LAST_SAVES_MS + timings.SUPERVISED_STOP_MS <= timings.STOP_GRACE_MS)
+  t.ok(departureMs + snapshotMs <= timings.DEPARTURE_GRACE_MS, `${departureMs} ms`)
+})
+
+t.test('the manual and the files for deployment advise those periods', async (t) => {
+  const [stop, departure] = [timings.STOP_GRACE_MS / 1_000, timings.DEPARTURE_GRACE_MS / 1_000]
+  t.match(read('deploy/compose.yml'), `stop_grace_period: ${departure}s`)
+  t.match(read('deploy/silo-mesh@.service'), `TimeoutStopSec=${departure}\n`)
+  t.match(read('docs/operations/deploying.md'), `kill_timeout: ${timings.DEPARTURE_GRACE_MS}`)
+  t.match(read('docs/operations/deploying.md'), `terminationGracePeriodSeconds: ${departure}\``)
+  const page = read('docs/operations/stopping.md')
+  t.match(page, `| **${stop} s** | **${departure} s** |`)
+  t.strictSame(
+    [...page.matchAll(/\| ([\d.]+) s \|$/gm)].map(([, seconds]) => 1_000 * Number(seconds)),
+    Object.values(timings.DEPARTURE_STEPS_MS),
   )
 })
 
