@@ -7,6 +7,8 @@ export const MIN_REST_US = 1_000_000
 export const MAX_REST_US = 60_000_000
 /** The delay begins again at its minimum when nothing has come back for this long. */
 const QUIET_US = 2 * MAX_REST_US
+/** An item that has not come back for this long has left the cycle. It may rest in each of the other storages on its way. */
+const GONE_US = 60 * MAX_REST_US
 
 /**
  * Applies exponential backoff to a cycle of transfers. When a transfer empties its source of an item that other
@@ -17,8 +19,8 @@ const QUIET_US = 2 * MAX_REST_US
 export class CycleBackoff {
   /**
    * The kinds that other transfers will bring back, each with the time at which it left, oldest first. They go by their keys,
-   * because the row of an item may be collected while the item is away. A long cycle takes many minutes, so a kind stays
-   * until it has returned, or until its place among `MAX_CIRCLING` is needed.
+   * because the row of an item may be collected while the item is away. A kind stays until it has returned, or for
+   * `GONE_US`. Beyond `MAX_CIRCLING`, further ones are moved on at once.
    */
   private readonly expected = new Map<string, number>()
   /** The keys of the items that have returned and are held back now, for up to a minute. */
@@ -33,21 +35,21 @@ export class CycleBackoff {
 
   /** Records that the last of this item has moved on and is expected back. */
   expect(item: string, nowUs: number): void {
-    if (this.expected.size >= MAX_CIRCLING) {
-      const [oldest, leftUs] = this.expected.entries().next().value!
-      if (nowUs - leftUs < QUIET_US) return
-      this.expected.delete(oldest)
-    }
+    if (this.expected.size >= MAX_CIRCLING) return
+    // Deleting it first keeps the oldest in front.
+    this.expected.delete(item)
     this.expected.set(item, nowUs)
     if (this.resting.size === 0) this.overUs = nowUs + QUIET_US
   }
 
-  /** Whether an item in the source must rest. If so, `end` returns it once the rest is over. */
-  holds(entry: EntryRow, item: string, nowUs: number): boolean {
-    if (!this.expected.has(item)) return false
+  expects(item: string): boolean {
+    return this.expected.has(item)
+  }
+
+  /** Lets an item rest that has come back. `end` returns it once the rest is over. */
+  hold(entry: EntryRow, item: string, nowUs: number): void {
     if (this.resting.size === 0) this.overUs = nowUs + this.lengthUs
     this.resting.set(entry, item)
-    return true
   }
 
   /** An entry of the source is about to lose its row. */
@@ -57,6 +59,10 @@ export class CycleBackoff {
 
   /** Ends a rest that is over. Returns the kinds that may go on. */
   end(nowUs: number): readonly EntryRow[] {
+    for (const [item, leftUs] of this.expected) {
+      if (nowUs - leftUs < GONE_US) break
+      this.expected.delete(item)
+    }
     if (this.overUs === undefined || nowUs < this.overUs) return []
     const rested = [...this.resting.keys()]
     for (const item of this.resting.values()) this.expected.delete(item)

@@ -179,7 +179,12 @@ export class TransferRun {
     const total = this.surplus(entry)
     if (total <= 0) return 0
     const item = partition.table.keyOf(entry)
-    if (this.backoff.holds(entry, item, nowUs) || !this.route.matches(item)) return 0
+    if (!this.route.matches(item)) return 0
+    // The cycle may have been opened while the item was away.
+    if (this.backoff.expects(item) && this.circles(item)) {
+      this.backoff.hold(entry, item, nowUs)
+      return 0
+    }
     // The conversion is exact, because the result is at most `credit`, which is a number.
     const due = Number(lesser(total, credit))
     const most = this.route.fits?.(item, due) ?? due

@@ -429,6 +429,23 @@ for (const awayS of [10, 600])
     },
   )
 
+for (const [what, awayS, isOpened] of [
+  ['the cycle has been opened', 10, true],
+  ['it has been gone for two hours', 7_200, false],
+] as const)
+  t.test(`a kind that once circled does not rest if ${what}`, async (t) => {
+    const bench = new Bench()
+    bench.ways.set('left', 'right')
+    bench.run('back', { source: 'right', target: 'left', rate: 1_000 })
+    bench.pass(SECOND_US)
+    bench.deposit('right', 'gold', 3)
+    bench.pass(awayS * SECOND_US)
+    if (isOpened) bench.ways.clear()
+    bench.deposit('right', 'gold', 3)
+    bench.pass(VISIT_US)
+    t.equal(bench.moved(), 6)
+  })
+
 t.test('a way out of a cycle gets all there is, and a large stock goes on at its rate', async (t) => {
   const bench = new Bench()
   ring(bench)
