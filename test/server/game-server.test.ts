@@ -122,7 +122,7 @@ t.test('a restore finds a unique item in the machine of a chunk', async (t) => {
   })
   t.match(await plan({ ...zone.saves, chunks: undefined }), {
     changes: [{ item: SWORD }],
-    unsearched: [/a store of chunks that the game has not lent/],
+    unsearched: [/a store of chunks that this server has not been lent/],
   })
 })
 

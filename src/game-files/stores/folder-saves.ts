@@ -29,7 +29,7 @@ export function folderSaves(path: string, options: SaveStoresOptions = {}): Arch
   return saveStores({
     slotOf: (id) => folder.slotOf(id),
     records: folderRecords(createRealEnvironment(), root),
-    list: () => folder.list(),
+    list: (_signal, withStates) => folder.list(withStates),
     shelf: new FolderShelf(createRealEnvironment(), join(root, 'earlier'), directoryNameOf),
     retention,
     formerStoresOf: (id) => formerFileNamesOf(id).map((name) => saveFile(join(root, name))),
@@ -66,22 +66,25 @@ class SaveFolder {
     }
   }
 
-  async *list(): AsyncIterable<ListedSave> {
+  async *list(withStates: boolean): AsyncIterable<ListedSave> {
     if (!(await this.exists())) return
     // A former file may have two spellings, whereas an id has only one directory.
     const former = new Set<string>()
     for await (const name of namesInDirectory(this.root)) {
       const isFormer = name.endsWith(FORMER_SUFFIX)
       if (!isFormer && !DIRECTORY_NAME.test(name)) continue
-      const save = await (isFormer ? this.inFormerFile(name) : this.inDirectory(name))
+      const save = await (isFormer ? this.inFormerFile(name) : this.inDirectory(name, withStates))
       if (!save || former.has(save.id)) continue
       if (isFormer) former.add(save.id)
       yield save
     }
   }
 
-  /** A file of an earlier version has no id. If the name has lost characters, the scope in the mark usually has them. */
-  private async inDirectory(name: string): Promise<ListedSave | undefined> {
+  /**
+   * A file of an earlier version has no id. If the name has lost characters, the scope in the mark usually has them.
+   * A search of all states must know that it has missed a save without an id, and so gets it as a damaged one under this name.
+   */
+  private async inDirectory(name: string, withStates: boolean): Promise<ListedSave | undefined> {
     const save = await this.peek(join(name, SAVE_FILE))
     if (!save) return undefined
     const scope = parseSaveMark(save.mark)?.checkpoint.scope
@@ -90,11 +93,14 @@ class SaveFolder {
       (each): each is string => typeof each === 'string' && directoryNameOf(each) === name,
     )
     if (id !== undefined) return { id, mark: save.mark, state: save.state }
-    if (!isMoved(save))
-      this.environment.warn?.(
-        `The save in ${join(this.root, name)} does not name its id, and is listed only after its next write.`,
-      )
-    return undefined
+    if (isMoved(save)) return undefined
+    this.environment.warn?.(
+      `The save in ${join(this.root, name)} does not name its id, and is listed only after its next write.`,
+    )
+    const state = () => {
+      throw new SaveDamagedError(name, 'it does not name its id')
+    }
+    return withStates ? { id: name, mark: null, state } : undefined
   }
 
   /** A former file counts only for an id without a save of its own. */

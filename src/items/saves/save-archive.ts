@@ -16,7 +16,7 @@ export interface EarlierSave extends StoredSave<unknown> {
 
 /** One of all the saves in a store. */
 export interface IdentifiedSave {
-  /** The id under which the store has it. */
+  /** The id under which the store has it. For a damaged save in a folder, whose id may be lost, it can be the name of its directory. */
   readonly id: string
   /** Undefined if the save is damaged. */
   readonly save: StoredSave<unknown> | undefined

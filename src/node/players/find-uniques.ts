@@ -122,6 +122,6 @@ function placesOutOfReach(core: NodeCore, hasReadChunks: boolean): string[] {
       .filter((world) => !hosted.has(world))
       .map((world) => `the world ${world}, which this server does not host`),
     ...away.map((server) => `whatever has last moved on server ${server}, which is away`),
-    ...(lacksChunks ? ['a store of chunks that the game has not lent to this server'] : []),
+    ...(lacksChunks ? ['a store of chunks that this server has not been lent, or cannot read'] : []),
   ]
 }

@@ -132,6 +132,17 @@ t.test('a released file, which does not name its id, is listed by the scope in i
   t.strictSame(await idsOf(folderSaves(folder)), ['Jörg'])
 })
 
+t.test('a search of all saves learns of a damaged one whose id is lost', async (t) => {
+  const folder = t.testdir()
+  await folderSaves(folder).of('1,1').write({ state: 1, mark: 'first' }, FIRST)
+  const name = readdirSync(folder)[0]!
+  writeFileSync(join(folder, name, 'save.json'), 'garbled')
+  const read = []
+  for await (const each of folderSaves(folder).readAll()) read.push(each)
+  t.strictSame(read, [{ id: name, save: undefined }])
+  t.strictSame(await idsOf(folderSaves(folder)), [])
+})
+
 t.test('create: false leaves a missing folder missing', async (t) => {
   const folder = join(t.testdir(), 'players')
   const steve = folderSaves(folder, { create: false }).of('steve')
