@@ -671,7 +671,7 @@ export class ObserverError extends SiloMeshError {
   }
 }
 
-/** A disposable server refuses what could outlast it without the mesh knowing. Nothing has changed. */
+/** A disposable server refuses this call, because its effect could be doubled or lost if the server vanished. Nothing has changed. */
 export class DisposableError extends SiloMeshError {
   readonly code = 'DISPOSABLE'
   readonly retryable = false
@@ -758,7 +758,7 @@ export class SaveStoreForeignError extends SiloMeshError {
   readonly retryable = false
 }
 
-/** The store of saves and the mesh are on different sides of a restore. Nothing was loaded. */
+/** The mesh and this store of saves do not come from the same restore. Nothing was loaded. */
 export class SaveStoreReplacedError extends SiloMeshError {
   readonly code = 'SAVE_STORE_REPLACED'
   readonly retryable = false

@@ -98,7 +98,10 @@ export function addBackup(
     .description('Make a data directory from a backup')
     .argument('<backup...>')
     .option('--whole-mesh', 'all servers are lost: continue the mesh from these backups alone')
-    .option('--rehearsal', 'restore the whole mesh beside the live one, with a new secret and no way to it')
+    .option(
+      '--rehearsal',
+      'restore the whole mesh beside the live one, with a new secret and no connection to the live one',
+    )
     .option('--saves <place>', "an empty database or folder for the backup's saves (repeatable)", appended)
     .option('--server <name>', 'with several backups: restore only this server here; default: all')
     .option(

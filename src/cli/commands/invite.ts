@@ -37,7 +37,7 @@ const LOOK_EVERY_MS = 100
 
 const HELP = `
 The token holds public keys of servers and a proof, and not the mesh secret. Making and spending one needs a majority
-of the Raft group. A voter may get a vote there, a member never does, and an observer only reads.
+of the Raft group. A voter may get a vote there, a non-voter (member) never does, and an observer only reads.
 
 Where servers meet only at a backend, the token holds the mesh secret instead, and has no limits.`
 

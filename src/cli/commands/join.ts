@@ -89,7 +89,7 @@ function addRunOptions(command: Command): Command {
     .option('--supervised', 'as the child of a game: ignore signals, and stop when standard input ends')
     .option(
       '--exit-code-after-leave <code>',
-      'for a process manager that must not restart it then (default: 0)',
+      'the exit code after a departure, so that a process manager does not restart the server (default: 0)',
     )
     .option('--game-api <host:port>', 'serve games in other languages, like 127.0.0.1:7420')
     .option('--game-api-token-file <path>', 'their token (default: game-api.token in the data directory)')

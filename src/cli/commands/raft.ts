@@ -51,7 +51,10 @@ export function addRaft(program: Command, context: CommandContext): void {
   const recover = raft
     .command('recover')
     .description('Make a stopped server the only voter of the group')
-    .option('--accept-data-loss', 'required: you accept the loss that is described below')
+    .option(
+      '--accept-data-loss',
+      'required: you accept losing the strong writes that only the other voters had',
+    )
   addJson(addDataDir(recover, 'default: this directory, or the only one in ./data'))
     .addHelpText('after', `\n${LOSS}`)
     .action((options: RecoverOptions) => recoverGroup(context, options))

@@ -114,7 +114,7 @@ function addChange(storage: Command, kind: ChangeKind, context: CommandContext):
     )
     .option(
       '--timeout-ms <ms>',
-      'how long to wait for the level, or for rights',
+      adds ? 'how long to wait for the level' : 'how long to wait for the level, or for rights',
       wholeNumber(1, MAX_TIMEOUT_MS),
       DEFAULT_TIMEOUT_MS,
     )

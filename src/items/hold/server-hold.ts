@@ -169,8 +169,7 @@ export class ServerHold {
         )
       },
     })
-    const isDrained = () =>
-      gate.isDrained && saves.allowSnapshots && games.areSettled(this.nowMs())
+    const isDrained = () => gate.isDrained && saves.allowSnapshots && games.areSettled(this.nowMs())
     // A call that has written in this very turn counts as unanswered only once its promise has moved on.
     do await pause(environment.scheduler, POLL_MS, signal)
     while (!signal.aborted && !isDrained() && this.nowMs() < beganMs + DRAINING_SHARE * limitMs)

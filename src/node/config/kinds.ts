@@ -12,7 +12,7 @@ export const KINDS = {
  * - 'keeper': it stays up, votes, and holds the rights to idle items. A network needs three.
  * - 'game': an ordinary server with a lasting disk, which may restart at any time.
  * - 'occasional': it is often off, as an event's server is, and is then in nobody's way.
- * - 'disposable': it may vanish with its disk, as a match's container does.
+ * - 'disposable': it may vanish with its disk, as the pod of a match does.
  */
 export type ServerKind = 'keeper' | 'game' | 'occasional' | 'disposable'
 

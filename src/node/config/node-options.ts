@@ -178,7 +178,7 @@ export const NODE_OPTIONS = {
     required: true,
     inFile: true,
     flag: '-s, --server <id>',
-    meaning: 'lasting name of this server, unique in the mesh',
+    meaning: 'permanent name of this server, unique in the mesh',
   },
   secret: {
     schema: v.instance(Uint8Array, 'bytes expected, such as Buffer.from(text)'),
@@ -210,7 +210,7 @@ export const NODE_OPTIONS = {
     default: 'voter',
     inFile: true,
     meaning:
-      "'member' on a server that is often off or thrown away, so that it does not vote; it never raises the role of an invitation",
+      "'member' on a server that is often off or thrown away, so that it does not vote; a server that was invited as a non-voter stays one",
   },
   keeper: {
     schema: v.boolean(),
@@ -223,7 +223,7 @@ export const NODE_OPTIONS = {
     default: false,
     inFile: true,
     meaning:
-      'true on a member that is often stopped, so that retirements, restored servers, backups and rollbacks need not wait for it; it then cannot start or take logins without a majority of the voters',
+      'true on a non-voter that is often stopped, so that retirements, restored servers, backups and rollbacks need not wait for it; it then cannot start or take logins without a majority of the voters',
   },
   disposable: {
     schema: v.boolean(),
@@ -281,7 +281,7 @@ export const NODE_OPTIONS = {
     default: false,
     inFile: true,
     meaning:
-      'true if no other process ever runs on a copy of the data directory, as with the volume of a container',
+      'true if no other process ever runs on a copy of the data directory, as with the volume of a Docker container or pod',
   },
   confirmMoves: {
     schema: v.boolean(),
@@ -307,7 +307,7 @@ export const NODE_OPTIONS = {
     inFile: true,
     flag: '--advertise <ws://host:port>',
     meaning:
-      'what others dial, where it differs from listen (0.0.0.0, NAT, containers); wss://host/path behind a proxy',
+      'what others dial, where it differs from listen (0.0.0.0, NAT, Docker); wss://host/path behind a proxy',
   },
   peers: {
     schema: v.pipe(v.array(address), v.maxLength(MAX_PEERS)),
@@ -408,7 +408,7 @@ export const NODE_OPTIONS = {
     unit: 'ms',
     inFile: true,
     meaning:
-      'how long after hearing its first peer a starting server waits for the others: before it numbers new writes, founds a group or is ready without a loaded peer, and twice as long for writes that it has lost',
+      'how long a starting server waits for further peers after its first, before it replicates new writes, founds a group or becomes ready without a loaded peer; it waits twice as long for writes that it has lost',
     tooLow: 'a restored backup may reuse a sequence number',
     tooHigh: 'writes stay on this server for longer after a restart',
   },
