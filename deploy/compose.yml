@@ -8,7 +8,7 @@ x-server: &server
     dockerfile: deploy/Dockerfile
   # A server exits with 0 after `leave`. With `always` or `unless-stopped` it would join again at once.
   restart: on-failure
-  stop_grace_period: 90s
+  stop_grace_period: 120s
 
 services:
   one:

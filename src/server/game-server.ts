@@ -1,5 +1,6 @@
 import { ConfigError, DisposableError, InvalidArgumentError } from '../base/model/errors.js'
 import { requireKnownOptions } from '../base/model/options.js'
+import { CLOSE_STORES_MS } from '../base/model/timings.js'
 import { onAbort } from '../base/util/abort.js'
 import { pause } from '../base/util/deadline.js'
 import { callHost, isThenable } from '../base/util/host-callback.js'
@@ -21,8 +22,6 @@ import { type SaveDescription, tuningOf } from './description.js'
 import { inventoryOf, stacksOf } from './live-inventory.js'
 
 const FIRST_LINK_MS = 10_000
-/** A pool ends only once its connections do, and those of a database that hangs never would. */
-const CLOSE_MS = 2_000
 
 /** What a game says about itself, whether it runs for real or in a `TestMesh`. */
 export interface GameOptions<Player, Chunk> {
@@ -169,7 +168,7 @@ export class GameServer<Player = unknown, Chunk = unknown> implements AsyncDispo
 
   async #closeStores(): Promise<void> {
     const { close } = this.#stores
-    if (close) await Promise.race([close(), pause(this.#access.environment.scheduler, CLOSE_MS)])
+    if (close) await Promise.race([close(), pause(this.#access.environment.scheduler, CLOSE_STORES_MS)])
   }
 
   async #stopNode(): Promise<StopReport> {

@@ -1,4 +1,5 @@
 import type { Logger } from '../../base/model/logger.js'
+import { LAST_OFFER_MS } from '../../base/model/timings.js'
 import { type Backend, MAX_MESSAGES_SENT, type ServerMessage } from '../../base/ports/backend.js'
 import type { Environment, Timer } from '../../base/ports/environment.js'
 import { pause } from '../../base/util/deadline.js'
@@ -19,8 +20,6 @@ import { requireOwnStore } from './store-mark.js'
 
 /** The most messages queued for the backend. Further ones are dropped, and their protocols resend them. */
 export const MAX_MESSAGES_QUEUED = 8192
-/** How long a stopping node goes on offering its last writes. */
-const STOP_TIMEOUT_MS = 2_000
 const STOP_STEP_MS = 10
 
 export interface BackendDriverOptions {
@@ -168,7 +167,7 @@ export class BackendDriver implements Relay, StoreHost {
 
   async stop(): Promise<void> {
     const { clock, scheduler } = this.options.environment
-    const endMs = clock.monotonicMs() + STOP_TIMEOUT_MS
+    const endMs = clock.monotonicMs() + LAST_OFFER_MS
     const { cells, keeper, outbox } = this
     // A new server numbers its writes once it has seen the backend.
     const hasOffered = () => this.options.isWritten() && cells.isDone && outbox.length === 0

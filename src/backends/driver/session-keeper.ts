@@ -1,11 +1,10 @@
 import { FrameError, SiloMeshError } from '../../base/model/errors.js'
 import type { Logger } from '../../base/model/logger.js'
+import { BACKEND_CALL_MS } from '../../base/model/timings.js'
 import type { Backend, BackendConnectOptions, BackendSession } from '../../base/ports/backend.js'
 import type { Environment } from '../../base/ports/environment.js'
 import { armLimit, pause } from '../../base/util/deadline.js'
 
-/** A call that takes longer counts as failed, since the session may have died silently. */
-export const CALL_TIMEOUT_MS = 10_000
 /** How long the start of a node waits to hear whether the backend lets it in. */
 const FIRST_ANSWER_MS = 2_000
 /** First pause before connecting again, doubled each time up to the longest: well below `BEGIN_AFTER_MS`. */
@@ -42,7 +41,7 @@ export class SessionKeeper {
   /**
    * Callbacks that fail the current session's calls. A hanging call would otherwise keep this server from restoring what
    * the backend has lost until the others had continued without it. Each is removed with its answer, or after
-   * `CALL_TIMEOUT_MS`.
+   * `BACKEND_CALL_MS`.
    */
   private readonly calls = new Set<(error: Error) => void>()
   /** The backend's latest warnings, which every new session repeats. */
@@ -190,8 +189,8 @@ export class SessionKeeper {
 
   private limited<Value>(promise: Promise<Value>): Promise<Value> {
     return new Promise((resolve, reject) => {
-      const disarm = armLimit(this.options.environment.scheduler, { timeoutMs: CALL_TIMEOUT_MS }, () =>
-        reject(new BackendCallError(`no answer within ${CALL_TIMEOUT_MS} ms`)),
+      const disarm = armLimit(this.options.environment.scheduler, { timeoutMs: BACKEND_CALL_MS }, () =>
+        reject(new BackendCallError(`no answer within ${BACKEND_CALL_MS} ms`)),
       )
       promise.then(resolve, (error: unknown) =>
         reject(

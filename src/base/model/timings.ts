@@ -57,6 +57,9 @@ export const TAKE_OVER_SILENT_AFTER_MS = 60_000
 /** The default silence before a disposable server is retired. A server that only lags must first have had its time to keep its saves. */
 export const RETIRE_AFTER_MS = 2 * TAKE_OVER_SILENT_AFTER_MS
 
+/** How long the group keeps what a silent server holds. Another server can take over only after that time. */
+export const DEFAULT_LEASE_TTL_MS = 10_000
+
 // A stop.
 
 /** The default time for the last saves, in which a departure also reconciles stranded ones. The limits below count from its end. */
@@ -69,7 +72,15 @@ export const PACK_AT_STOP_MS = 15_000
 export const SUPERVISED_STOP_MS = PACK_AT_STOP_MS + 5_000
 /** How long a stopping server waits for its last messages to leave. */
 export const CLOSE_LINKS_MS = 1_500
-/** The time that the manual tells a process manager to allow for a stop. */
+/** How long a stopping server goes on offering its last writes to a backend. */
+export const LAST_OFFER_MS = 2_000
+/** The limit for each call of a backend, including the one that closes its session. */
+export const BACKEND_CALL_MS = 10_000
+/** How long it waits for the subscribers that have a name. */
+export const LAST_EVENTS_MS = 1_000
+/** How long `silo-mesh/server` waits for its pool, which ends only once its connections do. Those of a database that hangs never would. */
+export const CLOSE_STORES_MS = 2_000
+/** The time that the manual gives for a stop while the Raft group and the backends answer. */
 export const STOP_GRACE_MS = 30_000
 
 // A departure, which also takes the last saves, the undo, the hand-over and the closing of links from a stop.
@@ -97,10 +108,12 @@ export const DEPARTURE_STEPS_MS = {
   lastSaves: LAST_SAVES_MS,
   undo: UNDO_AT_STOP_MS + UNDO_BORROW_MS,
   worlds: DEPARTURE_HELD_MS,
+  // A grant that is under way gets half of the lease's time, and the revocation a third.
+  lease: Math.ceil((DEFAULT_LEASE_TTL_MS / 2 + DEFAULT_LEASE_TTL_MS / 3) / 1_000) * 1_000,
   rights: MEET_RECEIVERS_MS + SETTLE_BEFORE_LEAVING_MS + HAND_OVER_MS + LAST_KEEPER_MS + HAND_OVER_MS,
   ledger: LAST_LINES_MS,
   group: LEAVE_GROUP_MS,
-  links: CLOSE_LINKS_MS,
+  connections: CLOSE_LINKS_MS + LAST_OFFER_MS + BACKEND_CALL_MS + LAST_EVENTS_MS + CLOSE_STORES_MS,
 } as const
 /** The time that the manual and the files in `deploy` allow for a departure. What its steps leave is for the last snapshot. */
-export const DEPARTURE_GRACE_MS = 90_000
+export const DEPARTURE_GRACE_MS = 120_000

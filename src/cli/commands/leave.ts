@@ -1,6 +1,6 @@
 import type { Command } from 'commander'
 import { unlessUnknown } from '../../admin/problem.js'
-import { LAST_SAVES_MS } from '../../base/model/timings.js'
+import { DEPARTURE_GRACE_MS, LAST_SAVES_MS } from '../../base/model/timings.js'
 import type { CommandContext } from '../../terminal/context.js'
 import { printJson, printTable } from '../../terminal/output.js'
 import { plain } from '../../terminal/visible.js'
@@ -27,9 +27,6 @@ const MAX_NAMED = 10
 interface LeaveOptions extends CommonOptions {
   readonly yes?: boolean
 }
-
-/** A server that leaves has much to hand over, and waits for the others. */
-const LEAVE_MS = 120_000
 
 export function addLeave(program: Command, context: CommandContext): void {
   const command = program.command('leave').description('Take this server out of the mesh for good')
@@ -75,7 +72,7 @@ async function warnOfSaves(context: CommandContext, options: LeaveOptions): Prom
 
 async function leave(context: CommandContext, options: LeaveOptions): Promise<void> {
   await warnOfSaves(context, options)
-  const done = await ask(context, options, 'leave', {}, LEAVE_MS)
+  const done = await ask(context, options, 'leave', {}, DEPARTURE_GRACE_MS)
   if (done.unreconciled_saves !== undefined)
     context.stderr.write(
       `warning: it has left with ${done.unreconciled_saves} of the game's saves not closed cleanly, which nobody can reconcile any more\n`,

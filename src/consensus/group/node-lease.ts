@@ -3,8 +3,6 @@ import type { Logger } from '../../base/model/logger.js'
 import type { Environment, Timer } from '../../base/ports/environment.js'
 import type { StrongStore } from './strong-store.js'
 
-/** How long the group keeps what a silent server holds. Another server can take over only after that time. */
-export const DEFAULT_LEASE_TTL_MS = 10_000
 /** A shorter lease would expire during an ordinary stall of a game server. */
 export const MIN_LEASE_TTL_MS = 1_000
 

@@ -6,6 +6,7 @@ import {
 } from '../../base/model/errors.js'
 import type { SyncEvent } from '../../base/model/event.js'
 import { asksForPassingEvents, type EventFilter, passesFilter } from '../../base/model/subscriber.js'
+import { LAST_EVENTS_MS } from '../../base/model/timings.js'
 import type { Environment, Timer } from '../../base/ports/environment.js'
 import { pause } from '../../base/util/deadline.js'
 import type { DurableState } from '../../durable/commit/durable-state.js'
@@ -24,9 +25,6 @@ export const SUBSCRIBER_KEPT_MS = 7 * 24 * 60 * 60 * 1000
  * The delay before a changed position is journalled. After a crash, events handled in this window are redelivered.
  */
 const WRITE_DELAY_MS = 100
-
-/** How long a stopping node waits for subscribers with a name. */
-const STOP_PATIENCE_MS = 1_000
 
 /** Matches names without control characters or lone surrogates. */
 const NAME = /^[^\p{Cc}\p{Surrogate}]+$/u
@@ -142,7 +140,7 @@ export class NamedSubscribers {
   /** Gives subscribers a moment to drain their queues as the node stops, and then journals their positions. */
   async close(): Promise<void> {
     const { clock, scheduler } = this.options.environment
-    const untilMs = clock.monotonicMs() + STOP_PATIENCE_MS
+    const untilMs = clock.monotonicMs() + LAST_EVENTS_MS
     const isBusy = ({ delivery }: NamedSubscriber) => delivery.isAttached && !delivery.isIdle
     while ([...this.byName.values()].some(isBusy) && clock.monotonicMs() < untilMs) await pause(scheduler, 10)
     this.timer?.cancel()

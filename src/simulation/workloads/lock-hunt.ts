@@ -1,5 +1,5 @@
+import { DEFAULT_LEASE_TTL_MS } from '../../base/model/timings.js'
 import type { SeededRandom } from '../../base/util/seeded-random.js'
-import { DEFAULT_LEASE_TTL_MS } from '../../consensus/group/node-lease.js'
 import type { MeshNode } from '../../node/mesh-node.js'
 import type { Server } from '../cluster/server.js'
 import { Hunt } from './hunt.js'
