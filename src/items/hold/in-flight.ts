@@ -11,7 +11,10 @@ export class InFlight {
     return this.count === 0
   }
 
-  /** The work counts until the result is disposed of, which must happen once. */
+  /**
+   * The work counts until the result is disposed of, which must happen once. Callers do that by hand, because `using` throws in a `vm`
+   * context of Node 20, where the tests of a game may run.
+   */
   enter(): Disposable {
     const inWhole = this.whole?.enter()
     this.count += 1

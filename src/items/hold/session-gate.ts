@@ -63,8 +63,12 @@ export class SessionGate {
       else if (this.pending) await this.holdUntil(this.pending.over)
       else break
     }
-    using _ = this.runs.enter()
-    return await operation()
+    const entered = this.runs.enter()
+    try {
+      return await operation()
+    } finally {
+      entered[Symbol.dispose]()
+    }
   }
 
   /** Runs an awaited move, which calls `moving` in the turn in which it changes the inventory. Until then it delays no snapshot. */

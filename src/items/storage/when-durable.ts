@@ -11,12 +11,14 @@ export async function whenDurable<Made extends Receipt>(
   receipt: Made,
   advice = 'repeat it only with its operationId',
 ): Promise<Made> {
-  using _ = moveGate.enter()
+  const entered = moveGate.enter()
   try {
     if (awaitsDisk) await receipt.durable
     return receipt
   } catch (error) {
     const detail = `taken, but not on disk yet (${(error as Error).message}); ${advice}`
     throw new OutcomeUnknownError(detail, { cause: error })
+  } finally {
+    entered[Symbol.dispose]()
   }
 }
