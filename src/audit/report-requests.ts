@@ -1,7 +1,7 @@
 import { encodeMessage } from '../base/codec/encode.js'
 import { MessageType } from '../base/codec/message-type.js'
 import { MAX_PARTED_BYTES, type WireTuple } from '../base/codec/wire-value.js'
-import { SiloMeshError } from '../base/model/errors.js'
+import { NotRunningError, SiloMeshError } from '../base/model/errors.js'
 import type { ItemVocabulary } from '../base/model/items/item-search.js'
 import type { Logger } from '../base/model/logger.js'
 import type { Environment } from '../base/ports/environment.js'
@@ -147,7 +147,13 @@ export class ReportRequests {
       this.checking = undefined
     })
     // If the node stops meanwhile, the asker names it as a server that did not answer.
-    const answer = await this.checking.catch(() => undefined)
+    const answer = await this.checking.catch((error: unknown) => {
+      if (!(error instanceof NotRunningError))
+        this.options.logger.warn(
+          { error, serverId: server },
+          'this server could not check its health for another',
+        )
+    })
     if (answer === undefined) return
     const reply = replyToTuple(id, { type: 'health', ...answer })
     this.options.linkTo(server)?.sendBulk(encodeMessage(reply, MAX_PARTED_BYTES))

@@ -163,6 +163,7 @@ export class Keepers {
       )
     } catch (error) {
       if (!(error instanceof SiloMeshError)) throw error
+      this.options.logger.debug({ error }, 'the rights to a storage could not be fetched from its keepers')
     }
   }
 

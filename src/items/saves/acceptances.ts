@@ -1,5 +1,6 @@
 import { checkServerId } from '../../base/model/checks.js'
 import { NotFoundError, OverloadedError } from '../../base/model/errors.js'
+import type { Logger } from '../../base/model/logger.js'
 import type { Clock } from '../../base/ports/environment.js'
 import type { StrongOptions, StrongStore } from '../../consensus/group/strong-store.js'
 import { type MarkFacts, parseMark, predatesRestore } from '../../durable/checkpoints/mark.js'
@@ -35,6 +36,7 @@ export class Acceptances {
     private readonly store: StrongStore,
     private readonly clock: Clock,
     private readonly parts: Pick<CheckpointParts, 'latestRestore' | 'log' | 'runningTime' | 'serverId'>,
+    private readonly logger: Logger,
   ) {
     store.watch(RESTORED_STORE, () => this.publishCut())
   }
@@ -118,7 +120,12 @@ export class Acceptances {
     const single = this.valid(key)
     // A login does not wait for a majority. Without one, the acceptance stays unbound until it expires.
     if (single && single.mark === undefined)
-      this.write(key, { ...single, mark: mark.text }, {}).catch(() => undefined)
+      this.write(key, { ...single, mark: mark.text }, {}).catch((error: unknown) =>
+        this.logger.info(
+          { error, scope: mark.scope },
+          'the acceptance of a save is not used up, and covers any save of that scope until it expires',
+        ),
+      )
     return this.covers(mark, { isOutdated })
   }
 

@@ -1,3 +1,4 @@
+import type { Logger } from '../../base/model/logger.js'
 import type { StrongStore } from '../../consensus/group/strong-store.js'
 import type { Transit } from '../../state/table/namespace.js'
 import type { Routes } from './routes.js'
@@ -18,6 +19,7 @@ export class AbandonedTransfers {
   constructor(
     private readonly store: Pick<StrongStore, 'barrier'>,
     private readonly routes: Pick<Routes, 'stillLeads'>,
+    private readonly logger: Logger,
   ) {}
 
   /** Returns false until it is certain, so the caller asks again later. */
@@ -38,8 +40,12 @@ export class AbandonedTransfers {
       .barrier()
       .then(
         () => (this.covered = asked),
-        // Without a majority the items wait, and the next look at them asks again.
-        () => undefined,
+        // The next look at the items asks again.
+        (error: unknown) =>
+          this.logger.debug(
+            { error },
+            'items in transit wait until the mesh confirms that their transfer is gone',
+          ),
       )
       .finally(() => (this.isAsking = false))
   }

@@ -1,4 +1,5 @@
 import type { ReplicaId } from '../../base/model/identity.js'
+import type { Logger } from '../../base/model/logger.js'
 import type { StoragePlace } from '../../base/model/storage-place.js'
 import type { Environment, Timer } from '../../base/ports/environment.js'
 import { jsonSafe } from '../../base/util/json-safe.js'
@@ -55,6 +56,7 @@ export interface TransferRunnerOptions {
   readonly partitions: ReadonlyMap<string, Partition>
   readonly shared: Partition
   readonly environment: Pick<Environment, 'clock' | 'scheduler' | 'probe'>
+  readonly logger: Logger
   readonly registry: Registry
   readonly crossings: Crossings
   /** If false, the application runs the transfers itself (`node.transfers.owned()`). */
@@ -120,7 +122,7 @@ export class TransferRunner {
       roomIn: (partition, place) => this.roomIn(partition, place),
     })
     this.movers = new Movers((partition) => this.portsOf(partition))
-    this.abandoned = new AbandonedTransfers(registry.parts.store, this.routes)
+    this.abandoned = new AbandonedTransfers(registry.parts.store, this.routes, options.logger)
     this.arrivals = new Arrivals({
       partition: shared,
       hosts: (world) => this.routes.partitionOf({ world }) !== undefined,

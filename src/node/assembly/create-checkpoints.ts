@@ -79,7 +79,7 @@ function saveParts(core: NodeCore, parts: CheckpointParts): SaveParts {
   const { definitions } = durableState.partitions
   const prepare: SaveParts['prepare'] = (item) => prepareItem(item, config.itemNamespace, definitions.textOf)
   const alert = alertOf(config.logger, environment)
-  const acceptances = new Acceptances(registry.parts.store, environment.clock, parts)
+  const acceptances = new Acceptances(registry.parts.store, environment.clock, parts, config.logger)
   const { clock } = environment
   const { disposable } = core
   return {

@@ -268,6 +268,7 @@ function createTransfers(options: StructureOptions, registry: Registry): Transfe
     partitions,
     shared,
     environment,
+    logger: config.logger,
     registry,
     crossings: new Crossings({ shared, joined, groupOf, changed, probe: environment.probe }),
     // A transfer between worlds is atomic only in the journal of the server that runs it.

@@ -1,5 +1,6 @@
 import { setImmediate as turn } from 'node:timers/promises'
 import t from 'tap'
+import { silentLogger } from '../../../src/base/model/logger.js'
 import { AbandonedTransfers } from '../../../src/items/transfers/abandoned-transfers.js'
 import { transitName, transitOf } from '../../../src/state/table/namespace.js'
 
@@ -12,7 +13,11 @@ const origin = {
 t.test('a transfer that this server does not know counts as deleted only after a barrier', async (t) => {
   let leads = false
   let barrier = (): Promise<void> => Promise.reject(new Error('no majority'))
-  const abandoned = new AbandonedTransfers({ barrier: () => barrier() }, { stillLeads: () => leads })
+  const abandoned = new AbandonedTransfers(
+    { barrier: () => barrier() },
+    { stillLeads: () => leads },
+    silentLogger,
+  )
   const look = async () => {
     const found = abandoned.has({ origin, target })
     abandoned.verify()
