@@ -20,7 +20,7 @@ export class CycleBackoff {
   /**
    * The kinds that other transfers will bring back, each with the time at which it left, oldest first. They go by their keys,
    * because the row of an item may be collected while the item is away. A kind stays until it has returned, or for
-   * `GONE_US`. Beyond `MAX_CIRCLING`, further ones are moved on at once.
+   * `GONE_US`. At `MAX_CIRCLING`, those that have been away for long make room, and further ones are moved on at once.
    */
   private readonly expected = new Map<string, number>()
   /** The keys of the items that have returned and are held back now, for up to a minute. */
@@ -35,6 +35,7 @@ export class CycleBackoff {
 
   /** Records that the last of this item has moved on and is expected back. */
   expect(item: string, nowUs: number): void {
+    if (this.expected.size >= MAX_CIRCLING) this.forgetBefore(nowUs - QUIET_US)
     if (this.expected.size >= MAX_CIRCLING) return
     // Deleting it first keeps the oldest in front.
     this.expected.delete(item)
@@ -59,10 +60,7 @@ export class CycleBackoff {
 
   /** Ends a rest that is over. Returns the kinds that may go on. */
   end(nowUs: number): readonly EntryRow[] {
-    for (const [item, leftUs] of this.expected) {
-      if (nowUs - leftUs < GONE_US) break
-      this.expected.delete(item)
-    }
+    this.forgetBefore(nowUs - GONE_US)
     if (this.overUs === undefined || nowUs < this.overUs) return []
     const rested = [...this.resting.keys()]
     for (const item of this.resting.values()) this.expected.delete(item)
@@ -71,5 +69,12 @@ export class CycleBackoff {
     this.lengthUs = isQuiet ? MIN_REST_US : Math.min(MAX_REST_US, 2 * this.lengthUs)
     this.overUs = isQuiet || this.expected.size === 0 ? undefined : nowUs + QUIET_US
     return rested
+  }
+
+  private forgetBefore(atUs: number): void {
+    for (const [item, leftUs] of this.expected) {
+      if (leftUs >= atUs) return
+      this.expected.delete(item)
+    }
   }
 }
