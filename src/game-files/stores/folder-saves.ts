@@ -100,7 +100,7 @@ class SaveFolder {
     const state = () => {
       throw new SaveDamagedError(name, 'it does not name its id')
     }
-    return withStates ? { id: name, mark: null, state } : undefined
+    return withStates ? { id: name, isIdLost: true, mark: null, state } : undefined
   }
 
   /** A former file counts only for an id without a save of its own. */

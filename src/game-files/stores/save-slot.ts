@@ -18,6 +18,8 @@ export interface SerialisedSave {
 }
 
 export interface ListedSave {
+  /** See `IdentifiedSave`. */
+  readonly isIdLost?: true
   readonly id: string
   readonly mark: string | null
   /** Parses the state, if the listing was asked for states. @throws SaveDamagedError */

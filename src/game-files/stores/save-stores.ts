@@ -132,7 +132,7 @@ export function saveStores(kind: StoreKind): ArchivingSaveStores {
     },
     async *readAll(options = {}) {
       for await (const listed of present('readAll', options, true))
-        yield { id: listed.id, save: unlessDamaged(listed) }
+        yield { id: listed.id, ...(listed.isIdLost && { isIdLost: true }), save: unlessDamaged(listed) }
     },
     async earlier(id, options = {}) {
       checkId(id)

@@ -18,6 +18,8 @@ export interface EarlierSave extends StoredSave<unknown> {
 export interface IdentifiedSave {
   /** The id under which the store has it. For a damaged save in a folder, whose id may be lost, it can be the name of its directory. */
   readonly id: string
+  /** Set if `id` is only the name of such a directory. */
+  readonly isIdLost?: true
   /** Undefined if the save is damaged. */
   readonly save: StoredSave<unknown> | undefined
 }

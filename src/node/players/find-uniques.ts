@@ -1,4 +1,5 @@
 /** Searches the storages and the stored saves for the unique items that a restore would bring back. */
+import type { IdentifiedSave } from '../../items/saves/save-archive.js'
 import type { NodeCore } from '../node-core.js'
 import { type Finding, MAX_NAMED, returningUniques } from './core/objections.js'
 import type { Proposal } from './core/proposal.js'
@@ -62,13 +63,13 @@ export async function findUniques(
     kind: 'player',
     skipped: restored,
     onSave: (id, held) => note(uniquesOf(held), playerPlace(id)),
-    onUnreadable: (id) => unreadable.add(`player ${id}`),
+    onUnreadable: (save) => unreadable.add('player', save),
   })
   const chunksRead = await scanSaves(core, saves.chunks ?? {}, {
     ...scan,
     kind: 'world',
     onSave: (id, held) => note(uniquesOf(held), undefined, `in a machine of chunk ${id}`),
-    onUnreadable: (id) => unreadable.add(`chunk ${id}`),
+    onUnreadable: (save) => unreadable.add('chunk', save),
   })
   // An item may have moved between a storage and a save meanwhile, in either direction.
   const unreadableStorages = await lookInStorages()
@@ -86,7 +87,9 @@ class UnreadableSaves {
   private readonly named: string[] = []
   private further = 0
 
-  add(owner: string): void {
+  add(kind: 'player' | 'chunk', { id, isIdLost }: IdentifiedSave): void {
+    // A save whose id is lost may be the very one that the restore replaces.
+    const owner = isIdLost ? `an unknown ${kind}, in the directory ${id}` : `${kind} ${id}`
     if (this.named.length < MAX_NAMED) this.named.push(`the save of ${owner}, which cannot be read`)
     else this.further += 1
   }

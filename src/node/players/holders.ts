@@ -5,6 +5,7 @@ import { jsonSafe } from '../../base/util/json-safe.js'
 import { nextTurn } from '../../base/util/next-turn.js'
 import { inSlices, SLICE_MS } from '../../base/util/slices.js'
 import type { SaveKind } from '../../items/saves/core/store-uses.js'
+import type { IdentifiedSave } from '../../items/saves/save-archive.js'
 import type { NodeCore } from '../node-core.js'
 import { type Holding, scanHoldings } from '../status/storage-scan.js'
 import { checkLentSaves, type LentChunks, type LentSaves, type SavedStack } from './lent-saves.js'
@@ -111,7 +112,7 @@ export async function rankHolders(
       const quantity = held.reduce((sum, { amount, text }) => sum + search.countIn(text) * amount, 0n)
       ranking.add({ kind: 'player', id, world: undefined, quantity })
     },
-    onUnreadable: (_id, error) => {
+    onUnreadable: (_save, error) => {
       unreadable += 1
       failure ??= error
     },
@@ -165,7 +166,7 @@ export interface SaveScan {
   /** Gets the items and debts of a save, as far as they may match. */
   onSave(id: string, held: readonly HeldItems[]): void
   /** Gets a save that is damaged, or whose items cannot be listed. */
-  onUnreadable(id: string, error?: unknown): void
+  onUnreadable(save: IdentifiedSave, error?: unknown): void
   requireWanted(): void
 }
 
@@ -180,16 +181,17 @@ export async function scanSaves(
   const isWanted = ({ item }: SavedStack) => typeof item !== 'string' || mayMatch(item)
   let read = 0
   let untilMs = clock.monotonicMs() + SLICE_MS
-  for await (const { id, save } of saves.store?.readAll() ?? []) {
+  for await (const stored of saves.store?.readAll() ?? []) {
+    const { id, save } = stored
     requireWanted()
     if (id === skipped) continue
     try {
       if (save) {
         onSave(id, allOf(reader.read(save.state, `${kind}:${id}`, isWanted)))
         read += 1
-      } else onUnreadable(id)
+      } else onUnreadable(stored)
     } catch (error) {
-      onUnreadable(id, error)
+      onUnreadable(stored, error)
     }
     if (clock.monotonicMs() < untilMs) continue
     await nextTurn(scheduler)

@@ -139,7 +139,7 @@ t.test('a search of all saves learns of a damaged one whose id is lost', async (
   writeFileSync(join(folder, name, 'save.json'), 'garbled')
   const read = []
   for await (const each of folderSaves(folder).readAll()) read.push(each)
-  t.strictSame(read, [{ id: name, save: undefined }])
+  t.strictSame(read, [{ id: name, isIdLost: true, save: undefined }])
   t.strictSame(await idsOf(folderSaves(folder)), [])
 })
 
