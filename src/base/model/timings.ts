@@ -74,7 +74,7 @@ export const SUPERVISED_STOP_MS = PACK_AT_STOP_MS + 5_000
 export const CLOSE_LINKS_MS = 1_500
 /** How long a stopping server goes on offering its last writes to a backend. */
 export const LAST_OFFER_MS = 2_000
-/** The limit for each call of a backend, including the one that closes its session. */
+/** A call of a backend that takes longer counts as failed, since its session may have died silently. That includes the call which closes it. */
 export const BACKEND_CALL_MS = 10_000
 /** How long it waits for the subscribers that have a name. */
 export const LAST_EVENTS_MS = 1_000

@@ -21,7 +21,7 @@ export class MeshChaos implements Chaos {
   /** For each fault that has begun and not ended, the function that ends it. */
   private readonly active = new Set<() => Promise<void>>()
   /** By server, the copy of its data directory that `backUp` has made for `restoreDisk`. */
-  private readonly backups = new Map<string, string>()
+  private readonly diskCopies = new Map<string, string>()
 
   constructor(private readonly stage: Stage) {
     this.random = new SeededRandom(stage.options.seed).fork('script')
@@ -240,14 +240,14 @@ export class MeshChaos implements Chaos {
   }
 
   restoreDisk(server: string): Fault {
-    return this.fault(disks.restoreDisk(this.stage, server, this.backups.get(server)))
+    return this.fault(disks.restoreDisk(this.stage, server, this.diskCopies.get(server)))
   }
 
   async backUp(name: string): Promise<void> {
     const server = this.stage.server(name)
     const path = `${server.dataDir}.backup`
     await server.copyTo(path)
-    this.backups.set(name, path)
+    this.diskCopies.set(name, path)
   }
 
   private fault(recipe: FaultRecipe): Fault {

@@ -62,6 +62,7 @@ class GuestLives {
     const { guest, run } = this
     if (run.over) return
     if (guest.state === 'down') {
+      // A server that is held down ignores every later start, such as the one that heals the run.
       guest.heldDown = this.isNearEnd && !this.needsLastLife
       if (!guest.heldDown) this.beginLife()
       return

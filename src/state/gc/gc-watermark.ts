@@ -60,8 +60,9 @@ export class GcWatermark {
     if (!this.isBusy) return
     // Folded cells would count again if their successor's cells were removed, so they must be dropped first.
     const isTakingOver = states.all.some(({ coveredBy }) => coveredBy.some(({ by }) => by === ownReplica))
-    const hasFormers = states.folds.hasLeaving || isTakingOver || formerReplicas(this.partition).length > 0
-    if (this.replica !== ownReplica || hasFormers) return
+    const hasUnfinishedFolds =
+      states.folds.hasLeaving || isTakingOver || formerReplicas(this.partition).length > 0
+    if (this.replica !== ownReplica || hasUnfinishedFolds) return
     despiteDamage(() => (this.scan ? this.continueScan(this.scan, limit) : this.sweep()))
   }
 
@@ -100,10 +101,11 @@ export class GcWatermark {
     const { own, sleepers, zeroing, table } = this.partition
     const { sweptTo } = this.replica!
     const swept = this.sweptEntry
+    // The sweep waits for its previous write, and for a new pack if it has woken too many dormant storages.
     if (own.pendingObject(swept) || sleepers.isCrowded) return
     let upTo = sweptTo
     let cost = 0
-    let areAllEmpty = true
+    let mayAdvance = true
     sleepers.forEachAfter(this.replica!, sweptTo, (number, cell) => {
       if (number > this.target || cost >= CELLS_PER_SWEEP) return false
       cost += isAwake(cell) ? 1 : WAKING_COST
@@ -114,12 +116,12 @@ export class GcWatermark {
       // An entry that does not add up may have been altered, and a rewrite would spread that. The sweep waits for it.
       const isSound = addsUp(this.partition, entry)
       if (isSound && zeroing.isRemovable(row)) return true
-      areAllEmpty = false
+      mayAdvance = false
       if (isSound) own.touch(entry)
       return true
     })
     if (cost === 0) this.target = 0
-    else if (areAllEmpty) own.setObject(swept, markToValue(this.replica!.replica, upTo))
+    else if (mayAdvance) own.setObject(swept, markToValue(this.replica!.replica, upTo))
   }
 
   private get sweptEntry(): EntryRow {
