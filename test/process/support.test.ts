@@ -14,6 +14,7 @@ const sword = (serial: number, wear = 0) => `rpg:sword{serial:${serial},wear:${w
 const SERIALS = [1, 2, 3, 4, 5]
 const KIT = { [GOLD]: 500, [GEM]: 20, ...Object.fromEntries(SERIALS.map((serial) => [sword(serial), 1])) }
 const DROPPED_GEMS = 14
+const BANKED_GEMS = 4
 
 /** The acts of a player whose sword wears. */
 const wear = (serial: number, from: number, to: number): Act[] => [
@@ -112,6 +113,7 @@ for (const order of [
     ])
     await mine.visit('thief', [
       ['pick-up', GEM, DROPPED_GEMS],
+      ['insert', GEM, BANKED_GEMS, 'vault:thief'],
       ['pick-up', sword(3, 8), 1],
       ['insert', sword(3, 8), 1, 'vault:thief'],
     ])
@@ -136,11 +138,22 @@ for (const order of [
     await mine.run('rollback', '--storage', 'vault:thief', '--item', sword(3, 8), ...intoMailbox)
     await town.run('saves', 'take', '--player', 'accomplice', sword(4, 6), '1', '--into', 'mailbox:ann')
     await mine.run('saves', 'take', '--player', 'thief', GEM, 'all', '--into', 'evidence', '--by', 'kim')
+    await mine.run(
+      'storage',
+      'withdraw',
+      'evidence',
+      GEM,
+      String(DROPPED_GEMS - BANKED_GEMS),
+      '--level',
+      'STRONG',
+    )
+    await mine.run('storage', 'withdraw', 'vault:thief', GEM, String(BANKED_GEMS), '--level', 'STRONG')
     await town.run('saves', 'give', '--player', 'ann', sword(4, 6), '1', '--from', 'mailbox:ann')
     await commands.restore()
     t.strictSame(await count(/ann/), before.ann, 'ann has what she had')
     t.strictSame(await count(/mailbox:thief|guild/), { [GOLD]: 40 })
-    t.strictSame(await count(/^(?!evidence)/), before.all, 'every sword exists once')
+    t.strictSame(await count(), before.all, 'every item exists once')
+    t.match(await town.run('ledger', '--all', '--pattern', '*{serial:3}'), /deposit +vault:thief/)
     const ledger = await town.run('ledger', '--all')
     t.match(ledger, /created +\(inventory\) +rpg:sword.serial:5.* restored +for player:ann/)
     t.match(ledger, /deposit +evidence .* moved by kim/)
