@@ -33,7 +33,7 @@ const HOPPER_SLOTS = 5
 
 /** What `silo-mesh/server` turns on. Options that this build lacks are left out, so that these files can also measure an earlier release. */
 export const SERVER_OPTIONS: Partial<MeshNodeOptions> = Object.fromEntries(
-  Object.entries({ ledger: {} }).filter(([name]) => name in NODE_OPTIONS),
+  Object.entries({ ledger: {}, batchContainers: true }).filter(([name]) => name in NODE_OPTIONS),
 )
 
 export class MeshContender implements Contender {

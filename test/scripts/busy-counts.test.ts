@@ -25,15 +25,15 @@ const ROWS_BY_SERVERS: Readonly<Record<number, readonly Row[]>> = {
     {
       load: EVERYTHING,
       seconds: 2,
-      most: { journalWrites: 112, frames: 170, statements: 18, callbacks: 550 },
+      most: { journalWrites: 101, frames: 154, statements: 18, callbacks: 72 },
     },
-    { load: SUPPLIED, seconds: 3, most: { journalWrites: 13, frames: 34, statements: 0, callbacks: 550 } },
+    { load: SUPPLIED, seconds: 3, most: { journalWrites: 4, frames: 21, statements: 0, callbacks: 77 } },
   ],
   8: [
     {
       load: EVERYTHING,
       seconds: 1,
-      most: { journalWrites: 280, frames: 590, statements: 18, callbacks: 550 },
+      most: { journalWrites: 264, frames: 545, statements: 18, callbacks: 72 },
     },
   ],
 }

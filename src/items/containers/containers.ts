@@ -53,7 +53,12 @@ export class Containers {
   /** @internal */
   constructor(host: AttachmentHost) {
     this.#host = host
-    this.#rounds = new ContainerRounds(host.environment, host.registry.parts.store, host.commits)
+    this.#rounds = new ContainerRounds(
+      host.environment,
+      host.registry.parts.store,
+      host.commits,
+      host.isBatched,
+    )
   }
 
   /**

@@ -5,8 +5,9 @@ import type { Tally } from './tally.js'
 
 /** In one visit, an unchanged container is asked about so many kinds, and offered so many of them. */
 const PROBES_PER_VISIT = 16
+const PROBES_PER_BATCHED_VISIT = 4
 const OFFERS_PER_VISIT = 2
-/** The kinds beyond those that are remembered are offered again after so many visits, which is half a minute. */
+/** The kinds beyond those that are remembered are offered again after so many visits: half a minute, or two minutes at rest. */
 const VISITS_PER_SCAN = 120
 
 /**
@@ -22,7 +23,10 @@ export class RefusedKinds {
   /** Counts the visits since a kind did not fit into `kinds`. */
   private visitsSinceOverflow: number | undefined
 
-  constructor(private readonly candidates: Candidates<string>) {}
+  constructor(
+    private readonly candidates: Candidates<string>,
+    private readonly isBatched: boolean,
+  ) {}
 
   get isEmpty(): boolean {
     return this.kinds.size === 0
@@ -63,12 +67,9 @@ export class RefusedKinds {
   }
 
   private probe(container: GuardedContainer): void {
+    const most = this.isBatched ? PROBES_PER_BATCHED_VISIT : PROBES_PER_VISIT
     let offers = 0
-    for (
-      let probes = Math.min(PROBES_PER_VISIT, this.kinds.size);
-      probes > 0 && offers < OFFERS_PER_VISIT;
-      probes--
-    ) {
+    for (let probes = Math.min(most, this.kinds.size); probes > 0 && offers < OFFERS_PER_VISIT; probes--) {
       if (this.unprobed.length === 0) this.unprobed = [...this.kinds.keys()]
       const key = this.unprobed.pop()!
       const item = this.kinds.get(key)

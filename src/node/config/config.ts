@@ -197,6 +197,12 @@ export interface MeshNodeOptions {
    */
   readonly runTransfers?: boolean
   /**
+   * Makes attached containers cheaper for the game's thread and the ledger. A transfer moves a second's share of its rate at
+   * once, and a container that can wait is looked at once a second. The ledger gets one sum for each container and item when
+   * the world's save is stored, and does not show those moves until then. Default false; `silo-mesh/server` turns it on.
+   */
+  readonly batchContainers?: boolean
+  /**
    * Keeps a ledger of the operations on this server (`node.ledger`). It is in the data directory; without
    * one, the last 10,000 lines are in memory. Default: no ledger.
    */

@@ -468,6 +468,12 @@ export const NODE_OPTIONS = {
     inFile: true,
     meaning: 'whether this server moves the items of the transfers that it owns; false: the application does',
   },
+  batchContainers: {
+    schema: v.boolean(),
+    default: false,
+    meaning:
+      "whether attached containers move a second's items at once, and get one ledger line for each item and save; silo-mesh/server turns it on",
+  },
   ledger: {
     fields: LEDGER_OPTIONS,
     inFile: true,
