@@ -237,6 +237,7 @@ export class NodeCore implements StorageHost, DurableStateOwner {
         durableState.checkpoints,
         durableState.partitions.definitions,
         environment,
+        { batchContainers: config.batchContainers, names },
       )
     const parts = this.nodeParts(names)
     this.settlements = createWithdrawalDrivers(parts, this.presence)

@@ -171,9 +171,10 @@ t.test(
     }
     const recorder = new LedgerRecorder(
       ledger as unknown as Ledger,
-      { markBefore: () => undefined },
+      { markBefore: () => undefined, nextNumber: 1 },
       new Map(),
       new FakeWorld().environment(),
+      { batchContainers: false, names: { revision: 0 } },
     )
     const turn = () => new Promise((resolve) => setImmediate(resolve))
     const operation = (item: string) =>

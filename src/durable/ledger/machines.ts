@@ -8,6 +8,8 @@ const PLAYER = 'player:'
 export class Machines {
   /** How many attached containers have each name. The last one to be detached removes it. */
   private readonly attached = new Map<string, number>()
+  /** The lines of containers that are written late, when their names may no longer be attached. */
+  private readonly claimed = new WeakSet<LedgerEntry>()
 
   /** Counts an actor as a machine, whatever its name, until the returned function is called. */
   attach(by: string): () => void {
@@ -20,8 +22,17 @@ export class Machines {
     }
   }
 
+  /** Counts one line as a machine's, whatever its actor. */
+  claim(line: LedgerEntry): void {
+    this.claimed.add(line)
+  }
+
+  isAttached(by: string | undefined): boolean {
+    return by !== undefined && this.attached.has(by) && !by.startsWith(PLAYER)
+  }
+
   has(by: string | undefined): boolean {
-    return isMachineName(by) || (by !== undefined && this.attached.has(by) && !by.startsWith(PLAYER))
+    return this.isAttached(by) || isMachineName(by)
   }
 
   /**
@@ -31,7 +42,9 @@ export class Machines {
   wrote(entry: LedgerEntry): boolean {
     if (entry.type === 'gap' || entry.scopes?.some((scope) => scope.startsWith(PLAYER))) return false
     const isReversal = entry.undoes !== undefined || entry.type === 'settlement'
-    return isReversal ? isMachineName((entry.undoes ?? entry).by) : this.has(entry.by)
+    return isReversal
+      ? isMachineName((entry.undoes ?? entry).by)
+      : this.has(entry.by) || this.claimed.has(entry)
   }
 }
 

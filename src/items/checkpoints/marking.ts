@@ -44,8 +44,10 @@ export function beginMark(
 }
 
 /** Drops the marks before this one. @throws CheckpointUnknownError, CheckpointTooOldError, and as `beginMark` */
-export function commitMark({ host, journal, log }: CheckpointParts, facts: MarkFacts): void {
-  log.require(facts)
+export function commitMark(parts: CheckpointParts, facts: MarkFacts): void {
+  const { host, journal, log, recorder, whenDurable } = parts
+  const { at } = log.require(facts)
   host.requireWritable()
-  changeMarks(journal, [log.committing(facts)])
+  const position = changeMarks(journal, [log.committing(facts)])
+  recorder?.containerLines?.saved(facts.scope, at, () => whenDurable(position))
 }

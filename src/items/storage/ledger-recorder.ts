@@ -1,5 +1,6 @@
 import { InvalidArgumentError, SiloMeshError } from '../../base/model/errors.js'
 import { canonicalItemKey } from '../../base/model/items/item-key.js'
+import type { ItemNames } from '../../base/model/items/item-names.js'
 import { definitionHash } from '../../base/model/items/large-item.js'
 import type { Environment } from '../../base/ports/environment.js'
 import type { CheckpointLog } from '../../durable/checkpoints/checkpoint-log.js'
@@ -16,6 +17,7 @@ import type { Move } from '../transfers/core/transfer-run.js'
 import type { WithdrawalCase } from '../withdrawals/withdrawal.js'
 import { countOf } from './amounts.js'
 import type { BatchPlace, BatchWrite } from './batch.js'
+import { ContainerLines } from './container-lines.js'
 import { MoveSums, type SummedMove } from './move-sums.js'
 
 /** Attributes a write to an actor. Every write accepts this option. */
@@ -59,6 +61,8 @@ const SUMS_EVERY_MS = 1_000
  * an operation that did not happen.
  */
 export class LedgerRecorder {
+  /** The lines of attached containers that wait for a save. Undefined unless the node has `batchContainers`. */
+  readonly containerLines: ContainerLines | undefined
   /**
    * The lines that wait until the journal holds their operations. Beyond `MAX_LINES_UNDER_WAY`, a gap says how many are
    * missing.
@@ -75,17 +79,26 @@ export class LedgerRecorder {
 
   constructor(
     private readonly ledger: Ledger,
-    private readonly checkpoints: Pick<CheckpointLog, 'markBefore'>,
+    private readonly checkpoints: Pick<CheckpointLog, 'markBefore' | 'nextNumber'>,
     private readonly definitions: Pick<Definitions, 'get'>,
     private readonly environment: Pick<Environment, 'clock' | 'scheduler'>,
+    {
+      batchContainers,
+      names,
+    }: { readonly batchContainers: boolean; readonly names: Pick<ItemNames, 'revision'> },
   ) {
+    const write = (line: LedgerLine, group: WriteGroup) =>
+      group.durable.reached ? ledger.record(line) : this.wait(group, line)
+    this.containerLines = batchContainers
+      ? new ContainerLines({ ledger, checkpoints, names, environment, write })
+      : undefined
     this.sums = new MoveSums(this.nowUs())
   }
 
   made(operation: Operation, who: Attribution | undefined, group: WriteGroup, made?: Made): void {
     const withdrawalId = made?.kind === 'provisional' ? made.id : undefined
     const kind = operation.type === 'deposit' ? undefined : (made?.kind ?? 'backed')
-    this.wait(group, this.line(operation, who, { outcome: 'durable', withdrawalId, kind }))
+    this.record(group, this.line(operation, who, { outcome: 'durable', withdrawalId, kind }))
   }
 
   /** Records the operations of one atomic batch under a common group number. */
@@ -93,7 +106,7 @@ export class LedgerRecorder {
     const number = ++this.lastGroup
     for (const operation of operations) {
       const kind = operation.type === 'deposit' ? undefined : 'backed'
-      this.wait(group, this.line(operation, who, { outcome: 'durable', kind, group: number }))
+      this.record(group, this.line(operation, who, { outcome: 'durable', kind, group: number }))
     }
   }
 
@@ -243,6 +256,10 @@ export class LedgerRecorder {
     const hash = line.type === 'withdraw' ? definitionHash(line.item) : undefined
     const definition = hash === undefined ? undefined : this.definitions.get(hash)
     return definition ? { ...line, definition: packDefinition(definition) } : line
+  }
+
+  private record(group: WriteGroup, line: LedgerLine): void {
+    if (!this.containerLines?.holds(line, group)) this.wait(group, line)
   }
 
   private wait(group: WriteGroup, line: LedgerLine): void {

@@ -161,6 +161,7 @@ export async function shutDown(core: ShutDownParts, options: ShutDownOptions): P
   await core.returned.recorded
   await core.events.stop()
   core.recorder?.writeSums()
+  await core.recorder?.containerLines?.close()
   const failure = await durableState.close(beganMs, depart && !unfinished).catch((error: unknown) => error)
   consistency.stop()
   core.readiness.fail(new NotRunningError('the node stopped before it was ready'), true)

@@ -134,6 +134,7 @@ export class StandingReport {
     try {
       await durableState.committer.whenIdle()
       recorder?.writeSums()
+      await recorder?.containerLines?.close()
       await Promise.all([durableState.whenAllDurable(), durableState.ledger?.flush()])
       const { replica, starts } = durableState.incarnation
       const key = STANDING_PREFIX + config.serverId

@@ -21,6 +21,8 @@ export async function cutLedger(core: RollbackAccess, filter: LedgerFilter): Pro
   await pause(scheduler, 2)
   const item = filter.item && core.itemNames.current(filter.item)
   const wanted = { ...filter, item, sinceMs: (filter.sinceMs ?? 0) - LINE_LAG_MS, untilMs }
+  // A plan owns the lines within its range, so none may appear there later. A held line may name its item as before a rename.
+  await core.recorder?.containerLines?.writeMatching({ ...wanted, item: undefined })
   const found = new Map<string, Unsettled>()
   const add = (each: Unsettled) => {
     const key = [each.storage, each.world, each.item, each.by, each.operationId].join('\n')

@@ -1,6 +1,7 @@
 import { ContainerStock } from '../../items/containers/container-rules.js'
 import { Containers } from '../../items/containers/containers.js'
 import { GuardedContainer } from '../../items/containers/guarded-container.js'
+import { HeldLines } from '../../items/storage/held-lines.js'
 import type { Mutant } from './mutant.js'
 
 const common = { invariant: 'T4', withinSeeds: 60, workload: 'containers' }
@@ -33,6 +34,19 @@ export const containerMutants: readonly Mutant[] = [
         return function (...move) {
           const moved = original.apply(this, move)
           return moved.error === undefined ? moved : { ...moved, amount: 0 }
+        }
+      })
+    },
+  },
+  {
+    ...common,
+    name: 'a-sum-includes-moves-that-its-save-lacks',
+    invariant: 'G7',
+    replaceOptions: ({ names }) => ({ batchingServers: [...names.keys()] }),
+    apply(run) {
+      run.override(HeldLines.prototype, 'sumBelow', (original) => {
+        return function (scope) {
+          original.call(this, scope, Number.POSITIVE_INFINITY)
         }
       })
     },

@@ -7,7 +7,7 @@ import { judgingLogger } from './swallowed-errors.js'
 const SECRET = new Uint8Array(32).fill(7)
 const PORT = 7000
 /** These workloads check the ledgers by themselves. */
-const READ_LEDGERS: ReadonlySet<string> = new Set(['rollbacks', 'histories'])
+const READ_LEDGERS: ReadonlySet<string> = new Set(['rollbacks', 'histories', 'containers'])
 
 /** What a server of the run is started with. */
 export function nodeOptions(run: Run, server: number, generation: number): MeshNodeOptions {
@@ -23,6 +23,7 @@ export function nodeOptions(run: Run, server: number, generation: number): MeshN
     dormantStorages: options.dormancy !== undefined,
     keeper: options.keepers?.includes(server) === true,
     ...(options.nonVoters?.includes(server) && { role: 'member' }),
+    ...(options.batchingServers?.includes(server) && { batchContainers: true }),
     ...(run.standingReports.has(server) && { standingReport: true }),
     ...(options.disposables?.servers.includes(server) && {
       disposable: true,

@@ -106,6 +106,8 @@ export interface RunOptions {
   readonly mostOperations?: number
   /** Servers that keep a ledger of what is done on them. */
   readonly ledgers: readonly boolean[]
+  /** The servers that run with `batchContainers`. */
+  readonly batchingServers?: readonly number[]
   /** Share of runs in which nothing is withdrawn but what is backed. */
   readonly backedOnly: boolean
   /** A store that all servers share, instead of links or together with them. */

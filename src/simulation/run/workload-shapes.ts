@@ -61,6 +61,10 @@ const withLedgers = using('ledgers', (options, random) => ({
   ...options,
   ledgers: drawLedgers(random, options.durability),
 }))
+const withBatchedContainers = using('batched-containers', (options, random) => ({
+  ...options,
+  batchingServers: [...options.names.keys()].filter(() => random.chance(0.6)),
+}))
 
 export const WORKLOAD_SHAPES: Readonly<Record<string, Shape>> = {
   ...Object.fromEntries([...HUNTS.keys()].map((hunt) => [hunt, { adjust: strong }])),
@@ -74,7 +78,7 @@ export const WORKLOAD_SHAPES: Readonly<Record<string, Shape>> = {
   chests: { adjust: steps(withoutForgetting, strong) },
   'claimed-saves': ofSaves,
   disposables: { servers: 3, adjust: steps(strong, using('disposables', forDisposables)) },
-  containers: { weather: withCrashes, adjust: steps(withoutForgetting, strong) },
+  containers: { weather: withCrashes, adjust: steps(withoutForgetting, strong, withBatchedContainers) },
   'copy-hunt': { adjust: using('copies', forCopyHunt) },
   crossings: { adjust: steps(withoutForgetting, strong, using('crossings', forCrossings)) },
   expiry: { adjust: using('expiry', forExpiry) },

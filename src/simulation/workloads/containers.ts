@@ -3,9 +3,13 @@ import type { AttachedContainer } from '../../items/containers/attached-containe
 import type { Container } from '../../items/containers/container.js'
 import type { StoredSave } from '../../items/saves/save-options.js'
 import type { SaveSession } from '../../items/saves/save-session.js'
+import { rollbackAccess } from '../../node/access/rollback.js'
 import type { MeshNode } from '../../node/mesh-node.js'
+import { cutLedger } from '../../node/rollback/cut-ledger.js'
+import { checkLinesOfSave, checkUnsavedLines } from '../checkers/container-lines.js'
 import type { Server } from '../cluster/server.js'
 import { type Run, textOf } from '../run/run.js'
+import { attempt, pauseOf } from './attempt.js'
 import { comeAbout, inTurn } from './come-about.js'
 import { hasCode } from './counters.js'
 import type { Workload } from './workload.js'
@@ -17,6 +21,7 @@ const CHEST_SPACE = 40
 /** The stock levels of the transfers. */
 const LEVELS = { hopper: 4, chest: 30, storage: 10 } as const
 const STEP_MS = 300
+const SLOW_WRITE_MS = 1_500
 const SETTLED_WITHIN_MS = 30_000
 const ANCHOR = uuidOf(0)
 const HOPPER = { x: 1, y: 64, z: 0 }
@@ -32,16 +37,23 @@ const REFUSALS = new Set([
   'OVERLOADED',
 ])
 
+const LEDGER_REFUSALS = new Set([...REFUSALS, 'DISK_FAILED', 'LEVEL_NOT_REACHED', 'OUTCOME_UNKNOWN'])
+
 interface Slots {
   hopper: number
   chest: number
+}
+
+interface State extends Slots {
+  /** How many items each container has exchanged with the storage, by moves and corrections. */
+  readonly moved: Slots
 }
 
 /** The world of one server. Its save survives crashes, and everything since that save does not. */
 interface World {
   readonly id: string
   readonly hasLevels: boolean
-  stored: StoredSave<Slots> | undefined
+  stored: StoredSave<State> | undefined
   isClosed: boolean
 }
 
@@ -51,7 +63,7 @@ const worldsOfRuns = new WeakMap<Run, World[]>()
  * Every server has a hopper that feeds one shared storage and a chest that is filled from it. The game carries items
  * from the chest back to the hopper, saves now and then, unloads its chunk, and has callbacks that throw. In the end
  * the saves and the storage together hold exactly the items that there were at the start (T4). The transfers of
- * every second world have stock levels.
+ * every second world have stock levels. Some servers run with `batchContainers`, and all ledgers must agree with the saves (G7).
  */
 export const containers: Workload = {
   name: 'containers',
@@ -122,6 +134,7 @@ export const containers: Workload = {
 class Game {
   private readonly generation: number
   private slots: Slots = { hopper: 0, chest: 0 }
+  private moved: Slots = { hopper: 0, chest: 0 }
   private session: SaveSession | undefined
   private attached: AttachedContainer[] = []
   private isBusy = false
@@ -145,16 +158,15 @@ class Game {
       const { session, slots } = this
       if (this.isBusy || world.isClosed || server.generation !== this.generation) return
       if (!session || session.signal.aborted) return this.awaiting('open', this.open(node))
-      if (run.nowUs > this.untilUs)
-        return this.awaiting(
-          'close',
-          session.close().then(() => (world.isClosed = true)),
-        )
+      if (run.nowUs > this.untilUs) return this.awaiting('close', this.close(session))
       const carried = random.integer(0, Math.max(0, slots.chest))
       slots.chest -= carried
       slots.hopper += carried
       if (this.attached.length === 0) this.loadChunk(node, session)
       else if (random.chance(0.05)) for (const container of this.attached.splice(0)) container.detach()
+      // A rollback begins with a cut, which writes the lines of the unsaved moves.
+      if (random.chance(0.03)) this.readLedger(() => cutLedger(rollbackAccess(node), {}))
+      if (random.chance(0.2)) this.readLedger(() => checkUnsavedLines(run, server, node, `world:${world.id}`))
       if (random.chance(0.2)) this.awaiting('save', session.save())
     })
   }
@@ -162,22 +174,42 @@ class Game {
   private async open(node: MeshNode): Promise<void> {
     const { world } = this
     this.attached = []
-    this.session = await node.saves.open<Slots>(
+    this.session = await node.saves.open<State>(
       { world: world.id },
       {
         read: () => world.stored,
         apply: (state) => {
-          this.slots = { ...(state ?? { hopper: STARTING_ITEMS, chest: 0 }) }
+          this.slots = { hopper: state?.hopper ?? STARTING_ITEMS, chest: state?.chest ?? 0 }
+          this.moved = { hopper: 0, chest: 0, ...state?.moved }
         },
         correct: (corrections) => {
-          for (const { amount, by } of corrections) this.slots[by as keyof Slots] += Number(amount)
+          for (const { amount, by } of corrections) this.change(by as keyof Slots, Number(amount))
         },
-        snapshot: () => ({ ...this.slots }),
-        write: (save) => {
+        snapshot: () => ({ ...this.slots, moved: { ...this.moved } }),
+        write: async (save) => {
+          // The containers go on meanwhile, so this save lacks their latest moves when it is stored.
+          if (this.random.chance(0.3)) await pauseOf(node, this.random.uniform() * SLOW_WRITE_MS)
           world.stored = save
         },
       },
     )
+  }
+
+  private async close(session: SaveSession): Promise<void> {
+    const { run, server, world } = this
+    await session.close()
+    world.isClosed = true
+    const { moved } = world.stored!.state
+    this.readLedger((node) => checkLinesOfSave(run, server, node, { ...moved }))
+  }
+
+  private readLedger(task: (node: MeshNode) => Promise<unknown>): void {
+    attempt(this.run, this.server, 'reading the ledger', task, LEDGER_REFUSALS)
+  }
+
+  private change(name: keyof Slots, amount: number): void {
+    this.slots[name] += amount
+    this.moved[name] += name === 'chest' ? amount : -amount
   }
 
   private loadChunk(node: MeshNode, { scope, signal }: SaveSession): void {
@@ -192,7 +224,7 @@ class Game {
   private container(name: keyof Slots): Container {
     const change = (amount: number) => {
       if (this.random.chance(0.02)) throw new Error('the game failed before it changed the container')
-      this.slots[name] += amount
+      this.change(name, amount)
       if (this.random.chance(0.02)) throw new Error('the game failed after it changed the container')
       return Math.abs(amount)
     }

@@ -67,7 +67,7 @@ function withdrawalOf({ by, undoes, withdrawalId }: LedgerLine): string | undefi
 }
 
 /** Equal for an operation and its undo. It lacks the item, which a rename may have changed between them. */
-function originalKey(line: LedgerLine): string {
+export function originalKey(line: LedgerLine): string {
   const { storage, type, undoes, world = '' } = line
   const isDeposit = type === (undoes ? 'withdraw' : 'deposit')
   return `${(undoes ?? line).by ?? ''}\n${world}\n${storage}\n${isDeposit}`

@@ -1,0 +1,111 @@
+import type { ItemNames } from '../../base/model/items/item-names.js'
+import { definitionHash } from '../../base/model/items/large-item.js'
+import type { Environment, Timer } from '../../base/ports/environment.js'
+import type { CheckpointLog } from '../../durable/checkpoints/checkpoint-log.js'
+import type { WriteGroup } from '../../durable/commit/write-group.js'
+import { type LedgerFilter, type LedgerLine, passes } from '../../durable/ledger/entry.js'
+import type { Ledger } from '../../durable/ledger/ledger.js'
+import { type HeldLine, HeldLines } from './held-lines.js'
+
+/** Moves that no save has made final within this time get lines of their own, since the save may never come. */
+export const HELD_MS = 600_000
+/** So do the moves of a track that has more than these, so that its lines always fit into the ledger's queue at once. */
+const LINES_OF_TRACK = 1_024
+/** A track is remembered for so long after its last line, in case the wall clock steps back. */
+const IDLE_TRACK_MS = 60_000
+const SWEEP_EVERY_MS = 10_000
+
+/** What `ContainerLines` needs of its node. */
+export interface ContainerLinesParts {
+  readonly ledger: Pick<Ledger, 'flush' | 'machines'>
+  readonly checkpoints: Pick<CheckpointLog, 'nextNumber'>
+  readonly names: Pick<ItemNames, 'revision'>
+  readonly environment: Pick<Environment, 'clock' | 'scheduler'>
+  /** Records a line once that commit is durable. */
+  readonly write: (line: LedgerLine, group: WriteGroup) => void
+}
+
+/** Drives `HeldLines` on a node with `batchContainers`: it chooses the lines to hold, and ends their wait. */
+export class ContainerLines {
+  private readonly held: HeldLines
+  private timer: Timer | undefined
+
+  constructor(private readonly parts: ContainerLinesParts) {
+    this.held = new HeldLines((line, group) => {
+      // The last save of a chunk comes after its containers were detached.
+      parts.ledger.machines.claim(line)
+      parts.write(line, group)
+    })
+  }
+
+  /** Takes the line of each operation in the turn of that operation. Unless it returns true, the caller writes the line. */
+  holds(line: LedgerLine, group: WriteGroup): boolean {
+    const { checkpoints, ledger, names } = this.parts
+    const track = this.held.trackOf(line, ledger.machines.isAttached(line.by))
+    if (!track) return false
+    this.sweepLater()
+    const held = { line, group, number: checkpoints.nextNumber - 1, namesRevision: names.revision }
+    if (isSummable(line) && this.held.hold(track, held)) return true
+    this.held.makeWayFor(track, line)
+    return false
+  }
+
+  /**
+   * A save is stored that contains the scope's operations below that number. They are final only once the journal says so,
+   * because until then a crash would let an earlier save undo them.
+   */
+  saved(scope: string, number: number, whenJournalled: () => Promise<void>): void {
+    if (!this.held.hasScope(scope)) return
+    whenJournalled().then(
+      () => this.held.sumBelow(scope, number),
+      // The journal reports its own failure. Single lines are right whether or not their moves are final.
+      () => this.release((held) => held[0]!.line.scopes![0] === scope),
+    )
+  }
+
+  /** Writes the held lines that pass a filter, and the others of their tracks, each as a line of its own. */
+  writeMatching(filter: LedgerFilter): Promise<void> {
+    return this.release((held) => held.some(({ line }) => passes(line, filter)))
+  }
+
+  /** Writes all held lines. Call it after this server's last write. */
+  close(): Promise<void> {
+    this.timer?.cancel()
+    return this.release(() => true)
+  }
+
+  /** All held lines together would overflow the ledger's queue, so this waits for the disk in between. */
+  private async release(isDue: (held: readonly HeldLine[]) => boolean): Promise<void> {
+    let queued = 0
+    for (const track of this.held.tracks()) {
+      if (track.held.length === 0 || !isDue(track.held)) continue
+      queued += track.held.length
+      this.held.release(track)
+      if (queued < LINES_OF_TRACK) continue
+      queued = 0
+      await this.parts.ledger.flush()
+    }
+  }
+
+  private sweepLater(): void {
+    this.timer ??= this.parts.environment.scheduler.after(SWEEP_EVERY_MS, () => {
+      const nowMs = this.parts.environment.clock.wallMs()
+      this.timer = undefined
+      this.held.forgetBefore(nowMs - IDLE_TRACK_MS)
+      if (!this.held.isEmpty) this.sweepLater()
+      void this.release(
+        (held) => held.length > LINES_OF_TRACK || Math.abs(nowMs - held[0]!.line.timeMs) >= HELD_MS,
+      )
+    })
+  }
+}
+
+/**
+ * Whether a line is a plain move in the save of a world. Keepers copy the lines of players at once, and a restore needs each of
+ * them. The line of a large item needs the item's definition, which may be gone by the next save.
+ */
+function isSummable({ group, item, marks, operationId, scopes, withdrawalId }: LedgerLine): boolean {
+  const isPlain = group === 0 && operationId === undefined && withdrawalId === undefined
+  const isOfWorld = scopes?.length === 1 && scopes[0]!.startsWith('world:')
+  return isPlain && isOfWorld && marks !== undefined && definitionHash(item) === undefined
+}

@@ -1,0 +1,220 @@
+import t, { type Test } from 'tap'
+import { WriteGroup } from '../../src/durable/commit/write-group.js'
+import type { LedgerLine } from '../../src/durable/ledger/entry.js'
+import { type ItemCounts, type MeshNode, memorySaves, plainInventory } from '../../src/index.js'
+import { HELD_MS } from '../../src/items/storage/container-lines.js'
+import { HeldLines, MAX_HELD_LINES } from '../../src/items/storage/held-lines.js'
+import { coreOf } from '../../src/node/internals.js'
+import { type RollbackRequest, Rollbacks } from '../../src/node/rollback/rollbacks.js'
+import { TestMesh } from '../../src/testing/test-mesh.js'
+
+const ORE = 'minecraft:iron_ore'
+const BOOK = `minecraft:written_book{pages:["${'x'.repeat(5_000)}"]}`
+const STOCK = 5_000
+const OPTIONS = { ledger: {}, batchContainers: true }
+const LIMIT = { timeoutMs: 5_000 }
+const placeOf = (x: number) => ({ world: 'overworld', position: { x, y: 65, z: 0 } })
+
+/** One server. Each of its chunks has one input named `hopper`, which feeds the vault with four items a second. */
+async function factory(t: Test, chunks = 1) {
+  const mesh = new TestMesh()
+  t.teardown(() => mesh.stop())
+  const saves = memorySaves()
+  let node: MeshNode = await mesh.start('a', OPTIONS)
+  const { id: anchor } = await mesh.passUntil(node.anchors.create({ storage: 'vault', ...placeOf(-1) }))
+  for (let x = 0; x < chunks; x++)
+    await mesh.passUntil(
+      node.containerTransfers.create({ ...placeOf(x), anchor, direction: 'input', rate: 4 }),
+    )
+
+  const open = async (x = 0) => {
+    const items: ItemCounts = { [ORE]: STOCK }
+    const { inventory: hopper, ...saved } = plainInventory(items)
+    const options = { ...saves.of(`chunk-${x}`), ...saved, inventory: new Map([['hopper', hopper]]) }
+    const session = await mesh.passUntil(node.saves.open({ world: `chunk-${x}` }, options))
+    return {
+      items,
+      session,
+      attach: () => node.containers.attach(hopper, { ...placeOf(x), session }),
+      moved: () => BigInt(STOCK - items[ORE]!),
+      save: () => mesh.passUntil(session.save()),
+    }
+  }
+  const load = async (x = 0) => {
+    const chunk = await open(x)
+    return { ...chunk, attached: chunk.attach() }
+  }
+  const restart = async () => {
+    node = await mesh.start('a', OPTIONS)
+  }
+  const amounts = async () => {
+    await mesh.pass(100)
+    const { entries } = await mesh.passUntil(node.ledger.search({ by: 'hopper', limit: 1_000 }))
+    return entries.flatMap((entry) => (entry.type === 'deposit' ? entry.amount : []))
+  }
+  const net = async () => (await mesh.passUntil(node.ledger.sums({ item: ORE }))).sums[0]?.net ?? 0n
+  const rollBack = async (request: RollbackRequest) => {
+    const draft = await mesh.passUntil(new Rollbacks(node).draft(request, LIMIT))
+    await mesh.passUntil(draft.run(LIMIT))
+  }
+  const stored = () => node.storage('vault').quantity(ORE)
+  return { mesh, node: () => node, open, load, restart, amounts, net, rollBack, stored }
+}
+
+t.test('the moves between two saves get one line, in the budget of machines', async (t) => {
+  const { amounts, load, mesh, node } = await factory(t)
+  const chunk = await load()
+  await mesh.pass(10_000)
+  t.same(await amounts(), [], 'a search does not make the ledger write unsaved moves')
+  const first = chunk.moved()
+  await chunk.save()
+  await mesh.pass(5_000)
+  await mesh.passUntil(chunk.session.close())
+  t.same(await amounts(), [first, chunk.moved() - first])
+  const ofPlayers = await mesh.passUntil(coreOf(node()).durableState.ledger!.written.after(0))
+  t.same(ofPlayers, [], 'that holds for the last sum too, although its container is detached')
+})
+
+for (const isCut of [false, true])
+  t.test(
+    `a rollback reverses only saved moves after a crash, ${isCut ? 'with' : 'without'} an earlier one`,
+    async (t) => {
+      const { load, mesh, net, node, open, restart, rollBack, stored } = await factory(t)
+      const chunk = await load()
+      await mesh.pass(5_000)
+      const saved = chunk.moved()
+      await chunk.save()
+      await mesh.pass(3_000)
+      if (isCut) await rollBack({ by: 'hopper' })
+      await mesh.pass(3_000)
+      mesh.crash('a')
+      await restart()
+      t.equal((await open()).moved(), saved)
+      t.same([stored(), await net()], isCut ? [0n, 0n] : [saved, saved])
+      node().storage('vault').deposit(ORE, 1_000)
+      await rollBack({ by: 'hopper' })
+      t.equal(stored(), 1_000n)
+    },
+  )
+
+t.test('a rollback leaves the unsaved moves of its range to a repeat', async (t) => {
+  const { amounts, load, mesh, rollBack, stored } = await factory(t)
+  const chunk = await load()
+  await mesh.pass(5_000)
+  chunk.attached.detach()
+  await rollBack({ by: 'player:steve' })
+  t.same(await amounts(), [], 'a rollback of somebody else writes none of them')
+  await rollBack({ by: 'hopper' })
+  t.equal(stored(), chunk.moved())
+  await chunk.save()
+  await rollBack({ by: 'hopper' })
+  t.equal(stored(), 0n)
+})
+
+t.test('the undo of a lost line does not find the sum of a namesake in another chunk', async (t) => {
+  const { load, mesh, net, open, restart, stored } = await factory(t, 2)
+  const [, other] = [await load(0), await load(1)]
+  for (let save = 0; save < 3; save++) {
+    await mesh.pass(3_000)
+    await other.save()
+  }
+  other.attached.detach()
+  await other.save()
+  await mesh.pass(3_000)
+  mesh.crash('a')
+  await restart()
+  for (const x of [0, 1]) await open(x)
+  t.same([stored(), await net()], [other.moved(), other.moved()])
+})
+
+t.test('the undo of a lost line does not find the line of a large item', async (t) => {
+  const { load, mesh, net, open, restart, stored } = await factory(t)
+  const chunk = await load()
+  await mesh.pass(3_000)
+  chunk.session.storage('vault', { by: 'hopper' }).insert(ORE, 1)
+  chunk.items[BOOK] = 1
+  chunk.session.storage('vault', { by: 'hopper' }).insert(BOOK, 1)
+  chunk.session.storage('vault', { by: 'hopper' }).insert(ORE, 1)
+  await mesh.pass(3_000)
+  mesh.crash('a')
+  await restart()
+  await open()
+  t.same([stored(), await net()], [0n, 0n])
+})
+
+t.test('moves that are never saved get their lines after a while, and at a stop', async (t) => {
+  const { amounts, mesh, node, restart, stored } = await factory(t)
+  const scope = { world: 'by-hand' }
+  const { durable, mark } = node().checkpoints.begin(scope)
+  await mesh.passUntil(durable)
+  const items = { [ORE]: 8 }
+  node().containers.attach(plainInventory(items).inventory, { ...placeOf(0), scope, by: 'hopper' })
+  const told = async () => (await amounts()).reduce((sum, amount) => sum + amount, 0n)
+  await mesh.pass(5_000)
+  await mesh.freeze('a', HELD_MS)
+  await mesh.pass(1_000)
+  t.equal(await told(), 8n)
+  items[ORE] = 8
+  await mesh.pass(5_000)
+  await mesh.passUntil(node().stop())
+  await restart()
+  t.same([stored(), await told()], [16n, 16n])
+  await mesh.passUntil(node().checkpoints.reconcile({ scope, mark }, 'undo'))
+  t.match(
+    (await mesh.passUntil(node().ledger.sums({ item: ORE }))).sums,
+    [{ net: 0n }],
+    'each undo finds its line',
+  )
+})
+
+/** Offers deposits of one item to `HeldLines`, as its driver does. */
+function heldLines() {
+  const written: [timeMs: number, amount: bigint][] = []
+  const lines = new HeldLines(({ amount, timeMs }) => written.push([timeMs, amount]))
+  const group = new WriteGroup()
+  const fields = {
+    type: 'deposit',
+    storage: 'vault',
+    item: ORE,
+    amount: 1n,
+    by: 'hopper',
+    scopes: ['world:w'],
+    marks: ['m'],
+  }
+  let number = 0
+  const move = (timeMs: number, namesRevision = 0) => {
+    const line = { ...fields, timeMs } as unknown as LedgerLine
+    return lines.hold(lines.trackOf(line, true)!, { line, group, number: number++, namesRevision })
+  }
+  return { move, written, save: (below: number) => lines.sumBelow('world:w', below) }
+}
+
+t.test('a sum ends at its save and at a rename', async (t) => {
+  const { move, save, written } = heldLines()
+  for (const second of [1, 2, 3, 4, 5]) move(second * 1_000, second < 3 ? 0 : 1)
+  save(4)
+  t.same(written, [
+    [1_000, 2n],
+    [3_000, 2n],
+  ])
+})
+
+t.test('no line waits that a clock has dated before a written one', async (t) => {
+  const { move, save, written } = heldLines()
+  for (const timeMs of [5_000, 6_000, 4_500]) move(timeMs)
+  save(2)
+  t.same(written, [
+    [5_000, 2n],
+    [4_500, 1n],
+  ])
+  t.same([move(4_900), move(5_500)], [false, true])
+})
+
+t.test('the held lines are bounded, and a save makes room', async (t) => {
+  const { move, save, written } = heldLines()
+  for (let line = 0; line < MAX_HELD_LINES; line++) move(line)
+  t.notOk(move(MAX_HELD_LINES))
+  save(MAX_HELD_LINES)
+  t.same(written, [[0, BigInt(MAX_HELD_LINES)]])
+  t.ok(move(MAX_HELD_LINES))
+})
