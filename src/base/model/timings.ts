@@ -76,7 +76,7 @@ export const CLOSE_LINKS_MS = 1_500
 export const LAST_OFFER_MS = 2_000
 /** A call of a backend that takes longer counts as failed, since its session may have died silently. That includes the call which closes it. */
 export const BACKEND_CALL_MS = 10_000
-/** How long it waits for the subscribers that have a name. */
+/** How long a stopping server waits for the subscribers that have a name. */
 export const LAST_EVENTS_MS = 1_000
 /** How long `silo-mesh/server` waits for its pool, which ends only once its connections do. Those of a database that hangs never would. */
 export const CLOSE_STORES_MS = 2_000

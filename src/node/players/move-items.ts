@@ -41,8 +41,8 @@ async function moveIn(session: SaveSession, core: NodeCore, request: MoveRequest
   const item = textIn(containers, request.item)
   let amount = 0n
   let shortfall: Shortfall | undefined
-  {
-    using _ = core.recorder?.onBehalfOf(scopeKey({ player: id }), operator)
+  const onBehalf = core.recorder?.onBehalfOf(scopeKey({ player: id }), operator)
+  try {
     for (const by of containers.size > 0 ? containers.keys() : [undefined]) {
       const rest: Amount = most === undefined ? Number.POSITIVE_INFINITY : most - amount
       if (rest === 0n) break
@@ -53,6 +53,8 @@ async function moveIn(session: SaveSession, core: NodeCore, request: MoveRequest
       shortfall = receipt.shortfall
       if (shortfall && shortfall.reason !== 'inventory-full') break
     }
+  } finally {
+    onBehalf?.[Symbol.dispose]()
   }
   await session.close().catch((cause: unknown) => {
     if (amount === 0n) throw cause
