@@ -49,21 +49,10 @@ export function splitOptions<Player, Chunk, Rest extends Omit<NodeSettings, 'log
   options: GameOptions<Player, Chunk> & Rest,
 ) {
   checkDescription('player', options?.player)
-  const {
-    batchContainers = true,
-    chunk,
-    keepEarlier,
-    ledger = {},
-    player,
-    reconcileAtStart,
-    ...rest
-  } = options
+  const { chunk, keepEarlier, ledger = {}, player, reconcileAtStart, ...rest } = options
   if (chunk !== undefined) checkDescription('chunk', chunk)
   const game: GameOptions<Player, Chunk> = { player, chunk, keepEarlier, reconcileAtStart }
-  return {
-    game,
-    rest: { ...rest, batchContainers, ...(ledger !== false && { ledger: ledger as LedgerConfigOptions }) },
-  }
+  return { game, rest: { ...rest, ...(ledger !== false && { ledger: ledger as LedgerConfigOptions }) } }
 }
 
 /** The kind of a server whose options name no kind and no role. A founder has to vote. */
