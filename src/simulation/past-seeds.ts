@@ -163,4 +163,5 @@ export const PAST_SEEDS: readonly (readonly [seed: number, workload: string, wha
     'a rollback runs on one of the two hosts of a world while the other is stopped',
   ],
   [67957116829696, 'transfers', 'the rows of a storage in a ring are collected while its items are away'],
+  [89322730061824, 'expiry', 'a value is set just as its writer closes its links to former hubs'],
 ]

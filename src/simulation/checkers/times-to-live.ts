@@ -1,12 +1,17 @@
+import type { ReplicaId } from '../../base/model/identity.js'
 import { MAX_CLOCK_OFFSET_MS } from '../../mesh/gossip/core/mesh-time.js'
 import { inspect } from '../../node/inspect.js'
 import { CellKind } from '../../state/model/cell.js'
+import type { Partition } from '../../state/partition/partition.js'
 import { DISTURBS_TIME } from '../run/expiry-options.js'
 import type { TimedValue } from '../run/records.js'
 import type { Run } from '../run/run.js'
 import type { Checker } from './checker.js'
 
-/** In a healed mesh, a value reaches all servers within this time. */
+/**
+ * In a healed mesh without tiers, a value reaches all servers within this time. With tiers, a delta that misses a server as a link
+ * closes waits for anti-entropy, which picks its partners at random and skips rounds while writes are in flight. Only C2 bounds that.
+ */
 const SPREAD_MS = 3_000
 
 /**
@@ -22,6 +27,19 @@ export function timesToLive(run: Run): Checker {
     isDisturbed || maxWallOffsetMs > MAX_CLOCK_OFFSET_MS / 4 ? Number.POSITIVE_INFINITY : 2 * maxWallOffsetMs
   const driftMs = 4 * maxClockDrift * safetyMs
 
+  /** By key, the write of each calm value, as first seen on any server. */
+  const writes = new Map<string, { readonly replica: ReplicaId; readonly number: number }>()
+  /** Whether a server has merged a calm value, even if it has dropped the value since. */
+  const hasMerged = (partition: Partition, key: string) => {
+    const { table } = partition
+    const entry = table.findNamespace(CellKind.register, '')?.entries.get(key)
+    const [cell] = entry === undefined || writes.has(key) ? [] : table.cellsOf(entry)
+    if (cell !== undefined && table.numberOf(cell) > 0)
+      writes.set(key, { replica: partition.replicaAt(table.replicaOf(cell)), number: table.numberOf(cell) })
+    const write = writes.get(key)
+    return write !== undefined && (partition.replica(write.replica)?.known ?? 0) >= write.number
+  }
+
   const check = ({ isCalm, key, setUs, timeToLiveMs }: TimedValue) => {
     const ageMs = (run.nowUs - setUs) / 1_000
     const toleranceMs = (isCalm ? 2 * MAX_CLOCK_OFFSET_MS : offsetsMs) + driftMs + 100
@@ -34,10 +52,11 @@ export function timesToLive(run: Run): Checker {
       run.checked('K3')
       if (mustHide && isVisible)
         run.fail('K3', `${name} still shows ${key} after ${ageMs} ms of ${timeToLiveMs}`, number)
+      const { partitions, tier } = inspect(node)
+      const shared = partitions.get('')!
       const isHere =
-        (isCalm && ageMs > SPREAD_MS) ||
-        inspect(node).partitions.get('')!.table.findNamespace(CellKind.register, '')?.entries.has(key) ===
-          true
+        (isCalm && (hasMerged(shared, key) || (tier === 'flat' && ageMs > SPREAD_MS))) ||
+        shared.table.findNamespace(CellKind.register, '')?.entries.has(key) === true
       if (mustShow && isHere && !isVisible)
         run.fail('K3', `${name} shows ${key} no more after ${ageMs} ms of ${timeToLiveMs}`, number)
     }
