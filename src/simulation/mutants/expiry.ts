@@ -2,6 +2,7 @@ import type { Clock } from '../../base/ports/environment.js'
 import { RunningTime } from '../../durable/commit/running-time.js'
 import { Publications, type PublicationsOptions } from '../../items/shared/publications.js'
 import { MeshTime } from '../../mesh/gossip/core/mesh-time.js'
+import { ExpirySweep } from '../../state/gc/expiry.js'
 import { WriterClocks } from '../../state/partition/writer-clocks.js'
 import { neverFolds } from './folds.js'
 import type { Mutant } from './mutant.js'
@@ -80,10 +81,27 @@ const stateByWallClock: Mutant = {
   },
 }
 
+/** A value that is gone leaves no entry, so with tiers only the version vector shows that a server has had it. */
+const sweepsEarly: Mutant = {
+  name: 'a-value-is-swept-before-it-expires',
+  invariant: 'K3',
+  withinSeeds: 20,
+  workload: 'expiry',
+  replaceOptions: ({ node }) => ({ node: { ...node, tiersAbove: 2 } }),
+  apply(run) {
+    run.override(ExpirySweep.prototype as unknown as Methods, 'isPast', (original) => {
+      return function (this: unknown, row: never, isOfRegister: never) {
+        return isOfRegister || original.call(this, row, isOfRegister)
+      }
+    })
+  },
+}
+
 export const expiryMutants: readonly Mutant[] = [
   byWallClock,
   beginsAnew,
   formersStandStill,
   eventsByWallClock,
   stateByWallClock,
+  sweepsEarly,
 ]
