@@ -47,8 +47,8 @@ t.test('stolen gold ends with its owner, and exists once', async (t) => {
     await sleep(5)
     const since = new Date().toISOString()
     return {
-      rollBack: (by: string, storage: string, into: string) =>
-        run(`rollback --by ${by}${n} --storage ${storage}${n} --since ${since} --into ${into}${n} --yes`),
+      rollBack: () =>
+        run(`rollback --by steve${n} --storage bank${n} --since ${since} --into mailbox${n} --yes`),
       restore: () => run(`saves restore --player steve${n} --to ${earlier} --yes`),
       async check(what: string) {
         const carried = async (player: string) => (await storedItems(store, `${player}${n}`))[GOLD] ?? 0
@@ -64,14 +64,15 @@ t.test('stolen gold ends with its owner, and exists once', async (t) => {
   await visit('steve1', ['insert', 100, 'bank1'])
   await visit('mallory1', ['take', 100, 'bank1'], ['insert', 60, 'stash1'])
   await run(`saves take --player mallory1 ${GOLD} 40 --into bank1`)
-  await steps.rollBack('mallory', 'stash', 'bank')
-  await steps.rollBack('steve', 'bank', 'mailbox')
+  await run(`storage withdraw stash1 ${GOLD} 60`)
+  await run(`storage deposit bank1 ${GOLD} 60`)
+  await steps.rollBack()
   await steps.restore()
   await steps.check("the victim's account has banked it, and the thief has collected it")
 
   steps = await evening(2)
   await visit('steve2', ['insert', 100, 'bank2'], ['take', 30, 'bank2'], ['get', -30])
-  await steps.rollBack('steve', 'bank', 'mailbox')
+  await steps.rollBack()
   await steps.restore()
   await steps.check("the victim's account has banked it, and has withdrawn and dropped some")
 
@@ -89,4 +90,14 @@ t.test('stolen gold ends with its owner, and exists once', async (t) => {
   await run(`saves take --player mallory4 ${GOLD} 30 --into bank4`)
   await run(`storage deposit bank4 ${GOLD} 20`)
   await steps.check('the thief has raided the bank, and lost some of it')
+
+  steps = await evening(5)
+  await visit('steve5', ['take', 200, 'bank5'], ['get', -240])
+  await visit('mallory5', ['get', 240], ['take', 50, 'bank5'], ['insert', 290, 'stash5'])
+  await run(`storage withdraw stash5 ${GOLD} 50`)
+  await run(`storage deposit bank5 ${GOLD} 50`)
+  await steps.restore()
+  await run(`storage withdraw stash5 ${GOLD} 240`)
+  await run(`saves take --player steve5 ${GOLD} 200 --into bank5`)
+  await steps.check('both accounts have raided the bank, and the thief has banked all loot together')
 })
