@@ -31,9 +31,11 @@ const PATIENT = { timeoutMs: 120_000 }
 const STOCKING = { by: 'machine:stock' }
 const HOPPER_SLOTS = 5
 
-/** The ledger, as in `silo-mesh/server`, and what a busy server adds. Options that this build lacks are left out, so that these files can also measure an earlier release. */
+/** What `silo-mesh/server` turns on. Options that this build lacks are left out, so that these files can also measure an earlier release. */
 export const SERVER_OPTIONS: Partial<MeshNodeOptions> = Object.fromEntries(
-  Object.entries({ ledger: {}, batchContainers: true }).filter(([name]) => name in NODE_OPTIONS),
+  Object.entries({ ledger: {}, batchContainers: true, beats: true, preloadOnTake: true }).filter(
+    ([name]) => name in NODE_OPTIONS,
+  ),
 )
 
 export class MeshContender implements Contender {

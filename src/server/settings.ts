@@ -52,7 +52,11 @@ export function splitOptions<Player, Chunk, Rest extends Omit<NodeSettings, 'log
   const { chunk, keepEarlier, ledger = {}, player, reconcileAtStart, ...rest } = options
   if (chunk !== undefined) checkDescription('chunk', chunk)
   const game: GameOptions<Player, Chunk> = { player, chunk, keepEarlier, reconcileAtStart }
-  return { game, rest: { ...rest, ...(ledger !== false && { ledger: ledger as LedgerConfigOptions }) } }
+  const forBusyServers = { beats: rest.beats ?? true, preloadOnTake: rest.preloadOnTake ?? true }
+  return {
+    game,
+    rest: { ...rest, ...forBusyServers, ...(ledger !== false && { ledger: ledger as LedgerConfigOptions }) },
+  }
 }
 
 /** The kind of a server whose options name no kind and no role. A founder has to vote. */

@@ -204,6 +204,17 @@ export interface MeshNodeOptions {
    */
   readonly batchContainers?: boolean
   /**
+   * Lets a busy node gather the writes that nobody awaits into beats, each with one write of the journal and one frame for
+   * each peer. Such a write becomes durable and visible elsewhere up to a tenth of a second later, and polls and time limits
+   * share their timers. Default false; `silo-mesh/server` turns it on.
+   */
+  readonly beats?: boolean
+  /**
+   * Makes a player's first take that lacks its rights borrow for the whole storage, so that later takes need not wait. A crash
+   * of this server then locks more items until it returns. Default false; `silo-mesh/server` turns it on.
+   */
+  readonly preloadOnTake?: boolean
+  /**
    * Keeps a ledger of the operations on this server (`node.ledger`). It is in the data directory; without
    * one, the last 10,000 lines are in memory. Default: no ledger.
    */

@@ -474,6 +474,18 @@ export const NODE_OPTIONS = {
     meaning:
       "whether attached containers move a second's items at once, and get one ledger line for each item and save; that saves CPU, but makes rollbacks of their storages inexact",
   },
+  beats: {
+    schema: v.boolean(),
+    default: false,
+    meaning:
+      'whether a busy node gathers the writes that nobody awaits for up to a tenth of a second, which saves CPU; silo-mesh/server turns it on',
+  },
+  preloadOnTake: {
+    schema: v.boolean(),
+    default: false,
+    meaning:
+      "whether a player's first take that lacks its rights borrows for the whole storage, of which a crash then locks more; silo-mesh/server turns it on",
+  },
   ledger: {
     fields: LEDGER_OPTIONS,
     inFile: true,
