@@ -2,7 +2,13 @@ import { definitionHash } from '../base/model/items/large-item.js'
 import { inSlices, type Pacing } from '../base/util/slices.js'
 import type { CopyStore } from '../durable/ledger/copy-store.js'
 import { LINE_LAG_MS, Reversals } from '../durable/ledger/core/reversals.js'
-import type { LedgerEntry, LedgerGroup, LedgerSum, StoredEntry } from '../durable/ledger/entry.js'
+import {
+  earliestMsOf,
+  type LedgerEntry,
+  type LedgerGroup,
+  type LedgerSum,
+  type StoredEntry,
+} from '../durable/ledger/entry.js'
 import type { Ledger } from '../durable/ledger/ledger.js'
 import { encodeLines, entryBytes } from '../durable/ledger/lines.js'
 import { newestOf } from '../durable/ledger/store.js'
@@ -95,7 +101,7 @@ async function sumsOf(
   const all = new LedgerSums(groupBy)
   const { sinceMs = 0, untilMs = Number.POSITIVE_INFINITY } = search
   const add = (entry: LedgerEntry) => {
-    if (sinceMs <= entry.timeMs && entry.timeMs < untilMs) all.addEntry(entry)
+    if (sinceMs <= entry.timeMs && earliestMsOf(entry) < untilMs) all.addEntry(entry)
   }
   const reversals = new Reversals()
   // An operation's undo or compensation may come after the end of the range.

@@ -71,6 +71,8 @@ export interface LedgerGap {
   readonly type: 'gap'
   /** When it was noticed, wall time of this server. */
   readonly timeMs: number
+  /** The earliest time that a missing line may have. The gap of a crash has it on a server whose options delay lines. */
+  readonly sinceMs?: number
   /**
    * Why lines are missing:
    * - 'crash': the process did not stop cleanly, so its last lines may be lost.
@@ -163,10 +165,15 @@ export interface LedgerFilter {
 /** The fields of a line that a filter looks at. */
 type SearchedLine = Pick<LedgerLine, 'type' | 'timeMs' | 'item' | 'storage' | 'by' | 'undoes' | 'scopes'>
 
+/** A gap belongs to every time range in which it may hide a line. */
+export function earliestMsOf(entry: SearchedLine | LedgerGap): number {
+  return entry.type === 'gap' ? Math.min(entry.timeMs, entry.sinceMs ?? entry.timeMs) : entry.timeMs
+}
+
 export function passes(entry: (SearchedLine | LedgerGap) & Stored, filter: LedgerFilter): boolean {
   const { item, storage, by, scope, sinceMs, untilMs, loose, withUndos } = filter
   if (sinceMs !== undefined && entry.timeMs < sinceMs) return false
-  if (untilMs !== undefined && entry.timeMs >= untilMs) return false
+  if (untilMs !== undefined && earliestMsOf(entry) >= untilMs) return false
   if (filter.ranges && entry.origin && !isWithin(entry.origin, filter.ranges)) return false
   if (entry.type === 'gap') return filter.definitions === undefined
   if (filter.definitions && !(entry.definition && filter.definitions.includes(definitionHash(entry.item)!)))

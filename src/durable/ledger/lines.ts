@@ -51,6 +51,7 @@ export function encodeLines(entries: readonly StoredEntry[], positions?: readonl
     writer.field('time_ms', Math.max(0, Math.floor(entry.timeMs)))
     if (entry.type === 'gap') {
       writer.field('reason', entry.reason)
+      writer.field('since_ms', entry.sinceMs)
       writer.field('missing', entry.missing)
       writer.field(
         'unsure',
@@ -265,7 +266,15 @@ function gapFrom(timeMs: number, fields: Fields): StoredEntry | 'unknown' {
   if (!REASONS.has(reason!)) return 'unknown'
   const rows = fields.unsure as [string | null, number, number][] | undefined
   const unsure = rows?.map(([scope, sinceMs, untilMs]) => ({ scope: scope ?? undefined, sinceMs, untilMs }))
-  return { type: 'gap', timeMs, reason: reason!, missing, ...(unsure && { unsure }) }
+  const sinceMs = fields.since_ms as number | undefined
+  return {
+    type: 'gap',
+    timeMs,
+    reason: reason!,
+    missing,
+    ...(sinceMs !== undefined && { sinceMs }),
+    ...(unsure && { unsure }),
+  }
 }
 
 function lineFrom(timeMs: number, fields: Fields): StoredLine {

@@ -2,6 +2,7 @@ import { definitionHash } from '../../base/model/items/large-item.js'
 import { hashString } from '../../base/util/text-hash.js'
 import {
   actorTerms,
+  earliestMsOf,
   folded,
   type LedgerFilter,
   SEARCHED_FIELDS,
@@ -87,7 +88,7 @@ export class SegmentDigest {
   add(entry: StoredEntry, position: number, end: number): void {
     const block = this.openBlock()
     block.end = end
-    block.earliestMs = Math.min(block.earliestMs, entry.timeMs)
+    block.earliestMs = Math.min(block.earliestMs, earliestMsOf(entry))
     block.latestMs = Math.max(block.latestMs, entry.timeMs)
     this.position = position
     this.timeMs = entry.timeMs

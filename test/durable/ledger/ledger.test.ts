@@ -8,7 +8,12 @@ import { silentLogger } from '../../../src/base/model/logger.js'
 import { collect } from '../../../src/cli/commands/common.js'
 import { checkActor, type LedgerEntry, type LedgerLine } from '../../../src/durable/ledger/entry.js'
 import { readLedger } from '../../../src/durable/ledger/file-store.js'
-import { Ledger, MAX_BLOCK_ENTRIES, MAX_WAITING_BYTES } from '../../../src/durable/ledger/ledger.js'
+import {
+  Ledger,
+  type LedgerHome,
+  MAX_BLOCK_ENTRIES,
+  MAX_WAITING_BYTES,
+} from '../../../src/durable/ledger/ledger.js'
 import {
   decodeLine,
   encodeLines,
@@ -61,10 +66,11 @@ class Home {
     return new FakeDisk(this.storage, this.turns)
   }
 
-  async open(settings: { maxBytes?: number; retentionMs?: number; directory?: string | undefined } = {}) {
+  async open(settings: Partial<LedgerHome> = {}) {
     const { maxBytes = 64 * 1024 * KIB, retentionMs = 1e9 } = settings
     this.ledger = await this.run(
       Ledger.open({
+        ...settings,
         environment: {
           disk: this.disk,
           scheduler: this.turns,
@@ -757,4 +763,30 @@ t.test("a full disk leaves no empty file for each attempt at a machine's line", 
   t.same(await home.run(home.disk.list('data')), before)
   home.storage.fault = () => undefined
   t.same(await home.all(HOPPER), [line(0, HOPPER), line(2, HOPPER)])
+})
+
+t.test('lines gather for as long as the setting says, unless they fill a block', async (t) => {
+  const home = new Home()
+  await home.open({ gatherMs: 200 })
+  const waitsAfter = async (delayMs: number) => {
+    await home.run(new Promise<void>((resolve) => home.turns.after(delayMs, resolve)))
+    return home.ledger.hasUnwritten
+  }
+  home.record(0, 3)
+  t.same([await waitsAfter(190), await waitsAfter(20)], [true, false])
+  home.record(3, 1_000)
+  t.notOk(await waitsAfter(10))
+})
+
+t.test('a search that ends before the restart shows the gap of lines that were gathering', async (t) => {
+  const home = new Home()
+  await home.open({ gatherMs: 200 })
+  await home.written(60_000, 60_001)
+  home.record(60_100, 60_101)
+  home.crash(false)
+  await home.open({ gatherMs: 200 })
+  for (const paging of [{}, { limit: 10 }]) {
+    t.same(told(await home.all({ ...paging, untilMs: 62_000 })), [60_000, 'crash'])
+    t.same(await home.all({ ...paging, untilMs: 50_000 }), [])
+  }
 })
