@@ -28,6 +28,7 @@ import { investigate, pageOf } from '../src/simulation/run/investigate.js'
 import { drawRunOptions } from '../src/simulation/run/options.js'
 import { type RunResult, simulate } from '../src/simulation/run/simulate.js'
 import type { Violation } from '../src/simulation/run/violation.js'
+import { withoutBeats } from '../src/simulation/run/with-beats.js'
 import { KEEPER_VARIANTS } from '../src/simulation/run/with-keepers.js'
 import { PACK_VARIANTS } from '../src/simulation/run/with-packs.js'
 import { noWithdrawals } from '../src/simulation/run/withdrawal-book.js'
@@ -241,7 +242,8 @@ function seedCount(): number | undefined {
 }
 
 function requireKnown(workload: string): void {
-  if (!known.includes(workload)) usage(`unknown workload ${workload}; known: ${known.join(', ')}`)
+  if (!known.includes(withoutBeats(workload)))
+    usage(`unknown workload ${workload}; known: ${known.join(', ')}, each also with +beats`)
 }
 
 /** Until the time is up; a part without a count goes on until then. */

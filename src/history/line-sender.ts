@@ -4,6 +4,7 @@ import type { Logger } from '../base/model/logger.js'
 import { LAST_LINES_MS } from '../base/model/timings.js'
 import type { Environment, Timer } from '../base/ports/environment.js'
 import { holdsWithin, type Limit } from '../base/util/deadline.js'
+import { nextPoll } from '../base/util/polls.js'
 import type { DurableState } from '../durable/commit/durable-state.js'
 import { partitionOfWorld, SHARED_PARTITION } from '../durable/commit/partitions.js'
 import type { CopiedSpan } from '../durable/ledger/core/spans.js'
@@ -121,7 +122,7 @@ export class LineSender {
 
   private tick(): void {
     const { clock, scheduler } = this.options.environment
-    this.timer = scheduler.after(TICK_MS, () => this.tick())
+    this.timer = nextPoll(scheduler, TICK_MS, () => this.tick())
     for (const [keeper, feed] of this.receivers())
       if (feed.dueMs <= clock.monotonicMs()) void this.step(keeper, feed)
   }
@@ -239,7 +240,7 @@ export class LineSender {
       const partition = durableState.partitions.byName.get(name)
       if (!partition) continue
       // After a start, writes are durable before they have their numbers.
-      await durableState.groupOf(partition).numbered.wait()
+      await durableState.committer.groupOfDurable(partition).numbered.wait()
       for (const row of heldRows(partition))
         if (serverOfReplica(row.replica) === serverId) needs.push({ partition: name, ...row })
     }

@@ -10,6 +10,7 @@ import { lostWritesPatienceMs, nameFreedMs } from '../base/model/timings.js'
 import type { Environment } from '../base/ports/environment.js'
 import { Coalesced } from '../base/util/coalesced.js'
 import { nextTurn } from '../base/util/next-turn.js'
+import { withSharedPolls } from '../base/util/polls.js'
 import { uuidV7 } from '../base/util/uuid.js'
 import type { GroupGuard } from '../consensus/group/group-guard.js'
 import type { StrongGroup } from '../consensus/group/strong-group.js'
@@ -30,6 +31,7 @@ import type { Keepers } from '../items/keepers/keepers.js'
 import { Consistency } from '../items/levels/consistency.js'
 import type { ReadOptions } from '../items/levels/fresh-reads.js'
 import type { ReachOptions } from '../items/levels/levels.js'
+import { ReceivedWrite } from '../items/levels/received-writes.js'
 import type { DuplicateWatch } from '../items/retries/duplicate-watch.js'
 import type { Saves } from '../items/saves/saves.js'
 import { SharedState } from '../items/shared/shared-state.js'
@@ -603,7 +605,8 @@ export class NodeCore implements StorageHost, DurableStateOwner {
   }
 
   /** @throws ConfigError, DirectoryInUseError, JournalDamagedError, DiskError, AddressInUseError */
-  static async open(config: NodeConfig, environment: Environment): Promise<NodeCore> {
+  static async open(config: NodeConfig, given: Environment): Promise<NodeCore> {
+    const environment = config.beats ? withSharedPolls(given) : given
     const parts = await openParts(config, environment)
     try {
       return new NodeCore(config, environment, parts.durableState, parts)
@@ -672,6 +675,7 @@ export class NodeCore implements StorageHost, DurableStateOwner {
   }
 
   reached(group: WriteGroup, level: ConsistencyLevel, options: ReachOptions): Promise<void> {
+    if (group instanceof ReceivedWrite) this.durableState.flushJournal()
     return this.consistency.reached(group, level, options)
   }
 
@@ -768,6 +772,10 @@ export class NodeCore implements StorageHost, DurableStateOwner {
   durable(position: JournalPosition): void {
     this.gossip.replicator.durable(position)
     this.strong.durable(position)
+  }
+
+  beatBegan(position: JournalPosition): void {
+    this.gossip.replicator.beatBegan(position)
   }
 
   journalStatus(status: JournalStatus, error: SiloMeshError | undefined): void {

@@ -36,6 +36,13 @@ export function lostWritesPatienceMs(rejoinGraceMs: number): number {
   return 2 * rejoinGraceMs
 }
 
+// Beats.
+
+/** How long a busy node's own write waits for its beat. The beat then also takes the moves of the next tick, which comes after 50 ms in most games. */
+export const BEAT_OF_OWN_WRITES_MS = 60
+/** How long other work waits, such as a busy peer's delta. It spans two ticks, so that on a busy node it needs no beat of its own. */
+export const BEAT_OF_OTHERS_MS = 110
+
 // Rights.
 
 /** An unanswered request for rights is considered lost after this time, and may then be repeated. */

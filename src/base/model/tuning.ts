@@ -54,6 +54,8 @@ export interface Tuning {
   readonly cellFreeingMs: number
   /** A byte of the journal counts this many times towards the next snapshot. */
   readonly journalWeight: number
+  /** A node with `beats` is busy from this many moves of its players in a second. With fewer, there is little to gather. */
+  readonly busyMoves: number
 }
 
 export const DEFAULT_TUNING: Tuning = Object.freeze({
@@ -63,4 +65,5 @@ export const DEFAULT_TUNING: Tuning = Object.freeze({
   heldOfEarlierStarts: 4_000_000,
   cellFreeingMs: 60_000,
   journalWeight: 1,
+  busyMoves: 10,
 })

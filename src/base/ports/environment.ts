@@ -90,6 +90,8 @@ export interface Scheduler {
   after(delayMs: number, task: () => void): Timer
   /** Runs `task` on a later turn of the event loop, after pending I/O had its chance. */
   soon(task: () => void): void
+  /** @internal Like `after`, but up to half of the interval early or late, so that polls can share a timer. */
+  poll?(intervalMs: number, task: () => void): Timer
 }
 
 /** An Ed25519 key pair; `publicKey` is 32 bytes, `secretKey` 64. */

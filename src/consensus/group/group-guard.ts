@@ -1,6 +1,7 @@
 import type { WireTuple } from '../../base/codec/wire-value.js'
 import type { Logger } from '../../base/model/logger.js'
 import type { Environment, Timer } from '../../base/ports/environment.js'
+import { nextPoll } from '../../base/util/polls.js'
 import { FIRST_HOME, homeOfGroup } from '../home/core/home.js'
 import { areRivals, isElsewhere } from '../home/core/other-homes.js'
 import { GROUP_ENDED_KEY, GROUP_MEMBERS_KEY, RETIREMENTS_KEY } from '../kv/group-keys.js'
@@ -251,7 +252,7 @@ export class GroupGuard {
 
   private look(): void {
     if (this.isOver) return
-    this.timer = this.options.environment.scheduler.after(LOOK_EVERY_MS, () => this.look())
+    this.timer = nextPoll(this.options.environment.scheduler, LOOK_EVERY_MS, () => this.look())
     const { disk, isFounder, servers, strong } = this.options
     // This also applies after a group has ended or was lost, because no other server would found the next one.
     const mayFound = isFounder && strong.home === FIRST_HOME

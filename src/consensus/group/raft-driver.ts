@@ -3,6 +3,7 @@ import { JOURNAL_START, type JournalPosition } from '../../base/model/brand.js'
 import type { Logger } from '../../base/model/logger.js'
 import type { Environment, Timer } from '../../base/ports/environment.js'
 import { nextTurn } from '../../base/util/next-turn.js'
+import { nextPoll } from '../../base/util/polls.js'
 import { requestToTuple } from '../kv/command-codec.js'
 import { withoutSession } from '../kv/commands.js'
 import { LeaseExpiry } from '../kv/lease-expiry.js'
@@ -371,7 +372,7 @@ export class RaftDriver {
   }
 
   private scheduleTick(): void {
-    this.tickTimer = this.options.environment.scheduler.after(this.tickMs, () => {
+    this.tickTimer = nextPoll(this.options.environment.scheduler, this.tickMs, () => {
       if (this.stopped) return
       this.scheduleTick()
       // Tick only once, however late the timer is, so that a stalled server does not conclude that the others were

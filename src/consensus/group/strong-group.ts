@@ -5,6 +5,7 @@ import { ConflictError, NoQuorumError, SiloMeshError } from '../../base/model/er
 import { serverOfReplica } from '../../base/model/identity.js'
 import type { Logger } from '../../base/model/logger.js'
 import type { Environment, Timer } from '../../base/ports/environment.js'
+import { nextPoll } from '../../base/util/polls.js'
 import { FIRST_HOME, groupAt, type Home, homeOfGroup } from '../home/core/home.js'
 import type { StateMachine } from '../kv/state-machine.js'
 import type { MembershipChange } from '../raft/configuration.js'
@@ -132,7 +133,7 @@ export class StrongGroup extends LoggedStore implements RaftOwner {
     environment.probe?.memberStarted?.({ server: serverId, member: node, entry, decidesAlone })
     this.orFail(() => this.begin(node, entry))
     const { scheduler } = this.options.environment
-    this.membershipTimer ??= scheduler.after(MEMBERSHIP_INTERVAL_MS, () => this.manage())
+    this.membershipTimer ??= nextPoll(scheduler, MEMBERSHIP_INTERVAL_MS, () => this.manage())
   }
 
   private begin(node: NodeId, entry: GroupEntry): void {
@@ -387,7 +388,7 @@ export class StrongGroup extends LoggedStore implements RaftOwner {
 
   private manage(): void {
     if (this.stopped) return
-    this.membershipTimer = this.options.environment.scheduler.after(MEMBERSHIP_INTERVAL_MS, () =>
+    this.membershipTimer = nextPoll(this.options.environment.scheduler, MEMBERSHIP_INTERVAL_MS, () =>
       this.manage(),
     )
     this.feed.tick()

@@ -2,6 +2,7 @@ import { ConflictError, FrameError, LockLostError, NoQuorumError } from '../../b
 import type { Logger } from '../../base/model/logger.js'
 import type { Environment, Timer } from '../../base/ports/environment.js'
 import { jsonSafe } from '../../base/util/json-safe.js'
+import { nextPoll } from '../../base/util/polls.js'
 import { hashString } from '../../base/util/text-hash.js'
 import type { LeasePool, LeaseUse } from '../group/lease-pool.js'
 import type { StrongStore } from '../group/strong-store.js'
@@ -266,7 +267,7 @@ export class TransferOwnership {
 
   private tick(): void {
     if (!this.running) return
-    this.timer = this.options.environment.scheduler.after(OWNERSHIP_INTERVAL_MS, () => this.tick())
+    this.timer = nextPoll(this.options.environment.scheduler, OWNERSHIP_INTERVAL_MS, () => this.tick())
     this.balance(true)
   }
 

@@ -6,6 +6,7 @@ import { encodeMarks, type ScopeMarks } from './scope-marks.js'
 export interface MarkJournal {
   readonly checkpoints: CheckpointLog
   append(records: readonly Uint8Array[]): JournalPosition
+  appendUnawaited(records: readonly Uint8Array[]): JournalPosition
 }
 
 /**
@@ -13,7 +14,7 @@ export interface MarkJournal {
  * @throws what `append` throws
  */
 export function changeMarks(journal: MarkJournal, changes: readonly ScopeMarks[]): JournalPosition {
-  const position = journal.append(changes.map(encodeMarks))
+  const position = journal.appendUnawaited(changes.map(encodeMarks))
   for (const change of changes) journal.checkpoints.apply(change)
   return position
 }

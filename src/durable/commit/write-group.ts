@@ -21,6 +21,9 @@ export class Milestone<T> {
   /** The milestone to which this one's waiters were moved. */
   private successor: Milestone<T> | undefined
 
+  /** `awaited` is called whenever somebody begins to wait. */
+  constructor(private readonly awaited?: () => void) {}
+
   get reached(): boolean {
     return this.outcome !== undefined && 'value' in this.outcome
   }
@@ -49,12 +52,14 @@ export class Milestone<T> {
 
   /** Rejects at the next failure, whether final or not. */
   wait(): Promise<T> {
+    this.hurry()
     return this.promise(false)
   }
 
   /** Like `wait`, but cancellable. After `leave` the waiter is forgotten and the promise never settles. */
   waitUntilLeft(): { readonly reached: Promise<T>; readonly leave: () => void } {
     let waiter: MilestoneWaiter<T> | undefined
+    this.hurry()
     const reached = this.promise(false, (added) => {
       waiter = added
     })
@@ -63,7 +68,17 @@ export class Milestone<T> {
 
   /** Waits through temporary failures, such as a full disk, and rejects only on a final one. */
   waitOut(): Promise<T> {
+    this.hurry()
+    return this.follow()
+  }
+
+  /** Like `waitOut`, for background work, which does not mind waiting for a beat. */
+  follow(): Promise<T> {
     return this.promise(true)
+  }
+
+  private hurry(): void {
+    if (!this.outcome) this.awaited?.()
   }
 
   private promise(isPatient: boolean, added?: (waiter: MilestoneWaiter<T>) => void): Promise<T> {
@@ -101,12 +116,24 @@ export class WriteGroup {
   /**
    * Reached when the journal holds the writes or, with durability 'memory', when they have been applied for good.
    */
-  readonly durable = new Milestone<undefined>()
+  readonly durable: Milestone<undefined>
   /**
    * Reached when the writes have sequence numbers and may be replicated. That is later than `durable` only while
    * numbering is held.
    */
-  numbered = new Milestone<WritePosition>()
+  numbered: Milestone<WritePosition>
+  /** Whether these writes may no longer wait for a beat. */
+  isDue = false
+
+  /** `awaited` is called whenever somebody begins to wait for these writes. */
+  constructor(awaited?: () => void) {
+    const becomeDue = () => {
+      this.isDue = true
+      awaited?.()
+    }
+    this.durable = new Milestone(becomeDue)
+    this.numbered = new Milestone(becomeDue)
+  }
 
   /** Shares the `numbered` milestone of the buffer into which this group's writes were coalesced. */
   waitFor(others: Milestone<WritePosition>): void {

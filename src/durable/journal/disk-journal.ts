@@ -18,6 +18,9 @@ import type { Journal, JournalEvents, JournalStatus, SnapshotWriter } from './jo
 import { closeQuietly, SegmentFile } from './segment-file.js'
 import { DiskSnapshotWriter } from './snapshot-writer.js'
 
+/** So much is worth a write of its own, and a server that catches up must not wait for beats. */
+const MAX_LAZY_BYTES = 64 * 1024
+
 /** The state that `openJournal` passes to the journal. */
 export interface DiskJournalParts {
   readonly environment: Pick<Environment, 'disk' | 'scheduler' | 'random'>
@@ -60,6 +63,8 @@ export class DiskJournal implements Journal {
   #replacedBytes = 0
   #endsCleanly: boolean
   #durable = JOURNAL_START
+  /** The records after this position were appended lazily, and begin no write. */
+  #due = JOURNAL_START
   #full: DiskFullError | undefined
   #failure: JournalFailedError | undefined
   #loop: Promise<void> | undefined
@@ -110,12 +115,22 @@ export class DiskJournal implements Journal {
   }
 
   append(records: readonly Uint8Array[]): JournalPosition {
+    const position = this.appendLazily(records)
+    this.flush()
+    return position
+  }
+
+  appendLazily(records: readonly Uint8Array[]): JournalPosition {
     this.#assertUsable()
-    if (records.length > 0) {
-      this.#queue.add(records)
-      this.#wake()
-    }
+    if (records.length > 0) this.#queue.add(records)
+    if (this.#queue.bytes > MAX_LAZY_BYTES) this.flush()
     return this.#queue.appended
+  }
+
+  flush(): void {
+    if (this.#due === this.appended) return
+    this.#due = this.appended
+    this.#wake()
   }
 
   async whenDurable(position: JournalPosition): Promise<void> {
@@ -123,6 +138,7 @@ export class DiskJournal implements Journal {
     this.#assertUsable()
     if (!(position <= this.appended))
       throw new InvalidArgumentError(`position ${position} is beyond the newest, ${this.appended}`)
+    if (position > this.#due) this.flush()
     return this.#waiters.wait(position)
   }
 
@@ -185,7 +201,7 @@ export class DiskJournal implements Journal {
   }
 
   #hasWork(): boolean {
-    return !this.#stopped && (this.#queue.bytes > 0 || this.#rotation !== undefined)
+    return !this.#stopped && (this.#durable < this.#due || this.#rotation !== undefined)
   }
 
   async #writeAll(): Promise<void> {
@@ -194,7 +210,7 @@ export class DiskJournal implements Journal {
         await this.#startSegment(this.#rotation)
         continue
       }
-      const group = this.#queue.take()
+      const group = this.#durable < this.#due ? this.#queue.take() : undefined
       if (group === undefined) return
       await this.#writeGroup(group)
     }
@@ -220,6 +236,7 @@ export class DiskJournal implements Journal {
 
   #rotate(): Promise<SegmentStart> {
     this.#queue.cut()
+    this.flush()
     return new Promise((resolve, reject) => {
       this.#rotation = { afterPosition: this.appended, resolve, reject, started: false }
       this.#wake()
@@ -287,6 +304,7 @@ export class DiskJournal implements Journal {
     if (this.#failure !== undefined) throw this.#failure
     if (this.#durable === this.appended) return
     if (this.#full !== undefined) throw this.#full
+    this.flush()
     await this.#waiters.wait(this.appended)
   }
 
@@ -304,6 +322,7 @@ export class DiskJournal implements Journal {
 
   async #shutDown(): Promise<void> {
     this.#retry.giveUp()
+    this.flush()
     while (this.#hasWork()) {
       this.#startLoop()
       await this.#loop

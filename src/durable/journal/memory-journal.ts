@@ -58,6 +58,13 @@ export class MemoryJournal implements Journal {
     return this.#appended
   }
 
+  /** Without a disk, there is no write to save. */
+  appendLazily(records: readonly Uint8Array[]): JournalPosition {
+    return this.append(records)
+  }
+
+  flush(): void {}
+
   async whenDurable(position: JournalPosition): Promise<void> {
     if (position <= this.#durable) return
     this.#assertOpen()

@@ -3,6 +3,7 @@ import { NotRunningError } from '../../base/model/errors.js'
 import type { Scheduler } from '../../base/ports/environment.js'
 import { onAbort } from '../../base/util/abort.js'
 import type { Milestone, WriteGroup } from '../../durable/commit/write-group.js'
+import type { Patience } from '../../mesh/gossip/core/patience.js'
 import type { GossipDriver } from '../../mesh/gossip/gossip-driver.js'
 import type { MeshView } from '../../mesh/membership/mesh-view.js'
 import type { Partition } from '../../state/partition/partition.js'
@@ -23,6 +24,7 @@ export interface ConsistencyOptions {
 export class Consistency {
   readonly waiters: LevelWaiters
   private readonly reads: FreshReads
+  private readonly patience: Patience
   private readonly pollPorts: HolderPollPorts
   /**
    * The locks that wait for the writes of an earlier holder, at most `MAX_LOCAL_LOCKS`. Each is removed when its wait
@@ -41,6 +43,7 @@ export class Consistency {
       (server) => view.admissionOf(server),
       view,
     )
+    this.patience = gossip.replicator.patience
     this.reads = new FreshReads(gossip.reads, scheduler)
     this.pollPorts = {
       serverId,
@@ -53,11 +56,16 @@ export class Consistency {
   }
 
   async reached(group: WriteGroup, level: ConsistencyLevel, options: ReachOptions): Promise<void> {
-    await group.durable.wait()
-    if (level === 'LOCAL' || level === 'EVENTUAL') return
-    if (!(group instanceof ReceivedWrite)) return await this.waiters.reach(group.numbered, level, options)
-    using poll = new HolderPoll(group, this.pollPorts)
-    await this.waiters.reach(poll.heldHere, level, options)
+    if (level === 'LOCAL' || level === 'EVENTUAL') return await group.durable.wait()
+    const resumePatience = this.patience.suspend()
+    try {
+      await group.durable.wait()
+      if (!(group instanceof ReceivedWrite)) return await this.waiters.reach(group.numbered, level, options)
+      using poll = new HolderPoll(group, this.pollPorts)
+      await this.waiters.reach(poll.heldHere, level, options)
+    } finally {
+      resumePatience()
+    }
   }
 
   read<Value>(partition: Partition, options: FreshRead, take: () => Value): Promise<Value> {

@@ -3,6 +3,7 @@ import type { ItemKey, PreparedItem } from '../../base/model/items/item-key.js'
 import type { Logger } from '../../base/model/logger.js'
 import type { Limit } from '../../base/util/deadline.js'
 import type { Pacer } from '../../base/util/pacer.js'
+import type { Beat } from '../../durable/commit/beat.js'
 import type { PeerLink } from '../../mesh/gossip/core/peer.js'
 import type { ProvisionalWithdrawal } from '../../state/partition/provisional.js'
 import type { CheckpointParts } from '../checkpoints/checkpoint-parts.js'
@@ -51,6 +52,7 @@ export interface SaveParts extends CheckpointParts {
   readonly askToBeWatched: () => void
   readonly freedIds: FreedIds
   readonly moveGate: MoveGate
+  readonly beat: Pick<Beat, 'isBusy' | 'next' | 'playerMoved'>
   readonly storeTurns: StoreTurns
   /** Spreads a rush of logins or autosaves over several turns. */
   readonly pacer: Pacer
@@ -66,9 +68,9 @@ export interface SaveParts extends CheckpointParts {
   readonly standingOf: (server: string) => Standing
   /**
    * Resolves when a peer holds this server's writes so far in a partition, or the time is up. It does not wait if no other
-   * host is linked, and never rejects.
+   * host is linked, and never rejects. A caller whose own writes are durable need not wait for those of the next beat.
    */
-  readonly replicated: (partition: string, timeoutMs: number) => Promise<void>
+  readonly replicated: (partition: string, timeoutMs: number, writes: 'all' | 'durable') => Promise<void>
   /**
    * Only on a disposable server: resolves when a lasting server durably holds all that this one has written or merged.
    * @throws NoLastingServerError, AbortedError
@@ -81,7 +83,8 @@ export async function movesReplicated(
   { log, replicated }: SaveParts,
   scope: string,
   timeoutMs: number,
+  writes: 'all' | 'durable' = 'all',
 ): Promise<void> {
   const partitions = new Set(log.since(scope, { at: 0 }).map(({ partition }) => partition))
-  await Promise.all([...partitions].map((partition) => replicated(partition, timeoutMs)))
+  await Promise.all([...partitions].map((partition) => replicated(partition, timeoutMs, writes)))
 }

@@ -1,5 +1,6 @@
 import { SaveOverdueError } from '../../base/model/errors.js'
 import type { Timer } from '../../base/ports/environment.js'
+import { onAbort } from '../../base/util/abort.js'
 import { pause } from '../../base/util/deadline.js'
 import { callHost } from '../../base/util/host-callback.js'
 import { nextTurn } from '../../base/util/next-turn.js'
@@ -53,6 +54,11 @@ export class SaveSchedule {
   /** Whether a change that has to be saved promptly is waiting for a snapshot, or is in one that is not stored yet. */
   private urgent: 'none' | 'uncaptured' | 'captured' = 'none'
   private isSavingPromptly = false
+  /** The beat for which such a change waits, until it has come. */
+  private nextBeat: Promise<void> | undefined
+  private capturedMs = 0
+  /** The wait for the next autosave, while it lasts. */
+  private autosaveWait: { readonly timer: Timer; readonly end: () => void } | undefined
   /** Why the latest save failed, until one is stored. */
   private failure: { readonly cause: unknown; readonly count: number } | undefined
 
@@ -89,6 +95,7 @@ export class SaveSchedule {
 
   captured(): void {
     this.uncapturedSinceMs = undefined
+    this.capturedMs = this.nowMs()
     if (this.urgent === 'uncaptured') this.urgent = 'captured'
   }
 
@@ -96,11 +103,19 @@ export class SaveSchedule {
     this.recovered()
     if (this.urgent === 'captured') this.urgent = 'none'
     this.watch(this.uncapturedSinceMs)
+    // On a busy node, any save counts as an autosave.
+    if (this.autosaveWait && this.parts.beat.isBusy)
+      this.awaitAutosave(this.capturedMs + this.options.autosaveMs! - this.nowMs(), this.autosaveWait.end)
   }
 
-  /** Saves after this turn, and keeps trying. All changes that are made during one write share the next. */
+  /** Saves after this turn, or at the beat of a busy node, and keeps trying. All changes that are made during one write share the next. */
   saveSoon(): void {
+    const { beat } = this.parts
     this.urgent = 'uncaptured'
+    if (beat.isBusy)
+      this.nextBeat ??= beat.next('own').then(() => {
+        this.nextBeat = undefined
+      })
     if (!this.isSavingPromptly) void this.savePromptly()
   }
 
@@ -168,21 +183,37 @@ export class SaveSchedule {
     const { scheduler } = this.parts.host.environment
     const { session } = this
     this.isSavingPromptly = true
-    await nextTurn(scheduler)
+    await (this.nextBeat ?? nextTurn(scheduler))
     while (this.urgent !== 'none' && !session.signal.aborted)
       if (!(await this.trySave())) await pause(scheduler, RETRY_MS, session.signal)
+      else if (this.nextBeat) await this.nextBeat
     this.isSavingPromptly = false
   }
 
   private async autosave(intervalMs: number): Promise<void> {
     const { session } = this
-    for (;;) {
-      await pause(this.parts.host.environment.scheduler, intervalMs, session.signal)
-      if (!session.signal.aborted) await this.parts.pacer.admit()
+    const { beat, pacer } = this.parts
+    onAbort(session.signal, () => this.endAutosaveWait())
+    while (!session.signal.aborted) {
+      await new Promise<void>((end) => this.awaitAutosave(intervalMs, end))
+      if (beat.isBusy) await beat.next('other')
+      if (!session.signal.aborted) await pacer.admit()
       if (session.signal.aborted) return
       if (session.isSaved()) this.recovered()
       else await this.trySave()
     }
+  }
+
+  private awaitAutosave(delayMs: number, end: () => void): void {
+    const { scheduler } = this.parts.host.environment
+    this.autosaveWait?.timer.cancel()
+    this.autosaveWait = { end, timer: scheduler.after(Math.max(0, delayMs), () => this.endAutosaveWait()) }
+  }
+
+  private endAutosaveWait(): void {
+    this.autosaveWait?.timer.cancel()
+    this.autosaveWait?.end()
+    this.autosaveWait = undefined
   }
 
   private async trySave(): Promise<boolean> {

@@ -126,7 +126,7 @@ export class LedgerRecorder {
       return
     }
     this.movesUnderWay.set(group, [move])
-    group.durable.waitOut().then(
+    group.durable.follow().then(
       () => {
         const nowUs = this.nowUs()
         for (const each of this.takeMoves(group)) this.writeMoves(this.sums.add(each, nowUs))
@@ -278,7 +278,7 @@ export class LedgerRecorder {
   }
 
   private follow(group: WriteGroup): void {
-    group.durable.waitOut().then(
+    group.durable.follow().then(
       () => {
         for (const line of this.take(group)) this.ledger.record(line)
       },

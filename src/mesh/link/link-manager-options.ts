@@ -33,6 +33,8 @@ export interface LinkManagerOptions {
   readonly passingFeatures?: () => readonly string[]
   /** See `OpenLinkOptions`. */
   readonly silentLinkMs?: number
+  /** See `Outbound`. */
+  readonly joinsQueues?: boolean
   /** Compress large frames when the peer can too. Default true. */
   readonly compression?: boolean
   /** The highest one that it offers. Default `MAX_PROTOCOL_VERSION`. */

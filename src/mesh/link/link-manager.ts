@@ -399,6 +399,7 @@ export class LinkManager {
       },
       environment: this.options.environment,
       turns: this.turns,
+      joinsQueues: this.options.joinsQueues,
       silentLinkMs: this.options.silentLinkMs,
       compress: this.options.compression !== false && hello.features.includes(DEFLATE_FEATURE),
       onDown: (down, reason) => this.onDown(down, reason),

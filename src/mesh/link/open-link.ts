@@ -46,6 +46,8 @@ export interface OpenLinkOptions {
   readonly turns: Turns
   /** Both sides support compression, and it is enabled here. */
   readonly compress: boolean
+  /** See `Outbound`. */
+  readonly joinsQueues?: boolean | undefined
   /** The silence after which the link is closed. */
   readonly silentLinkMs?: number | undefined
   /** Called once, when the link closes. */
@@ -107,6 +109,7 @@ export class OpenLink implements Link {
         controlOverflow: () => queueMicrotask(() => this.onControlOverflow()),
         askPeer: (handled) => this.ping(handled),
       },
+      options.joinsQueues,
     )
     this.inbound = new Inbound(channel, environment, turns, this.counters, {
       message: (message) => this.onMessage(message),

@@ -72,6 +72,8 @@ export class Outbound {
     private readonly compressor: Compressor | undefined,
     private readonly counters: LinkCounters,
     private readonly events: OutboundEvents,
+    /** Whether a few control and bulk messages share a frame, as the acknowledgements and the delta of a beat do. */
+    private readonly joinsQueues = false,
   ) {}
 
   get bulkBufferedBytes(): number {
@@ -115,6 +117,7 @@ export class Outbound {
   /** The channel has space again. */
   flush(): void {
     if (this.closed) return
+    if (this.joinsQueues && this.fitsOneFrame) this.sendJointFrame()
     this.flushControl()
     this.flushBulk()
     if (this.bulkRefused && this.bulkBufferedBytes <= BULK_RESUME_BYTES) {
@@ -158,6 +161,27 @@ export class Outbound {
       this.flushQueued = false
       this.flush()
     })
+  }
+
+  /** Whether both queues could leave now, with too little bulk to be compressed. */
+  private get fitsOneFrame(): boolean {
+    const { bulk, control } = this
+    if (control.length === 0 || bulk.length === 0 || this.framesAhead.length > 0) return false
+    return (
+      control.bytes + bulk.bytes <= COMPRESS_ABOVE_BYTES &&
+      control.length + bulk.length <= MAX_MESSAGES_PER_FRAME &&
+      this.channel.bufferedBytes < BULK_WINDOW_BYTES &&
+      this.unhandledBytes < MAX_UNHANDLED_BYTES
+    )
+  }
+
+  private sendJointFrame(): void {
+    const messages = [this.control, this.bulk].flatMap((queue) =>
+      queue.take(FRAME_TARGET_BYTES, MAX_MESSAGES_PER_FRAME),
+    )
+    const frame = encodeFrame(messages)
+    this.sendFrame(frame, messages.length)
+    if (this.isPaced) this.countUnhandled(frame.length)
   }
 
   private flushControl(): void {

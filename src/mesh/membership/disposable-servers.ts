@@ -38,7 +38,7 @@ export class DisposableServers {
   }
 
   start(): void {
-    this.timers.after(LOOK_EVERY_MS, () => {
+    this.timers.poll(LOOK_EVERY_MS, () => {
       this.start()
       this.look()
     })

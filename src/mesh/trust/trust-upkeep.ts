@@ -1,5 +1,6 @@
 import { SiloMeshError } from '../../base/model/errors.js'
 import type { Timer } from '../../base/ports/environment.js'
+import { nextPoll } from '../../base/util/polls.js'
 import { sameBytes } from '../../base/util/same-bytes.js'
 import {
   BINDING_PREFIX,
@@ -59,7 +60,7 @@ export class TrustUpkeep {
 
   private lookLater(): void {
     if (this.unwatch)
-      this.timer = this.parts.environment.scheduler.after(LOOK_EVERY_MS, () => void this.look())
+      this.timer = nextPoll(this.parts.environment.scheduler, LOOK_EVERY_MS, () => void this.look())
   }
 
   private async look(): Promise<void> {

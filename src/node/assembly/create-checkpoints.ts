@@ -88,6 +88,7 @@ function saveParts(core: NodeCore, parts: CheckpointParts): SaveParts {
     alert,
     storage: (id, world) => core.storages.open(id, world),
     moveGate: core.moveGate,
+    beat: durableState.beat,
     storeTurns: new StoreTurns(environment.scheduler),
     pacer: new Pacer(environment.scheduler, SNAPSHOTS_PER_TURN),
     hasDisk: config.dataDir !== undefined,
@@ -124,14 +125,14 @@ function saveParts(core: NodeCore, parts: CheckpointParts): SaveParts {
     linkTo: (server) => gossip.linkTo(server),
     heardServers: () => view.otherServers().filter((server) => view.isHeard(server)),
     predates: (server, version) => isBefore(directory.get(server)?.version ?? VERSION, version),
-    replicated: async (name, timeoutMs) => {
+    replicated: async (name, timeoutMs, writes) => {
       const partition = core.partition(name)
       const hasPeer = [...gossip.replicator.peers.keys()].some((server) => view.isKnown(server, name))
       if (!partition || !hasPeer) return
+      const group =
+        writes === 'all' ? core.groupOf(partition) : durableState.committer.groupOfDurable(partition)
       // A peer that is slow must not keep a player from saving.
-      await core.consistency.waiters
-        .reach(core.groupOf(partition).numbered, 'ANY', { timeoutMs })
-        .catch(() => undefined)
+      await core.consistency.waiters.reach(group.numbered, 'ANY', { timeoutMs }).catch(() => undefined)
     },
     heldByLasting: disposable && ((limit) => disposable.whenHeld(limit)),
     requireAccepted: () => core.readiness.requireAccepted(),

@@ -205,8 +205,8 @@ export interface MeshNodeOptions {
   readonly batchContainers?: boolean
   /**
    * Lets a busy node gather the writes that nobody awaits into beats, each with one write of the journal and one frame for
-   * each peer. Such a write becomes durable and visible elsewhere up to a tenth of a second later, and polls and time limits
-   * share their timers. Default false; `silo-mesh/server` turns it on.
+   * each peer. Such a write, and the save that follows a move, then begin up to 60 ms later. A node is busy from about ten
+   * moves of players a second, and never if it is disposable or has no disk. Default false; `silo-mesh/server` turns it on.
    */
   readonly beats?: boolean
   /**

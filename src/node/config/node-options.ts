@@ -478,7 +478,7 @@ export const NODE_OPTIONS = {
     schema: v.boolean(),
     default: false,
     meaning:
-      'whether a busy node gathers the writes that nobody awaits for up to a tenth of a second, which saves CPU; silo-mesh/server turns it on',
+      'whether a busy node gathers the writes that nobody awaits for up to 60 ms, which saves CPU; silo-mesh/server turns it on',
   },
   preloadOnTake: {
     schema: v.boolean(),

@@ -1,6 +1,7 @@
 import { ageingMutants } from './ageing.js'
 import { backendMutants } from './backends.js'
 import { backupMutants } from './backups.js'
+import { beatMutants } from './beats.js'
 import { checkpointMutants } from './checkpoints.js'
 import { chestMutants } from './chests.js'
 import { containerMutants } from './containers.js'
@@ -42,6 +43,7 @@ import { worldMutants } from './worlds.js'
 export const MUTANTS: readonly Mutant[] = [
   ...replicationMutants,
   ...durabilityMutants,
+  ...beatMutants,
   ...surfaceMutants,
   ...eventMutants,
   ...expiryMutants,

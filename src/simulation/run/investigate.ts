@@ -3,6 +3,7 @@ import type { Mutant } from '../mutants/mutant.js'
 import { renderPage } from '../page/render-page.js'
 import { shrink } from '../shrink.js'
 import { type RunResult, simulate } from './simulate.js'
+import { WITH_BEATS } from './with-beats.js'
 import { KEEPER_VARIANTS } from './with-keepers.js'
 
 /** Runs spent on finding a shorter list of faults. */
@@ -52,7 +53,8 @@ export function pageOf(result: RunResult): string {
       workload:
         options.workload +
         (options.keepers && KEEPER_VARIANTS.has(`${options.workload}+keepers`) ? '+keepers' : '') +
-        (options.variant ? `+${options.variant}` : ''),
+        (options.variant ? `+${options.variant}` : '') +
+        (options.beats ? WITH_BEATS : ''),
       'trace hash': traceHash,
       servers: String(options.names.length),
       operations: String(result.operations),

@@ -13,6 +13,7 @@ import type { SharedStore } from './for-backends.js'
 import { HUNTS } from './hunts.js'
 import { drawResolvers, type ResolverChoice } from './resolvers.js'
 import { drawDormancy } from './sleep-sooner.js'
+import { WITH_BEATS, withBeats, withoutBeats } from './with-beats.js'
 import { KEEPER_VARIANTS, withKeepers } from './with-keepers.js'
 import { withMembers } from './with-members.js'
 import { PACK_VARIANTS, withPacks } from './with-packs.js'
@@ -106,6 +107,8 @@ export interface RunOptions {
   readonly mostOperations?: number
   /** Servers that keep a ledger of what is done on them. */
   readonly ledgers: readonly boolean[]
+  /** The servers that run with `beats` and `preloadOnTake`, and their `Tuning.busyMoves`. */
+  readonly beats?: { readonly servers: readonly number[]; readonly busyMoves: number }
   /** The servers that run with `batchContainers`. */
   readonly batchingServers?: readonly number[]
   /** Share of runs in which nothing is withdrawn but what is backed. */
@@ -129,6 +132,8 @@ export interface RunOptions {
 const MAX_SERVERS = 20 // The overlay above 16 is exercised too, but rarely, since it costs.
 
 export function drawRunOptions(seed: number, workload: string): RunOptions {
+  if (workload.endsWith(WITH_BEATS))
+    return withBeats(drawRunOptions(seed, withoutBeats(workload)), new SeededRandom(seed).fork('beats'))
   const plain = KEEPER_VARIANTS.get(workload)
   if (plain) return withKeepers(drawRunOptions(seed, plain), new SeededRandom(seed).fork('keepers'))
   const unpacked = PACK_VARIANTS.get(workload)

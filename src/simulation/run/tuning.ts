@@ -7,6 +7,7 @@ export function tuningOf(options: RunOptions): Partial<Tuning> {
   const { dormancy, listedGrants } = options
   return {
     ...(dormancy && { dormancy }),
+    ...(options.beats && { busyMoves: options.beats.busyMoves }),
     listedGrants: { inMainCell: listedGrants, onPage: 2 * listedGrants },
     heldInOneFlush: options.heldFlushChanges,
     cellFreeingMs: options.freeingMs,

@@ -13,6 +13,8 @@ export interface Stored {
   readonly partition: string
   readonly replica: ReplicaId
   readonly to: number
+  /** Whether its writer is content with an acknowledgement at this server's next beat. */
+  readonly awaitsBeat?: boolean
 }
 
 /**
@@ -25,6 +27,11 @@ export class Acknowledger {
   private readonly undurable: Stored[] = []
   /** The replicas that are being loaded, each with the acknowledgement that is held back until the load ends. */
   private readonly deferred = new Map<string, PartitionRows | undefined>()
+  /** By topic, the acknowledgements that wait for a beat, so that they leave in one frame with its delta. */
+  private readonly forBeat = new Map<string, PartitionRows>()
+  /** The journal position up to which no acknowledgement waits for a further beat. */
+  private releasedUpTo = 0
+  private durableUpTo = 0
   private readonly routed: AcknowledgementRelay | undefined
 
   constructor(
@@ -93,20 +100,41 @@ export class Acknowledger {
     )
   }
 
+  /** A beat is writing the journal up to `position`. What has waited for it is acknowledged after that write. */
+  beatBegan(position: number): void {
+    this.releasedUpTo = position
+    if (position <= this.durableUpTo) this.sendForBeat()
+  }
+
+  /** Lets none of the deltas so far wait for a beat. */
+  release(): void {
+    this.releasedUpTo = Math.max(this.releasedUpTo, this.undurable.at(-1)?.position ?? 0)
+    this.sendForBeat()
+  }
+
+  private sendForBeat(): void {
+    if (this.forBeat.size === 0) return
+    this.acknowledge(this.forBeat.values())
+    this.forBeat.clear()
+  }
+
   /** The journal is durable up to `position`: acknowledge what came from others. */
   durable(position: number): void {
     const news = new Map<string, PartitionRows>()
     let done = 0
-    for (const { position: at, partition, replica, to } of this.undurable) {
+    const isReleased = this.durableUpTo < this.releasedUpTo
+    this.durableUpTo = Math.max(this.durableUpTo, position)
+    for (const { awaitsBeat, position: at, partition, replica, to } of this.undurable) {
       if (at > position) break
       done += 1
       if (!this.raise(this.ports.serverId, partition, replica, to)) continue
       const topic = topicKey(partition, replica)
-      const waiting = this.deferred.has(topic) ? this.deferred : news
+      const waiting = this.deferred.has(topic) ? this.deferred : awaitsBeat ? this.forBeat : news
       waiting.set(topic, { partition, rows: [{ replica, first: to, second: 0 }] })
     }
     if (done > 0) this.undurable.splice(0, done)
     if (news.size > 0) this.acknowledge(news.values())
+    if (isReleased) this.sendForBeat()
   }
 
   /** `source` is undefined for a message that was routed here. */
