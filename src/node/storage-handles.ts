@@ -87,6 +87,7 @@ export class StorageHandles {
       partition,
       host: world === undefined ? core : worldStorageHost(core, partition, world),
       fetchFromKeepers: (storage, signal) => core.keepers.fetch(partition, storage, signal),
+      played: (entry, taken, ending) => core.keepers.played(partition, entry, taken, ending),
       withdrawals: core.settlements.of(partition),
       operations: core.operations(partition),
       requireSession: disposable && ((scope) => disposable.requireSession(scope)),

@@ -11,17 +11,17 @@ import {
   NotRunningError,
   SiloMeshError,
 } from '../../base/model/errors.js'
-import { serverOfReplica } from '../../base/model/identity.js'
+import { type ReplicaId, serverOfReplica } from '../../base/model/identity.js'
 import type { Timer } from '../../base/ports/environment.js'
 import { onAbort } from '../../base/util/abort.js'
 import { holdsWithin } from '../../base/util/deadline.js'
 import { SHARED_PARTITION } from '../../durable/commit/partitions.js'
 import { CellKind } from '../../state/model/cell.js'
-import { MAX_BATCH_CHANGES } from '../../state/model/limits.js'
 import { addQuantities, subtractQuantities } from '../../state/model/quantity.js'
 import { notNegative, type Quantity } from '../../state/model/rights.js'
 import type { EntryRow } from '../../state/model/rows.js'
 import type { Partition } from '../../state/partition/partition.js'
+import type { Namespace } from '../../state/table/namespace.js'
 import {
   type Absence,
   grantUnasked,
@@ -31,10 +31,15 @@ import {
 } from '../withdrawals/hand-over.js'
 import type { WithdrawalDriver } from '../withdrawals/withdrawal-driver.js'
 import type { WithdrawalDriversOptions } from '../withdrawals/withdrawal-drivers.js'
-import { IdleRights } from './core/idle-rights.js'
+import { IdleRights, type IdleRightsPorts, PRELOADED_KINDS } from './core/idle-rights.js'
 import { KeeperWatch } from './core/keeper-watch.js'
+import type { Player } from './core/play.js'
 
 const TICK_MS = 100
+/** With `beats`, the sweep runs only this often, and the ticks between scans are further apart. */
+const WITH_BEATS = { sweepEveryMs: 1_000, restMs: 500 } as const
+/** Takes start at most this many preloads at a time, which leaves most of `MAX_CLAIMS` to the calls that wait. */
+const MAX_PRELOADS_ON_TAKE = 16
 /** How long `preload` waits for the rights that it has asked for. */
 const FETCH_MS = 1_000
 /**
@@ -53,6 +58,7 @@ export interface NodeHandOverOptions {
 
 export interface KeepersOptions extends WithdrawalDriversOptions {
   readonly isKeeper: boolean
+  readonly preloadOnTake: boolean
   readonly withdrawals: (partition: Partition) => WithdrawalDriver
   /** Whether any other member is a keeper, reachable or not. */
   readonly areKnown: () => boolean
@@ -76,6 +82,7 @@ export class Keepers {
   private isStopped = false
   /** The hand-overs that are under way or have succeeded. While there is any, this server acts as no keeper. */
   private handOvers = 0
+  private preloadsOnTake = 0
 
   constructor(private readonly options: KeepersOptions) {
     this.watch = new KeeperWatch(options)
@@ -139,23 +146,79 @@ export class Keepers {
    * so it resolves even if nothing comes.
    */
   async fetch(partition: Partition, name: string, signal: AbortSignal | undefined): Promise<void> {
-    const { environment, keepers, withdrawals } = this.options
+    const { environment, keepers } = this.options
     if (signal?.aborted) return
     if (signal) onAbort(signal, this.idleRightsOf(partition).use(name))
     const storage = partition.table.awakeNamespace(CellKind.counter, name)
     const holders = keepers(partition)
     if (!storage || holders.length === 0 || !this.mayMoveRights(partition)) return
     if (!signal) this.idleRightsOf(partition).preloaded(storage, environment.clock.monotonicMs())
+    return this.borrowAll(partition, storage, holders, signal)
+  }
+
+  /**
+   * A player has inserted an item, or is about to take `taken` of it. With `preloadOnTake`, a take that lacks its rights preloads
+   * a storage that no other server seems to use. The take does not wait for the other items.
+   */
+  played(partition: Partition, entry: EntryRow, taken: number, player: Player): void {
+    const { environment, logger, preloadOnTake, withdrawals } = this.options
+    if (!preloadOnTake || !this.timer) return
+    const storage = partition.table.namespaceOf(entry)
+    const play = this.idleRightsOf(partition).played(storage, player, environment.clock.monotonicMs())
+    if (taken === 0 || play.stage !== 'begun' || storage.entries.size > PRELOADED_KINDS) return
+    if (this.preloadsOnTake === MAX_PRELOADS_ON_TAKE || !this.mayMoveRights(partition)) return
+    const { escrow } = withdrawals(partition)
+    const held = escrow.spendable(entry)
+    if (held >= taken || held >= escrow.withinReach(entry)) return
+    const keeper = this.soleKeeperOf(partition, storage)
+    if (!keeper) return
+    play.stage = 'preloaded'
+    this.preloadsOnTake += 1
+    this.borrowAll(partition, storage, [keeper], undefined)
+      .finally(() => this.preloadsOnTake--)
+      .catch((error) =>
+        logger.error({ error, storage: storage.name }, 'a take could not preload its storage'),
+      )
+  }
+
+  /** Another server lacks rights in this storage, which is therefore not one player's own. */
+  neededElsewhere(partition: Partition, name: string): void {
+    const storage = this.options.preloadOnTake && partition.table.awakeNamespace(CellKind.counter, name)
+    if (storage) this.byPartition.get(partition)?.neededElsewhere(storage)
+  }
+
+  /** The keeper that holds all the rights that this server could borrow, if one does. Any other holder has used the storage lately. */
+  private soleKeeperOf(partition: Partition, storage: Namespace): ReplicaId | undefined {
+    const { reachable } = this.options.withdrawals(partition).escrow
+    const keepers = this.options.keepers(partition)
+    let sole: ReplicaId | undefined
+    for (const entry of storage.entries.values()) {
+      for (const [holder, held] of partition.rightsOf(entry)) {
+        if (held <= 0 || holder === sole || holder === partition.ownReplica.replica || !reachable.has(holder))
+          continue
+        if (sole || !keepers.includes(holder)) return undefined
+        sole = holder
+      }
+    }
+    return sole
+  }
+
+  private async borrowAll(
+    partition: Partition,
+    storage: Namespace,
+    holders: readonly ReplicaId[],
+    signal: AbortSignal | undefined,
+  ): Promise<void> {
     const items: { entry: EntryRow; amount: Quantity }[] = []
     for (const entry of storage.entries.values()) {
       const rights = partition.rightsOf(entry)
       const kept = holders.map((keeper) => notNegative(rights.get(keeper) ?? 0)).reduce(addQuantities)
       if (kept > 0)
         items.push({ entry, amount: addQuantities(kept, notNegative(partition.own.rights(entry))) })
-      if (items.length === MAX_BATCH_CHANGES) break
+      if (items.length === PRELOADED_KINDS) break
     }
     try {
-      const { acquisitions } = withdrawals(partition)
+      const { acquisitions } = this.options.withdrawals(partition)
       await acquisitions.acquire(
         { items, acceptsFewer: true },
         { timeoutMs: FETCH_MS, signal },
@@ -231,8 +294,10 @@ export class Keepers {
   }
 
   private tick(): void {
-    const { environment, partitions } = this.options
-    this.timer = environment.scheduler.after(TICK_MS, () => this.tick())
+    const { beats, environment, partitions } = this.options
+    const mayRest =
+      beats && ![...partitions.values()].some((partition) => this.idleRightsOf(partition).isScanning)
+    this.timer = environment.scheduler.after(mayRest ? WITH_BEATS.restMs : TICK_MS, () => this.tick())
     this.watch.look(environment.clock.monotonicMs())
     this.watch.askAgain()
     for (const partition of partitions.values())
@@ -248,7 +313,7 @@ export class Keepers {
     if (known) return known
     const { conditions, environment, groupOf, isKeeper, keepers, withdrawals } = this.options
     const { knowsNames } = conditions(partition)
-    const idleRights = new IdleRights(partition, {
+    const ports: IdleRightsPorts = {
       keepers: () => keepers(partition).filter((keeper) => !this.watch.isSilent(serverOfReplica(keeper))),
       acknowledges: (keeper) => this.watch.confirm(serverOfReplica(keeper)),
       isKeeper: () => isKeeper && this.handOvers === 0,
@@ -267,7 +332,8 @@ export class Keepers {
         grantUnasked(partition, { entry, receiver, amount }, environment.probe, 'idle')
         groupOf(partition)
       },
-    })
+    }
+    const idleRights = new IdleRights(partition, ports, this.options.beats ? WITH_BEATS.sweepEveryMs : 0)
     partition.sleepers.beforeSleep = (storage) => idleRights.beforeSleep(storage)
     this.byPartition.set(partition, idleRights)
     return idleRights

@@ -1,6 +1,7 @@
 import type { StorageCapacity } from '../../consensus/registry/capacity.js'
 import type { CheckpointLog } from '../../durable/checkpoints/checkpoint-log.js'
 import type { CheckpointScope } from '../../durable/checkpoints/scope.js'
+import type { EntryRow } from '../../state/model/rows.js'
 import type { Partition } from '../../state/partition/partition.js'
 import type { MoveGate } from '../hold/move-gate.js'
 import type { WithdrawalDriver } from '../withdrawals/withdrawal-driver.js'
@@ -19,6 +20,8 @@ export interface PartitionParts {
   readonly withdrawals: WithdrawalDriver
   /** Borrows the rights that keepers hold to an awake storage. */
   readonly fetchFromKeepers: (storage: string, signal: AbortSignal | undefined) => Promise<void>
+  /** As `Keepers.played`. */
+  readonly played: (entry: EntryRow, taken: number, ending: AbortSignal) => void
   readonly operations: IdempotencyStore
   readonly settings: ItemSettings
   readonly search: SearchIndex

@@ -123,6 +123,7 @@ export class Acquisitions {
       const held = settlement.spendable(entry)
       if (held >= amount) continue
       if (waitsForUnreachable) return false
+      if (acceptsFewer && !isComplete) continue
       const withinReach = settlement.withinReach(entry)
       if (!acceptsFewer && withinReach < amount) return true
       if (withinReach > 0 && held < withinReach) isComplete = false

@@ -19,6 +19,7 @@ import type { Environment, Timer } from '../../base/ports/environment.js'
 import { jsonSafe } from '../../base/util/json-safe.js'
 import type { RunningTime } from '../../durable/commit/running-time.js'
 import { Milestone, type WriteGroup } from '../../durable/commit/write-group.js'
+import { subtractQuantities } from '../../state/model/quantity.js'
 import { lesser, notNegative, type Quantity } from '../../state/model/rights.js'
 import type { EntryRow } from '../../state/model/rows.js'
 import type { JournalNote } from '../../state/partition/journal-notes.js'
@@ -47,7 +48,7 @@ import type { Reachable, SettlementConditions } from './core/settlement-conditio
 import type { AlsoWrite } from './core/withdraw-request.js'
 import { dryRun, notBacked, tooFew } from './dry-run.js'
 import { LoadWait } from './load-wait.js'
-import { lockedItems, type Reach } from './locked-items.js'
+import { lockedItems, obstacleTo, type Reach } from './locked-items.js'
 import { ReachWatch } from './reach-watch.js'
 import { reportSettlement } from './report-settlement.js'
 
@@ -70,6 +71,7 @@ type Escrow = Pick<
   | 'available'
   | 'deposited'
   | 'parked'
+  | 'reachable'
   | 'spendable'
   | 'took'
   | 'tryWithdraw'
@@ -167,7 +169,7 @@ export class WithdrawalDriver {
   /** An entry of the partition has changed by a merge. */
   changed(entry: EntryRow): void {
     this.settlement.changed(entry)
-    this.runSoon()
+    if (!this.options.beats || this.settlement.isAwaited) this.runSoon()
   }
 
   /** A synchronous call was refused rights. Fetches them, and a reserve, so that the caller's next polls succeed. */
@@ -189,6 +191,27 @@ export class WithdrawalDriver {
   locked(entry: EntryRow): LockedItems | undefined {
     const mayBorrow = this.options.conditions.isCertain() && !this.load.isLoading()
     return this.lockedBeyond(entry, mayBorrow ? this.settlement.withinReach(entry) : this.takeable(entry))
+  }
+
+  /** This replica and all that have rights to the item or owe some. It is undefined while a grant has yet to reach its receiver. */
+  holders(entry: EntryRow): ReplicaId[] | undefined {
+    const holders = [this.self]
+    let rest = this.entries.total(entry)
+    for (const [replica, held] of this.entries.rightsOf(entry)) {
+      if (held !== 0 && replica !== this.self) holders.push(replica)
+      rest = subtractQuantities(rest, held)
+    }
+    return rest === 0 ? holders : undefined
+  }
+
+  /** Returns a test of whether this server can use a replica's rights. It remembers its answers, so it is good for one turn. */
+  reachTest(): (replica: ReplicaId) => boolean {
+    const { reach } = this
+    const answers = new Map<ReplicaId, boolean>()
+    return (replica) => {
+      if (!answers.has(replica)) answers.set(replica, !reach.isLoading && !obstacleTo(replica, reach))
+      return answers.get(replica)!
+    }
   }
 
   /** Explains why a call that has finished borrowing gets no more than is takeable. */
@@ -297,7 +320,10 @@ export class WithdrawalDriver {
 
   receiveAsks(from: ReplicaId, tuple: WireTuple): void {
     if (askedReplica(tuple) !== this.self) return
-    for (const ask of asksFromTuple(tuple)) this.settlement.borrowAsked(from, ask, this.nowMs())
+    for (const ask of asksFromTuple(tuple)) {
+      this.settlement.borrowAsked(from, ask, this.nowMs())
+      if (ask.purpose !== 'reserve') this.options.onNeededElsewhere?.(ask.storage)
+    }
     this.carryOut()
   }
 
@@ -413,6 +439,7 @@ export class WithdrawalDriver {
 
   private runSoon(): void {
     if (this.running || this.stopped || this.paused) return
+    if (this.options.beats && !this.settlement.hasWork) return
     this.running = true
     this.options.environment.scheduler.soon(() => {
       this.running = false
@@ -426,7 +453,7 @@ export class WithdrawalDriver {
     this.timer = this.options.environment.scheduler.after(TICK_MS, () => {
       if (this.stopped) return
       this.scheduleTick()
-      this.settlement.tick(this.nowMs())
+      this.settlement.tick(this.nowMs(), this.options.beats)
       this.load.check()
       this.reachWatch.check()
       this.carryOut()
@@ -458,6 +485,8 @@ export interface WithdrawalDriverOptions {
   readonly entries: ItemEntries
   readonly environment: Environment
   readonly runningTime: RunningTime
+  /** Whether to sweep slowly, and to take no turn of the event loop without work for it. */
+  readonly beats?: boolean
   readonly resolver: ConflictResolver
   readonly conditions: SettlementConditions
   /** Whether this server is linked, and has yet to catch up with its peers. */
@@ -471,6 +500,8 @@ export interface WithdrawalDriverOptions {
   readonly onCompensated: (withdrawal: ProvisionalWithdrawal) => void
   /** Returns a journal note to write atomically with the acknowledgement of a compensation. */
   readonly acknowledgementNote?: (withdrawal: ProvisionalWithdrawal) => JournalNote | undefined
+  /** Is told of each storage in which another server needs rights now, rather than for a reserve. */
+  readonly onNeededElsewhere?: (storage: string) => void
   readonly onParked: (withdrawal: ProvisionalWithdrawal) => void
   readonly onSettled: (withdrawal: ProvisionalWithdrawal) => void
 }

@@ -27,6 +27,7 @@ export interface WithdrawalEmitter {
 export interface WithdrawalDriversOptions extends Omit<HandOverOptions, 'openWithdrawals' | 'absence'> {
   readonly environment: Environment
   readonly runningTime: RunningTime
+  readonly beats: boolean
   readonly resolver: ConflictResolver
   readonly emitter: WithdrawalEmitter
   /** Undefined if the node keeps no ledger. */
@@ -57,6 +58,8 @@ export class WithdrawalDrivers {
    * server's writes in that partition up to `known`.
    */
   askedElsewhere: (partition: string, known: number) => void = () => undefined
+  /** Is told of each storage in which another server needs rights now, rather than for a reserve. */
+  neededElsewhere: (partition: Partition, storage: string) => void = () => undefined
 
   constructor(private readonly options: WithdrawalDriversOptions) {
     for (const partition of options.partitions.values())
@@ -211,6 +214,7 @@ export class WithdrawalDrivers {
       runningTime,
       resolver,
       conditions: conditions(partition),
+      beats: options.beats,
       isLoading: options.isLoading,
       hasNotLoaded: options.hasNotLoaded,
       groupOf,
@@ -218,6 +222,7 @@ export class WithdrawalDrivers {
       onCompensated: (withdrawal) => emitter.emit('compensated', this.describe(withdrawal)),
       acknowledgementNote: (withdrawal) =>
         compensationNote(options.checkpoints, partition.name, withdrawal, environment.clock.wallMs()),
+      onNeededElsewhere: (storage) => this.neededElsewhere(partition, storage),
       onParked: (withdrawal) => {
         recorder?.settled(this.describe(withdrawal), world)
         emitter.emit('conflict', this.describe(withdrawal))

@@ -16,15 +16,18 @@ export function createWithdrawalDrivers(parts: NodeParts, presence: Presence): W
 }
 
 export function createKeepers(parts: NodeParts, drivers: WithdrawalDrivers, presence: Presence): Keepers {
-  return new Keepers({
+  const keepers = new Keepers({
     ...driverOptions(parts, presence),
     isKeeper: parts.config.keeper,
+    preloadOnTake: parts.config.preloadOnTake,
     withdrawals: (partition) => drivers.of(partition),
     areKnown: () => parts.view.hasOtherKeepers(),
     hasOtherHosts: ({ name }) => parts.view.knownServers(name).length > 1,
     isLinked: () => parts.gossip.replicator.peers.size > 0,
     announce: (isHandingOver) => presence.setHandingOver(isHandingOver),
   })
+  drivers.neededElsewhere = (partition, storage) => keepers.neededElsewhere(partition, storage)
+  return keepers
 }
 
 function driverOptions(parts: NodeParts, presence: Presence): WithdrawalDriversOptions {
@@ -34,6 +37,7 @@ function driverOptions(parts: NodeParts, presence: Presence): WithdrawalDriversO
     partitions: durableState.partitions.byName,
     environment,
     runningTime: durableState.runningTime,
+    beats: config.beats,
     resolver: config.resolver,
     emitter,
     logger: config.logger,

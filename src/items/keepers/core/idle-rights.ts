@@ -1,4 +1,5 @@
 import type { ReplicaId } from '../../../base/model/identity.js'
+import { MAX_BATCH_CHANGES } from '../../../state/model/limits.js'
 import { subtractQuantities } from '../../../state/model/quantity.js'
 import type { Quantity } from '../../../state/model/rights.js'
 import type { EntryRow } from '../../../state/model/rows.js'
@@ -8,6 +9,7 @@ import { withOwnRights } from '../../../state/partition/dormant/scans.js'
 import type { Partition } from '../../../state/partition/partition.js'
 import { isStorage, type Namespace } from '../../../state/table/namespace.js'
 import { keeperOf } from './keeper-of.js'
+import { Play, type Player } from './play.js'
 
 /** The work of each of the two scans in one tick, counted in entries looked at. */
 const WORK_PER_TICK = 2_048
@@ -30,6 +32,9 @@ const CANDIDATE_COST = 128
 const BUSY_KINDS = 3
 /** A large storage is judged by its first kinds, so that a look at it stays cheap. */
 const SAMPLED_KINDS = 64
+
+/** The most kinds of item that one preload fetches. */
+export const PRELOADED_KINDS = MAX_BATCH_CHANGES
 
 export interface IdleRightsPorts {
   /** The other keepers that can be given rights now. */
@@ -72,8 +77,11 @@ export class IdleRights {
   private readonly preloadedUntilMs = new WeakMap<Namespace, number>()
   /** How many preloads with a signal each storage has, by its name. An entry goes with the last of them. */
   private readonly inUse = new Map<string, number>()
+  /** An entry goes when the sweep finds it over, or with its storage's rows. */
+  private readonly plays = new WeakMap<Namespace, Play>()
   private sweep: Iterator<number> | undefined
   private pass: Iterator<number> | undefined
+  private nextSweepMs = 0
   private nextPassMs = 0
   /**
    * How many cells had joined dormant storages when the last pass began, since any later one may bring rights. It is
@@ -85,9 +93,16 @@ export class IdleRights {
   constructor(
     private readonly partition: Partition,
     private readonly ports: IdleRightsPorts,
+    /** The least time from the start of one sweep to that of the next. */
+    private readonly sweepEveryMs: number,
   ) {}
 
-  /** Does a bounded amount of work. The driver calls it about ten times a second. */
+  /** Whether the next tick would continue a scan. */
+  get isScanning(): boolean {
+    return this.sweep !== undefined || this.pass !== undefined
+  }
+
+  /** Does a bounded amount of work. The driver calls it about ten times a second during a scan. */
   tick(nowMs: number): void {
     this.nowMs = nowMs
     this.watchKeepers()
@@ -95,7 +110,11 @@ export class IdleRights {
     const { idleMs, work } = this.ports.activeItems() < LOADED_FROM_ITEMS ? USUAL_SWEEP : LOADED_SWEEP
     while (this.candidates.length > 0 && this.candidates[0]!.seenMs + idleMs <= nowMs)
       this.grantIfIdle(this.candidates.shift()!)
-    this.sweep = advance(this.sweep ?? this.sweepAwake(), work)
+    if (!this.sweep && nowMs >= this.nextSweepMs) {
+      this.sweep = this.sweepAwake()
+      this.nextSweepMs = nowMs + this.sweepEveryMs
+    }
+    this.sweep &&= advance(this.sweep, work)
 
     // Dormant rights are safe with any keeper, so a new or returning one wakes nothing on the others.
     const { cells, isCrowded } = this.partition.sleepers
@@ -106,6 +125,23 @@ export class IdleRights {
 
   preloaded(storage: Namespace, nowMs: number): void {
     this.preloadedUntilMs.set(storage, nowMs + PRELOADED_MS)
+  }
+
+  /** Notes a player's move, and returns the play that it belongs to. */
+  played(storage: Namespace, player: Player, nowMs: number): Play {
+    let play = this.plays.get(storage)
+    if (!play || play.isOver(nowMs)) {
+      play = new Play()
+      this.plays.set(storage, play)
+    }
+    play.moved(player, nowMs)
+    return play
+  }
+
+  /** Another server lacks rights to an item of the storage. */
+  neededElsewhere(storage: Namespace): void {
+    const play = this.plays.get(storage)
+    if (play) play.stage = 'shared'
   }
 
   /** Keeps a storage awake and its rights here, until the returned function is called. Requests for them are still granted. */
@@ -168,6 +204,9 @@ export class IdleRights {
     const { own, sleepers, table } = this.partition
     for (const storage of table.awakeNamespaces()) {
       yield 1
+      const play = this.plays.get(storage)
+      if (play?.isOver(this.nowMs)) yield this.endPlay(storage)
+      else if (play?.stage === 'preloaded') continue
       if (storage.isGone || !isStorage(storage) || sleepers.isIdle(storage) || !this.receiverFor(storage))
         continue
       yield Math.min(storage.entries.size, SAMPLED_KINDS)
@@ -181,6 +220,15 @@ export class IdleRights {
         if (storage.isGone) break
       }
     }
+  }
+
+  /** The demand of players who have left would keep rights here, or fetch them back from their next server. Returns the cost. */
+  private endPlay(storage: Namespace): number {
+    this.plays.delete(storage)
+    if (storage.isGone || storage.entries.size > PRELOADED_KINDS) return 0
+    for (const entry of storage.entries.values())
+      if (!this.partition.table.holders.need(entry)) this.ports.forgetDemand(entry)
+    return storage.entries.size
   }
 
   private isBusy(storage: Namespace): boolean {
@@ -202,7 +250,10 @@ export class IdleRights {
 
   /** Nothing is surplus while settlement works on the item, as it does for a claim, a debt or a rename. */
   private surplus(storage: Namespace, entry: EntryRow): Quantity {
-    const isPreloaded = this.inUse.has(storage.name) || this.nowMs < (this.preloadedUntilMs.get(storage) ?? 0)
+    const isPreloaded =
+      this.inUse.has(storage.name) ||
+      this.plays.get(storage)?.stage === 'preloaded' ||
+      this.nowMs < (this.preloadedUntilMs.get(storage) ?? 0)
     if (isPreloaded || this.partition.table.holders.need(entry)) return 0
     const inDemand = this.ports.inDemand(entry)
     const surplus = subtractQuantities(this.ports.spare(entry), inDemand)

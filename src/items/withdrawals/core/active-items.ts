@@ -7,6 +7,8 @@ import { ItemState } from './item-state.js'
 
 /** Items visited per tick to refill reserves and drop idle state. This bounds background traffic and tick time. */
 const SWEEP_PER_TICK = 512
+/** A slow sweep spreads its round over this many ticks, unless the items are few. */
+const SLOW_SWEEP = { ticks: 10, leastPerTick: 16 } as const
 /** Items whose demand estimate is updated per tick. The others keep accumulating until their turn. */
 const DEMANDS_PER_TICK = 512
 /** Beyond this many active items, demand for further items is not tracked. They borrow only when they run short. */
@@ -77,8 +79,8 @@ export class ActiveItems {
     taken.set(entry, before + Number(amount))
   }
 
-  /** Moves the accumulated withdrawals into the demand estimates. */
-  tick(nowMs: number): void {
+  /** Moves the accumulated withdrawals into the demand estimates, and reports each item whose demand has grown. */
+  tick(nowMs: number, onGrown?: (entry: EntryRow, state: ItemState) => void): void {
     for (let count = 0; count < DEMANDS_PER_TICK; count++) {
       if (this.due.length === 0) {
         if (this.coming.length === 0) {
@@ -90,7 +92,10 @@ export class ActiveItems {
       const entry = this.due.pop()!
       const amount = this.taken.get(entry)
       this.taken.set(entry, 0)
-      this.follow(entry, nowMs)?.demand.add(amount, nowMs)
+      const state = this.follow(entry, nowMs)
+      if (!state) continue
+      state.demand.add(amount, nowMs)
+      onGrown?.(entry, state)
     }
   }
 
@@ -102,9 +107,11 @@ export class ActiveItems {
   }
 
   /** Visits a bounded number of items per call, round-robin, and drops those for which `visit` returns false. */
-  visitSome(visit: (entry: EntryRow, state: ItemState) => boolean): void {
+  visitSome(visit: (entry: EntryRow, state: ItemState) => boolean, isSlow = false): void {
+    const share = Math.max(SLOW_SWEEP.leastPerTick, this.states.size / SLOW_SWEEP.ticks)
+    const most = isSlow ? Math.min(share, SWEEP_PER_TICK) : SWEEP_PER_TICK
     this.sweep ??= this.states.entries()
-    for (let count = 0; count < SWEEP_PER_TICK; count++) {
+    for (let count = 0; count < most; count++) {
       const next = this.sweep.next()
       if (next.done) {
         this.sweep = undefined

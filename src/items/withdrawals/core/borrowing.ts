@@ -84,6 +84,7 @@ export class Borrowing {
 
   /** Drops the requests that were fulfilled or timed out, and the pauses that have ended. */
   expire(nowMs: number): void {
+    if (this.isIdle) return
     for (const [donor, { known, target, untilMs }] of this.asked) {
       if (untilMs <= nowMs || this.grantedBy(donor, known) >= target) this.asked.delete(donor)
     }

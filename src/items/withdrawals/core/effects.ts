@@ -92,9 +92,19 @@ export class EffectQueue {
     answers.push(answer)
   }
 
+  /** A call that claims many items looks at all of them whenever it is woken, so once in a row is enough. */
+  wake(owner: number): void {
+    const last = this.effects.at(-1)
+    if (last?.type !== 'claimed' || last.owner !== owner) this.add({ type: 'claimed', owner })
+  }
+
+  get isEmpty(): boolean {
+    return this.effects.length + this.asks.size + this.answers.size === 0
+  }
+
   take(): Effect[] {
     // Most ticks have none.
-    if (this.effects.length + this.asks.size + this.answers.size === 0) return []
+    if (this.isEmpty) return []
     const taken = this.effects.splice(0)
     for (const [to, asks] of this.asks) {
       for (const part of parts(asks)) taken.push({ type: 'borrow', to, asks: part })

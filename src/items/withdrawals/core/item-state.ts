@@ -54,7 +54,8 @@ export class ItemState {
 
   /** Whether rights have been asked for, or a conflict is being timed. */
   get isInProgress(): boolean {
-    const isBorrowing = [this.debt, this.claim, this.reserve].some((each) => each?.isIdle === false)
+    const isBorrowing =
+      this.debt?.isIdle === false || this.claim?.isIdle === false || this.reserve?.isIdle === false
     return isBorrowing || this.overdrawnSinceMs !== undefined
   }
 }

@@ -229,6 +229,17 @@ export class Settlement implements RowHolder {
     if (outcome && isNews && this.index.isOwn(withdrawal)) this.effects.add({ type: 'settled', withdrawal })
   }
 
+  /** Whether `run` or `takeEffects` would find anything. */
+  get hasWork(): boolean {
+    return this.dirty.size > 0 || !this.effects.isEmpty
+  }
+
+  /** Whether any caller waits for rights or for an outcome. If not, the work can be left to the next tick. */
+  get isAwaited(): boolean {
+    const [undecided] = this.index.items()
+    return undecided !== undefined || !this.claims.isEmpty || !this.effects.isEmpty
+  }
+
   /** Settles what changes have made possible, at most `limit` items. Returns whether there is more. */
   run(nowMs: number, limit: number): boolean {
     for (const entry of this.dirty) {
@@ -239,16 +250,18 @@ export class Settlement implements RowHolder {
     return false
   }
 
-  /** Expires claims, retries requests and refills reserves. */
-  tick(nowMs: number): void {
+  /** Expires claims, retries requests and refills reserves. A slow sweep does not delay the refill after a withdrawal. */
+  tick(nowMs: number, sweepsSlowly = false): void {
     if (this.conditions.isCertain()) this.renew(nowMs)
     for (const entry of this.index.items()) this.dirty.add(entry)
     for (const entry of this.claims.expire(nowMs)) this.items.of(entry, nowMs).demand.leftUnused(nowMs)
     for (const entry of this.claims.entries()) this.dirty.add(entry)
     for (const entry of this.entries.step(NAMES_PER_TICK)) this.dirty.add(entry)
     this.learnFromShortages(nowMs)
-    this.items.tick(nowMs)
-    this.sweepItems(nowMs)
+    this.items.tick(nowMs, (entry, state) => {
+      if (sweepsSlowly && this.conditions.isCertain()) this.refill(entry, state, nowMs)
+    })
+    this.sweepItems(nowMs, sweepsSlowly)
   }
 
   /** Another server asks for rights. Answers with the total granted to it, whether that has grown or not. */
@@ -602,7 +615,7 @@ export class Settlement implements RowHolder {
   }
 
   private wakeCalls(entries: readonly EntryRow[]): void {
-    for (const owner of this.claims.owners(entries)) this.effects.add({ type: 'claimed', owner })
+    for (const owner of this.claims.owners(entries)) this.effects.wake(owner)
   }
 
   private refill(entry: EntryRow, state: ItemState, nowMs: number): void {
@@ -631,13 +644,13 @@ export class Settlement implements RowHolder {
   }
 
   /** Refills reserves and drops the state of idle items. */
-  private sweepItems(nowMs: number): void {
+  private sweepItems(nowMs: number, isSlow: boolean): void {
     this.items.visitSome((entry, state) => {
       state.expire(nowMs)
       if (state.isIdle(nowMs) && !this.index.hasUndecided(entry)) return false
       if (this.conditions.isCertain()) this.refill(entry, state, nowMs)
       return true
-    })
+    }, isSlow)
   }
 
   /** Whether settlement tracks the item under this entry's name or under its current name. */

@@ -1,0 +1,29 @@
+/** A play ends this long after its last move. */
+const PLAY_LAPSES_MS = 30_000
+
+/** Stands for a session, and is aborted once that has ended. */
+export type Player = Pick<AbortSignal, 'aborted'>
+
+/** A stretch of time in which sessions on this server keep moving items in one storage. */
+export class Play {
+  /**
+   * A play borrows item by item until it has preloaded the storage, and again once another server needs rights to it. It never
+   * returns to an earlier stage, so the servers that share a chest do not pass all of it to and fro.
+   */
+  stage: 'begun' | 'preloaded' | 'shared' = 'begun'
+  /** Those who have left are removed whenever another one joins. */
+  private readonly players = new Set<Player>()
+  private untilMs = 0
+
+  moved(player: Player, nowMs: number): void {
+    this.untilMs = nowMs + PLAY_LAPSES_MS
+    if (this.players.has(player)) return
+    for (const other of this.players) if (other.aborted) this.players.delete(other)
+    this.players.add(player)
+  }
+
+  isOver(nowMs: number): boolean {
+    for (const player of this.players) if (!player.aborted) return nowMs >= this.untilMs
+    return true
+  }
+}
