@@ -1,11 +1,15 @@
+import type { ReplicaId } from '../../base/model/identity.js'
 import type { ReachWatch } from '../withdrawals/reach-watch.js'
 import type { ItemTest } from './item-filter.js'
-import type { ItemPage, ItemQuery } from './item-listing.js'
+import type { ItemPage, ItemQuery, ListedItem } from './item-listing.js'
+
+/** Items of which nothing was locked, by key. That stays so until the item changes, or one of its holders goes out of reach. */
+export type KnownItems = Map<string, { readonly listed: ListedItem; readonly holders: readonly ReplicaId[] }>
 
 interface SharedListingParts {
   readonly test: ItemTest | undefined
   readonly reach: ReachWatch
-  readonly list: () => Promise<ItemPage>
+  readonly list: (known: KnownItems) => Promise<ItemPage>
   /** The last viewer has left. */
   readonly onUnused: () => void
 }
@@ -29,6 +33,8 @@ export class SharedListing {
   private latest: Listing | undefined
   /** Each is removed when its iteration ends. */
   private readonly viewers = new Set<Viewer>()
+  /** An item is removed when it changes, and each listing leaves at most as many as its page has. */
+  private readonly known: KnownItems = new Map()
   private readonly unsubscribe: () => void
 
   constructor(private readonly parts: SharedListingParts) {
@@ -46,6 +52,7 @@ export class SharedListing {
   }
 
   push(item: string): void {
+    this.known.delete(item)
     if (this.latest?.version === this.version && this.parts.test?.matches(item) !== false) this.invalidate()
   }
 
@@ -63,7 +70,7 @@ export class SharedListing {
     if (isNewer && (latest.version === this.version || nowMs - latest.beganMs < maxAgeMs)) return latest
     // This page may show an absence that is over before the next regular check.
     this.parts.reach.check()
-    this.latest = { version: this.version, beganMs: nowMs, page: this.parts.list() }
+    this.latest = { version: this.version, beganMs: nowMs, page: this.parts.list(this.known) }
     return this.latest
   }
 
