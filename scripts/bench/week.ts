@@ -16,7 +16,8 @@ type Figures = ReturnType<typeof figuresOf>
  * minutes, a repair, and a count of every item. The store answers at once. The dormant rows first let 20,000 vaults of 15 kinds fall
  * asleep, and each visit then uses one of them.
  *
- * The options are two keepers, the take-over of `PLAYER_OPTIONS`, and `role: 'member'` for the three servers that go in `three_off` and
+ * The options are two keepers, `beats` and `preloadOnTake` as in `startServer`,
+ * the take-over of `PLAYER_OPTIONS`, and `role: 'member'` for the three servers that go in `three_off` and
  * `matches_end`. With them, the match servers depart, and the two servers of `containers_lost` are disposable; nobody intervenes there for
  * four minutes. In `rolling_restart` each server is off for 20 seconds, and the next stops as soon as it is ready.
  *
@@ -30,7 +31,7 @@ export const week: Benchmark = {
     rows: 'the events to play, such as crash,one_off; or awake, or dormant (default: all)',
     seeds: 'the seeds to play them with (default: 1,2,3)',
     options: 'with or without (default: both)',
-    preload: 'how long vaults are preloaded: never, window or login (default: never)',
+    preload: 'when vaults are preloaded: take, never, window or login (default: take)',
   },
   async run({ flags, report }) {
     const names = rowsOf(flags.rows ?? 'awake,dormant')
@@ -39,7 +40,7 @@ export const week: Benchmark = {
       throw new UsageError('--seeds: whole numbers above 0, such as 1,2,3')
     const sides = ['without', 'with'].filter((side) => [side, 'both'].includes(flags.options ?? 'both'))
     if (sides.length === 0) throw new UsageError('--options: with, without or both')
-    const preloads = PRELOADS.find((each) => each === (flags.preload ?? 'never'))
+    const preloads = PRELOADS.find((each) => each === (flags.preload ?? 'take'))
     if (!preloads) throw new UsageError(`--preload: ${PRELOADS.join(', ')}`)
 
     const rows: Record<string, Record<string, Figures>> = {}

@@ -32,6 +32,7 @@ export async function runEvent(
     disposable,
     members,
     permanent,
+    preloadOnTake: preloads === 'take',
     ...(gameless && { gameless }),
   })
   const { mesh } = servers
