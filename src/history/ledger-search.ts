@@ -1,17 +1,20 @@
 import { definitionHash } from '../base/model/items/large-item.js'
 import { inSlices, type Pacing } from '../base/util/slices.js'
 import type { CopyStore } from '../durable/ledger/copy-store.js'
-import { LINE_LAG_MS, Reversals } from '../durable/ledger/core/reversals.js'
+import { LINE_LAG_MS, originalKey, Reversals } from '../durable/ledger/core/reversals.js'
 import {
   earliestMsOf,
   type LedgerEntry,
   type LedgerGroup,
   type LedgerSum,
+  passes,
   type StoredEntry,
+  type StoredLine,
 } from '../durable/ledger/entry.js'
 import type { Ledger } from '../durable/ledger/ledger.js'
 import { encodeLines, entryBytes } from '../durable/ledger/lines.js'
 import { newestOf } from '../durable/ledger/store.js'
+import { singleLinesOf } from '../durable/ledger/summed-lines.js'
 import { LedgerSums } from '../durable/ledger/sums.js'
 import { MAX_SPANS } from './core/copy-messages.js'
 import { type LedgerReply, type LedgerSearch, MAX_ANSWER_BYTES, MAX_SUMS_SENT } from './core/search.js'
@@ -33,7 +36,7 @@ export async function searchLedger(
   const { entries, isTruncated, ...found } = definitions
     ? await definitionsIn(copies ? [ledger, copies] : [ledger], definitions)
     : groupBy
-      ? await sumsOf(pacing, searched, search, groupBy)
+      ? await sumsOf(pacing, searched, search, groupBy, ranges ? [] : ledger.heldLines())
       : await pageOf(searched, search)
   // The spans say what the copies lack.
   const keptSinceMs =
@@ -71,7 +74,8 @@ async function definitionsIn(sources: readonly Searchable[], definitions: readon
 }
 
 async function pageOf(ledger: Searchable, search: LedgerSearch) {
-  const found = await newestOf(ledger.backwards(search, search.before), search.limit + 1)
+  const runs = singleLinesOf(ledger.backwards(search, search.before), search, search.before)
+  const found = await newestOf(runs, search.limit + 1)
   const wanted = found.slice(-search.limit).map(({ entry, position }) => ({
     entry: entry.definition === undefined ? entry : { ...entry, definition: undefined },
     position,
@@ -97,6 +101,7 @@ async function sumsOf(
   ledger: Searchable,
   search: LedgerSearch,
   groupBy: readonly LedgerGroup[],
+  heldLines: Iterable<StoredLine>,
 ) {
   const all = new LedgerSums(groupBy)
   const { sinceMs = 0, untilMs = Number.POSITIVE_INFINITY } = search
@@ -104,16 +109,29 @@ async function sumsOf(
     if (sinceMs <= entry.timeMs && earliestMsOf(entry) < untilMs) all.addEntry(entry)
   }
   const reversals = new Reversals()
+  // A save may write held lines during the search, so each counts only if the ledger has not shown it.
+  const held = [...heldLines]
+  const heldTimes = new Set(held.map(({ timeMs }) => Math.floor(timeMs)))
+  const shown = new Set<string>()
   // An operation's undo or compensation may come after the end of the range.
-  for await (const run of ledger.backwards({ ...search, sinceMs: sinceMs - LINE_LAG_MS, untilMs: undefined }))
+  const filter = { ...search, sinceMs: sinceMs - LINE_LAG_MS, untilMs: undefined }
+  for await (const run of singleLinesOf(ledger.backwards(filter), filter))
     await inSlices(pacing, run.toReversed(), ({ entry }) => {
+      if (entry.type !== 'gap' && heldTimes.has(Math.floor(entry.timeMs))) shown.add(moveKey(entry))
       if (entry.type === 'gap' || !reversals.holds(entry)) add(entry)
     })
   await inSlices(pacing, reversals.paired(), add)
+  await inSlices(pacing, held, (line) => {
+    if (passes(line, search) && !shown.has(moveKey(line))) add(line)
+  })
   const listed = await all.list(pacing)
   const sums = await largestOf(pacing, listed)
   const isTruncated = all.isTruncated || sums.length < listed.length
   return { entries: [], positions: [], isTruncated, hasOlder: false, sums, gaps: all.gaps }
+}
+
+function moveKey(line: StoredLine): string {
+  return `${Math.floor(line.timeMs)}\n${line.outcome}\n${originalKey(line)}\n${line.item}`
 }
 
 /** Takes sums from both ends of the sorted list for as long as they fit into an answer. */

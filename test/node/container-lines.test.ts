@@ -1,8 +1,9 @@
 import t, { type Test } from 'tap'
 import { WriteGroup } from '../../src/durable/commit/write-group.js'
 import type { LedgerLine } from '../../src/durable/ledger/entry.js'
+import { newestOf } from '../../src/durable/ledger/store.js'
+import { HELD_MS, MAX_MOVES_OF_SUM } from '../../src/durable/ledger/summed-lines.js'
 import { type ItemCounts, type MeshNode, memorySaves, plainInventory } from '../../src/index.js'
-import { HELD_MS } from '../../src/items/storage/container-lines.js'
 import { HeldLines, MAX_HELD_LINES } from '../../src/items/storage/held-lines.js'
 import { coreOf } from '../../src/node/internals.js'
 import { type RollbackRequest, Rollbacks } from '../../src/node/rollback/rollbacks.js'
@@ -15,17 +16,15 @@ const OPTIONS = { ledger: {}, batchContainers: true }
 const LIMIT = { timeoutMs: 5_000 }
 const placeOf = (x: number) => ({ world: 'overworld', position: { x, y: 65, z: 0 } })
 
-/** One server. Each of its chunks has one input named `hopper`, which feeds the vault with four items a second. */
-async function factory(t: Test, chunks = 1) {
+/** One server. Each of its chunks has one container named `hopper`, which feeds or drains the vault at four items a second. */
+async function factory(t: Test, chunks = 1, direction: 'input' | 'output' = 'input') {
   const mesh = new TestMesh()
   t.teardown(() => mesh.stop())
   const saves = memorySaves()
   let node: MeshNode = await mesh.start('a', OPTIONS)
   const { id: anchor } = await mesh.passUntil(node.anchors.create({ storage: 'vault', ...placeOf(-1) }))
   for (let x = 0; x < chunks; x++)
-    await mesh.passUntil(
-      node.containerTransfers.create({ ...placeOf(x), anchor, direction: 'input', rate: 4 }),
-    )
+    await mesh.passUntil(node.containerTransfers.create({ ...placeOf(x), anchor, direction, rate: 4 }))
 
   const open = async (x = 0) => {
     const items: ItemCounts = { [ORE]: STOCK }
@@ -47,9 +46,11 @@ async function factory(t: Test, chunks = 1) {
   const restart = async () => {
     node = await mesh.start('a', OPTIONS)
   }
+  /** The amounts as the files have them, where a sum is one line. */
   const amounts = async () => {
     await mesh.pass(100)
-    const { entries } = await mesh.passUntil(node.ledger.search({ by: 'hopper', limit: 1_000 }))
+    const runs = coreOf(node).durableState.ledger!.backwards({ by: 'hopper' })
+    const entries = (await mesh.passUntil(newestOf(runs, 1_000))).map(({ entry }) => entry)
     return entries.flatMap((entry) => (entry.type === 'deposit' ? entry.amount : []))
   }
   const net = async () => (await mesh.passUntil(node.ledger.sums({ item: ORE }))).sums[0]?.net ?? 0n
@@ -58,13 +59,15 @@ async function factory(t: Test, chunks = 1) {
     await mesh.passUntil(draft.run(LIMIT))
   }
   const stored = () => node.storage('vault').quantity(ORE)
-  return { mesh, node: () => node, open, load, restart, amounts, net, rollBack, stored }
+  const nowMs = () => Math.floor(coreOf(node).environment.clock.wallMs())
+  return { mesh, nowMs, node: () => node, open, load, restart, amounts, net, rollBack, stored }
 }
 
 t.test('the moves between two saves get one line, in the budget of machines', async (t) => {
   const { amounts, load, mesh, node } = await factory(t)
   const chunk = await load()
   await mesh.pass(10_000)
+  await mesh.passUntil(Promise.all([node().ledger.search(), node().ledger.sums()]))
   t.same(await amounts(), [], 'a search does not make the ledger write unsaved moves')
   const first = chunk.moved()
   await chunk.save()
@@ -167,6 +170,131 @@ t.test('moves that are never saved get their lines after a while, and at a stop'
   )
 })
 
+/** A vault of 1,000 items, and two moments among the moves that one sum is going to hold. */
+async function withinOneSum(t: Test) {
+  const made = await factory(t)
+  made.node().storage('vault').deposit(ORE, 1_000)
+  const chunk = await made.load()
+  const moment = async () => {
+    await made.mesh.pass(5_060)
+    return { timeMs: made.nowMs(), moved: chunk.moved() }
+  }
+  const [first, second] = [await moment(), await moment()]
+  const close = async () => {
+    await moment()
+    await made.mesh.passUntil(chunk.session.close())
+    t.same(await made.amounts(), [chunk.moved()])
+  }
+  return { ...made, chunk, first, second, close }
+}
+
+t.test('a time range selects exactly its moves of a sum, and a wider one the rest', async (t) => {
+  const { chunk, close, first, mesh, node, rollBack, second, stored } = await withinOneSum(t)
+  await close()
+  const range = { by: 'hopper', sinceMs: first.timeMs, untilMs: second.timeMs }
+  const net = second.moved - first.moved
+  t.match((await mesh.passUntil(node().ledger.sums(range))).sums, [{ net }])
+  await rollBack(range)
+  t.equal(stored(), 1_000n + chunk.moved() - net)
+  await rollBack({ by: 'hopper' })
+  t.equal(stored(), 1_000n)
+})
+
+t.test('a rollback leaves out exactly the moves of a sum that a restore has reversed', async (t) => {
+  const { close, first, node, rollBack, second, stored } = await withinOneSum(t)
+  const by = `restore:${new Date(first.timeMs).toISOString()}`
+  t.ok(
+    node()
+      .storage('vault')
+      .tryWithdraw(ORE, second.moved - first.moved, { by }),
+  )
+  await close()
+  await rollBack({ by: 'hopper' })
+  t.equal(stored(), 1_000n)
+})
+
+t.test('pages that end within a sum show each move once, and the metric counts each once', async (t) => {
+  const { chunk, close, mesh, node } = await withinOneSum(t)
+  const { counts } = coreOf(node()).durableState.ledger!
+  t.ok(counts.total > 10, 'moves count before their save')
+  await close()
+  const amounts: bigint[] = []
+  let next: string | undefined
+  do {
+    const page = await mesh.passUntil(
+      node().ledger.search({ by: 'hopper', limit: 3, ...(next && { before: next }) }),
+    )
+    amounts.push(...page.entries.flatMap((entry) => (entry.type === 'gap' ? [] : entry.amount)))
+    next = page.next
+  } while (next)
+  t.equal(
+    amounts.reduce((sum, amount) => sum + amount),
+    chunk.moved(),
+  )
+  t.equal(counts.total, 1 + amounts.length)
+})
+
+t.test('the takers of missing items include a hopper, before, during and after its save', async (t) => {
+  const { load, mesh, node } = await factory(t, 1, 'output')
+  const chunk = await load()
+  node().storage('vault').deposit(ORE, 8)
+  await mesh.pass(5_000)
+  node().storage('vault').deposit(ORE, 12, { by: 'player:steve' })
+  await mesh.pass(5_000)
+  const takers = async () => {
+    const { plans } = await mesh.passUntil(new Rollbacks(node()).draft({ by: 'player:steve' }, LIMIT))
+    return plans[0]!.rows[0]!.takers
+  }
+  const hopper = [{ by: 'hopper', amount: 12n }]
+  t.same(await takers(), hopper)
+  const ledger = coreOf(node()).durableState.ledger!
+  const held = [...ledger.heldLines()]
+  await chunk.save()
+  await mesh.pass(100)
+  t.same(await takers(), hopper)
+  ledger.heldLines = () => held
+  t.same(await takers(), hopper, 'a line that is written while it is searched for counts once')
+})
+
+for (const losePower of [false, true])
+  for (const afterMs of [0, 20, 200])
+    t.test(
+      `saved moves have their lines after a ${losePower ? 'power cut' : 'crash'} ${afterMs} ms later`,
+      async (t) => {
+        const { chunk, mesh, net, open, restart, rollBack, stored } = await withinOneSum(t)
+        await chunk.save()
+        await mesh.pass(5_000)
+        chunk.attached.detach()
+        await chunk.save()
+        await mesh.pass(afterMs)
+        for (let crash = 0; crash < 2; crash++) {
+          mesh.crash('a', { losePower })
+          await restart()
+        }
+        await open()
+        t.equal(await net(), 1_000n + chunk.moved())
+        await rollBack({ by: 'hopper' })
+        t.equal(stored(), 1_000n)
+      },
+    )
+
+t.test('unsaved moves that cannot be undone have their lines after a crash', async (t) => {
+  const { load, mesh, net, node, nowMs, open, restart, stored } = await factory(t)
+  const chunk = await load()
+  await mesh.pass(2_000)
+  const untilMs = nowMs()
+  await mesh.pass(10_000)
+  chunk.attached.detach()
+  t.ok(node().storage('vault').tryWithdraw(ORE, 30, { by: 'player:steve' }))
+  await mesh.pass(2_000)
+  mesh.crash('a')
+  await restart()
+  t.equal((await open()).moved(), 30n)
+  await mesh.pass(100)
+  t.same([stored(), await net()], [0n, 0n])
+  t.equal((await mesh.passUntil(node().ledger.sums({ untilMs }))).gaps, 1, 'the gap reaches back to them')
+})
+
 /** Offers deposits of one item to `HeldLines`, as its driver does. */
 function heldLines() {
   const written: [timeMs: number, amount: bigint][] = []
@@ -207,7 +335,7 @@ t.test('no line waits that a clock has dated before a written one', async (t) =>
     [5_000, 2n],
     [4_500, 1n],
   ])
-  t.same([move(4_900), move(5_500)], [false, true])
+  t.same([move(5_900), move(6_500)], [false, true])
 })
 
 t.test('the held lines are bounded, and a save makes room', async (t) => {
@@ -215,6 +343,9 @@ t.test('the held lines are bounded, and a save makes room', async (t) => {
   for (let line = 0; line < MAX_HELD_LINES; line++) move(line)
   t.notOk(move(MAX_HELD_LINES))
   save(MAX_HELD_LINES)
-  t.same(written, [[0, BigInt(MAX_HELD_LINES)]])
-  t.ok(move(MAX_HELD_LINES))
+  t.same(
+    written.map(([, amount]) => amount),
+    Array(MAX_HELD_LINES / MAX_MOVES_OF_SUM).fill(BigInt(MAX_MOVES_OF_SUM)),
+  )
+  t.ok(move(MAX_HELD_LINES + 1_000))
 })

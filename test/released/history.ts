@@ -2,8 +2,8 @@ import type { Test } from 'tap'
 import type { ItemCounts, LentSaves, MeshNode } from '../../src/index.js'
 import { until } from '../until.js'
 import { logIn } from './players.js'
-import type { Build } from './releases.js'
-import { LOOPBACK, PATIENT, Servers } from './servers.js'
+import { type Build, importFrom } from './releases.js'
+import { anchorAt, LOOPBACK, PATIENT, Servers } from './servers.js'
 import type { StoreKind } from './stored-saves.js'
 
 const DIAMOND = 'minecraft:diamond'
@@ -28,6 +28,62 @@ export async function checkKeptLines(t: Test, release: Build, today: Build): Pro
   const keeper = await servers.start(today, 'keeper', asKeeper)
   await keeper.ready
   t.same(await linesOf(keeper), ['match deposit 3', 'match deposit 4'])
+}
+
+/** A keeper of the release searches and rolls back a part of today's sum, and the release then opens the directory that holds it. */
+export async function checkSummedLines(t: Test, release: Build, today: Build): Promise<void> {
+  const servers = new Servers(t)
+  const old = await servers.start(release, 'keeper', {
+    found: true,
+    listen: LOOPBACK,
+    keeper: true,
+    ledger: {},
+  })
+  const options = { peers: [old.address], role: 'member' as const, ledger: {} }
+  const mine = await servers.start(today, 'mine', { ...options, batchContainers: true })
+  await mine.ready
+  const place = { world: 'overworld', position: { x: 0, y: 65, z: 0 } }
+  const { id: anchor } = await anchorAt(mine, 'vault', 0)
+  await mine.containerTransfers.create({ ...place, anchor, direction: 'input', rate: 64 }, PATIENT)
+  const items: ItemCounts = {}
+  const { inventory, ...saved } = today.library.plainInventory(items)
+  const store = today.library.memorySaves().of('chunk')
+  const session = await mine.saves.open(
+    { world: 'chunk' },
+    { ...store, ...saved, inventory: new Map([['hopper', inventory]]) },
+  )
+  const attached = mine.containers.attach(inventory, { ...place, session })
+  for (const amount of [1, 2, 4]) {
+    items[DIAMOND] = amount
+    attached.wake()
+    await until(() => !items[DIAMOND])
+  }
+  await session.close()
+  await mine.storage('vault').deposit(SWORD, 1, { by: 'stéve' }).durable
+
+  const linesOf = async (node: MeshNode, by: string) =>
+    (await node.ledger.search({ by, ...PATIENT })).entries.filter((entry) => entry.type !== 'gap')
+  await until(async () => (await linesOf(old, 'hopper')).length, { is: 3 })
+  const lines = await linesOf(old, 'hopper')
+  t.same(
+    lines.map(({ amount }) => amount),
+    [1n, 2n, 4n],
+  )
+  type Module = typeof import('../../src/node/rollback/rollbacks.js')
+  const { Rollbacks } = await importFrom<Module>(release.folder, 'node/rollback/rollbacks.js')
+  const range = { by: 'hopper', sinceMs: lines[1]!.timeMs, untilMs: lines[2]!.timeMs }
+  await until(() => old.storage('vault').quantity(DIAMOND) === 7n)
+  await (await new Rollbacks(old).draft(range, PATIENT)).run(PATIENT)
+  t.equal(old.storage('vault').quantity(DIAMOND), 5n)
+
+  await mine.stop()
+  t.match(
+    await linesOf(old, 'stéve'),
+    [{ item: SWORD }],
+    'the keeper has copied the line that follows the sum',
+  )
+  const back = await servers.start(release, 'mine', options)
+  t.match(await linesOf(back, 'hopper'), [{ amount: 7n }], 'the release reads a sum in its own files whole')
 }
 
 /** Today's support desk gives back a loss from the earlier saves and the ledger of the release, and adds copies of its own. */

@@ -12,7 +12,7 @@ import { checkBackupOfRelease, checkBackupWithSaves, checkLaterServer, checkMixe
 import { checkDirectories } from './directories.js'
 import { checkDormancy, checkPack, checkStack } from './dormant.js'
 import { checkExamples } from './examples.js'
-import { checkEarlierSaves, checkKeptLines } from './history.js'
+import { checkEarlierSaves, checkKeptLines, checkSummedLines } from './history.js'
 import { checkJava, checkJavaSave, checkStamp } from './java.js'
 import {
   checkBackup,
@@ -127,6 +127,9 @@ t.test('programs and data', async (t) => {
     )
   t.test(`the lines that a keeper of ${SEVENTH} has copied are found`, (t) =>
     checkKeptLines(t, seventh, current),
+  )
+  t.test(`a server of ${SEVENTH} reads the sums of today's containers`, (t) =>
+    checkSummedLines(t, seventh, current),
   )
   t.test(`the standing report of a server of ${SEVENTH} counts`, (t) => checkReportLeft(t, seventh, current))
   for (const kind of STORE_KINDS)

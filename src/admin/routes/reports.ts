@@ -177,7 +177,13 @@ const serverAudit = {
   ),
 }
 
-const ledgerGap = { type: v.literal('gap'), time_ms: v.number(), reason: v.string(), missing: nullableNumber }
+const ledgerGap = {
+  type: v.literal('gap'),
+  time_ms: v.number(),
+  since_ms: v.optional(nullableNumber),
+  reason: v.string(),
+  missing: nullableNumber,
+}
 
 export const ledgerLine = {
   type: v.picklist(['deposit', 'withdraw', 'settlement']),

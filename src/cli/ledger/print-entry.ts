@@ -50,5 +50,6 @@ function describeLine(line: Exclude<Entry, Gap>, display: ItemDisplay): string {
 
 function describeGap(gap: Gap): string {
   const count = gap.missing === null ? 'lines may be missing' : `${gap.missing} lines are missing`
-  return `-- ${count}: ${gap.reason}`
+  const since = gap.since_ms ? ` since ${isoTime(gap.since_ms)}` : ''
+  return `-- ${count}${since}: ${gap.reason}`
 }

@@ -57,6 +57,12 @@ export const MAX_SCOPES = 131_072
  */
 export const MARK_KEPT_MS = 7 * 24 * 60 * 60 * 1000
 
+/** An operation in the journal, with the text of the mark that it follows in its first scope. */
+export interface ReplayedOperation {
+  readonly operation: ScopedOperation
+  readonly mark: string | undefined
+}
+
 interface Followed {
   marks: readonly Mark[]
   /** The operations since the oldest mark that is still kept, by number. */
@@ -87,6 +93,8 @@ interface Kept {
  */
 export class CheckpointLog {
   readonly fence = new ScopeFence()
+  /** If set, it gets each operation of the journal by its number, even one that a save has made final. It is dropped after the replay. */
+  replayed: Map<number, ReplayedOperation> | undefined
   /**
    * Ordered from the least to the most recently saved scope. Beyond `MAX_SCOPES` a scope is evicted, and beyond
    * `MAX_CHANGES_OF_SCOPE` or `MAX_SCOPED_CHANGES` the oldest marks go with their operations.
@@ -595,7 +603,12 @@ export class CheckpointLog {
       this.rekey(known.operation, operation.changes)
       known.operation.undone = operation.undone
       known.journalled = operation.undone
-    } else this.keep({ operation: this.interner.intern(operation), journalled: operation.undone })
+      return
+    }
+    const { number, scopes, undone } = operation
+    const compact = this.interner.intern(operation)
+    this.replayed?.set(number, { operation: compact, mark: this.markBefore(scopes[0]!, number)?.text })
+    this.keep({ operation: compact, journalled: undone })
   }
 
   private noteReplayedUndo({ madeAtMs, number, scopes }: ScopedOperation): void {

@@ -92,8 +92,13 @@ export interface LedgerGap {
 /** One entry of the ledger: a line, or a gap where lines are missing. */
 export type LedgerEntry = LedgerLine | LedgerGap
 
+/** One of the moves in a sum. */
+export type Move = Pick<LedgerLine, 'amount' | 'timeMs'>
+
 /** What a store knows of an entry beyond what readers are given. */
 interface Stored {
+  /** On a sum, its moves in the order of their times. The sum has the time of the first. See `summed-lines.ts`. */
+  readonly moves?: readonly Move[] | undefined
   /** The packed data of a large item that was withdrawn. */
   readonly definition?: string | undefined
   /** Set in a keeper's copy, and for a rollback. */
@@ -170,9 +175,14 @@ export function earliestMsOf(entry: SearchedLine | LedgerGap): number {
   return entry.type === 'gap' ? Math.min(entry.timeMs, entry.sinceMs ?? entry.timeMs) : entry.timeMs
 }
 
+/** A sum belongs to every time range in which it may have a move. */
+export function latestMsOf({ moves, timeMs }: Pick<StoredEntry, 'moves' | 'timeMs'>): number {
+  return moves?.at(-1)?.timeMs ?? timeMs
+}
+
 export function passes(entry: (SearchedLine | LedgerGap) & Stored, filter: LedgerFilter): boolean {
   const { item, storage, by, scope, sinceMs, untilMs, loose, withUndos } = filter
-  if (sinceMs !== undefined && entry.timeMs < sinceMs) return false
+  if (sinceMs !== undefined && latestMsOf(entry) < sinceMs) return false
   if (untilMs !== undefined && earliestMsOf(entry) >= untilMs) return false
   if (filter.ranges && entry.origin && !isWithin(entry.origin, filter.ranges)) return false
   if (entry.type === 'gap') return filter.definitions === undefined

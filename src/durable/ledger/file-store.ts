@@ -18,10 +18,13 @@ import {
 import { entriesAfter, SeriesReader } from './series-reader.js'
 import { type SeriesOptions, SeriesWriter } from './series-writer.js'
 import { type LedgerCursor, type LedgerStore, newestOf, type PlacedEntry } from './store.js'
+import { lineCountOf, singleLines, singleLinesOf } from './summed-lines.js'
 
 export interface FileStoreOptions extends SeriesOptions {
   readonly scheduler: Scheduler
   readonly machines: Machines
+  /** See `LedgerHome.holdsLines`. */
+  readonly holdsLines?: boolean | undefined
 }
 
 /**
@@ -77,18 +80,21 @@ export class FileStore implements LedgerStore {
 
   async append(entries: readonly LedgerEntry[], { durable }: { durable: boolean }): Promise<void> {
     const { machines, main, written } = this
-    await this.reservePositions(entries.length)
+    await this.reservePositions(entries.reduce((sum, entry) => sum + lineCountOf(entry), 0))
     const ofMachines: PlacedEntry[] = []
     const ofOthers: PlacedEntry[] = []
     for (const entry of entries) {
       const share = this.options.machines.wrote(entry) ? ofMachines : ofOthers
-      if (!written.has(entry)) share.push({ entry, position: ++this.lastPosition })
+      if (written.has(entry)) continue
+      this.lastPosition += lineCountOf(entry)
+      share.push({ entry, position: this.lastPosition })
     }
     const done: PlacedEntry[] = []
     try {
       if (ofMachines.length > 0) {
+        const { entry, position } = ofMachines[0]!
         if (!machines.isOpen)
-          await machines.begin(machines.segments.length === 0 ? 1 : ofMachines[0]!.position)
+          await machines.begin(machines.segments.length === 0 ? 1 : position - lineCountOf(entry) + 1)
         await this.write(machines, ofMachines, durable)
         done.push(...ofMachines)
       }
@@ -120,9 +126,11 @@ export class FileStore implements LedgerStore {
   }
 
   async keptSinceMs(withMachines: boolean): Promise<number | undefined> {
+    const { clock, holdsLines = false } = this.options
     const times: number[] = []
     for (const series of withMachines ? [this.main, this.machines] : [this.main])
-      if (series.hasRemoved) times.push((await series.oldestMs()) ?? this.options.clock.wallMs())
+      if (series.hasRemoved)
+        times.push((await series.keptSinceMs(holdsLines && series === this.machines)) ?? clock.wallMs())
     return times.length > 0 ? Math.max(...times) : undefined
   }
 
@@ -246,13 +254,14 @@ export async function readLedger(
   const reader = new SeriesReader(await filesOf(MAIN_SERIES), await filesOf(MACHINE_SERIES))
   const older = wantedOf(binaryEntries(disk, directory), filter)
   if (limit === undefined) return joined(older, wantedOf(entriesOf(reader.cursor('oldest')), filter))
-  const placed = await newestOf(reader.backwards(filter), limit)
+  const placed = await newestOf(singleLinesOf(reader.backwards(filter), filter), limit)
   const newest = placed.map(({ entry }) => shownEntry(entry))
   return joined(newest.length < limit ? await lastOf(older, limit - newest.length) : [], newest)
 }
 
 async function* entriesOf(cursor: LedgerCursor): AsyncGenerator<LedgerEntry> {
-  for (let batch = await cursor.next(); batch !== undefined; batch = await cursor.next()) yield* batch
+  for (let batch = await cursor.next(); batch !== undefined; batch = await cursor.next())
+    yield* batch.flatMap(singleLines)
 }
 
 async function* wantedOf(

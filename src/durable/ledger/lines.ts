@@ -2,6 +2,7 @@ import { crc32 } from 'node:zlib'
 import type { CopiedSpan, Run } from './core/spans.js'
 import type { StoredEntry, StoredLine } from './entry.js'
 import { LineWriter } from './line-writer.js'
+import { type MovesRow, movesFromRows, movesToRows } from './summed-lines.js'
 
 /**
  * A segment of the ledger is NDJSON: one object a line, UTF-8, each line ended by a line feed. `grep` and `jq` read it.
@@ -219,7 +220,8 @@ export function entryBytes(entry: StoredEntry): number {
   const { amount, storage, world, item, by, operationId, withdrawalId } = entry
   const texts = [storage, world, item, by, entry.operator, operationId, withdrawalId, entry.undoes?.by]
   const length = lengthOf(texts) + lengthOf(entry.scopes) + lengthOf(entry.marks)
-  return 3 * length + (entry.definition?.length ?? 0) + (amount > Number.MAX_SAFE_INTEGER ? 384 : 192)
+  const attached = (entry.definition?.length ?? 0) + 12 * (entry.moves?.length ?? 0)
+  return 3 * length + attached + (amount > Number.MAX_SAFE_INTEGER ? 384 : 192)
 }
 
 function lengthOf(texts: readonly (string | undefined)[] | undefined): number {
@@ -243,6 +245,7 @@ function writeLine(writer: LineWriter, line: StoredLine): void {
   writer.field('undoes', line.undoes && { by: line.undoes.by, time_ms: line.undoes.timeMs })
   writer.field('scopes', line.scopes)
   writer.field('marks', line.marks)
+  writer.field('moves', line.moves && movesToRows(line.moves))
   writer.field('definition', line.definition)
 }
 
@@ -280,6 +283,7 @@ function gapFrom(timeMs: number, fields: Fields): StoredEntry | 'unknown' {
 function lineFrom(timeMs: number, fields: Fields): StoredLine {
   const undoes = fields.undoes as Fields | undefined
   const { code, definition, marks, operator, scopes } = fields as Partial<StoredLine>
+  const rows = fields.moves as MovesRow[] | undefined
   const isRecord = code === RESTORE_RECORD
   return {
     type: fields.type!,
@@ -299,6 +303,7 @@ function lineFrom(timeMs: number, fields: Fields): StoredLine {
     ...(undoes && { undoes: { by: undoes.by, timeMs: undoes.time_ms! } }),
     ...(scopes && { scopes }),
     ...(marks && { marks }),
+    ...(rows && { moves: movesFromRows(rows, timeMs) }),
     ...(definition && { definition }),
   }
 }

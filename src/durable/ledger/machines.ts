@@ -27,6 +27,10 @@ export class Machines {
     this.claimed.add(line)
   }
 
+  isClaimed(line: LedgerEntry): boolean {
+    return this.claimed.has(line)
+  }
+
   isAttached(by: string | undefined): boolean {
     return by !== undefined && this.attached.has(by) && !by.startsWith(PLAYER)
   }

@@ -2,6 +2,7 @@ import type { OwnRun, Run } from './core/spans.js'
 import { type LedgerEntry, type LedgerFilter, passes } from './entry.js'
 import type { Machines } from './machines.js'
 import type { LedgerCursor, LedgerStore, PlacedEntry } from './store.js'
+import { singleLines } from './summed-lines.js'
 
 /** Entries that a server without a disk keeps, and as many again of machines. */
 export const MAX_ENTRIES_IN_MEMORY = 10_000
@@ -15,6 +16,10 @@ class Series {
   readonly kept: PlacedEntry[] = []
   lastRemoved: PlacedEntry | undefined
   private definitionBytes = 0
+  private latestRemovedMs = 0
+
+  /** A line that was written late is older than some lines before it. */
+  constructor(private readonly hasLateLines = false) {}
 
   add(placed: PlacedEntry): void {
     this.kept.push(placed)
@@ -27,7 +32,10 @@ class Series {
     let count = 0
     while (count < least || this.definitionBytes > MAX_DEFINITION_BYTES)
       this.definitionBytes -= this.kept[count++]!.entry.definition?.length ?? 0
-    this.lastRemoved = this.kept.splice(0, count).at(-1) ?? this.lastRemoved
+    for (const removed of this.kept.splice(0, count)) {
+      this.lastRemoved = removed
+      this.latestRemovedMs = Math.max(this.latestRemovedMs, removed.entry.timeMs)
+    }
   }
 
   after(position: number, most: number): PlacedEntry[] {
@@ -37,6 +45,7 @@ class Series {
 
   /** The wall time before which entries have been removed, if any has. */
   get sinceMs(): number | undefined {
+    if (this.lastRemoved && this.hasLateLines) return Math.floor(this.latestRemovedMs) + 1
     return this.lastRemoved && (this.kept[0] ?? this.lastRemoved).entry.timeMs
   }
 
@@ -49,16 +58,21 @@ class Series {
 /** The last entries, in memory. */
 export class MemoryStore implements LedgerStore {
   private readonly main = new Series()
-  private readonly ofMachines = new Series()
+  private readonly ofMachines: Series
   private lastPosition = 0
   private run: Run | undefined
 
-  constructor(private readonly machines: Machines) {}
+  constructor(
+    private readonly machines: Machines,
+    holdsLines = false,
+  ) {
+    this.ofMachines = new Series(holdsLines)
+  }
 
   async append(entries: readonly LedgerEntry[]): Promise<void> {
     for (const entry of entries) {
       const series = this.machines.wrote(entry) ? this.ofMachines : this.main
-      series.add({ entry, position: ++this.lastPosition })
+      for (const line of singleLines(entry)) series.add({ entry: line, position: ++this.lastPosition })
     }
     this.main.trim()
     // A machine's line must not outlast its undo, which may be in the main series.

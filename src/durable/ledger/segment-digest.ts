@@ -5,6 +5,7 @@ import {
   earliestMsOf,
   folded,
   type LedgerFilter,
+  latestMsOf,
   SEARCHED_FIELDS,
   type StoredEntry,
   searchTerms,
@@ -89,7 +90,7 @@ export class SegmentDigest {
     const block = this.openBlock()
     block.end = end
     block.earliestMs = Math.min(block.earliestMs, earliestMsOf(entry))
-    block.latestMs = Math.max(block.latestMs, entry.timeMs)
+    block.latestMs = Math.max(block.latestMs, latestMsOf(entry))
     this.position = position
     this.timeMs = entry.timeMs
     if (entry.type === 'gap') {

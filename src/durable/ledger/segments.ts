@@ -47,6 +47,8 @@ export interface Segment {
 export interface FoundSegment extends Segment {
   /** The server's running time when the file was started. */
   readonly beganRunningMs: number
+  /** The wall time then, unless its header is damaged. */
+  readonly beganMs: number | undefined
   readonly writer: FileWriter | undefined
   /** The position of its last entry. It is exact only in a file that names its writer. */
   readonly lastPosition: number
@@ -102,7 +104,14 @@ export async function listSegments(
       // A segment with a damaged header has an unknown age, so it counts as new and is kept longer.
       const beganRunningMs = header?.runningMs ?? Number.POSITIVE_INFINITY
       const lastPosition = last.position ?? series.startOf(number)
-      segments.push({ number, bytes: file.size, beganRunningMs, writer: header?.writer, lastPosition })
+      segments.push({
+        number,
+        bytes: file.size,
+        beganRunningMs,
+        beganMs: header?.timeMs,
+        writer: header?.writer,
+        lastPosition,
+      })
     } finally {
       await file.close()
     }

@@ -7,6 +7,7 @@ import { SegmentCursor } from './segment-cursor.js'
 import { SegmentDigest } from './segment-digest.js'
 import { MAIN_SERIES, type Segment, type SeriesPlace } from './segments.js'
 import type { LedgerCursor, PlacedEntry } from './store.js'
+import { lineCountOf } from './summed-lines.js'
 
 export interface SeriesFiles {
   readonly place: SeriesPlace
@@ -79,9 +80,11 @@ export async function* filesBackwards(
     if (place.series.startOf(number) >= before) continue
     const found: PlacedEntry[] = []
     const keep = (run: readonly PlacedEntry[]) => {
-      for (const placed of run)
-        if ((passes(placed.entry, filter) || mayMatchLater(placed.entry, filter)) && placed.position < before)
-          found.push(placed)
+      for (const placed of run) {
+        const { entry, position } = placed
+        const beginsBefore = position - lineCountOf(entry) + 1 < before
+        if ((passes(entry, filter) || mayMatchLater(entry, filter)) && beginsBefore) found.push(placed)
+      }
     }
     const known = inMemory ?? (await storedDigest(files, { bytes, number }))
     if (!known) await digestOf(files, { bytes, number }, keep)

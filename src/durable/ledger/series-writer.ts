@@ -70,12 +70,18 @@ export class SeriesWriter implements SeriesFiles {
     return (this.segments[0]?.number ?? 1) > 1
   }
 
-  /** The wall time of the oldest entry, if there is one. */
-  async oldestMs(): Promise<number | undefined> {
+  /**
+   * The wall time from which on no entry has been removed, if any entry is left. A line that was written late is older than some
+   * lines before it, and only the start of its file is then certain to be later than those.
+   */
+  async keptSinceMs(hasLateLines: boolean): Promise<number | undefined> {
     const cursor = new SegmentCursor(this.place, () => this.segments)
     for (let run = await cursor.next(); run; run = await cursor.next()) {
       const dated = run.find(({ entry }) => entry.timeMs > 0)
-      if (dated) return dated.entry.timeMs
+      if (!dated) continue
+      if (!hasLateLines && !run.some(({ entry }) => entry.moves)) return dated.entry.timeMs
+      const beganMs = this.segments.find((segment) => segment.beganMs !== undefined)?.beganMs
+      return beganMs === undefined ? undefined : Math.max(dated.entry.timeMs, beganMs + 1)
     }
     return undefined
   }
@@ -156,7 +162,8 @@ export class SeriesWriter implements SeriesFiles {
   async begin(number: number, writer?: FileWriter): Promise<void> {
     const { clock, disk, directory } = this.options
     const beganRunningMs = this.runningMs()
-    const header = encodeMark({ type: 'header', runningMs: beganRunningMs }, clock.wallMs(), { writer })
+    const beganMs = Math.floor(clock.wallMs())
+    const header = encodeMark({ type: 'header', runningMs: beganRunningMs }, beganMs, { writer })
     const path = segmentPath(directory, number, this.place.series)
     const file = await disk.openAppend(path)
     try {
@@ -172,7 +179,7 @@ export class SeriesWriter implements SeriesFiles {
       throw error
     }
     const lastPosition = this.place.series.startOf(number)
-    this.segments.push({ number, beganRunningMs, bytes: header.length, writer, lastPosition })
+    this.segments.push({ number, beganMs, beganRunningMs, bytes: header.length, writer, lastPosition })
     this.digests.set(number, new SegmentDigest(lastPosition))
     this.current = file
   }

@@ -25,7 +25,10 @@ export interface LedgerStore {
   oldest(): LedgerCursor
   /** Behind the last entry that exists now. */
   atEnd(): LedgerCursor
-  /** The entries that pass and lie before a position, in runs. The newest run comes first, and each is oldest first. */
+  /**
+   * The entries that pass and lie before a position, in runs. The newest run comes first, and each is oldest first. A sum is among
+   * them if a part of it may be, and `singleLinesOf` finds that part.
+   */
   backwards(filter: LedgerFilter, before: number): AsyncIterable<readonly PlacedEntry[]>
   /** The wall time before which entries have been removed, or undefined if none has. */
   keptSinceMs(withMachines: boolean): Promise<number | undefined>

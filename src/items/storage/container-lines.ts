@@ -1,15 +1,13 @@
 import type { ItemNames } from '../../base/model/items/item-names.js'
-import { definitionHash } from '../../base/model/items/large-item.js'
 import type { Environment, Timer } from '../../base/ports/environment.js'
 import type { CheckpointLog } from '../../durable/checkpoints/checkpoint-log.js'
 import type { WriteGroup } from '../../durable/commit/write-group.js'
 import { type LedgerFilter, type LedgerLine, passes } from '../../durable/ledger/entry.js'
 import type { Ledger } from '../../durable/ledger/ledger.js'
+import { HELD_MS, isSummable } from '../../durable/ledger/summed-lines.js'
 import { type HeldLine, HeldLines } from './held-lines.js'
 
-/** Moves that no save has made final within this time get lines of their own, since the save may never come. */
-export const HELD_MS = 600_000
-/** So do the moves of a track that has more than these, so that its lines always fit into the ledger's queue at once. */
+/** The moves of a track that has more than these get lines of their own, so that they always fit into the ledger's queue at once. */
 const LINES_OF_TRACK = 1_024
 /** A track is remembered for so long after its last line, in case the wall clock steps back. */
 const IDLE_TRACK_MS = 60_000
@@ -17,7 +15,7 @@ const SWEEP_EVERY_MS = 10_000
 
 /** What `ContainerLines` needs of its node. */
 export interface ContainerLinesParts {
-  readonly ledger: Pick<Ledger, 'flush' | 'machines'>
+  readonly ledger: Pick<Ledger, 'counts' | 'flush' | 'heldLines' | 'machines'>
   readonly checkpoints: Pick<CheckpointLog, 'nextNumber'>
   readonly names: Pick<ItemNames, 'revision'>
   readonly environment: Pick<Environment, 'clock' | 'scheduler'>
@@ -36,6 +34,7 @@ export class ContainerLines {
       parts.ledger.machines.claim(line)
       parts.write(line, group)
     })
+    parts.ledger.heldLines = () => this.held.durableLines()
   }
 
   /** Takes the line of each operation in the turn of that operation. Unless it returns true, the caller writes the line. */
@@ -45,7 +44,10 @@ export class ContainerLines {
     if (!track) return false
     this.sweepLater()
     const held = { line, group, number: checkpoints.nextNumber - 1, namesRevision: names.revision }
-    if (isSummable(line) && this.held.hold(track, held)) return true
+    if (isSummable(line) && this.held.hold(track, held)) {
+      ledger.counts.add(line)
+      return true
+    }
     this.held.makeWayFor(track, line)
     return false
   }
@@ -98,14 +100,4 @@ export class ContainerLines {
       )
     })
   }
-}
-
-/**
- * Whether a line is a plain move in the save of a world. Keepers copy the lines of players at once, and a restore needs each of
- * them. The line of a large item needs the item's definition, which may be gone by the next save.
- */
-function isSummable({ group, item, marks, operationId, scopes, withdrawalId }: LedgerLine): boolean {
-  const isPlain = group === 0 && operationId === undefined && withdrawalId === undefined
-  const isOfWorld = scopes?.length === 1 && scopes[0]!.startsWith('world:')
-  return isPlain && isOfWorld && marks !== undefined && definitionHash(item) === undefined
 }

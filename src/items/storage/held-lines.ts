@@ -1,6 +1,7 @@
 import type { WriteGroup } from '../../durable/commit/write-group.js'
 import { originalKey } from '../../durable/ledger/core/reversals.js'
-import type { LedgerLine } from '../../durable/ledger/entry.js'
+import { type LedgerLine, latestMsOf, type StoredLine } from '../../durable/ledger/entry.js'
+import { MAX_MOVES_OF_SUM } from '../../durable/ledger/summed-lines.js'
 
 /** The most lines that are held. It takes 500 busy machines four minutes to reach it. Further moves get lines of their own. */
 export const MAX_HELD_LINES = 131_072
@@ -11,7 +12,7 @@ const APART_MS = 100
 
 /** The line of one move of a container. */
 export interface HeldLine {
-  readonly line: LedgerLine
+  readonly line: StoredLine
   /** The commit that carries the move. */
   readonly group: WriteGroup
   /** The number of the move in the undo log. */
@@ -32,9 +33,9 @@ export interface Track {
  * Holds back the lines of containers' moves until a save has made them final, and then writes one sum for each item (invariant G7).
  *
  * Readers of every release pair an undo with the next line of its track, within a second of the undone move (`Reversals`).
- * Two rules keep that pairing right. A move that can still be undone is never part of a sum, because its undo would find no
- * line. And every written line of a track is older than every held one, because a crash loses the held lines, and their undos
- * must then not find the line of another move.
+ * Two rules keep that pairing right. A move that can still be undone is never part of a sum, because version 0.6.0 cannot divide
+ * the sums in a directory that it opens. And every written line of a track is older than every held one. That tells `lostLines` which
+ * lines a crash has lost, and keeps the undo of one that stays lost from finding the line of another move.
  */
 export class HeldLines {
   /** At most `MAX_TRACKS`, by `originalKey`. `forgetBefore` removes the idle ones. */
@@ -51,6 +52,12 @@ export class HeldLines {
 
   tracks(): Iterable<Track> {
     return this.byKey.values()
+  }
+
+  /** The held lines whose moves the journal holds (invariant G1). */
+  *durableLines(): Iterable<LedgerLine> {
+    for (const { held } of this.byKey.values())
+      for (const { group, line } of held) if (group.durable.reached) yield line
   }
 
   hasScope(scope: string): boolean {
@@ -105,7 +112,7 @@ export class HeldLines {
   }
 
   private writeOn(track: Track, { group, line }: HeldLine): void {
-    track.writtenMs = Math.max(track.writtenMs, line.timeMs)
+    track.writtenMs = Math.max(track.writtenMs, latestMsOf(line))
     this.write(line, group)
   }
 
@@ -129,14 +136,27 @@ function isApart({ writtenMs }: Track, { line }: HeldLine): boolean {
   return line.timeMs > writtenMs + APART_MS
 }
 
-/** A sum has the time of its first move. It waits for the commit of its last one, since commits become durable in order. */
-function sumsOf(lines: readonly HeldLine[]): Iterable<HeldLine> {
-  const sums = new Map<string, HeldLine>()
+/** A sum ends where the clock has stepped back, so that its first and last moves enclose the others. */
+function sumsOf(lines: readonly HeldLine[]): HeldLine[] {
+  const sums: HeldLine[][] = []
+  const open = new Map<string, HeldLine[]>()
   for (const held of lines) {
-    const { amount, item, marks } = held.line
+    const { item, marks, timeMs } = held.line
     const key = `${held.namesRevision}\n${marks![0]}\n${item}`
-    const sofar = sums.get(key)?.line
-    sums.set(key, sofar ? { ...held, line: { ...sofar, amount: sofar.amount + amount } } : held)
+    const sofar = open.get(key)
+    if (sofar && sofar.length < MAX_MOVES_OF_SUM && sofar.at(-1)!.line.timeMs <= timeMs) sofar.push(held)
+    else {
+      sums.push([held])
+      open.set(key, sums.at(-1)!)
+    }
   }
-  return sums.values()
+  return sums.map(sumOf)
+}
+
+/** A sum has the time of its first move. It waits for the commit of its last one, since commits become durable in order. */
+function sumOf(lines: readonly HeldLine[]): HeldLine {
+  if (lines.length === 1) return lines[0]!
+  const moves = lines.map(({ line: { amount, timeMs } }) => ({ amount, timeMs }))
+  const amount = moves.reduce((sum, move) => sum + move.amount, 0n)
+  return { ...lines.at(-1)!, line: { ...lines[0]!.line, amount, moves } }
 }

@@ -2,6 +2,7 @@ import { amountOf } from '../../durable/checkpoints/scoped-operation.js'
 import { Reversals } from '../../durable/ledger/core/reversals.js'
 import { finderOf } from '../../durable/ledger/core/unsure.js'
 import type { StoredEntry, StoredLine } from '../../durable/ledger/entry.js'
+import { singleLines } from '../../durable/ledger/summed-lines.js'
 import { effectOf } from '../../durable/ledger/sums.js'
 import { coreOf } from '../../node/internals.js'
 import type { MeshNode } from '../../node/mesh-node.js'
@@ -50,18 +51,20 @@ export async function checkLinesOfSave(
   if (core.durableState.ledger!.hasUnwritten || gaps.some(({ reason }) => reason === 'damage')) return
 
   const isUnsure = finderOf(gaps.flatMap(({ unsure = [] }) => unsure))
-  const counted = countedLines(newestFirst).filter((line) => !isUnsure(line))
-  for (const [by, amount] of Object.entries(moved)) {
-    const effects = counted.flatMap((line) => ((line.undoes ?? line).by === by && effectOf(line)) || [])
-    const told = effects.reduce((sum, { deposited, withdrawn }) => sum + Number(deposited + withdrawn), 0)
-    run.checked('G7')
-    if (gaps.length > 0 ? told > amount : told !== amount)
-      run.fail(
-        'G7',
-        `the ledger of ${name} counts ${told} items for the ${by}, whose save has moved ${amount}`,
-        number,
-      )
-  }
+  // Version 0.6.0 takes the sums in a directory whole, and every other reader gets their single moves.
+  const readings = [newestFirst, newestFirst.flatMap((entry) => singleLines(entry).reverse())]
+  for (const counted of readings.map((entries) => countedLines(entries).filter((line) => !isUnsure(line))))
+    for (const [by, amount] of Object.entries(moved)) {
+      const effects = counted.flatMap((line) => ((line.undoes ?? line).by === by && effectOf(line)) || [])
+      const told = effects.reduce((sum, { deposited, withdrawn }) => sum + Number(deposited + withdrawn), 0)
+      run.checked('G7')
+      if (gaps.length > 0 ? told > amount : told !== amount)
+        run.fail(
+          'G7',
+          `the ledger of ${name} counts ${told} items for the ${by}, whose save has moved ${amount}`,
+          number,
+        )
+    }
 }
 
 async function newestFirstOf(node: MeshNode): Promise<StoredEntry[]> {

@@ -790,3 +790,60 @@ t.test('a search that ends before the restart shows the gap of lines that were g
     t.same(await home.all({ ...paging, untilMs: 50_000 }), [])
   }
 })
+
+const OF_HOPPER = { by: 'machine:hopper', item: 'test:ore', scopes: ['world:w'], marks: ['m'] }
+
+function sumOf(numbers: readonly number[]) {
+  const moves = numbers.map((number) => line(number)).map(({ amount, timeMs }) => ({ amount, timeMs }))
+  const amount = moves.reduce((sum, move) => sum + move.amount, 0n)
+  return { ...line(numbers[0]!, { ...OF_HOPPER, amount }), moves }
+}
+
+t.test('every reader gets the single lines of a sum', async (t) => {
+  const text = Buffer.from(encodeLines([sumOf([1, 1, 5])])).toString()
+  t.match(text, '"moves":[["2",0,0],["6",4]]')
+  for (const directory of ['data', undefined]) {
+    const home = new Home()
+    await home.open({ directory, holdsLines: true })
+    home.ledger.record(sumOf(numbers(0, 10)))
+    const range = { sinceMs: 1_004, untilMs: 1_006 }
+    const wanted = [line(4, OF_HOPPER), line(5, OF_HOPPER)]
+    t.strictSame(await home.all(range), wanted)
+    t.strictSame(await home.all({ ...range, limit: 5 }), wanted)
+    for (const limit of directory ? [undefined, 5] : [])
+      t.strictSame(await home.run(readLedger(home.disk, 'data', limit, range).then(collect)), wanted)
+  }
+})
+
+t.test('no move is missing after the time since which sums are kept', async (t) => {
+  for (const directory of ['data', undefined]) {
+    const home = new Home()
+    await home.open({ directory, holdsLines: true, maxBytes: 64 * KIB })
+    home.wallMs = 1_999
+    for (let hopper = 0; hopper < 12; hopper++) {
+      home.ledger.record(sumOf(numbers(0, 1_000)))
+      await home.run(home.ledger.flush())
+    }
+    t.equal(await home.run(home.ledger.keptSinceMs()), 2_000)
+  }
+})
+
+t.test(
+  'a crash gives back the lines after the last written one, up to one that cannot be given back',
+  async (t) => {
+    const home = new Home()
+    await home.open({ holdsLines: true })
+    home.ledger.record(sumOf([0, 1, 2]))
+    await home.run(home.ledger.flush())
+    home.crash(true)
+    const replayed = numbers(0, 7).map((number) =>
+      line(number, { ...OF_HOPPER, group: Number(number === 5) }),
+    )
+    await home.open({ holdsLines: true, replayedLines: () => replayed })
+    await home.run(home.ledger.writeLost())
+    t.same(told(await home.all()), [0, 1, 2, 'crash', 3, 4])
+    await home.run(home.ledger.restored())
+    const [gap] = await home.run(newestOf(home.ledger.backwards({}), 1))
+    t.same(gap!.entry.unsure, [{ scope: 'world:w', sinceMs: 1_003, untilMs: 1_004 }], 'a copy doubts them')
+  },
+)

@@ -1,0 +1,42 @@
+import { grouped } from '../../base/util/grouped.js'
+import { LINE_LAG_MS, originalKey } from './core/reversals.js'
+import { type LedgerLine, latestMsOf } from './entry.js'
+import type { LedgerStore } from './store.js'
+import { isSummable, LATEST_LINE_MS } from './summed-lines.js'
+
+/**
+ * Finds, among the lines of the moves in the journal, those that a crash has lost while they waited for a save (invariant G7).
+ * Every written line of a track is older than every held one, so they are the moves after the last written line of their track.
+ *
+ * A line that was written twice would be rolled back twice. In any doubt a line therefore stays lost, and the gap stands for it.
+ * @throws DiskError
+ */
+export async function lostLines(
+  store: LedgerStore,
+  journalled: readonly LedgerLine[],
+): Promise<LedgerLine[]> {
+  const lastMs = journalled.findLast(isSummable)?.timeMs
+  if (lastMs === undefined) return []
+  const sinceMs = Math.max(lastMs - LATEST_LINE_MS, (await store.keptSinceMs(true)) ?? 0)
+  const untilMs = lastMs + LATEST_LINE_MS
+  const writtenMs = new Map<string, number>()
+  // A damage has the time of the line before it, which may itself have been written late.
+  const range = { sinceMs: sinceMs - LATEST_LINE_MS, untilMs: untilMs + LATEST_LINE_MS }
+  for await (const run of store.backwards(range, Number.POSITIVE_INFINITY))
+    for (const { entry } of run) {
+      if (entry.type === 'gap' && entry.reason === 'damage') return []
+      if (entry.type === 'gap' || entry.outcome !== 'durable' || entry.undoes) continue
+      const key = originalKey(entry)
+      writtenMs.set(key, Math.max(writtenMs.get(key) ?? 0, latestMsOf(entry)))
+    }
+  const recent = journalled.filter(({ timeMs }) => timeMs >= sinceMs - LINE_LAG_MS)
+  const lost = [...grouped(recent, originalKey)].flatMap(([key, lines]) => {
+    const unwritten = lines.filter(({ timeMs }) => timeMs > (writtenMs.get(key) ?? -1))
+    // The undo of a move that stays without a line would be paired with any later line of its track.
+    const endMs = unwritten
+      .filter((line) => !isSummable(line) || line.timeMs < sinceMs)
+      .reduce((least, { timeMs }) => Math.min(least, timeMs), untilMs)
+    return unwritten.filter(({ timeMs }) => timeMs < endMs)
+  })
+  return lost.sort((left, right) => left.timeMs - right.timeMs)
+}
