@@ -1,17 +1,32 @@
 import { InvalidArgumentError } from '../model/errors.js'
 
+/** Ends the search in a value that contains itself. */
+const MAX_PLAIN_DEPTH = 32
+
 /**
  * Serialises a game's state, and refuses the values that `JSON.stringify` would change without a word. A Map, for
  * example, would be saved as `{}`, and its player would log in with nothing.
  * @throws InvalidArgumentError
  */
 export function strictJson(value: unknown): string {
+  // A replacer makes the serialiser several times slower.
+  if (isPlain(value, MAX_PLAIN_DEPTH)) return JSON.stringify(value)
   return JSON.stringify(value, function (this: Record<string, unknown>, key: string, converted: unknown) {
     // A Buffer has already been through its `toJSON`, so it is only recognisable in its holder.
     const problem = problemOf(this[key] instanceof Uint8Array ? this[key] : converted)
     if (problem === undefined) return converted
     throw new InvalidArgumentError(`the state cannot be saved as JSON: ${JSON.stringify(key)} is ${problem}`)
   })
+}
+
+/** Whether no part of the value has a problem, or a `toJSON` whose result could have one. */
+function isPlain(value: unknown, depthLeft: number): boolean {
+  if (problemOf(value) !== undefined || typeof value === 'function') return false
+  if (typeof value !== 'object' || value === null) return true
+  if (depthLeft === 0 || 'toJSON' in value) return false
+  for (const part of Array.isArray(value) ? value : Object.values(value))
+    if (!isPlain(part, depthLeft - 1)) return false
+  return true
 }
 
 function problemOf(value: unknown): string | undefined {

@@ -1,0 +1,20 @@
+import t from 'tap'
+import { strictJson } from '../../../src/base/util/strict-json.js'
+
+t.test('a value that JSON would change is refused at any depth, and behind toJSON', async (t) => {
+  const nested = (value: unknown, depth: number): unknown =>
+    depth === 0 ? value : { in: [nested(value, depth - 1)] }
+  for (const bad of [1n, Number.NaN, new Map(), new Set(), new Uint8Array(1)])
+    for (const state of [nested(bad, 1), nested(bad, 40), { toJSON: () => ({ bad }) }])
+      t.throws(() => strictJson(state), /cannot be saved as JSON/)
+  t.throws(() => strictJson({ bad: Buffer.alloc(1) }), /binary data/)
+})
+
+t.test('any other value is treated as by JSON.stringify', async (t) => {
+  const bag = Object.assign(new Map([['ore', 1]]), { toJSON: () => ({ ore: 1 }) })
+  for (const state of [{ list: [1, null, 'a', undefined] }, { at: new Date(0) }, { bag }, { greet() {} }])
+    t.equal(strictJson(state), JSON.stringify(state))
+  const circle: Record<string, unknown> = {}
+  Object.assign(circle, { left: circle, right: circle })
+  t.throws(() => strictJson(circle), TypeError)
+})
