@@ -52,7 +52,11 @@ export function splitOptions<Player, Chunk, Rest extends Omit<NodeSettings, 'log
   const { chunk, keepEarlier, ledger = {}, player, reconcileAtStart, ...rest } = options
   if (chunk !== undefined) checkDescription('chunk', chunk)
   const game: GameOptions<Player, Chunk> = { player, chunk, keepEarlier, reconcileAtStart }
-  const forBusyServers = { beats: rest.beats ?? true, preloadOnTake: rest.preloadOnTake ?? true }
+  const forBusyServers = {
+    batchContainers: rest.batchContainers ?? true,
+    beats: rest.beats ?? true,
+    preloadOnTake: rest.preloadOnTake ?? true,
+  }
   return {
     game,
     rest: { ...rest, ...forBusyServers, ...(ledger !== false && { ledger: ledger as LedgerConfigOptions }) },

@@ -184,12 +184,12 @@ t.test('an output that waits for rights does not rest', async (t) => {
   }
 })
 
-t.test('a game server batches its containers only if it says so', async (t) => {
+t.test('a game server batches its containers unless it says otherwise', async (t) => {
   await using mesh = new TestMesh()
   const player = { create: () => ({}), inventory: (bag: Record<string, number>) => bag }
   const servers = [
-    await mesh.startServer('a', { player, batchContainers: true }),
-    await mesh.startServer('b', { player }),
+    await mesh.startServer('a', { player }),
+    await mesh.startServer('b', { player, batchContainers: false }),
   ]
   const machines = [new Machine(), new Machine()]
   const { anchors, containerTransfers } = servers[0]!.node

@@ -199,8 +199,7 @@ export interface MeshNodeOptions {
   /**
    * Makes attached containers cheaper for the game's thread and the ledger. A transfer moves a second's share of its rate at
    * once, and a container that can wait is looked at once a second. The ledger gets one sum for each container and item when
-   * the world's save is stored, and does not show those moves until then. A rollback cannot divide such a sum, and may
-   * then reverse too much or too little without a warning (docs/guide/chests.md). Default false.
+   * the world's save is stored, and does not list those moves until then. Default false; `silo-mesh/server` turns it on.
    */
   readonly batchContainers?: boolean
   /**

@@ -472,7 +472,7 @@ export const NODE_OPTIONS = {
     schema: v.boolean(),
     default: false,
     meaning:
-      "whether attached containers move a second's items at once, and get one ledger line for each item and save; that saves CPU, but makes rollbacks of their storages inexact",
+      "whether attached containers move a second's items at once, and get one ledger line for each item and save, which saves CPU; silo-mesh/server turns it on",
   },
   beats: {
     schema: v.boolean(),
