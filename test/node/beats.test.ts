@@ -66,7 +66,7 @@ async function network(t: Test, fourth: TestNodeOptions = { beats: true }) {
   return { a, b, c, d, logIn, mesh, msOf, play }
 }
 
-t.test('a busy server saves each move with its beat, also while any one peer is frozen', async (t) => {
+t.test('a busy server saves each move with its beat, and replaces a confirmer that is frozen', async (t) => {
   const { a, mesh, play } = await network(t)
   const longestMs = async (players?: (typeof a)[]) => {
     await play(12, players)
@@ -104,6 +104,21 @@ t.test('a caller who awaits a write waits for no beat', async (t) => {
     a.move()
     const ms = await msOf(call)
     t.ok(ms < PROMPT_MS, `${name}: ${ms}`)
+  }
+})
+
+t.test('an awaited save waits for no beat of the other peers when the confirmer freezes', async (t) => {
+  const { a, mesh, msOf, play } = await network(t)
+  for (const call of [() => a.session.save(), () => a.session.close()]) {
+    await play(16)
+    await mesh.pass(BEAT_OF_OWN_WRITES_MS + BEAT_OF_OTHERS_MS + PROMPT_MS)
+    const peers = [...coreOf(a.node).gossip.replicator.peers.values()]
+    const confirmers = peers.filter((peer) => !peer.wasToldOfPatience)
+    t.equal(confirmers.length, 1)
+    const frozen = mesh.freeze(confirmers[0]!.server, 300)
+    a.move()
+    t.ok((await msOf(call)) < PROMPT_MS)
+    await frozen
   }
 })
 

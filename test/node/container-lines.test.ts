@@ -17,11 +17,11 @@ const LIMIT = { timeoutMs: 5_000 }
 const placeOf = (x: number) => ({ world: 'overworld', position: { x, y: 65, z: 0 } })
 
 /** One server. Each of its chunks has one container named `hopper`, which feeds or drains the vault at four items a second. */
-async function factory(t: Test, chunks = 1, direction: 'input' | 'output' = 'input') {
+async function factory(t: Test, chunks = 1, direction: 'input' | 'output' = 'input', beats = false) {
   const mesh = new TestMesh()
   t.teardown(() => mesh.stop())
   const saves = memorySaves()
-  let node: MeshNode = await mesh.start('a', OPTIONS)
+  let node: MeshNode = await mesh.start('a', { ...OPTIONS, beats })
   const { id: anchor } = await mesh.passUntil(node.anchors.create({ storage: 'vault', ...placeOf(-1) }))
   for (let x = 0; x < chunks; x++)
     await mesh.passUntil(node.containerTransfers.create({ ...placeOf(x), anchor, direction, rate: 4 }))
@@ -44,7 +44,7 @@ async function factory(t: Test, chunks = 1, direction: 'input' | 'output' = 'inp
     return { ...chunk, attached: chunk.attach() }
   }
   const restart = async () => {
-    node = await mesh.start('a', OPTIONS)
+    node = await mesh.start('a', { ...OPTIONS, beats })
   }
   /** The amounts as the files have them, where a sum is one line. */
   const amounts = async () => {
@@ -76,6 +76,48 @@ t.test('the moves between two saves get one line, in the budget of machines', as
   t.same(await amounts(), [first, chunk.moved() - first])
   const ofPlayers = await mesh.passUntil(coreOf(node()).durableState.ledger!.written.after(0))
   t.same(ofPlayers, [], 'that holds for the last sum too, although its container is detached')
+})
+
+t.test('a rollback takes the right item after two renames that reuse an id, and a crash', async (t) => {
+  const [SLAG, DUST] = ['minecraft:slag', 'minecraft:dust']
+  const { load, mesh, node, restart, rollBack } = await factory(t, 1, 'input', true)
+  for (const item of [ORE, SLAG]) node().storage('vault').deposit(item, 1_000)
+  const chunk = await load()
+  await mesh.pass(5_000)
+  chunk.attached.detach()
+  for (const [from, to] of [
+    [SLAG, DUST],
+    [ORE, SLAG],
+  ] as const) {
+    await mesh.pass(1_000)
+    await mesh.passUntil(node().renames.create(from, to))
+    await mesh.pass(1_000)
+    await mesh.passUntil(node().renames.delete(from))
+  }
+  await chunk.save()
+  await mesh.pass(100)
+  mesh.crash('a')
+  await restart()
+  await mesh.pass(1_500)
+  await rollBack({ by: 'hopper' })
+  t.same(
+    [SLAG, DUST].map((item) => node().storage('vault').quantity(item)),
+    [1_000n, 1_000n],
+  )
+})
+
+t.test('with beats, the lines of an undo do not wait for the next crash', async (t) => {
+  const { load, mesh, net, open, restart, stored } = await factory(t, 1, 'input', true)
+  await load()
+  for (const afterMs of [3_300, 100]) {
+    await mesh.pass(afterMs)
+    mesh.crash('a')
+    await restart()
+    await mesh.pass(1_000)
+    await open()
+  }
+  await mesh.pass(1_000)
+  t.same([stored(), await net()], [0n, 0n])
 })
 
 for (const isCut of [false, true])

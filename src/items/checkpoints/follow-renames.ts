@@ -8,10 +8,12 @@ import { inTurns } from './in-turns.js'
  * @throws NotRunningError, DiskFullError, JournalFailedError, OverloadedError
  */
 export async function followRenames(
-  { host, journal, log, whenDurable }: CheckpointParts,
+  { host, journal, log, recorder, whenDurable }: CheckpointParts,
   names: ItemNames,
 ): Promise<void> {
   if (names.isEmpty) return
+  // After a crash, held lines are rebuilt from the undo log, and would then show the new key at a time when it meant another item.
+  void recorder?.containerLines?.writeMatching({})
   for await (const some of inTurns(host.environment.scheduler, log.unsealed())) {
     const records = some.flatMap((operation) => log.rename(operation, names) ?? [])
     if (records.length > 0) await whenDurable(journal.append(records))

@@ -68,9 +68,9 @@ export interface SaveParts extends CheckpointParts {
   readonly standingOf: (server: string) => Standing
   /**
    * Resolves when a peer holds this server's writes so far in a partition, or the time is up. It does not wait if no other
-   * host is linked, and never rejects. A caller whose own writes are durable need not wait for those of the next beat.
+   * host is linked, and never rejects. A wait `inBeat` is only for the writes that are already durable, and cuts no beat short.
    */
-  readonly replicated: (partition: string, timeoutMs: number, writes: 'all' | 'durable') => Promise<void>
+  readonly replicated: (partition: string, timeoutMs: number, inBeat: boolean) => Promise<void>
   /**
    * Only on a disposable server: resolves when a lasting server durably holds all that this one has written or merged.
    * @throws NoLastingServerError, AbortedError
@@ -83,8 +83,8 @@ export async function movesReplicated(
   { log, replicated }: SaveParts,
   scope: string,
   timeoutMs: number,
-  writes: 'all' | 'durable' = 'all',
+  inBeat = false,
 ): Promise<void> {
   const partitions = new Set(log.since(scope, { at: 0 }).map(({ partition }) => partition))
-  await Promise.all([...partitions].map((partition) => replicated(partition, timeoutMs, writes)))
+  await Promise.all([...partitions].map((partition) => replicated(partition, timeoutMs, inBeat)))
 }

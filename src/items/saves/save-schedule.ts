@@ -36,7 +36,8 @@ export interface SaveBacklog {
 export interface ScheduledSession {
   readonly key: string
   readonly signal: AbortSignal
-  save(): Promise<void>
+  /** Saves without hurrying the beats of other servers. */
+  saveUnawaited(): Promise<void>
   /** Whether the stored save is known to equal the live state. */
   isSaved(): boolean
   setOverdue(isOverdue: boolean): void
@@ -219,7 +220,7 @@ export class SaveSchedule {
   private async trySave(): Promise<boolean> {
     const { key, signal } = this.session
     try {
-      await this.session.save()
+      await this.session.saveUnawaited()
       return true
     } catch (error) {
       if (!this.hasAlerted && !signal.aborted)

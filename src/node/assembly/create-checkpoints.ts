@@ -125,14 +125,15 @@ function saveParts(core: NodeCore, parts: CheckpointParts): SaveParts {
     linkTo: (server) => gossip.linkTo(server),
     heardServers: () => view.otherServers().filter((server) => view.isHeard(server)),
     predates: (server, version) => isBefore(directory.get(server)?.version ?? VERSION, version),
-    replicated: async (name, timeoutMs, writes) => {
+    replicated: async (name, timeoutMs, inBeat) => {
       const partition = core.partition(name)
       const hasPeer = [...gossip.replicator.peers.keys()].some((server) => view.isKnown(server, name))
       if (!partition || !hasPeer) return
-      const group =
-        writes === 'all' ? core.groupOf(partition) : durableState.committer.groupOfDurable(partition)
+      const group = inBeat ? durableState.committer.groupOfDurable(partition) : core.groupOf(partition)
+      const resumePatience = inBeat ? undefined : gossip.replicator.patience.suspend()
       // A peer that is slow must not keep a player from saving.
       await core.consistency.waiters.reach(group.numbered, 'ANY', { timeoutMs }).catch(() => undefined)
+      resumePatience?.()
     },
     heldByLasting: disposable && ((limit) => disposable.whenHeld(limit)),
     requireAccepted: () => core.readiness.requireAccepted(),
