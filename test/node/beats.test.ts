@@ -130,8 +130,8 @@ for (const [kind, options] of Object.entries<TestNodeOptions>({
   t.test(`a busy server ${kind} waits for no beat of its peers`, async (t) => {
     const { d, msOf, play } = await network(t, options)
     await play(25)
-    // The virtual disk makes a slow write now and then.
-    t.ok(d.savedMs.filter((ms) => ms < PROMPT_MS).length >= 22, `${d.savedMs}`)
+    // A disposable server needs two round trips, with or without beats.
+    t.ok(d.savedMs.length >= 24 && Math.max(...d.savedMs) < 2 * PROMPT_MS, `${d.savedMs}`)
     t.ok((await msOf(() => d.node.storage('vault').deposit(ORE, 1).reached('STRONG'))) < PROMPT_MS)
   })
 

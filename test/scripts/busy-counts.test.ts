@@ -22,18 +22,19 @@ const EVERYTHING: Load = { players: 'single', hoppers: 'rate' }
 const SUPPLIED: Load = { players: 'none', hoppers: 'supply' }
 const ROWS_BY_SERVERS: Readonly<Record<number, readonly Row[]>> = {
   3: [
+    // This row comes first, because the rights of players who have left would return to the keepers during it.
+    { load: SUPPLIED, seconds: 3, most: { journalWrites: 4, frames: 21, statements: 0, callbacks: 77 } },
     {
       load: EVERYTHING,
       seconds: 2,
-      most: { journalWrites: 101, frames: 154, statements: 18, callbacks: 72 },
+      most: { journalWrites: 26, frames: 65, statements: 18, callbacks: 72 },
     },
-    { load: SUPPLIED, seconds: 3, most: { journalWrites: 4, frames: 21, statements: 0, callbacks: 77 } },
   ],
   8: [
     {
       load: EVERYTHING,
       seconds: 1,
-      most: { journalWrites: 264, frames: 545, statements: 18, callbacks: 72 },
+      most: { journalWrites: 29, frames: 165, statements: 18, callbacks: 72 },
     },
   ],
 }

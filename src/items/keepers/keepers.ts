@@ -15,6 +15,7 @@ import { type ReplicaId, serverOfReplica } from '../../base/model/identity.js'
 import type { Timer } from '../../base/ports/environment.js'
 import { onAbort } from '../../base/util/abort.js'
 import { holdsWithin } from '../../base/util/deadline.js'
+import { nextPoll } from '../../base/util/polls.js'
 import { SHARED_PARTITION } from '../../durable/commit/partitions.js'
 import { CellKind } from '../../state/model/cell.js'
 import { addQuantities, subtractQuantities } from '../../state/model/quantity.js'
@@ -297,7 +298,7 @@ export class Keepers {
     const { beats, environment, partitions } = this.options
     const mayRest =
       beats && ![...partitions.values()].some((partition) => this.idleRightsOf(partition).isScanning)
-    this.timer = environment.scheduler.after(mayRest ? WITH_BEATS.restMs : TICK_MS, () => this.tick())
+    this.timer = nextPoll(environment.scheduler, mayRest ? WITH_BEATS.restMs : TICK_MS, () => this.tick())
     this.watch.look(environment.clock.monotonicMs())
     this.watch.askAgain()
     for (const partition of partitions.values())

@@ -17,6 +17,7 @@ import {
 } from '../../base/model/shortfall.js'
 import type { Environment, Timer } from '../../base/ports/environment.js'
 import { jsonSafe } from '../../base/util/json-safe.js'
+import { nextPoll } from '../../base/util/polls.js'
 import type { RunningTime } from '../../durable/commit/running-time.js'
 import { Milestone, type WriteGroup } from '../../durable/commit/write-group.js'
 import { subtractQuantities } from '../../state/model/quantity.js'
@@ -450,7 +451,7 @@ export class WithdrawalDriver {
   }
 
   private scheduleTick(): void {
-    this.timer = this.options.environment.scheduler.after(TICK_MS, () => {
+    this.timer = nextPoll(this.options.environment.scheduler, TICK_MS, () => {
       if (this.stopped) return
       this.scheduleTick()
       this.settlement.tick(this.nowMs(), this.options.beats)
