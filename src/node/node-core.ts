@@ -730,6 +730,7 @@ export class NodeCore implements StorageHost, DurableStateOwner {
         if (partition.table.keyOf(entry) === HOME_CELL) this.home.changed()
         return
       case CellKind.event:
+      case CellKind.foldedEvent:
         this.events.publications.arrived(partition, entry)
         return
     }

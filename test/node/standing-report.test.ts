@@ -258,10 +258,10 @@ t.test('a named subscriber of a returning member hears that it may have missed e
   t.strictSame(heard, [])
   listen(await mesh.ready('weekend', STANDING))
   await mesh.pass(1_000)
-  t.strictSame(heard, ['STORAGE_SYNC_FULL'])
+  t.strictSame(heard, ['STORAGE_SYNC_FULL', 'custom:won'])
 })
 
-t.test('so does one that stops with an unhandled event of a server that has left', async (t) => {
+t.test('one that stops with an unhandled event of a server that has left gets it afterwards', async (t) => {
   const { mesh } = await ChangingMesh.found(t)
   const heard: string[] = []
   const subscriber: SyncSubscriber = {
@@ -282,5 +282,5 @@ t.test('so does one that stops with an unhandled event of a server that has left
   const back = await mesh.ready('game', MEMBER)
   back.events.listen(subscriber)
   await mesh.pass(1_000)
-  t.strictSame(heard, ['STORAGE_SYNC_FULL'])
+  t.strictSame(heard, ['custom:won'])
 })

@@ -34,7 +34,7 @@ export interface NamedSubscribersOptions extends Omit<DeliveryOptions, 'kept' | 
   readonly durableState: Pick<DurableState, 'append' | 'partitions' | 'runningTime' | 'subscribers'>
   /** How long published events are kept. */
   readonly retentionMs: number
-  /** Whether folds may have ended without this server, which removes the events of the folded replicas early. */
+  /** Whether folds may have ended without this server. A successor of version 0.6.0 keeps no events of the folded replicas. */
   readonly mayHaveMissedFolds: boolean
 }
 
@@ -145,7 +145,7 @@ export class NamedSubscribers {
     while ([...this.byName.values()].some(isBusy) && clock.monotonicMs() < untilMs) await pause(scheduler, 10)
     this.timer?.cancel()
     for (const subscriber of this.byName.values()) {
-      // A published event may be left only in the queue too, once its server has been folded.
+      // A published event may be left only in the queue too, once it has expired.
       const { isKept } = subscriber.delivery
       this.write(subscriber, isKept, !isKept)
     }

@@ -3,8 +3,8 @@ import type { SyncEvent } from '../../base/model/event.js'
 import type { ReplicaId } from '../../base/model/identity.js'
 import { partitionOfWorld, SHARED_PARTITION, worldOfPartition } from '../../durable/commit/partitions.js'
 import type { HandledEvents } from '../../durable/subscribers/subscriber-log.js'
-import { CellKind } from '../../state/model/cell.js'
 import type { Partition } from '../../state/partition/partition.js'
+import { cellsOfEvent, eventIdsOf, eventInCell, pendingEvent, withoutEvents } from '../shared/event-cells.js'
 import { eventFromValue } from '../shared/event-log.js'
 
 type Partitions = ReadonlyMap<string, Partition>
@@ -15,8 +15,8 @@ type Partitions = ReadonlyMap<string, Partition>
  */
 export class HandledUpTo {
   /**
-   * The version vectors, by partition. A row is removed with its replica, and beyond `MAX_SUBSCRIBER_POSITIONS` rows the
-   * events of further replicas come again.
+   * The version vectors, by partition. A row is removed once its replica and the copies of its events are gone. Beyond
+   * `MAX_SUBSCRIBER_POSITIONS` rows, the events of further replicas come again.
    */
   private readonly numbers = new Map<string, Map<ReplicaId, number>>()
   /**
@@ -37,37 +37,35 @@ export class HandledUpTo {
     const handled = new HandledUpTo(partitions, [])
     for (const partition of partitions.values()) {
       const world = worldOfPartition(partition.name)
-      for (const entry of partition.table.findNamespace(CellKind.event, '')?.entries.values() ?? [])
-        handled.add({ eventId: partition.table.keyOf(entry), world })
+      for (const eventId of eventIdsOf(partition)) handled.add({ eventId, world })
     }
     return handled
   }
 
   /** The subscriber has handled this event. */
-  add(event: Pick<SyncEvent, 'eventId' | 'world'>): void {
-    const { entry, partition } = this.find(event)
-    if (partition === undefined || entry === undefined) return
-    const { name, table } = partition
-    let hasNumber = false
-    for (const cell of table.cellsOf(entry)) {
-      this.set(name, partition.replicaAt(table.replicaOf(cell)), table.numberOf(cell))
-      hasNumber = true
+  add({ eventId, world }: Pick<SyncEvent, 'eventId' | 'world'>): void {
+    const partition = this.partitionOf(world)
+    if (partition === undefined) return
+    const cells = cellsOfEvent(partition, eventId)
+    for (const cell of cells) {
+      const written = eventInCell(partition, cell)
+      if (written) this.set(partition.name, written.writer, written.number)
     }
-    if (!hasNumber) this.unnumbered.set(name, event.eventId)
+    if (cells.length === 0 && pendingEvent(partition, eventId)) this.unnumbered.set(partition.name, eventId)
   }
 
   /** Whether the event is kept in the state: a restart finds it again. */
-  isKept(event: SyncEvent): boolean {
-    return this.find(event).entry !== undefined
+  isKept({ eventId, world }: SyncEvent): boolean {
+    const partition = this.partitionOf(world)
+    if (partition === undefined) return false
+    return cellsOfEvent(partition, eventId).length > 0 || pendingEvent(partition, eventId) !== undefined
   }
 
-  private find({ eventId, world }: Pick<SyncEvent, 'eventId' | 'world'>) {
-    const partition = this.partitions.get(world === undefined ? SHARED_PARTITION : partitionOfWorld(world))
-    const entry = partition?.table.findNamespace(CellKind.event, '')?.entries.get(eventId)
-    return { entry, partition }
+  private partitionOf(world: string | undefined): Partition | undefined {
+    return this.partitions.get(world === undefined ? SHARED_PARTITION : partitionOfWorld(world))
   }
 
-  /** Returns the position in journal form, without the replicas that are gone and so have no events left. */
+  /** Returns the position in journal form, without the replicas that are gone and have no events left. */
   rows(): HandledEvents[] {
     for (const [name, eventId] of [...this.unnumbered]) {
       this.unnumbered.delete(name)
@@ -76,9 +74,9 @@ export class HandledUpTo {
     const rows: HandledEvents[] = []
     for (const [name, numbers] of this.numbers) {
       const partition = this.partitions.get(name)
-      for (const [replica, number] of numbers)
-        if (partition?.replica(replica)) rows.push([name, replica, number])
-        else numbers.delete(replica)
+      const gone = partition ? withoutEvents(partition, numbers.keys()) : [...numbers.keys()]
+      for (const replica of gone) numbers.delete(replica)
+      for (const [replica, number] of numbers) rows.push([name, replica, number])
     }
     return rows
   }
@@ -87,17 +85,15 @@ export class HandledUpTo {
   others(): SyncEvent[] {
     const found: { readonly event: SyncEvent; readonly number: number }[] = []
     for (const partition of this.partitions.values()) {
-      const { own, table } = partition
       const world = worldOfPartition(partition.name)
-      for (const entry of table.findNamespace(CellKind.event, '')?.entries.values() ?? []) {
-        const [cell] = table.cellsOf(entry)
-        const value = cell === undefined ? own.pendingObject(entry) : table.objectValue(cell)
-        if (value === undefined || (cell !== undefined && partition.isForgotten(cell))) continue
-        const writer =
-          cell === undefined ? partition.ownReplica.replica : partition.replicaAt(table.replicaOf(cell))
-        const number = cell === undefined ? Number.MAX_SAFE_INTEGER : table.numberOf(cell)
+      for (const eventId of eventIdsOf(partition)) {
+        const [cell] = cellsOfEvent(partition, eventId)
+        if (cell !== undefined && partition.isForgotten(cell)) continue
+        const written = cell === undefined ? pendingEvent(partition, eventId) : eventInCell(partition, cell)
+        if (written === undefined) continue
+        const { number, value, writer } = written
         if (number <= (this.numbers.get(partition.name)?.get(writer) ?? 0)) continue
-        const event = ifReadable(() => eventFromValue(table.keyOf(entry), value, { number, world, writer }))
+        const event = ifReadable(() => eventFromValue(eventId, value, { number, world, writer }))
         if (event) found.push({ event, number })
       }
     }

@@ -14,6 +14,7 @@ import type { EntryRow } from '../../state/model/rows.js'
 import type { Partition, ReplicaState } from '../../state/partition/partition.js'
 import { Receipt } from '../storage/receipt.js'
 import type { StorageHost } from '../storage/storage-host.js'
+import { cellsOfEvent, eventInCell } from './event-cells.js'
 import {
   eventFromValue,
   eventToValue,
@@ -91,25 +92,25 @@ export class Publications {
     return { event, receipt }
   }
 
-  /** A cell of kind event has come from another server. */
+  /** An event, or a fold's copy of one, has come from another server. */
   arrived(partition: Partition, entry: EntryRow): void {
     const { table } = partition
     const eventId = table.keyOf(entry)
-    // A second cell of the same event comes from another incarnation of its server, and was already delivered.
-    if ([...table.cellsOf(entry)].length > 1) return
-    for (const cell of table.cellsOf(entry)) {
-      if (partition.isForgotten(cell)) continue
-      const place = {
-        writer: partition.replicaAt(table.replicaOf(cell)),
-        number: table.numberOf(cell),
-        world: worldOfPartition(partition.name),
-      }
-      try {
-        this.options.deliver(eventFromValue(eventId, table.objectValue(cell), place))
-      } catch (error) {
-        if (!(error instanceof FrameError)) throw error
-        this.unreadable(eventId, error)
-      }
+    const [cell, second] = cellsOfEvent(partition, eventId)
+    // A second cell of the same event comes from a fold or another incarnation of its server, and was already delivered.
+    if (cell === undefined || second !== undefined || partition.isForgotten(cell)) return
+    const written = eventInCell(partition, cell)
+    if (written === undefined) return
+    const { number, value, writer } = written
+    // The original may have been delivered here, and have expired just before its copy came.
+    if (table.namespaceOf(entry).kind === CellKind.foldedEvent && partition.known(writer) >= number) return
+    try {
+      this.options.deliver(
+        eventFromValue(eventId, value, { number, world: worldOfPartition(partition.name), writer }),
+      )
+    } catch (error) {
+      if (!(error instanceof FrameError)) throw error
+      this.unreadable(eventId, error)
     }
   }
 

@@ -2,7 +2,7 @@ import { inspect } from '../../node/inspect.js'
 import type { MeshNode } from '../../node/mesh-node.js'
 import { CellKind } from '../../state/model/cell.js'
 
-const FORGETTABLE: ReadonlySet<number> = new Set([CellKind.operation, CellKind.event])
+const FORGETTABLE: ReadonlySet<number> = new Set([CellKind.operation, CellKind.event, CellKind.foldedEvent])
 
 /** Operation ids and events that a node still uses, by kind and key. */
 export function* keptOf(node: MeshNode): Generator<string> {
@@ -13,7 +13,7 @@ export function* keptOf(node: MeshNode): Generator<string> {
       for (const [key, entry] of entries) {
         const isKept = [...table.cellsOf(entry)].some((cell) => !partition.isForgotten(cell))
         if (isKept || own.pendingObject(entry))
-          yield `${kind === CellKind.event ? 'event' : 'operation'} ${key}`
+          yield `${kind === CellKind.operation ? 'operation' : 'event'} ${key}`
       }
     }
     for (const chunk of table.operations.allChunks()) {

@@ -1,6 +1,7 @@
 import { incarnationOfReplica, type ReplicaId, serverOfReplica } from '../../base/model/identity.js'
 import { CellKind, type ObjectValue } from '../model/cell.js'
 import { type Fold, foldToValue, isOfServer, isUpTo } from '../model/fold.js'
+import { foldedEventToValue } from '../model/folded-event.js'
 import { compareTimestamps } from '../model/hybrid-clock.js'
 import type { CellRow, EntryRow, ReplicaIndex } from '../model/rows.js'
 import { cellToKeep, type MayForget } from '../operations/applications.js'
@@ -18,13 +19,9 @@ import { formerReplicas, rowsOf } from './rights-reclaimer.js'
 /** Fewer queued entries than this come from ordinary traffic. */
 const MANY_ENTRIES = 1_000
 
-/**
- * The kinds that a fold does not copy: the replica's own metadata, and events, which every running server has by then. A member
- * that has left a standing report tells its subscribers of the gap.
- */
+/** The kinds that a fold does not copy, because they are the replica's own metadata. */
 const NOT_COPIED: ReadonlySet<number> = new Set([
   CellKind.member,
-  CellKind.event,
   CellKind.fold,
   CellKind.freed,
   CellKind.clock,
@@ -255,9 +252,21 @@ export class FoldWriter {
     )
       return false
     if (kind === CellKind.provisional) return despiteDamage(() => this.takeProvisional(entry)) ?? true
+    if (kind === CellKind.event) return this.takeEvent(entry, row)
     const value = this.valueToTake(entry, row, kind)
     if (value === undefined) return false
     this.partition.own.setObject(entry, value)
+    return true
+  }
+
+  /** Copies an event, and returns whether that was left to do. The scan meets a replica's events in their order. */
+  private takeEvent(entry: EntryRow, row: CellRow): boolean {
+    const { own, table } = this.partition
+    const copy = table.entry(table.namespace(CellKind.foldedEvent, ''), table.keyOf(entry))
+    const value = this.valueToTake(copy, row, CellKind.event)
+    if (value === undefined) return false
+    const writer = this.partition.replicaAt(table.replicaOf(row))
+    own.setObject(copy, foldedEventToValue(value, writer, table.numberOf(row)))
     return true
   }
 

@@ -38,6 +38,8 @@ export const CellKind = {
   numberedFrom: 13,
   /** Reports an operation id that took effect more than once: namespace = storage id, key = operation id. */
   duplicate: 14,
+  /** A successor's copy of an event of a folded replica: see folded-event.ts. Namespace '', key = event id. */
+  foldedEvent: 15,
 } as const
 
 /** Highest kind number accepted; kinds unknown to this version are kept and passed on, never dropped. */
