@@ -185,6 +185,12 @@ export const CORE = [
 /** `--platform` selects the tests that call the APIs of Node.js directly. */
 export const PLATFORM = ['base/', 'platform/']
 
+/**
+ * The slow tests of these folders mostly compute, for which the newest Node.js needs a third less CPU than the oldest.
+ * Their quick tests always run on the Node.js that started the runner.
+ */
+export const COMPUTING = ['node', 'state', 'consensus', 'items', 'mesh', 'simulation']
+
 /** These files do not share the process of their folder, because they wait for a long time or replace modules. */
 export const OWN_PROCESS = [
   'cli/swarm',

@@ -10,6 +10,8 @@
  *   npm test -- --no-build         runs what dist/ holds
  *   npm test -- --coverage         uses tap's own runner, which reports coverage and is twice as slow
  *
+ * SILO_TEST_FAST_NODE may name a newer Node.js, which then runs the slow tests of the folders in COMPUTING.
+ *
  * Each test file is a program that prints TAP. Loading tap costs more than most files do, so the files of one folder
  * share a process. The exit code is 0 if every assertion passed, and 1 otherwise.
  */
@@ -17,6 +19,7 @@ import { spawn, spawnSync } from 'node:child_process'
 import { mkdirSync, readdirSync, rmSync, writeFileSync } from 'node:fs'
 import { availableParallelism } from 'node:os'
 import {
+  COMPUTING,
   CORE,
   FIRST,
   OWN_PROCESS,
@@ -159,14 +162,31 @@ function underTap(files) {
   return spawnSync(process.execPath, words, { stdio: 'inherit' }).status ?? 1
 }
 
+function findFastNode() {
+  const program = process.env.SILO_TEST_FAST_NODE
+  if (!program || suite !== 'slow') return undefined
+  const { status, stdout } = spawnSync(program, ['-p', 'process.versions.v8'], { encoding: 'utf8' })
+  if (status !== 0) refuse(`SILO_TEST_FAST_NODE must name a Node.js, but ${program} does not run`)
+  return { program, v8: stdout.trim() }
+}
+
+function isComputing(file) {
+  const group = file.replace(/(-\d+)?\.test\.js$/, '')
+  return COMPUTING.some((folder) => group === `${GROUPS}/${folder}`)
+}
+
 async function runAll(files) {
   // This module is compiled with the tests, so it exists only after the build.
-  const { SHORT_RUN_FLAGS } = await import('../dist/scripts/short-run-flags.js')
-  const nodeFlags = [
+  const { shortRunFlags } = await import('../dist/scripts/short-run-flags.js')
+  const ownNode = { program: process.execPath, v8: process.versions.v8 }
+  const fastNode = findFastNode() ?? ownNode
+  const commandOf = ({ program, v8 }, file) => [
+    program,
     ...(asked.length > 0 ? ['--enable-source-maps'] : []),
-    ...SHORT_RUN_FLAGS,
+    ...shortRunFlags(v8),
     CPU_TIME_FLAG,
     EXACT_MATCH_FLAG,
+    file,
   ]
   const sum = { pass: 0, fail: 0, skip: 0, todo: 0 }
   const failed = []
@@ -186,7 +206,8 @@ async function runAll(files) {
   const lane = async () => {
     for (let file = waiting.shift(); file !== undefined; file = waiting.shift()) {
       running.add(file)
-      const { counts, isGood, output, seconds, cpuSeconds } = await runOne([...nodeFlags, file], onOutput)
+      const command = commandOf(isComputing(file) ? fastNode : ownNode, file)
+      const { counts, isGood, output, seconds, cpuSeconds } = await runOne(command, onOutput)
       running.delete(file)
       for (const [kind, count] of Object.entries(counts)) sum[kind] += count
       allCpuSeconds += cpuSeconds ?? 0
@@ -215,10 +236,10 @@ function describeCost(seconds, cpuSeconds) {
 }
 
 /** A process is good if it exits with 0 and its last line of counts has assertions and no failure. */
-async function runOne(words, onOutput) {
+async function runOne([program, ...words], onOutput) {
   const startedMs = performance.now()
   const env = { ...process.env, TAP_TIMEOUT: String(FILE_TIMEOUT_S) }
-  const child = spawn(process.execPath, words, {
+  const child = spawn(program, words, {
     env,
     stdio: ['ignore', 'pipe', 'pipe', 'pipe'],
     timeout: (FILE_TIMEOUT_S + 30) * 1000,

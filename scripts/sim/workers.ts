@@ -1,5 +1,5 @@
 import { Child } from '../bench/child.js'
-import { SHORT_RUN_FLAGS } from '../short-run-flags.js'
+import { shortRunFlags } from '../short-run-flags.js'
 import type { SimulatorHandlers } from './worker.js'
 
 export type Simulator = Child<SimulatorHandlers>
@@ -16,7 +16,7 @@ export async function distribute<Job>(
     const simulator: Simulator = Child.start(
       { onClose: (close) => closers.push(close) },
       new URL('./worker.js', import.meta.url),
-      SHORT_RUN_FLAGS,
+      shortRunFlags(process.versions.v8),
     )
     for (let next = queue.next(); next.done !== true; next = queue.next()) await work(simulator, next.value)
   }
