@@ -3,6 +3,7 @@ import type { RawSave } from '../../items/saves/save-archive.js'
 import type { StoredSave } from '../../items/saves/save-options.js'
 import { warnIfUntested } from '../../platform/driver-versions.js'
 import { UnconfirmedCommitError } from '../../platform/postgres-client.js'
+import { createRealEnvironment } from '../../platform/real-environment.js'
 import { parseJson } from '../save-format.js'
 import type { Borrower } from './borrower.js'
 import { Creation, type SaveStoresOptions, settingsOf } from './creation.js'
@@ -19,12 +20,15 @@ import {
 import { escapeText, isAscii, toAsciiJson, unescapeText } from './postgres-text.js'
 import { type ListedSave, pagesOf, type ReadContext, type SerialisedSave } from './save-slot.js'
 import { type ArchivingSaveStores, saveStores } from './save-stores.js'
+import { type Swap, SwapBatches } from './swap-batches.js'
 import { earlierTableOf, quoteTableName } from './table-name.js'
 
 const UNDEFINED_TABLE = '42P01'
 const NO_MATCHING_KEY = '42P10'
 const SERIALIZATION_FAILURE = '40001'
 const UNTRANSLATABLE_CHARACTER = '22P05'
+/** The errors that one row can cause, and after which nothing is committed: bad data, a constraint, a rollback, a policy or a limit. */
+const ROLLED_BACK = /^(0A|22|23|40001|40P01|42|54|P0)/
 const MAX_ATTEMPTS = 10
 
 /**
@@ -66,12 +70,19 @@ export function postgresSaves(
     )
   const borrower = borrowerOf(pool)
   const saves = new SaveTable(borrower, name, new Creation(`table ${name}`, create))
+  const batches = new SwapBatches(createRealEnvironment(), {
+    one: ({ expected, id, save }, signal) => saves.swap(id, expected, save, signal),
+    many: (swaps, signal) => saves.swapMany(swaps, signal),
+  })
   const earlier = earlierTableOf('postgresSaves', table, retention !== undefined)
   return saveStores({
     slotOf: (id) => ({
       read: (context) => saves.read(id, context),
       readRaw: (signal) => saves.readRaw(id, signal),
-      swap: (expected, save, signal) => saves.swap(id, expected, save, signal),
+      swap: (expected, save, signal) =>
+        save.inBeat && expected !== null
+          ? batches.swap({ id, expected, save }, signal)
+          : saves.swap(id, expected, save, signal),
       remove: (expected, signal) => saves.remove(id, expected, signal),
     }),
     records: new PostgresRecords(borrower, table),
@@ -86,6 +97,8 @@ export function postgresSaves(
 class SaveTable {
   /** Whether the database has refused a character, and so is not in UTF-8. */
   private lacksCharacters = false
+  /** Whether the columns are of the types that `swapMany` needs. It is undefined until the first call. */
+  private hasTextColumns: boolean | undefined
 
   constructor(
     private readonly borrower: Borrower<PostgresSavesPool>,
@@ -127,6 +140,46 @@ class SaveTable {
     const statement =
       expected === null ? { text: insert, names: [id, mark] } : { text: update, names: [id, mark, expected] }
     return (await this.run({ ...statement, values: [toAsciiJson(json)] }, signal)).length === 1
+  }
+
+  /**
+   * It skips locked rows, so that it neither waits for one nor deadlocks with the statement of another server. It also skips
+   * all rows of a view or of a table with triggers, where the update of one row could wait for anything.
+   */
+  async swapMany(swaps: readonly Swap[], signal: AbortSignal): Promise<ReadonlySet<string>> {
+    const { name } = this
+    const firsts = swaps.map((_, index) => 4 * index + 1)
+    const text = `UPDATE ${name} AS stored SET mark = due.mark, state = due.state
+      FROM (VALUES ${firsts.map((at) => `($${at}, $${at + 1}, $${at + 2}, $${at + 3})`)}) AS due (id, mark, expected, state)
+      WHERE stored.id = due.id AND stored.mark = due.expected
+      AND stored.id = ANY (ARRAY(SELECT id FROM ${name} WHERE id IN (${firsts.map((at) => `$${at}`)}) FOR NO KEY UPDATE SKIP LOCKED))
+      AND (SELECT relkind = 'r' AND NOT relhastriggers FROM pg_class WHERE oid = '${name}'::regclass) ${DURABLY}, due.id`
+    const values = swaps.flatMap(({ expected, id, save }) => [
+      id,
+      save.mark,
+      expected,
+      toAsciiJson(save.json),
+    ])
+    try {
+      this.hasTextColumns ??= await this.areColumnsText(signal)
+      if (!this.hasTextColumns || this.lacksCharacters) return new Set()
+      const rows = await this.borrower.run(signal, (client) =>
+        this.query(client, { text, names: [], values }),
+      )
+      return new Set(rows.map(({ id }) => id!))
+    } catch (error) {
+      if (error instanceof UnconfirmedCommitError) throw new SaveCallbackError(error.message)
+      // The swap that has caused the error meets it again by itself.
+      if (ROLLED_BACK.test(String((error as { code?: string })?.code))) return new Set()
+      throw error
+    }
+  }
+
+  /** A table that the game has made may keep its ids as `uuid`, or its states as `jsonb`. */
+  private async areColumnsText(signal: AbortSignal): Promise<boolean> {
+    const text = `SELECT attname FROM pg_attribute WHERE attrelid = '${this.name}'::regclass
+      AND attname IN ('id', 'mark', 'state') AND atttypid = 'text'::regtype`
+    return (await this.run({ text, names: [] }, signal)).length === 3
   }
 
   async remove(id: string, expected: string | null, signal: AbortSignal): Promise<boolean> {

@@ -15,6 +15,8 @@ const PAGE_SIZE_WITH_STATES = 200
 export interface SerialisedSave {
   readonly json: string
   readonly mark: string
+  /** As `SaveMoment.inBeat`. */
+  readonly inBeat?: boolean | undefined
 }
 
 export interface ListedSave {

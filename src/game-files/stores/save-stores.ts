@@ -216,7 +216,7 @@ function storeOf(
       // This is how a store that has taken a save over from this one deletes the former copy.
       const isDone = await (mark === DELETED.mark
         ? slot.remove(context.replaces, signal)
-        : slot.swap(context.replaces, { json, mark }, signal))
+        : slot.swap(context.replaces, { json, mark, inBeat: context.moment?.inBeat }, signal))
       if (!isDone)
         throw new ConflictError(
           `the save of ${id} has been replaced since it was read, so this write had no effect`,
