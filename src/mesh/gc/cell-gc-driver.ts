@@ -37,7 +37,7 @@ export class CellGcDriver {
   }
 
   start(): void {
-    this.timers.after(TICK_MS, () => {
+    this.timers.poll(TICK_MS, () => {
       this.start()
       this.tick()
     })

@@ -110,7 +110,7 @@ export class FoldDriver {
   }
 
   start(): void {
-    this.timers.after(this.isBusy ? BUSY_TICK_MS : TICK_MS, () => {
+    this.timers.poll(this.isBusy ? BUSY_TICK_MS : TICK_MS, () => {
       this.start()
       this.tick()
     })
