@@ -14,7 +14,7 @@ const MAX_TIMEOUT_MS = 2 ** 31 - 1
 export function createRealEnvironment(): Environment {
   return {
     clock: createRealClock(),
-    random: { bytes: (length) => Uint8Array.from(randomBytes(length)), uniform: () => Math.random() },
+    random: { bytes: randomArray, uniform: () => Math.random() },
     scheduler: realScheduler,
     network: createRealNetwork(),
     // Loaded on demand, because the package is optional.
@@ -29,6 +29,18 @@ export function createRealEnvironment(): Environment {
       return () => clearInterval(handle)
     },
   }
+}
+
+/** Each save needs a few random bytes, and one call of the generator costs about the same for a hundred saves. Secrets are longer, and bypass the pool. */
+const POOLED = { mostBytes: 8, poolBytes: 1_024 } as const
+let pool: Uint8Array = new Uint8Array()
+
+function randomArray(length: number): Uint8Array {
+  if (length > POOLED.mostBytes) return Uint8Array.from(randomBytes(length))
+  if (length > pool.length) pool = new Uint8Array(randomBytes(POOLED.poolBytes))
+  const bytes = pool.slice(0, length)
+  pool = pool.subarray(length)
+  return bytes
 }
 
 const realScheduler: Scheduler = {
