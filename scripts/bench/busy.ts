@@ -26,10 +26,12 @@ const SERVERS = ['a', 'b', 'c']
 const KEEPERS = 2
 const MOVE_EVERY_MS = 3_000
 const ROWS: Readonly<Record<string, Load>> = {
-  everything: { players: 'single', hoppers: 'rate' },
-  players: { players: 'single', hoppers: 'none' },
+  idle: { players: 'none', hoppers: 'none' },
   hoppers: { players: 'none', hoppers: 'rate' },
   supplied: { players: 'none', hoppers: 'supply' },
+  // The players come after the hoppers, because their rights return to the keepers for a while after they have left.
+  players: { players: 'single', hoppers: 'none' },
+  everything: { players: 'single', hoppers: 'rate' },
   // It comes last, because its preloads would leave the rights in place for the other rows.
   bursts: { players: 'bursts', hoppers: 'rate' },
 }

@@ -67,7 +67,7 @@ function countAtPorts(t: Test, counts: Counts): void {
   }
 }
 
-/** In a database, each read or write of a save is one statement. */
+/** In a database, each read or write of a save is at most one statement. */
 function countedSaves(counts: Counts): SaveStores {
   const saves = memorySaves()
   const of: SaveStores['of'] = (id) => {
