@@ -74,7 +74,7 @@ t.test('a busy server saves each move with its beat, and replaces a confirmer th
     await play(10, players)
     return Math.max(...a.savedMs)
   }
-  const isOneBeat = (ms: number) => ms >= BEAT_OF_OWN_WRITES_MS && ms < BEAT_OF_OWN_WRITES_MS + PROMPT_MS
+  const isOneBeat = (ms: number) => ms >= BEAT_OF_OWN_WRITES_MS && ms < 2 * BEAT_OF_OWN_WRITES_MS
   t.ok(isOneBeat(await longestMs()), `${a.savedMs}`)
   for (const peer of ['b', 'c', 'd']) {
     const frozen = mesh.freeze(peer, 1_200)
@@ -109,7 +109,13 @@ t.test('a caller who awaits a write waits for no beat', async (t) => {
 
 t.test('an awaited save waits for no beat of the other peers when the confirmer freezes', async (t) => {
   const { a, mesh, msOf, play } = await network(t)
-  for (const call of [() => a.session.save(), () => a.session.close()]) {
+  // After the beat, the call has to wait behind the save of that beat.
+  const afterBeatMs = BEAT_OF_OWN_WRITES_MS + 8
+  for (const [call, afterMs] of [
+    ['save', 0],
+    ['save', afterBeatMs],
+    ['close', afterBeatMs],
+  ] as const) {
     await play(16)
     await mesh.pass(BEAT_OF_OWN_WRITES_MS + BEAT_OF_OTHERS_MS + PROMPT_MS)
     const peers = [...coreOf(a.node).gossip.replicator.peers.values()]
@@ -117,7 +123,8 @@ t.test('an awaited save waits for no beat of the other peers when the confirmer 
     t.equal(confirmers.length, 1)
     const frozen = mesh.freeze(confirmers[0]!.server, 300)
     a.move()
-    t.ok((await msOf(call)) < PROMPT_MS)
+    await mesh.pass(afterMs)
+    t.ok((await msOf(() => a.session[call]())) < PROMPT_MS, `${call} after ${afterMs} ms`)
     await frozen
   }
 })

@@ -78,33 +78,33 @@ t.test('the moves between two saves get one line, in the budget of machines', as
   t.same(ofPlayers, [], 'that holds for the last sum too, although its container is detached')
 })
 
-t.test('a rollback takes the right item after two renames that reuse an id, and a crash', async (t) => {
-  const [SLAG, DUST] = ['minecraft:slag', 'minecraft:dust']
-  const { load, mesh, node, restart, rollBack } = await factory(t, 1, 'input', true)
-  for (const item of [ORE, SLAG]) node().storage('vault').deposit(item, 1_000)
-  const chunk = await load()
-  await mesh.pass(5_000)
-  chunk.attached.detach()
-  for (const [from, to] of [
-    [SLAG, DUST],
-    [ORE, SLAG],
-  ] as const) {
-    await mesh.pass(1_000)
-    await mesh.passUntil(node().renames.create(from, to))
-    await mesh.pass(1_000)
-    await mesh.passUntil(node().renames.delete(from))
-  }
-  await chunk.save()
-  await mesh.pass(100)
-  mesh.crash('a')
-  await restart()
-  await mesh.pass(1_500)
-  await rollBack({ by: 'hopper' })
-  t.same(
-    [SLAG, DUST].map((item) => node().storage('vault').quantity(item)),
-    [1_000n, 1_000n],
+for (const pauseMs of [120, 1_000])
+  t.test(
+    `a rollback takes the right item after a crash that follows two renames, ${pauseMs} ms apart`,
+    async (t) => {
+      const [SLAG, DUST] = ['minecraft:slag', 'minecraft:dust']
+      const { load, mesh, node, open, restart, rollBack } = await factory(t, 1, 'input', true)
+      for (const item of [ORE, SLAG]) node().storage('vault').deposit(item, 1_000)
+      const chunk = await load()
+      await mesh.pass(5_000)
+      chunk.attached.detach()
+      await mesh.pass(1_000)
+      await mesh.passUntil(node().renames.create(SLAG, DUST))
+      await mesh.pass(pauseMs)
+      await mesh.passUntil(node().renames.delete(SLAG))
+      await mesh.passUntil(node().renames.create(ORE, SLAG))
+      await chunk.save()
+      mesh.crash('a')
+      await restart()
+      await open()
+      await mesh.pass(1_500)
+      await rollBack({ by: 'hopper' })
+      t.same(
+        [SLAG, DUST].map((item) => node().storage('vault').quantity(item)),
+        [1_000n, 1_000n],
+      )
+    },
   )
-})
 
 t.test('with beats, the lines of an undo do not wait for the next crash', async (t) => {
   const { load, mesh, net, open, restart, stored } = await factory(t, 1, 'input', true)

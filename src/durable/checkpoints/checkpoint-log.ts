@@ -61,6 +61,8 @@ export const MARK_KEPT_MS = 7 * 24 * 60 * 60 * 1000
 export interface ReplayedOperation {
   readonly operation: ScopedOperation
   readonly mark: string | undefined
+  /** Its changes as they were first journalled. A later record may give the operation the keys of a rename. */
+  readonly changes: readonly ScopedChange[]
 }
 
 interface Followed {
@@ -607,7 +609,11 @@ export class CheckpointLog {
     }
     const { number, scopes, undone } = operation
     const compact = this.interner.intern(operation)
-    this.replayed?.set(number, { operation: compact, mark: this.markBefore(scopes[0]!, number)?.text })
+    this.replayed?.set(number, {
+      operation: compact,
+      changes: compact.changes,
+      mark: this.markBefore(scopes[0]!, number)?.text,
+    })
     this.keep({ operation: compact, journalled: undone })
   }
 

@@ -6,9 +6,8 @@ import { worldOfPartition } from './partitions.js'
  * The ledger's lines of an operation in the journal. Only a single move of which nothing is undone gets its mark, without which
  * `lostLines` does not write it again. The journal lacks the group of a batch, and the lines of an undo.
  */
-export function replayedLines({ mark, operation }: ReplayedOperation): LedgerLine[] {
-  const { by, changes, isCompensation, isWithdrawal, madeAtMs, operationId, partition, scopes, undone } =
-    operation
+export function replayedLines({ changes, mark, operation }: ReplayedOperation): LedgerLine[] {
+  const { by, isCompensation, isWithdrawal, madeAtMs, operationId, partition, scopes, undone } = operation
   if (isCompensation) return []
   const isWhole = mark !== undefined && changes.length === 1 && !(undone > 0)
   return changes.flatMap(({ deposited, item, storage, withdrawn }) => {

@@ -27,8 +27,8 @@ const UNDEFINED_TABLE = '42P01'
 const NO_MATCHING_KEY = '42P10'
 const SERIALIZATION_FAILURE = '40001'
 const UNTRANSLATABLE_CHARACTER = '22P05'
-/** The errors that one row can cause, and after which nothing is committed: bad data, a constraint, a rollback, a policy or a limit. */
-const ROLLED_BACK = /^(0A|22|23|40001|40P01|42|54|P0)/
+/** The errors that one row can cause, and after which nothing is committed: bad data, a constraint, a rollback, a policy, a limit or a lock. */
+const ROLLED_BACK = /^(0A|22|23|40001|40P01|42|54|55P03|P0)/
 const MAX_ATTEMPTS = 10
 
 /**
@@ -144,7 +144,7 @@ class SaveTable {
 
   /**
    * It skips locked rows, so that it neither waits for one nor deadlocks with the statement of another server. It also skips
-   * all rows of a view or of a table with triggers, where the update of one row could wait for anything.
+   * all rows of a view, or of a table with triggers or a further unique index, where the update of one row could wait too.
    */
   async swapMany(swaps: readonly Swap[], signal: AbortSignal): Promise<ReadonlySet<string>> {
     const { name } = this
@@ -153,7 +153,9 @@ class SaveTable {
       FROM (VALUES ${firsts.map((at) => `($${at}, $${at + 1}, $${at + 2}, $${at + 3})`)}) AS due (id, mark, expected, state)
       WHERE stored.id = due.id AND stored.mark = due.expected
       AND stored.id = ANY (ARRAY(SELECT id FROM ${name} WHERE id IN (${firsts.map((at) => `$${at}`)}) FOR NO KEY UPDATE SKIP LOCKED))
-      AND (SELECT relkind = 'r' AND NOT relhastriggers FROM pg_class WHERE oid = '${name}'::regclass) ${DURABLY}, due.id`
+      AND (SELECT relkind = 'r' AND NOT relhastriggers FROM pg_class WHERE oid = '${name}'::regclass)
+      AND (SELECT count(*) = 1 FROM pg_index WHERE indrelid = '${name}'::regclass AND (indisunique OR indisexclusion))
+      ${DURABLY}, due.id`
     const values = swaps.flatMap(({ expected, id, save }) => [
       id,
       save.mark,

@@ -12,7 +12,7 @@ export async function followRenames(
   names: ItemNames,
 ): Promise<void> {
   if (names.isEmpty) return
-  // After a crash, held lines are rebuilt from the undo log, and would then show the new key at a time when it meant another item.
+  // A snapshot keeps only the new keys. A line that was rebuilt from it would show one at a time when it meant another item.
   void recorder?.containerLines?.writeMatching({})
   for await (const some of inTurns(host.environment.scheduler, log.unsealed())) {
     const records = some.flatMap((operation) => log.rename(operation, names) ?? [])

@@ -53,6 +53,8 @@ export interface SaveParts extends CheckpointParts {
   readonly freedIds: FreedIds
   readonly moveGate: MoveGate
   readonly beat: Pick<Beat, 'isBusy' | 'next' | 'playerMoved'>
+  /** Has all peers acknowledge without waiting for their beats, until the returned function is called. */
+  readonly hurryPeers: () => () => void
   readonly storeTurns: StoreTurns
   /** Spreads a rush of logins or autosaves over several turns. */
   readonly pacer: Pacer

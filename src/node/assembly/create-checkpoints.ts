@@ -89,6 +89,7 @@ function saveParts(core: NodeCore, parts: CheckpointParts): SaveParts {
     storage: (id, world) => core.storages.open(id, world),
     moveGate: core.moveGate,
     beat: durableState.beat,
+    hurryPeers: () => gossip.replicator.patience.suspend(),
     storeTurns: new StoreTurns(environment.scheduler),
     pacer: new Pacer(environment.scheduler, SNAPSHOTS_PER_TURN),
     hasDisk: config.dataDir !== undefined,

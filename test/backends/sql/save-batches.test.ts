@@ -74,6 +74,11 @@ t.test('a save that the database refuses fails alone', { skip }, async (t) => {
 
 for (const [obstacle, statements] of Object.entries({
   'a lock of its row': ['begin', `select from ${table} where id = 'ann' for update`],
+  'a unique index': [
+    `create unique index on ${table} (state) where state <> '"old"'`,
+    'begin',
+    `insert into ${table} values ('rival', '"ann"')`,
+  ],
   'a trigger': [
     `create function ${schema}.wait() returns trigger language plpgsql
       as 'begin perform pg_advisory_xact_lock(${process.pid}); return new; end'`,
@@ -88,7 +93,7 @@ for (const [obstacle, statements] of Object.entries({
     const [ann, ...others] = IDS.map((id) => inBeat(id))
     await Promise.all(others)
     t.same(await states(), ['old', 'bob', 'cid'])
-    await admin.query('commit')
+    await admin.query('rollback')
     await ann
     t.same(await states(), IDS)
   })

@@ -19,7 +19,7 @@ import type { ReplicatorPorts } from './ports.js'
  */
 export class Patience {
   private confirmer: Peer | undefined
-  /** The callers that wait for a consistency level. */
+  /** The callers that wait for acknowledgements. */
   private waiters = 0
 
   constructor(
