@@ -1,6 +1,7 @@
 import { type ReplicaId, serverOfReplica } from '../../base/model/identity.js'
 import { CellKind } from '../model/cell.js'
 import { isUpTo } from '../model/fold.js'
+import { MAX_CLAIM } from '../model/limits.js'
 import { addQuantities, subtractQuantities } from '../model/quantity.js'
 import { lesser, type Quantity } from '../model/rights.js'
 import type { CellRow, EntryRow } from '../model/rows.js'
@@ -12,11 +13,6 @@ import type { ReplicaState } from '../partition/replica-state.js'
 const ROWS_AT_ONCE = 256
 /** This many grants in one cell count as one unit of work. */
 const GRANTS_AT_ONCE = 16
-/**
- * The most that can be claimed from one replica, because negative totals must be safe integers. The fold recovers
- * the rest.
- */
-const MAX_CLAIM = Number.MAX_SAFE_INTEGER
 
 /**
  * Returns this server's known former replicas, except those that another process may still write or another server

@@ -40,3 +40,9 @@ export const MAX_SPAN_CELLS = 1024
 export const DELTA_BYTES = 48 * 1024
 /** Largest value of one object cell (register, member), encoded. A delta with one such cell still is a message. */
 export const MAX_OBJECT_BYTES = 64 * 1024
+
+/**
+ * The most that can be claimed from one replica, because negative totals must be safe integers. The fold recovers
+ * the rest.
+ */
+export const MAX_CLAIM = Number.MAX_SAFE_INTEGER

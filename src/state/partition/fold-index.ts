@@ -8,6 +8,7 @@ import {
 } from '../model/cell.js'
 import { type Fold, type FoldView, foldedBy, isOfServer, isUpTo } from '../model/fold.js'
 import { GoneServers } from '../model/gone-servers.js'
+import { MAX_CLAIM } from '../model/limits.js'
 import { isSamePass, withPassed } from '../model/passed-items.js'
 import { addQuantities } from '../model/quantity.js'
 import {
@@ -312,6 +313,8 @@ export class FoldIndex implements FoldView {
       if (folds.length > 0 && (holder === self.replica || isAmong(holder, folds))) continue
       totals.set(holder, addQuantities(totals.get(holder) ?? 0, amount))
     }
+    // Claims that a fold unites may exceed the limit. The excess stays with the former replica until that is folded too.
+    for (const [holder, total] of totals) if (total < -MAX_CLAIM) totals.set(holder, -MAX_CLAIM)
     return addGrants([], totals)
   }
 

@@ -1,6 +1,6 @@
 import { DEFAULT_TUNING, type Tuning } from '../../base/model/tuning.js'
 import { type Cell, CellKind, type CounterValue } from '../model/cell.js'
-import { MAX_PASSES } from '../model/limits.js'
+import { MAX_CLAIM, MAX_PASSES } from '../model/limits.js'
 import { addGrants } from '../model/rights.js'
 import { type CellRow, NO_CELL, type ReplicaIndex } from '../model/rows.js'
 
@@ -98,7 +98,10 @@ export function splitGrants(
   for (let from = 0; from < granted.length; page++) {
     const before = pages.get(page) ?? []
     const more = granted.slice(from, from + Math.max(0, limits.onPage - before.length))
-    if (more.length > 0) changed.set(page, addGrants(before, new Map(more)))
+    const after = addGrants(before, new Map(more))
+    // Two claims whose sum a cell could not hold stay on different pages.
+    if (before.length > 0 && after.some(([, total]) => total < -MAX_CLAIM)) continue
+    if (more.length > 0) changed.set(page, after)
     from += more.length
   }
   return { kept: [], changed }

@@ -5,6 +5,7 @@ import { RightsReclaimer } from '../../../src/state/gc/rights-reclaimer.js'
 import { CellKind } from '../../../src/state/model/cell.js'
 import type { EntryRow } from '../../../src/state/model/rows.js'
 import { Partition } from '../../../src/state/partition/partition.js'
+import { splitGrants } from '../../../src/state/table/grant-pages.js'
 
 /** One replica's view of one item. */
 class Replica {
@@ -95,6 +96,24 @@ t.test('rights beyond the integers that a claim can name wait for the fold', asy
   const present = new Replica('a@2').hear(former).claim().claim()
   t.equal(present.held('a@2'), Number.MAX_SAFE_INTEGER)
   t.equal(present.held('a@1'), 2n ** 60n - BigInt(Number.MAX_SAFE_INTEGER))
+})
+
+t.test('claims that a fold or a page unites stay within those integers', async (t) => {
+  const first = new Replica('a@1').write((own, entry) => own.deposit(entry, 2n ** 60n))
+  const second = new Replica('a@2').write((own, entry) => own.deposit(entry, 2n ** 60n))
+  const present = new Replica('a@3').hear(first, second).claim()
+  present.hear(second.hear(first).fold('a@1')).write((own, entry) => own.touch(entry))
+  t.equal(present.held('a@3'), Number.MAX_SAFE_INTEGER)
+  t.equal(present.partition.own.rights(present.entry), Number.MAX_SAFE_INTEGER)
+  t.equal(present.fold('a@2').held('a@3'), 2n ** 61n)
+
+  const granted = [
+    ['a@1', -1],
+    ['b@1', 1],
+  ] as const
+  const pages = new Map([[1, [['a@1', -Number.MAX_SAFE_INTEGER] as const]]])
+  const value = { deposited: 0, withdrawn: 0, compensated: 0, granted }
+  t.same(splitGrants(value, { inMainCell: 1, onPage: 8 }, pages).changed, new Map([[2, granted]]))
 })
 
 t.test('a former replica that received rights and left no write', async (t) => {
