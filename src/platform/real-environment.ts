@@ -9,6 +9,11 @@ import { createRealNetwork } from './websocket/real-network.js'
 
 /** setTimeout takes 31 bits; a longer wait is a chain of shorter ones. */
 const MAX_TIMEOUT_MS = 2 ** 31 - 1
+/**
+ * The event loop counts whole milliseconds, so a timer often fires just before it is due, and then has to wake the thread again.
+ * A timer of at least this length can afford the extra millisecond that prevents that.
+ */
+const LENIENT_FROM_MS = 50
 
 /** The environment of production: this process's clocks, randomness, timers, sockets and files. */
 export function createRealEnvironment(): Environment {
@@ -59,8 +64,9 @@ class RealTimer implements Timer {
     private readonly task: () => void,
   ) {
     this.dueMs = performance.now() + delayMs
+    const waitMs = Math.max(0, Math.ceil(delayMs)) + (delayMs >= LENIENT_FROM_MS ? 1 : 0)
     // Never run the task synchronously, since the caller does not have its timer yet.
-    this.handle = setTimeout(() => this.wait(), Math.min(Math.max(0, Math.ceil(delayMs)), MAX_TIMEOUT_MS))
+    this.handle = setTimeout(() => this.wait(), Math.min(waitMs, MAX_TIMEOUT_MS))
     this.handle.unref()
   }
 

@@ -21,6 +21,7 @@ async function network(t: Test, fourth: TestNodeOptions = { beats: true }) {
     const bag = { [ORE]: 1_000 }
     const [store, items] = [saves.of(player), plainInventory(bag)]
     const [uncaptured, unstored, savedMs]: [number[], number[], number[]] = [[], [], []]
+    const inBeats: boolean[] = []
     const opening = node.saves.open<Record<string, number>>(
       { player },
       {
@@ -33,6 +34,7 @@ async function network(t: Test, fourth: TestNodeOptions = { beats: true }) {
         },
         async write(save, context) {
           await store.write(save, context)
+          inBeats.push(context.moment?.inBeat === true)
           savedMs.push(...unstored.splice(0).map((movedMs) => nowMs(node) - movedMs))
         },
       },
@@ -42,7 +44,7 @@ async function network(t: Test, fourth: TestNodeOptions = { beats: true }) {
       session.storage(player).insert(ORE, 1)
       uncaptured.push(nowMs(node))
     }
-    return { bag, move, node, savedMs, session, store }
+    return { bag, inBeats, move, node, savedMs, session, store }
   }
   const start = async (serverId: string, options: TestNodeOptions) => {
     const node = await mesh.start(serverId, options)
@@ -81,6 +83,24 @@ t.test('a busy server saves each move with its beat, and replaces a confirmer th
     t.ok(isOneBeat(await longestMs([a])), `without ${peer}: ${a.savedMs}`)
     await frozen
   }
+})
+
+t.test('a store learns which saves belong to a beat, and so may share a statement', async (t) => {
+  const { a, mesh, play } = await network(t)
+  await play(14)
+  await mesh.pass(2 * BEAT_OF_OWN_WRITES_MS)
+  await mesh.passUntil(a.session.save())
+  await mesh.passUntil(a.session.close())
+  t.same(a.inBeats.slice(0, 2), [false, false], 'the login, and a move on a quiet server')
+  t.same(a.inBeats.slice(-3), [true, false, false], 'a move on a busy one, an awaited save, and the logout')
+})
+
+t.test('a game server has beats and preloads unless it says otherwise', async (t) => {
+  await using mesh = new TestMesh()
+  const player = { create: () => ({}), inventory: (bag: Record<string, number>) => bag }
+  const off = { beats: false, preloadOnTake: false }
+  t.has(coreOf((await mesh.startServer('a', { player })).node).config, { beats: true, preloadOnTake: true })
+  t.has(coreOf((await mesh.startServer('b', { player, ...off })).node).config, off)
 })
 
 t.test('a caller who awaits a write waits for no beat', async (t) => {

@@ -42,9 +42,14 @@ export class ContainerPace {
     return this.rest !== undefined && this.rest.period === period
   }
 
-  /** There may be something to move, which ends a rest unless the share is spent. */
+  /** Nothing ends the rest of a transfer whose share is spent. */
+  get canWake(): boolean {
+    return this.rest?.end === 'served'
+  }
+
+  /** There may be something to move. */
   wake(): void {
-    if (this.rest?.end === 'served') this.rest = undefined
+    if (this.canWake) this.rest = undefined
   }
 
   beginVisit(nowUs: number): void {

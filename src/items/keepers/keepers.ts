@@ -39,8 +39,8 @@ import type { Player } from './core/play.js'
 const TICK_MS = 100
 /** With `beats`, the sweep runs only this often, and the ticks between scans are further apart. */
 const WITH_BEATS = { sweepEveryMs: 1_000, restMs: 500 } as const
-/** Takes start at most this many preloads at a time, which leaves most of `MAX_CLAIMS` to the calls that wait. */
-const MAX_PRELOADS_ON_TAKE = 16
+/** Takes start at most this many preloads at a time. In a rush of logins, more would delay the takes that wait behind them. */
+const MAX_PRELOADS_ON_TAKE = 2
 /** How long `preload` waits for the rights that it has asked for. */
 const FETCH_MS = 1_000
 /**

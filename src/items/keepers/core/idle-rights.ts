@@ -209,7 +209,13 @@ export class IdleRights {
       else if (play?.stage === 'preloaded') continue
       if (storage.isGone || !isStorage(storage) || sleepers.isIdle(storage) || !this.receiverFor(storage))
         continue
-      yield Math.min(storage.entries.size, SAMPLED_KINDS)
+      const { size } = storage.entries
+      // Most storages are in use on other servers. Skipping one counts as both looks below, so that the game gets the saved time.
+      if (size <= SAMPLED_KINDS && !this.hasRights(storage)) {
+        yield 2 * size
+        continue
+      }
+      yield Math.min(size, SAMPLED_KINDS)
       if (storage.isGone || this.isBusy(storage)) continue
       for (const entry of storage.entries.values()) {
         const rights = own.rights(entry)
@@ -248,7 +254,7 @@ export class IdleRights {
     if (keeper && surplus > 0 && this.ports.acknowledges(keeper)) this.ports.grant(entry, keeper, surplus)
   }
 
-  /** Nothing is surplus while settlement works on the item, as it does for a claim, a debt or a rename. */
+  /** Nothing is surplus while settlement works on the item, as it does for a claim, an unbacked withdrawal or a rename. */
   private surplus(storage: Namespace, entry: EntryRow): Quantity {
     const isPreloaded =
       this.inUse.has(storage.name) ||
