@@ -43,8 +43,8 @@ async function factory(t: Test, chunks = 1, direction: 'input' | 'output' = 'inp
     const chunk = await open(x)
     return { ...chunk, attached: chunk.attach() }
   }
-  const restart = async () => {
-    node = await mesh.start('a', { ...OPTIONS, beats })
+  const restart = async (batchContainers = true) => {
+    node = await mesh.start('a', { ...OPTIONS, batchContainers, beats })
   }
   /** The amounts as the files have them, where a sum is one line. */
   const amounts = async () => {
@@ -78,9 +78,13 @@ t.test('the moves between two saves get one line, in the budget of machines', as
   t.same(ofPlayers, [], 'that holds for the last sum too, although its container is detached')
 })
 
-for (const pauseMs of [120, 1_000])
+for (const [pauseMs, hasSnapshot] of [
+  [120, false],
+  [1_000, false],
+  [120, true],
+] as const)
   t.test(
-    `a rollback takes the right item after a crash that follows two renames, ${pauseMs} ms apart`,
+    `a rollback takes the right item after a crash that follows two renames, ${pauseMs} ms apart${hasSnapshot ? ', and a snapshot' : ''}`,
     async (t) => {
       const [SLAG, DUST] = ['minecraft:slag', 'minecraft:dust']
       const { load, mesh, node, open, restart, rollBack } = await factory(t, 1, 'input', true)
@@ -93,6 +97,11 @@ for (const pauseMs of [120, 1_000])
       await mesh.pass(pauseMs)
       await mesh.passUntil(node().renames.delete(SLAG))
       await mesh.passUntil(node().renames.create(ORE, SLAG))
+      if (hasSnapshot) {
+        await mesh.pass(150)
+        // biome-ignore lint/complexity/useLiteralKeys: the method is private
+        t.ok(await mesh.passUntil(coreOf(node()).durableState['snapshot']()))
+      }
       await chunk.save()
       mesh.crash('a')
       await restart()
@@ -321,11 +330,9 @@ for (const losePower of [false, true])
     )
 
 t.test('unsaved moves that cannot be undone have their lines after a crash', async (t) => {
-  const { load, mesh, net, node, nowMs, open, restart, stored } = await factory(t)
+  const { load, mesh, net, node, open, restart, stored } = await factory(t)
   const chunk = await load()
-  await mesh.pass(2_000)
-  const untilMs = nowMs()
-  await mesh.pass(10_000)
+  await mesh.pass(12_000)
   chunk.attached.detach()
   t.ok(node().storage('vault').tryWithdraw(ORE, 30, { by: 'player:steve' }))
   await mesh.pass(2_000)
@@ -334,8 +341,26 @@ t.test('unsaved moves that cannot be undone have their lines after a crash', asy
   t.equal((await open()).moved(), 30n)
   await mesh.pass(100)
   t.same([stored(), await net()], [0n, 0n])
-  t.equal((await mesh.passUntil(node().ledger.sums({ untilMs }))).gaps, 1, 'the gap reaches back to them')
 })
+
+for (const isRebuilt of [true, false])
+  t.test(
+    `the gap of a crash ${isRebuilt ? 'spares rebuilt lines' : 'covers lines that stay lost'}`,
+    async (t) => {
+      const { load, mesh, node, nowMs, restart } = await factory(t)
+      const chunk = await load()
+      await mesh.pass(2_000)
+      await chunk.save()
+      await mesh.pass(2_000)
+      const untilMs = nowMs()
+      await mesh.pass(10_000)
+      node().storage('vault').deposit(ORE, 1, { by: 'player:steve' })
+      await mesh.pass(2_000)
+      mesh.crash('a')
+      await restart(isRebuilt)
+      t.equal((await mesh.passUntil(node().ledger.sums({ untilMs }))).gaps, isRebuilt ? 0 : 1)
+    },
+  )
 
 /** Offers deposits of one item to `HeldLines`, as its driver does. */
 function heldLines() {

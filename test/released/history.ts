@@ -1,3 +1,5 @@
+import { readdirSync, rmSync } from 'node:fs'
+import { join } from 'node:path'
 import type { Test } from 'tap'
 import type { ItemCounts, LentSaves, MeshNode } from '../../src/index.js'
 import { until } from '../until.js'
@@ -30,7 +32,7 @@ export async function checkKeptLines(t: Test, release: Build, today: Build): Pro
   t.same(await linesOf(keeper), ['match deposit 3', 'match deposit 4'])
 }
 
-/** A keeper of the release searches and rolls back a part of today's sum, and the release then opens the directory that holds it. */
+/** A keeper of the release searches and rolls back a part of today's sum, and the release refuses the file that holds it. */
 export async function checkSummedLines(t: Test, release: Build, today: Build): Promise<void> {
   const servers = new Servers(t)
   const old = await servers.start(release, 'keeper', {
@@ -82,8 +84,12 @@ export async function checkSummedLines(t: Test, release: Build, today: Build): P
     [{ item: SWORD }],
     'the keeper has copied the line that follows the sum',
   )
+  await t.rejects(servers.start(release, 'mine', options), { code: 'JOURNAL_FORMAT_UNKNOWN', version: 3 })
+  const directory = join(servers.directory, 'mine')
+  for (const name of readdirSync(directory))
+    if (name.startsWith('ledger-machines-')) rmSync(join(directory, name))
   const back = await servers.start(release, 'mine', options)
-  t.match(await linesOf(back, 'hopper'), [{ amount: 7n }], 'the release reads a sum in its own files whole')
+  t.match(await linesOf(back, 'stéve'), [{ item: SWORD }], "without that file, it reads the players' lines")
 }
 
 /** Today's support desk gives back a loss from the earlier saves and the ledger of the release, and adds copies of its own. */

@@ -4,7 +4,7 @@ import { binaryEntries, convertBinaryFiles, unconvertedFiles } from './conversio
 import { CopyStore } from './copy-store.js'
 import { type OwnRun, type Run, UNNAMED_RUN } from './core/spans.js'
 import { type LedgerEntry, type LedgerFilter, passes, shownEntry } from './entry.js'
-import { encodeLines, encodeMark } from './lines.js'
+import { encodeLines, encodeMark, SUMMED_VERSION } from './lines.js'
 import type { Machines } from './machines.js'
 import { OFF_MARKER } from './off-marker.js'
 import {
@@ -35,6 +35,8 @@ export class FileStore implements LedgerStore {
   /** The previous process did not close the ledger. */
   readonly endedInCrash: boolean
   readonly hadFiles: boolean
+  /** The last process that wrote lines of machines let them wait for their saves. */
+  readonly heldLinesBefore: boolean
   /** The server has run without a ledger since the last line. */
   readonly wasOff: boolean
   private readonly main: SeriesWriter
@@ -60,6 +62,7 @@ export class FileStore implements LedgerStore {
     this.machines = new SeriesWriter(options, MACHINE_SERIES, machines, () => this.runningMs)
     this.reader = new SeriesReader(this.main, this.machines)
     this.hadFiles = main.segments.length > 0
+    this.heldLinesBefore = machines.lastVersion >= SUMMED_VERSION
     this.wasOff = main.names.includes(OFF_MARKER)
     this.endedInCrash = this.hadFiles && main.end === undefined
     const began = [...main.segments, ...machines.segments].map(({ beganRunningMs }) => beganRunningMs)
@@ -93,8 +96,9 @@ export class FileStore implements LedgerStore {
     try {
       if (ofMachines.length > 0) {
         const { entry, position } = ofMachines[0]!
+        const number = machines.segments.length === 0 ? 1 : position - lineCountOf(entry) + 1
         if (!machines.isOpen)
-          await machines.begin(machines.segments.length === 0 ? 1 : position - lineCountOf(entry) + 1)
+          await machines.begin(number, this.options.holdsLines ? { version: SUMMED_VERSION } : {})
         await this.write(machines, ofMachines, durable)
         done.push(...ofMachines)
       }
@@ -207,7 +211,7 @@ export class FileStore implements LedgerStore {
     const ofMachines = Math.floor((machines.segments.at(-1)?.number ?? 0) / POSITIONS_A_FILE)
     const number = Math.max(main.segments.at(-1)?.number ?? 0, ofMachines) + 1
     const firstFile = this.firstFile ?? number
-    await main.begin(number, this.run && { run: this.run, firstFile })
+    await main.begin(number, { writer: this.run && { run: this.run, firstFile } })
     this.firstFile = firstFile
     this.lastPosition = MAIN_SERIES.startOf(number)
   }

@@ -9,9 +9,11 @@ import { type MovesRow, movesFromRows, movesToRows } from './summed-lines.js'
  * The first line is a header with the version of the format. The last field of every line is `crc`, the crc32 of the
  * bytes before `,"crc"`. With it a reader detects a line that memory or a disk has altered.
  */
-export const FORMAT_VERSION = 2
+export const FORMAT_VERSION = 3
 /** The first version whose lines have their scopes and marks. */
 export const SCOPED_VERSION = 2
+/** The first version with sums. Only a file that may hold one has it, so that version 0.6.0 still opens all others. */
+export const SUMMED_VERSION = 3
 /** Longest line; what is longer is damage. The largest item's definition fits, even if it cannot be compressed. */
 export const MAX_LINE_BYTES = 384 * 1024
 
@@ -66,16 +68,18 @@ export function encodeLines(entries: readonly StoredEntry[], positions?: readonl
   return writer.finish()
 }
 
+export type HeaderFacts = Partial<Pick<Header, 'version' | 'writer'>>
+
 export function encodeMark(
   { type, runningMs }: SegmentMark,
   wallMs: number,
-  header: Partial<Pick<Header, 'version' | 'writer'>> = {},
+  header: HeaderFacts = {},
 ): Uint8Array {
   const writer = new LineWriter(USUAL_LINE_BYTES)
   writer.field('type', type)
   if (type === 'header') {
     writer.field('format', 'silo-mesh-ledger')
-    writer.field('version', header.version ?? FORMAT_VERSION)
+    writer.field('version', header.version ?? SCOPED_VERSION)
   }
   writer.field('time_ms', Math.floor(wallMs))
   writer.field('running_ms', Math.floor(runningMs))

@@ -64,6 +64,8 @@ export interface FoundSegments {
   readonly end: SegmentMark | undefined
   /** Set if some files are too old to have scopes, with the wall time at which the next one began, if there is one yet. */
   readonly unscoped: { readonly untilMs?: number } | undefined
+  /** The format of the last one whose header can be read, or 0. */
+  readonly lastVersion: number
 }
 
 export function segmentPath(directory: string, number: number, series = MAIN_SERIES): string {
@@ -88,6 +90,7 @@ export async function listSegments(
   const segments: FoundSegment[] = []
   let end: SegmentMark | undefined
   let unscoped: FoundSegments['unscoped']
+  let lastVersion = 0
   for (const number of segmentNumbers(names, series)) {
     const path = segmentPath(directory, number, series)
     const file = await disk.openRead(path)
@@ -95,6 +98,7 @@ export async function listSegments(
       const header = headerOf(await file.read(0, Math.min(file.size, ENDS_BYTES)))
       if (header && header.version > FORMAT_VERSION)
         throw new JournalFormatError({ file: path, version: header.version, known: FORMAT_VERSION })
+      lastVersion = header?.version ?? lastVersion
       if (header && header.version < SCOPED_VERSION) unscoped = {}
       else if (header && unscoped) unscoped = { untilMs: header.timeMs, ...unscoped }
       let last = await endOf(file, ENDS_BYTES)
@@ -116,7 +120,7 @@ export async function listSegments(
       await file.close()
     }
   }
-  return { segments, names, end, unscoped }
+  return { segments, names, end, unscoped, lastVersion }
 }
 
 /** Finds, within so many last bytes of a file, the end marker unless anything follows it, and the last stated position. */

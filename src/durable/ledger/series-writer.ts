@@ -2,7 +2,7 @@ import { DiskError } from '../../base/model/errors.js'
 import type { Logger } from '../../base/model/logger.js'
 import type { AppendFile, Clock, Disk } from '../../base/ports/environment.js'
 import { removeDigest, writeDigest } from './digest-file.js'
-import { encodeMark, type FileWriter } from './lines.js'
+import { encodeMark, type HeaderFacts } from './lines.js'
 import { SegmentCursor } from './segment-cursor.js'
 import { SegmentDigest } from './segment-digest.js'
 import {
@@ -159,11 +159,12 @@ export class SeriesWriter implements SeriesFiles {
     }
   }
 
-  async begin(number: number, writer?: FileWriter): Promise<void> {
+  async begin(number: number, facts: HeaderFacts = {}): Promise<void> {
     const { clock, disk, directory } = this.options
+    const { writer } = facts
     const beganRunningMs = this.runningMs()
     const beganMs = Math.floor(clock.wallMs())
-    const header = encodeMark({ type: 'header', runningMs: beganRunningMs }, beganMs, { writer })
+    const header = encodeMark({ type: 'header', runningMs: beganRunningMs }, beganMs, facts)
     const path = segmentPath(directory, number, this.place.series)
     const file = await disk.openAppend(path)
     try {

@@ -3,7 +3,7 @@
  * takes a position for each. Readers get the single lines back, so a time range, a page or a restore may end anywhere within it.
  */
 import { definitionHash } from '../../base/model/items/large-item.js'
-import { type LedgerFilter, type Move, passes, type StoredEntry } from './entry.js'
+import { type LedgerFilter, type LedgerLine, type Move, passes, type StoredEntry } from './entry.js'
 import type { PlacedEntry } from './store.js'
 
 /** Moves that no save has made final within this time get lines of their own, since the save may never come. */
@@ -24,10 +24,13 @@ export type MovesRow = [amount: string, ...pausesMs: number[]]
  */
 export function isSummable(entry: StoredEntry): boolean {
   if (entry.type === 'gap' || entry.outcome !== 'durable' || entry.undoes) return false
-  const { group, item, marks, operationId, scopes, withdrawalId } = entry
+  const { group, item, marks, operationId, withdrawalId } = entry
   const isPlain = group === 0 && operationId === undefined && withdrawalId === undefined
-  const isOfWorld = scopes?.length === 1 && scopes[0]!.startsWith('world:')
-  return isPlain && isOfWorld && marks !== undefined && definitionHash(item) === undefined
+  return isPlain && isOfWorld(entry) && marks !== undefined && definitionHash(item) === undefined
+}
+
+export function isOfWorld({ scopes }: LedgerLine): boolean {
+  return scopes?.length === 1 && scopes[0]!.startsWith('world:')
 }
 
 /** How many entries a reader gets for this one. The position of a sum is that of its last move. */

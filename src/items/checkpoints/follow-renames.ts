@@ -8,12 +8,10 @@ import { inTurns } from './in-turns.js'
  * @throws NotRunningError, DiskFullError, JournalFailedError, OverloadedError
  */
 export async function followRenames(
-  { host, journal, log, recorder, whenDurable }: CheckpointParts,
+  { host, journal, log, whenDurable }: CheckpointParts,
   names: ItemNames,
 ): Promise<void> {
   if (names.isEmpty) return
-  // A snapshot keeps only the new keys. A line that was rebuilt from it would show one at a time when it meant another item.
-  void recorder?.containerLines?.writeMatching({})
   for await (const some of inTurns(host.environment.scheduler, log.unsealed())) {
     const records = some.flatMap((operation) => log.rename(operation, names) ?? [])
     if (records.length > 0) await whenDurable(journal.append(records))

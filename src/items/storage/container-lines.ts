@@ -15,8 +15,8 @@ const SWEEP_EVERY_MS = 10_000
 
 /** What `ContainerLines` needs of its node. */
 export interface ContainerLinesParts {
-  readonly ledger: Pick<Ledger, 'counts' | 'flush' | 'heldLines' | 'machines'>
-  readonly checkpoints: Pick<CheckpointLog, 'nextNumber'>
+  readonly ledger: Pick<Ledger, 'counts' | 'flush' | 'heldLines' | 'machines' | 'secureHeldLines'>
+  readonly checkpoints: Pick<CheckpointLog, 'markBefore' | 'nextNumber'>
   readonly names: Pick<ItemNames, 'revision'>
   readonly environment: Pick<Environment, 'clock' | 'scheduler'>
   /** Records a line once that commit is durable. */
@@ -35,6 +35,7 @@ export class ContainerLines {
       parts.write(line, group)
     })
     parts.ledger.heldLines = () => this.held.durableLines()
+    parts.ledger.secureHeldLines = () => this.secure()
   }
 
   /** Takes the line of each operation in the turn of that operation. Unless it returns true, the caller writes the line. */
@@ -74,6 +75,19 @@ export class ContainerLines {
   close(): Promise<void> {
     this.timer?.cancel()
     return this.release(() => true)
+  }
+
+  /**
+   * A snapshot lacks the moves that the undo log has given up. It also has only the present key of a renamed item, which may have
+   * meant another item at the time of the move.
+   */
+  private async secure(): Promise<void> {
+    const { checkpoints, ledger, names } = this.parts
+    await this.release(([oldest]) => {
+      const { line, namesRevision, number } = oldest!
+      return namesRevision !== names.revision || !checkpoints.markBefore(line.scopes![0]!, number)?.isKept
+    })
+    await ledger.flush()
   }
 
   /** All held lines together would overflow the ledger's queue, so this waits for the disk in between. */

@@ -33,8 +33,8 @@ export interface Track {
  * Holds back the lines of containers' moves until a save has made them final, and then writes one sum for each item (invariant G7).
  *
  * Readers of every release pair an undo with the next line of its track, within a second of the undone move (`Reversals`).
- * Two rules keep that pairing right. A move that can still be undone is never part of a sum, because version 0.6.0 cannot divide
- * the sums in a directory that it opens. And every written line of a track is older than every held one. That tells `lostLines` which
+ * Two rules keep that pairing right. A move that can still be undone is never part of a sum, so an undo never
+ * reverses a part of a line in the files. And every written line of a track is older than every held one. That tells `lostLines` which
  * lines a crash has lost, and keeps the undo of one that stays lost from finding the line of another move.
  */
 export class HeldLines {

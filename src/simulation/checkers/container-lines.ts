@@ -51,7 +51,7 @@ export async function checkLinesOfSave(
   if (core.durableState.ledger!.hasUnwritten || gaps.some(({ reason }) => reason === 'damage')) return
 
   const isUnsure = finderOf(gaps.flatMap(({ unsure = [] }) => unsure))
-  // Version 0.6.0 takes the sums in a directory whole, and every other reader gets their single moves.
+  // A tool that reads the files takes the sums whole, and every other reader gets their single moves.
   const readings = [newestFirst, newestFirst.flatMap((entry) => singleLines(entry).reverse())]
   for (const counted of readings.map((entries) => countedLines(entries).filter((line) => !isUnsure(line))))
     for (const [by, amount] of Object.entries(moved)) {

@@ -1,4 +1,4 @@
-import { readFileSync } from 'node:fs'
+import { readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { crc32 } from 'node:zlib'
 import fc from 'fast-check'
@@ -295,6 +295,23 @@ t.test('stored segments of both versions open together, and say since when lines
   t.equal(await home.run(home.ledger.keptSinceMs('player:0')), undefined)
 })
 
+t.test('the stored files of format 3 give the single moves of a sum, and the reach of a gap', async (t) => {
+  const home = new Home()
+  const folder = join(ROOT, 'test/durable/ledger/with-sums')
+  for (const name of readdirSync(folder)) {
+    const bytes = readFileSync(join(folder, name))
+    home.storage.files.set(name, { bytes, synced: bytes })
+  }
+  await home.open()
+  t.match(await home.all(), {
+    length: 4,
+    0: { by: 'machine:hopper', amount: 4n, timeMs: 10_000 },
+    1: { amount: 4n, timeMs: 11_000 },
+    2: { amount: 1n, timeMs: 11_250 },
+    3: { reason: 'crash', sinceMs: 6_200 },
+  })
+})
+
 t.test('a search reads only the blocks that may hold its lines, also after a start', async (t) => {
   const home = new Home()
   await home.open()
@@ -366,10 +383,10 @@ t.test("a keeper's batch that a crash has cut off is not held, and its repeat co
 
 t.test('a segment of a newer format is refused', async (t) => {
   const home = new Home()
-  const header = '{"type":"header","format":"silo-mesh-ledger","version":3,"time_ms":1,"running_ms":0'
+  const header = '{"type":"header","format":"silo-mesh-ledger","version":4,"time_ms":1,"running_ms":0'
   const bytes = Buffer.from(`${header},"crc":${crc32(header)}}\n`)
   home.storage.files.set('ledger-0000000000000001.ndjson', { bytes, synced: bytes })
-  await t.rejects(home.open(), { code: 'JOURNAL_FORMAT_UNKNOWN', version: 3, message: /start the newer/ })
+  await t.rejects(home.open(), { code: 'JOURNAL_FORMAT_UNKNOWN', version: 4, message: /start the newer/ })
 })
 
 t.test('who did something is text that a terminal can show', async (t) => {
