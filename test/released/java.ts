@@ -16,7 +16,21 @@ function sourcesOf({ folder }: Build, ...folders: string[]): string[] {
 }
 
 async function compile(classes: string, sources: readonly string[], classPath = classes): Promise<string> {
-  await run('javac', ['-encoding', 'UTF-8', '-nowarn', '-cp', classPath, '-d', classes, ...sources], '.')
+  await run(
+    'javac',
+    [
+      '-J-XX:TieredStopAtLevel=1',
+      '-encoding',
+      'UTF-8',
+      '-nowarn',
+      '-cp',
+      classPath,
+      '-d',
+      classes,
+      ...sources,
+    ],
+    '.',
+  )
   return classes
 }
 
