@@ -348,9 +348,7 @@ for (const isRebuilt of [true, false])
     `the gap of a crash ${isRebuilt ? 'spares rebuilt lines' : 'covers lines that stay lost'}`,
     async (t) => {
       const { load, mesh, node, nowMs, restart } = await factory(t)
-      const chunk = await load()
-      await mesh.pass(2_000)
-      await chunk.save()
+      await load()
       await mesh.pass(2_000)
       const untilMs = nowMs()
       await mesh.pass(10_000)

@@ -86,10 +86,9 @@ export async function checkSummedLines(t: Test, release: Build, today: Build): P
   )
   await t.rejects(servers.start(release, 'mine', options), { code: 'JOURNAL_FORMAT_UNKNOWN', version: 3 })
   const directory = join(servers.directory, 'mine')
-  for (const name of readdirSync(directory))
-    if (name.startsWith('ledger-machines-')) rmSync(join(directory, name))
+  for (const name of readdirSync(directory)) if (name.startsWith('ledger-')) rmSync(join(directory, name))
   const back = await servers.start(release, 'mine', options)
-  t.match(await linesOf(back, 'stéve'), [{ item: SWORD }], "without that file, it reads the players' lines")
+  t.equal(back.storage('vault').quantity(SWORD), 1n, 'without the ledger, it opens the directory')
 }
 
 /** Today's support desk gives back a loss from the earlier saves and the ledger of the release, and adds copies of its own. */

@@ -4,7 +4,7 @@ import { binaryEntries, convertBinaryFiles, unconvertedFiles } from './conversio
 import { CopyStore } from './copy-store.js'
 import { type OwnRun, type Run, UNNAMED_RUN } from './core/spans.js'
 import { type LedgerEntry, type LedgerFilter, passes, shownEntry } from './entry.js'
-import { encodeLines, encodeMark, SUMMED_VERSION } from './lines.js'
+import { encodeLines, encodeMark, SCOPED_VERSION, SUMMED_VERSION } from './lines.js'
 import type { Machines } from './machines.js'
 import { OFF_MARKER } from './off-marker.js'
 import {
@@ -35,7 +35,7 @@ export class FileStore implements LedgerStore {
   /** The previous process did not close the ledger. */
   readonly endedInCrash: boolean
   readonly hadFiles: boolean
-  /** The last process that wrote lines of machines let them wait for their saves. */
+  /** The last process that wrote any line let those of containers wait for their saves. */
   readonly heldLinesBefore: boolean
   /** The server has run without a ledger since the last line. */
   readonly wasOff: boolean
@@ -62,7 +62,7 @@ export class FileStore implements LedgerStore {
     this.machines = new SeriesWriter(options, MACHINE_SERIES, machines, () => this.runningMs)
     this.reader = new SeriesReader(this.main, this.machines)
     this.hadFiles = main.segments.length > 0
-    this.heldLinesBefore = machines.lastVersion >= SUMMED_VERSION
+    this.heldLinesBefore = main.lastVersion >= SUMMED_VERSION
     this.wasOff = main.names.includes(OFF_MARKER)
     this.endedInCrash = this.hadFiles && main.end === undefined
     const began = [...main.segments, ...machines.segments].map(({ beganRunningMs }) => beganRunningMs)
@@ -97,8 +97,7 @@ export class FileStore implements LedgerStore {
       if (ofMachines.length > 0) {
         const { entry, position } = ofMachines[0]!
         const number = machines.segments.length === 0 ? 1 : position - lineCountOf(entry) + 1
-        if (!machines.isOpen)
-          await machines.begin(number, this.options.holdsLines ? { version: SUMMED_VERSION } : {})
+        if (!machines.isOpen) await machines.begin(number, { version: this.version })
         await this.write(machines, ofMachines, durable)
         done.push(...ofMachines)
       }
@@ -110,6 +109,10 @@ export class FileStore implements LedgerStore {
       throw error
     }
     written.clear()
+  }
+
+  private get version(): number {
+    return this.options.holdsLines ? SUMMED_VERSION : SCOPED_VERSION
   }
 
   async sync(): Promise<void> {
@@ -211,7 +214,7 @@ export class FileStore implements LedgerStore {
     const ofMachines = Math.floor((machines.segments.at(-1)?.number ?? 0) / POSITIONS_A_FILE)
     const number = Math.max(main.segments.at(-1)?.number ?? 0, ofMachines) + 1
     const firstFile = this.firstFile ?? number
-    await main.begin(number, { writer: this.run && { run: this.run, firstFile } })
+    await main.begin(number, { version: this.version, writer: this.run && { run: this.run, firstFile } })
     this.firstFile = firstFile
     this.lastPosition = MAIN_SERIES.startOf(number)
   }

@@ -12,7 +12,7 @@ import { type MovesRow, movesFromRows, movesToRows } from './summed-lines.js'
 export const FORMAT_VERSION = 3
 /** The first version whose lines have their scopes and marks. */
 export const SCOPED_VERSION = 2
-/** The first version with sums. Only a file that may hold one has it, so that version 0.6.0 still opens all others. */
+/** The first version with sums. Only a server that makes them writes it, so that the others can still go back to 0.6.0. */
 export const SUMMED_VERSION = 3
 /** Longest line; what is longer is damage. The largest item's definition fits, even if it cannot be compressed. */
 export const MAX_LINE_BYTES = 384 * 1024

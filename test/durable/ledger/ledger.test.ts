@@ -308,7 +308,7 @@ t.test('the stored files of format 3 give the single moves of a sum, and the rea
     0: { by: 'machine:hopper', amount: 4n, timeMs: 10_000 },
     1: { amount: 4n, timeMs: 11_000 },
     2: { amount: 1n, timeMs: 11_250 },
-    3: { reason: 'crash', sinceMs: 6_200 },
+    3: { reason: 'crash', sinceMs: 4_950 },
   })
 })
 
@@ -379,6 +379,33 @@ t.test("a keeper's batch that a crash has cut off is not held, and its repeat co
   await append(2)
   const found = await home.run(newestOf(copies.backwards({}), 9))
   t.same(told(found.map(({ entry }) => entry)), [1, 2, 3, 4])
+})
+
+t.test('a flush writes its lines although a sync has waited for the disk before it', async (t) => {
+  const home = new Home()
+  await home.open()
+  const { ledger } = home
+  ledger.record(line(0))
+  // biome-ignore lint/complexity/useLiteralKeys: these private methods are what the timers call
+  const earlier = [ledger['write'](), ledger['sync']()]
+  ledger.record(line(1))
+  t.equal(await home.run(ledger.flush().then(() => ledger.hasUnwritten)), false)
+  await home.run(Promise.all(earlier))
+})
+
+t.test('a gap reaches back to the first waiting line that cannot be rebuilt', async (t) => {
+  const home = new Home()
+  await home.open({ holdsLines: true })
+  home.ledger.record(line(0, { timeMs: 900_000 }))
+  await home.run(home.ledger.flush())
+  home.crash(false)
+  const held = { by: 'hopper', scopes: ['world:chunk'] }
+  const replayed = [
+    line(1, { ...held, timeMs: 700_000, marks: ['mark'] }),
+    line(2, { ...held, timeMs: 800_000 }),
+  ]
+  await home.open({ holdsLines: true, replayedLines: () => replayed })
+  t.has((await home.all()).at(-1), { reason: 'crash', sinceMs: 800_000 })
 })
 
 t.test('a segment of a newer format is refused', async (t) => {
