@@ -21,8 +21,8 @@ export type TypeChecked = [
   typeof import('../../docs/examples/by-hand.js'),
   typeof import('../../docs/examples/checkpoints.js'),
   typeof import('../../docs/examples/chest.js'),
-  typeof import('../../docs/examples/container.js'),
   typeof import('../../docs/examples/crash.js'),
+  typeof import('../../docs/examples/disposable-server.js'),
   typeof import('../../docs/examples/embed.js'),
   typeof import('../../docs/examples/events.js'),
   typeof import('../../docs/examples/game-api.js'),
@@ -74,15 +74,15 @@ const EXPECTED: Readonly<Record<string, readonly RegExp[]>> = {
     /^found 1$/m,
     /^drained 2 kinds; left 0$/m,
   ],
-  'container.ts': [
-    /^match-1 is ready$/m,
-    /^keep the data directory: .*no other server is linked/m,
-    /^unsaved: 0$/m,
-  ],
   'crash.ts': [
     /^before the crash: \{ 'minecraft:diamond': 10 \} and in the vault 54n$/m,
     /^while lobby is away: \{ 'minecraft:diamond': 40 \} and in the vault 54n$/m,
     /^lobby has undone the unsaved move: \{ 'minecraft:diamond': 40 \} and in the vault 24n$/m,
+  ],
+  'disposable-server.ts': [
+    /^match-1 is ready$/m,
+    /^keep the data directory: .*no other server is linked/m,
+    /^unsaved: 0$/m,
   ],
   'embed.ts': [
     /^lobby-1 sees 100n$/m,

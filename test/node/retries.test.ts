@@ -1,4 +1,5 @@
 import t, { type Test } from 'tap'
+import { silentLogger } from '../../src/base/model/logger.js'
 import type { DuplicateOperation, MeshNode } from '../../src/index.js'
 import { MAX_TAKE_BACKS } from '../../src/items/retries/duplicate-watch.js'
 import { coreOf } from '../../src/node/internals.js'
@@ -100,7 +101,9 @@ for (const call of ['deposit', 'insert'] as const) {
 }
 
 t.test('a time without a majority does not count as waiting for the rights to a duplicate', async (t) => {
-  const { mesh, nodes } = await meshOf(t, 'abcde')
+  const warnings: string[] = []
+  const logger = { ...silentLogger, warn: (_: object, text: string) => void warnings.push(text) }
+  const { mesh, nodes } = await meshOf(t, 'abcde', { logger })
   const [a, b, c] = nodes
   for (const name of 'bcde') mesh.cut('a', name)
   // Some duplicates must wait for their turn.
@@ -116,6 +119,11 @@ t.test('a time without a majority does not count as waiting for the rights to a 
   for (const name of 'cde') mesh.crash(name)
   mesh.heal()
   await mesh.pass(40_000)
+  t.equal(
+    warnings.filter((text) => text.includes('do not correct it by hand')).length,
+    1,
+    'b says once why it waits',
+  )
 
   await mesh.start('d')
   await mesh.pass(12_000)

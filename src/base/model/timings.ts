@@ -71,6 +71,8 @@ export const DEFAULT_LEASE_TTL_MS = 10_000
 
 /** The default time for the last saves, in which a departure also reconciles stranded ones. The limits below count from its end. */
 export const LAST_SAVES_MS = 10_000
+/** The time for a peer's first answer and a change of incarnation, for which a server that has just started waits besides `rejoinGraceMs`. */
+export const NUMBERING_MS = 2_000
 /** How long a stop hands rights over, and waits for their receivers. */
 export const HAND_OVER_MS = 5_000
 /** When a stop gives up packing storages. */

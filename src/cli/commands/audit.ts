@@ -99,7 +99,7 @@ async function audit(context: CommandContext, options: TimedOptions): Promise<Ou
       servers.some(isDefect) || other_groups.length > 0
         ? 'unless `silo-mesh doctor` finds a damaged disk, this is a bug in silo-mesh: keep the data directories and logs of these servers\n'
         : duplicates.some(({ state }) => state === 'unresolved')
-          ? 'an operation took effect more than once: correct the items, then run `silo-mesh duplicate resolve <storage> <operation-id>`\n'
+          ? 'an operation took effect more than once: `silo-mesh duplicate list` says how to resolve it\n'
           : 'more was withdrawn than there was: two processes have run on copies of one data directory, or it is a defect\n',
     )
   else if (outcome === 'incomplete')

@@ -3,7 +3,9 @@ import { Argument, type Command } from 'commander'
 const HELP = `
   bash:  source <(silo-mesh completion bash)      in ~/.bashrc; needs the package bash-completion
   zsh:   source <(silo-mesh completion zsh)       in ~/.zshrc, after compinit
-  fish:  silo-mesh completion fish > ~/.config/fish/completions/silo-mesh.fish`
+  fish:  silo-mesh completion fish > ~/.config/fish/completions/silo-mesh.fish
+
+The script needs silo-mesh on the PATH.`
 
 /** `describeProgram` returns a fresh copy of all other commands, to which the library adds its own. */
 export function addCompletion(program: Command, describeProgram: () => Command): void {

@@ -55,7 +55,12 @@ async function listDuplicates(context: CommandContext, options: CommonOptions): 
     context.stderr.write(
       '`silo-mesh storage import <file> --dry-run` lists every row that an import has doubled\n',
     )
-  context.stderr.write('correct the items, then: silo-mesh duplicate resolve <storage> <operation-id>\n')
+  context.stderr.write(
+    'a server may still take its deposit back, so wait until each of these is retired or has had a majority for a minute\n',
+  )
+  context.stderr.write(
+    'correct the items of what is still listed, then: silo-mesh duplicate resolve <storage> <operation-id>\n',
+  )
   if (duplicates.some(({ world }) => world !== null))
     context.stderr.write('for a storage in a world, add --world <id>\n')
 }

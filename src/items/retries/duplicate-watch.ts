@@ -1,4 +1,5 @@
 import { LevelNotReachedError, SiloMeshError } from '../../base/model/errors.js'
+import type { Logger } from '../../base/model/logger.js'
 import type { Timer } from '../../base/ports/environment.js'
 import type { RunningTime } from '../../durable/commit/running-time.js'
 import { CellKind } from '../../state/model/cell.js'
@@ -33,6 +34,7 @@ export const MAX_TAKE_BACKS = 256
 
 export interface DuplicateWatchPorts extends TakeBackPorts {
   readonly partitions: ReadonlyMap<string, Partition>
+  readonly logger: Logger
   readonly runningTime: RunningTime
   readonly operationRetentionMs: number
   /** Called when this server has taken a deposit back in full, and when it learns of an unresolved duplicate. */
@@ -62,6 +64,8 @@ export class DuplicateWatch {
   private pass: IterableIterator<Watched> | undefined
   private timer: Timer | undefined
   private takingBack = 0
+  /** The codes of the failures that have been logged. A take-back that succeeds clears them. */
+  private readonly failures = new Set<string>()
   private isStopped = false
 
   constructor(private readonly ports: DuplicateWatchPorts) {
@@ -181,6 +185,7 @@ export class DuplicateWatch {
       watched.isTakingBack = false
       this.takingBack -= 1
       if (!isWritten || this.isStopped) return
+      this.failures.clear()
       const findings = this.examine(watched)
       if (findings.standing.length < 2) this.ports.announce(describeDuplicate(watched, findings, 'reversed'))
     }
@@ -191,6 +196,12 @@ export class DuplicateWatch {
       end(false)
       if (error instanceof LevelNotReachedError) delete watched.askingSinceMs
       if (!(error instanceof SiloMeshError)) throw error
+      if (this.isStopped || this.failures.has(error.code)) return
+      this.failures.add(error.code)
+      this.ports.logger.warn(
+        { storage: watched.storage, operationId: watched.operationId, error },
+        'this server cannot take a duplicate deposit back yet, and keeps trying; do not correct it by hand',
+      )
     })
   }
 

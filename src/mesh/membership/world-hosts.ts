@@ -59,8 +59,8 @@ export class WorldHosts {
   private readonly waiters: (() => void)[] = []
   private timer: Timer | undefined
   private isAtWork = false
-  /** Whether the latest attempt has failed. Only the first of a series is logged. */
-  private isFailing = false
+  /** The codes of the failures since the last success, each of which is logged once. */
+  private readonly failures = new Set<string>()
   private isAsked = false
   private stopped = false
 
@@ -202,18 +202,18 @@ export class WorldHosts {
             changes.splice(0, WRITES_AT_ONCE).map((each) => this.options.store.transact(each)),
           )
         restMs = isAwaited ? LOOK_EVERY_MS : undefined
-        this.isFailing = false
+        this.failures.clear()
       }
     } catch (error) {
       if (!(error instanceof SiloMeshError)) throw error
       restMs = RETRY_MS
       // A missing majority is ordinary while a network starts, and is reported elsewhere.
-      if (!this.isFailing && !this.stopped)
+      if (!this.failures.has(error.code) && !this.stopped)
         this.options.logger[error instanceof NoQuorumError ? 'info' : 'warn'](
           { error },
           'the mesh has not recorded which worlds this server hosts, so no other server can hand one over to it; this server keeps trying',
         )
-      this.isFailing = true
+      this.failures.add(error.code)
     }
     this.isAtWork = false
     for (const resolve of this.waiters.splice(0)) resolve()

@@ -14,6 +14,7 @@ export function createDuplicateWatch(
     host,
     recorder,
     knowsRenames,
+    logger: config.logger,
     partitions: durableState.partitions.byName,
     runningTime: durableState.runningTime,
     operationRetentionMs: config.operationRetentionMs,
@@ -28,7 +29,7 @@ export function createDuplicateWatch(
       else
         config.logger.warn(
           facts,
-          'an operation took effect more than once; correct the items, and call node.duplicates.resolve()',
+          'an operation took effect more than once; if it is still listed after its servers have had a majority for a minute, correct the items, and call node.duplicates.resolve()',
         )
       emitter.emit('duplicateOperation', duplicate)
     },

@@ -366,7 +366,7 @@ export const CHECKS = {
     if (duplicates > 0)
       yield warning(
         `${duplicates} operations took effect more than once`,
-        'Run `silo-mesh duplicate list`, correct the items, and resolve each.',
+        'Run `silo-mesh duplicate list`, which shows each and says how to resolve it.',
       )
   },
 

@@ -1,5 +1,6 @@
 import type { MeshAuditor } from '../../audit/mesh-auditor.js'
 import { NotRunningError } from '../../base/model/errors.js'
+import { NUMBERING_MS } from '../../base/model/timings.js'
 import type { Coalesced } from '../../base/util/coalesced.js'
 import { pause } from '../../base/util/deadline.js'
 import type { GroupGuard } from '../../consensus/group/group-guard.js'
@@ -28,8 +29,6 @@ import type { Readiness } from './readiness.js'
 import type { ReturnedServer } from './returned-server.js'
 import type { StandingReport } from './standing-report.js'
 
-/** The time allowed for a peer's first answer and for a change of incarnation. */
-const NUMBERING_MS = 2_000
 const LOOK_EVERY_MS = 10
 
 /** The parts of a node that `shutDown` stops, in addition to those needed for leaving. */

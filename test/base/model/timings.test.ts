@@ -3,6 +3,7 @@ import t from 'tap'
 import * as timings from '../../../src/base/model/timings.js'
 import { ArrivalHistory } from '../../../src/mesh/gossip/core/failure-detector.js'
 import { DEAD_PHI } from '../../../src/mesh/gossip/gossip-driver.js'
+import { NODE_OPTIONS } from '../../../src/node/config/node-options.js'
 import { TestMesh } from '../../../src/testing/test-mesh.js'
 
 const read = (path: string) => readFileSync(new URL(`../../../../${path}`, import.meta.url), 'utf8')
@@ -42,7 +43,8 @@ t.test('the steps of a stop and of a departure fit into the grace periods', asyn
   const snapshotMs = timings.SUPERVISED_STOP_MS - timings.PACK_AT_STOP_MS
   const departureMs = Object.values(timings.DEPARTURE_STEPS_MS).reduce((sum, ms) => sum + ms)
   t.ok(timings.LAST_SAVES_MS + timings.SUPERVISED_STOP_MS <= timings.STOP_GRACE_MS)
-  t.ok(departureMs + snapshotMs <= timings.DEPARTURE_GRACE_MS, `${departureMs} ms`)
+  const justStartedMs = timings.NUMBERING_MS + NODE_OPTIONS.rejoinGraceMs.default
+  t.ok(justStartedMs + departureMs + snapshotMs <= timings.DEPARTURE_GRACE_MS, `${departureMs} ms`)
 })
 
 t.test('the manual and the files for deployment advise those periods', async (t) => {
