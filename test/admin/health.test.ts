@@ -222,3 +222,8 @@ t.test('advice calls an absence a stop only if it knows that, and a retired serv
   t.strictSame(messagesOf({ b }), ['the absence of b has locked 5 items'])
   t.strictSame(messagesOf({ b, isRetired: true }), [])
 })
+
+t.test('a stopped member gets advice on backups unless it has left a standing report', async (t) => {
+  t.match(advise(facts({ raft: undefined, b: offDuty })), [{ message: /^without b, no backup/ }])
+  t.strictSame(advise(facts({ raft: undefined, b: { ...offDuty, hasStandingReport: true } })), [])
+})

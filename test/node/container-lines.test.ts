@@ -357,6 +357,8 @@ for (const isRebuilt of [true, false])
       mesh.crash('a')
       await restart(isRebuilt)
       t.equal((await mesh.passUntil(node().ledger.sums({ untilMs }))).gaps, isRebuilt ? 0 : 1)
+      const { doubts } = await mesh.passUntil(new Rollbacks(node()).draft({ by: 'hopper', untilMs }, LIMIT))
+      t.equal(doubts[0]!.sinceMs! > untilMs, isRebuilt, 'a rollback says how far the gap reaches')
     },
   )
 

@@ -36,10 +36,11 @@ export function rollbackHandlers(node: MeshNode): Handlers<Routes> {
       for (const place of draft.overfull) await send({ type: 'overfull', ...toWire(place) })
       for (const plan of draft.earlier) await send({ type: 'earlier', ...plan })
       for (const restore of draft.restores) await send({ type: 'restore', ...toWire(restore) })
-      for (const { cause, error, offsetMs, serverId, timeMs } of draft.doubts)
+      for (const { cause, error, offsetMs, serverId, sinceMs, timeMs } of draft.doubts)
         await send({
           type: 'doubt',
           ...toWire({ serverId, cause, timeMs }),
+          ...(sinceMs !== undefined && { since_ms: sinceMs }),
           ...(offsetMs !== undefined && { offset_ms: offsetMs }),
           ...(error !== undefined && { error }),
         })

@@ -93,6 +93,7 @@ export const rollbackRoutes = {
         server_id: v.string(),
         cause: v.string(),
         time_ms: nullableNumber,
+        since_ms: v.optional(v.number()),
         offset_ms: v.optional(v.number()),
         error: v.optional(v.string()),
       }),

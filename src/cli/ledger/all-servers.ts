@@ -1,5 +1,6 @@
 import type { ClientInput } from '../../admin/route.js'
 import type { Given, Routes } from '../../admin/routes.js'
+import { mayBeMachine } from '../../durable/ledger/machines.js'
 import type { CommandContext } from '../../terminal/context.js'
 import { printJson, printTable } from '../../terminal/output.js'
 import { ask, type TimedOptions } from '../commands/common.js'
@@ -38,8 +39,13 @@ export async function showAllLedgers(
   const width = servers.reduce((most, { server_id }) => Math.max(most, server_id.length), 0) + 2
   const display = json ? undefined : await displayOf(context, options)
   for (const entry of entries) await printEntry(context, display, entry, entry.server_id.padEnd(width))
-  if (entries.every(({ type }) => type === 'gap'))
+  if (entries.every(({ type }) => type === 'gap')) {
     context.stderr.write('no matching line on the servers that answered\n')
+    if (mayBeMachine(query.by))
+      context.stderr.write(
+        "a container's latest moves may be listed only after its next save, whereas --sum counts them at once\n",
+      )
+  }
   // A server of version 0.2 does not say whether there are more.
   if (before !== undefined || (left === 0 && pages[0]!.next === undefined))
     context.stderr.write(

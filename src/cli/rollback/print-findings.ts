@@ -100,7 +100,7 @@ export function printDraft(sink: TextSink, findings: Findings, display: ItemDisp
   ])
   if (skipped.some(({ reason }) => reason === 'save'))
     sink.write(
-      'If the player will not return, run `silo-mesh saves settle --player <id>` on that server, and repeat this command. `silo-mesh saves` lists the ids.\n',
+      'An online player or a loaded chunk is saved soon, so add --wait 1m. If a player will not return, run `silo-mesh saves settle --player <id>` on that server, or --world <id> for a chunk, and repeat this command. `silo-mesh saves` lists the ids.\n',
     )
 }
 
@@ -139,7 +139,7 @@ export function printDoubts(sink: TextSink, { doubts }: Findings): void {
     sink.write(
       `warning: servers that have left or were retired may have had lines in this time that no keeper has: ${departed.join(', ')}\n`,
     )
-  for (const { cause, error, offset_ms: offsetMs, server_id, time_ms: timeMs } of doubts) {
+  for (const { cause, error, offset_ms: offsetMs, server_id, since_ms: sinceMs, time_ms: timeMs } of doubts) {
     if (cause === 'departed') continue
     if (cause === 'unreachable' || cause === 'silent' || cause === 'no-ledger') {
       const why = whyUnanswered({ state: cause, ...(error && { error }) })
@@ -153,8 +153,9 @@ export function printDoubts(sink: TextSink, { doubts }: Findings): void {
       cause === 'removed'
         ? `has removed lines from before ${when}`
         : `has a gap in its ledger (${cause}, noticed at ${when})`
+    const span = sinceMs === undefined ? '' : ` between ${isoTime(sinceMs)} and then`
     const known = offsetMs === undefined ? DOUBTS[cause] : describeClock(offsetMs)
-    sink.write(`warning: ${server_id} ${known ?? `${gap}, so operations may be missing`}\n`)
+    sink.write(`warning: ${server_id} ${known ?? `${gap}, so operations${span} may be missing`}\n`)
   }
 }
 

@@ -1,5 +1,5 @@
 import type { StoreGroup } from '../../items/saves/core/store-uses.js'
-import { isAway, isStopped } from './absences.js'
+import { isAway, isOffDuty, isStopped } from './absences.js'
 import type { HealthFacts, PeerFacts } from './health-facts.js'
 
 /** A decision or a change of configuration that would spare trouble later. It has no part in the verdict. */
@@ -21,9 +21,13 @@ export const RESTORED_SAVES: Advice = {
 
 export function advise(facts: HealthFacts): Advice[] {
   if (facts.isRetired) return []
-  return [adviseKeepers(facts), adviseMembers(facts), adviseLinks(facts), adviseTakeOver(facts)].filter(
-    (advice) => advice !== undefined,
-  )
+  return [
+    adviseKeepers(facts),
+    adviseMembers(facts),
+    adviseOffDuty(facts),
+    adviseLinks(facts),
+    adviseTakeOver(facts),
+  ].filter((advice) => advice !== undefined)
 }
 
 /** This is no finding, because the mesh cannot tell a mistake from a game that has a store for each realm. */
@@ -76,6 +80,20 @@ function adviseMembers({ raft, servers }: HealthFacts): Advice | undefined {
     message: `with ${names(stopped)} stopped, the Raft group ${danger}`,
     remedy:
       "Set `role: 'member'` on servers that are often off or are thrown away, so that they have no vote.",
+  }
+}
+
+/** Such a server causes no finding, since players do not miss it, but the operator's tools do. */
+function adviseOffDuty({ servers }: HealthFacts): Advice | undefined {
+  const awaited = servers.filter(
+    (server) => isOffDuty(server) && !server.hasStandingReport && !server.isDisposable,
+  )
+  if (awaited.length === 0) return undefined
+  return {
+    topic: 'members',
+    message: `without ${names(awaited)}, no backup with saves is consistent, and rollbacks and retirements cannot finish`,
+    remedy:
+      'Start every server before such a job, or set `standingReport: true` on those that are often off.',
   }
 }
 

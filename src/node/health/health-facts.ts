@@ -22,6 +22,7 @@ export interface PeerFacts extends MemberStatus {
   /** The servers that it is linked with, if this server can know. */
   readonly linkedWith: readonly string[] | undefined
   readonly isDisposable?: boolean
+  readonly hasStandingReport?: boolean
 }
 
 /** What the verdict, the metrics and the dashboard are all derived from, so that they cannot disagree. */

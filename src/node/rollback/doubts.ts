@@ -31,6 +31,8 @@ export interface Doubt {
   readonly error?: string
   /** The time of the latest such gap. */
   readonly timeMs?: number
+  /** No line before this time is missing, if all such gaps say how far they reach back. */
+  readonly sinceMs?: number
   /** How far its clock is ahead of this server's. */
   readonly offsetMs?: number
 }

@@ -5,7 +5,13 @@ import { inSlices } from '../../base/util/slices.js'
 import { LINE_LAG_MS } from '../../durable/ledger/core/reversals.js'
 import { originIn, type Positions } from '../../durable/ledger/core/spans.js'
 import type { UnsureMoves } from '../../durable/ledger/core/unsure.js'
-import { type LedgerLine, RESTORE_BY, type StoredEntry, type StoredLine } from '../../durable/ledger/entry.js'
+import {
+  type LedgerGap,
+  type LedgerLine,
+  RESTORE_BY,
+  type StoredEntry,
+  type StoredLine,
+} from '../../durable/ledger/entry.js'
 import { mayBeMachine } from '../../durable/ledger/machines.js'
 import { askLedger } from '../../history/ask-ledger.js'
 import { measureOffsetMs, offsetOfCopyMs } from '../../history/clock-offsets.js'
@@ -95,6 +101,14 @@ export class LedgerReading {
     if (!this.doubts.has(cause)) this.doubts.set(cause, { serverId: this.serverId, cause, ...facts })
   }
 
+  /** A gap after the selected time counts too, because it may hide the compensation of a selected withdrawal. */
+  private doubtGap(gap: LedgerGap): void {
+    const { serverId } = this
+    const { sinceMs: sofarMs = 0, timeMs = gap.timeMs } = this.doubts.get(gap.reason) ?? gap
+    const sinceMs = Math.min(sofarMs, gap.sinceMs ?? 0)
+    this.doubts.set(gap.reason, { serverId, cause: gap.reason, timeMs, ...(sinceMs > 0 && { sinceMs }) })
+  }
+
   /** The member has supplied no lines. */
   doubtAbsence({ error, state }: Pick<ServerLedger, 'error' | 'state'>): undefined {
     this.doubt(
@@ -171,7 +185,7 @@ export class LedgerReading {
     const take = (entry: StoredEntry) => {
       if (entry.type !== 'gap') return visit(entry)
       for (const moves of entry.unsure ?? []) this.unsure.set(JSON.stringify(moves), moves)
-      return entry.timeMs >= sinceMs && this.doubt(entry.reason, { timeMs: entry.timeMs })
+      return entry.timeMs >= sinceMs && this.doubtGap(entry)
     }
     for (let before: number | undefined; ; ) {
       const answer = await ask(before)
