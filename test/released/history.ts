@@ -86,7 +86,8 @@ export async function checkSummedLines(t: Test, release: Build, today: Build): P
   )
   await t.rejects(servers.start(release, 'mine', options), { code: 'JOURNAL_FORMAT_UNKNOWN', version: 3 })
   const directory = join(servers.directory, 'mine')
-  for (const name of readdirSync(directory)) if (name.startsWith('ledger-')) rmSync(join(directory, name))
+  for (const name of readdirSync(directory))
+    if (/^ledger-(?!copies)/.test(name)) rmSync(join(directory, name))
   const back = await servers.start(release, 'mine', options)
   t.equal(back.storage('vault').quantity(SWORD), 1n, 'without the ledger, it opens the directory')
 }

@@ -29,7 +29,7 @@ export function createDuplicateWatch(
       else
         config.logger.warn(
           facts,
-          'an operation took effect more than once; if it is still listed after its servers have had a majority for a minute, correct the items, and call node.duplicates.resolve()',
+          'an operation took effect more than once; once none of its servers can take it back any more (see "Retries" in docs/reference/consistency.md), correct the items, and call node.duplicates.resolve()',
         )
       emitter.emit('duplicateOperation', duplicate)
     },

@@ -93,7 +93,7 @@ function adviseOffDuty({ servers }: HealthFacts): Advice | undefined {
     topic: 'members',
     message: `without ${names(awaited)}, no backup with saves is consistent, and rollbacks and retirements cannot finish`,
     remedy:
-      'Start every server before such a job, or set `standingReport: true` on those that are often off.',
+      'Start every server before such a job, or see "Servers that are often off" in docs/operations/planning.md.',
   }
 }
 

@@ -7,7 +7,7 @@ import { InvalidArgumentError } from '../../../src/base/model/errors.js'
 import { silentLogger } from '../../../src/base/model/logger.js'
 import { collect } from '../../../src/cli/commands/common.js'
 import { checkActor, type LedgerEntry, type LedgerLine } from '../../../src/durable/ledger/entry.js'
-import { readLedger } from '../../../src/durable/ledger/file-store.js'
+import { FileStore, readLedger } from '../../../src/durable/ledger/file-store.js'
 import {
   Ledger,
   type LedgerHome,
@@ -391,6 +391,19 @@ t.test('a flush writes its lines although a sync has waited for the disk before 
   ledger.record(line(1))
   t.equal(await home.run(ledger.flush().then(() => ledger.hasUnwritten)), false)
   await home.run(Promise.all(earlier))
+})
+
+t.test('flushes that wait together share one write, although lines keep coming', async (t) => {
+  const home = new Home()
+  await home.open()
+  const { append } = FileStore.prototype
+  const appends = t.capture(FileStore.prototype, 'append', function (this: FileStore, entries, options) {
+    home.ledger.record(line(1))
+    return append.call(this, entries, options)
+  })
+  home.ledger.record(line(0))
+  const flushes = Promise.all(Array.from({ length: 20 }, () => home.ledger.flush()))
+  t.equal(await home.run(flushes.then(() => appends().length).finally(appends.restore)), 1)
 })
 
 t.test('a gap reaches back to the first waiting line that cannot be rebuilt', async (t) => {
