@@ -37,6 +37,8 @@ const ROWS: Readonly<Record<string, Load>> = {
 }
 /** Below this share of the due work, the machine was too busy, and the thread's share is too low. */
 const FULL_PACE = 0.9
+/** The warm-up begins with the rush, when all players have just logged in. */
+const RUSH_SECONDS = 6
 
 const LABELS = {
   thread_percent: "% of the game's thread",
@@ -47,6 +49,8 @@ const LABELS = {
   seen_p99_ms: 'the same, 99th percentile',
   saved_p50_ms: 'ms until a move is saved, median',
   saved_p99_ms: 'the same, 99th percentile',
+  rush_seen_p99_ms: 'ms until a player sees a move right after the logins, 99th percentile',
+  rush_saved_p99_ms: 'the same until it is saved',
   open_p50_ms: 'ms until a new window can be used, median',
   open_p99_ms: 'the same, 99th percentile',
   vault_takes_waited_percent: '% of the takes from vaults that leave their turn',
@@ -171,7 +175,10 @@ async function playRows(
   const rows: Figures[] = []
   for (const load of loads) {
     await onAll((server) => server.ask('begin', load))
-    await onAll((server) => server.ask('play', rows.length === 0 ? 2 * seconds : seconds))
+    const warmUpSeconds = rows.length === 0 ? 2 * seconds : seconds
+    const rushSeconds = Math.min(RUSH_SECONDS, warmUpSeconds)
+    const rush = await onAll((server) => server.ask('play', rushSeconds))
+    await onAll((server) => server.ask('play', warmUpSeconds - rushSeconds))
     const [beganMs, databaseMs] = [performance.now(), databaseCpuMs?.() ?? 0]
     const runs = await onAll((server) => server.ask('play', seconds))
     const database = databaseCpuMs && (databaseCpuMs() - databaseMs) / (performance.now() - beganMs)
@@ -181,6 +188,7 @@ async function playRows(
       runs.reduce((all, run) => all + read(run), 0)
     const [seenMs, openedMs] = [runs.flatMap((run) => run.seenMs), runs.flatMap((run) => run.openedMs)]
     const savedMs = runs.flatMap((run) => run.savedMs)
+    const [rushSeenMs, rushSavedMs] = [rush.flatMap((run) => run.seenMs), rush.flatMap((run) => run.savedMs)]
     rows.push({
       thread_percent: (100 * sum(({ thread }) => thread)) / runs.length,
       ...(database !== undefined && {
@@ -200,6 +208,8 @@ async function playRows(
         refused: sum(({ refused }) => refused),
       }),
       ...(savedMs.length > 0 && { saved_p50_ms: median(savedMs), saved_p99_ms: percentile(savedMs, 0.99) }),
+      ...(rushSeenMs.length > 0 && { rush_seen_p99_ms: percentile(rushSeenMs, 0.99) }),
+      ...(rushSavedMs.length > 0 && { rush_saved_p99_ms: percentile(rushSavedMs, 0.99) }),
       ...(openedMs.length > 0 && { open_p50_ms: median(openedMs), open_p99_ms: percentile(openedMs, 0.99) }),
       statements_per_s: sum(({ statementsASecond }) => statementsASecond) / runs.length,
       pace: sum(({ pace }) => pace) / runs.length,
