@@ -822,26 +822,28 @@ t.test("a full disk leaves no empty file for each attempt at a machine's line", 
   t.same(await home.all(HOPPER), [line(0, HOPPER), line(2, HOPPER)])
 })
 
-t.test('lines gather for as long as the setting says, unless they fill a block', async (t) => {
+t.test('lines gather for 50 ms, unless a beat has gathered them', async (t) => {
   const home = new Home()
-  await home.open({ gatherMs: 200 })
+  const beat = { isBusy: false }
+  await home.open({ beat })
   const waitsAfter = async (delayMs: number) => {
     await home.run(new Promise<void>((resolve) => home.turns.after(delayMs, resolve)))
     return home.ledger.hasUnwritten
   }
   home.record(0, 3)
-  t.same([await waitsAfter(190), await waitsAfter(20)], [true, false])
-  home.record(3, 1_000)
+  t.same([await waitsAfter(40), await waitsAfter(20)], [true, false])
+  beat.isBusy = true
+  home.record(3, 6)
   t.notOk(await waitsAfter(10))
 })
 
 t.test('a search that ends before the restart shows the gap of lines that were gathering', async (t) => {
   const home = new Home()
-  await home.open({ gatherMs: 200 })
+  await home.open({ holdsLines: true })
   await home.written(60_000, 60_001)
   home.record(60_100, 60_101)
   home.crash(false)
-  await home.open({ gatherMs: 200 })
+  await home.open({ holdsLines: true })
   for (const paging of [{}, { limit: 10 }]) {
     t.same(told(await home.all({ ...paging, untilMs: 62_000 })), [60_000, 'crash'])
     t.same(await home.all({ ...paging, untilMs: 50_000 }), [])
