@@ -9,6 +9,8 @@ import { decodeTuple } from '../../src/base/codec/safe-cbor.js'
 import type { WireTuple, WireValue } from '../../src/base/codec/wire-value.js'
 import { STATE_MACHINE_LIMITS } from '../../src/consensus/kv/limits.js'
 import { decodeLine, encodeLines } from '../../src/durable/ledger/lines.js'
+import { Patience } from '../../src/mesh/gossip/core/patience.js'
+import type { Peer } from '../../src/mesh/gossip/core/peer.js'
 import {
   positionsFromTuple,
   positionsRequestFromTuple,
@@ -20,6 +22,7 @@ import { encodeHello, encodeHelloMessage, type Hello } from '../../src/mesh/link
 import { helloProof, type Role } from '../../src/mesh/link/proof.js'
 import { encodeDelta } from '../../src/state/codec/delta-encoder.js'
 import { type Cell, CellKind, type Delta, type ObjectValue } from '../../src/state/model/cell.js'
+import { foldedEventFromValue, foldedEventToValue } from '../../src/state/model/folded-event.js'
 import { Partition } from '../../src/state/partition/partition.js'
 import { ROOT } from '../project.js'
 
@@ -179,6 +182,32 @@ t.test('vectors: deltas and checksums', async (t) => {
     partition.writeAs('other@1')
     t.equal(partition.merge(delta), 'applied')
     t.equal(partition.replica(delta.replica)!.checksum, checksum)
+  }
+})
+
+t.test('vectors: the event of a folded replica', async (t) => {
+  const [event, folded] = [CellKind.event, CellKind.foldedEvent].map((kind) => {
+    const cells: CellVector[] = VECTORS.deltas.flatMap(({ delta }: { delta: Delta }) => delta.cells)
+    return revive(cells.find((cell) => cell.kind === kind)!.value) as ObjectValue
+  })
+  const written = { writer: VECTORS.deltas[1].delta.replica, number: 5, value: event }
+  t.same(foldedEventFromValue(folded!), written)
+  t.same(foldedEventToValue(event!, written.writer, written.number), folded)
+})
+
+t.test('vectors: patience', async (t) => {
+  const sent: string[] = []
+  const peer = { link: { sendControl: (bytes: Uint8Array) => sent.push(hex(bytes)) } } as unknown as Peer
+  const ports = { beat: { isBusy: () => true, flush: () => undefined }, uniform: () => 0 }
+  const patience = new Patience(ports as never, new Map([['b', peer]]), { release: () => undefined } as never)
+  const partition = new Partition('')
+  partition.writeAs('a@1')
+  patience.review(partition)
+  patience.suspend()
+  for (const { bytes, is_patient } of VECTORS.patience) {
+    t.equal(sent.shift(), bytes)
+    patience.onMessage(peer, decodeTuple(unhex(bytes)))
+    t.equal(peer.isPatient, is_patient)
   }
 })
 

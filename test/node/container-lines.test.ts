@@ -1,9 +1,12 @@
 import t, { type Test } from 'tap'
 import { WriteGroup } from '../../src/durable/commit/write-group.js'
 import type { LedgerLine } from '../../src/durable/ledger/entry.js'
+import { LineCounts } from '../../src/durable/ledger/line-counts.js'
+import { Machines } from '../../src/durable/ledger/machines.js'
 import { newestOf } from '../../src/durable/ledger/store.js'
 import { HELD_MS, MAX_MOVES_OF_SUM } from '../../src/durable/ledger/summed-lines.js'
 import { type ItemCounts, type MeshNode, memorySaves, plainInventory } from '../../src/index.js'
+import { ContainerLines } from '../../src/items/storage/container-lines.js'
 import { HeldLines, MAX_HELD_LINES } from '../../src/items/storage/held-lines.js'
 import { coreOf } from '../../src/node/internals.js'
 import { type RollbackRequest, Rollbacks } from '../../src/node/rollback/rollbacks.js'
@@ -362,27 +365,61 @@ for (const isRebuilt of [true, false])
     },
   )
 
+const HOPPER_LINE = {
+  type: 'deposit',
+  outcome: 'durable',
+  group: 0,
+  storage: 'vault',
+  item: ORE,
+  amount: 1n,
+  by: 'hopper',
+  scopes: ['world:w'],
+  marks: ['m'],
+}
+
 /** Offers deposits of one item to `HeldLines`, as its driver does. */
 function heldLines() {
   const written: [timeMs: number, amount: bigint][] = []
   const lines = new HeldLines(({ amount, timeMs }) => written.push([timeMs, amount]))
   const group = new WriteGroup()
-  const fields = {
-    type: 'deposit',
-    storage: 'vault',
-    item: ORE,
-    amount: 1n,
-    by: 'hopper',
-    scopes: ['world:w'],
-    marks: ['m'],
-  }
   let number = 0
   const move = (timeMs: number, namesRevision = 0) => {
-    const line = { ...fields, timeMs } as unknown as LedgerLine
+    const line = { ...HOPPER_LINE, timeMs } as unknown as LedgerLine
     return lines.hold(lines.trackOf(line, true)!, { line, group, number: number++, namesRevision })
   }
   return { move, written, save: (below: number) => lines.sumBelow('world:w', below) }
 }
+
+t.test('a snapshot first writes the held lines that could not be rebuilt from it', async (t) => {
+  const written: unknown[] = []
+  const keptScopes = new Set(['world:kept', 'world:given-up'])
+  const names = { revision: 0 }
+  const ledger = {
+    counts: new LineCounts(),
+    machines: new Machines(),
+    flush: async () => void written.push('flush'),
+    heldLines: () => [],
+    secureHeldLines: async () => undefined,
+  }
+  const lines = new ContainerLines({
+    ledger,
+    names,
+    checkpoints: { nextNumber: 1, markBefore: (scope) => ({ isKept: keptScopes.has(scope) }) as never },
+    environment: { clock: {}, scheduler: { after: () => ({}) } } as never,
+    write: ({ by }) => written.push(by),
+  })
+  for (const by of ['kept', 'given-up']) {
+    ledger.machines.attach(by)
+    const line = { ...HOPPER_LINE, by, scopes: [`world:${by}`], timeMs: 1_000 }
+    t.ok(lines.holds(line as unknown as LedgerLine, new WriteGroup()))
+  }
+  keptScopes.delete('world:given-up')
+  await ledger.secureHeldLines()
+  t.same(written.splice(0), ['given-up', 'flush'], 'the undo log has given up the moves of one chunk')
+  names.revision += 1
+  await ledger.secureHeldLines()
+  t.same(written, ['kept', 'flush'], 'an item has been renamed')
+})
 
 t.test('a sum ends at its save and at a rename', async (t) => {
   const { move, save, written } = heldLines()
