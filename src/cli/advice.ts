@@ -3,6 +3,8 @@ const ADVICE: Readonly<Record<string, string>> = {
   NO_QUORUM:
     'Nothing has changed. `silo-mesh raft peers` shows who is missing; deposits and withdrawals go on meanwhile. ' +
     'If a majority of the voters is gone for good: `silo-mesh raft recover --help`.',
+  READ_LEVEL_NOT_REACHED:
+    'This command needs answers from other servers. Start or reconnect those that `silo-mesh members` does not show as alive, and repeat it.',
   OUTCOME_UNKNOWN:
     'The operation may have happened, or may still happen. Check with `silo-mesh anchor list` or `transfer list`, or repeat a create with ' +
     '--id and the id above: it takes effect once.',

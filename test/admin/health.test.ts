@@ -169,6 +169,15 @@ t.test('advice follows from what a stop has cost', async (t) => {
   t.match(advise(facts({ b: stopped, c: dead })), [{ message: /with b stopped.* no majority/ }])
 })
 
+t.test('a stopped member gets advice if backups and rollbacks would wait for it', async (t) => {
+  const raft = { leader: 'a', peers: voters('a') }
+  t.match(advise(facts({ raft, b: offDuty })), [
+    { message: /^without b, no backup with saves is consistent/ },
+  ])
+  t.same(advise(facts({ raft, b: { ...offDuty, hasStandingReport: true } })), [])
+  t.same(advise(facts({ raft, b: { ...offDuty, isDisposable: true } })), [])
+})
+
 t.test('a mesh that depends on its only listener gets advice', async (t) => {
   const dialler = { address: '', linkedWith: ['a'] }
   t.match(advise(facts({ b: dialler, c: dialler })), [{ topic: 'links', message: /^only a listens/ }])

@@ -1,11 +1,13 @@
 import { writeFile } from 'node:fs/promises'
 import t from 'tap'
 import { labelOf } from '../../src/base/model/items/item-label.js'
+import { printDoubts } from '../../src/cli/rollback/print-findings.js'
 import { coreOf } from '../../src/node/internals.js'
+import { LoopbackMesh } from '../node/loopback-mesh.js'
 import { until } from '../until.js'
 import { temporaryDirectory } from './harness.js'
 import { Running } from './running.js'
-import { servedAlone, servedThree } from './served.js'
+import { serve, servedAlone, servedThree } from './served.js'
 
 const STEVE = { by: 'player:steve' }
 const FILLING = `lore=["${'x'.repeat(2_000)}"]`
@@ -153,7 +155,7 @@ t.test('rollback: skips what a save can undo, or waits for the save', async (t) 
   const words = ['rollback', '--by', 'steve', '--since', '1h', '--yes']
   t.match(await run(words), {
     exitCode: 75,
-    stdout: /Skipped for now[\s\S]*-8 .*a save can still undo it/,
+    stdout: /Skipped for now[\s\S]*-8 .*a save can still undo it[\s\S]*add --wait 1m.*saves settle --player/,
     stderr: /To finish later: silo-mesh rollback --by steve --since \S+Z --until \S+Z\n/,
   })
   node.storage('chest').deposit('diamond', 1, STEVE)
@@ -183,4 +185,33 @@ t.test('rollback: lists the moves that a save may have undone in a gap', async (
     stdout: /Left out, because a save may have undone[\s\S]*vault .*-8[\s\S]*Nothing has changed/,
     stderr: /has a gap in its ledger \(overload/,
   })
+})
+
+t.test('rollback: says from when until when a crash may have lost lines', async (t) => {
+  const gap = { server_id: 'a', cause: 'crash', since_ms: 60_000, time_ms: 120_000 }
+  const lines: string[] = []
+  printDoubts({ write: (line: string) => void lines.push(line) }, { doubts: [gap] } as never)
+  t.match(lines[0], /operations from 1970-01-01T00:01:00\S*Z until 1970-01-01T00:02:00\S*Z may be missing/)
+})
+
+t.test('rollback: says what to do if the only voter runs, but most servers do not', async (t) => {
+  const member = { role: 'member' } as const
+  const { a, b, c } = await new LoopbackMesh(t).linked({
+    a: { found: true, ledger: {} },
+    b: member,
+    c: member,
+  })
+  const { run } = await serve(a)
+  await until(() => a.raft.view()?.role, { is: 'leader' })
+  await Promise.all([b.stop(), c.stop()])
+  t.match(await run(['rollback', '--by', 'steve', '--since', '1h', '--yes', '--timeout-ms', '2000']), {
+    exitCode: 75,
+    stderr: /1 of 2 servers have answered[\s\S]*`silo-mesh members` does not show as alive/,
+  })
+})
+
+t.test("ledger: says that a container's latest moves may be missing, but not a player's", async (t) => {
+  const { run } = await servedAlone(t)
+  t.match((await run(['ledger', '--all', '--by', 'machine:pump'])).stderr, /only after its next save/)
+  t.notMatch((await run(['ledger', '--all', '--by', 'steve'])).stderr, /next save/)
 })

@@ -56,10 +56,10 @@ async function listDuplicates(context: CommandContext, options: CommonOptions): 
       '`silo-mesh storage import <file> --dry-run` lists every row that an import has doubled\n',
     )
   context.stderr.write(
-    'a server may still take its deposit back, so wait until each of these is retired or has had a majority for a minute, and the list has stopped shrinking\n',
+    'a server may still take a doubled deposit back by itself, so first wait until each listed server is retired or has had a majority for a minute, and until this list has stopped shrinking\n',
   )
   context.stderr.write(
-    'correct the items of what is still listed, then: silo-mesh duplicate resolve <storage> <operation-id>\n',
+    'then correct the items of what is still listed, and run: silo-mesh duplicate resolve <storage> <operation-id>\n',
   )
   if (duplicates.some(({ world }) => world !== null))
     context.stderr.write('for a storage in a world, add --world <id>\n')

@@ -153,7 +153,7 @@ export function printDoubts(sink: TextSink, { doubts }: Findings): void {
       cause === 'removed'
         ? `has removed lines from before ${when}`
         : `has a gap in its ledger (${cause}, noticed at ${when})`
-    const span = sinceMs === undefined ? '' : ` between ${isoTime(sinceMs)} and then`
+    const span = sinceMs === undefined ? '' : ` from ${isoTime(sinceMs)} until ${when}`
     const known = offsetMs === undefined ? DOUBTS[cause] : describeClock(offsetMs)
     sink.write(`warning: ${server_id} ${known ?? `${gap}, so operations${span} may be missing`}\n`)
   }

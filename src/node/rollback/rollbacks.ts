@@ -1,4 +1,4 @@
-import { InvalidArgumentError, NotFoundError, ReadLevelNotReachedError } from '../../base/model/errors.js'
+import { InvalidArgumentError, NotFoundError } from '../../base/model/errors.js'
 import type { Lock } from '../../base/model/lock.js'
 import { checkStorageId } from '../../base/model/names.js'
 import type { Limit } from '../../base/util/deadline.js'
@@ -212,14 +212,7 @@ export class Rollbacks {
     await store.barrier(options)
     const nowMs = core.environment.clock.wallMs()
     const index = new PlanIndex(store, nowMs)
-    await core
-      .read(this.shared, { level: 'QUORUM', ...options }, () => undefined)
-      .catch((error: unknown) => {
-        if (error instanceof ReadLevelNotReachedError)
-          error.message +=
-            '. A rollback needs a majority of the servers: start those that `silo-mesh members` shows as away'
-        throw error
-      })
+    await core.read(this.shared, { level: 'QUORUM', ...options }, () => undefined)
     const { states } = index
     for (const id of new Set([...states.keys(), ...begunRollbacks(this.node, nowMs)])) {
       const records = new PlanRecords(this.node, id)

@@ -210,7 +210,8 @@ export class IdleRights {
       if (storage.isGone || !isStorage(storage) || sleepers.isIdle(storage) || !this.receiverFor(storage))
         continue
       const { size } = storage.entries
-      // Most storages are in use on other servers. Skipping one counts as both looks below, so that the game gets the saved time.
+      // Most storages are in use on other servers, and need no look. Skipping one still costs as much as sampling and scanning
+      // its entries would, because the sweep would otherwise spend the saved time on further storages.
       if (size <= SAMPLED_KINDS && !this.hasRights(storage)) {
         yield 2 * size
         continue
