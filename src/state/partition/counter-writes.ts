@@ -1,5 +1,7 @@
+import type { ReplicaId } from '../../base/model/identity.js'
 import type { CounterCell } from '../model/cell.js'
 import type { Fold } from '../model/fold.js'
+import type { Quantity } from '../model/rights.js'
 import type { CellRow, EntryRow } from '../model/rows.js'
 import type { CellTable } from '../table/cell-table.js'
 import { hasPassed } from '../table/counter-cells.js'
@@ -39,7 +41,8 @@ export class CounterWrites {
     const hasFolded = self !== undefined && self.folds.length > 0
     if (takesOver || (hasFolded && (cell.value.granted.length > 0 || cell.value.passed)))
       this.foldWork.add(entry)
-    const hasClaims = own !== undefined && table.counters.grants(row).some(([, amount]) => amount < 0)
+    // A fold can void a claim, even one that was still on its way to the journal.
+    const hasClaims = own !== undefined && (makesClaim(own) || table.counters.grants(row).some(isClaim))
     const isPassed = hasPassed(cell.value) || table.counters.hasPassed(row)
     if (isPassed) state.awaitedAt = Math.max(state.awaitedAt, cell.number)
     const mayChangeWhatCounts = takesOver || state.coveredBy.length > 0 || this.folds.hasLeaving
@@ -74,6 +77,14 @@ export class CounterWrites {
     this.recount.around(entry, () => this.table.setCounter(row, number, value), own)
     if (own) this.changedHere(entry)
   }
+}
+
+function makesClaim({ granted }: OwnChange): boolean {
+  return granted !== undefined && [...granted].some(isClaim)
+}
+
+function isClaim([, amount]: readonly [ReplicaId, Quantity]): boolean {
+  return amount < 0
 }
 
 /** Whether a fold came after one number of its replica, and before another one. */

@@ -116,6 +116,23 @@ t.test('claims that a fold or a page unites stay within those integers', async (
   t.same(splitGrants(value, { inMainCell: 1, onPage: 8 }, pages).changed, new Map([[2, granted]]))
 })
 
+t.test('a claim that a fold voids on its way to the journal leaves no rights behind', async (t) => {
+  const former = new Replica('a@1').write((own, entry) => own.deposit(entry, 10))
+  const heir = new Replica('b@1').hear(former).fold('a@1')
+  const present = new Replica('a@3').hear(former)
+  present.rights.step(100)
+  present.hear(heir).flush()
+  t.same([present.partition.own.rights(present.entry), present.held('b@1')], [0, 10])
+
+  const [first, second] = ['a@1', 'a@2'].map((replica) =>
+    new Replica(replica).write((own, entry) => own.deposit(entry, 2n ** 53n)),
+  )
+  const third = new Replica('a@3').hear(first!, second!)
+  third.rights.step(100)
+  third.hear(second!.hear(first!).fold('a@1')).flush().fold('a@2')
+  t.equal(third.partition.own.rights(third.entry), 2n ** 54n, 'nor do two claims that it unites')
+})
+
 t.test('a former replica that received rights and left no write', async (t) => {
   const donor = new Replica('b@1').write((own, entry) => own.deposit(entry, 5))
   donor.write((own, entry) => own.grant(entry, 'a@1', 3))
