@@ -210,18 +210,26 @@ t.test('a stop or a power cut at any moment of a beat neither doubles nor loses 
   }
 })
 
-t.test('the ledger has every saved move, at whichever moment of a beat the server is killed', async (t) => {
+t.test('the ledger has every saved move, whenever a quiet or busy server is killed', async (t) => {
   const options = { beats: true, ledger: {}, rejoinGraceMs: 100 }
   const { d, logIn, mesh, play } = await network(t, options)
   let player = d
-  for (const afterMs of [0, 20, 40, 60, 80]) {
-    await play(16, [player])
+  for (const [ticks, afterMs] of [
+    [1, 10],
+    [16, 0],
+    [16, 20],
+    [16, 40],
+    [16, 60],
+    [16, 80],
+  ] as const) {
+    await play(ticks - 1, [player])
+    player.move()
     await mesh.pass(afterMs)
     mesh.crash('d')
     const node = await mesh.start('d', options)
     await mesh.passUntil(node.flush('STRONG'))
     player = await logIn(node, 'd')
     const { sums } = await mesh.passUntil(node.ledger.sums({ storage: 'd' }))
-    t.equal(Number(sums[0]!.net), 1_000 - player.bag[ORE], `after ${afterMs} ms`)
+    t.equal(Number(sums[0]!.net), 1_000 - player.bag[ORE], `${afterMs} ms after move ${ticks}`)
   }
 })

@@ -1,4 +1,4 @@
-import type { LedgerEntry } from './entry.js'
+import type { LedgerEntry, LedgerLine } from './entry.js'
 
 /** A transfer, a declared machine, or anything that is named after its position, like `hopper:12,65,-3`. */
 const MACHINE_NAME = /^(?:transfer$|(?:transfer|container|machine):)|\d,-?\d+,-?\d+\)?$/
@@ -44,12 +44,17 @@ export class Machines {
    * only if the name proves that the original did too. A line with a player's scope is the player's, whatever its bag is called.
    */
   wrote(entry: LedgerEntry): boolean {
-    if (entry.type === 'gap' || entry.scopes?.some((scope) => scope.startsWith(PLAYER))) return false
+    if (entry.type === 'gap' || isOfPlayer(entry)) return false
     const isReversal = entry.undoes !== undefined || entry.type === 'settlement'
     return isReversal
       ? isMachineName((entry.undoes ?? entry).by)
       : this.has(entry.by) || this.claimed.has(entry)
   }
+}
+
+/** Whether the move belongs to a player's save. */
+export function isOfPlayer({ scopes }: LedgerLine): boolean {
+  return scopes?.some((scope) => scope.startsWith(PLAYER)) ?? false
 }
 
 /** Whether a selection by this actor, or by none, can match lines of machines. */

@@ -822,19 +822,46 @@ t.test("a full disk leaves no empty file for each attempt at a machine's line", 
   t.same(await home.all(HOPPER), [line(0, HOPPER), line(2, HOPPER)])
 })
 
-t.test('lines gather for 50 ms, unless a beat has gathered them', async (t) => {
-  const home = new Home()
-  const beat = { isBusy: false }
-  await home.open({ beat })
-  const waitsAfter = async (delayMs: number) => {
-    await home.run(new Promise<void>((resolve) => home.turns.after(delayMs, resolve)))
-    return home.ledger.hasUnwritten
+t.test("lines gather for 50 ms, except a player's moves and undos on a node with beats", async (t) => {
+  const ofPlayer = { scopes: ['player:steve'] }
+  const cases: [hasBeats: boolean, rest: Partial<LedgerLine>, gathers: boolean][] = [
+    [true, ofPlayer, false],
+    [true, { undoes: { by: 'hopper', timeMs: 900 } }, false],
+    [true, { ...ofPlayer, outcome: 'refused', code: 'INSUFFICIENT_RIGHTS' }, true],
+    [true, { scopes: ['world:w'] }, true],
+    [false, ofPlayer, true],
+  ]
+  for (const [hasBeats, rest, gathers] of cases) {
+    const home = new Home()
+    await home.open({ hasBeats })
+    const waitsAfter = async (delayMs: number) => {
+      await home.run(new Promise<void>((resolve) => home.turns.after(delayMs, resolve)))
+      return home.ledger.hasUnwritten
+    }
+    home.ledger.record(line(0))
+    home.ledger.record(line(1, rest))
+    t.same([await waitsAfter(40), await waitsAfter(20)], [gathers, false], JSON.stringify({ hasBeats, rest }))
   }
-  home.record(0, 3)
-  t.same([await waitsAfter(40), await waitsAfter(20)], [true, false])
-  beat.isBusy = true
-  home.record(3, 6)
-  t.notOk(await waitsAfter(10))
+})
+
+t.test('a flush ends although lines keep being missed', async (t) => {
+  const home = new Home()
+  await home.open()
+  const { append } = FileStore.prototype
+  const appends = t.capture(FileStore.prototype, 'append', function (this: FileStore, entries, options) {
+    if (appends.calls.length < 100) home.ledger.miss('overload', 1)
+    return append.call(this, entries, options)
+  })
+  home.ledger.record(line(0))
+  t.equal(
+    await home.run(
+      home.ledger
+        .flush()
+        .then(() => appends().length)
+        .finally(appends.restore),
+    ),
+    1,
+  )
 })
 
 t.test('a search that ends before the restart shows the gap of lines that were gathering', async (t) => {
