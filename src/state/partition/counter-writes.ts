@@ -1,7 +1,5 @@
-import type { ReplicaId } from '../../base/model/identity.js'
 import type { CounterCell } from '../model/cell.js'
 import type { Fold } from '../model/fold.js'
-import type { Quantity } from '../model/rights.js'
 import type { CellRow, EntryRow } from '../model/rows.js'
 import type { CellTable } from '../table/cell-table.js'
 import { hasPassed } from '../table/counter-cells.js'
@@ -41,16 +39,26 @@ export class CounterWrites {
     const hasFolded = self !== undefined && self.folds.length > 0
     if (takesOver || (hasFolded && (cell.value.granted.length > 0 || cell.value.passed)))
       this.foldWork.add(entry)
-    // A fold can void a claim, even one that was still on its way to the journal.
-    const hasClaims = own !== undefined && (makesClaim(own) || table.counters.grants(row).some(isClaim))
+    const hasClaims = own !== undefined && table.counters.grants(row).some(([, amount]) => amount < 0)
     const isPassed = hasPassed(cell.value) || table.counters.hasPassed(row)
     if (isPassed) state.awaitedAt = Math.max(state.awaitedAt, cell.number)
+    const isRedirected = own !== undefined && this.mayBeRedirected(own)
     const mayChangeWhatCounts = takesOver || state.coveredBy.length > 0 || this.folds.hasLeaving
     if (before === cell.number) this.restore(entry, row, cell)
-    else if (mayChangeWhatCounts || isPassed || hasClaims || own?.changesLists)
+    else if (mayChangeWhatCounts || isPassed || hasClaims || isRedirected || own?.changesLists)
       this.countAgain(entry, row, cell, own)
     else if (own) table.setCounter(row, cell.number, cell.value)
     else this.merge(entry, row, cell)
+  }
+
+  /**
+   * A fold can redirect or void a grant that is still on its way to the journal. Every claim counts, because a retirement may
+   * have ended meanwhile, after which its fold is forgotten.
+   */
+  private mayBeRedirected({ granted }: OwnChange): boolean {
+    if (granted === undefined) return false
+    for (const [receiver, amount] of granted) if (amount < 0 || this.folds.isFolded(receiver)) return true
+    return false
   }
 
   private merge(entry: EntryRow, row: CellRow, cell: CounterCell): void {
@@ -77,14 +85,6 @@ export class CounterWrites {
     this.recount.around(entry, () => this.table.setCounter(row, number, value), own)
     if (own) this.changedHere(entry)
   }
-}
-
-function makesClaim({ granted }: OwnChange): boolean {
-  return granted !== undefined && [...granted].some(isClaim)
-}
-
-function isClaim([, amount]: readonly [ReplicaId, Quantity]): boolean {
-  return amount < 0
 }
 
 /** Whether a fold came after one number of its replica, and before another one. */

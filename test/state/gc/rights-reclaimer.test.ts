@@ -133,6 +133,37 @@ t.test('a claim that a fold voids on its way to the journal leaves no rights beh
   t.equal(third.partition.own.rights(third.entry), 2n ** 54n, 'nor do two claims that it unites')
 })
 
+t.test(
+  'a voided claim leaves no rights although its fold is forgotten before the write is durable',
+  async (t) => {
+    const former = new Replica('a@1').write((own, entry) => own.deposit(entry, 10))
+    const heir = new Replica('b@1').hear(former).fold('a@1')
+    const present = new Replica('a@3').hear(former)
+    const { entry, partition } = present
+    present.rights.step(100)
+    present.hear(heir)
+    const claim = partition.prepareFlush(10_000)!
+    partition.folds.gone.retired.set('a', 'a@1')
+    partition.forgetRetired('a@1')
+    partition.removeDropped(Number.POSITIVE_INFINITY)
+    partition.completeFlush(claim)
+    t.same([partition.own.rights(entry), present.held('b@1')], [0, 10])
+  },
+)
+
+t.test('a grant that an own fold cancels on its way to the journal keeps its rights here', async (t) => {
+  const former = new Replica('a@1').write((own, entry) => own.deposit(entry, 10))
+  const present = new Replica('a@2').hear(former).write((own, entry) => own.deposit(entry, 10))
+  const { entry, partition } = present
+  new FoldWriter(partition).begin('a@1')
+  const fold = partition.prepareFlush(10_000)!
+  partition.own.deposit(entry, 1)
+  partition.own.seal()
+  partition.own.grant(entry, 'a@1', 4)
+  partition.completeFlush(fold)
+  t.same([present.flush().held('a@2'), partition.own.rights(entry)], [21, 21])
+})
+
 t.test('a former replica that received rights and left no write', async (t) => {
   const donor = new Replica('b@1').write((own, entry) => own.deposit(entry, 5))
   donor.write((own, entry) => own.grant(entry, 'a@1', 3))
