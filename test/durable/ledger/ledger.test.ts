@@ -864,6 +864,22 @@ t.test('a flush ends although lines keep being missed', async (t) => {
   )
 })
 
+t.test('a close keeps the lines and gaps that arrive while it writes', async (t) => {
+  const home = new Home()
+  await home.open()
+  const { append } = FileStore.prototype
+  const appends = t.capture(FileStore.prototype, 'append', function (this: FileStore, entries, options) {
+    appends.restore()
+    home.ledger.record(line(1))
+    home.ledger.miss('overload', 1)
+    return append.call(this, entries, options)
+  })
+  home.ledger.record(line(0))
+  await home.run(home.ledger.close())
+  await home.open()
+  t.match(await home.all(), [line(0), line(1), { reason: 'overload', missing: 1 }])
+})
+
 t.test('a search that ends before the restart shows the gap of lines that were gathering', async (t) => {
   const home = new Home()
   await home.open({ holdsLines: true })
