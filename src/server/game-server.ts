@@ -1,4 +1,10 @@
-import { ConfigError, DisposableError, InvalidArgumentError } from '../base/model/errors.js'
+import {
+  ConfigError,
+  DisposableError,
+  InvalidArgumentError,
+  SaveCallbackError,
+  SiloMeshError,
+} from '../base/model/errors.js'
 import { requireKnownOptions } from '../base/model/options.js'
 import { CLOSE_STORES_MS } from '../base/model/timings.js'
 import { onAbort } from '../base/util/abort.js'
@@ -237,8 +243,14 @@ export class GameServer<Player = unknown, Chunk = unknown> implements AsyncDispo
     await this.#access.awaitFirstLink({ timeoutMs: FIRST_LINK_MS, signal: more.signal })
     let state: State | undefined
     const inventory = inventoryOf(description, () => state)
-    const session = await this.node.saves.open<State>(scope, {
+    let writeFailure: unknown
+    const opening = this.node.saves.open<State>(scope, {
       ...store,
+      write: (save, context) =>
+        store.write(save, context).catch((error: unknown) => {
+          writeFailure = error
+          throw error
+        }),
       ...tuningOf('player' in scope ? 'player' : 'chunk', description),
       inventory,
       snapshot: () => state!,
@@ -247,6 +259,13 @@ export class GameServer<Player = unknown, Chunk = unknown> implements AsyncDispo
         state = stateOf(description, data, this.node)
       },
       ...more,
+    })
+    // A session passes on whatever `write` throws. Here the store is not the game's, so the game cannot know its driver's errors.
+    const session = await opening.catch((cause: unknown) => {
+      if (cause !== writeFailure || cause instanceof SiloMeshError) throw cause
+      throw new SaveCallbackError(`the save of ${id} could not be written: ${String(cause)}; try again`, {
+        cause,
+      })
     })
     return { state: state!, session, inventory }
   }

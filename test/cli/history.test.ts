@@ -206,7 +206,7 @@ t.test('rollback: says what to do if the only voter runs, but most servers do no
   await Promise.all([b.stop(), c.stop()])
   t.match(await run(['rollback', '--by', 'steve', '--since', '1h', '--yes', '--timeout-ms', '2000']), {
     exitCode: 75,
-    stderr: /1 of 2 servers have answered[\s\S]*`silo-mesh members` does not show as alive/,
+    stderr: /needs answers from 2 servers, and has got 1[\s\S]*`silo-mesh members` does not show as alive/,
   })
 })
 

@@ -389,3 +389,24 @@ t.test('the loser of two logins at once hears of the other login', async (t) => 
     [/has opened the save at the same time, as in a second login/],
   )
 })
+
+t.test("a login gives a code to the error of the store's driver, but not to that of the game", async (t) => {
+  await using world = await network()
+  const { hub, mesh, start } = world
+  const cause = new Error('Connection terminated unexpectedly')
+  const { of } = hub.players
+  const stores = t.capture(hub.players, 'of', (id: string) => ({
+    ...of(id),
+    write: () => Promise.reject(cause),
+  }))
+  await t.rejects(mesh.passUntil(hub.logIn('ann')), { code: 'SAVE_CALLBACK_FAILED', retryable: true, cause })
+  stores.restore()
+  t.equal((await mesh.passUntil(hub.logIn('ann'))).state.bag[GOLD], 64)
+
+  const bug = new Error('no starter kit')
+  const create = () => {
+    throw bug
+  }
+  const zone = await start('zone', { player: { ...player, create } })
+  t.equal(await mesh.passUntil(zone.logIn('bob').catch((error: unknown) => error)), bug)
+})

@@ -181,7 +181,7 @@ export class ReadLevelNotReachedError extends SiloMeshError {
     const { level, answered, needed, reason } = facts
     const progress =
       answered < needed
-        ? `${answered} of ${needed} servers have answered`
+        ? `it needs answers from ${needed} servers, and has got ${answered}`
         : 'this server has not received all that the others hold'
     super(`read at ${level} not possible: ${progress} ${reason}`)
     this.level = level
@@ -746,7 +746,7 @@ export class SaveDamagedError extends SiloMeshError {
   }
 }
 
-/** The game's `read` failed, or `read`, `apply` or `correct` did not finish in time. The stored save is unchanged. */
+/** The store of saves has failed, or `read`, `apply` or `correct` did not finish in time. Nothing in the stored save is lost. */
 export class SaveCallbackError extends SiloMeshError {
   readonly code = 'SAVE_CALLBACK_FAILED'
   readonly retryable = true
