@@ -76,7 +76,7 @@ export class RemoteRecalls {
     throw new SaveOwnerUnavailableError(
       { scope, serverId: mark.owner, mark: mark.text },
       'busy',
-      `its game has not closed the save; keep trying, and a login will take it over in ${Math.ceil(leftMs / 1000)} s`,
+      `its game has not closed the save; keep trying, and a login will take it over in ${Math.ceil(leftMs / 1000)} s, unless that game goes on saving it`,
     )
   }
 

@@ -207,7 +207,7 @@ export class SaveLoader {
     switch (judgeWait(obstacle, { isLate, untilTakeOverMs, isAccepted })) {
       case 'give-up': {
         const outlook = mayTakeOver
-          ? `; keep trying, and a login will take it over in ${Math.ceil(untilTakeOverMs / 1000)} s`
+          ? `; keep trying, and a login will take it over in ${Math.ceil(untilTakeOverMs / 1000)} s, unless its server goes on saving it`
           : ''
         throw new SaveOwnerUnavailableError(this.factsOf(mark), obstacle.reason, obstacle.detail + outlook)
       }
