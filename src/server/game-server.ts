@@ -243,12 +243,12 @@ export class GameServer<Player = unknown, Chunk = unknown> implements AsyncDispo
     await this.#access.awaitFirstLink({ timeoutMs: FIRST_LINK_MS, signal: more.signal })
     let state: State | undefined
     const inventory = inventoryOf(description, () => state)
-    let writeFailure: unknown
+    let failedWrite: { readonly error: unknown } | undefined
     const opening = this.node.saves.open<State>(scope, {
       ...store,
       write: (save, context) =>
         store.write(save, context).catch((error: unknown) => {
-          writeFailure = error
+          failedWrite = { error }
           throw error
         }),
       ...tuningOf('player' in scope ? 'player' : 'chunk', description),
@@ -260,9 +260,9 @@ export class GameServer<Player = unknown, Chunk = unknown> implements AsyncDispo
       },
       ...more,
     })
-    // A session passes on whatever `write` throws. Here the store is not the game's, so the game cannot know its driver's errors.
+    // A session passes on whatever `write` throws. This game has not chosen the database's driver, and cannot know its errors.
     const session = await opening.catch((cause: unknown) => {
-      if (cause !== writeFailure || cause instanceof SiloMeshError) throw cause
+      if (!failedWrite || cause !== failedWrite.error || cause instanceof SiloMeshError) throw cause
       throw new SaveCallbackError(`the save of ${id} could not be written: ${String(cause)}; try again`, {
         cause,
       })

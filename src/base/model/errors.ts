@@ -746,7 +746,7 @@ export class SaveDamagedError extends SiloMeshError {
   }
 }
 
-/** The store of saves has failed, or `read`, `apply` or `correct` did not finish in time. Nothing in the stored save is lost. */
+/** The store of saves has failed, or `read`, `apply` or `correct` did not finish in time. The call has not damaged the stored save. */
 export class SaveCallbackError extends SiloMeshError {
   readonly code = 'SAVE_CALLBACK_FAILED'
   readonly retryable = true
