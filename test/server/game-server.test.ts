@@ -403,10 +403,11 @@ t.test("a login gives a code to the error of the store's driver, but not to that
   stores.restore()
   t.equal((await mesh.passUntil(hub.logIn('ann'))).state.bag[GOLD], 64)
 
-  const bug = new Error('no starter kit')
-  const create = () => {
-    throw bug
+  for (const [name, bug] of Object.entries({ zone: new Error('no starter kit'), mine: undefined })) {
+    const create = () => {
+      throw bug
+    }
+    const server = await start(name, { player: { ...player, create } })
+    t.equal(await mesh.passUntil(server.logIn('bob').catch((error: unknown) => error)), bug)
   }
-  const zone = await start('zone', { player: { ...player, create } })
-  t.equal(await mesh.passUntil(zone.logIn('bob').catch((error: unknown) => error)), bug)
 })
