@@ -7,6 +7,7 @@ import { toDiskError } from './disk-errors.js'
 import { isOpenToOthers } from './file-mode.js'
 import { despiteScanners } from './held-files.js'
 import { RealAppendFile } from './real-append-file.js'
+import { syncHandle } from './sync-handle.js'
 
 /** Files are for the server's own user only: they hold its state and its keys. */
 const DIRECTORY_MODE = 0o700
@@ -80,7 +81,7 @@ class RealDisk implements Disk {
     await attempt('sync directory', path, async () => {
       const handle = await fs.promises.open(path, 'r')
       try {
-        await handle.sync()
+        await syncHandle(handle)
       } catch (error) {
         // Network and shared mounts have no sync of a directory. There is no other way to make a name durable.
         if (!NO_DIRECTORY_SYNC.has((error as NodeJS.ErrnoException).code ?? '')) throw error

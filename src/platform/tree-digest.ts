@@ -1,6 +1,7 @@
 import { createHash } from 'node:crypto'
 import { open, readdir, readlink, stat } from 'node:fs/promises'
 import { toDiskError } from './disk-errors.js'
+import { syncHandle } from './sync-handle.js'
 
 /** Enough calls at once for a file system to share its flushes. */
 const FILES_AT_ONCE = 32
@@ -57,7 +58,7 @@ export async function hashTree(
     }
     const file = await open(root + path, sync && process.platform === 'win32' ? 'r+' : 'r')
     try {
-      if (sync) await file.sync()
+      if (sync) await syncHandle(file)
       if (isDirectory) return
       let bytes = 0
       for (let read = await file.read(buffer); read.bytesRead > 0; read = await file.read(buffer)) {

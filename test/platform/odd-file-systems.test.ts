@@ -9,18 +9,10 @@ const disk = createRealDisk()
 
 t.test('a file system that cannot sync a directory is used, with one warning', async (t) => {
   const directory = t.testdir()
-  const { open } = fs.promises
-  t.teardown(() => {
-    fs.promises.open = open
-  })
   let code = 'EINVAL'
-  fs.promises.open = async (...words: Parameters<typeof open>) => {
-    const handle = await open(...words)
-    handle.sync = async () => {
-      throw Object.assign(new Error(`${code}: fsync`), { code })
-    }
-    return handle
-  }
+  t.capture(fs, 'fsync', (_: number, done: fs.NoParamCallback) =>
+    done(Object.assign(new Error(`${code}: fsync`), { code })),
+  )
   const warned = once(process, 'warning')
   await disk.syncDirectory(directory)
   t.match(await warned, [{ code: 'SILO_MESH_NO_DIRECTORY_SYNC', message: /cannot sync directories/ }])
