@@ -1,9 +1,11 @@
 import { createHash } from 'node:crypto'
+import { once } from 'node:events'
 import fs from 'node:fs'
 import { type IncomingMessage, request } from 'node:http'
 import type { Server } from 'node:net'
 import { tmpdir } from 'node:os'
 import { dirname, join, resolve } from 'node:path'
+import { isMainThread } from 'node:worker_threads'
 import { DirectoryInUseError } from '../base/model/errors.js'
 import { toDiskError } from './disk-errors.js'
 import { takesConnections } from './takes-connections.js'
@@ -17,6 +19,8 @@ import { takesConnections } from './takes-connections.js'
 const MAX_SOCKET_PATH_BYTES = 103
 const SOCKET_NAME = 'control.sock'
 const POINTER_NAME = 'control.path'
+/** A named pipe of Windows leaves no file by which commands could find its data directory, so this file names it. */
+const PIPE_NOTE_NAME = 'control.pipe'
 /** Why a running server has no control socket, for those who look for it. */
 const FAILURE_NAME = 'control.error'
 const MAX_FAILURE_LENGTH = 1000
@@ -105,6 +109,7 @@ export function requestControl(
 
 function makePlace(directory: string): string {
   const near = nearPath(directory)
+  if (process.platform === 'win32') fs.writeFileSync(join(directory, PIPE_NOTE_NAME), near)
   if (fits(near)) return near
   const far = join(fs.mkdtempSync(join(tmpdir(), 'silo-mesh-control-')), SOCKET_NAME)
   if (!fits(far)) throw new Error(`the system's temporary directory has too long a path: ${far}`)
@@ -137,7 +142,7 @@ function readPointer(directory: string): string | undefined {
 }
 
 function removeLeftovers(directory: string): void {
-  fs.rmSync(join(directory, FAILURE_NAME), { force: true })
+  for (const name of [FAILURE_NAME, PIPE_NOTE_NAME]) fs.rmSync(join(directory, name), { force: true })
   if (process.platform === 'win32') return
   fs.rmSync(join(directory, SOCKET_NAME), { force: true })
   const far = readPointer(directory)
@@ -151,20 +156,25 @@ function removeLeftovers(directory: string): void {
   fs.rmSync(join(directory, POINTER_NAME), { force: true })
 }
 
-/** `listen` binds synchronously, so the umask makes the socket private from the moment it exists. */
-function listenPrivately(server: Server, path: string): Promise<void> {
-  return new Promise((resolve, reject) => {
-    server.once('error', reject)
-    const mask = process.umask(0o177)
-    try {
-      server.listen(path, () => {
-        server.off('error', reject)
-        // Ignore accept errors such as too many open files, which the listener survives.
-        server.on('error', () => undefined)
-        resolve()
-      })
-    } finally {
-      process.umask(mask)
-    }
-  })
+/**
+ * `listen` binds synchronously, so the umask makes the socket private from the moment it exists. A worker thread may not
+ * set the umask, and changes the mode just afterwards. For that moment it relies on the directory, which is created private.
+ */
+async function listenPrivately(server: Server, path: string): Promise<void> {
+  const mask = isMainThread ? process.umask(0o777 & ~OWNER_ONLY) : undefined
+  try {
+    server.listen(path)
+  } finally {
+    if (mask !== undefined) process.umask(mask)
+  }
+  await once(server, 'listening')
+  // Ignore accept errors such as too many open files, which the listener survives.
+  server.on('error', () => undefined)
+  if (isMainThread || process.platform === 'win32') return
+  try {
+    fs.chmodSync(path, OWNER_ONLY)
+  } catch (error) {
+    server.close()
+    throw error
+  }
 }

@@ -7,6 +7,8 @@ import { toDiskError } from './disk-errors.js'
  */
 export function standardOutput(): { readonly isTTY?: boolean | undefined; write(text: string): unknown } {
   const { stdout } = process
+  // The stream of a worker thread leads to its parent, and has no descriptor.
+  if (stdout.fd === undefined) return stdout
   const target = fstatSync(stdout.fd)
   if (stdout.isTTY || !(target.isFile() || target.isCharacterDevice())) return stdout
   return {

@@ -15,11 +15,14 @@ import { call, stream } from '../../src/admin/route.js'
 import { serveControl } from '../../src/admin/server.js'
 import { InsufficientQuantityError } from '../../src/base/model/errors.js'
 import { silentLogger } from '../../src/base/model/logger.js'
+import { controlPath } from '../../src/platform/control-socket.js'
 import { createRealEnvironment } from '../../src/platform/real-environment.js'
+import { takesConnections } from '../../src/platform/takes-connections.js'
 import { temporaryDirectory } from '../cli/harness.js'
 import { until } from '../until.js'
 
 const { scheduler } = createRealEnvironment()
+const SOCKET_FILES = { skip: process.platform === 'win32' && 'a named pipe is not a file' }
 
 /** Streams that are open. */
 const open = new Set<AbortSignal>()
@@ -219,16 +222,17 @@ async function oldServer(t: Test, path: string): Promise<Server> {
 
 t.test('a server of that version is named, and its socket is not taken away', async (t) => {
   const directory = await temporaryDirectory(t)
-  await oldServer(t, `${directory}/control.sock`)
+  const path = controlPath(directory)!
+  await oldServer(t, path)
   await t.rejects(new ControlClient(routes, directory).call('poor', {}), {
     code: 'CONTROL_PROTOCOL',
     message: /older silo-mesh: restart/,
   })
   await t.rejects(serveControl(directory, { routes, handlers, logger: silentLogger, scheduler }), {
     code: 'DIRECTORY_IN_USE',
-    message: /control\.sock/,
+    message: `another process listens on ${path}`,
   })
-  t.ok(existsSync(`${directory}/control.sock`))
+  t.ok(await takesConnections({ path }))
 })
 
 t.test('a stream ends with its reader, and there are not too many', async (t) => {
@@ -264,7 +268,7 @@ t.test('a reader that does not read stops the stream until it does', async (t) =
   response.destroy()
 })
 
-t.test("the socket is its owner's alone, and gone when closed", async (t) => {
+t.test("the socket is its owner's alone, and gone when closed", SOCKET_FILES, async (t) => {
   const { directory, control } = await serve(t)
   t.equal(control.path, `${directory}/control.sock`)
   t.equal(statSync(control.path).mode & 0o777, 0o600)
@@ -273,7 +277,7 @@ t.test("the socket is its owner's alone, and gone when closed", async (t) => {
   await t.rejects(new ControlClient(routes, directory).call('poor', {}), { code: 'NO_NODE' })
 })
 
-t.test('a path too long for a socket is led around', async (t) => {
+t.test('a path too long for a socket is led around', SOCKET_FILES, async (t) => {
   const { directory, control } = await serve(t, `/${'long-name/'.repeat(12)}end`)
   t.ok(control.path.length < 104)
   t.equal(statSync(control.path).mode & 0o777, 0o600)
@@ -284,7 +288,7 @@ t.test('a path too long for a socket is led around', async (t) => {
   t.notOk(existsSync(`${directory}/control.path`))
 })
 
-t.test("what a killed process left is no node, and in nobody's way", async (t) => {
+t.test("what a killed process left is no node, and in nobody's way", SOCKET_FILES, async (t) => {
   const directory = await temporaryDirectory(t)
   const leave =
     "require('node:net').createServer().listen(process.argv[1], () => process.kill(process.pid, 'SIGKILL'))"
