@@ -2,6 +2,19 @@ import fs from 'node:fs'
 import type SecretStream from '@hyperswarm/secret-stream'
 import { ConfigError } from '../base/model/errors.js'
 
+/** What needs each addon, and on which kinds of Linux it loads. */
+const ADDONS = {
+  'sodium-native': {
+    feature: 'Links between servers',
+    linux: 'Linux with glibc 2.33 or newer, or Alpine with sodium-native 5.2.0 or newer',
+  },
+  'udx-native': {
+    feature: 'Swarms',
+    linux:
+      'Linux with glibc 2.33 or newer, such as the image node:22-slim. On Alpine, use listen and peers instead of a swarm',
+  },
+} as const
+
 /**
  * Loads the encryption of links on first use, because its addon does not exist for every platform and importing
  * silo-mesh must never fail. @throws ConfigError
@@ -10,15 +23,16 @@ export async function loadSecretStream(): Promise<typeof SecretStream> {
   try {
     return (await import('@hyperswarm/secret-stream')).default
   } catch (error) {
-    throw unsupportedPlatform('Links between servers', error)
+    throw unsupportedPlatform('sodium-native', error)
   }
 }
 
 /** Explains why a package with a native addon did not load. */
-export function unsupportedPlatform(feature: string, cause: unknown): ConfigError {
+export function unsupportedPlatform(addon: keyof typeof ADDONS, cause: unknown): ConfigError {
+  const { feature, linux } = ADDONS[addon]
   const reason = String((cause as Error).message).split('\n')[0]
   return new ConfigError(
-    `${feature} need a native addon that does not load on ${platformName()} (${reason}). Use Linux with glibc 2.33 or newer, such as the image node:22-slim, macOS or Windows; or connect the servers through a backend, which needs no addon. See docs/reference/platforms.md`,
+    `${feature} need a native addon that does not load on ${platformName()} (${reason}). Use macOS, Windows or ${linux}. You can also connect the servers through a backend, which needs no addon. See docs/reference/platforms.md`,
     { cause },
   )
 }

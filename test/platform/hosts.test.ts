@@ -26,11 +26,8 @@ t.test(
   'without the addon, backends work and links are refused',
   { skip: process.platform !== 'linux' },
   async (t) => {
-    // The addon's loader looks for a build for musl if this file exists, and there is none.
     const program = `
-    import fs from 'node:fs'
-    const { existsSync } = fs
-    fs.existsSync = (path) => path === '/etc/alpine-release' || existsSync(path)
+    process.dlopen = () => { throw new Error('no build for this platform') }
     const { MemoryBackend, MeshNode } = await import(${moduleAt('index')})
     const common = { clusterId: 'c', secret: new Uint8Array(32) }
     const backend = new MemoryBackend()
@@ -41,10 +38,33 @@ t.test(
       await MeshNode.start({ ...common, serverId: 'c', ...more }).catch((error) => console.log(error.code, error.message))`
     const { stdout } = await promisify(execFile)(process.execPath, running(program), { timeout: 120_000 })
     t.equal(
-      stdout.match(/^CONFIG_INVALID .* \(Alpine, with musl\) .* through a backend/gm)?.length,
+      stdout.match(/^CONFIG_INVALID .* does not load on linux-.* through a backend/gm)?.length,
       3,
       stdout,
     )
+  },
+)
+
+t.test(
+  'on Alpine, links load their addon and a swarm is refused',
+  { skip: process.platform !== 'linux' },
+  async (t) => {
+    // The loader looks for builds for musl if this file exists. The build for glibc stands in for the one that it finds.
+    const program = `
+    import fs from 'node:fs'
+    import { loadHyperdht } from ${moduleAt('platform/hyperswarm/load-hyperdht')}
+    import { loadSecretStream } from ${moduleAt('platform/native-addons')}
+    const [{ existsSync }, { dlopen }] = [fs, process]
+    fs.existsSync = (path) => path === '/etc/alpine-release' || existsSync(path)
+    process.dlopen = (module, path) => {
+      console.log(path)
+      dlopen(module, existsSync('/etc/alpine-release') ? path : path.replace('-musl/', '/'))
+    }
+    await loadSecretStream()
+    await loadHyperdht().catch((error) => console.log(error.code, error.message))`
+    const { stdout } = await promisify(execFile)(process.execPath, running(program))
+    t.match(stdout, /-musl\/sodium-native\.node$/m)
+    t.match(stdout, /^CONFIG_INVALID Swarms .* \(Alpine, with musl\) .* use listen and peers/m)
   },
 )
 

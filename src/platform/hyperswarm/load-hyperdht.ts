@@ -3,6 +3,6 @@ import { unsupportedPlatform } from '../native-addons.js'
 /** The DHT under Hyperswarm. It is loaded on use, for its native addons. @throws ConfigError on a platform without them */
 export function loadHyperdht(): Promise<typeof import('hyperdht')> {
   return import('hyperdht').catch((error: unknown) => {
-    throw unsupportedPlatform('Swarms', error)
+    throw unsupportedPlatform('udx-native', error)
   })
 }
