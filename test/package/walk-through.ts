@@ -5,14 +5,16 @@ import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { Test } from 'tap'
 import { ROOT } from '../project.js'
+import { signalGroup } from './signal-group.js'
 
 /** A command of the installed package in a shell, killed with the test. */
 export function inShell(t: Test, cwd: string, line: string) {
   mkdirSync(cwd, { recursive: true })
   const child = spawn('sh', ['-c', line.replace('npx silo-mesh', 'exec ../node_modules/.bin/silo-mesh')], {
     cwd,
+    detached: true,
   })
-  t.teardown(() => child.kill('SIGKILL'))
+  t.teardown(() => signalGroup(child, 'SIGKILL'))
   let output = ''
   for (const stream of [child.stdout, child.stderr])
     stream.on('data', (text) => {
@@ -26,7 +28,7 @@ export function inShell(t: Test, cwd: string, line: string) {
     }
     return pattern.exec(output)![0]
   }
-  return { ended, says, stop: () => child.kill('SIGINT') }
+  return { ended, says, stop: () => signalGroup(child, 'SIGINT') }
 }
 
 /** Runs the commands of the README's "Run a mesh". `flags` follow `init` and `join`. */
@@ -39,7 +41,7 @@ export async function walkThrough(
   const servers: ReturnType<typeof inShell>[] = []
   for (const commented of block!.split('\n')) {
     const line = commented.replace(/ +#.*/, '')
-    const word = line.split(' ')[2]!
+    const word = /silo-mesh (\w+)/.exec(line)![1]!
     const command = word === 'init' || word === 'join' ? `${line} ${flags[word]}` : line
     if (word === 'up' || word === 'join') {
       servers.push(inShell(t, cwd, command))
