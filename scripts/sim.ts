@@ -11,13 +11,16 @@
  *   npm run sim -- --coverage                  with a table of what occurred; --require-coverage fails for what did not
  *   npm run sim -- --mutants [NAME ...]        the deliberately broken variants, by name or invariant: each must be caught
  *
- * Several processes share the seeds: `--jobs N`, by default one for each core.
+ * Several processes share the seeds: `--jobs N`, by default one for each core. The diagrams of failing seeds go to
+ * `--out DIR`, by default the current directory.
  * Exit code 0 when nothing failed and no mutant survived, 1 otherwise, 64 for wrong usage.
  */
-import { writeFileSync } from 'node:fs'
+import { mkdirSync, writeFileSync } from 'node:fs'
 import { availableParallelism } from 'node:os'
+import { join } from 'node:path'
 import { parseArgs } from 'node:util'
 import { SeededRandom } from '../src/base/util/seeded-random.js'
+import { shellWord } from '../src/cli/shell-word.js'
 import { Coverage } from '../src/simulation/coverage/coverage.js'
 import { describeFault, faultToJson } from '../src/simulation/faults/fault.js'
 import { knownReason } from '../src/simulation/known-seeds.js'
@@ -55,6 +58,7 @@ const json = values.json ?? false
 const known = [...WORKLOADS.keys(), ...KEEPER_VARIANTS.keys(), ...PACK_VARIANTS.keys()]
 const workload = values.workload ?? 'mixed'
 requireKnown(workload)
+if (values.out !== undefined) mkdirSync(values.out, { recursive: true })
 
 if (values.mutants) await runMutants()
 else if (values.past) await runMany(pastParts())
@@ -75,7 +79,10 @@ async function runMany(plan: readonly Part[]): Promise<void> {
   const limitMs = values.seconds === undefined ? Infinity : wholeNumber('seconds', values.seconds) * 1000
   const outcomes: CostedOutcome[] = []
   await distribute(seedsOf(plan, startedMs + limitMs), jobCount(), async (simulator, seed) => {
-    const outcome = await simulator.ask('seed', seed)
+    const outcome = await simulator.ask('seed', seed).catch((error) => {
+      console.error(repeatOf(seed))
+      throw error
+    })
     outcomes.push(outcome)
     // At once, and to stderr: the explanation takes its time.
     if (outcome.violation !== undefined)
@@ -83,6 +90,7 @@ async function runMany(plan: readonly Part[]): Promise<void> {
         `${seed.workload}, seed ${seed.seed} breaks ${describe(outcome.violation)}` +
           (hasFailed(outcome) ? '' : ' (known, see known-seeds.ts)'),
       )
+    if (hasFailed(outcome)) console.error(repeatOf(seed))
   })
   const coverage = new Coverage()
   for (const outcome of outcomes) coverage.add(outcome.coverage)
@@ -100,7 +108,7 @@ async function runMany(plan: readonly Part[]): Promise<void> {
     )
   }
   for (const { seed, workload } of outcomes.filter(hasFailed).slice(0, MAX_EXPLAINED))
-    await explain(await simulate(drawRunOptions(seed, workload)), `sim-failure-${seed}.html`)
+    await explain(await simulate(drawRunOptions(seed, workload)), diagramPathOf({ seed, workload }))
   if (values.coverage) for (const line of coverage.table()) say(line)
   const missing = values['require-coverage'] ? coverage.missing() : []
   for (const name of missing) console.error(`never occurred: ${name}`)
@@ -109,6 +117,14 @@ async function runMany(plan: readonly Part[]): Promise<void> {
   const seconds = Math.round((performance.now() - startedMs) / 100) / 10
   if (json) console.log(JSON.stringify({ ...runs, seconds, coverage, missing }))
   process.exitCode = missing.length > 0 || outcomes.some(hasFailed) ? 1 : 0
+}
+
+function repeatOf({ seed, workload }: Seed): string {
+  return `repeat: npm run sim -- --workload ${workload} --seed ${seed}`
+}
+
+function diagramPathOf({ seed, workload }: Seed): string {
+  return join(values.out ?? '.', `sim-failure-${workload}-${seed}.html`)
 }
 
 /** Whether it broke an invariant, for a reason that is not in known-seeds.ts. */
@@ -144,7 +160,7 @@ async function runOne(seed: number): Promise<void> {
   const result = await simulate(drawRunOptions(seed, workload), { record: values.html !== undefined })
   const seconds = (performance.now() - startedMs) / 1000
   const { violation, options } = result
-  if (violation !== undefined) await explain(result, values.html ?? `sim-failure-${seed}.html`)
+  if (violation !== undefined) await explain(result, values.html ?? diagramPathOf({ seed, workload }))
   else if (values.html !== undefined) {
     writeFileSync(values.html, pageOf(result))
     say(`wrote ${values.html}`)
@@ -214,6 +230,7 @@ async function runMutants(): Promise<void> {
     console.error(`${name}: ${found} (${Math.round(cpuMs / 100) / 10} s of CPU)`)
   })
   const survived = outcomes.filter(({ seeds }) => seeds === undefined).map(({ name }) => name)
+  for (const name of survived) console.error(`repeat: npm run sim -- --mutants ${shellWord(name)}`)
   if (json) {
     const caught = outcomes
       .filter(({ seeds }) => seeds !== undefined)
@@ -280,7 +297,7 @@ function wholeNumber(name: string, text: string): number {
 
 function usage(problem: string): never {
   console.error(
-    `${problem}\nusage: sim [--seeds N] [--random | --drawn-from TEXT] [--seconds N] [--seed S [--html FILE]] [--past] [--mutants [NAME ...]] [--workload NAME] [--coverage] [--require-coverage] [--jobs N] [--json] [WORKLOAD:SEEDS ...]`,
+    `${problem}\nusage: sim [--seeds N] [--random | --drawn-from TEXT] [--seconds N] [--seed S [--html FILE]] [--past] [--mutants [NAME ...]] [--workload NAME] [--coverage] [--require-coverage] [--jobs N] [--out DIR] [--json] [WORKLOAD:SEEDS ...]`,
   )
   process.exit(64)
 }
@@ -297,6 +314,7 @@ function parse() {
         'drawn-from': { type: 'string' },
         past: { type: 'boolean' },
         json: { type: 'boolean' },
+        out: { type: 'string' },
         html: { type: 'string' },
         mutants: { type: 'boolean' },
         workload: { type: 'string' },

@@ -5,14 +5,24 @@ import { isMainThread } from 'node:worker_threads'
 const REPORT_FD = 3
 /** The unit of the times in /proc, USER_HZ. */
 const TICKS_PER_SECOND = 100
+const OWN_FLAG = `--import=${import.meta.url}`
+/** Under tap's own runner, which does not preload this module, nobody reads that descriptor. */
+const hasReader = isMainThread && process.execArgv.includes(OWN_FLAG)
 
-if (isMainThread) {
+if (hasReader) {
   // A forked child must not inherit this module, because its descriptor 3 is the IPC channel.
-  process.execArgv = process.execArgv.filter((word) => word !== `--import=${import.meta.url}`)
-  process.on('exit', () => {
-    const { user, system } = process.cpuUsage()
-    writeSync(REPORT_FD, String((user + system) / 1e6 + secondsOfChildren()))
-  })
+  process.execArgv = process.execArgv.filter((word) => word !== OWN_FLAG)
+  process.on('exit', () => report({ cpuSeconds: cpuSeconds() }))
+}
+
+/** Sends the runner a line of JSON. A line with a `name` is about that test file, and one without about the process. */
+export function report(line) {
+  if (hasReader) writeSync(REPORT_FD, `${JSON.stringify(line)}\n`)
+}
+
+export function cpuSeconds() {
+  const { user, system } = process.cpuUsage()
+  return (user + system) / 1e6 + secondsOfChildren()
 }
 
 /** Returns the CPU time of the child processes that have ended: cutime and cstime in proc(5). Only Linux reports it. */

@@ -4,8 +4,14 @@
  *   npm test                       the quick suite
  *   npm run test:slow              the slow suite (--slow)
  *   npm test -- test/a/b.test.ts   the named files, each in its own process and with source maps
+ *   npm test -- --gate             the slow tests of the gate
+ *   npm test -- --long             the slow tests of the long run
+ *   npm test -- --properties       the files of the quick suite and the gate that have property tests
  *   npm test -- --core             the folders in CORE, from both suites
  *   npm test -- --platform         the folders in PLATFORM, from both suites
+ *   npm test -- --seed 42          seeds the property tests; the default is 1
+ *   npm test -- --times            ends with the CPU time of each file, the slowest first
+ *   npm test -- --out DIR          keeps the whole output of each failed process there
  *   npm test -- --list             prints the selected files instead of running them
  *   npm test -- --no-build         runs what dist/ holds
  *   npm test -- --coverage         uses tap's own runner, which reports coverage and is twice as slow
@@ -16,22 +22,37 @@
  * share a process. The exit code is 0 if every assertion passed, and 1 otherwise.
  */
 import { spawn, spawnSync } from 'node:child_process'
-import { mkdirSync, readdirSync, rmSync, writeFileSync } from 'node:fs'
+import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { availableParallelism } from 'node:os'
+import { join, relative } from 'node:path'
+import { parseArgs } from 'node:util'
 import {
   COMPUTING,
   CORE,
   FIRST,
   OWN_PROCESS,
-  PACKAGE,
   PLATFORM,
   PROCESSES,
-  QUICK,
   SHARED_WITH,
-  SLOW,
+  SUITES,
 } from './test-plan.mjs'
 
-const FLAGS = ['--slow', '--core', '--platform', '--list', '--no-build', '--coverage']
+/** Each selection is an option, and says whether it takes the file with this name, which belongs to that suite. */
+const SELECTIONS = {
+  quick: (_name, suite) => suite === 'quick',
+  gate: (_name, suite) => suite === 'gate',
+  long: (_name, suite) => suite === 'long',
+  slow: (_name, suite) => suite === 'gate' || suite === 'long',
+  properties: (name, suite) => (suite === 'quick' || suite === 'gate') && hasProperties(name),
+  core: (name) => isIn(CORE, name),
+  platform: (name) => isIn(PLATFORM, name),
+}
+const FLAGS = [...Object.keys(SELECTIONS), 'list', 'no-build', 'coverage', 'times']
+const OPTIONS = {
+  ...Object.fromEntries(FLAGS.map((flag) => [flag, { type: 'boolean' }])),
+  seed: { type: 'string', default: '1' },
+  out: { type: 'string' },
+}
 const TESTS = 'dist/test'
 const FILE_TIMEOUT_S = 3600
 /** A process that prints nothing for this long hangs. The runner kills it and shows its last lines. */
@@ -42,26 +63,33 @@ const PROGRESS_S = 3
 /** Many tests wait for real processes and timers, so four more run than there are cores. */
 const JOBS = availableParallelism() + 4
 const CPU_TIME_FLAG = `--import=${new URL('./test-cpu-time.mjs', import.meta.url)}`
-const EXACT_MATCH_FLAG = `--import=${new URL('../dist/test/exact-match.js', import.meta.url)}`
+const PRELOAD_FLAGS = ['exact-match', 'property-seed'].map(
+  (name) => `--import=${new URL(`../dist/test/${name}.js`, import.meta.url)}`,
+)
 
-const given = process.argv.slice(2)
-const flags = given.filter((word) => word.startsWith('--'))
-const asked = given.filter((word) => !word.startsWith('--'))
-const unknown = flags.filter((flag) => !FLAGS.includes(flag))
-if (unknown.length > 0) refuse(`unknown option ${unknown.join(', ')}; the options are ${FLAGS.join(', ')}`)
-const suite = ['core', 'platform', 'slow'].find((name) => flags.includes(`--${name}`)) ?? 'quick'
-/** Each suite has its own directory, so that two suites can run at the same time. */
-const GROUPS = `dist/test-groups/${suite}`
+const { positionals: asked, values: options } = parse()
+if (!/^\d{1,10}$/.test(options.seed))
+  refuse(`--seed takes a whole number of up to ten digits, got ${options.seed}`)
+process.env.SILO_TEST_SEED = options.seed
+const [selection = 'quick', other] = Object.keys(SELECTIONS).filter((name) => options[name])
+if (other !== undefined) refuse(`--${selection} and --${other} select different files; give one of them`)
+/** Each selection has its own directory, so that two of them can run at the same time. */
+const GROUPS = `dist/test-groups/${selection}`
 
-if (flags.includes('--list')) {
-  console.log((asked.length > 0 ? asked : selectedNames().map((name) => `test/${name}.test.ts`)).join('\n'))
+if (options.list) {
+  console.log((asked.length > 0 ? asked : selectedNames().map(sourceOf)).join('\n'))
 } else {
-  if (!flags.includes('--no-build') && !(await build())) process.exit(1)
-  const files =
-    asked.length > 0
-      ? asked.map((file) => file.replace(/^(?:dist\/)?(.*)\.ts$/, 'dist/$1.js'))
-      : programsOf(selectedNames())
-  process.exitCode = flags.includes('--coverage') ? underTap(files) : await runAll(files)
+  if (!options['no-build'] && !(await build())) process.exit(1)
+  const programs = asked.length > 0 ? asked.map(nameOf).map(ownProgramOf) : programsOf(selectedNames())
+  process.exitCode = options.coverage ? underTap(programs) : await runAll(programs)
+}
+
+function parse() {
+  try {
+    return parseArgs({ options: OPTIONS, allowPositionals: true })
+  } catch (error) {
+    return refuse(`${error.message}\nThe options are --${Object.keys(OPTIONS).join(', --')}.`)
+  }
 }
 
 function refuse(message) {
@@ -96,22 +124,49 @@ function isIn(list, name) {
   return list.some((entry) => (entry.endsWith('/') ? name.startsWith(entry) : name === entry))
 }
 
-/** Returns the test files of the chosen suite. The quick suite is the complement of the others, so no file is left out. */
+function sourceOf(name) {
+  return `test/${name}.test.ts`
+}
+
+/** Takes the path of a test's source or of its compiled file. */
+function nameOf(path) {
+  const name = /(?:^|\/)test\/(.+)\.test\.[jt]s$/.exec(relative('.', path).replaceAll('\\', '/'))?.[1]
+  if (name === undefined || !existsSync(sourceOf(name)))
+    refuse(`${path} is not a test file; --list prints the files of a suite`)
+  return name
+}
+
+function hasProperties(name) {
+  return readFileSync(sourceOf(name), 'utf8').includes("from 'fast-check'")
+}
+
+/** An entry for the file comes before one for its folder. A file that no list names is quick, so none is left out. */
+function suiteOf(name) {
+  const suites = Object.keys(SUITES)
+  return (
+    suites.find((suite) => SUITES[suite].includes(name)) ??
+    suites.find((suite) => isIn(SUITES[suite], name)) ??
+    'quick'
+  )
+}
+
 function selectedNames() {
   const names = readdirSync('test', { recursive: true })
-    .filter((name) => name.endsWith('.test.ts'))
-    .map((name) => name.replaceAll('\\', '/').slice(0, -'.test.ts'.length))
+    .filter((path) => path.endsWith('.test.ts'))
+    .map((path) => nameOf(join('test', path)))
     .sort()
+  const listed = Object.values(SUITES).flat()
   // A slow file that has been renamed would otherwise join the quick suite unnoticed.
-  const stale = [...SLOW, ...QUICK, ...OWN_PROCESS].filter(
-    (entry) => !names.some((name) => isIn([entry], name)),
-  )
+  const stale = [...listed, ...OWN_PROCESS].filter((entry) => !names.some((name) => isIn([entry], name)))
   if (stale.length > 0) refuse(`scripts/test-plan.mjs lists tests that do not exist: ${stale.join(', ')}`)
-  const isSlow = (name) => isIn(SLOW, name) && !isIn(QUICK, name)
-  const listed = { core: CORE, platform: PLATFORM }[suite]
-  return names.filter(
-    (name) => !isIn(PACKAGE, name) && (listed ? isIn(listed, name) : isSlow(name) === (suite === 'slow')),
-  )
+  const repeated = listed.filter((entry, index) => listed.indexOf(entry) !== index)
+  if (repeated.length > 0) refuse(`scripts/test-plan.mjs lists tests twice: ${repeated.join(', ')}`)
+  return names.filter((name) => SELECTIONS[selection](name, suiteOf(name)))
+}
+
+/** A program is a file that runs as one process, with the names of the test files in it. */
+function ownProgramOf(name) {
+  return { file: `${TESTS}/${name}.test.js`, names: [name] }
 }
 
 /** Writes a program for each group of files that share a process. Returns all programs to run, the longest first. */
@@ -126,7 +181,7 @@ function programsOf(names) {
     const folder = SHARED_WITH[own] ?? own
     const count = (counts.get(folder) ?? 0) + 1
     counts.set(folder, count)
-    const processes = suite === 'quick' ? 1 : (PROCESSES[folder] ?? 1)
+    const processes = selection === 'quick' ? 1 : (PROCESSES[folder] ?? 1)
     const group = processes > 1 ? `${folder}-${(count % processes) + 1}` : folder
     groups.set(group, [...(groups.get(group) ?? []), name])
   }
@@ -134,37 +189,29 @@ function programsOf(names) {
   const written = [...groups]
     .sort(([one], [other]) => rank(one) - rank(other))
     .map(([group, members]) => {
-      const path = `${GROUPS}/${group}.test.js`
-      writeFileSync(path, programOf(members))
-      return path
+      const file = `${GROUPS}/${group}.test.js`
+      writeFileSync(
+        file,
+        `import { runTogether } from '../../../scripts/test-group.mjs'\nrunTogether(${JSON.stringify(members)})\n`,
+      )
+      return { file, names: members }
     })
-  return [...alone.map((name) => `${TESTS}/${name}.test.js`), ...written]
+  return [...alone.map(ownProgramOf), ...written]
 }
 
-/** The imports are wrapped in a test, so that tap does not end while a file is still looking for its server. */
-function programOf(names) {
-  return [
-    "import '../../test/without-async-hooks.js'",
-    "import t from 'tap'",
-    "t.test('the files load', async () => {",
-    ...names.map((name) => `  await import('../../test/${name}.test.js')`),
-    '})',
-  ].join('\n')
-}
-
-function underTap(files) {
+function underTap(programs) {
   const words = [
     'node_modules/tap/dist/esm/run.mjs',
     '--node-arg=--enable-source-maps',
-    `--node-arg=${EXACT_MATCH_FLAG}`,
-    ...files,
+    ...PRELOAD_FLAGS.map((flag) => `--node-arg=${flag}`),
+    ...programs.map(({ file }) => file),
   ]
   return spawnSync(process.execPath, words, { stdio: 'inherit' }).status ?? 1
 }
 
 function findFastNode() {
   const program = process.env.SILO_TEST_FAST_NODE
-  if (!program || suite !== 'slow') return undefined
+  if (!program || !['gate', 'long', 'slow'].includes(selection)) return undefined
   const { status, stdout } = spawnSync(program, ['-p', 'process.versions.v8'], { encoding: 'utf8' })
   if (status !== 0) refuse(`SILO_TEST_FAST_NODE must name a Node.js, but ${program} does not run`)
   return { program, v8: stdout.trim() }
@@ -175,7 +222,7 @@ function isComputing(file) {
   return COMPUTING.some((folder) => group === `${GROUPS}/${folder}`)
 }
 
-async function runAll(files) {
+async function runAll(programs) {
   // This module is compiled with the tests, so it exists only after the build.
   const { shortRunFlags } = await import('../dist/scripts/short-run-flags.js')
   const ownNode = { program: process.execPath, v8: process.versions.v8 }
@@ -185,33 +232,41 @@ async function runAll(files) {
     ...(asked.length > 0 ? ['--enable-source-maps'] : []),
     ...shortRunFlags(v8),
     CPU_TIME_FLAG,
-    EXACT_MATCH_FLAG,
+    ...PRELOAD_FLAGS,
     file,
   ]
   const sum = { pass: 0, fail: 0, skip: 0, todo: 0 }
   const failed = []
-  const waiting = [...files]
+  const secondsByName = new Map()
+  const waiting = [...programs]
   const running = new Set()
   const startedMs = performance.now()
   let allCpuSeconds = 0
   let testsEnded = 0
   const stopProgress = showProgress(() => {
-    const done = files.length - waiting.length - running.size
+    const done = programs.length - waiting.length - running.size
     const names = [...running].map((file) => file.replace(/^dist\/test(-groups\/\w+)?\/|\.test\.js$/g, ''))
-    return `${testsEnded} tests and ${done} of ${files.length} processes done; running ${names.join(', ')}`
+    return `${testsEnded} tests and ${done} of ${programs.length} processes done; running ${names.join(', ')}`
   })
   const onOutput = (text) => {
     testsEnded += text.match(/^(?:not )?ok \d+/gm)?.length ?? 0
   }
   const lane = async () => {
-    for (let file = waiting.shift(); file !== undefined; file = waiting.shift()) {
+    for (let program = waiting.shift(); program !== undefined; program = waiting.shift()) {
+      const { file, names } = program
       running.add(file)
       const command = commandOf(isComputing(file) ? fastNode : ownNode, file)
-      const { counts, isGood, output, seconds, cpuSeconds } = await runOne(command, onOutput)
+      const { counts, isGood, output, seconds, reports } = await runOne(command, onOutput)
+      const cpuSeconds = reports.find(({ name }) => name === undefined)?.cpuSeconds
       running.delete(file)
       for (const [kind, count] of Object.entries(counts)) sum[kind] += count
       allCpuSeconds += cpuSeconds ?? 0
-      if (!isGood) failed.push(file)
+      for (const name of names)
+        secondsByName.set(name, names.length === 1 ? (cpuSeconds ?? 0) : secondsOf(name, reports))
+      if (!isGood) {
+        failed.push(...suspectsOf(names, reports))
+        keepOutput(file, output)
+      }
       const cost = describeCost(seconds, cpuSeconds)
       console.log(`${isGood ? 'ok    ' : 'FAILED'} ${file} (${counts.pass} assertions, ${cost})`)
       if (!isGood) console.log(failuresOf(output))
@@ -220,7 +275,11 @@ async function runAll(files) {
   }
   await Promise.all(Array.from({ length: JOBS }, lane))
   stopProgress()
-  if (failed.length > 0) console.log(`\nfailed:\n  ${failed.join('\n  ')}`)
+  if (options.times)
+    for (const [name, seconds] of [...secondsByName].sort(([, one], [, other]) => other - one))
+      console.log(`${seconds.toFixed(1).padStart(7)} s  ${sourceOf(name)}`)
+  if (failed.length > 0)
+    console.log(`\nrepeat: npm test -- --seed ${options.seed} ${failed.map(sourceOf).join(' ')}`)
   console.log(`took ${describeCost((performance.now() - startedMs) / 1000, allCpuSeconds)}`)
   const total = sum.pass + sum.fail + sum.skip + sum.todo
   const others = ['fail', 'skip', 'todo']
@@ -228,6 +287,22 @@ async function runAll(files) {
     .map((kind) => `, ${kind}: ${sum[kind]}`)
   console.log(`# { total: ${total}, pass: ${sum.pass}${others.join('')} }`)
   return failed.length > 0 || total === 0 ? 1 : 0
+}
+
+function secondsOf(name, reports) {
+  return reports.filter((report) => report.name === name).reduce((sum, report) => sum + report.cpuSeconds, 0)
+}
+
+/** Returns the files with a failed test. If the process has crashed or hung instead, any of its files may be the cause. */
+function suspectsOf(names, reports) {
+  const failed = names.filter((name) => reports.some((report) => report.name === name && report.hasFailed))
+  return failed.length > 0 ? failed : names
+}
+
+function keepOutput(file, output) {
+  if (options.out === undefined) return
+  mkdirSync(options.out, { recursive: true })
+  writeFileSync(join(options.out, `${file.replaceAll('/', '-')}.tap`), output)
 }
 
 /** A process that was killed has not reported its CPU time. */
@@ -259,9 +334,9 @@ async function runOne([program, ...words], onOutput) {
     watchdog = setTimeout(end, (/^# time=/m.test(chunk) ? EXIT_S : SILENCE_S) * 1000)
   })
   child.stderr.on('data', (chunk) => chunks.push(chunk))
-  let cpuSeconds
+  let reported = ''
   child.stdio[3].on('data', (chunk) => {
-    cpuSeconds = Number(String(chunk))
+    reported += chunk
   })
   const code = await exitCodeOf(child)
   clearTimeout(watchdog)
@@ -270,7 +345,11 @@ async function runOne([program, ...words], onOutput) {
   const count = (kind) => Number(summary.match(new RegExp(`\\b${kind}: (\\d+)`))?.[1] ?? 0)
   const counts = { pass: count('pass'), fail: count('fail'), skip: count('skip'), todo: count('todo') }
   const isGood = code === 0 && counts.fail === 0 && counts.pass + counts.skip > 0
-  return { counts, isGood, output, seconds: (performance.now() - startedMs) / 1000, cpuSeconds }
+  const reports = reported
+    .split('\n')
+    .slice(0, -1)
+    .map((line) => JSON.parse(line))
+  return { counts, isGood, output, seconds: (performance.now() - startedMs) / 1000, reports }
 }
 
 function skipsOf(output) {

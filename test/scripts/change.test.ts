@@ -1,6 +1,6 @@
 import { execFileSync, spawnSync } from 'node:child_process'
 import t from 'tap'
-import { select } from '../../scripts/change/select.js'
+import { select } from '../../scripts/ci/select.js'
 
 const tests = new Map([
   ['test/items/saves/quick.test.ts', []],

@@ -1,5 +1,6 @@
 import t from 'tap'
 import { ConfigError, InvalidArgumentError, InvariantViolation } from '../../../src/base/model/errors.js'
+import { SeededRandom } from '../../../src/base/util/seeded-random.js'
 import { ConfigurationHistory, changed, MAX_MEMBERS } from '../../../src/consensus/raft/configuration.js'
 import type { Append, Message } from '../../../src/consensus/raft/messages.js'
 import {
@@ -12,6 +13,8 @@ import { founding, joining, MAX_READIES_IN_FLIGHT, RaftNode } from '../../../src
 import type { Ready } from '../../../src/consensus/raft/ready.js'
 import type { Entry } from '../../../src/consensus/raft/types.js'
 
+const chance = new SeededRandom(1)
+const uniform = () => chance.uniform()
 const voters = ['a', 'b', 'c']
 const configuration = { voters, learners: [] }
 /** Of a confirmed member, in the candidacy that a core draws whose chance is always 0. */
@@ -106,7 +109,7 @@ t.test('options are checked, each and together', async (t) => {
   ]
   for (const options of bad)
     t.throws(() => validateRaftOptions(options), ConfigError, JSON.stringify(options))
-  t.throws(() => new RaftNode({ id: '', random: Math.random, restored: joining() }), InvalidArgumentError)
+  t.throws(() => new RaftNode({ id: '', random: uniform, restored: joining() }), InvalidArgumentError)
 })
 
 t.test('a vote is given once in a term, also across a restart', async (t) => {
@@ -348,7 +351,7 @@ t.test('a follower bounds what it forwards and gives up on answers', async (t) =
 
 t.test('an answer meant for the process before a restart is not taken for one of today', async (t) => {
   const run = () => {
-    const member = node({ random: Math.random })
+    const member = node({ random: uniform })
     member.step(appendFrom('b', 1))
     settle(member)
     return { member, read: member.requestRead() as { requestId: string } }
@@ -418,7 +421,7 @@ t.test('a leader that hears no quorum steps down; a learner gives up a silent le
   const joiner = new RaftNode({
     id: 'a',
     options: { electionTicks: 5 },
-    random: Math.random,
+    random: uniform,
     restored: joining(),
   })
   joiner.step(appendFrom('b', 1))
@@ -432,7 +435,7 @@ t.test('a leader that hears no quorum steps down; a learner gives up a silent le
 t.test('elections are spread over a whole timeout', async (t) => {
   const timeouts = new Set<number>()
   for (let at = 0; at < 300; at++) {
-    const member = node({ options: { electionTicks: 10 }, random: Math.random })
+    const member = node({ options: { electionTicks: 10 }, random: uniform })
     let ticks = 0
     while (member.status().role === 'follower') {
       member.tick()
@@ -445,7 +448,7 @@ t.test('elections are spread over a whole timeout', async (t) => {
 })
 
 t.test('a founder is alone and leads after one election', async (t) => {
-  const member = new RaftNode({ id: 'f@1', random: Math.random, restored: founding('f@1') })
+  const member = new RaftNode({ id: 'f@1', random: uniform, restored: founding('f@1') })
   member.campaign()
   const first = member.ready()!
   t.equal(member.status().role, 'candidate', 'its own vote counts when it is on disk')
@@ -460,7 +463,7 @@ t.test('a founder is alone and leads after one election', async (t) => {
 })
 
 t.test('compaction keeps what is asked for and never more than is applied', async (t) => {
-  const member = new RaftNode({ id: 'f', random: Math.random, restored: founding('f') })
+  const member = new RaftNode({ id: 'f', random: uniform, restored: founding('f') })
   member.campaign()
   settle(member)
   for (let at = 0; at < 20; at++) member.propose(data(1))

@@ -203,7 +203,7 @@ t.test(
       await mesh.passUntil(session.close())
       requireConserved()
     })
-    await fc.assert(conserves, { seed: 47, numRuns: 150, endOnFailure: true })
+    await fc.assert(conserves, { numRuns: 150, endOnFailure: true })
     for (const [outcome, count] of Object.entries(seen)) t.ok(count > 50, `${outcome}: ${count}`)
   },
 )

@@ -154,21 +154,24 @@ function history(steps: readonly Step[], reads: typeof LevelReads, counts: Count
   network.settle()
 }
 
-function explore(reads: typeof LevelReads, numRuns: number): Counts {
+function explore(reads: typeof LevelReads, parameters: { numRuns: number; seed?: number }): Counts {
   const counts = { reads: 0, answered: 0, early: 0, stale: 0 }
   fc.assert(
     fc.property(fc.array(step, { minLength: 40, maxLength: 200 }), (steps) => history(steps, reads, counts)),
-    { numRuns, seed: 4711 },
+    parameters,
   )
   return counts
 }
 
 t.test('a read at a level sees every write that had reached it before, whatever fails', async (t) => {
-  const counts = explore(LevelReads, RUNS)
+  const counts = explore(LevelReads, { numRuns: RUNS })
   t.comment(counts)
   t.equal(counts.stale, 0)
   t.ok(counts.early > RUNS / 2, `${counts.early} of ${counts.reads} answered`)
 })
+
+/** Few histories catch a defect only with a seed that is known to. */
+const CATCHING = { numRuns: FEW_RUNS, seed: 4711 }
 
 t.test('the check bites: reads that do not ask, and answers from before the call, are caught', async (t) => {
   class AsksNobody extends LevelReads {
@@ -176,7 +179,7 @@ t.test('the check bites: reads that do not ask, and answers from before the call
       asked.ready(new Map())
     }
   }
-  t.ok(explore(AsksNobody, FEW_RUNS).stale > 0)
+  t.ok(explore(AsksNobody, CATCHING).stale > 0)
   class BelievesOldAnswers extends LevelReads {
     private readonly before = new Map<string, Parameters<LevelReads['onPositions']>>()
     override onPositions(...answer: Parameters<LevelReads['onPositions']>): void {
@@ -191,7 +194,7 @@ t.test('the check bites: reads that do not ask, and answers from before the call
       }
     }
   }
-  t.ok(explore(BelievesOldAnswers, FEW_RUNS).stale > 0)
+  t.ok(explore(BelievesOldAnswers, CATCHING).stale > 0)
 })
 
 t.test('reads in one turn share a round, each server has one request under way', async (t) => {

@@ -1,0 +1,20 @@
+name: Nightly
+
+on:
+  schedule:
+    - cron: '23 2 * * *'
+  workflow_dispatch:
+
+permissions:
+  contents: read
+
+jobs:
+  long:
+    strategy:
+      fail-fast: false
+      matrix:
+        part: [tests, seeds, coverage, mutants, chaos, plays, versions, platforms]
+    uses: ./.github/workflows/checks.yml
+    with:
+      name: ${{ matrix.part }}
+      arguments: --long ${{ matrix.part }}
