@@ -1,36 +1,17 @@
 import { execFileSync, spawnSync } from 'node:child_process'
 import { existsSync, readFileSync, writeFileSync } from 'node:fs'
 import { join, posix } from 'node:path'
-import { fileURLToPath } from 'node:url'
 import { build } from 'rolldown'
 import t, { type Test } from 'tap'
 import { temporaryDirectory } from '../cli/harness.js'
 import { ROOT } from '../project.js'
 import { udpPorts } from '../udp-ports.js'
+import { pack } from './pack.js'
 import { inShell, walkThrough } from './walk-through.js'
 
 /** A busy machine takes minutes. */
 const INSTALL_TIMEOUT_MS = 600_000
 const PROGRAM = 'node_modules/silo-mesh/bin/silo-mesh.js'
-
-interface Packed {
-  readonly filename: string
-  readonly files: readonly { readonly path: string }[]
-}
-
-/** The package as `npm publish` would send it, from what is built. */
-function pack(folder: string): Packed {
-  // Run as TypeScript, the tests have built nothing.
-  if (fileURLToPath(import.meta.url).endsWith('.ts'))
-    execFileSync(process.execPath, ['node_modules/typescript/bin/tsc', '-p', 'tsconfig.build.json'], {
-      cwd: ROOT,
-    })
-  const words = ['pack', '--ignore-scripts', '--json', '--pack-destination', folder]
-  const [packed] = JSON.parse(
-    execFileSync('npm', words, { cwd: ROOT, stdio: ['ignore', 'pipe', 'ignore'] }).toString(),
-  )
-  return packed
-}
 
 /** False: npm can reach neither its cache nor a registry. */
 function install(t: Test, folder: string, ...given: string[]): boolean {
