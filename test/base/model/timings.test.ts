@@ -50,7 +50,8 @@ t.test('the steps of a stop and of a departure fit into the grace periods', asyn
 t.test('the manual and the files for deployment advise those periods', async (t) => {
   const [stop, departure] = [timings.STOP_GRACE_MS / 1_000, timings.DEPARTURE_GRACE_MS / 1_000]
   t.match(read('deploy/compose.yml'), `stop_grace_period: ${departure}s`)
-  t.match(read('deploy/silo-mesh@.service'), `TimeoutStopSec=${departure}\n`)
+  for (const unit of ['silo-mesh', 'silo-mesh-game'])
+    t.match(read(`deploy/${unit}@.service`), `TimeoutStopSec=${departure}\n`)
   t.match(read('docs/operations/deploying.md'), `kill_timeout: ${timings.DEPARTURE_GRACE_MS}`)
   t.match(read('docs/operations/deploying.md'), `terminationGracePeriodSeconds: ${departure}\``)
   const page = read('docs/operations/stopping.md')
