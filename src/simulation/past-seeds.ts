@@ -166,4 +166,5 @@ export const PAST_SEEDS: readonly (readonly [seed: number, workload: string, wha
   [89322730061824, 'expiry', 'a value is set just as its writer closes its links to former hubs'],
   [67166939231699, 'mixed', 'a replica with an event is folded before two running servers have met the mesh'],
   [132459384438784, 'mixed+packs+beats', 'a fold unites two claims whose sum is no safe integer'],
+  [31844305905307, 'backups', 'the copied server reads from one whose link is silent but still open'],
 ]

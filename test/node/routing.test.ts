@@ -6,7 +6,8 @@ import type { MeshNode } from '../../src/index.js'
 import { asksToTuple } from '../../src/items/withdrawals/borrow-messages.js'
 import { coreOf } from '../../src/node/internals.js'
 import type { TestNodeOptions } from '../../src/testing.js'
-import { virtualMesh } from './virtual-mesh.js'
+import { until } from '../until.js'
+import { meshAfter, virtualMesh } from './virtual-mesh.js'
 
 /** Servers that can each reach only their neighbours. */
 async function lineOf(t: Test, names: string, options: (name: string) => TestNodeOptions = () => ({})) {
@@ -76,4 +77,34 @@ t.test('nothing is routed to a server of protocol version 5, which still gets al
   await mesh.passUntil(last.storage('vault').deposit('diamond', 10).reached('STRONG'))
   const taking = first.storage('vault').withdraw('diamond', 3, { mode: 'backed' })
   await t.rejects(mesh.passUntil(taking), { code: 'INSUFFICIENT_RIGHTS' })
+})
+
+const NEEDS_EVERY_SERVER: Record<string, (node: MeshNode) => Promise<unknown>> = {
+  'a read': (node) => node.storage('vault').read('diamond', { level: 'STRONG', timeoutMs: 15_000 }),
+  'a write': (node) => node.storage('vault').deposit('diamond', 1).reached('STRONG', { timeoutMs: 15_000 }),
+}
+
+for (const [name, operation] of Object.entries(NEEDS_EVERY_SERVER))
+  t.test(`${name} at STRONG goes around a silent link`, async (t) => {
+    const { mesh, nodes } = await meshAfter(t, 5_000, 'abc')
+    mesh.cut('b', 'c')
+    await t.resolves(mesh.passUntil(operation(nodes[1])), 'if it began before the silence was noticed')
+    await t.resolves(mesh.passUntil(operation(nodes[1])), 'and afterwards')
+    t.ok(coreOf(nodes[1]).gossip.silence.isSilent('c'), 'the link is still open')
+    mesh.heal()
+    await mesh.pass(10_000)
+    mesh.cut('a', 'c')
+    await t.resolves(mesh.passUntil(operation(nodes[1])), 'and is used again once it has recovered')
+  })
+
+t.test('a mesh with a silent link can be held for a backup', async (t) => {
+  const { mesh, nodes } = await meshAfter(t, 5_000, 'abc')
+  const { gossip, meshHold } = coreOf(nodes[1])
+  mesh.cut('b', 'c')
+  await until(() => gossip.silence.isSilent('c'), { mesh })
+  nodes[2].storage('vault').deposit('diamond', 10)
+  const id = await mesh.passUntil(meshHold.begin(5_000))
+  t.equal(nodes[1].storage('vault').quantity('diamond'), 10n)
+  t.same((await mesh.passUntil(meshHold.release(id))).gaps, [])
+  t.ok(gossip.silence.isSilent('c'), 'the link is still open')
 })

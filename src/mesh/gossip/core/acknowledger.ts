@@ -213,7 +213,7 @@ export class Acknowledger {
 
   private passOn(source: Peer | undefined, origin: string, message: AcknowledgeMessage): void {
     const bytes = encodeMessage(acknowledgeToTuple(message))
-    const direct = this.peers.get(origin)
+    const direct = this.directTo(origin)
     for (const peer of direct ? [direct] : this.peers.values()) {
       if (peer !== source && peer.server !== message.server) peer.link.sendControl(bytes)
     }
@@ -222,6 +222,12 @@ export class Acknowledger {
   /** Whether acknowledgements for that replica should go by way of this peer. */
   private isRouteTo(peer: Peer, replica: ReplicaId): boolean {
     const origin = serverOfReplica(replica)
-    return origin === peer.server || (origin !== this.ports.serverId && !this.peers.has(origin))
+    return origin === peer.server || (origin !== this.ports.serverId && !this.directTo(origin))
+  }
+
+  /** The linked server of that name, unless its link is silent and another way leads to it. */
+  private directTo(server: string): Peer | undefined {
+    const peer = this.peers.get(server)
+    return peer && (this.ports.tiers?.nextHop(server) ?? peer) === peer ? peer : undefined
   }
 }

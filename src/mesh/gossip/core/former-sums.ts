@@ -35,7 +35,7 @@ export interface FormerSumsPorts {
   readonly peers: ReadonlyMap<string, Peer>
   /** All servers that host the partition, this one included, whether alive or not. */
   knownServers(partition: string): readonly string[]
-  /** Undefined for a server that is linked, or that cannot be reached. */
+  /** See `Router.routedLinkTo`. */
   routedLinkTo?(server: string): PeerLink | undefined
   /** Whether the replica is known to write no more. */
   isFormer(replica: ReplicaId): boolean
@@ -107,7 +107,7 @@ export class FormerSums {
       }
     }
     for (const [server, rows] of questions) {
-      const link = peers.get(server)?.link ?? routedLinkTo?.(server)
+      const link = routedLinkTo?.(server) ?? peers.get(server)?.link
       if (link) this.send(link, rows, true)
     }
   }

@@ -42,7 +42,7 @@ export interface LevelReadPorts {
   lasting?(): LastingServers
   /** Whether this server has met its mesh. Until then it cannot know the size of a majority. */
   isReady(): boolean
-  /** Undefined for a server that is linked, or that cannot be reached. */
+  /** See `Router.routedLinkTo`. */
   routedLinkTo?(server: string): PeerLink | undefined
   /** Where this process begins to number its requests, so that it ignores a late answer to an earlier process. */
   readonly firstNumber?: number
@@ -79,8 +79,9 @@ interface Round {
 /** What is under way with one server: one request at a time. */
 interface Asking {
   readonly peer: Contact
-  /** The request travels over other servers, and may get lost. */
-  readonly isRouted: boolean
+  readonly isLinked: boolean
+  /** The request travels over other servers, because the link is missing or silent, and may get lost. */
+  isRouted: boolean
   /** The request was unanswered at the last `retry` already. */
   isLate: boolean
   /** Rounds that it has not answered, in the order of their numbers. */
@@ -163,11 +164,11 @@ export class LevelReads {
     this.sendSoon()
   }
 
-  /** Call periodically. It repeats the routed requests that may have been lost, and uses routes that are new. */
+  /** Call periodically. It repeats the requests that may have been lost, and uses routes that are new. */
   retry(): void {
     for (const [server, asking] of this.asking) {
-      if (!asking.isRouted) continue
-      if (asking.isLate || asking.rounds.size === 0) this.asking.delete(server)
+      if (!asking.isLinked && (asking.isLate || asking.rounds.size === 0)) this.asking.delete(server)
+      else if (this.mayBeLost(asking)) this.abandonRequest(asking)
       else asking.isLate = asking.requested !== undefined
     }
     this.askBeyondLinks(this.rounds)
@@ -194,9 +195,7 @@ export class LevelReads {
     asking.parts.add(partitions)
     if (more) return
     const { isCut, partitions: parts } = asking.parts
-    asking.parts = new RowParts(this.known)
-    asking.requested = undefined
-    asking.isLate = false
+    this.endRequest(asking)
     // A truncated answer does not count (invariant L1). Ask again, since the unknown replicas will soon be known
     // here.
     if (isCut) {
@@ -221,7 +220,26 @@ export class LevelReads {
     const asked = [...this.rounds].filter((round) => round.number > 0 && isFor(round, peer))
     const rounds = new Set(asked.sort((left, right) => left.number - right.number))
     const parts = new RowParts(this.known)
-    this.asking.set(peer.server, { peer, isRouted, isLate: false, rounds, requested: undefined, parts })
+    const way = { peer, isLinked: !isRouted, isRouted }
+    this.asking.set(peer.server, { ...way, isLate: false, rounds, requested: undefined, parts })
+  }
+
+  /** A link loses nothing while it is open, but a silent one stays open for longer than a reader waits. */
+  private mayBeLost({ isLate, isRouted, peer, requested }: Asking): boolean {
+    if (requested === undefined) return false
+    return isRouted ? isLate : this.ports.routedLinkTo?.(peer.server) !== undefined
+  }
+
+  /** The next request gets a new number, so that the last part of a late answer cannot pass for a whole one. */
+  private abandonRequest(asking: Asking): void {
+    this.endRequest(asking)
+    this.lastNumber += 1
+  }
+
+  private endRequest(asking: Asking): void {
+    asking.parts = new RowParts(this.known)
+    asking.requested = undefined
+    asking.isLate = false
   }
 
   private askBeyondLinks(rounds: Iterable<Round>): void {
@@ -264,7 +282,10 @@ export class LevelReads {
     const partitions = [...new Set([...asking.rounds].map(({ partition }) => partition.name))]
     const number = this.lastNumber
     asking.requested = number
-    asking.peer.link.sendControl(encodeMessage(positionsRequestToTuple({ number, partitions })))
+    const route = asking.isLinked ? this.ports.routedLinkTo?.(asking.peer.server) : asking.peer.link
+    asking.isRouted = route !== undefined
+    const link = route ?? asking.peer.link
+    link.sendControl(encodeMessage(positionsRequestToTuple({ number, partitions })))
   }
 
   private checkRound(round: Round): void {

@@ -77,9 +77,15 @@ export class Router {
 
   /** A link to the server, direct or routed; undefined if there is no way to it. */
   linkTo(server: string): PeerLink | undefined {
+    return this.routedLinkTo(server) ?? this.ports.peers.get(server)?.link
+  }
+
+  /** The way over other servers to one whose link is missing or silent; undefined if none is needed or known. */
+  routedLinkTo(server: string): PeerLink | undefined {
     const hop = this.nextHop(server)
-    if (hop === undefined || hop.server === server) return hop?.link
-    return this.ports.takesRouted(server) ? this.routedLink(server) : this.ports.peers.get(server)?.link
+    return hop && hop.server !== server && this.ports.takesRouted(server)
+      ? this.routedLink(server)
+      : undefined
   }
 
   /**
