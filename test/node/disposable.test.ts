@@ -73,6 +73,18 @@ t.test(
   },
 )
 
+t.test('players log in and are saved although every answer of a lasting server is slow', async (t) => {
+  const { dirtOf, keeper, logIn, mesh } = await network(t)
+  const match = await mesh.ready('match', DISPOSABLE)
+  const { environment, gossip } = coreOf(keeper)
+  const answer = gossip.reads.onRequest.bind(gossip.reads)
+  gossip.reads.onRequest = (...request) => void environment.scheduler.after(900, () => answer(...request))
+  const { session } = await logIn(match, 'ann', { [DIRT]: 64 })
+  session.storage('vault').insert(DIRT, 60)
+  await mesh.passUntil(session.close())
+  t.equal(await dirtOf('ann'), 4)
+})
+
 t.test('a logout during a short cut is stored afterwards', async (t) => {
   const { dirtOf, logIn, mesh } = await network(t)
   const { session } = await logIn(await mesh.ready('match', { disposable: true }), 'ann', { [DIRT]: 64 })

@@ -24,8 +24,22 @@ export interface LastingCopiesPorts {
   readonly standingReports: (partition: string) => readonly Holding[]
 }
 
-/** A server that has not answered by then gives way to the next. */
-const ANSWER_MS = 500
+interface Answer {
+  readonly from: string
+  readonly positions: ReadonlyMap<ReplicaId, number>
+}
+
+/** A request for a lasting server's durable version vector. */
+export interface Question {
+  readonly answer: Promise<Answer>
+  cancel(): void
+}
+
+/** At most one for each server, until its answer has been judged or the wait ends. */
+type Questions = Map<string, Question>
+
+/** After so long without an answer, the next server is asked as well. A late answer still counts, since all may be that slow. */
+const HEDGE_MS = 500
 /** The pause after an answer that lacks some writes, which are usually on their way to its disk. It doubles each time. */
 const FIRST_PAUSE_MS = 2
 const LONGEST_PAUSE_MS = 128
@@ -58,16 +72,26 @@ export class LastingCopies {
     })
     try {
       await Promise.all(
-        [...open].map((partition) =>
-          this.whenPartitionIsHeld(partition, deadline).then(() => open.delete(partition)),
-        ),
+        [...open].map(async (partition) => {
+          const questions: Questions = new Map()
+          try {
+            await this.whenPartitionIsHeld(partition, questions, deadline)
+            open.delete(partition)
+          } finally {
+            for (const question of questions.values()) question.cancel()
+          }
+        }),
       )
     } finally {
       deadline.dispose()
     }
   }
 
-  private async whenPartitionIsHeld(partition: Partition, deadline: Deadline): Promise<void> {
+  private async whenPartitionIsHeld(
+    partition: Partition,
+    questions: Questions,
+    deadline: Deadline,
+  ): Promise<void> {
     const { environment, groupOf, isLasting, lastingHosts } = this.ports
     await deadline.wait(groupOf(partition).numbered.wait())
     let wanted = heldRows(partition)
@@ -83,12 +107,15 @@ export class LastingCopies {
       if (isFolded || (isShared && !hasWritten())) wanted = heldRows(partition)
       // Always asking about the shared partition keeps a server that is cut off from taking over a player's save.
       if (!isShared && this.isKnownToBeHeld(partition, wanted)) return
-      const hosts = lastingHosts(partition.name)
+      const hosts = lastingHosts(partition.name).filter((host) => !questions.has(host))
       const host = hosts[attempt % hosts.length]
-      const positions =
-        host === undefined ? undefined : await deadline.wait(this.positionsOf(host, partition))
-      if (positions && covers(positions, wanted) && (hasWritten() || !isShared)) {
-        this.confirmed.set(partition, positions)
+      if (host !== undefined) questions.set(host, this.ask(host, partition))
+      const answer = questions.size === 0 ? undefined : await deadline.wait(this.nextAnswer(questions))
+      if (answer) questions.delete(answer.from)
+      // The server may have left the mesh while its answer was on its way.
+      const counts = answer !== undefined && lastingHosts(partition.name).includes(answer.from)
+      if (counts && covers(answer.positions, wanted) && (hasWritten() || !isShared)) {
+        this.confirmed.set(partition, answer.positions)
         return
       }
       await deadline.wait(
@@ -109,21 +136,27 @@ export class LastingCopies {
     )
   }
 
-  /** Resolves to nothing if the server does not answer in time. */
-  private positionsOf(from: string, partition: Partition): Promise<ReadonlyMap<ReplicaId, number>> {
-    const { environment, reads } = this.ports
+  /** Resolves to the first answer to any open question, or to nothing when it is time to ask a further server. */
+  private nextAnswer(questions: Questions): Promise<Answer | undefined> {
     return new Promise((resolve) => {
-      const disarm = armLimit(environment.scheduler, { timeoutMs: ANSWER_MS }, () => {
-        reads.cancel(read)
-        resolve(new Map())
-      })
-      const ready: LevelRead['ready'] = (positions) => {
+      const { scheduler } = this.ports.environment
+      const disarm = armLimit(scheduler, { timeoutMs: HEDGE_MS }, () => resolve(undefined))
+      void Promise.race([...questions.values()].map(({ answer }) => answer)).then((answer) => {
         disarm()
-        resolve(positions)
-      }
-      const read: LevelRead = { partition, level: 'STRONG', from, onlyAsks: true, ready }
+        resolve(answer)
+      })
+    })
+  }
+
+  private ask(from: string, partition: Partition): Question {
+    const { reads } = this.ports
+    let read: LevelRead
+    const answer = new Promise<Answer>((resolve) => {
+      const ready: LevelRead['ready'] = (positions) => resolve({ from, positions })
+      read = { partition, level: 'STRONG', from, onlyAsks: true, ready }
       reads.begin(read)
     })
+    return { answer, cancel: () => reads.cancel(read) }
   }
 }
 

@@ -1,6 +1,6 @@
 import type { ReplicaId } from '../../base/model/identity.js'
 import type { MarkFacts } from '../../durable/checkpoints/mark.js'
-import { LastingCopies } from '../../items/levels/lasting-copies.js'
+import { LastingCopies, type Question } from '../../items/levels/lasting-copies.js'
 import { SaveOwner } from '../../items/saves/save-owner.js'
 import type { SaveParts } from '../../items/saves/save-parts.js'
 import { type SilenceLook, Silences } from '../../mesh/membership/core/silences.js'
@@ -11,7 +11,7 @@ import type { Mutant } from './mutant.js'
 
 interface Asking {
   isKnownToBeHeld(): boolean
-  positionsOf(from: string, partition: Partition): Promise<ReadonlyMap<ReplicaId, number>>
+  ask(from: string, partition: Partition): Question
 }
 
 interface Watching {
@@ -54,12 +54,16 @@ export const disposableMutants: readonly Mutant[] = [
     ...common,
     name: 'a-disposable-server-waits-only-for-its-own-writes',
     apply(run) {
-      run.override(LastingCopies.prototype as unknown as Asking, 'positionsOf', (positionsOf) => {
-        return async function (this: Asking, from, partition) {
-          const positions = new Map<ReplicaId, number>(await positionsOf.call(this, from, partition))
-          for (const { known, replica } of partition.replicas())
-            if (replica !== partition.ownReplica.replica) positions.set(replica, known)
-          return positions
+      run.override(LastingCopies.prototype as unknown as Asking, 'ask', (ask) => {
+        return function (this: Asking, from, partition) {
+          const question: Question = ask.call(this, from, partition)
+          const answer = question.answer.then((given) => {
+            const positions = new Map<ReplicaId, number>(given.positions)
+            for (const { known, replica } of partition.replicas())
+              if (replica !== partition.ownReplica.replica) positions.set(replica, known)
+            return { from, positions }
+          })
+          return { ...question, answer }
         }
       })
     },
