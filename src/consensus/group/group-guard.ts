@@ -9,6 +9,7 @@ import type { NodeId } from '../raft/types.js'
 import { RENAMES_KEY } from '../registry/keys.js'
 import { Founding } from './core/founding.js'
 import type { BackendAdvertisement, GroupAdvertisement } from './core/group-advertisement.js'
+import { HeardRetirements } from './core/heard-retirements.js'
 import { membersOfOthers, type OtherMember, outlives } from './core/other-groups.js'
 import type { EndedGroups } from './ended-groups.js'
 import { GroupEnd } from './group-end.js'
@@ -70,6 +71,7 @@ const SAME_HOME = 'give all servers the same backend and the same strongKeys'
 export class GroupGuard {
   /** What each linked server says of its group, removed with its link. */
   private readonly advertisements = new Map<string, GroupAdvertisement>()
+  private readonly retirements = new HeardRetirements()
   private founding: Founding | undefined
   private askingSinceMs = 0
   private hasWarned = false
@@ -165,9 +167,18 @@ export class GroupGuard {
     return this.hasApplied(({ renamesAt }) => renamesAt)
   }
 
-  /** Whether this server has applied every retirement change that a linked server has. */
+  /** Whether this server has applied every retirement change that a peer has advertised during this run. */
   get knowsRetirements(): boolean {
-    return this.hasApplied(({ retirementsAt }) => retirementsAt)
+    const { disk, store } = this.options
+    const own = { groupId: disk.belongsTo, revision: store.revision, isGone: (id: string) => this.isGone(id) }
+    return this.hasApplied(({ retirementsAt }) => retirementsAt) && this.retirements.areApplied(own)
+  }
+
+  /** A member without a link may still belong to the group, so each must say that it does not. */
+  private isGone(groupId: string): boolean {
+    const { disk, otherServers } = this.options
+    const isOutside = (server: string) => (this.advertisements.get(server)?.groupId ?? groupId) !== groupId
+    return disk.past.isPast(groupId) || otherServers().every(isOutside)
   }
 
   private hasApplied(revisionOf: (advertisement: GroupAdvertisement) => number): boolean {
@@ -184,6 +195,7 @@ export class GroupGuard {
   heard(server: string, advertisement: GroupAdvertisement): void {
     const before = this.advertisements.get(server)
     this.advertisements.set(server, advertisement)
+    this.retirements.heard(advertisement)
     if (advertisement.groupId !== '') this.lastAdvertised = advertisement.groupId
     if (!advertisement.backends && !this.options.backends) return
     const own = this.advertisement()

@@ -1,9 +1,12 @@
-import { incarnationOfReplica, type ReplicaId } from '../../base/model/identity.js'
+import { incarnationOfReplica, type ReplicaId, serverOfReplica } from '../../base/model/identity.js'
 import type { Partition } from '../../state/partition/partition.js'
 import { isComplete, type ReplicaState } from '../../state/partition/replica-state.js'
 import type { DigestMessage } from '../gossip/core/messages.js'
 import type { Holding } from './core/retirement.js'
 import { rowsIn } from './core/retiring.js'
+
+/** The most reports that are kept, in each partition, of servers whose member cells have yet to arrive. */
+const MAX_AWAITED_STRANGERS = 64
 
 /**
  * Decides whether this server holds everything that its former incarnations wrote.
@@ -11,7 +14,8 @@ import { rowsIn } from './core/retiring.js'
  * Their last writes may exist only on other servers. The barrier opens once every other known server has reported,
  * during this run, its sequence numbers for those incarnations, and the reported writes have been merged. The grace
  * period must also be over, because a restored backup may know only some of the servers. A stopped member's standing
- * report serves as its report.
+ * report serves as its report. The member list is itself replicated, so "every known server" means little until this
+ * server has loaded what the others held at their first reports.
  *
  * Until then the former incarnations' open withdrawals must not be settled, since they may be settled already
  * (invariant W6). Nor is it known until then whether a former incarnation assigned sequence numbers to the
@@ -43,7 +47,7 @@ export class FormerWritesBarrier {
     /** Reports from a server that has left the mesh are ignored. */
     private readonly hasLeft: (server: string) => boolean = () => false,
     /**
-     * Whether this server knows of every retirement that its linked peers know of. If not, another server may be
+     * Whether this server knows of every retirement that its peers have advertised. If not, another server may be
      * taking over this server's earlier writes.
      */
     private readonly knowsRetirements: () => boolean = () => true,
@@ -52,6 +56,8 @@ export class FormerWritesBarrier {
       knownServers(partition).includes(server),
     /** A member's standing report, if it is known to have stood during this run. */
     private readonly standingReportOf: (server: string) => Holding | undefined = () => undefined,
+    /** The partition with the member cells, on which the barriers of the worlds depend too. */
+    private readonly shared?: Partition,
   ) {}
 
   heardFrom(server: string, digest: DigestMessage): void {
@@ -110,13 +116,20 @@ export class FormerWritesBarrier {
     return replica[this.self.length] === '@' && replica.startsWith(this.self)
   }
 
-  /** Drops the reports of servers that have left the mesh. */
+  /** Drops the reports of servers that have left the mesh. One whose member cell may still be on its way has not. */
   private forgetStrangers(partition: string, heard: Map<string, unknown>): void {
+    let awaited = 0
     for (const server of heard.keys()) {
       if (this.isKnown(server, partition)) continue
+      if (this.isLoadingFrom(server) && ++awaited <= MAX_AWAITED_STRANGERS) continue
       heard.delete(server)
       this.knownAtFirst.get(partition)?.delete(server)
     }
+  }
+
+  private isLoadingFrom(server: string): boolean {
+    const report = this.shared && this.knownAtFirst.get(this.shared.name)?.get(server)
+    return report !== undefined && report.size > 0 && !this.hasLeft(server)
   }
 
   /** This server does not host the partition any more. */
@@ -161,7 +174,7 @@ export class FormerWritesBarrier {
 
   areKnown(partition: Partition): boolean {
     const isOpen = this.isOpen(partition)
-    if (!isOpen) this.wanted.add(partition.name)
+    if (!isOpen) this.wanted.add(partition.name).add((this.shared ?? partition).name)
     return isOpen
   }
 
@@ -175,7 +188,13 @@ export class FormerWritesBarrier {
         report.delete(replica)
       }
     }
-    return !this.hasFormerTaken(partition) || this.areOthersHere(partition)
+    const { shared = partition } = this
+    if (!this.hasFormers(partition) && !this.hasFormers(shared)) return true
+    return this.areOthersHere(partition) && this.hasCaughtUp(shared)
+  }
+
+  private hasFormers({ ownReplica, states }: Partition): boolean {
+    return states.ofServer(this.self).some((state) => state !== ownReplica)
   }
 
   private hasFormerTaken({ ownReplica, states }: Partition): boolean {
@@ -193,10 +212,18 @@ export class FormerWritesBarrier {
     let areHere = true
     for (const [server, report] of this.knownAtFirst.get(partition.name) ?? []) {
       for (const [replica, number] of report)
-        if (partition.folds.isReleased(replica) || partition.known(replica) >= number) report.delete(replica)
+        if (this.isLoaded(partition, replica, number)) report.delete(replica)
       if (report.size > 0 && !this.hasLeft(server)) areHere = false
     }
     return areHere
+  }
+
+  /** A member cell that was overwritten since the report has a higher number, so a stranger's writes must be complete. */
+  private isLoaded(partition: Partition, replica: ReplicaId, number: number): boolean {
+    if (partition.folds.isReleased(replica) || isHere(partition, replica, number)) return true
+    if (partition.known(replica) < number) return false
+    const server = serverOfReplica(replica)
+    return partition !== this.shared || this.isKnown(server, partition.name) || this.hasLeft(server)
   }
 }
 

@@ -139,7 +139,7 @@ export class MemberDirectory {
   private readonly presentBeforeAdmission = new Set<string>()
 
   constructor(
-    private readonly shared: Partition,
+    readonly shared: Partition,
     private readonly logger: Logger,
   ) {
     for (const entry of shared.table.findNamespace(CellKind.member, '')?.entries.values() ?? [])

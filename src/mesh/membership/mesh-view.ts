@@ -66,6 +66,7 @@ export class MeshView {
       knowsRetirements,
       (server, partition) => this.isKnown(server, partition),
       (server) => this.confirmedReportOf(server),
+      directory.shared,
     )
   }
 

@@ -81,7 +81,7 @@ t.test(
     const writes = new FormerWritesBarrier('a', () => ['a', 'b'])
     writes.graceIsOver()
     writes.heardFrom('b', digest(4, 5))
-    t.ok(writes.areKnown(partition), 'it has taken nothing')
+    t.notOk(writes.areKnown(partition), 'even if it has taken nothing, since they may name a further member')
     partition.replica(FORMER)!.stableUpTo = 3
     t.notOk(writes.areKnown(partition))
     writes.heardFrom('b', digest(4, 9))
@@ -103,5 +103,37 @@ t.test('a replica that others have dropped is replaced by what its successor has
   const successor = { partition: '', replica: 'c@2', from: 0, repair: false, cells }
   t.notOk(writes.areKnown(partition))
   partition.merge({ ...successor, to: 8, horizon: 8 })
+  t.ok(writes.areKnown(partition))
+})
+
+/** The barrier of a server that has loaded its former writes, but no member cell. */
+function amongStrangers(): { partition: Partition; writes: FormerWritesBarrier } {
+  const { partition, former } = withWrites(4)
+  partition.merge(former.deltaSince(FORMER, 0, 1000)!)
+  const defaults = [undefined, undefined, undefined, undefined] as const
+  const writes = new FormerWritesBarrier('a', () => ['a'], ...defaults, partition)
+  writes.graceIsOver()
+  return { partition, writes }
+}
+
+t.test('a server that has heard of no other waits for none', async (t) => {
+  const { partition, writes } = amongStrangers()
+  t.ok(writes.areKnown(partition))
+})
+
+t.test('a report counts although the member cell of its server has yet to arrive', async (t) => {
+  const { partition, writes } = amongStrangers()
+  writes.heardFrom('c', digest(4, 5))
+  writes.heardFrom('newcomer', digest(0))
+  t.notOk(writes.areKnown(partition))
+})
+
+t.test('a member cell may have been overwritten since the report', async (t) => {
+  const { partition, writes } = amongStrangers()
+  writes.heardFrom('b', digest(4, 5))
+  const delta = { partition: '', replica: OTHER, horizon: 9, repair: false, cells: [] }
+  partition.merge({ ...delta, from: 0, to: 5 })
+  t.notOk(writes.areKnown(partition))
+  partition.merge({ ...delta, from: 5, to: 9 })
   t.ok(writes.areKnown(partition))
 })

@@ -1,0 +1,109 @@
+import assert from 'node:assert/strict'
+import t, { type Test } from 'tap'
+import { serverOfReplica } from '../../src/base/model/identity.js'
+import type { MeshNode } from '../../src/index.js'
+import { coreOf } from '../../src/node/internals.js'
+import { deltaFromTuple } from '../../src/state/codec/delta-codec.js'
+import { virtualMesh } from './virtual-mesh.js'
+
+/** Three servers, of which `mine` has the rights to all ten diamonds. */
+async function mineWithDiamonds(t: Test, world?: string) {
+  const mesh = virtualMesh(t)
+  const hosting = { worlds: world === undefined ? [] : [world] }
+  const ofMine = { ...hosting, keyFile: '/mine.key' }
+  const vaultOn = (node: MeshNode) => node.storage('vault', world === undefined ? {} : { world })
+  const lobby = await mesh.start('lobby', hosting)
+  const city = await mesh.start('city', hosting)
+  vaultOn(await mesh.start('mine', ofMine)).deposit('diamond', 10)
+  await mesh.pass(5_000)
+  return {
+    mesh,
+    lobby,
+    city,
+    vaultOn,
+    take: async (node: MeshNode, most = 10) =>
+      (await mesh.passUntil(vaultOn(node).take('diamond', most))).amount,
+    startOnNewDisk: () => mesh.start('mine', { ...ofMine, dataDir: '/new-disk' }),
+    isolate(server: string) {
+      mesh.heal()
+      for (const other of ['lobby', 'city', 'mine']) if (other !== server) mesh.cut(server, other)
+    },
+  }
+}
+
+/** Keeps a server's shared writes from a node, as if they came last in a long load, until the returned function is called. */
+function delayWrites(node: MeshNode, writer: string): () => void {
+  const { replicator } = coreOf(node).gossip
+  const { onDelta } = replicator
+  replicator.onDelta = (peer, tuple, bytes) => {
+    const { partition, replica } = deltaFromTuple(tuple)
+    if (partition !== '' || serverOfReplica(replica) !== writer) onDelta.call(replicator, peer, tuple, bytes)
+  }
+  return () => {
+    replicator.onDelta = onDelta
+  }
+}
+
+/** Makes a method do nothing until the returned function is called. */
+function suspend(target: object, method: string): () => void {
+  assert(method in target)
+  Reflect.set(target, method, () => undefined)
+  return () => void Reflect.deleteProperty(target, method)
+}
+
+for (const world of [undefined, 'nether'])
+  t.test(`former rights in ${world ?? 'the shared partition'} wait for the member list`, async (t) => {
+    const { city, isolate, mesh, startOnNewDisk, take, vaultOn } = await mineWithDiamonds(t, world)
+    isolate('lobby')
+    t.equal(await take(city, 6), 6n)
+    mesh.crash('mine')
+    isolate('city')
+    await mesh.pass(40_000)
+    const mine = await startOnNewDisk()
+    const resume = delayWrites(mine, 'city')
+    await mesh.pass(5_000)
+    t.same(coreOf(mine).view.otherServers(), ['lobby'])
+    resume()
+    await mesh.pass(10_000)
+    t.equal(vaultOn(mine).quantity('diamond'), 10n, 'only city knows what it has borrowed')
+    t.equal(await take(mine), 0n)
+    mesh.heal()
+    await mesh.pass(40_000)
+    t.equal(await take(mine), 4n)
+  })
+
+t.test('a server that is behind on retirements claims nothing when its links close', async (t) => {
+  const { city, isolate, lobby, mesh, startOnNewDisk, take, vaultOn } = await mineWithDiamonds(t)
+  mesh.crash('mine')
+  await mesh.pass(20_000)
+  // The takeover begins only after the cut, because an heir's fold would tell the new server of its retirement.
+  const takeovers = [lobby, city].map((node) => suspend(coreOf(node).retirements, 'takeStep'))
+  await mesh.passUntil(lobby.members.retire(['mine']))
+  // The retirement would wait for the new server if the others had its member cell.
+  const delays = [lobby, city].map((node) => delayWrites(node, 'mine'))
+  const mine = await startOnNewDisk()
+  // The Raft log is slower than the load.
+  const raft = suspend(coreOf(mine).groups, 'receive')
+  await mesh.pass(500)
+  isolate('mine')
+  for (const resume of [...takeovers, ...delays, raft]) resume()
+  t.equal(vaultOn(mine).quantity('diamond'), 10n)
+  await mesh.pass(45_000)
+  t.equal(mine.status().links, 0)
+  t.equal(await take(lobby, 6), 6n, 'an heir has the rights')
+  t.equal(await take(mine), 0n)
+  mesh.heal()
+  await mesh.pass(40_000)
+  t.equal(await take(mine), 4n)
+})
+
+t.test('a server that has loaded all there is gets its rights back without any link', async (t) => {
+  const { isolate, mesh, startOnNewDisk, take } = await mineWithDiamonds(t)
+  mesh.crash('mine')
+  await mesh.pass(20_000)
+  const mine = await startOnNewDisk()
+  await mesh.pass(500)
+  isolate('mine')
+  await mesh.pass(45_000)
+  t.equal(await take(mine), 10n)
+})
