@@ -24,13 +24,15 @@ export const SEARCH_EVERY_BYTES = 16 * 1024
 /**
  * A server that loads, or that inherits a keeper's rights, can take many seconds to merge the deltas that have arrived.
  * If Raft's messages waited behind them, the group could lose its majority, and a late pong would hold back this
- * server's own deltas. Nothing depends on their order relative to the rest of a link.
+ * server's own deltas. A disposable server would refuse every login and save, for want of a lasting server's positions.
+ * Nothing depends on their order relative to the rest of a link.
  */
 const OVERTAKING_TYPES: ReadonlySet<number> = new Set([
   PONG,
   MessageType.raft,
   MessageType.follow,
   MessageType.feed,
+  MessageType.positions,
 ])
 
 interface InboundFrame {

@@ -64,7 +64,7 @@ export const PING = 0
 export const PONG = 1
 export const BYE = 2
 
-/** An open link. Messages of one queue arrive in the order sent; control overtakes bulk, and Raft and pongs overtake both. */
+/** An open link. Messages of one queue arrive in the order sent; control overtakes bulk, and Raft, positions and pongs overtake both. */
 export interface Link {
   readonly remote: RemoteFacts
   /** True when this side dialled. */

@@ -263,6 +263,19 @@ t.test('other messages of a frame keep their place, and nothing overtakes a dama
   t.match(far.downs, [{ reason: /protocol broken/ }])
 })
 
+t.test('the positions that a save waits for overtake a backlog, with their parts in order', async (t) => {
+  const { world, near, far } = ends()
+  const part = (number: number) => encodeMessage([MessageType.positions, number])
+  far.channel.pause()
+  near.channel.send(encodeFrame([numbered(1, SEARCH_EVERY_BYTES)]))
+  near.channel.send(encodeFrame([numbered(2), part(3)]))
+  near.channel.send(encodeFrame([part(4)]))
+  await world.pass(10)
+  far.channel.resume()
+  await world.pass(10)
+  t.same(numbers(far), [3, 4, 1, 2])
+})
+
 t.test('bulk waits for the pongs of a peer, except at a stop', async (t) => {
   const { world, near, far } = ends()
   far.channel.stalled = true
