@@ -1,7 +1,7 @@
 import type { Test } from 'tap'
 import type { Anchor, MeshNode, Transfer } from '../../src/index.js'
 import { until } from '../until.js'
-import { type Build, FIRST } from './releases.js'
+import type { Build } from './releases.js'
 import { anchorAt, PATIENT } from './servers.js'
 
 interface Stock {
@@ -29,12 +29,12 @@ function open(node: MeshNode, { storage, world }: Stock) {
 
 /** Writes something of every kind through two servers of a release, and waits until both have all of it. */
 export async function writeContents(release: Build, lobby: MeshNode, mine: MeshNode): Promise<Contents> {
-  const isFirst = release.name === FIRST
+  const isUngrouped = release.name === '0.1.0-ungrouped'
   const stocks: Stock[] = [
     { storage: 'vault', item: 'minecraft:cobblestone', quantity: 2n ** 200n + 1n },
     { storage: 'vault', item: 'minecraft:bow{damage:5,name:"é\\"x",speed:2.0}', quantity: 2n },
     { storage: 'chest', world: 'nether', item: 'minecraft:gold_ore', quantity: 8n },
-    ...(isFirst ? [] : [{ storage: '世界', item: LARGE_BOOK, quantity: 3n }]),
+    ...(isUngrouped ? [] : [{ storage: '世界', item: LARGE_BOOK, quantity: 3n }]),
     ...Array.from({ length: 100 }, (_, kind) => ({
       storage: 'warehouse',
       item: `mod:item_${kind}`,
@@ -55,9 +55,9 @@ export async function writeContents(release: Build, lobby: MeshNode, mine: MeshN
   lobby.storage('quarry').deposit('minecraft:iron_ore', 40)
   stocks.push({ storage: 'bank', item: 'minecraft:iron_ore', quantity: 40n })
 
-  const locks = isFirst ? mine : mine.locks
+  const locks = isUngrouped ? mine : mine.locks
   const fencingToken = await locks.executeAtomic('auction', (lock) => lock.fencingToken, PATIENT)
-  if (isFirst) mine.setState('motd', MOTD)
+  if (isUngrouped) mine.setState('motd', MOTD)
   else mine.state.set('motd', MOTD)
 
   await until(() => [lobby, mine].every((node) => holds(node, stocks)), {

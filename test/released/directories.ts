@@ -6,13 +6,13 @@ import { collect } from '../../src/cli/commands/common.js'
 import type { LedgerEntry, MeshNode } from '../../src/index.js'
 import { until } from '../until.js'
 import { checkContents, checkGoesOn, checkListing, writeContents } from './contents.js'
-import { type Build, FIRST } from './releases.js'
+import type { Build } from './releases.js'
 import { LOOPBACK, listenAgain, Servers } from './servers.js'
 
 /** Opens the data directories that a release has written, with a snapshot, a journal after it, and a ledger. */
 export async function checkDirectories(t: Test, release: Build, today: Build): Promise<void> {
   const servers = new Servers(t)
-  const isFirst = release.name === FIRST
+  const isUngrouped = release.name === '0.1.0-ungrouped'
   const oldLobby = await servers.start(release, 'lobby', { found: true, listen: LOOPBACK, ledger: {} })
   const listen = listenAgain(oldLobby)
   const peers = [oldLobby.address]
@@ -21,7 +21,7 @@ export async function checkDirectories(t: Test, release: Build, today: Build): P
   await oldMine.stop()
 
   const setFiller = (value?: Uint8Array) =>
-    isFirst ? oldLobby.setState('filler', value) : oldLobby.state.set('filler', value)
+    isUngrouped ? oldLobby.setState('filler', value) : oldLobby.state.set('filler', value)
   while (!readdirSync(join(servers.directory, 'lobby')).some((name) => name.endsWith('.snap')))
     await setFiller(randomBytes(60_000)).durable
   setFiller(undefined)
@@ -30,7 +30,7 @@ export async function checkDirectories(t: Test, release: Build, today: Build): P
   let lines: LedgerEntry[] = []
   await until(
     async () => {
-      lines = await collect(isFirst ? oldLobby.ledger() : oldLobby.ledger.entries())
+      lines = await collect(isUngrouped ? oldLobby.ledger() : oldLobby.ledger.entries())
       return lines.some((line) => line.type !== 'gap' && line.by === 'last')
     },
     { what: 'the ledger has the last line' },

@@ -4,7 +4,7 @@ import type { Test } from 'tap'
 import ts from 'typescript'
 import { parse, visit } from '../layout/source.js'
 import { ROOT } from '../project.js'
-import { type Build, compile, run, THIRD } from './releases.js'
+import { type Build, compile, run } from './releases.js'
 
 /** The first may start its own program again. The second is a test file, which reports only when its process is idle. */
 const ALONE = ['quickstart.ts', 'testing.ts']
@@ -12,9 +12,11 @@ const ALONE = ['quickstart.ts', 'testing.ts']
  * Outputs that have changed on purpose. This example stages a crash with `node.stop()`, which now saves its player, so
  * the same 64 diamonds are divided otherwise and nobody has to wait.
  */
-const CORRECTED: Readonly<Record<string, Record<string, readonly RegExp[]>>> = {
-  [THIRD]: { 'saves.ts': [/^steve has 14 and the vault 50n$/m] },
+const CORRECTED: Partial<Record<Build['name'], Record<string, readonly RegExp[]>>> = {
+  '0.2.0': { 'saves.ts': [/^steve has 14 and the vault 50n$/m] },
 }
+/** This game serves its standard input until it is stopped, so it is only type-checked. */
+const ENDLESS = 'game.ts'
 const SEPARATOR = '--- next example ---'
 
 /**
@@ -34,7 +36,7 @@ export async function checkExamples(t: Test, release: Build): Promise<void> {
   const expected = { ...(await expectedOutput(release)), ...CORRECTED[release.name] }
   const names = (await readdir(join(application, 'examples'))).sort()
   t.same(names, Object.keys(expected).sort(), 'each example has its expected output')
-  const shared = names.filter((name) => !ALONE.includes(name))
+  const shared = names.filter((name) => !ALONE.includes(name) && name !== ENDLESS)
   const batches = [shared, ...ALONE.filter((name) => names.includes(name)).map((name) => [name])]
   for (const batch of batches) {
     const outputs = await runInTurn(application, batch)

@@ -1,23 +1,32 @@
 import { execFile } from 'node:child_process'
-import { mkdir, symlink, writeFile } from 'node:fs/promises'
+import { rmSync } from 'node:fs'
+import { mkdir, mkdtemp, rm, symlink, writeFile } from 'node:fs/promises'
+import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { promisify } from 'node:util'
 import type * as Library from '../../src/index.js'
 import { ROOT } from '../project.js'
 
-/** The commits whose programs and data must keep working, oldest first. The first two call themselves 0.1.0. */
-export const FIRST = 'd6d64cb'
-export const SECOND = '1eb3c35'
-export const THIRD = '1b639c13'
-export const FOURTH = 'a0ff3de7'
-export const FIFTH = 'd6dca699'
-export const SIXTH = 'f31561ce'
-export const SEVENTH = 'ac11c8d5'
+/** The commit of each release whose programs and data must keep working, oldest first. */
+const RELEASES = {
+  // This one also calls itself 0.1.0, but has its methods directly on the node, without groups such as `node.state`.
+  '0.1.0-ungrouped': 'd6d64cb',
+  '0.1.0': '1eb3c35',
+  '0.2.0': '1b639c13',
+  '0.3.0': 'a0ff3de7',
+  '0.4.0': 'd6dca699',
+  '0.5.0': 'f31561ce',
+  '0.6.0': 'ac11c8d5',
+  '0.7.0': '0241cd7a',
+} as const
+
+type Version = keyof typeof RELEASES
+const VERSIONS = Object.keys(RELEASES) as readonly Version[]
 
 /** A built package. An earlier release is typed as today's, so a test must use only what that release has. */
 export interface Build {
-  readonly name: string
+  readonly name: Version | 'today'
   readonly folder: string
   readonly library: typeof Library
 }
@@ -25,8 +34,13 @@ export interface Build {
 const execute = promisify(execFile)
 
 /** Runs a program to its end. A failure carries its output, since the compiler prints its errors to stdout. */
-export async function run(file: string, words: readonly string[], cwd: string): Promise<string> {
-  const options = { cwd, env: { ...process.env, NO_COLOR: '1' }, timeout: 240_000 }
+export async function run(
+  file: string,
+  words: readonly string[],
+  cwd: string,
+  variables = {},
+): Promise<string> {
+  const options = { cwd, env: { ...process.env, NO_COLOR: '1', ...variables }, timeout: 240_000 }
   const { stdout } = await execute(file, words, options).catch((error: Error & { stdout?: string }) => {
     throw new Error(`${error.message}\n${error.stdout ?? ''}`)
   })
@@ -39,7 +53,9 @@ export async function compile(folder: string, include: readonly string[], option
   const compilerOptions = { rootDir: '.', outDir: 'dist', sourceMap: false, typeRoots, ...options }
   const config = { extends: join(ROOT, 'tsconfig.json'), include, compilerOptions }
   await writeFile(join(folder, 'tsconfig.json'), JSON.stringify(config))
-  await run(process.execPath, [join(ROOT, 'node_modules/typescript-native/bin/tsc'), '-p', '.'], folder)
+  const compiler = join(ROOT, 'node_modules/typescript-native/bin/tsc')
+  // One thread and fewer garbage collections save over a third of the compiler's CPU time.
+  await run(process.execPath, [compiler, '-p', '.', '--singleThreaded'], folder, { GOGC: '400' })
 }
 
 export function importFrom<Module>(folder: string, path: string): Promise<Module> {
@@ -50,9 +66,10 @@ export async function today(): Promise<Build> {
   return { name: 'today', folder: ROOT, library: await importFrom(ROOT, 'index.js') }
 }
 
-/** Exports a commit from the git history and builds it against today's dependencies. */
-export async function buildRelease(commit: string, scratch: string): Promise<Build> {
-  const folder = join(scratch, commit)
+/** Exports a release from the git history and builds it against today's dependencies. */
+async function buildRelease(version: Version, scratch: string): Promise<Build> {
+  const commit = RELEASES[version]
+  const folder = join(scratch, version)
   const archive = `${folder}.tar`
   await mkdir(folder)
   await run('git', ['archive', `--output=${archive}`, commit], ROOT).catch((cause: unknown) => {
@@ -63,5 +80,22 @@ export async function buildRelease(commit: string, scratch: string): Promise<Bui
   await run('tar', ['-xf', archive], folder)
   await symlink(join(ROOT, 'node_modules'), join(folder, 'node_modules'))
   await compile(folder, ['src'], { noCheck: true })
-  return { name: commit, folder, library: await importFrom(folder, 'index.js') }
+  return { name: version, folder, library: await importFrom(folder, 'index.js') }
+}
+
+/**
+ * Builds every release in a temporary folder. Await `remove` within a test, because a busy disk can need over a minute for
+ * these 20,000 files, which is longer than the runner waits for an exit.
+ */
+export async function buildReleases(): Promise<{
+  releases: Record<Version, Build>
+  remove(): Promise<void>
+}> {
+  const scratch = await mkdtemp(join(tmpdir(), 'silo-mesh-releases-'))
+  const whole = { recursive: true, force: true }
+  process.once('exit', () => rmSync(scratch, whole))
+  // On a busy machine, builds that ran together would push each other over their time limit.
+  const releases = {} as Record<Version, Build>
+  for (const version of VERSIONS) releases[version] = await buildRelease(version, scratch)
+  return { releases, remove: () => rm(scratch, whole) }
 }

@@ -4,7 +4,8 @@ import { join } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import type { Test } from 'tap'
 import type { MeshNode, MeshNodeOptions } from '../../src/index.js'
-import { type Build, run } from './releases.js'
+import type { GameServer, ServerOptions } from '../../src/server.js'
+import { type Build, importFrom, run } from './releases.js'
 
 /** The limit of every wait. It only keeps a failure from hanging. */
 export const PATIENT = { timeoutMs: 45_000 }
@@ -13,7 +14,7 @@ export const LOOPBACK = { host: '127.0.0.1', port: 0 }
 /** The servers of one test, of any build. A name keeps its data directory, so starting it again is an upgrade. */
 export class Servers {
   readonly directory = mkdtempSync(join(tmpdir(), 'silo-mesh-released-'))
-  readonly #started: MeshNode[] = []
+  readonly #started: { stop(): Promise<unknown> }[] = []
 
   constructor(t: Test) {
     t.teardown(async () => {
@@ -23,18 +24,23 @@ export class Servers {
   }
 
   async start(build: Build, serverId: string, options: Partial<MeshNodeOptions> = {}): Promise<MeshNode> {
-    const node = await build.library.MeshNode.start({
-      clusterId: 'released',
-      serverId,
-      secret: new Uint8Array(32).fill(7),
-      dataDir: join(this.directory, serverId),
-      worlds: ['nether'],
-      syncIntervalMs: 100,
-      rejoinGraceMs: 100,
-      ...options,
-    })
+    const node = await build.library.MeshNode.start({ ...this.#settingsOf(serverId), ...options })
     this.#started.push(node)
     return node
+  }
+
+  /** Calls `startServer` of a build, which leaves the variables, signals and exit of this process alone. */
+  async startGame<Player, Chunk>(
+    { folder }: Build,
+    serverId: string,
+    options: ServerOptions<Player, Chunk>,
+  ): Promise<GameServer<Player, Chunk>> {
+    const { startServer } = await importFrom<typeof import('../../src/server.js')>(folder, 'server.js')
+    const embedded = { logger: false, variables: {}, stopOnSignal: false, exit: () => {} } as const
+    const server = await startServer({ ...this.#settingsOf(serverId), ...embedded, ...options })
+    this.#started.push(server)
+    await server.node.ready
+    return server
   }
 
   /** Runs the command line of a build in the servers' directory, and returns what it has printed. */
@@ -49,6 +55,18 @@ export class Servers {
   /** Stops all servers, the founder last. */
   async stop(): Promise<void> {
     for (const node of this.#started.splice(0).reverse()) await node.stop()
+  }
+
+  #settingsOf(serverId: string) {
+    return {
+      clusterId: 'released',
+      serverId,
+      secret: new Uint8Array(32).fill(7),
+      dataDir: join(this.directory, serverId),
+      worlds: ['nether'],
+      syncIntervalMs: 100,
+      rejoinGraceMs: 100,
+    }
   }
 }
 

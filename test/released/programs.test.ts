@@ -1,0 +1,79 @@
+/**
+ * Programs of earlier releases run with today's build, and their servers work in one mesh with today's. Their
+ * large directories and the saves of their Java clients are checked here too, since those take minutes to produce.
+ */
+import t from 'tap'
+import { checkBackupOfRelease, checkLaterServer, checkMixedHold } from './backups.js'
+import { checkDormancy, checkPack, checkStack } from './dormant.js'
+import { checkExamples } from './examples.js'
+import { checkMixedGame } from './game.js'
+import { checkSummedLines } from './history.js'
+import { checkJava, checkJavaSave, checkStamp } from './java.js'
+import { checkMissedByHold, checkStandingReport } from './lost-servers.js'
+import { checkMixedMesh, checkNewerKeys, checkSaves } from './mixed-mesh.js'
+import { buildReleases, today } from './releases.js'
+import { checkTakeOver } from './take-over.js'
+
+const [{ releases, remove }, current] = await Promise.all([buildReleases(), today()])
+
+// These run one at a time, because they are bound by this thread, and a stop has only 15 seconds to write its pack.
+t.test('a large directory of 0.2.0 falls asleep, and feeds a server of that release', (t) =>
+  checkDormancy(t, releases['0.2.0'], current),
+)
+t.test('a pack of 0.3.0 opens whole', (t) => checkPack(t, releases['0.3.0'], current))
+t.test('a pack of 0.4.0 opens whole', (t) => checkPack(t, releases['0.4.0'], current))
+t.test('a stack of packs of 0.5.0 opens whole', (t) => checkStack(t, releases['0.5.0'], current))
+
+t.test('programs and mixed meshes', async (t) => {
+  t.teardown(remove)
+  // These checks mostly wait for their servers.
+  t.jobs = 3
+  for (const release of Object.values(releases).reverse())
+    t.test(`the examples of ${release.name} run unchanged`, (t) => checkExamples(t, release))
+  for (const version of ['0.1.0', '0.4.0', '0.5.0', '0.6.0', '0.7.0'] as const)
+    for (const founder of ['old', 'new'] as const)
+      t.test(`a server of ${version} works in one mesh with today's, led by the ${founder} one`, (t) =>
+        checkMixedMesh(t, releases[version], current, founder),
+      )
+  t.test("a server of 0.2.0 works in one mesh with today's, and leads it", (t) =>
+    checkMixedMesh(t, releases['0.2.0'], current, 'old'),
+  )
+  t.test('a server of 0.2.0 hands a save over, and is sent no mark that it cannot read', (t) =>
+    checkSaves(t, releases['0.2.0'], current),
+  )
+  t.test('a server of 0.3.0 doubles nothing beside take-overs and a keeper', (t) =>
+    checkTakeOver(t, releases['0.3.0'], current),
+  )
+  t.test("a Java program of 0.2.0 runs with its client and with today's", (t) =>
+    checkJava(t, releases['0.2.0'], current),
+  )
+  t.test("a Java program of 0.3.0 runs with its client and with today's, and its stamp opens", async (t) => {
+    await checkJava(t, releases['0.3.0'], current)
+    await checkStamp(t, releases['0.3.0'], current)
+  })
+  t.test('a save that the Java client of 0.4.0 has stored is reconciled', (t) =>
+    checkJavaSave(t, releases['0.4.0'], current),
+  )
+  t.test('a standing report does no harm among servers of 0.5.0', (t) =>
+    checkStandingReport(t, releases['0.5.0'], current),
+  )
+  t.test('a server of 0.5.0 cannot hold, and a backup says so', (t) =>
+    checkMissedByHold(t, releases['0.5.0'], current),
+  )
+  t.test("a server of 0.6.0 reads the sums of today's containers", (t) =>
+    checkSummedLines(t, releases['0.6.0'], current),
+  )
+  t.test("today's command backs up a server of 0.6.0", (t) =>
+    checkBackupOfRelease(t, releases['0.6.0'], current),
+  )
+  t.test("a server of 0.6.0 holds for today's backup", (t) => checkMixedHold(t, releases['0.6.0'], current))
+  t.test('a restored mesh refuses a later server of 0.6.0', (t) =>
+    checkLaterServer(t, releases['0.6.0'], current),
+  )
+  t.test("a player moves between a game of 0.7.0 and today's", (t) =>
+    checkMixedGame(t, releases['0.7.0'], current),
+  )
+  t.test('a server of 0.1.0 neither misreads nor erases newer strong keys', (t) =>
+    checkNewerKeys(t, releases['0.1.0'], current),
+  )
+})
