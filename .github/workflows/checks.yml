@@ -35,7 +35,7 @@ jobs:
             25
             17
 
-      # .ci/run installs MySQL with it.
+      # .ci/run installs MySQL and the Node.js of Windows with it.
       - uses: mamba-org/setup-micromamba@v2
         with:
           init-shell: none

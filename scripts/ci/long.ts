@@ -61,12 +61,20 @@ export function longRun(seed: number): readonly Part[] {
     {
       name: 'versions',
       needs: ['java', 'mysql'],
-      steps: [tests('the oldest and newest drivers', 1200, 'test/package/drivers.test.ts')],
+      steps: [
+        [
+          tests('the oldest and newest drivers', 1800, 'test/package/drivers.test.ts'),
+          tests('programs and servers of every release', 1800, 'test/released/programs.test.ts'),
+        ],
+      ],
     },
     {
       name: 'platforms',
-      needs: ['openssl'],
-      steps: OTHER_NODES.flatMap((version) => stepsOnNode(version, seed)),
+      needs: ['openssl', 'wine'],
+      steps: [
+        tests('the installed package on Bun, Deno, Yarn and Wine', 2400, 'test/package/platforms.test.ts'),
+        ...OTHER_NODES.flatMap((version) => stepsOnNode(version, seed)),
+      ],
     },
   ]
 }

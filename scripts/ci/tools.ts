@@ -20,6 +20,7 @@ const FROM_DEBIAN = {
   pgbouncer: { pgbouncer: 'pgbouncer' },
   prometheus: { promtool: 'prometheus' },
   shells: { zsh: 'zsh', fish: 'fish' },
+  wine: { wine: 'wine wine64' },
 }
 
 /** A tool that stays off the PATH, where it would hide other programs. Tests find it through its variable. */
