@@ -85,6 +85,17 @@ t.test('players log in and are saved although every answer of a lasting server i
   t.equal(await dirtOf('ann'), 4)
 })
 
+t.test('a lasting server whose answer lacks the partition is asked again', async (t) => {
+  const { keeper, logIn, mesh } = await network(t)
+  const match = await mesh.ready('match', DISPOSABLE)
+  const { reads } = coreOf(keeper).gossip
+  const answer = reads.onRequest.bind(reads)
+  let asked = 0
+  reads.onRequest = (peer, request) => answer(peer, asked++ === 0 ? { ...request, partitions: [] } : request)
+  await logIn(match, 'ann', { [DIRT]: 64 })
+  t.ok(asked > 1)
+})
+
 t.test('a logout during a short cut is stored afterwards', async (t) => {
   const { dirtOf, logIn, mesh } = await network(t)
   const { session } = await logIn(await mesh.ready('match', { disposable: true }), 'ann', { [DIRT]: 64 })

@@ -364,6 +364,8 @@ function isFor({ from }: Round, { server }: Contact): boolean {
 }
 
 function takeAnswer(round: Round, server: string, parts: readonly PartitionRows[]): void {
+  // Whoever only asks what a server holds also has to hear that it lacks the whole partition.
+  if (round.onlyAsks) round.answered.add(server)
   for (const { partition, rows } of parts) {
     if (partition !== round.partition.name) continue
     round.answered.add(server)
