@@ -55,6 +55,8 @@ for (const world of [undefined, 'nether'])
   t.test(`former rights in ${world ?? 'the shared partition'} wait for the member list`, async (t) => {
     const { city, isolate, mesh, startOnNewDisk, take, vaultOn } = await mineWithDiamonds(t, world)
     isolate('lobby')
+    // Links that are still open would deliver the grant at the next heal.
+    await mesh.pass(45_000)
     t.equal(await take(city, 6), 6n)
     mesh.crash('mine')
     isolate('city')
@@ -95,6 +97,22 @@ t.test('a server that is behind on retirements claims nothing when its links clo
   mesh.heal()
   await mesh.pass(40_000)
   t.equal(await take(mine), 4n)
+})
+
+t.test('a new server that dies before anybody has its writes locks no former rights', async (t) => {
+  const { city, lobby, mesh, startOnNewDisk, take } = await mineWithDiamonds(t)
+  mesh.crash('mine')
+  await mesh.pass(20_000)
+  const mine = await startOnNewDisk()
+  for (const node of [lobby, city, mine]) delayWrites(node, 'pod')
+  mesh.cut('mine', 'city')
+  await mesh.start('pod')
+  await mesh.pass(2_500)
+  mesh.crash('pod')
+  await mesh.pass(1_000)
+  mesh.heal()
+  await mesh.pass(60_000)
+  t.equal(await take(mine), 10n)
 })
 
 t.test('a server that has loaded all there is gets its rights back without any link', async (t) => {

@@ -213,9 +213,23 @@ export class FormerWritesBarrier {
     for (const [server, report] of this.knownAtFirst.get(partition.name) ?? []) {
       for (const [replica, number] of report)
         if (this.isLoaded(partition, replica, number)) report.delete(replica)
-      if (report.size > 0 && !this.hasLeft(server)) areHere = false
+      if (report.size > 0 && !this.hasLeft(server) && !this.hasNeverJoined(server, report)) areHere = false
     }
     return areHere
+  }
+
+  /**
+   * Guesses that a server has died before any of its writes reached the mesh, so that nobody could even retire it. If it is a
+   * member after all, the reports of the other members name its writes, and those are still awaited.
+   */
+  private hasNeverJoined(server: string, lacking: ReadonlyMap<ReplicaId, number>): boolean {
+    const { shared } = this
+    if (!shared || !this.isGraceOver || this.isKnown(server, shared.name)) return false
+    const reporters = [...(this.heard.get(shared.name)?.keys() ?? [])]
+    return (
+      reporters.some((reporter) => this.isKnown(reporter, shared.name)) &&
+      [...lacking.keys()].every((replica) => serverOfReplica(replica) === server)
+    )
   }
 
   /** A member cell that was overwritten since the report has a higher number, so a stranger's writes must be complete. */
