@@ -163,7 +163,8 @@ function removeLeftovers(directory: string): void {
 async function listenPrivately(server: Server, path: string): Promise<void> {
   const mask = isMainThread ? process.umask(0o777 & ~OWNER_ONLY) : undefined
   try {
-    server.listen(path)
+    // In a worker of node:cluster, the primary would otherwise bind the socket, under its own umask.
+    server.listen({ path, exclusive: true })
   } finally {
     if (mask !== undefined) process.umask(mask)
   }

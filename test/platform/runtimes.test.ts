@@ -66,6 +66,28 @@ t.test('a server runs in a worker thread, with a private control socket', async 
   t.same(await once(worker, 'exit'), [0])
 })
 
+t.test(
+  'the control socket is private in a worker of a cluster',
+  { skip: process.platform === 'win32' },
+  async (t) => {
+    const program = `
+    import cluster from 'node:cluster'
+    import { statSync } from 'node:fs'
+    import { createServer } from 'node:net'
+    import { listenOnControlSocket } from ${moduleAt('platform/control-socket')}
+    process.umask(0o002)
+    if (cluster.isPrimary) cluster.fork()
+    else {
+      const { path, remove } = await listenOnControlSocket('.', createServer())
+      console.log(String(statSync(path).mode & 0o777))
+      remove()
+      process.exit()
+    }`
+    const cwd = t.testdir({ 'game.mjs': program })
+    t.equal(Number((await promisify(execFile)(process.execPath, ['game.mjs'], { cwd })).stdout), 0o600)
+  },
+)
+
 t.test('commands find an embedded server that listens on a named pipe', async (t) => {
   // Outside Windows, the name of the pipe is that of a socket in the working directory.
   const program = `
