@@ -256,7 +256,7 @@ export const PLATFORM = ['base/', 'platform/']
 
 /**
  * The slow tests of these folders mostly compute, for which the newest Node.js needs a third less CPU than the oldest.
- * Their quick tests always run on the Node.js that started the runner.
+ * The quick suite and the gate always run on the Node.js that started the runner.
  */
 export const COMPUTING = ['node', 'state', 'consensus', 'items', 'mesh', 'simulation']
 

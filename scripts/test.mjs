@@ -16,7 +16,7 @@
  *   npm test -- --no-build         runs what dist/ holds
  *   npm test -- --coverage         uses tap's own runner, which reports coverage and is twice as slow
  *
- * SILO_TEST_FAST_NODE may name a newer Node.js, which then runs the slow tests of the folders in COMPUTING.
+ * SILO_TEST_FAST_NODE may name a newer Node.js, which then runs the folders in COMPUTING for --slow and --long.
  *
  * Each test file is a program that prints TAP. Loading tap costs more than most files do, so the files of one folder
  * share a process. The exit code is 0 if every assertion passed, and 1 otherwise.
@@ -137,7 +137,7 @@ function nameOf(path) {
 }
 
 function hasProperties(name) {
-  return readFileSync(sourceOf(name), 'utf8').includes("from 'fast-check'")
+  return /from 'fast-check'|\bRUN_SEED\b/.test(readFileSync(sourceOf(name), 'utf8'))
 }
 
 /** An entry for the file comes before one for its folder. A file that no list names is quick, so none is left out. */
@@ -211,7 +211,7 @@ function underTap(programs) {
 
 function findFastNode() {
   const program = process.env.SILO_TEST_FAST_NODE
-  if (!program || !['gate', 'long', 'slow'].includes(selection)) return undefined
+  if (!program || !['long', 'slow'].includes(selection)) return undefined
   const { status, stdout } = spawnSync(program, ['-p', 'process.versions.v8'], { encoding: 'utf8' })
   if (status !== 0) refuse(`SILO_TEST_FAST_NODE must name a Node.js, but ${program} does not run`)
   return { program, v8: stdout.trim() }

@@ -60,7 +60,9 @@ jobs:
             until (: < "/dev/tcp/127.0.0.1/$port") 2> /dev/null; do sleep 1; done
           done'
 
+      # Unlike the limit of the job, that of a step lets the evidence be uploaded.
       - name: Run the checks
+        timeout-minutes: 55
         run: |
           git config --global --add safe.directory "$GITHUB_WORKSPACE"
           .ci/run ${{ inputs.arguments }}
@@ -68,7 +70,7 @@ jobs:
       # Data directories hold sockets and names that an artifact may not have, so they go into an archive.
       - name: Pack the output and the histories of failed steps
         if: failure()
-        run: cd /tmp && tar --ignore-failed-read -czf "$GITHUB_WORKSPACE/failures.tgz" silo-mesh-ci.*
+        run: cd /tmp && tar --ignore-failed-read -czf "$GITHUB_WORKSPACE/failures.tgz" silo-mesh-ci.* silo-mesh-test-*
 
       - uses: actions/upload-artifact@v4
         if: failure()

@@ -39,7 +39,7 @@ export function longRun(seed: number): readonly Part[] {
       needs: [],
       steps: [
         demo(`--backend redis --seconds 8 --seed ${seed}`),
-        chaos('halves frozen-leader power-off', seed),
+        chaos('halves frozen-leader power-off backups', seed),
         chaos('hub-kills', seed, { servers: 4, seconds: 8 }),
         chaos('disposable-servers --old-vaults 1000', seed, { servers: 2 }),
         chaos('backups --saves postgres', seed),

@@ -1,10 +1,11 @@
-import { mkdtemp, rm } from 'node:fs/promises'
+import { mkdtemp } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import type { Test } from 'tap'
 import { run } from '../../src/cli/program.js'
 import { createRealEnvironment } from '../../src/platform/real-environment.js'
 import type { CommandContext } from '../../src/terminal/context.js'
+import { removeUnlessFailed } from '../evidence.js'
 
 export interface Ran {
   readonly exitCode: number
@@ -63,7 +64,7 @@ export async function silo(words: readonly string[], options: RunOptions = {}): 
 /** A directory of the test's own, gone with it. */
 export async function temporaryDirectory(t: Test): Promise<string> {
   const path = await mkdtemp(join(tmpdir(), 'silo-mesh-test-'))
-  t.teardown(() => rm(path, { recursive: true, force: true }))
+  removeUnlessFailed(t, path)
   return path
 }
 

@@ -3,6 +3,7 @@ import { join } from 'node:path'
 import t, { type Test } from 'tap'
 import { SeededRandom } from '../../src/base/util/seeded-random.js'
 import { RAFT } from '../node/loopback-mesh.js'
+import { RUN_SEED } from '../seeds.js'
 import { until } from '../until.js'
 import { temporaryDirectory } from './harness.js'
 import { type Served, serve, servedThree } from './served.js'
@@ -114,7 +115,9 @@ function draw(seed: number) {
 }
 
 // SILO_TEST_RESTORES=100-130 draws other orders.
-const [FIRST_SEED = 1, LAST_SEED = FIRST_SEED] = (process.env.SILO_TEST_RESTORES ?? '1-6')
+const [FIRST_SEED = 1, LAST_SEED = FIRST_SEED] = (
+  process.env.SILO_TEST_RESTORES ?? `${RUN_SEED}-${RUN_SEED + 5}`
+)
   .split('-')
   .map(Number)
 for (let seed = FIRST_SEED; seed <= LAST_SEED; seed++) {

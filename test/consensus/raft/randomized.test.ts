@@ -1,6 +1,7 @@
 import t from 'tap'
 import { InvariantViolation } from '../../../src/base/model/errors.js'
 import type { RaftDefect } from '../../../src/simulation/mutants/raft-defects.js'
+import { RUN_SEED } from '../../seeds.js'
 import { withDefect } from './broken.js'
 import { SafetyViolation } from './checkers.js'
 import { History, type HistoryStatistics, type Profile } from './workload.js'
@@ -25,7 +26,7 @@ function violationIn(seed: number, profile: Profile): string | undefined {
 t.test('random histories keep every safety property and converge once healed', async (t) => {
   for (const profile of ['mixed', 'leader-hunt', 'membership-hunt', 'older-copies'] as const) {
     const totals = new Map<string, number>()
-    for (let seed = 1; seed <= SEEDS; seed++) {
+    for (let seed = RUN_SEED; seed < RUN_SEED + SEEDS; seed++) {
       let statistics: HistoryStatistics
       try {
         statistics = new History({ seed, profile, ticks: TICKS }).run()

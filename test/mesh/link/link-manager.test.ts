@@ -440,7 +440,7 @@ t.test('over real sockets', async (t) => {
     clock: { wallMs: () => Date.now(), monotonicMs: () => performance.now() },
     random: {
       bytes: (length) => crypto.getRandomValues(new Uint8Array(length)),
-      uniform: () => Math.random(),
+      uniform: () => 0.5,
     },
     scheduler: {
       after: (delayMs, task) => {

@@ -1,9 +1,10 @@
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
-import { closeSync, mkdirSync, mkdtempSync, openSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { closeSync, mkdirSync, mkdtempSync, openSync, readFileSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import type { Test } from 'tap'
+import { removeUnlessFailed } from '../../evidence.js'
 import { signalGroup } from '../signal-group.js'
 
 export type Variables = Readonly<Record<string, string>>
@@ -28,7 +29,7 @@ export class ProjectFolder {
   private started = 0
 
   constructor(private readonly t: Test) {
-    t.teardown(() => rmSync(this.beside, { recursive: true, maxRetries: 5 }))
+    removeUnlessFailed(t, this.beside)
     mkdirSync(this.path)
     this.write('package.json', '{ "name": "game", "private": true, "type": "module" }')
   }

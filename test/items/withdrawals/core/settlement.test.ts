@@ -6,6 +6,7 @@ import {
   manualResolver,
   serverPriorityResolver,
 } from '../../../../src/items/withdrawals/core/resolver.js'
+import { RUN_SEED } from '../../../seeds.js'
 import { generator, Model, type ModelOptions } from './model.js'
 
 /** `HISTORIES=20000` for a long run, `SEED=…` for one history. */
@@ -16,7 +17,7 @@ if (process.env.HISTORIES) t.setTimeout(0)
 function explore(histories: number, options: (random: (bound: number) => number) => ModelOptions) {
   const counts = { backed: 0, provisional: 0, confirmed: 0, compensated: 0, crashes: 0, parked: 0, kept: 0 }
   let slowest = 0
-  const first = Number(process.env.SEED ?? 0)
+  const first = Number(process.env.SEED ?? RUN_SEED - 1)
   for (let seed = first; seed < first + histories; seed++) {
     const random = generator(seed)
     const model = new Model(random, options(random))
