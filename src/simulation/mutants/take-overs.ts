@@ -1,12 +1,7 @@
-import { SessionDriver } from '../../items/saves/session-driver.js'
+import { SessionSnapshots } from '../../items/saves/session-snapshots.js'
 import type { Link } from '../../mesh/link/link.js'
 import { PeerProcesses } from '../../mesh/link/peer-processes.js'
 import type { Mutant } from './mutant.js'
-
-interface Claiming {
-  claim(...given: unknown[]): Promise<boolean>
-  marked?(...given: unknown[]): object
-}
 
 export const takeOverMutants: readonly Mutant[] = [
   {
@@ -15,13 +10,9 @@ export const takeOverMutants: readonly Mutant[] = [
     withinSeeds: 6,
     workload: 'take-overs',
     apply(run) {
-      run.override(SessionDriver.prototype as unknown as Claiming, 'claim', (claim) => {
-        return function (this: Claiming, ...given) {
-          const marked = this.marked!.bind(this)
-          this.marked = (...facts) => ({ ...marked(...facts), durable: async () => undefined })
-          const claimed = claim.apply(this, given)
-          delete this.marked
-          return claimed
+      run.override(SessionSnapshots.prototype, 'claimOf', (claimOf) => {
+        return function (this: SessionSnapshots, state, debts) {
+          return { ...claimOf.call(this, state, debts), durable: async () => undefined }
         }
       })
     },

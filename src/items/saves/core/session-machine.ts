@@ -1,3 +1,17 @@
+/**
+ * The life of a save session, and the snapshot that its next save stores.
+ *
+ * A save and the storages have no common transaction. A session therefore admits moves only while the stored save has one of
+ * its marks, back to which the undo log reaches, and holds its scope until none of its writes can land. `SessionState` follows
+ * those steps. A session in the node's process also takes the snapshots, and `Session` adds the two cases in which one is
+ * taken before its save has its turn: a logout, because the game then discards the state, and the hold of a backup, which
+ * needs all sessions from one moment. `advance` only records events, and `nextSave` makes the decision. Its rules are:
+ *
+ * 1. Snapshots reach the store in the order in which they were taken.
+ * 2. During a hold, only what the hold has fixed reaches the store.
+ * 3. Once the last snapshot is taken, the live state is never read again.
+ */
+
 import { assertInvariant } from '../../../base/model/errors.js'
 
 /**
@@ -74,4 +88,96 @@ export function isPlaying(state: SessionState): boolean {
 
 export function isOver(state: SessionState): boolean {
   return state === 'draining' || state === 'ended'
+}
+
+/** How far a logout has come with its last snapshot. */
+export type LogoutState<Snapshot, Save> =
+  /** An operation is in flight, or the session has no inventory, so the snapshot waits for the last save's turn. */
+  | { readonly kind: 'due'; readonly snapshot?: undefined }
+  /** The snapshot needs a mark. The scope has been fenced since, so no operation can lie between the two. */
+  | { readonly kind: 'taken'; readonly snapshot: Snapshot }
+  | { readonly kind: 'marked'; readonly snapshot: Snapshot; readonly save: Save }
+  /** With a snapshot, only the mark has failed. */
+  | { readonly kind: 'failed'; readonly snapshot: Snapshot | undefined; readonly error: unknown }
+
+/** What the holds of backups have fixed. A slow store can leave the snapshot of one hold waiting when the next finds a logout. */
+export interface HoldState<Save> {
+  /** A snapshot that the save `by` stores in place of one of its own. */
+  readonly fixed: { readonly save: Save; readonly by: object } | undefined
+  /** Whether the backup needs the logout, and so must not delay it. */
+  readonly includesLogout: boolean
+}
+
+export interface Session<Snapshot, Save> {
+  readonly state: SessionState
+  /** Undefined until the session is closed. */
+  readonly logout: LogoutState<Snapshot, Save> | undefined
+  readonly hold: HoldState<Save>
+}
+
+export const NEW_SESSION: Session<never, never> = {
+  state: 'loading',
+  logout: undefined,
+  hold: { fixed: undefined, includesLogout: false },
+}
+
+export type SavingEvent<Snapshot, Save> =
+  | { readonly kind: SessionEvent }
+  /** This also withdraws the mark that the snapshot has had. */
+  | { readonly kind: 'last-taken'; readonly snapshot: Snapshot }
+  | { readonly kind: 'last-marked'; readonly save: Save }
+  | { readonly kind: 'last-failed'; readonly error: unknown }
+  | { readonly kind: 'fixed'; readonly save: Save; readonly by: object }
+  /** That save has taken the fixed snapshot, or has failed before it could. */
+  | { readonly kind: 'unfixed'; readonly by: object }
+  | { readonly kind: 'logout-fixed' }
+
+/** @throws InvariantViolation if the event cannot happen in that state */
+export function advance<Snapshot, Save>(
+  session: Session<Snapshot, Save>,
+  event: SavingEvent<Snapshot, Save>,
+): Session<Snapshot, Save> {
+  const { hold, logout, state } = session
+  switch (event.kind) {
+    case 'close':
+      return { ...session, state: nextState(state, 'close'), logout: { kind: 'due' } }
+    case 'last-taken':
+      assertInvariant(logout !== undefined, 'U2', 'only a closed session has a last snapshot')
+      return { ...session, logout: { kind: 'taken', snapshot: event.snapshot } }
+    case 'last-marked':
+      assertInvariant(logout?.kind === 'taken', 'U2', 'the last mark must follow the last snapshot')
+      return { ...session, logout: { kind: 'marked', snapshot: logout.snapshot, save: event.save } }
+    case 'last-failed':
+      return { ...session, logout: { kind: 'failed', snapshot: logout?.snapshot, error: event.error } }
+    case 'fixed':
+      return { ...session, hold: { ...hold, fixed: { save: event.save, by: event.by } } }
+    case 'unfixed':
+      return hold.fixed?.by === event.by ? { ...session, hold: { ...hold, fixed: undefined } } : session
+    case 'logout-fixed':
+      return { ...session, hold: { ...hold, includesLogout: true } }
+    default:
+      return { ...session, state: nextState(state, event.kind) }
+  }
+}
+
+export type NextSave<Save> =
+  /** It waits for the release of a hold. */
+  | { readonly kind: 'held' }
+  | { readonly kind: 'fixed'; readonly save: Save; readonly by: object }
+  /** It takes an ordinary snapshot. */
+  | { readonly kind: 'live' }
+  /** It first takes the last snapshot, or marks it. */
+  | { readonly kind: 'due' }
+  | { readonly kind: 'marked'; readonly save: Save }
+  | { readonly kind: 'failed'; readonly error: unknown }
+
+/** Decides what a save stores when its turn has come. One that was requested before the logout is not `isLast`. */
+export function nextSave<Save>(
+  { hold, logout }: Session<unknown, Save>,
+  { isGateClosed, isLast }: { readonly isGateClosed: boolean; readonly isLast: boolean },
+): NextSave<Save> {
+  if (hold.fixed) return { kind: 'fixed', ...hold.fixed }
+  if (isGateClosed && !hold.includesLogout) return { kind: 'held' }
+  if (logout === undefined || (logout.kind === 'due' && !isLast)) return { kind: 'live' }
+  return logout.kind === 'taken' ? { kind: 'due' } : logout
 }
