@@ -17,6 +17,7 @@ import type { AttachedContainer } from '../items/containers/attached-container.j
 import type { Container } from '../items/containers/container.js'
 import type { SessionAttachOptions } from '../items/containers/containers.js'
 import { protectionsOfOptions } from '../items/saves/core/session-protections.js'
+import { jointSaveOf, withJointSave } from '../items/saves/groups/joint-store.js'
 import type { SessionOptions } from '../items/saves/save-options.js'
 import type { SaveSession } from '../items/saves/save-session.js'
 import type { Amount } from '../items/storage/amounts.js'
@@ -48,7 +49,8 @@ export interface LoadOptions
   readonly signal?: AbortSignal | undefined
   /**
    * Is called when the session has ended although `signal` has not fired, as when the player logs in elsewhere, the server stops, or the game
-   * calls `session.close()`. Disconnect the player then, because nothing is saved any more.
+   * calls `session.close()`. Disconnect the player then, because nothing is saved any more. After a SaveGroupEndedError, load
+   * a chunk again.
    */
   readonly onEnded?: ((reason: Error) => unknown) | undefined
 }
@@ -159,6 +161,18 @@ export class GameServer<Player = unknown, Chunk = unknown> implements AsyncDispo
   }
 
   /**
+   * Calls `change`, in which the game moves items between the states of these sessions with its own code, and returns its
+   * result. Those changes are stored in all of the saves or in none, promptly, and a later `save()` of any of the sessions confirms them.
+   * If one of the sessions ends before that, as in a take-over, the others end with a SaveGroupEndedError.
+   *
+   * The callback must be synchronous. If it throws, whatever it has changed is still stored together.
+   * @throws TogetherRefusedError, InvalidArgumentError or ConflictError without having called it; what it throws
+   */
+  together<Result>(sessions: readonly SaveSession[], change: () => Result): Result {
+    return this.node.saves.together(sessions, change)
+  }
+
+  /**
    * Saves all players, stops the node and closes the database's connections. A disposable server departs. A framework that handles
    * signals awaits this in its shutdown hook. The call is idempotent, and does not end the process.
    */
@@ -244,13 +258,14 @@ export class GameServer<Player = unknown, Chunk = unknown> implements AsyncDispo
     let state: State | undefined
     const inventory = inventoryOf(description, () => state)
     let failedWrite: { readonly error: unknown } | undefined
+    const write: SessionOptions<State>['write'] = (save, context) =>
+      store.write(save, context).catch((error: unknown) => {
+        failedWrite = { error }
+        throw error
+      })
     const opening = this.node.saves.open<State>(scope, {
       ...store,
-      write: (save, context) =>
-        store.write(save, context).catch((error: unknown) => {
-          failedWrite = { error }
-          throw error
-        }),
+      write: withJointSave(write, jointSaveOf(store.write)),
       ...tuningOf('player' in scope ? 'player' : 'chunk', description),
       inventory,
       snapshot: () => state!,

@@ -790,6 +790,69 @@ export class SaveOverdueError extends SiloMeshError {
   readonly retryable = true
 }
 
+/**
+ * Why `together()` has refused. The first three pass by themselves.
+ *
+ * - 'unsaved': earlier changes of a session are not stored yet, as in an outage of the store.
+ * - 'backup': a backup holds all moves.
+ * - 'full': the sessions are tied to so many others that those have to be stored first.
+ * - 'ended': a session has ended, or is logging out.
+ * - 'unsaveable': a state has a value that cannot be saved.
+ * - 'too-large': the named saves alone exceed what can be stored together.
+ * - 'stores': their stores cannot commit together.
+ * - 'older-servers': the saves are in a folder, and a member of the mesh is older than 0.8.0.
+ */
+export type TogetherRefusal =
+  | 'unsaved'
+  | 'backup'
+  | 'full'
+  | 'ended'
+  | 'unsaveable'
+  | 'too-large'
+  | 'stores'
+  | 'older-servers'
+
+/** The saves cannot be stored together, so `together()` has not called its callback. `retryable` depends on the reason. */
+export class TogetherRefusedError extends SiloMeshError {
+  readonly code = 'TOGETHER_REFUSED'
+  readonly retryable: boolean
+  /** What stands in the way. */
+  readonly reason: TogetherRefusal
+
+  constructor(reason: TogetherRefusal, detail: string, options?: ErrorOptions) {
+    const retryable = reason === 'unsaved' || reason === 'backup' || reason === 'full'
+    super(`nothing has moved, because ${detail}${retryable ? '; try again shortly' : ''}`, options)
+    this.reason = reason
+    this.retryable = retryable
+  }
+}
+
+/**
+ * The session has ended without its last save, because `together()` had tied it to a save that could not be stored. Load it
+ * again, and refund nothing: the stored saves have both sides of each deal or neither.
+ */
+export class SaveGroupEndedError extends SiloMeshError {
+  readonly code = 'SAVE_GROUP_ENDED'
+  readonly retryable = false
+  /**
+   * - 'partner-ended': one of the sessions has ended, as when another server takes its save over.
+   * - 'unsaveable': one of the states could not be saved, and the game has not repaired it in time.
+   * - 'rejected': the store was available, and has rejected the saves for `callbackTimeoutMs`.
+   */
+  readonly reason: 'partner-ended' | 'unsaveable' | 'rejected'
+  /** The save that is the reason, such as `player:steve`. With 'rejected' it is any one of the group. */
+  readonly scope: string
+
+  constructor(reason: SaveGroupEndedError['reason'], scope: string, cause: unknown) {
+    super(
+      `the session has ended, because a deal tied it to the save of ${scope}, which could not be stored (${String(cause)}); load it again`,
+      { cause },
+    )
+    this.reason = reason
+    this.scope = scope
+  }
+}
+
 /** A trade is not possible as a whole, so nothing has moved. */
 export class TradeRefusedError extends SiloMeshError {
   readonly code = 'TRADE_REFUSED'

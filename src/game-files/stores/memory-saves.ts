@@ -1,7 +1,22 @@
+import type { JointStore } from '../../items/saves/groups/joint-store.js'
 import { type SaveStoresOptions, settingsOf } from './creation.js'
 import { memoryShelf } from './earlier/shelf.js'
 import type { OwnSlot, SerialisedSave } from './save-slot.js'
 import { type ArchivingSaveStores, saveStores } from './save-stores.js'
+
+const PLACE = 'the memory of a process'
+
+const MEMORY: JointStore<{ readonly saves: Map<string, SerialisedSave>; readonly id: string }> = {
+  name: PLACE,
+  async swapAll(swaps) {
+    const matches = swaps.every(({ address: { id, saves }, expected, mark }) => {
+      const found = saves.get(id)?.mark
+      return found === expected || found === mark
+    })
+    if (matches) for (const { address, json, mark } of swaps) address.saves.set(address.id, { json, mark })
+    return matches
+  },
+}
 
 /**
  * Keeps saves in this process, for tests. It waits for no timer and no file, so it works in the virtual time of a `TestMesh`,
@@ -34,6 +49,7 @@ export function memorySaves(options: SaveStoresOptions = {}): ArchivingSaveStore
       if (save) yield { id, mark: save.mark, state: () => JSON.parse(save.json) }
     }
   }
-  const records = { read: async () => ({ place: 'the memory of a process' }) }
-  return saveStores({ slotOf, records, list, shelf: memoryShelf(), retention })
+  const records = { read: async () => ({ place: PLACE }) }
+  const jointOf = (id: string) => ({ store: MEMORY, address: { saves, id } })
+  return saveStores({ slotOf, jointOf, records, list, shelf: memoryShelf(), retention })
 }

@@ -2,6 +2,7 @@ import { ConflictError, InvalidArgumentError, SaveDamagedError } from '../../bas
 import { requireKnownOptions } from '../../base/model/options.js'
 import { strictJson } from '../../base/util/strict-json.js'
 import type { OpenedStore } from '../../items/saves/core/store-uses.js'
+import { type JointSave, withJointSave } from '../../items/saves/groups/joint-store.js'
 import type { SaveArchive } from '../../items/saves/save-archive.js'
 import type {
   NewSave,
@@ -94,6 +95,8 @@ export interface ArchivingSaveStores extends ManagedSaveStores, Omit<SaveArchive
 /** All that a kind of store has to implement. */
 interface StoreKind {
   slotOf(id: string): OwnSlot
+  /** Where a cut finds the save. The login has carried it over from a former store by then. */
+  jointOf?(id: string): Pick<JointSave, 'address' | 'store'>
   readonly records: StoreRecords
   readonly shelf: Shelf | undefined
   readonly retention: Retention | undefined
@@ -125,7 +128,10 @@ export function saveStores(kind: StoreKind): ArchivingSaveStores {
       const from = checkFrom('of', options)
       const traits = { hasFormer: from !== undefined, keepsEarlier: retention !== undefined }
       const describe = async (signal: AbortSignal) => ({ ...(await identify(records, signal)), ...traits })
-      return storeOf(id, slotWith(id, from ? [from] : formerStoresOf(id)), earlier, describe)
+      const store = storeOf(id, slotWith(id, from ? [from] : formerStoresOf(id)), earlier, describe)
+      const place = kind.jointOf?.(id)
+      const stored: JointSave['stored'] = (save, moment) => earlier.stored(id, save, moment)
+      return { ...store, write: withJointSave(store.write, place && { ...place, stored }) }
     },
     async *list(options = {}) {
       for await (const { id } of present('list', options, false)) yield id

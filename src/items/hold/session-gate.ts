@@ -1,7 +1,7 @@
 import { AbortedError, OverloadedError } from '../../base/model/errors.js'
 import type { Scheduler } from '../../base/ports/environment.js'
 import { eitherSignal, onAbort } from '../../base/util/abort.js'
-import { armLimit } from '../../base/util/deadline.js'
+import { armLimit, pause } from '../../base/util/deadline.js'
 import { InFlight } from './in-flight.js'
 import type { MoveGate } from './move-gate.js'
 
@@ -22,6 +22,10 @@ export class SessionGate {
   private readonly unheard = new InFlight(() => this.review())
   private held = 0
   private pending: { readonly take: () => void; readonly over: Promise<unknown> } | undefined
+  /** A cut that waits for this session or for others. */
+  private cut:
+    | { readonly changed: () => void; readonly over: Promise<void>; readonly end: () => void }
+    | undefined
 
   constructor(
     private readonly whole: MoveGate,
@@ -60,7 +64,7 @@ export class SessionGate {
     for (;;) {
       this.ending.throwIfAborted()
       if (this.whole.holdsRuns) await this.whole.whenOpen(this.ending)
-      else if (this.pending) await this.holdUntil(this.pending.over)
+      else if (this.awaitedSnapshot) await this.holdUntil(this.awaitedSnapshot)
       else break
     }
     const entered = this.runs.enter()
@@ -74,7 +78,7 @@ export class SessionGate {
   /** Runs an awaited move, which calls `moving` in the turn in which it changes the inventory. Until then it delays no snapshot. */
   async move<Result>(call: (moving: () => void) => Promise<Result>): Promise<Result> {
     // While an operation is in flight, the move may be a part of it.
-    while (this.pending && this.isIdle) await this.holdUntil(this.pending.over)
+    while (this.awaitedSnapshot && this.isIdle) await this.holdUntil(this.awaitedSnapshot)
     let unheard: Disposable | undefined
     try {
       return await call(() => {
@@ -115,8 +119,34 @@ export class SessionGate {
     return captured
   }
 
+  /**
+   * Holds back new operations for a snapshot that several sessions take at once, until `letPass` or for `limitMs`. It calls
+   * `changed` when this session allows the snapshot, and when the time is up.
+   */
+  holdBack(limitMs: number, changed: () => void): void {
+    if (this.cut) return
+    const passing = new AbortController()
+    const over = pause(this.scheduler, limitMs, passing.signal).then(() => {
+      if (passing.signal.aborted) return
+      this.cut = undefined
+      changed()
+    })
+    this.cut = { changed, over, end: () => passing.abort() }
+  }
+
+  letPass(): void {
+    this.cut?.end()
+    this.cut = undefined
+  }
+
+  private get awaitedSnapshot(): Promise<unknown> | undefined {
+    return (this.pending ?? this.cut)?.over
+  }
+
   private review(): void {
-    if (this.allowsSnapshot) this.pending?.take()
+    if (!this.allowsSnapshot) return
+    this.pending?.take()
+    this.cut?.changed()
   }
 
   /** @throws OverloadedError */

@@ -63,6 +63,8 @@ export interface SaveParts extends CheckpointParts {
   readonly heardServers: () => readonly string[]
   /** Whether a server runs an earlier version, which would take a newer request for a broken one and close the link. */
   readonly predates: (server: string, version: string) => boolean
+  /** The other members that run an earlier version, or ran one before they stopped. */
+  readonly serversBefore: (version: string) => readonly string[]
   /** @throws LinkRefusedError while the mesh refuses this server */
   readonly requireAccepted: () => void
   /** Whether a standing report may still tell the mesh that this server has no saves, so that logins have to wait. */

@@ -47,8 +47,8 @@ export interface ScheduledSession {
 export class SaveSchedule {
   /** The monotonic time of the oldest move that the stored save lacks. */
   private unsavedSinceMs: number | undefined
-  /** The same for the latest snapshot, which is the only one that can still be stored. */
-  private uncapturedSinceMs: number | undefined
+  /** The same for the latest snapshot. */
+  uncapturedSinceMs: number | undefined
   private timers: Timer[] = []
   private hasAlerted = false
   private pendingReport: Timer | undefined
@@ -100,10 +100,16 @@ export class SaveSchedule {
     if (this.urgent === 'uncaptured') this.urgent = 'captured'
   }
 
-  stored(): void {
+  /** A cut is repeated until it is stored, so nothing in its snapshot needs a prompt save any more. */
+  capturedInCut(): void {
+    this.urgent = 'none'
+  }
+
+  /** `inCutsSinceMs` is the time of the oldest move in the cuts that follow the stored save. */
+  stored(inCutsSinceMs: number | undefined): void {
     this.recovered()
     if (this.urgent === 'captured') this.urgent = 'none'
-    this.watch(this.uncapturedSinceMs)
+    this.watch(inCutsSinceMs ?? this.uncapturedSinceMs)
     // On a busy node, any save counts as an autosave.
     if (this.autosaveWait && this.parts.beat.isBusy)
       this.awaitAutosave(this.capturedMs + this.options.autosaveMs! - this.nowMs(), this.autosaveWait.end)
@@ -139,6 +145,12 @@ export class SaveSchedule {
         failures === 1 ? 0 : RETRY_MS,
         report,
       )
+  }
+
+  /** The session ends without a further attempt. The game learns that from its signal. */
+  gaveUp(cause: unknown): void {
+    this.cancelReport()
+    this.failure = { cause, count: this.failure?.count ?? 0 }
   }
 
   overdueError(): SaveOverdueError {

@@ -61,6 +61,12 @@ export class SaveSession implements AsyncDisposable {
     return { by, guarded: inventory.attached(by) }
   }
 
+  /** @internal Returns undefined unless the value is a session of the node with these parts. */
+  static driverOf(value: unknown, parts: SaveParts): SessionDriver | undefined {
+    const isSession = typeof value === 'object' && value !== null && #driver in value
+    return isSession && value.#parts === parts ? value.#driver : undefined
+  }
+
   /** @internal The mark of the save that the session has loaded. */
   get loadedMark(): string | undefined {
     return this.#driver.loadedMark?.text
@@ -95,8 +101,9 @@ export class SaveSession implements AsyncDisposable {
   /**
    * Saves the state, and resolves when a snapshot taken after this call is stored. Saves run one at a time, and calls
    * that arrive while one is waiting share it. After a failure the session stays open and the stored save stays valid.
+   * It also confirms every earlier `together()` of this session, in all the saves of that call.
    * @throws what `snapshot` or `write` throws, SaveCallbackError, SaveWriteStalledError, ScopeClosedError,
-   * NotRunningError, DiskFullError, JournalFailedError, OverloadedError
+   * NotRunningError, DiskFullError, JournalFailedError, OverloadedError, SaveGroupEndedError
    */
   save(): Promise<void> {
     return this.#driver.save()

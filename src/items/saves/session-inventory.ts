@@ -17,6 +17,9 @@ import { SavedStock } from './saved-stock.js'
 /** The game does not report changes of its inventory, so open debts are tried again at this interval. */
 const SETTLE_EVERY_MS = 1_000
 
+/** As `ContainerAudit.storable`, for the container of that name. */
+type MachineLimit = (by: string | undefined, item: PreparedItem) => number
+
 /**
  * The containers of one save, and the debts between them and the storages. A debt counts as part of its container: the
  * save holds both, so turning one into the other never involves a storage.
@@ -32,6 +35,7 @@ export class SessionInventory {
   /** Whether a move is under way, so that a container and its storage may disagree. */
   isMoving = false
   private hasAlerted = false
+  private machineLimit: MachineLimit | undefined
 
   constructor(
     private readonly parts: SaveParts,
@@ -98,6 +102,10 @@ export class SessionInventory {
     const { containers } = this
     const names: (string | undefined)[] = containers instanceof Map ? [...containers.keys()] : [undefined]
     return new Map(names.map((by) => [by, this.require(by).count()]))
+  }
+
+  limitMachines(limit: MachineLimit): void {
+    this.machineLimit = limit
   }
 
   /** The container as its transfers call it. It refuses to move once the game has taken it out of the save. */
@@ -245,7 +253,8 @@ export class SessionInventory {
       if (this.owed.size > 0 && !this.isMoving)
         this.settleSome((debt) => this.containerOf(debt.by) === container)
     }
-    return new GuardedContainer(container, reader, { during, settle, stranded }, counter)
+    const storable = (item: PreparedItem) => this.machineLimit?.(by, item) ?? Number.POSITIVE_INFINITY
+    return new GuardedContainer(container, reader, { during, settle, storable, stranded }, counter)
   }
 }
 

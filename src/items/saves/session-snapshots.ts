@@ -46,6 +46,14 @@ export interface CapturedSession {
   readonly inventory: SessionInventory | undefined
 }
 
+/**
+ * A last snapshot as it joins a cut. A clean save loads without asking this server, and the next server's first write would
+ * then defeat the repetition of a cut in doubt, which ends all its members.
+ */
+export function leftOpen(last: Snapshot): Snapshot {
+  return last.isClean ? { ...last, isClean: false, moment: { ...last.moment, isLast: false } } : last
+}
+
 /** Takes the snapshots of one session, gives them their marks, and compares the live state with the stored one. */
 export class SessionSnapshots {
   /** Undefined unless the save is a player's. */
@@ -102,6 +110,12 @@ export class SessionSnapshots {
     const copied: unknown = JSON.parse(json ?? strictJson(state))
     const { mark } = this.marked(copied, json, false)
     return { state: copied, mark: mark.text, timeMs: this.parts.host.environment.clock.wallMs() }
+  }
+
+  /** The bytes that a save would have now. @throws as `take` */
+  measure(): number {
+    const { json, state } = this.serialise()
+    return Buffer.byteLength(json ?? strictJson(state))
   }
 
   /** This save is stored, and no later snapshot has been taken. */

@@ -126,6 +126,7 @@ function saveParts(core: NodeCore, parts: CheckpointParts): SaveParts {
     linkTo: (server) => gossip.linkTo(server),
     heardServers: () => view.otherServers().filter((server) => view.isHeard(server)),
     predates: (server, version) => isBefore(directory.get(server)?.version ?? VERSION, version),
+    serversBefore: (than) => serversBefore(core, than),
     replicated: async (name, timeoutMs, inBeat) => {
       const partition = core.partition(name)
       const hasPeer = [...gossip.replicator.peers.keys()].some((server) => view.isKnown(server, name))
@@ -146,6 +147,10 @@ function saveParts(core: NodeCore, parts: CheckpointParts): SaveParts {
   }
 }
 
+function serversBefore({ directory, view }: NodeCore, than: string): string[] {
+  return view.otherServers().filter((server) => isBefore(directory.get(server)?.version ?? VERSION, than))
+}
+
 function knownStores(core: NodeCore): KnownStores {
   const { config, durableState, environment, links, registry, view } = core
   return new KnownStores({
@@ -162,8 +167,7 @@ function knownStores(core: NodeCore): KnownStores {
     hasLeft: ({ replica, serverId }) =>
       durableState.partitions.gone.has(replica) || view.hasDeparted(serverId),
     canWrite: () => core.groups.knowsOfGroup && core.isWritable,
-    serversBefore: (than) =>
-      view.otherServers().filter((server) => isBefore(core.directory.get(server)?.version ?? VERSION, than)),
+    serversBefore: (than) => serversBefore(core, than),
     isStopping: () => core.stopping !== undefined,
     hasLinkWithFeature: (feature) =>
       [...links.links.values()].some(({ remote }) => remote.features.has(feature)),

@@ -10,6 +10,7 @@
  * 1. Snapshots reach the store in the order in which they were taken.
  * 2. During a hold, only what the hold has fixed reaches the store.
  * 3. Once the last snapshot is taken, the live state is never read again.
+ * 4. A session that is tied to others (`ties.ts`) stores by itself only what it had taken before.
  */
 
 import { assertInvariant } from '../../../base/model/errors.js'
@@ -164,6 +165,8 @@ export type NextSave<Save> =
   /** It waits for the release of a hold. */
   | { readonly kind: 'held' }
   | { readonly kind: 'fixed'; readonly save: Save; readonly by: object }
+  /** It leaves the snapshot to the session's group. */
+  | { readonly kind: 'tied' }
   /** It takes an ordinary snapshot. */
   | { readonly kind: 'live' }
   /** It first takes the last snapshot, or marks it. */
@@ -174,9 +177,14 @@ export type NextSave<Save> =
 /** Decides what a save stores when its turn has come. One that was requested before the logout is not `isLast`. */
 export function nextSave<Save>(
   { hold, logout }: Session<unknown, Save>,
-  { isGateClosed, isLast }: { readonly isGateClosed: boolean; readonly isLast: boolean },
+  {
+    isGateClosed,
+    isLast,
+    isTied,
+  }: { readonly isTied: boolean; readonly isGateClosed: boolean; readonly isLast: boolean },
 ): NextSave<Save> {
   if (hold.fixed) return { kind: 'fixed', ...hold.fixed }
+  if (isTied) return { kind: 'tied' }
   if (isGateClosed && !hold.includesLogout) return { kind: 'held' }
   if (logout === undefined || (logout.kind === 'due' && !isLast)) return { kind: 'live' }
   return logout.kind === 'taken' ? { kind: 'due' } : logout

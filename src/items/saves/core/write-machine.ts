@@ -46,6 +46,20 @@ export function step<Save extends Marked>(state: WriteState<Save>, event: WriteE
         request: { ...event, wasStalled: doubt?.isStalled === true },
         logout: event.isLast ? withNewAttempt(logout, nowMs) : logout,
       })
+    case 'stored-in-cut':
+      assertInvariant(doubt === undefined, 'U13', 'a cut must follow the earlier writes of its members')
+      return { state: { ...state, saved: event.save.mark, unproven: undefined }, stored: event.save }
+    case 'cut-failed': {
+      // The group decides when a rejection lasts, so for the logout every failure is an outage.
+      const after = afterFailedAttempt(policy, withNewAttempt(logout, nowMs), {
+        isOutage: true,
+        mayGiveUp: true,
+      })
+      return {
+        state: { ...state, logout: after.logout },
+        next: { kind: after.verdict, failure: event.failure, hasStalled: false },
+      }
+    }
     case 'late-answer':
       if (event.failure) return { state: afterRefusal(state, event.write, event.failure) }
       return doubt?.save === event.write.save ? { state: withStored(state), stored: doubt.save } : { state }
@@ -237,7 +251,7 @@ function isStored({ saved }: WriteState<Marked>, { mark }: Marked): boolean {
   return saved?.text === mark.text
 }
 
-function expectedMark({ loaded, saved, unproven }: WriteState<Marked>): string | null {
+export function expectedMark({ loaded, saved, unproven }: WriteState<Marked>): string | null {
   return (unproven ?? saved ?? loaded)?.text ?? null
 }
 

@@ -72,6 +72,10 @@ export type WriteEvent<Save> =
   | { readonly kind: 'failed'; readonly failure: Failure }
   /** A write that had stalled has been acknowledged, or has failed. */
   | { readonly kind: 'late-answer'; readonly write: StoreWrite<Save>; readonly failure: Failure | undefined }
+  /** A cut with this save is stored. No write of the session's own is in doubt then. */
+  | { readonly kind: 'stored-in-cut'; readonly save: Save }
+  /** An attempt has failed to store a cut for which the last save waits. It counts as an attempt at that save. */
+  | { readonly kind: 'cut-failed'; readonly failure: Failure }
   /** A login is waiting for the save. */
   | { readonly kind: 'wanted'; readonly isHere: boolean }
   /** The last save is no longer repeated. Should a copy still land, it does so before the next login has fenced the mark, or not at all. */
@@ -109,7 +113,7 @@ export interface WriteState<Save> {
 
 export interface WriteStep<Save> {
   readonly state: WriteState<Save>
-  /** The next call or the end of the request. An event that neither begins a request nor answers a call has neither. */
+  /** The next call or the end of the request. Other events have neither, except that 'cut-failed' has its verdict. */
   readonly next?: StoreCall<Save> | WriteOutcome<Save>
   /** A save that counts as stored from now on. */
   readonly stored?: Save
