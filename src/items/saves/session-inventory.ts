@@ -21,7 +21,7 @@ const SETTLE_EVERY_MS = 1_000
 type MachineLimit = (by: string | undefined, item: PreparedItem) => number
 
 /**
- * The containers of one save, and the debts between them and the storages. A debt counts as part of its container: the
+ * The containers of one save, and the debts between them and the storages. A debt counts as part of the inventory: the
  * save holds both, so turning one into the other never involves a storage.
  */
 export class SessionInventory {
@@ -99,9 +99,11 @@ export class SessionInventory {
 
   /** A single container has the name undefined. */
   count(): Map<string | undefined, Tally> {
-    const { containers } = this
-    const names: (string | undefined)[] = containers instanceof Map ? [...containers.keys()] : [undefined]
-    return new Map(names.map((by) => [by, this.require(by).count()]))
+    return new Map(this.names().map((by) => [by, this.require(by).count()]))
+  }
+
+  private names(): (string | undefined)[] {
+    return this.containers instanceof Map ? [...this.containers.keys()] : [undefined]
   }
 
   limitMachines(limit: MachineLimit): void {
@@ -159,41 +161,62 @@ export class SessionInventory {
   /** Gives and takes as much of each debt as is possible. */
   settle(): void {
     if (this.owed.size === 0 || this.isMoving) return
-    this.settleSome(() => true)
+    try {
+      this.settleIn(this.names())
+    } catch (error) {
+      // The game has failed to list its containers.
+      this.cannotSettle(error)
+    }
     this.settleLater(SETTLE_EVERY_MS)
   }
 
   /**
-   * Removals go first, because they make space. What they have not found is sought by its identity last, when every exact match
-   * is gone and the items that were due have arrived.
+   * Removals go first, because they make space. What a debt has not found in its own container, it seeks in the others, since
+   * the game may have moved the items there. It seeks them by their identity last, when every exact match is gone and the items
+   * that were due have arrived. `names` are the containers to settle.
    */
-  private settleSome(isDue: (debt: SaveDebt) => boolean): void {
-    const isRemoval = (debt: SaveDebt) => debt.amount < 0n && isDue(debt)
+  private settleIn(names: readonly (string | undefined)[]): void {
+    const { identityComponent } = this
+    const removals = () => [...this.owed.values()].filter(({ amount }) => amount < 0n)
+    const takeFromOwn = (identity?: string) => {
+      for (const debt of removals()) this.trySettling(debt, debt.by, identity)
+    }
+    const takeFromOthers = (identity?: string) => {
+      for (const by of names)
+        for (const debt of removals()) if (debt.by !== by) this.trySettling(debt, by, identity)
+    }
     this.isMoving = true
-    this.settleEach(isRemoval)
-    this.settleEach((debt) => debt.amount > 0n && isDue(debt))
-    if (this.identityComponent !== undefined) this.settleEach(isRemoval, this.identityComponent)
+    takeFromOwn()
+    for (const debt of [...this.owed.values()])
+      if (debt.amount > 0n && names.includes(debt.by)) this.trySettling(debt, debt.by, undefined)
+    takeFromOthers()
+    if (identityComponent !== undefined) {
+      takeFromOwn(identityComponent)
+      takeFromOthers(identityComponent)
+    }
     this.isMoving = false
   }
 
-  private settleEach(isDue: (debt: SaveDebt) => boolean, identityComponent?: string): void {
-    for (const debt of [...this.owed.values()].filter(isDue)) {
-      try {
-        this.settleOne(debt, identityComponent)
-      } catch (error) {
-        if (!this.hasAlerted)
-          this.parts.alert(
-            { scope: this.scope, error },
-            `a debt of ${this.scope} cannot be settled: ${String(error)}`,
-          )
-        this.hasAlerted = true
-      }
+  private trySettling(debt: SaveDebt, by: string | undefined, identityComponent: string | undefined): void {
+    try {
+      this.settleOne(debt, by, identityComponent)
+    } catch (error) {
+      this.cannotSettle(error)
     }
   }
 
-  private settleOne(debt: SaveDebt, identityComponent: string | undefined): void {
+  private cannotSettle(error: unknown): void {
+    if (!this.hasAlerted)
+      this.parts.alert(
+        { scope: this.scope, error },
+        `a debt of ${this.scope} cannot be settled: ${String(error)}`,
+      )
+    this.hasAlerted = true
+  }
+
+  private settleOne(debt: SaveDebt, by: string | undefined, identityComponent: string | undefined): void {
     const { prepare, renamed } = this.parts
-    const container = this.find(debt.by)
+    const container = this.find(by)
     if (!container) return
     const item = renamed(prepare(debt.text))
     let contents = container.count()
@@ -251,7 +274,7 @@ export class SessionInventory {
     }
     const settle = () => {
       if (this.owed.size > 0 && !this.isMoving)
-        this.settleSome((debt) => this.containerOf(debt.by) === container)
+        this.settleIn([this.containers instanceof Map ? by : undefined])
     }
     const storable = (item: PreparedItem) => this.machineLimit?.(by, item) ?? Number.POSITIVE_INFINITY
     return new GuardedContainer(container, reader, { during, settle, storable, stranded }, counter)
