@@ -63,6 +63,7 @@ const GATE = [
   'items/saves/decisions',
   'items/saves/failing-store',
   'items/saves/freed-ids',
+  'items/saves/groups/bad-day',
   'items/saves/handover',
   'items/saves/known-stores',
   'items/saves/odd-inventories',

@@ -9,7 +9,15 @@ import {
 } from '../../../src/items/saves/core/handover.js'
 import { takeOverFactsOf, unwrapState, wrapState } from '../../../src/items/saves/core/save-envelope.js'
 import { parseSaveMark } from '../../../src/items/saves/core/save-mark.js'
-import { nextState, SESSION_TRANSITIONS } from '../../../src/items/saves/core/session-machine.js'
+import {
+  advance,
+  NEW_SESSION,
+  nextSave,
+  nextState,
+  type SavingEvent,
+  SESSION_TRANSITIONS,
+  type Session,
+} from '../../../src/items/saves/core/session-machine.js'
 import { answerFromTuple, encodeAnswer } from '../../../src/items/saves/handover-messages.js'
 import { ROOT } from '../../project.js'
 
@@ -26,6 +34,27 @@ t.test('the diagram shows the transitions of the machine, and any other is a def
   t.same(page.match(/\w+ --> \w+: [\w-]+/g), transitions)
   t.throws(() => nextState('closing', 'saved'), { name: 'InvariantViolation' })
 })
+
+t.test(
+  'a save stores what a hold has fixed, then nothing until the release, and never a state after the last',
+  async (t) => {
+    let session: Session<string, string> = { ...NEW_SESSION, state: 'open' }
+    const by = {}
+    const after = (event: SavingEvent<string, string>, facts = {}) => {
+      session = advance(session, event)
+      return nextSave(session, { isGateClosed: true, isLast: false, isTied: false, ...facts })
+    }
+    t.has(after({ kind: 'fixed', save: 'of the hold', by }, { isTied: true }), { save: 'of the hold' })
+    t.has(after({ kind: 'unfixed', by: {} }), { save: 'of the hold' }, 'another save leaves it alone')
+    t.same(after({ kind: 'unfixed', by }), { kind: 'held' })
+    t.same(after({ kind: 'close' }, { isGateClosed: false }), { kind: 'live' })
+    t.same(after({ kind: 'logout-fixed' }, { isLast: true }), { kind: 'due' })
+    t.same(after({ kind: 'last-taken', snapshot: 'last' }), { kind: 'due' })
+    t.same(after({ kind: 'last-failed', error: 'full' }), { kind: 'failed', error: 'full', snapshot: 'last' })
+    t.same(after({ kind: 'last-taken', snapshot: 'last' }, { isTied: true }), { kind: 'tied' })
+    t.has(after({ kind: 'last-marked', save: 'marked' }), { save: 'marked' })
+  },
+)
 
 t.test('a request for another fence keeps its released bytes, and restarts the handover', async (t) => {
   const detail = 'the save has been opened there since this login began'
