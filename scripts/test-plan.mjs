@@ -11,6 +11,7 @@ const GATE = [
   // Backends and stores of saves on the real databases.
   'backends/nats/nats-backend',
   'backends/redis/redis-backend',
+  'backends/sql/cuts',
   'backends/sql/earlier-saves',
   'backends/sql/mariadb',
   'backends/sql/postgres',
@@ -55,6 +56,7 @@ const GATE = [
   'game-api/http',
   'game-api/requests',
   'game-api/sessions',
+  'game-files/stores/cuts',
   'game-files/stores/save-stores',
   'items/hold/hold',
   'items/hold/lent-open',

@@ -29,6 +29,8 @@ export class FolderMirror {
     private readonly from: string,
     private readonly to: string,
     private readonly signal: AbortSignal,
+    /** Is asked about each entry of a directory that is new or has changed. */
+    private readonly isLeftOut: (directory: string, name: string) => boolean = () => false,
   ) {}
 
   /** @throws DiskError, and the reason of the signal */
@@ -71,7 +73,8 @@ export class FolderMirror {
     if (!isSame)
       unlessGone(() => {
         // The root of a volume has a `lost+found`, which only the superuser may read.
-        for (const name of readdirSync(from)) if (name !== 'lost+found') names.add(name)
+        for (const name of readdirSync(from))
+          if (name !== 'lost+found' && !this.isLeftOut(from, name)) names.add(name)
       }, undefined)
     let done = 0
     for (const name of names) {

@@ -112,6 +112,7 @@ function errorsTable(): string {
     ...section('Indeterminate', false, true),
     ...section('Neither', false, false),
     'A `JoinRefusedError` is retryable when its `reason` is `no-quorum`, `busy` or `unreachable`.',
+    'A `TogetherRefusedError` is retryable when its `reason` is `unsaved`, `backup` or `full`.',
     '',
     '## Errors of the command line',
     '',

@@ -6,6 +6,7 @@ import { namesInDirectory } from '../../platform/real-disk.js'
 import { createRealEnvironment } from '../../platform/real-environment.js'
 import { saveFile } from '../save-file.js'
 import { Creation, type SaveStoresOptions, settingsOf } from './creation.js'
+import { folderCutsOf } from './cuts/folder-cuts.js'
 import { FolderShelf } from './earlier/folder-shelf.js'
 import { FileSlot, SAVE_FILE } from './file-slot.js'
 import { folderRecords } from './identity/folder-records.js'
@@ -26,8 +27,10 @@ export function folderSaves(path: string, options: SaveStoresOptions = {}): Arch
   const root = resolve(path)
   const { create, retention } = settingsOf('folderSaves', options)
   const folder = new SaveFolder(root, new Creation(`the folder ${root}`, create))
+  const cuts = folderCutsOf(createRealEnvironment(), root)
   return saveStores({
     slotOf: (id) => folder.slotOf(id),
+    jointOf: (id) => ({ store: cuts, address: folder.fileOf(id) }),
     records: folderRecords(createRealEnvironment(), root),
     list: (_signal, withStates) => folder.list(withStates),
     shelf: new FolderShelf(createRealEnvironment(), join(root, 'earlier'), directoryNameOf),
@@ -44,9 +47,13 @@ class SaveFolder {
     private readonly creation: Creation,
   ) {}
 
-  slotOf(id: string): OwnSlot {
+  fileOf(id: string): FileSlot {
     const directory = join(this.root, directoryNameOf(id))
-    const slot = new FileSlot(this.environment, directory, legiblePartOf(id) === id ? undefined : id)
+    return new FileSlot(this.environment, directory, legiblePartOf(id) === id ? undefined : id)
+  }
+
+  slotOf(id: string): OwnSlot {
+    const slot = this.fileOf(id)
     const changing = async (change: () => Promise<boolean>) => {
       await this.exists()
       const isDone = await change()
@@ -85,6 +92,7 @@ class SaveFolder {
    * A search of all states must know that it has missed a save without an id, and so gets it as a damaged one under this name.
    */
   private async inDirectory(name: string, withStates: boolean): Promise<ListedSave | undefined> {
+    if (withStates) await new FileSlot(this.environment, join(this.root, name)).completeCut()
     const save = await this.peek(join(name, SAVE_FILE))
     if (!save) return undefined
     const scope = parseSaveMark(save.mark)?.checkpoint.scope

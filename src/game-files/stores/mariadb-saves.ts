@@ -5,6 +5,7 @@ import { warnIfUntested } from '../../platform/driver-versions.js'
 import { parseJsonBytes } from '../save-format.js'
 import type { Borrower } from './borrower.js'
 import { Creation, type SaveStoresOptions, settingsOf } from './creation.js'
+import { mariadbCutsOf } from './cuts/mariadb-cuts.js'
 import { MariadbShelf } from './earlier/mariadb-shelf.js'
 import { MariadbRecords } from './identity/mariadb-records.js'
 import { borrowerOf, type Execute, type MariadbSavesPool, type RunCall } from './mariadb-pool.js'
@@ -60,6 +61,7 @@ export function mariadbSaves(
       swap: (expected, save, signal) => saves.swap(id, expected, save, signal),
       remove: (expected, signal) => saves.remove(id, expected, signal),
     }),
+    jointOf: (id) => ({ store: mariadbCutsOf(borrower), address: { table: saves, id } }),
     records: new MariadbRecords(borrower, table),
     list: (signal, withStates) => saves.list(signal, withStates),
     shelf: earlier
@@ -75,7 +77,7 @@ class SaveTable {
 
   constructor(
     private readonly borrower: Borrower<RunCall>,
-    private readonly name: string,
+    readonly name: string,
     private readonly creation: Creation,
   ) {}
 
@@ -143,14 +145,18 @@ class SaveTable {
     })
   }
 
+  async keyHintOf(execute: Execute): Promise<string> {
+    this.keyHint ??= await this.checkOrCreate(execute)
+    return this.keyHint
+  }
+
   private run<Result>(
     signal: AbortSignal,
     work: (execute: Execute, keyHint: string) => Promise<Result>,
   ): Promise<Result> {
     const call = async (execute: Execute) => {
       try {
-        this.keyHint ??= await this.checkOrCreate(execute)
-        return await work(execute, this.keyHint)
+        return await work(execute, await this.keyHintOf(execute))
       } catch (error) {
         if (errnoOf(error) !== NO_SUCH_TABLE && errnoOf(error) !== NO_SUCH_KEY) throw error
         // The table that takes its place may be another.

@@ -14,6 +14,13 @@ export const CREATED_BY_ANOTHER: ReadonlySet<unknown> = new Set(['23505', '42P07
 /** Bypasses the type parsers that the game has installed. */
 export const AS_TEXT = { getTypeParser: () => String }
 
+/**
+ * Makes this one commit durable on a connection that commits asynchronously, and keeps any stronger setting. It also
+ * lets the warning through that is the only sign of a commit which no standby has confirmed.
+ */
+export const DURABLY = `RETURNING set_config('client_min_messages', 'warning', true), CASE current_setting('synchronous_commit')
+  WHEN 'off' THEN set_config('synchronous_commit', 'on', true) END`
+
 /** What `postgresSaves` needs of a `Pool` of the package `pg`. */
 export interface PostgresSavesPool {
   /** Runs one statement in a transaction of its own. */

@@ -7,12 +7,14 @@ import { createRealEnvironment } from '../../platform/real-environment.js'
 import { parseJson } from '../save-format.js'
 import type { Borrower } from './borrower.js'
 import { Creation, type SaveStoresOptions, settingsOf } from './creation.js'
+import { postgresCutsOf } from './cuts/postgres-cuts.js'
 import { PostgresShelf } from './earlier/postgres-shelf.js'
 import { PostgresRecords } from './identity/postgres-records.js'
 import {
   AS_TEXT,
   borrowerOf,
   CREATED_BY_ANOTHER,
+  DURABLY,
   isClient,
   type PostgresSavesPool,
   READ_ONLY_TRANSACTION,
@@ -30,13 +32,6 @@ const UNTRANSLATABLE_CHARACTER = '22P05'
 /** The errors that one row can cause, and after which nothing is committed: bad data, a constraint, a rollback, a policy, a limit or a lock. */
 const ROLLED_BACK = /^(0A|22|23|40001|40P01|42|54|55P03|P0)/
 const MAX_ATTEMPTS = 10
-
-/**
- * Makes this one commit durable on a connection that commits asynchronously, and keeps any stronger setting. It also
- * lets the warning through that is the only sign of a commit which no standby has confirmed.
- */
-const DURABLY = `RETURNING set_config('client_min_messages', 'warning', true), CASE current_setting('synchronous_commit')
-  WHEN 'off' THEN set_config('synchronous_commit', 'on', true) END`
 
 interface Statement {
   readonly text: string
@@ -85,6 +80,7 @@ export function postgresSaves(
           : saves.swap(id, expected, save, signal),
       remove: (expected, signal) => saves.remove(id, expected, signal),
     }),
+    jointOf: (id) => ({ store: postgresCutsOf(borrower), address: { table: saves, id } }),
     records: new PostgresRecords(borrower, table),
     list: (signal, withStates) => saves.list(signal, withStates),
     shelf: earlier
@@ -102,7 +98,7 @@ class SaveTable {
 
   constructor(
     private readonly borrower: Borrower<PostgresSavesPool>,
-    private readonly name: string,
+    readonly name: string,
     private readonly creation: Creation,
   ) {}
 
@@ -236,7 +232,7 @@ class SaveTable {
   }
 
   /** Only the database knows which characters it has, and a text that it can hold must stay as it is already stored. */
-  private async storable(client: PostgresSavesPool, text: string): Promise<string> {
+  async storable(client: PostgresSavesPool, text: string): Promise<string> {
     if (!this.lacksCharacters || isAscii(text)) return text
     try {
       await client.query({ text: 'SELECT $1::text', values: [text] })

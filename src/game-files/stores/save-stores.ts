@@ -96,7 +96,7 @@ export interface ArchivingSaveStores extends ManagedSaveStores, Omit<SaveArchive
 interface StoreKind {
   slotOf(id: string): OwnSlot
   /** Where a cut finds the save. The login has carried it over from a former store by then. */
-  jointOf?(id: string): Pick<JointSave, 'address' | 'store'>
+  jointOf(id: string): Pick<JointSave, 'address' | 'store'>
   readonly records: StoreRecords
   readonly shelf: Shelf | undefined
   readonly retention: Retention | undefined
@@ -129,9 +129,8 @@ export function saveStores(kind: StoreKind): ArchivingSaveStores {
       const traits = { hasFormer: from !== undefined, keepsEarlier: retention !== undefined }
       const describe = async (signal: AbortSignal) => ({ ...(await identify(records, signal)), ...traits })
       const store = storeOf(id, slotWith(id, from ? [from] : formerStoresOf(id)), earlier, describe)
-      const place = kind.jointOf?.(id)
       const stored: JointSave['stored'] = (save, moment) => earlier.stored(id, save, moment)
-      return { ...store, write: withJointSave(store.write, place && { ...place, stored }) }
+      return { ...store, write: withJointSave(store.write, { ...kind.jointOf(id), stored }) }
     },
     async *list(options = {}) {
       for await (const { id } of present('list', options, false)) yield id

@@ -1,5 +1,7 @@
 import { join, resolve } from 'node:path'
 import { FileNotFoundError } from '../../../base/model/errors.js'
+import { TICKETS, Ticket } from '../../../game-files/stores/cuts/ticket.js'
+import { FileSlot } from '../../../game-files/stores/file-slot.js'
 import { FolderMirror } from '../../../platform/folder-mirror.js'
 import { ProgressBar } from '../../../terminal/progress-bar.js'
 import { UsageError } from '../../errors.js'
@@ -11,7 +13,18 @@ import type { DumpPlace, SaveDump } from './save-dump.js'
 export function folderDump(folder: string, { context, directory, signal }: DumpPlace): SaveDump {
   if (isInside(directory, folder))
     throw new UsageError(`the backup must not be inside ${folder}, which it copies`)
-  const mirror = new FolderMirror(folder, directory, signal)
+  const { environment } = context
+  /** The directories of the saves in which a cut was seen. The copy gets what has committed, and no trace of the protocol. */
+  const withCuts = new Set<string>()
+  const mirror = new FolderMirror(folder, directory, signal, (parent, name) => {
+    const isAttempt = Ticket.of(environment.disk, parent, name) !== undefined
+    if (isAttempt) withCuts.add(resolve(parent))
+    return isAttempt || name === TICKETS
+  })
+  const completeCuts = async () => {
+    for (const save of withCuts) await new FileSlot(environment, save).completeCut()
+    withCuts.clear()
+  }
   return {
     kind: 'folder',
     from: resolve(folder),
@@ -29,7 +42,13 @@ export function folderDump(folder: string, { context, directory, signal }: DumpP
       // The first pass may have taken minutes, and the hold should not pay for all that has changed in them.
       await mirror.update()
     },
-    fix: () => mirror.update(),
+    async fix() {
+      await completeCuts()
+      await mirror.update()
+      if (withCuts.size === 0) return
+      await completeCuts()
+      await mirror.update()
+    },
     finish: () => Promise.resolve(),
     report: async (files) => ({
       contents: await folderContents(context.environment.disk, directory, files),

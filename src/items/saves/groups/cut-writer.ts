@@ -4,6 +4,7 @@ import {
   SaveWriteStalledError,
   SiloMeshError,
 } from '../../../base/model/errors.js'
+import { allOver } from '../../../base/util/all-over.js'
 import { pause } from '../../../base/util/deadline.js'
 import { afterFailure, isGivenUp, NO_ATTEMPTS } from '../core/cut-rules.js'
 import type { Failure } from '../core/write-state.js'
@@ -130,9 +131,4 @@ export class CutWriter {
     this.older.set(piece, found)
     session.writer.lostSave()
   }
-}
-
-/** Unlike `Promise.all`, it leaves nothing running beside the next attempt. @throws the first error */
-async function allOver(tasks: readonly Promise<unknown>[]): Promise<void> {
-  for (const result of await Promise.allSettled(tasks)) if (result.status === 'rejected') throw result.reason
 }

@@ -1,0 +1,17 @@
+import { grouped } from '../../../base/util/grouped.js'
+import type { JointSwap } from '../../../items/saves/groups/joint-store.js'
+
+export interface RowAddress<Table> {
+  readonly table: Table
+  readonly id: string
+}
+
+/** Orders the tables and their rows, so that all servers take their locks in the same order. */
+export function byTable<Table extends { readonly name: string }>(
+  swaps: readonly JointSwap<RowAddress<Table>>[],
+): { table: Table; rows: JointSwap<RowAddress<Table>>[] }[] {
+  const keyOf = ({ address }: JointSwap<RowAddress<Table>>) => `${address.table.name}\n${address.id}`
+  const sorted = swaps.toSorted((one, other) => (keyOf(one) < keyOf(other) ? -1 : 1))
+  const tables = grouped(sorted, ({ address }) => address.table.name)
+  return [...tables.values()].map((rows) => ({ table: rows[0]!.address.table, rows }))
+}
