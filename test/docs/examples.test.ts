@@ -22,6 +22,7 @@ export type TypeChecked = [
   typeof import('../../docs/examples/checkpoints.js'),
   typeof import('../../docs/examples/chest.js'),
   typeof import('../../docs/examples/crash.js'),
+  typeof import('../../docs/examples/deals.js'),
   typeof import('../../docs/examples/disposable-server.js'),
   typeof import('../../docs/examples/embed.js'),
   typeof import('../../docs/examples/events.js'),
@@ -79,6 +80,7 @@ const EXPECTED: Readonly<Record<string, readonly RegExp[]>> = {
     /^while lobby is away: \{ 'minecraft:diamond': 40 \} and in the vault 54n$/m,
     /^lobby has undone the unsaved move: \{ 'minecraft:diamond': 40 \} and in the vault 24n$/m,
   ],
+  'deals.ts': [/^ann has \{ 'game:coin': 130, 'game:sword': 1 \} and the chest \{ 'game:coin': 20 \}$/m],
   'disposable-server.ts': [
     /^match-1 is ready$/m,
     /^keep the data directory: .*no other server is linked/m,
@@ -235,8 +237,8 @@ async function runHere(file: string): Promise<string> {
   }
 }
 
-/** The first one that users see, and one that is a test of its own. */
-const ALONE = ['quickstart.ts', 'testing.ts']
+/** The first one that users see, another that writes to ./data, and one that is a test of its own. */
+const ALONE = ['quickstart.ts', 'deals.ts', 'testing.ts']
 
 t.test('the examples do what they say', async (t) => {
   const names = readdirSync(EXAMPLES).sort()
