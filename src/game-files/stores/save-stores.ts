@@ -1,5 +1,6 @@
 import { ConflictError, InvalidArgumentError, SaveDamagedError } from '../../base/model/errors.js'
 import { requireKnownOptions } from '../../base/model/options.js'
+import type { Environment } from '../../base/ports/environment.js'
 import { strictJson } from '../../base/util/strict-json.js'
 import type { OpenedStore } from '../../items/saves/core/store-uses.js'
 import { type JointSave, withJointSave } from '../../items/saves/groups/joint-store.js'
@@ -11,6 +12,7 @@ import type {
   SaveWriteContext,
   StoredSave,
 } from '../../items/saves/save-options.js'
+import { createRealEnvironment } from '../../platform/real-environment.js'
 import { carryingOver } from './carry-over.js'
 import { deleteSave } from './delete-save.js'
 import { EarlierSaves } from './earlier/earlier-saves.js'
@@ -94,6 +96,8 @@ export interface ArchivingSaveStores extends ManagedSaveStores, Omit<SaveArchive
 
 /** All that a kind of store has to implement. */
 interface StoreKind {
+  /** The default is the real one. */
+  readonly environment?: Environment
   slotOf(id: string): OwnSlot
   /** Where a cut finds the save. The login has carried it over from a former store by then. */
   jointOf(id: string): Pick<JointSave, 'address' | 'store'>
@@ -110,7 +114,8 @@ const signalOf = (context?: Partial<SaveCallContext>) => context?.signal ?? new 
 /** Adds what all stores have in common to their slots: the checks of arguments, JSON, the carry-over and earlier saves. */
 export function saveStores(kind: StoreKind): ArchivingSaveStores {
   const { formerStoresOf = () => [], list, records, retention, shelf = memoryShelf(), slotOf } = kind
-  const earlier = new EarlierSaves(shelf, slotOf, retention)
+  const { environment = createRealEnvironment() } = kind
+  const earlier = new EarlierSaves(environment, shelf, slotOf, retention)
   async function* present(call: string, options: Partial<SaveCallContext>, withStates: boolean) {
     requireKnownOptions(call, options, { signal: true })
     const signal = signalOf(options)
@@ -127,7 +132,10 @@ export function saveStores(kind: StoreKind): ArchivingSaveStores {
       requireKnownOptions('of', options, { from: true })
       const from = checkFrom('of', options)
       const traits = { hasFormer: from !== undefined, keepsEarlier: retention !== undefined }
-      const describe = async (signal: AbortSignal) => ({ ...(await identify(records, signal)), ...traits })
+      const describe = async (signal: AbortSignal) => ({
+        ...(await identify(environment, records, signal)),
+        ...traits,
+      })
       const store = storeOf(id, slotWith(id, from ? [from] : formerStoresOf(id)), earlier, describe)
       const stored: JointSave['stored'] = (save, moment) => earlier.stored(id, save, moment)
       return { ...store, write: withJointSave(store.write, { ...kind.jointOf(id), stored }) }

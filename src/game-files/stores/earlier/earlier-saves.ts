@@ -1,4 +1,5 @@
 import { InvalidArgumentError } from '../../../base/model/errors.js'
+import type { Environment } from '../../../base/ports/environment.js'
 import { armLimit, pause } from '../../../base/util/deadline.js'
 import { remember } from '../../../base/util/remember.js'
 import { strictJson } from '../../../base/util/strict-json.js'
@@ -6,7 +7,6 @@ import { wrapDamaged } from '../../../items/saves/core/save-envelope.js'
 import { parseSaveMark } from '../../../items/saves/core/save-mark.js'
 import type { EarlierSave, RawSave } from '../../../items/saves/save-archive.js'
 import type { SaveMoment } from '../../../items/saves/save-options.js'
-import { createRealEnvironment } from '../../../platform/real-environment.js'
 import { DELETED, type OwnSlot } from '../save-slot.js'
 import { decodeCopy, describeCopy, encodeCopy, type Original } from './copy-format.js'
 import type { Retention } from './retention.js'
@@ -31,7 +31,6 @@ type Save = Pick<Original, 'json' | 'mark' | 'state'>
  * cannot take the connections that the saves need.
  */
 export class EarlierSaves {
-  private readonly environment = createRealEnvironment()
   /** When the interval of each open session began. A logout removes its entry. */
   private readonly playingSinceMs = new Map<string, number>()
   private tail: Promise<unknown> = Promise.resolve()
@@ -40,6 +39,7 @@ export class EarlierSaves {
   private warnedAtMs = Number.NEGATIVE_INFINITY
 
   constructor(
+    private readonly environment: Environment,
     private readonly shelf: Shelf,
     private readonly slotOf: (id: string) => OwnSlot,
     /** Undefined if this store makes no copies. It still reads and deletes those of other servers. */

@@ -1,6 +1,6 @@
 import { isStoreIdentity, newStoreIdentity } from '../../../base/model/store-identity.js'
+import type { Environment } from '../../../base/ports/environment.js'
 import type { OpenedStore } from '../../../items/saves/core/store-uses.js'
-import { createRealEnvironment } from '../../../platform/real-environment.js'
 
 /** What a store records of itself: its identity, and the name of the mesh that has claimed it. Each is written once. */
 export type RecordName = 'identity' | 'mesh'
@@ -20,9 +20,8 @@ export interface FoundRecord {
   readonly text?: string | undefined
 }
 
-const { random } = createRealEnvironment()
-
 export async function identify(
+  { random }: Environment,
   records: StoreRecords,
   signal: AbortSignal,
 ): Promise<Pick<OpenedStore, 'identity' | 'meshOf' | 'place'>> {
