@@ -26,10 +26,19 @@ export class SaveGroups implements MemberHost {
   private readonly plannedReviews = new Set<'turn' | 'beat'>()
   private resavedAtMs = Number.NEGATIVE_INFINITY
   private isEndingAll = false
+  /** Whether the game has ever asked this process for a deal. */
+  private isUsed = false
 
-  constructor(private readonly parts: SaveParts) {}
+  constructor(
+    private readonly parts: SaveParts,
+    private readonly sessions: () => Iterable<SessionDriver>,
+  ) {}
 
   memberOf(session: SessionDriver, joint: JointSave): GroupMember {
+    if (!this.isUsed) {
+      this.isUsed = true
+      for (const each of this.sessions()) if (each.schedule.isFailing) this.saveFailed(each)
+    }
     session.member ??= new GroupMember(this.parts, this, session, joint)
     this.members.add(session.member)
     return session.member
@@ -43,6 +52,11 @@ export class SaveGroups implements MemberHost {
 
   hurry(): void {
     this.planReview('turn', (review) => this.parts.host.environment.scheduler.soon(review))
+  }
+
+  /** The session's deals are refused until a save succeeds, and its next autosave may be half a minute away. A cut repeats itself. */
+  saveFailed({ isOpen, member, schedule }: SessionDriver): void {
+    if (this.isUsed && isOpen && !member?.isTied) schedule.saveSoon()
   }
 
   /** The save that a store has lost may have been part of a cut, whose other saves must then follow it back into the store. */

@@ -41,13 +41,10 @@ function admit(parts: SaveParts, groups: SaveGroups, sessions: readonly SessionD
   for (const member of members) if (!member.isInGroup) trySnapshot(member)
   const nowMs = parts.host.environment.clock.monotonicMs()
   for (const member of members) {
-    const { key, lag, schedule } = member.session
+    const { key, lag } = member.session
     const unstoredMs = nowMs - Math.min(nowMs, ...groups.ties.of(member).map(({ sinceMs }) => sinceMs))
     const objection = objectionToMember({ key, problem: lag.problem, unstoredMs })
-    if (!objection) continue
-    // Its next autosave may be half a minute away.
-    if (!member.isTied) schedule.saveSoon()
-    refuse(objection)
+    if (objection) refuse(objection)
   }
   const sizesOf = (some: Iterable<GroupMember>) => [...some].map(({ bytes }) => bytes)
   const { maxBytes = Number.POSITIVE_INFINITY } = members[0]!.joint.store

@@ -26,6 +26,22 @@ t.test('a long outage refuses further deals, ends no session, and loses no logou
   t.equal(gems((await logIn('bob')).state), 110)
 })
 
+for (const when of ['before', 'after'])
+  t.test(
+    `a save that has failed ${when} the server's first deal refuses none once the outage is over`,
+    async (t) => {
+      const { ann, bob, give, line, mesh, until, zone } = await world(t)
+      const chunk = await until(zone.loadChunk('chunk'))
+      if (when === 'after') give(ann, bob, 1)
+      line.isDown = true
+      await t.rejects(until(chunk.session.save()))
+      if (when === 'before') give(ann, bob, 1)
+      line.isDown = false
+      await mesh.pass(1_000)
+      t.doesNotThrow(() => give(ann, chunk, 1))
+    },
+  )
+
 t.test('a silent store refuses deals after two seconds', async (t) => {
   const { ann, bob, give, line, mesh } = await world(t)
   line.roundTripMs = 8_000
