@@ -67,7 +67,9 @@ const ARROWS: Readonly<Record<string, readonly string[]>> = {
     'virtual',
     'backends',
     'node',
+    'game-files',
     'game-api',
+    'server',
   ],
 }
 

@@ -6,6 +6,7 @@ import { checkpointsReconciled } from './checkpoints-reconciled.js'
 import { compensationsTold } from './compensations-told.js'
 import { conservation } from './conservation.js'
 import { crossedOnce } from './crossed-once.js'
+import { dealsWhole } from './deals-whole.js'
 import { definitionsThere } from './definitions-there.js'
 import { dotsUsedOnce } from './dots-used-once.js'
 import { epochsApart, epochsEnd } from './epochs-apart.js'
@@ -97,6 +98,7 @@ export const ALL_CHECKERS: readonly CreateChecker[] = [
   noGrowth,
   checkpointsReconciled,
   savesConserved,
+  dealsWhole,
   marksDurable,
   worldsApart,
   anchorsFound,

@@ -5,6 +5,7 @@ import { beatMutants } from './beats.js'
 import { checkpointMutants } from './checkpoints.js'
 import { chestMutants } from './chests.js'
 import { containerMutants } from './containers.js'
+import { dealMutants } from './deals.js'
 import { definitionMutants } from './definitions.js'
 import { disposableMutants } from './disposables.js'
 import { dormancyMutants } from './dormancy.js'
@@ -77,6 +78,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...saveMutants,
   ...takeOverMutants,
   ...backupMutants,
+  ...dealMutants,
   ...worldMutants,
   ...trustMutants,
   ...backendMutants,

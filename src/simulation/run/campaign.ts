@@ -59,8 +59,8 @@ export async function seedsToCatch(mutant: Mutant): Promise<number | undefined> 
 
 function optionsFor(mutant: Mutant, seed: number): RunOptions {
   const { weather, workload = 'mixed' } = mutant
-  // Dormancy costs time and shows no other defect sooner. The mutants that need it ask for it.
-  const drawn = { ...drawRunOptions(seed, workload), dormancy: undefined }
+  // Dormancy and traders cost time and show no other defect sooner. The mutants that need them ask for them.
+  const drawn = { ...drawRunOptions(seed, workload), dormancy: undefined, hasTraders: false }
   const options = { ...drawn, ...mutant.replaceOptions?.(drawn) }
   if (weather === undefined) return options
   const random = new SeededRandom(seed).fork('weather of a mutant')

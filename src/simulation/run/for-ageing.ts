@@ -14,6 +14,7 @@ const LONGEST_MS = 600_000
 const WEATHER_MS = 30_000
 const MOST_FAULTS = 3
 const DESK_SHARE = 0.6
+const TRADERS_SHARE = 0.4
 /** It outlasts every fault, so that only a lost server is retired. */
 const RETIRE_AFTER_MS = 8_000
 
@@ -87,7 +88,7 @@ export function forAgeing(options: RunOptions, random: SeededRandom): RunOptions
   }
 }
 
-/** Adds what came after the release that `withOlderReleases` imitates: disposable servers, and the operator's tools. */
+/** Adds what came after the release that `withOlderReleases` imitates: disposable servers, deals, and the operator's tools. */
 export function withNewerFeatures(options: RunOptions, random: SeededRandom): RunOptions {
   const share = random.pick([0, 0.3, 0.8])
   const servers = options
@@ -98,6 +99,7 @@ export function withNewerFeatures(options: RunOptions, random: SeededRandom): Ru
     disposables: { servers, retireAfterMs: RETIRE_AFTER_MS },
     standingReports: options.standingReports!.filter((server) => !servers.includes(server)),
     ...(random.chance(DESK_SHARE) && deskOptions(options)),
+    hasTraders: random.fork('traders').chance(TRADERS_SHARE),
   }
 }
 

@@ -1,4 +1,6 @@
 import type { MeshNodeOptions } from '../../node/config/config.js'
+import { kindFor, splitOptions } from '../../server/settings.js'
+import { DEALERS_GAME } from './dealers.js'
 import { worldsAtStart } from './for-worlds.js'
 import { RESOLVERS } from './resolvers.js'
 import type { Run } from './run.js'
@@ -31,10 +33,23 @@ export function nodeOptions(run: Run, server: number, generation: number): MeshN
       retireAfterMs: options.disposables.retireAfterMs,
     }),
     ...((options.ledgers[server] || options.hasDesk || READ_LEDGERS.has(options.workload)) && { ledger: {} }),
-    ...(['ageing', 'older-releases'].includes(options.workload) && { logger: judgingLogger(run, server) }),
+    ...(['ageing', 'deals', 'older-releases'].includes(options.workload) && {
+      logger: judgingLogger(run, server),
+    }),
+    ...(options.workload === 'deals' && ofGameServer(options.keepers!.includes(server))),
     ...options.node,
     resolver: RESOLVERS[options.resolvers[server]!],
   }
+}
+
+/** The options come from the code of `startServer`, so that a new default is simulated too. */
+function ofGameServer(isKeeper: boolean): Partial<MeshNodeOptions> {
+  const { rest } = splitOptions<
+    unknown,
+    unknown,
+    Pick<MeshNodeOptions, 'batchContainers' | 'beats' | 'preloadOnTake'>
+  >(DEALERS_GAME)
+  return { ...rest, ...kindFor({ found: isKeeper }) }
 }
 
 /** How it reaches the other servers. */

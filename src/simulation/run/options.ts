@@ -103,6 +103,8 @@ export interface RunOptions {
   readonly disposables?: { readonly servers: readonly number[]; readonly retireAfterMs: number }
   /** In `ageing`, all servers keep ledgers, and an operator makes backups, rollbacks and restores of players. */
   readonly hasDesk?: boolean
+  /** In `ageing`, some players make deals. */
+  readonly hasTraders?: boolean
   /** The most comparisons, and the most operations, of one strong transaction. Default: those of production. */
   readonly mostOperations?: number
   /** Servers that keep a ledger of what is done on them. */

@@ -7,6 +7,7 @@ import { forAgeing, withNewerFeatures, withOlderReleases } from './for-ageing.js
 import { forAlone } from './for-alone.js'
 import { forAlteredCells, HARMLESS_FAULTS } from './for-altered-cells.js'
 import { forBackends, forMoves } from './for-backends.js'
+import { DEALS_SERVERS, forDeals } from './for-deals.js'
 import { forDisposables } from './for-disposables.js'
 import { forFounders } from './for-founders.js'
 import { forFreeing } from './for-freeing.js'
@@ -77,6 +78,7 @@ export const WORKLOAD_SHAPES: Readonly<Record<string, Shape>> = {
   backends: { adjust: steps(withoutForgetting, using('backends', forBackends)) },
   chests: { adjust: steps(withoutForgetting, strong) },
   'claimed-saves': ofSaves,
+  deals: { servers: DEALS_SERVERS, adjust: steps(forSaves, strong, using('deals', forDeals)) },
   disposables: { servers: 3, adjust: steps(strong, using('disposables', forDisposables)) },
   containers: { weather: withCrashes, adjust: steps(withoutForgetting, strong, withBatchedContainers) },
   'copy-hunt': { adjust: using('copies', forCopyHunt) },

@@ -19,7 +19,7 @@ const MOST_READ_MS = 120
 const LATE_MS = 50
 /** What a healed mesh may still report: nobody lends its saves here, and a server need not host every world. */
 const OF_A_HEALED_MESH = new Set(['unreconciled', 'world', 'carried', 'unsaved'])
-const EXPECTED_ERRORS = new Set([
+export const BACKUP_REFUSALS = new Set([
   'NOT_RUNNING',
   'DISK_FULL',
   'JOURNAL_FAILED',
@@ -43,7 +43,7 @@ export const backups: Workload = {
     scatter(run, random, BACKUPS_A_SECOND, (_, draw) => {
       const server = draw.pick(run.cluster.servers)
       const limitMs = draw.pick(LIMITS_MS)
-      attempt(run, server, 'back up', (node) => backUp(run, server, node, draw, limitMs), EXPECTED_ERRORS)
+      attempt(run, server, 'back up', (node) => backUp(run, server, node, draw, limitMs), BACKUP_REFUSALS)
     })
   },
   finish(run) {

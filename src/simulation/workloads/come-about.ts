@@ -18,13 +18,18 @@ const STRONG_REFUSALS = new Set([
 ])
 
 /** Waits until `whyNot` returns no reason any more. After `withinMs` a remaining reason breaks the invariant. */
-export function comeAbout(
+export function comeAbout(...demand: Parameters<typeof untilItComesAbout>): void {
+  void untilItComesAbout(...demand)
+}
+
+/** The same for a story that goes on afterwards. */
+export function untilItComesAbout(
   run: Run,
   invariant: string,
   what: string,
   withinMs: number,
   whyNot: () => string | undefined,
-): void {
+): Promise<void> {
   const untilUs = run.nowUs + withinMs * 1_000
   const done = new Promise<void>((resolve) => {
     const look = () => {
@@ -37,6 +42,7 @@ export function comeAbout(
     look()
   })
   run.ask(run.cluster.servers[0]!, what, done, () => undefined)
+  return done
 }
 
 /** Makes each step on one server after another until one has answered, then the next step. */

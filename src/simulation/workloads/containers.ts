@@ -269,6 +269,6 @@ class Game {
   }
 }
 
-function uuidOf(number: number): string {
+export function uuidOf(number: number): string {
   return `00000000-0000-7000-8000-${String(number).padStart(12, '0')}`
 }

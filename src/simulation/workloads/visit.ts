@@ -28,7 +28,7 @@ import { type Stay, TakeOverJudge } from './take-over-judge.js'
 import { GAME_FAILED, gameFailure, TravellersInventory } from './travellers-inventory.js'
 
 /** The errors that a game has to expect from sessions and operations while faults are injected. */
-const REFUSALS = new Set([
+export const SESSION_REFUSALS = new Set([
   GAME_FAILED,
   'SAVE_CALLBACK_FAILED',
   'SAVE_WRITE_STALLED',
@@ -438,7 +438,7 @@ export class Visit implements Stay {
         error instanceof SaveUnverifiableError &&
         run.ledger.hasDeparted(run.options.names.indexOf(error.serverId))
       if (error instanceof SaveOwnerRetiredError || isOfNamesake) traveller.accepted = error.mark
-      else if (error !== undefined && !hasCode(error, REFUSALS))
+      else if (error !== undefined && !hasCode(error, SESSION_REFUSALS))
         run.fail('U2', `${traveller.scope.player} cannot ${what}: ${textOf(error)}`, server.number)
     })
   }

@@ -10,7 +10,7 @@ const stories = new WeakMap<Run, Seasons>()
 /**
  * The long life of a mesh, in which all features meet dozens of changes of its membership.
  *
- * Each seed draws its own mix of sessions, keepers, members, disposable servers, packs, unique and large items, worlds and
+ * Each seed draws its own mix of sessions, deals, keepers, members, disposable servers, packs, unique and large items, worlds and
  * garbage collection.
  * Twelve match servers then join and leave, die with their disks or reuse a name, while members are off and an operator
  * restarts, restores, replaces and retires the lasting servers. A strong transaction may have only six comparisons, so that

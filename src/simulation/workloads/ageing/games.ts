@@ -13,6 +13,7 @@ import { Visit } from '../visit.js'
 import { ask, type Kind, wishOf } from '../withdrawals.js'
 import { moveWorld, WORLD_REFUSALS } from '../worlds.js'
 import type { Host, Operator } from './operator.js'
+import { Traders } from './traders.js'
 
 const STORE = { isConditional: true, failureShare: 0, stallShare: 0 }
 const STAY_MS = { least: 200, most: 1_500 } as const
@@ -34,6 +35,7 @@ export class Games {
   private readonly largeShare: number
   /** Unique items that have been deposited, and that nobody has asked for yet. */
   private readonly unsold: Lot[] = []
+  private trading: Promise<void> | undefined
   private uniques = 0
   private isOver = false
 
@@ -50,6 +52,7 @@ export class Games {
 
   begin(): void {
     void this.work()
+    if (this.run.options.hasTraders) this.trading = this.trade(this.random.fork('traders'))
     for (let number = this.random.pick([0, 1, 2]); number > 0; number--) {
       const traveller = {
         scope: { player: `traveller-${number}` },
@@ -63,8 +66,10 @@ export class Games {
     }
   }
 
-  end(): void {
+  /** Call it in a calm. It resolves when the traders have met for the last time. */
+  async end(): Promise<void> {
     this.isOver = true
+    await this.trading
   }
 
   /** Makes one operation on this server. */
@@ -131,6 +136,16 @@ export class Games {
       }
       await operator.pass(random.integer(OFFLINE_MS.least, OFFLINE_MS.most))
     }
+  }
+
+  private async trade(random: SeededRandom): Promise<void> {
+    const traders = new Traders(this.run, random, this.operator)
+    while (!this.isOver) {
+      const server = this.pick([...this.withSessions], random)
+      if (server) await traders.meet(server)
+      await this.operator.pass(random.integer(0, OFFLINE_MS.least))
+    }
+    await traders.meetInCalm()
   }
 
   private pick(servers: readonly Host[], random: SeededRandom): Host | undefined {

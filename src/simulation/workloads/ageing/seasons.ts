@@ -99,7 +99,7 @@ export class Seasons {
       if (random.chance(NIGHT_SHARE)) await this.passNight()
       growth.measureYoung()
     }
-    games.end()
+    await games.end()
     await operator.poll('M1', async () => growth.whatHasGrown(), TIDY.withinMs, TIDY.lookEveryMs)
     await this.mayLoseWorld(random.fork('lost world'))
     this.hasEnded = true
