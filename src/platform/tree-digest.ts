@@ -61,7 +61,9 @@ export async function hashTree(
       if (sync) await syncHandle(file)
       if (isDirectory) return
       let bytes = 0
-      for (let read = await file.read(buffer); read.bytesRead > 0; read = await file.read(buffer)) {
+      // Without a length, the handles of Yarn's Plug'n'Play read nothing, and every file would pass for empty.
+      const readNext = () => file.read(buffer, 0, buffer.length, bytes)
+      for (let read = await readNext(); read.bytesRead > 0; read = await readNext()) {
         hash.update(buffer.subarray(0, read.bytesRead))
         bytes += read.bytesRead
       }

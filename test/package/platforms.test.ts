@@ -92,6 +92,8 @@ async function play(
 
   t.same(await a.ask('insert', 10), { bag: 54, vault: 10 }, 'every diamond has survived the kill')
   await command('backup create backups/monday --saves saves --hold-ms 30000 -d data/a')
+  // A runtime that misread the files would agree with itself, so this Node.js checks their hashes.
+  await project.run(process.execPath, join(ROOT, 'bin/silo-mesh.js'), 'backup', 'verify', 'backups/monday')
   t.same(await a.ask('insert', 5), { bag: 49, vault: 15 }, 'a move after the backup')
   for (const [name, game] of Object.entries({ b, a })) {
     await command(`stop -d data/${name}`)

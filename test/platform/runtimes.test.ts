@@ -20,7 +20,7 @@ async function jsonFrom(program: string, cwd?: string) {
   return JSON.parse(stdout)
 }
 
-t.test("files and directories are synced although Yarn's handles cannot do so", async (t) => {
+t.test("files are synced and read although Yarn's handles have no sync and no default length", async (t) => {
   const directory = t.testdir({ save: 'text' })
   const handle = await fs.promises.open(join(directory, 'save'))
   await handle.close()
@@ -28,6 +28,14 @@ t.test("files and directories are synced although Yarn's handles cannot do so", 
     t.capture(Object.getPrototypeOf(handle), method, () => {
       throw new Error('Method not implemented.')
     })
+  const { read } = handle
+  t.capture(
+    Object.getPrototypeOf(handle),
+    'read',
+    function (this: unknown, buffer: Buffer, offset = 0, length = 0, position = null) {
+      return Reflect.apply(read, this, [buffer, offset, length, position])
+    },
+  )
   const syncs = t.capture(fs, 'fsync', fs.fsync)
   const perDirectory = process.platform === 'win32' ? 0 : 1
   await createRealDisk().syncDirectory(directory)
