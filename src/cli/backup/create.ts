@@ -139,7 +139,7 @@ async function identify(
     const config = (isOlder || error instanceof NoNodeError) && (await loadConfig(disk, dataDir))
     if (!config && error instanceof NoNodeError)
       throw new NoNodeError(
-        `no node runs on ${dataDir}, and it has no config.json. A server that a game embeds is backed up while it runs with serveAdmin; a stopped one by copying its directory`,
+        `no node runs on ${dataDir}, and it has no config.json. Check the name of that directory. A server that a game embeds is backed up while it runs with startServer or serveAdmin; a stopped one by copying its directory`,
       )
     if (!config) throw error
     if (isOlder)
