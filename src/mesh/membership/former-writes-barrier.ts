@@ -58,6 +58,7 @@ export class FormerWritesBarrier {
     private readonly standingReportOf: (server: string) => Holding | undefined = () => undefined,
     /** The partition with the member cells, on which the barriers of the worlds depend too. */
     private readonly shared?: Partition,
+    private readonly isHeard: (server: string) => boolean = () => true,
   ) {}
 
   heardFrom(server: string, digest: DigestMessage): void {
@@ -224,7 +225,8 @@ export class FormerWritesBarrier {
    */
   private hasNeverJoined(server: string, lacking: ReadonlyMap<ReplicaId, number>): boolean {
     const { shared } = this
-    if (!shared || !this.isGraceOver || this.isKnown(server, shared.name)) return false
+    if (!shared || !this.isGraceOver || this.isHeard(server) || this.isKnown(server, shared.name))
+      return false
     const reporters = [...(this.heard.get(shared.name)?.keys() ?? [])]
     return (
       reporters.some((reporter) => this.isKnown(reporter, shared.name)) &&

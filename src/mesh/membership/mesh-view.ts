@@ -67,6 +67,7 @@ export class MeshView {
       (server, partition) => this.isKnown(server, partition),
       (server) => this.confirmedReportOf(server),
       directory.shared,
+      (server) => this.isHeard(server),
     )
   }
 
