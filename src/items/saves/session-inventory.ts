@@ -137,11 +137,11 @@ export class SessionInventory {
    */
   moving<Result>(by: string | undefined, move: (container: GuardedContainer) => Result): Result {
     const container = this.require(by)
-    this.settle()
+    this.settle([by])
     try {
       return this.exclusively(() => move(container))
     } finally {
-      this.settle()
+      this.settle([by])
     }
   }
 
@@ -158,50 +158,71 @@ export class SessionInventory {
     }
   }
 
-  /** Gives and takes as much of each debt as is possible. */
-  settle(): void {
+  /** Gives and takes as much of each debt as is possible. Beyond its own container, a debt searches those in `names`, or all. */
+  settle(names?: readonly (string | undefined)[]): void {
     if (this.owed.size === 0 || this.isMoving) return
-    try {
-      this.settleIn(this.names())
-    } catch (error) {
-      // The game has failed to list its containers.
-      this.cannotSettle(error)
-    }
+    this.settleSome(() => true, names ?? this.unlessFailing(() => this.names()) ?? [])
     this.settleLater(SETTLE_EVERY_MS)
+  }
+
+  /** Settles what concerns one machine, and costs nothing for the debts of the others. */
+  private settleMachine(by: string | undefined): void {
+    if (this.owed.size === 0 || this.isMoving) return
+    const mayPay = this.mayPay(by)
+    const isOwn = (debt: SaveDebt) => debt.by === by || !(this.containers instanceof Map)
+    this.settleSome((debt) => isOwn(debt) || mayPay(debt), [by])
   }
 
   /**
    * Removals go first, because they make space. What a debt has not found in its own container, it seeks in the others, since
    * the game may have moved the items there. It seeks them by their identity last, when every exact match is gone and the items
-   * that were due have arrived. `names` are the containers to settle.
+   * that were due have arrived.
    */
-  private settleIn(names: readonly (string | undefined)[]): void {
+  private settleSome(isDue: (debt: SaveDebt) => boolean, others: readonly (string | undefined)[]): void {
     const { identityComponent } = this
-    const removals = () => [...this.owed.values()].filter(({ amount }) => amount < 0n)
-    const takeFromOwn = (identity?: string) => {
-      for (const debt of removals()) this.trySettling(debt, debt.by, identity)
+    const due = () => [...this.owed.values()].filter(isDue)
+    const inOwn = (sign: 1n | -1n, identity?: string) => {
+      for (const debt of due())
+        if (debt.amount * sign > 0n) this.unlessFailing(() => this.settleOne(debt, debt.by, identity))
     }
-    const takeFromOthers = (identity?: string) => {
-      for (const by of names)
-        for (const debt of removals()) if (debt.by !== by) this.trySettling(debt, by, identity)
+    const inOthers = (identity?: string) => {
+      for (const by of others)
+        for (const debt of due().filter(this.mayPay(by)))
+          this.unlessFailing(() => this.settleOne(debt, by, identity))
     }
     this.isMoving = true
-    takeFromOwn()
-    for (const debt of [...this.owed.values()])
-      if (debt.amount > 0n && names.includes(debt.by)) this.trySettling(debt, debt.by, undefined)
-    takeFromOthers()
+    inOwn(-1n)
+    inOwn(1n)
+    inOthers()
     if (identityComponent !== undefined) {
-      takeFromOwn(identityComponent)
-      takeFromOthers(identityComponent)
+      inOwn(-1n, identityComponent)
+      inOthers(identityComponent)
     }
     this.isMoving = false
   }
 
-  private trySettling(debt: SaveDebt, by: string | undefined, identityComponent: string | undefined): void {
+  /** Tells by at most one count of a container whether it has, in any state, the item that another container owes. */
+  private mayPay(by: string | undefined): (debt: SaveDebt) => boolean {
+    const { prepare, renamed } = this.parts
+    let ids: ReadonlySet<string> | undefined
+    const holds = ({ text }: SaveDebt) => {
+      ids ??= new Set([...(this.find(by)?.count().kinds.values() ?? [])].map(({ item }) => renamed(item).id))
+      return ids.size > 0 && ids.has(renamed(prepare(text)).id)
+    }
+    return (debt) =>
+      this.containers instanceof Map &&
+      debt.amount < 0n &&
+      debt.by !== by &&
+      this.unlessFailing(() => holds(debt)) === true
+  }
+
+  /** One faulty container must not keep the other debts from being settled. */
+  private unlessFailing<Result>(step: () => Result): Result | undefined {
     try {
-      this.settleOne(debt, by, identityComponent)
+      return step()
     } catch (error) {
       this.cannotSettle(error)
+      return undefined
     }
   }
 
@@ -272,10 +293,7 @@ export class SessionInventory {
       this.owe({ text, amount, by })
       this.settleLater(SETTLE_EVERY_MS)
     }
-    const settle = () => {
-      if (this.owed.size > 0 && !this.isMoving)
-        this.settleIn([this.containers instanceof Map ? by : undefined])
-    }
+    const settle = () => this.settleMachine(by)
     const storable = (item: PreparedItem) => this.machineLimit?.(by, item) ?? Number.POSITIVE_INFINITY
     return new GuardedContainer(container, reader, { during, settle, storable, stranded }, counter)
   }
