@@ -65,7 +65,7 @@ const GATE = [
   'items/saves/decisions',
   'items/saves/failing-store',
   'items/saves/freed-ids',
-  'items/saves/groups/bad-day',
+  'items/saves/groups/',
   'items/saves/handover',
   'items/saves/known-stores',
   'items/saves/odd-inventories',

@@ -166,7 +166,8 @@ export class GameServer<Player = unknown, Chunk = unknown> implements AsyncDispo
    * If one of the sessions ends before that, as in a take-over, the others end with a SaveGroupEndedError.
    *
    * The callback must be synchronous. If it throws, whatever it has changed is still stored together.
-   * @throws TogetherRefusedError, InvalidArgumentError or ConflictError without having called it; what it throws
+   * @throws TogetherRefusedError, InvalidArgumentError or ConflictError without having called it
+   * @throws what it throws, and InvalidArgumentError if it returns a promise
    */
   together<Result>(sessions: readonly SaveSession[], change: () => Result): Result {
     return this.node.saves.together(sessions, change)

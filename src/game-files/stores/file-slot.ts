@@ -70,7 +70,7 @@ export class FileSlot implements OwnSlot {
 
   /** Makes the durable attempt of a cut, and returns whether the stored save has the expected mark or the new one. */
   async prepare({ attemptName }: Ticket, expected: string, save: SerialisedSave): Promise<boolean> {
-    await this.displaceOthers(attemptName, this.encode(save))
+    if (!(await isFound(this.displaceOthers(attemptName, this.encode(save))))) return false
     if (!(await this.holds(expected)) && !(await this.holds(save.mark))) return false
     await this.environment.disk.syncDirectory(this.directory)
     return true

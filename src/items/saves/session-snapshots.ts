@@ -17,6 +17,11 @@ import type { SavedStock } from './saved-stock.js'
 import type { SessionInventory } from './session-inventory.js'
 import { SupportNotes } from './support-notes.js'
 
+/** A write of the session's own, the snapshot of a hold, two cuts and a logout can be under way at once. */
+const MAX_UNCONFIRMED = 5
+
+type MarkedSave = Pick<CapturedSave, 'holdings' | 'json' | 'mark'>
+
 /** The game's state at one moment. It needs a mark before the scope's next operation. */
 export interface Snapshot {
   readonly state: unknown
@@ -32,7 +37,6 @@ export interface Snapshot {
 
 /** A snapshot with its mark. */
 export interface Capture extends CapturedSave {
-  readonly json: string | undefined
   readonly durable: () => Promise<void>
 }
 
@@ -58,8 +62,12 @@ export function leftOpen(last: Snapshot): Snapshot {
 export class SessionSnapshots {
   /** Undefined unless the save is a player's. */
   readonly notes: SupportNotes | undefined
-  /** The mark and the inventory of the latest save that is known to be stored. */
-  stored: Pick<CapturedSave, 'holdings' | 'mark'> | undefined
+  /** The latest save that is known to be stored. */
+  stored: MarkedSave | undefined
+  /** The last `MAX_UNCONFIRMED` saves that have followed it, any of which may be the stored one by now. */
+  unconfirmed: readonly MarkedSave[] = []
+  /** Whether the game's `snapshot` is running. */
+  isTaking = false
   /** The JSON of the latest snapshot once that is stored, which lets an autosave see that nothing has changed. */
   private savedJson: string | undefined
   /** The game's state and the content of its inventory at the previous capture. */
@@ -96,7 +104,14 @@ export class SessionSnapshots {
 
   /** @throws as `beginMark` */
   mark({ holdings, isClean, json, moment, state }: Snapshot): Capture {
-    return { ...this.marked(json === undefined ? state : JSON.parse(json), json, isClean), holdings, moment }
+    const save = this.marked(json === undefined ? state : JSON.parse(json), json, isClean)
+    this.unconfirmed = [...this.unconfirmed.slice(1 - MAX_UNCONFIRMED), { holdings, mark: save.mark }]
+    return { ...save, holdings, moment }
+  }
+
+  confirmed({ holdings, json, mark }: CapturedSave): void {
+    this.stored = { holdings, json, mark }
+    this.unconfirmed = this.unconfirmed.slice(this.unconfirmed.findIndex((save) => save.mark === mark) + 1)
   }
 
   /** Gives a mark of this session to the save that it has loaded. @throws as `beginMark` */
@@ -115,6 +130,8 @@ export class SessionSnapshots {
   /** The bytes that a save would have now. @throws as `take` */
   measure(): number {
     const { json, state } = this.serialise()
+    // A save also fails if its containers cannot be counted.
+    this.session.inventory?.count()
     return Buffer.byteLength(json ?? strictJson(state))
   }
 
@@ -195,12 +212,15 @@ export class SessionSnapshots {
 
   /** With an inventory the state is serialised at once, so that a game which returns its live objects is safe too. */
   private serialise(): Pick<Snapshot, 'state' | 'json'> {
-    const state = this.options.snapshot()
-    if (state === undefined || isThenable(state))
-      throw new InvalidArgumentError('saves.open: snapshot() must return the state synchronously')
-    return {
-      state,
-      json: this.session.inventory && strictJson(this.envelope(state, this.session.inventory.debts())),
+    const { inventory } = this.session
+    this.isTaking = true
+    try {
+      const state = this.options.snapshot()
+      if (state === undefined || isThenable(state))
+        throw new InvalidArgumentError('saves.open: snapshot() must return the state synchronously')
+      return { state, json: inventory && strictJson(this.envelope(state, inventory.debts())) }
+    } finally {
+      this.isTaking = false
     }
   }
 

@@ -25,6 +25,14 @@ export interface Piece {
   readonly movedMs: number | undefined
 }
 
+/** A snapshot for a cut. The marks follow once all members have one, so that a failed attempt leaves none behind. */
+export interface PreparedPiece {
+  readonly member: GroupMember
+  /** Whether a callback of the game has moved items of the session since, or closed it. */
+  isOutdated(): boolean
+  mark(): Piece
+}
+
 /** What a member knows of the server's groups. */
 export interface MemberHost {
   readonly ties: Ties<GroupMember>
@@ -46,8 +54,6 @@ export class GroupMember {
   bytes = 0
   /** Whether its group is waiting for the next attempt. */
   isPaused = false
-  /** Since when only operations in flight have kept its group from being cut. */
-  dueSinceMs: number | undefined
   /** Why its ties can never be stored. The session ends in the turn in which this is set. */
   broken: Error | undefined
   /** Its saves in the cuts that are not stored yet, oldest first. */
@@ -55,7 +61,11 @@ export class GroupMember {
   /** The callers that wait for each of its ties, at the same index. */
   private readonly waiting: (Waiting | undefined)[] = []
   private unsaveableSinceMs: number | undefined
-  private allowance: MachineAllowance | undefined
+  private busySinceMs: number | undefined
+  /** Whether an operation has followed its latest snapshot for a cut. */
+  private hasMoved = false
+  /** One for each save that may be the stored one. */
+  private allowances: readonly MachineAllowance[] = []
 
   constructor(
     private readonly parts: SaveParts,
@@ -111,9 +121,10 @@ export class GroupMember {
     }
   }
 
-  /** Whether a `run` has kept its group waiting for as long as a save of its own would wait. */
-  isStuck(waitedMs: number): boolean {
-    return this.session.isInsideRun && waitedMs >= this.session.options.timeoutMs
+  /** Looks at its gate, and returns whether a `run` has kept its group waiting for as long as a save of its own would wait. */
+  isStuck(nowMs: number): boolean {
+    this.busySinceMs = this.session.isInsideRun ? (this.busySinceMs ?? nowMs) : undefined
+    return this.busySinceMs !== undefined && nowMs - this.busySinceMs >= this.session.options.timeoutMs
   }
 
   stuckError(): OverloadedError {
@@ -122,34 +133,32 @@ export class GroupMember {
     )
   }
 
-  /**
-   * Takes its snapshot for a cut, and returns the function that marks it. The marks follow once all members have a snapshot,
-   * so that failed attempts leave none behind.
-   * @throws why the state cannot be saved
-   */
-  prepare(): () => Piece {
+  /** Takes its snapshot for a cut. @throws why the state cannot be saved */
+  prepare(): PreparedPiece {
     const { session } = this
+    const { state } = session
     const snapshot = session.machine.logout ? this.lastSnapshot() : session.takeSnapshot(false)
     const json = snapshot.json ?? strictJson(snapshot.state)
-    this.unsaveableSinceMs = undefined
-    return () => {
-      const movedMs = session.schedule.uncapturedSinceMs
-      return {
-        member: this,
-        json,
-        movedMs,
-        save: snapshot.moment.isLast ? this.lastSave() : session.mark(snapshot),
-      }
+    this.hasMoved = false
+    return {
+      member: this,
+      isOutdated: () => this.hasMoved || session.state !== state,
+      mark: () => {
+        const movedMs = session.schedule.uncapturedSinceMs
+        const save = snapshot.moment.isLast ? this.lastSave() : session.mark(snapshot)
+        return { member: this, json, movedMs, save }
+      },
     }
   }
 
-  /** Its snapshot has failed. Returns whether the game still has time to repair the state, which a logout has had already. */
+  /** Its snapshot has failed. Returns whether the game still has time to repair the state, which a failed logout has had already. */
   awaitsRepair(nowMs: number): boolean {
     this.unsaveableSinceMs ??= nowMs
-    return this.session.isOpen && nowMs - this.unsaveableSinceMs < REPAIR_MS
+    return this.session.machine.logout?.kind !== 'failed' && nowMs - this.unsaveableSinceMs < REPAIR_MS
   }
 
   cut(piece: Piece): void {
+    this.unsaveableSinceMs = undefined
     this.pieces = [...this.pieces, piece]
     this.session.schedule.capturedInCut()
   }
@@ -189,16 +198,20 @@ export class GroupMember {
   }
 
   logged(operation: ScopedOperation): void {
-    if (this.isTied) this.allowance?.logged(operation)
-    else this.allowance = undefined
+    this.hasMoved = true
+    if (!this.isTied) this.allowances = []
+    for (const allowance of this.allowances) allowance.logged(operation)
   }
 
   private storable(by: string | undefined, item: PreparedItem): number {
     if (!this.isTied) return Number.POSITIVE_INFINITY
-    const { holdings, mark } = this.session.snapshots.stored!
-    if (this.allowance?.mark !== mark)
-      this.allowance = new MachineAllowance(this.parts, mark, holdings!.stock)
-    return this.allowance.of(by, item)
+    const { stored, unconfirmed } = this.session.snapshots
+    this.allowances = [stored!, ...unconfirmed].map(
+      ({ holdings, mark }) =>
+        this.allowances.find((known) => known.mark === mark) ??
+        new MachineAllowance(this.parts, mark, holdings!.stock),
+    )
+    return Math.min(...this.allowances.map((allowance) => allowance.of(by, item)))
   }
 
   /** A snapshot whose mark has failed can get another only if nothing can have been logged since. */

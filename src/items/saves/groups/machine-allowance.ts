@@ -5,12 +5,13 @@ import type { SaveParts } from '../save-parts.js'
 import type { SavedStock } from '../saved-stock.js'
 
 /**
- * What the machines of a tied session may put into storages: the items that its stored save has in them. Any others may have
+ * What the machines of a tied session may put into storages: the items that one of its saves has in them. That save may be
+ * the stored one. Any others may have
  * come with a deal that a crash takes back, and would then be in the storage and with their giver. Each stored cut renews the
  * allowance, so the machines of a chunk that is always tied keep working.
  */
 export class MachineAllowance {
-  /** What has been deposited since the stored save, by container and item. */
+  /** What has been deposited since that save, by container and item. */
   private readonly deposited = new Map<string, number>()
 
   constructor(

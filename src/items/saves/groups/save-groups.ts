@@ -1,10 +1,10 @@
-import { SaveCallbackError, SaveGroupEndedError } from '../../../base/model/errors.js'
+import { ConflictError, SaveCallbackError, SaveGroupEndedError } from '../../../base/model/errors.js'
 import { membersOf, type Tie, Ties } from '../core/ties.js'
 import type { SaveParts } from '../save-parts.js'
 import { RETRY_MS } from '../save-schedule.js'
 import type { SessionDriver } from '../session-driver.js'
 import { CutWriter } from './cut-writer.js'
-import { GroupMember, type MemberHost, type Piece } from './group-member.js'
+import { GroupMember, type MemberHost, type Piece, type PreparedPiece } from './group-member.js'
 import type { JointSave } from './joint-store.js'
 
 /**
@@ -19,6 +19,8 @@ type Group = Tie<GroupMember>
 /** Drives `core/ties.ts` for the sessions of one server: it cuts their groups, has the cuts stored, and ends those that cannot be. */
 export class SaveGroups implements MemberHost {
   readonly ties = new Ties<GroupMember>()
+  /** Whether the snapshots of a cut are being taken. */
+  isCapturing = false
   /** One for each cut, until that is stored, reopened or broken. */
   private readonly writers = new Map<Group, CutWriter>()
   /** The sessions that have made a deal, until they end. */
@@ -100,25 +102,21 @@ export class SaveGroups implements MemberHost {
   private review(group: Group): void {
     const members = [...group.members]
     const nowMs = this.nowMs()
-    if (!this.ties.mayCut(group) || members.some(({ isPaused }) => isPaused)) return
-    for (const member of members) member.dueSinceMs ??= nowMs
-    const waitedMs = nowMs - Math.min(...members.map(({ dueSinceMs }) => dueSinceMs!))
-    const stuck = members.find((member) => member.isStuck(waitedMs))
+    if (!this.ties.mayCut(group)) return
+    const [stuck] = members.filter((member) => member.isStuck(nowMs))
+    if (members.some(({ isPaused }) => isPaused)) return
     // A backup has stopped waiting for this group, and nothing may reach the store until it has its copy.
     if (this.parts.moveGate.isClosed) this.pause(group)
-    else if (stuck) this.cannotSave(group, stuck, stuck.stuckError())
     else if (members.every(({ session }) => session.gate.allowsSnapshot)) this.cut(group)
     else {
-      const limitMs = Math.min(Math.max(waitedMs, MIN_HOLD_BACK_MS), MAX_HOLD_BACK_MS)
+      const limitMs = Math.min(Math.max(nowMs - group.sinceMs, MIN_HOLD_BACK_MS), MAX_HOLD_BACK_MS)
       for (const { session } of members) session.gate.holdBack(limitMs, () => this.hurry())
+      if (stuck) this.cannotSave(group, stuck, stuck.stuckError())
     }
   }
 
   private cut(group: Group): void {
-    for (const member of group.members) {
-      member.dueSinceMs = undefined
-      member.session.gate.letPass()
-    }
+    for (const { session } of group.members) session.gate.letPass()
     const pieces = this.capture(group)
     if (!pieces) return
     const cut = this.ties.cut(group)
@@ -130,24 +128,38 @@ export class SaveGroups implements MemberHost {
   }
 
   private capture(group: Group): Piece[] | undefined {
-    const marks: (() => Piece)[] = []
-    for (const member of group.members) {
-      try {
-        marks.push(member.prepare())
-      } catch (error) {
-        this.cannotSave(group, member, error)
-        return undefined
-      }
+    const prepared = this.prepare(group)
+    if ('culprit' in prepared) {
+      this.cannotSave(group, prepared.culprit, prepared.error)
+      return undefined
     }
-    // A callback of the game may have made a further deal, and the group that has replaced this one is reviewed next.
-    if (!this.ties.groups.has(group)) return undefined
     try {
-      return marks.map((mark) => mark())
+      return prepared.map(({ mark }) => mark())
     } catch (error) {
       this.fail([group], error)
       this.pause(group)
       return undefined
     }
+  }
+
+  private prepare({ members }: Group): PreparedPiece[] | { culprit: GroupMember; error: unknown } {
+    const prepared: PreparedPiece[] = []
+    for (const member of members) {
+      this.isCapturing = true
+      try {
+        prepared.push(member.prepare())
+      } catch (error) {
+        return { culprit: member, error }
+      } finally {
+        this.isCapturing = false
+      }
+    }
+    const culprit = prepared.find(({ isOutdated }) => isOutdated())?.member
+    if (!culprit) return prepared
+    const error = new ConflictError(
+      `a snapshot() must not move items of ${culprit.session.key}, or close that session`,
+    )
+    return { culprit, error }
   }
 
   private async store(cut: Group, writer: CutWriter): Promise<void> {

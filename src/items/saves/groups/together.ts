@@ -1,6 +1,7 @@
 /** The call that ties sessions. Everything that can refuse it comes before the game's callback. */
 
 import { ConflictError, InvalidArgumentError, TogetherRefusedError } from '../../../base/model/errors.js'
+import { isThenable } from '../../../base/util/host-callback.js'
 import { objectionToMember, objectionToSize, type Refusal } from '../core/cut-rules.js'
 import type { SaveParts } from '../save-parts.js'
 import type { SessionDriver } from '../session-driver.js'
@@ -19,16 +20,21 @@ export function together<Result>(
     throw new InvalidArgumentError(
       'together: the second argument must be a synchronous function, because a save could fall into any await',
     )
-  for (const { inventory, isOpen, key, member } of sessions) {
-    if (!isOpen || member?.broken) refuse({ reason: 'ended', detail: `the session of ${key} has ended` })
-    if (inventory?.isMoving)
-      throw new ConflictError(`a method of the inventory of ${key} must not call together()`)
-  }
+  requireOpen(sessions)
+  if (
+    groups.isCapturing ||
+    sessions.some(({ inventory, snapshots }) => inventory?.isMoving || snapshots.isTaking)
+  )
+    throw new ConflictError('neither snapshot() nor a method of an inventory may call together()')
   // A single save is always stored whole.
   if (sessions.length > 1) groups.tie(admit(parts, groups, sessions))
   const resumptions = sessions.map((session) => session.deferLogout())
   try {
-    return change()
+    const result = change()
+    if (!isThenable(result)) return result
+    throw new InvalidArgumentError(
+      'together: the callback has run and returned a promise, but only what it has changed before its first await is stored together; make it synchronous',
+    )
   } finally {
     for (const resume of resumptions) resume()
   }
@@ -39,6 +45,8 @@ function admit(parts: SaveParts, groups: SaveGroups, sessions: readonly SessionD
   requireCommonStore(parts, members)
   requireAvailable(parts)
   for (const member of members) if (!member.isInGroup) trySnapshot(member)
+  // The snapshots have run code of the game.
+  requireOpen(sessions)
   const nowMs = parts.host.environment.clock.monotonicMs()
   for (const member of members) {
     const { key, lag } = member.session
@@ -50,6 +58,11 @@ function admit(parts: SaveParts, groups: SaveGroups, sessions: readonly SessionD
   const { maxBytes = Number.POSITIVE_INFINITY } = members[0]!.joint.store
   const objection = objectionToSize(sizesOf(members), sizesOf(groups.ties.joined(members)), maxBytes)
   return objection ? refuse(objection) : members
+}
+
+function requireOpen(sessions: readonly SessionDriver[]): void {
+  const ended = sessions.find(({ isOpen, member }) => !isOpen || member?.broken)
+  if (ended) refuse({ reason: 'ended', detail: `the session of ${ended.key} has ended` })
 }
 
 function requireJointSave({ key, options, policy }: SessionDriver): JointSave {
@@ -89,11 +102,10 @@ function requireAvailable({ host, moveGate, requireAccepted }: SaveParts): void 
   }
 }
 
-/** Debts are settled first, so that a player cannot hand on what is owed. */
+/** It settles no debt, because the game may have counted the items before its call. */
 function trySnapshot(member: GroupMember): void {
-  const { inventory, key, snapshots } = member.session
+  const { key, snapshots } = member.session
   try {
-    inventory?.settle()
     member.bytes = snapshots.measure()
   } catch (cause) {
     refuse({ reason: 'unsaveable', detail: `the state of ${key} cannot be saved (${String(cause)})`, cause })

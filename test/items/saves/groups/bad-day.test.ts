@@ -1,5 +1,8 @@
 import t from 'tap'
+import { pause } from '../../../../src/base/util/deadline.js'
 import { SeededRandom } from '../../../../src/base/util/seeded-random.js'
+import { DELETED } from '../../../../src/game-files/stores/save-slot.js'
+import { coreOf } from '../../../../src/node/internals.js'
 import { fillDisk } from '../../fill-disk.js'
 import { GEM, gems, world } from './world.js'
 
@@ -185,3 +188,37 @@ t.test(
     t.equal((await stored('chunk', ...ids)).reduce((sum, count) => sum + count) + banked() + 400, 10_100)
   },
 )
+
+t.test('a hopper banks nothing that a cut in doubt may have taken out of its save', async (t) => {
+  const { ann, banked, bob, give, line, loadHopper, mesh } = await world(t)
+  const chunk = await loadHopper()
+  const before = banked()
+  line.losesAnswersOfCuts = true
+  line.roundTripMs = 1_000
+  give(chunk, ann, gems(chunk.state))
+  await mesh.pass(300)
+  give(bob, chunk, 10)
+  await mesh.pass(3_000)
+  t.equal(banked(), before)
+  Object.assign(line, { isDown: false, losesAnswersOfCuts: false, roundTripMs: 0 })
+})
+
+t.test('a save that the store has lost altogether is put back for its cut', async (t) => {
+  const { ann, bob, give, mesh, read, stored, tables } = await world(t)
+  await tables.player.of('bob').write(DELETED, { replaces: (await read('bob')).mark })
+  give(ann, bob, 10)
+  await mesh.pass(1_500)
+  t.same(await stored('ann', 'bob'), [90, 110])
+})
+
+t.test("a long run that does end costs no session, although the partner's runs overlap", async (t) => {
+  const { ann, bob, give, mesh, stored, zone } = await world(t)
+  const sleep = (ms: number) => pause(coreOf(zone.node).environment.scheduler, ms)
+  give(ann, bob, 1)
+  void bob.session.run(() => sleep(14_000))
+  for (let tick = 0; tick < 220; tick++) {
+    void ann.session.run(() => sleep(150))
+    await mesh.pass(100)
+  }
+  t.same(await stored('ann', 'bob'), [99, 101])
+})

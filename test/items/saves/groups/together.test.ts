@@ -39,14 +39,12 @@ t.test('what a callback has changed before it throws is stored without being ask
 t.test('a logout within the callback has the whole deal, and ends in a clean save', async (t) => {
   const { ann, bob, read, stored, tables, until, zone } = await world(t)
   ann.session.signal.onabort = () => Object.assign(ann.state, { bag: {} })
-  await until(
-    zone.together([ann.session, bob.session], () => {
-      const closing = ann.session.close()
-      ann.state.bag[GEM] = 60
-      bob.state.bag[GEM] = 140
-      return closing
-    }),
-  )
+  zone.together([ann.session, bob.session], () => {
+    void ann.session.close()
+    ann.state.bag[GEM] = 60
+    bob.state.bag[GEM] = 140
+  })
+  await until(ann.session.close())
   t.same(await stored('ann', 'bob'), [60, 140])
   t.notMatch((await read('ann')).mark, /:open:/)
   t.match(await tables.player.earlier('ann'), [{ reason: 'logout' }])
@@ -87,7 +85,10 @@ t.test('a refusal comes before the callback, and says whether to try again', asy
 
   bob.state.luck = Number.NaN
   t.throws(withAnn(bob.session), { ...refusal('unsaveable', false), message: /luck/ })
-  bob.state.luck = 1
+  Object.assign(bob.state, { luck: 1, gear: null })
+  t.throws(withAnn(bob.session), refusal('unsaveable', false))
+  bob.state.gear = {}
+  t.throws(() => zone.together([ann.session], () => Promise.resolve()), { ...invalid, message: /promise/ })
   void bob.session.close()
   t.throws(withAnn(bob.session), refusal('ended', false))
 
@@ -169,4 +170,50 @@ t.test('a debt takes from its own container first, and then from the others', as
   ann.state.gear[GEM] = 8
   await mesh.pass(1_100)
   t.same([ann.state.gear[GEM], ann.session.debts], [3, []])
+})
+
+t.test('the callback finds the items that the game has just counted, also if they are owed', async (t) => {
+  const { ann, bob, zone } = await world(t)
+  ann.session.correct([{ text: 'minecraft:sword', amount: -1n, by: 'bag' }])
+  ann.state.bag['minecraft:sword'] = 1
+  t.equal(
+    zone.together([ann.session, bob.session], () => ann.state.bag['minecraft:sword']),
+    1,
+  )
+})
+
+t.test('debts that nothing can pay cost the other containers one count between them', async (t) => {
+  const { ann } = await world(t)
+  let counts = 0
+  const ownKeys = (gear: object) => {
+    counts += 1
+    return Reflect.ownKeys(gear)
+  }
+  ann.state.gear = new Proxy({}, { ownKeys })
+  ann.session.correct(['a', 'b', 'c', 'd'].map((id) => ({ text: `game:${id}`, amount: -1n, by: 'bag' })))
+  ann.session.storage('bank', { by: 'bag' }).insert(GEM, 1)
+  t.equal(counts, 1)
+})
+
+t.test('a snapshot that calls back in cannot split a deal or a move', async (t) => {
+  const { ann, bob, give, mesh, stored, until } = await world(t)
+  let inSnapshot: (() => unknown) | undefined
+  const toJSON = () => {
+    const call = inSnapshot
+    inSnapshot = undefined
+    call?.()
+    return 0
+  }
+  Object.assign(bob.state, { luck: { toJSON } })
+  inSnapshot = () => give(ann, bob, 1)
+  await t.rejects(until(bob.session.save()), { code: 'CONFLICT' })
+  await until(bob.session.save())
+  give(ann, bob, 1)
+  inSnapshot = () => ann.session.storage('bank', { by: 'bag' }).insert(GEM, 50)
+  await mesh.pass(100)
+  t.same(await stored('ann', 'bob'), [100, 100])
+  await mesh.pass(1_000)
+  t.same(await stored('ann', 'bob'), [49, 101])
+  inSnapshot = () => bob.session.close()
+  t.throws(() => give(ann, bob, 1), refusal('ended', false))
 })
