@@ -9,7 +9,7 @@ on:
         required: true
       arguments:
         type: string
-        default: ''
+        default: ""
 
 jobs:
   checks:
