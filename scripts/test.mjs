@@ -5,7 +5,8 @@
  *   npm run test:slow              the slow suite (--slow)
  *   npm test -- test/a/b.test.ts   the named files, each in its own process and with source maps
  *   npm test -- --gate             the slow tests of the gate
- *   npm test -- --long             the slow tests of the long run
+ *   npm test -- --servers          the slow tests of the long run that start servers
+ *   npm test -- --histories        its other slow tests
  *   npm test -- --properties       the files of the quick suite and the gate that have property tests
  *   npm test -- --core             the folders in CORE, from both suites
  *   npm test -- --platform         the folders in PLATFORM, from both suites
@@ -16,7 +17,7 @@
  *   npm test -- --no-build         runs what dist/ holds
  *   npm test -- --coverage         uses tap's own runner, which reports coverage and is twice as slow
  *
- * SILO_TEST_FAST_NODE may name a newer Node.js, which then runs the folders in COMPUTING for --slow and --long.
+ * SILO_TEST_FAST_NODE may name a newer Node.js, which then runs the folders in COMPUTING for --slow and --histories.
  *
  * Each test file is a program that prints TAP. Loading tap costs more than most files do, so the files of one folder
  * share a process. The exit code is 0 if every assertion passed, and 1 otherwise.
@@ -41,8 +42,9 @@ import {
 const SELECTIONS = {
   quick: (_name, suite) => suite === 'quick',
   gate: (_name, suite) => suite === 'gate',
-  long: (_name, suite) => suite === 'long',
-  slow: (_name, suite) => suite === 'gate' || suite === 'long',
+  servers: (_name, suite) => suite === 'servers',
+  histories: (_name, suite) => suite === 'histories',
+  slow: (_name, suite) => ['gate', 'servers', 'histories'].includes(suite),
   properties: (name, suite) => (suite === 'quick' || suite === 'gate') && hasProperties(name),
   core: (name) => isIn(CORE, name),
   platform: (name) => isIn(PLATFORM, name),
@@ -211,7 +213,7 @@ function underTap(programs) {
 
 function findFastNode() {
   const program = process.env.SILO_TEST_FAST_NODE
-  if (!program || !['long', 'slow'].includes(selection)) return undefined
+  if (!program || !['histories', 'slow'].includes(selection)) return undefined
   const { status, stdout } = spawnSync(program, ['-p', 'process.versions.v8'], { encoding: 'utf8' })
   if (status !== 0) refuse(`SILO_TEST_FAST_NODE must name a Node.js, but ${program} does not run`)
   return { program, v8: stdout.trim() }

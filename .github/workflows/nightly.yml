@@ -13,7 +13,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        part: [tests, seeds, coverage, mutants, chaos, plays, versions, platforms]
+        part: [servers, histories, seeds, coverage, mutants, chaos, plays, versions, platforms]
     uses: ./.github/workflows/checks.yml
     with:
       name: ${{ matrix.part }}

@@ -41,7 +41,7 @@ export const GATE: readonly Part[] = [
   {
     name: 'lint',
     needs: ['luacheck'],
-    steps: [...LINTERS, step('API reference without a warning', 300, 'npm run docs --silent')],
+    steps: LINTERS,
   },
   {
     name: 'tests',
@@ -81,6 +81,12 @@ export const GATE: readonly Part[] = [
     name: 'simulator',
     needs: ['fastNode'],
     steps: [simulation('the first seed of each workload', FIRST_OF_EACH.join(' '))],
+    isBackground: true,
+  },
+  {
+    name: 'reference',
+    needs: [],
+    steps: [step('API reference without a warning', 3600, 'npm run docs --silent')],
     isBackground: true,
   },
 ]

@@ -9,9 +9,14 @@ export const PART_MINUTES = 20
 export function longRun(seed: number): readonly Part[] {
   return [
     {
-      name: 'tests',
+      name: 'servers',
       needs: TOOLS_OF_SLOW_TESTS,
-      steps: [tests('slow tests of the long run', 3000, `--long --seed ${seed}`)],
+      steps: [tests('private databases, commands and processes', 3000, `--servers --seed ${seed}`)],
+    },
+    {
+      name: 'histories',
+      needs: TOOLS_OF_SLOW_TESTS,
+      steps: [tests('long histories, large states and benchmarks', 3000, `--histories --seed ${seed}`)],
     },
     {
       name: 'seeds',

@@ -7,7 +7,7 @@ import type { Part } from './steps.js'
 
 /** The largest seed that a chaos scenario takes. */
 const MAX_SEED = 2 ** 31
-const FAST_PARTS = ['lint', 'tests', 'package', 'released', 'simulator']
+const FAST_PARTS = ['lint', 'tests', 'package', 'released', 'simulator', 'reference']
 
 export const USAGE = `usage: .ci/run [PART...]                    the gate: ${namesOf(GATE).join(' ')}
        .ci/run --long [--seed N] [PART...]  the long run: ${namesOf(longRun(0)).join(' ')}

@@ -1,14 +1,10 @@
-/**
- * Programs of earlier releases run with today's build, and their servers work in one mesh with today's. Their
- * large directories and the saves of their Java clients are checked here too, since those take minutes to produce.
- */
+/** Programs of earlier releases run with today's build, and their servers work in one mesh with today's. */
 import t from 'tap'
 import { checkBackupOfRelease, checkLaterServer, checkMixedHold } from './backups.js'
-import { checkDormancy, checkPack, checkStack } from './dormant.js'
+import { checkDormancy } from './dormant.js'
 import { checkExamples } from './examples.js'
 import { checkMixedGame } from './game.js'
 import { checkSummedLines } from './history.js'
-import { checkJava, checkJavaSave, checkStamp } from './java.js'
 import { checkMissedByHold, checkStandingReport } from './lost-servers.js'
 import { checkMixedMesh, checkNewerKeys, checkSaves } from './mixed-mesh.js'
 import { buildReleases, today } from './releases.js'
@@ -16,13 +12,10 @@ import { checkTakeOver } from './take-over.js'
 
 const [{ releases, remove }, current] = await Promise.all([buildReleases(), today()])
 
-// These run one at a time, because they are bound by this thread, and a stop has only 15 seconds to write its pack.
+// This runs alone, because it is bound by this thread, and a stop has only 15 seconds to write its pack.
 t.test('a large directory of 0.2.0 falls asleep, and feeds a server of that release', (t) =>
   checkDormancy(t, releases['0.2.0'], current),
 )
-t.test('a pack of 0.3.0 opens whole', (t) => checkPack(t, releases['0.3.0'], current))
-t.test('a pack of 0.4.0 opens whole', (t) => checkPack(t, releases['0.4.0'], current))
-t.test('a stack of packs of 0.5.0 opens whole', (t) => checkStack(t, releases['0.5.0'], current))
 
 t.test('programs and mixed meshes', async (t) => {
   t.teardown(remove)
@@ -43,16 +36,6 @@ t.test('programs and mixed meshes', async (t) => {
   )
   t.test('a server of 0.3.0 doubles nothing beside take-overs and a keeper', (t) =>
     checkTakeOver(t, releases['0.3.0'], current),
-  )
-  t.test("a Java program of 0.2.0 runs with its client and with today's", (t) =>
-    checkJava(t, releases['0.2.0'], current),
-  )
-  t.test("a Java program of 0.3.0 runs with its client and with today's, and its stamp opens", async (t) => {
-    await checkJava(t, releases['0.3.0'], current)
-    await checkStamp(t, releases['0.3.0'], current)
-  })
-  t.test('a save that the Java client of 0.4.0 has stored is reconciled', (t) =>
-    checkJavaSave(t, releases['0.4.0'], current),
   )
   t.test('a standing report does no harm among servers of 0.5.0', (t) =>
     checkStandingReport(t, releases['0.5.0'], current),

@@ -1,10 +1,12 @@
-/** Today's build has the surface of every earlier release, and opens its data. `programs.test.ts` has the costly checks. */
+/** Today's build has the surface of every earlier release, and opens its data. `programs.test.ts` runs their examples and mixed meshes. */
 import t from 'tap'
 import { checkBackend, SERVICES } from './backends.js'
 import { checkBackupWithSaves } from './backups.js'
 import { checkDirectories } from './directories.js'
+import { checkPack, checkStack } from './dormant.js'
 import { checkBackupOfStores, checkGame } from './game.js'
 import { checkEarlierSaves, checkKeptLines } from './history.js'
+import { checkJava, checkJavaSave, checkStamp } from './java.js'
 import { checkBackup, checkOpenRetirement, checkReportLeft } from './lost-servers.js'
 import { PLACES } from './places.js'
 import { checkDebts, checkHeldLogout, checkRollback } from './records.js'
@@ -31,10 +33,25 @@ t.test("today's surface contains that of each release", async (t) => {
   }
 })
 
+// These run one at a time, because they are bound by this thread, and a stop has only 15 seconds to write its pack.
+t.test('a pack of 0.3.0 opens whole', (t) => checkPack(t, releases['0.3.0'], current))
+t.test('a pack of 0.4.0 opens whole', (t) => checkPack(t, releases['0.4.0'], current))
+t.test('a stack of packs of 0.5.0 opens whole', (t) => checkStack(t, releases['0.5.0'], current))
+
 t.test('data', async (t) => {
   t.teardown(remove)
   // These checks mostly wait for their servers.
   t.jobs = 3
+  t.test("a Java program of 0.2.0 runs with its client and with today's", (t) =>
+    checkJava(t, releases['0.2.0'], current),
+  )
+  t.test("a Java program of 0.3.0 runs with its client and with today's, and its stamp opens", async (t) => {
+    await checkJava(t, releases['0.3.0'], current)
+    await checkStamp(t, releases['0.3.0'], current)
+  })
+  t.test('a save that the Java client of 0.4.0 has stored is reconciled', (t) =>
+    checkJavaSave(t, releases['0.4.0'], current),
+  )
   for (const release of Object.values(releases).reverse())
     t.test(`the data directories of ${release.name} open whole`, (t) => checkDirectories(t, release, current))
   for (const service of SERVICES)

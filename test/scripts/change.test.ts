@@ -51,10 +51,14 @@ t.test('a change selects the workloads of the invariants that name it, or else i
   t.same(workloadsOf('docs/guide/saves.md', 'test/items/saves/players.ts'), [])
 })
 
-t.test('the program prints its three lines, and refuses an unknown revision', async (t) => {
-  const lines = execFileSync(process.execPath, ['dist/scripts/change.js', 'HEAD'], { encoding: 'utf8' })
-  t.match(lines, /^tests .*\nworkloads .*\nparts .*\n$/)
-  const refusal = spawnSync(process.execPath, ['dist/scripts/change.js', 'no-such'], { encoding: 'utf8' })
+t.test('the program lists its steps, and refuses an unknown revision', async (t) => {
+  const lines = execFileSync(process.execPath, ['dist/scripts/ci.js', '--list', '--change', 'HEAD'], {
+    encoding: 'utf8',
+  })
+  t.match(lines, /^# quick\nnpx biome check .*\nnpm test /s)
+  const refusal = spawnSync(process.execPath, ['dist/scripts/ci.js', '--list', '--change', 'no-such'], {
+    encoding: 'utf8',
+  })
   t.equal(refusal.status, 64)
   t.match(refusal.stderr, /git cannot compare with no-such/)
 })
