@@ -20,7 +20,7 @@ import { SupportNotes } from './support-notes.js'
 /** A write of the session's own, the snapshot of a hold, two cuts and a logout can be under way at once. */
 const MAX_UNCONFIRMED = 5
 
-type MarkedSave = Pick<CapturedSave, 'holdings' | 'json' | 'mark'>
+type MarkedSave = Pick<CapturedSave, 'holdings' | 'mark'>
 
 /** The game's state at one moment. It needs a mark before the scope's next operation. */
 export interface Snapshot {
@@ -37,6 +37,7 @@ export interface Snapshot {
 
 /** A snapshot with its mark. */
 export interface Capture extends CapturedSave {
+  readonly json: string | undefined
   readonly durable: () => Promise<void>
 }
 
@@ -109,8 +110,8 @@ export class SessionSnapshots {
     return { ...save, holdings, moment }
   }
 
-  confirmed({ holdings, json, mark }: CapturedSave): void {
-    this.stored = { holdings, json, mark }
+  confirmed({ holdings, mark }: CapturedSave): void {
+    this.stored = { holdings, mark }
     this.unconfirmed = this.unconfirmed.slice(this.unconfirmed.findIndex((save) => save.mark === mark) + 1)
   }
 

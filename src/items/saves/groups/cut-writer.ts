@@ -8,7 +8,6 @@ import { allOver } from '../../../base/util/all-over.js'
 import { pause } from '../../../base/util/deadline.js'
 import { afterFailure, isGivenUp, NO_ATTEMPTS } from '../core/cut-rules.js'
 import type { Failure } from '../core/write-state.js'
-import type { SaveCallContext } from '../save-options.js'
 import { movesReplicated, type SaveParts } from '../save-parts.js'
 import { RETRY_MS } from '../save-schedule.js'
 import { failureOf } from '../save-writer.js'
@@ -125,29 +124,12 @@ export class CutWriter {
   /** Ends the member, and so the cut, if another session has its save. */
   private async explain(piece: Piece): Promise<void> {
     const { session } = piece.member
-    const { found, isMissing, verdict } = await session.writer.inspect(piece.save)
+    const { found, verdict } = await session.writer.inspect(piece.save)
     if (verdict.kind === 'landed' || verdict.kind === 'followed') return
     if (verdict.kind !== 'unchanged') return session.replacedInCut(verdict, this.attempts.mayBeStored)
-    if (this.isCancelled || found === (this.older.get(piece) ?? session.writer.expected)) return
-    if (isMissing) await this.putBack(piece)
-    else if (found) this.older.set(piece, found)
-    if (isMissing || found) session.writer.lostSave()
-  }
-
-  /** A cut replaces only saves that exist, and a failover can lose a new player's first one. */
-  private async putBack(piece: Piece): Promise<void> {
-    const { game, key, options, snapshots } = piece.member.session
-    const { json, mark } = snapshots.stored!
-    if (json === undefined) return
-    this.older.set(piece, mark.text)
-    const write = ({ signal }: SaveCallContext) =>
-      options.write({ state: JSON.parse(json), mark: mark.text }, { replaces: null, signal })
-    const stalled = () => new SaveWriteStalledError(`the store has not answered for the save of ${key}`)
-    // The cut then stays refused, which gives it up in the end.
-    await game
-      .limited(write, stalled, this.cancelled.signal)
-      .catch((error: unknown) =>
-        this.parts.logger.warn({ scope: key, error }, 'a lost save could not be put back'),
-      )
+    // A save that is missing leaves the cut refused. Writing it back alone could store its half of a lost deal.
+    if (this.isCancelled || !found || found === (this.older.get(piece) ?? session.writer.expected)) return
+    this.older.set(piece, found)
+    session.writer.lostSave()
   }
 }

@@ -32,6 +32,10 @@ export function together<Result>(
   try {
     const result = change()
     if (!isThenable(result)) return result
+    // The game never gets this promise, so its rejection would end the process.
+    Promise.resolve(result).catch((error: unknown) =>
+      parts.alert({ error }, `the callback of together() has failed: ${String(error)}`),
+    )
     throw new InvalidArgumentError(
       'together: the callback has run and returned a promise, but only what it has changed before its first await is stored together; make it synchronous',
     )

@@ -203,12 +203,13 @@ t.test('a hopper banks nothing that a cut in doubt may have taken out of its sav
   Object.assign(line, { isDown: false, losesAnswersOfCuts: false, roundTripMs: 0 })
 })
 
-t.test('a save that the store has lost altogether is put back for its cut', async (t) => {
+t.test('a save that the store has lost altogether ends its group, of which nothing is stored', async (t) => {
   const { ann, bob, give, mesh, read, stored, tables } = await world(t)
   await tables.player.of('bob').write(DELETED, { replaces: (await read('bob')).mark })
   give(ann, bob, 10)
-  await mesh.pass(1_500)
-  t.same(await stored('ann', 'bob'), [90, 110])
+  await mesh.pass(31_000)
+  t.match(ann.session.signal.reason, ended('rejected'))
+  t.same([await stored('ann'), await read('bob')], [[100], undefined])
 })
 
 t.test("a long run that does end costs no session, although the partner's runs overlap", async (t) => {

@@ -88,7 +88,10 @@ t.test('a refusal comes before the callback, and says whether to try again', asy
   Object.assign(bob.state, { luck: 1, gear: null })
   t.throws(withAnn(bob.session), refusal('unsaveable', false))
   bob.state.gear = {}
-  t.throws(() => zone.together([ann.session], () => Promise.resolve()), { ...invalid, message: /promise/ })
+  t.throws(() => zone.together([ann.session], () => Promise.reject(new Error('late'))), {
+    ...invalid,
+    message: /promise/,
+  })
   void bob.session.close()
   t.throws(withAnn(bob.session), refusal('ended', false))
 
