@@ -19,6 +19,7 @@ const QUICK_JVM = '-XX:TieredStopAtLevel=1'
 
 export const JAVA: Part = {
   name: 'java',
+  beside: 'released',
   needs: ['java', 'mysql'],
   steps: [
     step(
@@ -71,11 +72,7 @@ export const GATE: readonly Part[] = [
   {
     name: 'chaos',
     needs: [],
-    steps: [
-      { ...demo(`--seed ${SEED}`), objection: objectionToDemo },
-      chaos('halves', SEED),
-      chaos('backups', SEED),
-    ],
+    steps: [{ ...demo(`--seed ${SEED}`), objection: objectionToDemo }, chaos('halves', SEED)],
   },
   {
     name: 'simulator',

@@ -2,6 +2,7 @@ import { type ChildProcess, spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { closeSync, mkdirSync, openSync, readFileSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
+import { grouped } from '../../src/base/util/grouped.js'
 import { shellWord } from '../../src/cli/shell-word.js'
 import { judge } from './judge.js'
 import type { Part, Step } from './steps.js'
@@ -30,7 +31,8 @@ export class Runner {
 
   async run(parts: readonly Part[]): Promise<void> {
     const inOrder = async (some: readonly Part[]) => {
-      for (const part of some) await this.#runPart(part)
+      for (const together of grouped(some, ({ beside, name }) => beside ?? name).values())
+        await Promise.all(together.map((part) => this.#runPart(part)))
     }
     await Promise.all([
       inOrder(parts.filter((part) => part.isBackground)),

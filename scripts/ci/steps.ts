@@ -22,6 +22,8 @@ export interface Part {
   readonly steps: readonly (Step | readonly Step[])[]
   /** Whether it runs beside the other parts at the lowest priority, on the CPU that they leave while they wait. */
   readonly isBackground?: boolean
+  /** The part before it, if both mostly wait and so may run side by side. */
+  readonly beside?: string
 }
 
 export function step(name: string, limitSeconds: number, command: string): Step {

@@ -32,6 +32,16 @@ t.test('a failed step keeps its history, says how to repeat it, and stops no oth
   ])
 })
 
+t.test('a part runs beside the one that it names', async (t) => {
+  const folder = await temporaryDirectory(t)
+  const runner = new Runner({ folder, variables: { SIGN: join(folder, 'sign') }, say: () => {} })
+  await runner.run([
+    { name: 'first', needs: [], steps: [step('waits', 120, 'until test -e "$SIGN"; do sleep 0.1; done')] },
+    { name: 'second', needs: [], beside: 'first', steps: [step('signs', 120, 'touch "$SIGN"')] },
+  ])
+  t.has(runner, { passed: 2, failed: 0 })
+})
+
 t.test('a step that hangs fails', async (t) => {
   const { runner } = await run(t, step('hung', 0.1, 'sleep 600'))
   t.match(runner.failures, [/hung \(out of time/])
