@@ -206,8 +206,10 @@ export class GroupMember {
   private storable(by: string | undefined, item: PreparedItem): number {
     if (!this.isTied) return Number.POSITIVE_INFINITY
     const { stored, unconfirmed } = this.session.snapshots
-    this.allowances = [stored!, ...unconfirmed].map(
-      ({ holdings, mark }) =>
+    // The marks that a full journal has refused may have pushed a cut in doubt out of `unconfirmed`.
+    const saves = [stored!, ...this.pieces.map(({ save }) => save), ...unconfirmed]
+    this.allowances = [...new Map(saves.map(({ holdings, mark }) => [mark, holdings]))].map(
+      ([mark, holdings]) =>
         this.allowances.find((known) => known.mark === mark) ??
         new MachineAllowance(this.parts, mark, holdings!.stock),
     )
