@@ -14,7 +14,7 @@ export type PlayerFigures = {
   /** The insertions, takes and trades that moved something. */
   readonly moves: number
   readonly gifts: number
-  /** The items of gifts that a crash left in neither save, or in both. They are no part of `lost` and `duplicated`. */
+  /** The items of gifts outside deals that a crash left in neither save, or in both. They are no part of `lost` and `duplicated`. */
   readonly unsaved_gifts_lost: number
   readonly unsaved_gifts_duplicated: number
 }
@@ -52,7 +52,7 @@ export function describePlayers(figures: PlayerFigures): string[] {
     `They changed servers ${times(figures.switches)}, ${times(figures.take_overs)} without the help of the server that they had left, and were told to try again ${times(figures.logins_refused)}.`,
     ...(lost + duplicated > 0
       ? [
-          `As in any game, a crash caught gifts that only one friend had saved: of their items ${lost} vanished and ${duplicated} doubled.`,
+          `A crash caught gifts that were made without together(), and that only one friend had saved: of their items ${lost} vanished and ${duplicated} doubled.`,
         ]
       : []),
   ]

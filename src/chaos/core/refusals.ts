@@ -27,6 +27,7 @@ const REASONS: Readonly<Record<string, string>> = {
   SAVE_CALLBACK_FAILED: 'the store of saves failed',
   SAVE_WRITE_STALLED: 'the store of saves did not answer',
   SCOPE_CLOSED: 'the session had ended',
+  TOGETHER_REFUSED: 'a gift could not have been saved at once',
   TRADE_REFUSED: 'the shop or the player lacked the items',
 }
 
@@ -34,7 +35,10 @@ const REASONS: Readonly<Record<string, string>> = {
 export function refusalsOf({ faults, operations, plays }: History): Refusals[] {
   const byCode = new Map<string, (Operation | Play)[]>()
   // The game itself calls a gift off, when a friend has just left.
-  const attempts = [...operations, ...plays.filter(({ type }) => type !== 'gift')]
+  const attempts = [
+    ...operations,
+    ...plays.filter(({ error, type }) => type !== 'gift' || error !== undefined),
+  ]
   for (const each of attempts) if (each.outcome === 'failed') addTo(byCode, each.error ?? 'no code', each)
   return [...byCode]
     .map(([code, refused]) => ({

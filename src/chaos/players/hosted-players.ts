@@ -149,13 +149,16 @@ export class HostedPlayers {
     }
   }
 
-  /** Has half of the players give something to the other half, and returns the names of those who got it. */
+  /**
+   * Has half of the players give something to the other half, and returns the names of those who got it. These gifts are no deals,
+   * which would be saved at once. They stay unsaved during a stall, and so are doubled if a save is taken over too early.
+   */
   async handAround(): Promise<string[]> {
     const visits = [...this.visits.values()]
     const receivers: string[] = []
     while (visits.length >= 2) {
       const [from, to] = visits.splice(0, 2)
-      if (await this.give(from!, to!)) receivers.push(to!.character.name)
+      if (await this.give(from!, to!, { isDeal: false })) receivers.push(to!.character.name)
     }
     return receivers
   }
@@ -280,25 +283,28 @@ export class HostedPlayers {
   private async keepGiving(): Promise<void> {
     while (!this.isResting) {
       const [from, to] = this.random.shuffle([...this.visits.values()])
-      if (from && to) await this.give(from, to)
+      if (from && to) await this.give(from, to, { isDeal: true })
       await pause(this.context.environment.scheduler, GIFT_PAUSE_MS)
     }
   }
 
-  /** The library sees nothing of a gift but the two inventories in their next saves. */
-  private give(from: Visit, to: Visit): Promise<boolean> {
+  private give(from: Visit, to: Visit, { isDeal }: { readonly isDeal: boolean }): Promise<boolean> {
     const given = this.giving.then(() => {
       const item = this.random.pick(Object.keys(from.state.items))
       const amount = this.random.integer(1, 16)
       const number = this.log.nextNumber
+      const handOver = () => {
+        addItems(from.state.items, item, -amount)
+        addItems(to.state.items, item, amount)
+        for (const { state } of [from, to]) state.point = { ...state.point!, gift: number }
+      }
       return this.log.attempt(
-        { type: 'gift', number, from: from.login, to: to.login, item, amount },
+        { type: 'gift', number, from: from.login, to: to.login, item, amount, isDeal },
         async () => {
           if (from.session.signal.aborted || to.session.signal.aborted || from.state.items[item]! < amount)
             return { outcome: 'failed' }
-          addItems(from.state.items, item, -amount)
-          addItems(to.state.items, item, amount)
-          for (const { state } of [from, to]) state.point = { ...state.point!, gift: number }
+          if (isDeal) this.context.node.saves.together([from.session, to.session], handOver)
+          else handOver()
           return {}
         },
       )

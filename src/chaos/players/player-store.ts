@@ -5,6 +5,7 @@ import { folderSaves } from '../../game-files/stores/folder-saves.js'
 import { mariadbSaves } from '../../game-files/stores/mariadb-saves.js'
 import { postgresSaves } from '../../game-files/stores/postgres-saves.js'
 import type { SaveStores } from '../../game-files/stores/save-stores.js'
+import { type JointStore, jointSaveOf, withJointSave } from '../../items/saves/groups/joint-store.js'
 import type { SaveStore } from '../../items/saves/save-options.js'
 import { type DatabaseType, openMariadb, openPostgres } from './database-pools.js'
 
@@ -29,6 +30,8 @@ export class PlayerStore {
   private calls = 0
   /** The errors of drivers and of the disk, with which a session may reject. */
   private readonly failures = new WeakSet<object>()
+  /** Saves commit together only if they share this very object. */
+  private readonly jointStores = new WeakMap<JointStore, JointStore>()
 
   private constructor(
     private readonly scheduler: Scheduler,
@@ -70,11 +73,24 @@ export class PlayerStore {
   }
 
   private disturbed<State>(store: ReturnType<SaveStores['of']>): SaveStore<State> {
+    const joint = jointSaveOf(store.write)!
+    const write: SaveStore<State>['write'] = (save, context) =>
+      this.call('write', () => store.write(save, context))
     return {
       comparesAndSwaps: true,
       read: (context) => this.call('read', () => store.read<State>(context)),
-      write: (save, context) => this.call('write', () => store.write(save, context)),
+      write: withJointSave(write, { ...joint, store: this.disturbedJointly(joint.store) }),
     }
+  }
+
+  private disturbedJointly(store: JointStore): JointStore {
+    const disturbed: JointStore = this.jointStores.get(store) ?? {
+      name: store.name,
+      needsVersion: store.needsVersion,
+      swapAll: (swaps, signal) => this.call('write', () => store.swapAll(swaps, signal)),
+    }
+    this.jointStores.set(store, disturbed)
+    return disturbed
   }
 
   hasThrown(error: unknown): boolean {

@@ -118,6 +118,13 @@ t.test('a gift that a crash has cut in half is kept apart', async (t) => {
   t.strictSame(apart({ lacking: ['steve', 'alex'], gift: { outcome: 'failed' } }), [[], 0, 0, 0, 0])
 })
 
+t.test('a crash may take a deal back, but never half of it', async (t) => {
+  const day = { gift: { isDeal: true }, lines: [CRASH] }
+  t.strictSame(judged({ ...day, lacking: ['steve', 'alex'] }), [[], 0, 0])
+  t.strictSame(judged({ ...day, lacking: ['steve'] }), [[COUNT, GIFTS], 0, 10])
+  t.strictSame(judged({ ...day, lacking: ['alex'] }), [[COUNT, GIFTS], 10, 0])
+})
+
 t.test('without a crash, a gift must be in both saves', async (t) => {
   const doubled = [[COUNT, GIFTS], 0, 10]
   const lacking = ['steve']

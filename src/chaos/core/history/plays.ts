@@ -76,6 +76,8 @@ export interface Gift extends Attempt {
   readonly to: string
   readonly item: string
   readonly amount: number
+  /** Whether it was made inside `together`, so that not even a crash may leave it in only one save. */
+  readonly isDeal?: boolean
 }
 
 export type Play = Login | Move | Gift

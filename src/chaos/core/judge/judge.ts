@@ -64,8 +64,8 @@ const CHECKS: readonly Check[] = [
  * Writes that only a lost disk may have held count as unknown, and a server that lost its disk need not settle or undo
  * what it did before. Neither need a server that has met its clone reconcile the sessions of that time.
  *
- * The judge follows each inventory back through its saves. It keeps a gift apart if its server was killed or cloned, or
- * had been silent for a minute, before the older save was loaded.
+ * The judge follows each inventory back through its saves. A gift may be missing from them if its server was killed or
+ * cloned, or had been silent for a minute, before the older save was loaded. A deal must then be missing from both.
  */
 export function judge(history: History): Verdict {
   const checks = CHECKS.map((check) => check(history))

@@ -24,7 +24,7 @@ export const playersItems: Check = (history) => {
   return failIfAny('inventories, debts and storages add up', kinds, findings)
 }
 
-/** Where servers disagree about an item, the worst of them counts. Gifts that a crash has cut in half are kept apart. */
+/** Where servers disagree about an item, the worst of them counts. Gifts outside deals that a crash has cut in half are kept apart. */
 export function miscounts(history: History): Miscount[] {
   if (!isEverybodyCounted(history)) return []
   const outside: Items = {}

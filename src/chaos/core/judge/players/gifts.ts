@@ -9,7 +9,7 @@ export interface UnsavedGift {
   readonly lacking: readonly Login[]
   /** Positive if both players have the items, negative if neither has, and 0 if the giver has them again. */
   readonly surplus: number
-  /** Whether a crash explains it. Every game risks that, with or without shared storages. */
+  /** Whether a crash explains it. Nothing explains half a deal. */
   readonly isRisked: boolean
 }
 
@@ -20,15 +20,17 @@ interface Kept {
   readonly loadedAt: number
 }
 
-/** A gift is in both saves at the end, unless its server crashed before it could save them. */
+/** A gift is in both saves at the end, unless its server crashed before it could save them. A deal is then in neither. */
 export const giftsAreKept: Check = (history) => {
   const findings = unsavedGifts(history)
     .filter(({ isRisked }) => !isRisked)
-    .map(({ gift: { amount, id, item, line, server }, lacking, surplus }) => {
+    .map(({ gift: { amount, id, isDeal, item, line, server }, lacking, surplus }) => {
       const players = lacking.map(({ player }) => player).join(' and ')
       const result =
         surplus > 0 ? 'both have them' : surplus < 0 ? 'neither has them' : 'the giver has them again'
-      const text = `${players} went back to a save from before the gift of ${amount} ${item} (${id}, line ${line}), though ${server} had not crashed: ${result}`
+      const though =
+        isDeal && surplus !== 0 ? 'it was to be stored in both saves or in none' : `${server} had not crashed`
+      const text = `${players} went back to a save from before the gift of ${amount} ${item} (${id}, line ${line}), though ${though}: ${result}`
       return { text, lines: [line] }
     })
   const gifts = history.plays.filter(({ type }) => type === 'gift')
@@ -50,7 +52,8 @@ export function unsavedGifts(history: History): UnsavedGift[] {
     const lacking = [from, to].filter(lacks)
     if (lacking.length === 0 || !counted.has(from.player) || !counted.has(to.player)) return []
     const surplus = gift.amount * (Number(lacks(from)) - Number(lacks(to)))
-    const isRisked = lacking.every((login) => isCutShort(history, login, kept.get(login.id)))
+    const isTorn = gift.isDeal === true && surplus !== 0
+    const isRisked = !isTorn && lacking.every((login) => isCutShort(history, login, kept.get(login.id)))
     return [{ gift, lacking, surplus, isRisked }]
   })
 }
