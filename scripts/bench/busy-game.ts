@@ -36,6 +36,8 @@ export interface Load {
   readonly players: 'single' | 'bursts' | 'none'
   /** What limits the hoppers, if there are any: the rate of their transfers, or machines that handle one item at a time. */
   readonly hoppers: keyof typeof HOPPER_RATES | 'none'
+  /** How often two players of a server trade face to face. */
+  readonly dealsASecond?: number
 }
 
 /** The game runs in real time for the benchmark, and in virtual time for the test of its counts. */
@@ -54,6 +56,7 @@ export interface Move {
 }
 
 export interface Player {
+  readonly name: string
   /** Resolves when the player sees the outcome. If any item has moved, `onSaved` is called once the database has the move. */
   move(move: Move, onSaved: () => void): Promise<unknown>
   /** Draws the storage until the signal fires. Resolves once the player may click. */
@@ -74,6 +77,8 @@ export interface Hoppers {
 export interface Contender {
   logIn(player: string, kit: Counts): Promise<Player>
   loadChunks(rate: number): Promise<Hoppers>
+  /** Stores what `trade` does to the items of two players in both of their saves or in none. Resolves when they see it. */
+  deal(players: readonly string[], trade: (items: readonly Counts[]) => void): Promise<unknown>
 }
 
 /** What one server has done in a stretch of play. */
@@ -84,6 +89,7 @@ export interface Played {
   vaultTakes: number
   /** The takes from vaults that have not ended within their turn of the event loop. */
   waitedTakes: number
+  deals: number
   refused: number
   hopperItems: number
 }
@@ -133,14 +139,20 @@ export function sumOf(counts: Counts): number {
   return Object.values(counts).reduce((sum, amount) => sum + amount, 0)
 }
 
-/** The share of the due moves and hopper items that were made. Well below 1, the machine was too busy for the load. */
-export function paceOf({ hopperItems, seenMs }: Played, size: Size, load: Load, elapsedMs: number): number {
+/** The share of the due moves, deals and hopper items that were made. Well below 1, the machine was too busy for the load. */
+export function paceOf(
+  { deals, hopperItems, seenMs }: Played,
+  size: Size,
+  load: Load,
+  elapsedMs: number,
+): number {
   const dueMoves = (size.players * elapsedMs) / size.moveEveryMs
   const dueItems = (size.chunks * HOPPERS_A_CHUNK * HOPPER_PACE * elapsedMs) / 2_000
   return Math.min(
     1,
     load.players === 'none' ? 1 : seenMs.length / dueMoves,
     load.hoppers === 'none' ? 1 : hopperItems / dueItems,
+    load.dealsASecond ? (1_000 * deals) / (load.dealsASecond * elapsedMs) : 1,
   )
 }
 
@@ -165,6 +177,7 @@ export class BusyGame {
   private played = nothingPlayed()
   private players: Player[] = []
   private hoppers: Hoppers | undefined
+  private contender: Contender | undefined
   private ticks = 0
 
   constructor(
@@ -174,11 +187,12 @@ export class BusyGame {
     private readonly time = REAL_TIME,
   ) {
     // A row that repeated the moves of the one before it would find their rights in place.
-    this.random = new SeededRandom(size.servers.indexOf(server) + 1).fork(`${load.players} ${load.hoppers}`)
+    this.random = new SeededRandom(size.servers.indexOf(server) + 1).fork(Object.values(load).join(' '))
   }
 
   async begin(contender: Contender): Promise<void> {
     const { load, server, size } = this
+    this.contender = contender
     if (load.players !== 'none')
       this.players = await inBatches(size.players, (number) =>
         contender.logIn(`${server}-${number}`, kitOf(number)),
@@ -228,6 +242,7 @@ export class BusyGame {
           : this.click(players[number]!, storage)
       this.follow(clicks)
     }
+    for (const _ of dueIn(tick, load.dealsASecond ?? 0, 1_000)) this.follow(this.deal())
   }
 
   private tickChunks(tick: number, hoppers: Hoppers): void {
@@ -272,9 +287,7 @@ export class BusyGame {
     try {
       await player.move({ storage, item: plainItem(random.integer(0, KINDS - 1)), amount }, onSaved)
     } catch (error) {
-      if (!(error as { retryable?: boolean }).retryable) throw error
-      this.played.refused += 1
-      return
+      return this.refused(error)
     }
     const { played } = this
     played.seenMs.push(time.nowMs() - beganMs)
@@ -282,10 +295,46 @@ export class BusyGame {
     played.vaultTakes += 1
     if (!isInTurn) played.waitedTakes += 1
   }
+
+  /** Two players each give the other an item. */
+  private async deal(): Promise<void> {
+    const { players, random } = this
+    const first = random.integer(0, players.length - 1)
+    const second = (first + random.integer(1, players.length - 1)) % players.length
+    const give = (from: Counts, to: Counts) => {
+      const item = plainItem(random.integer(0, KINDS - 1))
+      if (!from[item]) return
+      from[item] -= 1
+      to[item] = (to[item] ?? 0) + 1
+    }
+    try {
+      await this.contender!.deal([players[first]!.name, players[second]!.name], ([one, other]) => {
+        give(one!, other!)
+        give(other!, one!)
+      })
+      this.played.deals += 1
+    } catch (error) {
+      this.refused(error)
+    }
+  }
+
+  private refused(error: unknown): void {
+    if (!(error as { retryable?: boolean }).retryable) throw error
+    this.played.refused += 1
+  }
 }
 
 function nothingPlayed(): Played {
-  return { seenMs: [], savedMs: [], openedMs: [], vaultTakes: 0, waitedTakes: 0, refused: 0, hopperItems: 0 }
+  return {
+    seenMs: [],
+    savedMs: [],
+    openedMs: [],
+    vaultTakes: 0,
+    waitedTakes: 0,
+    deals: 0,
+    refused: 0,
+    hopperItems: 0,
+  }
 }
 
 /** Those of `count` players or chunks whose turn falls into a tick, if each has one turn in `everyMs` and they are evenly spread. */

@@ -5,9 +5,12 @@ import {
   PLAYER_OPTIONS,
   type PreparedItem,
   plainInventory,
+  type SaveMoment,
+  type SaveSession,
   type SaveStores,
 } from '../../src/index.js'
-import { NODE_OPTIONS } from '../../src/node/config/node-options.js'
+import { type JointSave, jointSaveOf, withJointSave } from '../../src/items/saves/groups/joint-store.js'
+import { coreOf } from '../../src/node/internals.js'
 import {
   baseOf,
   type Contender,
@@ -31,15 +34,17 @@ const PATIENT = { timeoutMs: 120_000 }
 const STOCKING = { by: 'machine:stock' }
 const HOPPER_SLOTS = 5
 
-/** What `silo-mesh/server` turns on. Options that this build lacks are left out, so that these files can also measure an earlier release. */
-export const SERVER_OPTIONS: Partial<MeshNodeOptions> = Object.fromEntries(
-  Object.entries({ ledger: {}, batchContainers: true, beats: true, preloadOnTake: true }).filter(
-    ([name]) => name in NODE_OPTIONS,
-  ),
-)
+/** What `silo-mesh/server` turns on. */
+export const SERVER_OPTIONS: Partial<MeshNodeOptions> = {
+  ledger: {},
+  batchContainers: true,
+  beats: true,
+  preloadOnTake: true,
+}
 
 export class MeshContender implements Contender {
   private readonly server: string
+  private readonly players = new Map<string, { readonly items: Counts; readonly session: SaveSession }>()
 
   constructor(
     private readonly node: MeshNode,
@@ -86,36 +91,43 @@ export class MeshContender implements Contender {
   }
 
   async logIn(player: string, kit: Counts): Promise<Player> {
-    const [store, items] = [this.saves.of(player), plainInventory(kit)]
-    // The `onSaved` of each move passes from the first list to the second with a snapshot.
-    const [uncaptured, unstored]: [(() => void)[], (() => void)[]] = [[], []]
+    const store = this.saves.of(player)
+    const joint = jointSaveOf(store.write)
+    const unsaved: { readonly timeMs: number; onSaved(): void }[] = []
+    const confirm = (moment: SaveMoment | undefined) => {
+      while (moment && unsaved[0] && unsaved[0].timeMs <= moment.timeMs) unsaved.shift()!.onSaved()
+    }
+    const write: typeof store.write = async (save, context) => {
+      await store.write(save, context)
+      confirm(context.moment)
+    }
+    const stored: JointSave['stored'] = (save, moment) => {
+      confirm(moment)
+      return joint!.stored(save, moment)
+    }
     const session = await this.node.saves.open<Counts>(
       { player },
       {
         ...store,
-        ...items,
+        ...plainInventory(kit),
         ...PLAYER_OPTIONS,
         ...PATIENT,
-        snapshot() {
-          unstored.push(...uncaptured.splice(0))
-          return items.snapshot()
-        },
-        async write(save, context) {
-          await store.write(save, context)
-          for (const onSaved of unstored.splice(0)) onSaved()
-        },
+        write: withJointSave(write, joint && { ...joint, stored }),
       },
     )
+    this.players.set(player, { items: kit, session })
+    const { clock } = coreOf(this.node).environment
     const draw = async (storage: string, signal: AbortSignal) => {
       for await (const page of session.storage(storage).watch({ limit: WINDOW_SLOTS, signal })) void page
     }
     return {
+      name: player,
       async move({ amount, item, storage }, onSaved) {
         const moved =
           amount > 0
             ? session.storage(storage).insert(item, amount)
             : await session.storage(storage).take(item, -amount, { timeoutMs: 500 })
-        if (moved.amount > 0n) uncaptured.push(onSaved)
+        if (moved.amount > 0n) unsaved.push({ timeMs: clock.wallMs(), onSaved })
       },
       async openWindow(storage, { preloads, signal }) {
         void draw(storage, signal)
@@ -123,6 +135,14 @@ export class MeshContender implements Contender {
       },
       logOut: () => session.close(),
     }
+  }
+
+  async deal(names: readonly string[], trade: (items: readonly Counts[]) => void): Promise<void> {
+    const players = names.map((name) => this.players.get(name)!)
+    this.node.saves.together(
+      players.map(({ session }) => session),
+      () => trade(players.map(({ items }) => items)),
+    )
   }
 
   async loadChunks(rate: number): Promise<Hoppers> {

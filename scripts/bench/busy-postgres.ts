@@ -19,7 +19,7 @@ import {
 import { plainItem, range } from './core-game.js'
 
 export const PEER_METHOD =
-  'BEGIN, two prepared statements and COMMIT for each move, and once a second for all hoppers; windows are read again once a second'
+  'BEGIN, two prepared statements and COMMIT for each move, and once a second for all hoppers; one prepared statement for each deal; windows are read again once a second'
 
 /** Applies changes as far as the storages allow, and returns what they were, in order. */
 const MOVE = {
@@ -57,6 +57,8 @@ export async function createTables(pool: pg.Pool, size: Size): Promise<void> {
 
 export class PostgresContender implements Contender {
   private readonly windows = new Set<{ readonly storage: string }>()
+  /** A player's next click waits for the `previous` one, since each writes the whole inventory. */
+  private readonly players = new Map<string, { readonly items: Counts; previous: Promise<unknown> }>()
   private isPolling = false
 
   constructor(
@@ -67,8 +69,8 @@ export class PostgresContender implements Contender {
 
   async logIn(player: string, kit: Counts): Promise<Player> {
     const items = await this.load(player, kit)
-    // A player's next click waits for the previous one, since each writes the whole inventory.
-    let previous: Promise<unknown> = Promise.resolve()
+    const own = { items, previous: Promise.resolve() }
+    this.players.set(player, own)
     const move = async ({ amount, item, storage }: Move, onSaved: () => void) => {
       const before = items[item]!
       await this.transact([{ storage, item, amount: Math.min(amount, before) }], ([change]) => {
@@ -78,13 +80,24 @@ export class PostgresContender implements Contender {
       if (items[item] !== before) onSaved()
     }
     return {
+      name: player,
       move(wish, onSaved) {
-        previous = previous.then(() => move(wish, onSaved))
-        return previous
+        own.previous = own.previous.then(() => move(wish, onSaved))
+        return own.previous
       },
       openWindow: (storage, { signal }) => this.openWindow(storage, signal),
-      logOut: () => previous,
+      logOut: () => own.previous,
     }
+  }
+
+  deal(names: readonly string[], trade: (items: readonly Counts[]) => void): Promise<unknown> {
+    const players = names.map((name) => this.players.get(name)!)
+    const stored = Promise.all(players.map(({ previous }) => previous)).then(() => {
+      trade(players.map(({ items }) => items))
+      return this.pool.query({ ...SAVE, values: [names, players.map(({ items }) => JSON.stringify(items))] })
+    })
+    for (const player of players) player.previous = stored
+    return stored
   }
 
   async loadChunks(rate: number): Promise<Hoppers> {

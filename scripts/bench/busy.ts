@@ -32,6 +32,7 @@ const ROWS: Readonly<Record<string, Load>> = {
   // The players come after the hoppers, because their rights return to the keepers for a while after they have left.
   players: { players: 'single', hoppers: 'none' },
   everything: { players: 'single', hoppers: 'rate' },
+  deals: { players: 'single', hoppers: 'rate', dealsASecond: 20 },
   // It comes last, because its preloads would leave the rights in place for the other rows.
   bursts: { players: 'bursts', hoppers: 'rate' },
 }
@@ -55,7 +56,7 @@ const LABELS = {
   open_p99_ms: 'the same, 99th percentile',
   vault_takes_waited_percent: '% of the takes from vaults that leave their turn',
   statements_per_s: 'statements a second',
-  refused: 'moves refused',
+  refused: 'moves and deals refused',
   pace: 'share of the due work that was done',
 } as const
 
@@ -69,9 +70,7 @@ type Server = Child<BusyServerChild>
  * half move four items a second. Each chunk is saved every 30 seconds, at a time of its own. In the row `supplied`, the hoppers could
  * move 64 items a second, and their machines handle one every quarter of a second. In the row `bursts`, a player opens a window every
  * 15 seconds for five moves, and a vault's window preloads it. Each row first plays for as long as it is measured, and the first one
- * twice as long. Every item is counted at the end.
- *
- * To measure an earlier release from 0.6.0 on, copy `scripts/bench/busy*.ts` into its checkout and build that.
+ * twice as long. The row `deals` adds 20 trades a second between the players of each server to `everything`. Every item is counted at the end.
  */
 export const busy: Benchmark = {
   description:
