@@ -3,7 +3,7 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { type Bot, createBot } from 'mineflayer'
 import { SLOT } from '../plugin/chest-window.js'
 import type { Game, GameServer } from './game.js'
-import type { CHEST, GameStack } from './stage.js'
+import { type CHEST, type GameStack, MACHINES } from './stage.js'
 
 const PATIENCE_MS = 60_000
 const CLICK_PAUSE_MS = 120
@@ -35,6 +35,8 @@ export class Tally {
   cursors = 0
   /** Logins of a player who was still on the other server. */
   secondLogins = 0
+  /** Stacks that have passed between two players, or from the barrel to a player. */
+  deals = 0
 }
 
 /** The connection ended, which the play causes all the time. */
@@ -111,10 +113,14 @@ export class Player {
         await opened(() => bot.chat(`${game.command} ${Math.random() < 0.7 ? pick(SEARCHES) : ''}`.trim()))
         tally.searches += 1
       }
+      if (game.allowsDeals && Math.random() < 0.2) connection.deal(server)
       const slot = chooseSlot(bot)
       await drawn(() => connection.click(slot))
       tally.clicks += 1
       if (slot === SLOT.next || slot === SLOT.previous) tally.pages += 1
+      // A deal changes the inventory too, and must not pass for a move of the chest.
+      if (connection.hasDealt) before = carried(bot)
+      connection.hasDealt = false
       if (carried(bot) !== before) {
         tally.moves += 1
         if (carried(bot) > before) tally.takes += 1
@@ -151,6 +157,8 @@ export class Player {
     connection.bot.on('messagestr', (text) => {
       if (text.includes('Please wait')) this.tally.waits += 1
       if (text.includes('continue from your last save')) this.tally.takeOvers += 1
+      if (text.includes('changed hands')) connection.hasDealt = true
+      if (/^\d+ of \S+ changed hands/.test(text)) this.tally.deals += 1
       if (text.includes('inventory is loaded')) connection.events.emit('loaded')
     })
     connection.bot._client.on('set_cursor_item', ({ contents }) => {
@@ -164,6 +172,7 @@ export class Player {
 
 class Connection implements Disposable {
   readonly bot: Bot
+  hasDealt = false
   private readonly ended = new AbortController()
   private stateId = 0
 
@@ -204,6 +213,13 @@ class Connection implements Disposable {
       insideBlock: false,
       sequence: 0,
     })
+  }
+
+  deal({ setup }: GameServer): void {
+    const friend = pick(Object.keys(this.bot.players).filter((name) => name !== this.bot.username))
+    if (this.ended.signal.aborted) return
+    if (setup.name === 'lobby' && (!friend || Math.random() < 0.5)) this.useBlock(MACHINES.lobby.position)
+    else if (friend) this.bot.chat(`/hand ${friend}`)
   }
 
   /** Sends the packet itself, because `clickWindow` would change the bot's slots by its own prediction. */

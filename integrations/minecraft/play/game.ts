@@ -26,6 +26,8 @@ export interface Game {
   readonly chest?: { readonly x: number; readonly y: number; readonly z: number }
   /** Whether the bots also drop items, hold stacks on the cursor and log in twice. */
   readonly allowsDrops?: true
+  /** Whether the bots also hand stacks to each other, and empty the lobby's barrel by hand. */
+  readonly allowsDeals?: true
   /** What the machines hold at first. */
   readonly stock: readonly GameStack[]
   servers(lobby: ServerSetup, mine: ServerSetup): readonly [GameServer, GameServer]

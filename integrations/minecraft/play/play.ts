@@ -4,7 +4,8 @@
  * counted. `npm run play -- --help` lists the options.
  *
  * The bots click enchanted swords, long books and ordinary stacks in and out of the chest, change servers, and disconnect
- * in the middle of a take. The lobby is the keeper. The verdict adds up the inventories as the clients receive them, their
+ * in the middle of a take. On flying-squid they also hand stacks to each other, and empty a barrel that a transfer fills.
+ * The lobby is the keeper. The verdict adds up the inventories as the clients receive them, their
  * debts, the machines' saves and the storage.
  */
 import { randomBytes } from 'node:crypto'
@@ -129,6 +130,7 @@ export async function play(options: PlayOptions): Promise<boolean> {
     await clicks(0.15)
     await until('the players have changed servers often enough', () => tally.switches >= LEAST_SWITCHES)
     if (game.allowsDrops) await until('a player has logged in twice', () => tally.secondLogins > 0)
+    if (game.allowsDeals) await until('a stack has changed hands', () => tally.deals > 0)
   }
 
   try {
@@ -181,6 +183,7 @@ export async function play(options: PlayOptions): Promise<boolean> {
     say(
       `${tally.clicks} clicks, ${tally.moves} of which moved items; ${tally.logins} logins, ${tally.takeOvers} with a save taken over`,
     )
+    if (game.allowsDeals) say(`${tally.deals} stacks changed hands outside the storage`)
     if (stock.length > 0) say(`the quarry fed in ${fed} items`)
     if (!converged) say('the servers disagree about the storage')
     say(

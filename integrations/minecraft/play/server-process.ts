@@ -9,6 +9,7 @@ export const flyingSquid: Game = {
   version: VERSION,
   command: '/search',
   chest: CHEST,
+  allowsDeals: true,
   stock: Object.values(MACHINES).flatMap((machine) => [...machine.stock]),
   // The mine does not listen, and dials the lobby's proxy.
   servers: (lobby, mine) => [new ServerProcess(lobby), new ServerProcess({ ...mine, mesh: lobby.mesh })],

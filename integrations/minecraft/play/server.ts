@@ -96,7 +96,8 @@ if (name === 'mine' && !existsSync(worldFile)) {
 let latestSession: SaveSession | undefined
 await installSharedChest(server, {
   mesh: {
-    loadChunk: (id) => game.loadChunk(id),
+    loadChunk: (id, options) => game.loadChunk(id, options),
+    together: (sessions, change) => (checkpoints ? game.together(sessions, change) : change()),
     async logIn(id, options) {
       const loggedIn = await game.logIn(id, options)
       latestSession = loggedIn.session

@@ -1,8 +1,11 @@
-import type { AttachedContainer, Position } from 'silo-mesh'
+import { setTimeout as sleep } from 'node:timers/promises'
+import { type AttachedContainer, type Position, SaveGroupEndedError, type SiloMeshError } from 'silo-mesh'
+import type { LoadedChunk } from 'silo-mesh/server'
 import { Belongings } from './belongings.js'
+import type { Holder } from './hands.js'
 import type { LooseItems } from './inventory.js'
 import type { Plugin } from './plugin.js'
-import { BLOCK_SLOTS } from './saves.js'
+import { BLOCK_SLOTS, type Machines } from './saves.js'
 
 /** A block with slots. A container transfer at its position connects it to a storage. */
 export interface Machine {
@@ -11,24 +14,63 @@ export interface Machine {
   readonly stock: LooseItems
 }
 
-/** Loads the world's machines, and attaches each to the node while a player has its chunk loaded. */
-export async function loadMachines({ machines, mesh, report, server, stacks, world }: Plugin): Promise<void> {
-  const { attach, session, state } = await mesh.loadChunk(world)
-  for (const { position, stock } of machines) {
-    const name = `machine:${position.x},${position.y},${position.z}`
+const RELOAD_PAUSE_MS = 1_000
+
+/** The machines of this server's world, which share one save. */
+export class WorldMachines {
+  private loaded: LoadedChunk<Machines> | undefined
+
+  constructor(private readonly plugin: Plugin) {}
+
+  async load(): Promise<void> {
+    const { machines, mesh, stacks, world } = this.plugin
+    const loaded = await mesh.loadChunk(world, { onEnded: (reason) => this.ended(reason) })
+    if (loaded.session.signal.aborted) return
+    for (const { position, stock } of machines) {
+      loaded.state[nameOf(position)] ??= new Belongings(stacks, BLOCK_SLOTS, { slots: [], loose: stock })
+      this.runNearPlayers(loaded, position)
+    }
+    this.loaded = loaded
+  }
+
+  at(position: Position): Holder | undefined {
+    const machine = this.loaded?.state[nameOf(position)]
+    return machine && { session: this.loaded!.session, inventory: machine.inventory }
+  }
+
+  /** The world's session ends with that of a player who is taken over in the middle of a deal with a machine. */
+  private async ended(reason: Error): Promise<void> {
+    this.loaded = undefined
+    while (reason instanceof SaveGroupEndedError && !this.loaded)
+      await this.load().catch((error: SiloMeshError) => {
+        if (!error.retryable || error.code === 'NOT_RUNNING') throw error
+        return sleep(RELOAD_PAUSE_MS)
+      })
+  }
+
+  /** Keeps a machine attached to the node while a player has its chunk loaded. */
+  private runNearPlayers({ attach, session }: LoadedChunk<Machines>, position: Position): void {
+    const { report, server, world } = this.plugin
     const chunk = `${position.x >> 4},${position.z >> 4}`
-    state[name] ??= new Belongings(stacks, BLOCK_SLOTS, { slots: [], loose: stock })
     let attached: AttachedContainer | undefined
     let isAttaching = false
-    server.on('tick', async () => {
-      if (session.signal.aborted || isAttaching) return
+    const onTick = async () => {
+      if (isAttaching) return
       if (!server.players.some(({ loadedChunks }) => chunk in loadedChunks))
         attached = void attached?.detach()
       else if (!attached) {
         isAttaching = true
-        attached = await attach(name, { world, position }).catch((error: unknown) => void report(error))
+        attached = await attach(nameOf(position), { world, position }).catch(
+          (error: unknown) => void report(error),
+        )
         isAttaching = false
       }
-    })
+    }
+    server.on('tick', onTick)
+    session.signal.addEventListener('abort', () => server.off('tick', onTick))
   }
+}
+
+function nameOf({ x, y, z }: Position): string {
+  return `machine:${x},${y},${z}`
 }

@@ -1,14 +1,19 @@
 import { SaveOwnerUnavailableError, type SaveReconciliation } from 'silo-mesh'
 import { ChestWindow, WINDOW_ID } from './chest-window.js'
+import type { Holder } from './hands.js'
 import type { Plugin } from './plugin.js'
 import type { Click, Player } from './squid.js'
+
+export interface Guest extends Holder {
+  readonly window: ChestWindow
+}
 
 /** Loads a player's inventory, saves it until the player leaves, and gives the player a chest window. */
 export async function logIn(
   plugin: Plugin,
   player: Player,
   disconnected: AbortSignal,
-): Promise<ChestWindow | undefined> {
+): Promise<Guest | undefined> {
   const { mesh, stacks, storage } = plugin
   try {
     const { session, state } = await mesh.logIn(player.uuid, {
@@ -29,7 +34,7 @@ export async function logIn(
     for (const away of session.awaitedServers)
       player.chat(`Server ${away} is away, so you continue from your last save.`)
     player.chat('Your inventory is loaded. The ender chest is shared with all servers.')
-    return window
+    return { session, inventory: state.inventory, window }
   } catch (error) {
     if (disconnected.aborted) return undefined
     if (error instanceof SaveOwnerUnavailableError)

@@ -38,7 +38,10 @@ export interface Server extends EventEmitter {
   }
   getSpawnPoint: () => Promise<Vec3>
   addPlugin(name: string, plugin: { player(player: Player): void }): void
-  onBlockInteraction(block: string, handler: (event: { player: Player }) => boolean): void
+  onBlockInteraction(
+    block: string,
+    handler: (event: { block: { position: Vec3 }; player: Player }) => boolean,
+  ): void
   setBlock(world: unknown, position: Vec3, state: number): Promise<void>
   waitForReady(timeoutMs: number): Promise<unknown>
   err(message: string): void
