@@ -2,6 +2,8 @@ import { execFileSync } from 'node:child_process'
 import { fileURLToPath } from 'node:url'
 import { ROOT } from '../project.js'
 
+const PACK_TIMEOUT_MS = 180_000
+
 interface Packed {
   readonly filename: string
   readonly files: readonly { readonly path: string }[]
@@ -16,7 +18,7 @@ export function pack(folder: string): Packed {
     })
   const words = ['pack', '--ignore-scripts', '--json', '--pack-destination', folder]
   const [packed] = JSON.parse(
-    execFileSync('npm', words, { cwd: ROOT, stdio: ['ignore', 'pipe', 'ignore'] }).toString(),
+    execFileSync('npm', words, { cwd: ROOT, stdio: 'pipe', timeout: PACK_TIMEOUT_MS }).toString(),
   )
   return packed
 }
