@@ -2,7 +2,7 @@
 import { chmodSync, mkdtempSync, rmSync } from 'node:fs'
 import { availableParallelism, constants, tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { shellWord } from '../src/cli/shell-word.js'
+import { shellWord } from '../src/base/util/shell-word.js'
 import { GATE_MINUTES } from './ci/gate.js'
 import { PART_MINUTES } from './ci/long.js'
 import { type Request, readRequest, USAGE } from './ci/request.js'

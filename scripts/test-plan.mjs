@@ -35,6 +35,8 @@ const GATE = [
   'platform/runtimes',
   'process/killed',
   'scripts/ci-runner',
+  'server/advice',
+  'server/defaults',
   'server/processes',
   // Items, saves and whole nodes in virtual meshes, and the structure of the project.
   'admin/rollback-drafts',

@@ -41,6 +41,7 @@ export { PLAYER_OPTIONS, type SessionOptions } from './items/saves/save-options.
 export type { SaveSession } from './items/saves/save-session.js'
 export type { Saves } from './items/saves/saves.js'
 export type { SessionStorage } from './items/saves/session-storage.js'
+export { type SlotMapping, slotContainer } from './items/saves/slot-container.js'
 export type { TradeStep } from './items/saves/trade.js'
 export type { MeshNodeOptions } from './node/config/config.js'
 export type { StopReport } from './node/lifecycle/shut-down.js'
@@ -206,6 +207,7 @@ export {
   SaveOverdueError,
   SaveOwnerRetiredError,
   SaveOwnerUnavailableError,
+  SaveStateRefusedError,
   SaveStoreForeignError,
   SaveStoreReplacedError,
   SaveUnverifiableError,

@@ -1,13 +1,14 @@
 // The recipes of docs/guide/deals.md: items that pass from one save to another.
 import { log } from 'node:console'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { SaveGroupEndedError, TogetherRefusedError } from 'silo-mesh'
+import { SaveGroupEndedError, SaveStateRefusedError, TogetherRefusedError } from 'silo-mesh'
 import { type LoadedChunk, startServer } from 'silo-mesh/server'
 
 type Counts = Record<string, number>
 type Containers = Record<string, Counts>
 
 await using server = await startServer({
+  defaults: '0.8',
   player: {
     create: (): { bag: Counts } => ({ bag: { 'game:coin': 100, 'game:sword': 1 } }),
     inventory: (hero) => hero.bag,
@@ -24,7 +25,8 @@ const chunks = new Map<string, LoadedChunk<Containers>>()
 async function keepLoaded(id: string, signal: AbortSignal) {
   const onEnded = async (reason: Error) => {
     chunks.delete(id) // This locks its containers. Close their windows too.
-    while (reason instanceof SaveGroupEndedError && !chunks.has(id) && !signal.aborted)
+    const mayReload = reason instanceof SaveGroupEndedError || reason instanceof SaveStateRefusedError
+    while (mayReload && !chunks.has(id) && !signal.aborted)
       await keepLoaded(id, signal).catch((error) => {
         if (!error.retryable || error.code === 'NOT_RUNNING') throw error
         return sleep(1_000)

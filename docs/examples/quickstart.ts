@@ -1,10 +1,11 @@
 import { log } from 'node:console'
-import { startServer } from 'silo-mesh/server'
+import { type ItemCounts, startServer } from 'silo-mesh/server'
 
 // Describe a player once. Without further settings, the server runs alone and keeps everything in ./data.
 await using server = await startServer({
+  defaults: '0.8',
   player: {
-    create: () => ({ level: 1, bag: { 'minecraft:diamond': 64 } }),
+    create: () => ({ level: 1, bag: { 'minecraft:diamond': 64 } as ItemCounts }),
     inventory: (hero) => hero.bag,
   },
 })

@@ -9,6 +9,7 @@ const directory = mkdtempSync(join(tmpdir(), 'recipes-'))
 const settings = { dataDir: join(directory, 'node'), saves: join(directory, 'saves'), logger: false } as const
 
 const server = await startServer({
+  defaults: '0.8',
   player: {
     create: () => ({ level: 1, bag: { 'minecraft:emerald': 100 } as ItemCounts }), // With the starter kit.
     inventory: (hero) => hero.bag,
@@ -85,17 +86,33 @@ for (const _click of [1, 2]) {
 const world = 'overworld'
 const position = { x: 0, y: 65, z: 0 }
 const anchor = await node.anchors.create({ storage: 'guild', world, position: { x: 0, y: 64, z: 0 } })
+await deleteTransfers() // A crash may have left that of an earlier hopper.
 await node.containerTransfers.create({ anchor: anchor.id, world, position, direction: 'input' })
+
+async function deleteTransfers() {
+  for (const { id } of node.containerTransfers.at({ world, position }))
+    await node.containerTransfers.delete(id)
+}
 
 const unloaded = new AbortController()
 const chunk = await server.loadChunk(`${world}/0,0`, { signal: unloaded.signal })
 chunk.state['hopper:0,65,0'] ??= {} // A hopper that is new has no slots in the save yet.
-await chunk.attach('hopper:0,65,0', { world, position })
+const hopper = await chunk.attach('hopper:0,65,0', { world, position })
 
 chunk.state['hopper:0,65,0'].coal = 8
 for await (const { entries } of chest.watch()) if (entries[0]?.quantity === 8n) break
+
+server.together([session, chunk.session], () => {
+  hopper.detach()
+  for (const [item, count] of Object.entries(chunk.state['hopper:0,65,0']!))
+    hero.bag[item] = (hero.bag[item] ?? 0) + count
+  delete chunk.state['hopper:0,65,0']
+})
+await deleteTransfers()
+
 unloaded.abort()
 log('the hopper has fed', chest.quantity('coal'))
+log('transfers left:', node.containerTransfers.at({ world, position }).length)
 
 async function changeId(formerId: string, id: string) {
   await (await server.logIn(id, { ifOffline: true })).session.close() // With a save, the new id gets no starter kit.

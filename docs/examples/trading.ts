@@ -4,13 +4,15 @@ import { TestMesh } from 'silo-mesh/testing'
 
 await using mesh = new TestMesh()
 const server = await mesh.startServer('city', {
+  defaults: '0.8',
   itemScales: { 'shop:coins': 2 },
   player: { create: () => ({ 'shop:coins': 10_000 }), inventory: (items) => items }, // Coins are counted in cents.
 })
 const { node } = server
 
 async function collect(session: SaveSession, id: string) {
-  for (const { item } of [...node.storage(id).items()]) await session.storage(id).take(item, Infinity)
+  const mailbox = session.storage(id)
+  for (const { item } of [...mailbox.items()]) await mailbox.take(item, Infinity)
 }
 
 const prices = new Map([['auction:17', '5.00']]) // A table in the game's database.

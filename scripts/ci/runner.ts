@@ -3,7 +3,7 @@ import { once } from 'node:events'
 import { closeSync, mkdirSync, openSync, readFileSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { grouped } from '../../src/base/util/grouped.js'
-import { shellWord } from '../../src/cli/shell-word.js'
+import { shellWord } from '../../src/base/util/shell-word.js'
 import { judge } from './judge.js'
 import type { Part, Step } from './steps.js'
 

@@ -3,7 +3,7 @@ import { spawnSync } from 'node:child_process'
 import { existsSync } from 'node:fs'
 import { homedir } from 'node:os'
 import { join } from 'node:path'
-import { shellWord } from '../../src/cli/shell-word.js'
+import { shellWord } from '../../src/base/util/shell-word.js'
 
 const NEWEST_NODE = 26
 export const OTHER_NODES = [22, 24, NEWEST_NODE]

@@ -1,4 +1,5 @@
 import { OverloadedError, SiloMeshError } from '../base/model/errors.js'
+import { shellWord } from '../base/util/shell-word.js'
 import {
   type ControlRequest,
   controlFailure,
@@ -73,6 +74,6 @@ function noNode(dataDir: string, cause?: unknown): NoNodeError {
       `no node on ${dataDir} can be asked: its last start had no control socket (${failure})`,
       { cause },
     )
-  const advice = `start it with \`silo-mesh up --data-dir ${dataDir}\`, or have the game that embeds it call serveAdmin()`
+  const advice = `start its game, which needs startServer() or serveAdmin(), or if it has none, run \`silo-mesh up --data-dir ${shellWord(dataDir)}\``
   return new NoNodeError(`no node runs on ${dataDir}; ${advice}`, { cause })
 }

@@ -6,7 +6,7 @@ const ADVICE: Readonly<Record<string, string>> = {
   READ_LEVEL_NOT_REACHED:
     'This command needs answers from other servers. Start or reconnect those that `silo-mesh members` does not show as alive, and repeat it.',
   OUTCOME_UNKNOWN:
-    'The operation may have happened, or may still happen. Check with `silo-mesh anchor list` or `transfer list`, or repeat a create with ' +
+    'The operation may have happened, or may still happen. Check with `silo-mesh anchor list` or `silo-mesh transfer list`, or repeat a create with ' +
     '--id and the id above: it takes effect once.',
   ADDRESS_IN_USE:
     'If the port is taken, stop the program that has it (`ss -ltnp` names it) or choose another one: `listen` and ' +

@@ -25,7 +25,7 @@ export async function findDataDir(given: string | undefined, context: CommandCon
   const [only, ...others] = await nearest(disk)
   if (only === undefined) {
     throw new UsageError(
-      'no data directory here or above: give --data-dir, or found a mesh with `silo-mesh init`, or enter one with ' +
+      'no data directory here or above: give --data-dir, or found a mesh with `silo-mesh init --cluster <name> --server <name>`, or enter one with ' +
         '`silo-mesh join <token> --server <name>`',
     )
   }
@@ -56,9 +56,15 @@ export async function requireConfig(
   if (config) return config
   await requireFinishedRestore(disk, dataDir)
   throw new ConfigError(
-    `${dataDir} has no ${CONFIG_NAME}: found a mesh there with \`silo-mesh init\`, or enter one with ` +
+    `${dataDir} has no ${CONFIG_NAME}: found a mesh there with \`silo-mesh init --cluster <name> --server <name>\`, or enter one with ` +
       '`silo-mesh join <token> --server <name>`. If a game embeds this server, start the game instead',
   )
+}
+
+/** Whether a server has run on the directory without a config file. */
+export async function isEmbedded(disk: Disk, dataDir: string): Promise<boolean> {
+  const names = await list(disk, dataDir)
+  return names.includes('server.key') && !names.includes(CONFIG_NAME)
 }
 
 /** Checks the content as well as the name, because other programs also use config.json. */

@@ -5,6 +5,7 @@ import { painter } from '../terminal/output.js'
 import { plain, withoutHidden } from '../terminal/visible.js'
 import { VERSION } from '../version.js'
 import { adviceFor } from './advice.js'
+import { withAdvisedDirectory } from './advised-directory.js'
 import { addAnchor } from './commands/anchor.js'
 import { addAudit } from './commands/audit.js'
 import { addBackup } from './commands/backup.js'
@@ -42,7 +43,7 @@ import { warnOfStanding } from './standing-warning.js'
 
 /** Runs one command line (without the two words of the program itself) and gives its exit code. */
 export async function run(words: readonly string[], given: CommandContext): Promise<number> {
-  const context = withoutHidden(given)
+  const { context, follow } = withAdvisedDirectory(withoutHidden(given))
   let exitCode: number = ExitCode.ok
   const setExitCode = (code: number) => {
     exitCode = code
@@ -50,7 +51,7 @@ export async function run(words: readonly string[], given: CommandContext): Prom
   // No timer of the environment keeps the process alive, so a command that only waits would end unfinished with code 0.
   const letProcessEnd = context.environment.keepProcessAlive()
   try {
-    await createProgram(context, setExitCode).parseAsync([...words], { from: 'user' })
+    await createProgram(context, setExitCode, follow).parseAsync([...words], { from: 'user' })
     return exitCode
   } catch (error) {
     const meaning = explainImport(error)
@@ -61,8 +62,14 @@ export async function run(words: readonly string[], given: CommandContext): Prom
   }
 }
 
-export function createProgram(context: CommandContext, setExitCode: (code: number) => void): Command {
+/** `prepare` may add a hook that runs before all others. */
+export function createProgram(
+  context: CommandContext,
+  setExitCode: (code: number) => void,
+  prepare?: (program: Command) => void,
+): Command {
   const program = withCommands(context, setExitCode)
+  prepare?.(program)
   addCompletion(program, () => withCommands(context, setExitCode))
   groupCommands(program)
   guardOptions(program, context.stderr)

@@ -1,9 +1,12 @@
 import { NoQuorumError } from '../base/model/errors.js'
 import { Deadline } from '../base/util/deadline.js'
+import { ForeignJournalError } from '../durable/commit/foreign-journal.js'
+import type { MeshNodeOptions } from '../node/config/config.js'
 import { MeshNode } from '../node/mesh-node.js'
 import type { RaftView } from '../node/status/status.js'
 import type { CommandContext } from '../terminal/context.js'
 import { createLogger } from '../terminal/logs.js'
+import { offlineOptions } from './backup/offline-node.js'
 import { type FileConfig, nodeOptions } from './config-file.js'
 import { founded } from './founding.js'
 
@@ -12,34 +15,53 @@ const RECOVERY_TIMEOUT_MS = 30_000
 const RECOVERY_LOCK = 'silo-mesh:recovery'
 
 export interface Recovered {
+  readonly serverId: string
   readonly view: RaftView
   /** Members that are voters no longer. */
   readonly others: readonly string[]
 }
 
-/** Starts the server once, as the only voter of its strong group. @throws as `MeshNode.start`; NoQuorumError */
+/** Starts the server once, as the only voter of its strong group. An embedded one has no `config`. @throws as `MeshNode.start`; NoQuorumError */
 export async function recoverAlone(
   context: CommandContext,
   dataDir: string,
-  config: FileConfig,
+  config: FileConfig | undefined,
 ): Promise<Recovered> {
   const { environment } = context
-  const node = await MeshNode.start({
-    ...nodeOptions(dataDir, config),
+  const recovery = {
     recoverRaft: 'accept-data-loss',
-    environment,
     logger: await createLogger(context, 'warn', undefined),
-  })
+  } as const
+  const node = await (config
+    ? MeshNode.start({ ...nodeOptions(dataDir, config), environment, ...recovery })
+    : startWithoutGame(context, dataDir, recovery))
   try {
     await waitUntilFounded(context, node)
     // Taking a lock commits an entry in the new epoch, which commits the recovered log and journals that commit
     // index.
     await node.locks.executeAtomic(RECOVERY_LOCK, () => undefined, { timeoutMs: RECOVERY_TIMEOUT_MS })
     const others = node.members.list().flatMap(({ serverId, self }) => (self ? [] : [serverId]))
-    return { view: node.raft.view()!, others }
+    return { serverId: node.identity.serverId, view: node.raft.view()!, others }
   } finally {
-    await node.stop()
+    await node.stop(config ? {} : { keepRights: true })
   }
+}
+
+/** The options of an embedded server are in its game's code. Offline it needs only its name, which its journal reveals by refusing another. */
+async function startWithoutGame(
+  { environment }: CommandContext,
+  dataDir: string,
+  options: Partial<MeshNodeOptions>,
+): Promise<MeshNode> {
+  const startAs = async (serverId: string) =>
+    MeshNode.start({
+      ...(await offlineOptions(environment, dataDir, { cluster_id: 'offline', server_id: serverId })),
+      ...options,
+    })
+  return startAs('local').catch((error: unknown) => {
+    if (error instanceof ForeignJournalError) return startAs(error.owner)
+    throw error
+  })
 }
 
 async function waitUntilFounded({ environment }: CommandContext, node: MeshNode): Promise<void> {

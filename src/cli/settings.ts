@@ -20,7 +20,7 @@ export async function loadSettings(
   dataDir: string,
   flags: { readonly http?: string | undefined; readonly supervised?: boolean | undefined } = {},
 ): Promise<Settings> {
-  const warnings = idleVariables(FILE_OPTIONS, variables, flags.supervised)
+  const warnings = idleVariables(FILE_OPTIONS, variables, { isSupervised: flags.supervised })
   const config: Record<string, unknown> = {
     ...(await requireConfig(environment.disk, dataDir, (warning) => warnings.push(warning))),
   }

@@ -21,7 +21,7 @@ export function addSwarmFlags(command: Command, meaning: string): Command {
     .option('--swarm', meaning)
     .option(
       '--dht <host:port>',
-      'with --swarm: a DHT node to begin with, from `silo-mesh dht` (repeatable; default: the public ones)',
+      'with --swarm: a DHT node to begin with, from the command `dht` (repeatable; default: the public ones)',
       appendedHostPort,
     )
 }

@@ -1,6 +1,6 @@
 import { ConfigError, InvalidArgumentError } from '../base/model/errors.js'
 import type { PreparedItem } from '../base/model/items/item-key.js'
-import { requireKnownOptions } from '../base/model/options.js'
+import { type OptionNames, requireKnownOptions } from '../base/model/options.js'
 import type { ArchivingSaveStores } from '../game-files/stores/save-stores.js'
 import type { Container } from '../items/containers/container.js'
 import { type ItemCounts, plainInventory } from '../items/saves/plain-inventory.js'
@@ -13,7 +13,7 @@ import {
 import type { Amount } from '../items/storage/amounts.js'
 import type { MeshNode } from '../node/mesh-node.js'
 
-/** Counts by item, such as `{ 'minecraft:diamond': 64 }`, or a container of the game's own for an inventory with slots. */
+/** Counts by item, such as `{ 'minecraft:diamond': 64 }`, or a container such as `slotContainer` makes. */
 export type Items = ItemCounts | Container<Amount>
 
 /**
@@ -21,13 +21,18 @@ export type Items = ItemCounts | Container<Amount>
  * whole. Give either `inventory` or `inventories`. They are called at every move, so the game may replace any part of the state.
  */
 export interface SaveDescription<State> {
-  /** Returns the state of a first login, with the starter kit. The game gets a copy of it, as if it had been saved and loaded. */
-  create(id: string, node: MeshNode): State
   /**
-   * Makes a state of what was saved. It is needed only if the state has objects of the game's own classes, whose `toJSON` then gives
-   * what is saved.
+   * Returns the state of a first login, with the starter kit or from the game's former account. The game gets a copy of it, as if it
+   * had been saved and loaded. It is called again if that login fails before its save is stored, so it must only read.
    */
-  revive?(saved: never, node: MeshNode): State
+  create(id: string, node: MeshNode): State | Promise<State>
+  /**
+   * Makes a state of what was saved, which may be from any earlier version of the game. It adds the fields and inventories that are
+   * new since, and rebuilds objects of the game's own classes from what their `toJSON` gave. The operator's tools call it too, so it
+   * must have no other effect.
+   */
+  // biome-ignore lint/suspicious/noExplicitAny: like the result of JSON.parse, it has whatever type the game declares for it
+  revive?(saved: any, node: MeshNode): State
   /** Returns the items in a state. The session changes them in place. */
   inventory?(state: State): Items
   /** Returns the containers of a state by name, such as the machines of a chunk. The game may add and remove entries at any time. */
@@ -60,6 +65,18 @@ export type SessionTuning = Pick<
   | 'takeOverSilentAfterMs'
   | 'timeoutMs'
 >
+
+export const SESSION_TUNING: OptionNames<SessionTuning> = {
+  autosaveMs: true,
+  callbackTimeoutMs: true,
+  maxUnsavedMs: true,
+  onlyMeshStore: true,
+  refuseMissing: true,
+  refuseOutdated: true,
+  takeOverAfterMs: true,
+  takeOverSilentAfterMs: true,
+  timeoutMs: true,
+}
 
 const FOR_ALL = { onlyMeshStore: true, refuseMissing: true } as const
 const RECOMMENDED: Readonly<Record<'player' | 'chunk', SessionTuning>> = {
@@ -107,17 +124,7 @@ export function checkDescription(what: 'player' | 'chunk', description: SaveDesc
 
 /** Options that every load would refuse are refused at the start, before a player meets them. */
 function checkTuning(what: 'player' | 'chunk', description: SaveDescription<unknown>): void {
-  requireKnownOptions(`${what}.session`, description.session ?? {}, {
-    autosaveMs: true,
-    callbackTimeoutMs: true,
-    maxUnsavedMs: true,
-    onlyMeshStore: true,
-    refuseMissing: true,
-    refuseOutdated: true,
-    takeOverAfterMs: true,
-    takeOverSilentAfterMs: true,
-    timeoutMs: true,
-  })
+  requireKnownOptions(`${what}.session`, description.session ?? {}, SESSION_TUNING)
   const store = { read: () => undefined, write: () => undefined, comparesAndSwaps: true }
   try {
     checkSaveOptions({ ...store, ...plainInventory({}), ...tuningOf(what, description) })

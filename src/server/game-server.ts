@@ -9,8 +9,7 @@ import { requireKnownOptions } from '../base/model/options.js'
 import { CLOSE_STORES_MS } from '../base/model/timings.js'
 import { onAbort } from '../base/util/abort.js'
 import { pause } from '../base/util/deadline.js'
-import { callHost, isThenable } from '../base/util/host-callback.js'
-import { strictJson } from '../base/util/strict-json.js'
+import { callHost } from '../base/util/host-callback.js'
 import type { KeepEarlierOptions } from '../game-files/stores/earlier/retention.js'
 import type { ArchivingSaveStores } from '../game-files/stores/save-stores.js'
 import type { AttachedContainer } from '../items/containers/attached-container.js'
@@ -25,6 +24,8 @@ import { type ServerAccess, serverAccess } from '../node/access/server.js'
 import type { StopReport } from '../node/lifecycle/shut-down.js'
 import type { MeshNode } from '../node/mesh-node.js'
 import type { LentSaves } from '../node/players/lent-saves.js'
+import { type DefaultsVersion, describeMissedDefaults, hasDefault } from './defaults.js'
+import { DescribedStates } from './described-states.js'
 import { type SaveDescription, tuningOf } from './description.js'
 import { inventoryOf, stacksOf } from './live-inventory.js'
 
@@ -32,6 +33,8 @@ const FIRST_LINK_MS = 10_000
 
 /** What a game says about itself, whether it runs for real or in a `TestMesh`. */
 export interface GameOptions<Player, Chunk> {
+  /** Turns on the better defaults of all versions up to this one. A new game gives the latest. See docs/guide/defaults.md. */
+  readonly defaults?: DefaultsVersion | undefined
   /** The game's players. */
   readonly player: SaveDescription<Player>
   /** The chunks that have machines, if the game has any. */
@@ -49,8 +52,8 @@ export interface LoadOptions
   readonly signal?: AbortSignal | undefined
   /**
    * Is called when the session has ended although `signal` has not fired, as when the player logs in elsewhere, the server stops, or the game
-   * calls `session.close()`. Disconnect the player then, because nothing is saved any more. After a SaveGroupEndedError, load
-   * a chunk again.
+   * calls `session.close()`. Disconnect the player then, because nothing is saved any more. After a SaveGroupEndedError or a
+   * SaveStateRefusedError, load a chunk again.
    */
   readonly onEnded?: ((reason: Error) => unknown) | undefined
 }
@@ -98,6 +101,8 @@ export class GameServer<Player = unknown, Chunk = unknown> implements AsyncDispo
   readonly #game: GameOptions<Player, Chunk>
   readonly #stores: GameStores
   readonly #access: ServerAccess
+  readonly #playerStates: DescribedStates<Player>
+  readonly #chunkStates: DescribedStates<Chunk> | undefined
   #stopping: Promise<StopReport> | undefined
 
   /** @internal */
@@ -107,20 +112,24 @@ export class GameServer<Player = unknown, Chunk = unknown> implements AsyncDispo
     this.#game = game
     this.#stores = stores
     this.#access = serverAccess(node)
+    this.#playerStates = new DescribedStates('player', game.player, node, this.#access)
+    this.#chunkStates = game.chunk && new DescribedStates('chunk', game.chunk, node, this.#access)
     const open: NonNullable<LentSaves['open']> = async (scope, options) =>
       (
         await ('player' in scope
           ? this.#openPlayer(scope.player, options)
           : this.#openChunk(scope.world, options))
       ).session
-    const itemsBy = (description: SaveDescription<unknown>) => (state: unknown) =>
-      stacksOf(description, stateOf(description, state, node))
+    const itemsBy = (states: DescribedStates<unknown>) => (saved: unknown) =>
+      stacksOf(states.description, states.revive(saved))
     this.saves = {
       store: stores.players,
       open,
-      itemsOf: itemsBy(game.player),
-      chunks: game.chunk && { store: stores.chunks!, itemsOf: itemsBy(game.chunk) },
+      itemsOf: itemsBy(this.#playerStates),
+      chunks: this.#chunkStates && { store: stores.chunks!, itemsOf: itemsBy(this.#chunkStates) },
     }
+    const missed = describeMissedDefaults(game.defaults)
+    if (missed) this.#access.config.logger.info({}, missed)
     this.#access.lend(open, {
       ...protectionsOfOptions(tuningOf('player', game.player)),
       // A store that the game has made shows this at the first login.
@@ -140,7 +149,7 @@ export class GameServer<Player = unknown, Chunk = unknown> implements AsyncDispo
     return { state, session }
   }
 
-  /** Loads a chunk with machines, by an id such as `overworld/0,0`. @throws ConfigError without a description of chunks; DisposableError on a disposable server; as `logIn` */
+  /** Loads a chunk with machines, by an id such as `overworld/0,0`. @throws ConfigError without a description of chunks; DisposableError on a disposable server; with `defaults`, SaveInUseError if another server's game has it; as `logIn` */
   async loadChunk(id: string, options: LoadOptions = {}): Promise<LoadedChunk<Chunk>> {
     const { inventory, session, state } = await this.#load('loadChunk', options, (more) =>
       this.#openChunk(id, more),
@@ -233,7 +242,7 @@ export class GameServer<Player = unknown, Chunk = unknown> implements AsyncDispo
   }
 
   #openPlayer(id: string, more: LoadOptions): Promise<Loaded<Player>> {
-    return this.#open({ player: id }, this.#game.player, this.#stores.players, more)
+    return this.#open({ player: id }, this.#playerStates, this.#stores.players, more)
   }
 
   async #openChunk(id: string, more: LoadOptions): Promise<Loaded<Chunk>> {
@@ -244,20 +253,24 @@ export class GameServer<Player = unknown, Chunk = unknown> implements AsyncDispo
         `load the chunk ${id}`,
         "Such a server may vanish, and so runs no machines. Load the chunk on a server of another kind, such as 'game'",
       )
-    return this.#open({ world: id }, chunk, this.#stores.chunks!, more)
+    return this.#open({ world: id }, this.#chunkStates!, this.#stores.chunks!, more)
   }
 
   async #open<State>(
     scope: { readonly player: string } | { readonly world: string },
-    description: SaveDescription<State>,
+    states: DescribedStates<State>,
     stores: ArchivingSaveStores,
     more: LoadOptions,
   ): Promise<Loaded<State>> {
+    const { description, what } = states
+    const { defaults } = this.#game
     const id = 'player' in scope ? scope.player : scope.world
     const store = stores.of(id, { from: description.from?.(id) })
     await this.#access.awaitFirstLink({ timeoutMs: FIRST_LINK_MS, signal: more.signal })
     let state: State | undefined
-    const inventory = inventoryOf(description, () => state)
+    const inventory = inventoryOf(description, () => state, {
+      keepsCounts: hasDefault(defaults, 'keepsCounts'),
+    })
     let failedWrite: { readonly error: unknown } | undefined
     const write: SessionOptions<State>['write'] = (save, context) =>
       store.write(save, context).catch((error: unknown) => {
@@ -267,12 +280,18 @@ export class GameServer<Player = unknown, Chunk = unknown> implements AsyncDispo
     const opening = this.node.saves.open<State>(scope, {
       ...store,
       write: withJointSave(write, jointSaveOf(store.write)),
-      ...tuningOf('player' in scope ? 'player' : 'chunk', description),
+      ...tuningOf(what, description),
+      isDescribed: true,
+      endsIfRefused: hasDefault(defaults, 'endsRefusedStates') && !more.onSaveFailed,
+      refusesPlayed: what === 'chunk' && hasDefault(defaults, 'refusesLoadedChunks'),
+      acceptsRetired: what === 'chunk' && hasDefault(defaults, 'loadsRetiredChunks'),
       inventory,
-      snapshot: () => state!,
-      apply: (saved) => {
-        const data = saved === undefined ? asSaved(description.create(id, this.node)) : saved
-        state = stateOf(description, data, this.node)
+      snapshot: () => {
+        states.sample(state!)
+        return state!
+      },
+      apply: async (saved) => {
+        state = saved === undefined ? await states.create(id) : states.revive(saved)
       },
       ...more,
     })
@@ -283,20 +302,7 @@ export class GameServer<Player = unknown, Chunk = unknown> implements AsyncDispo
         cause,
       })
     })
+    onAbort(session.signal, () => states.warnOfClasses(state))
     return { state: state!, session, inventory }
   }
-}
-
-/**
- * Copies a new state as a save would. A game may put one starter kit into every state, and its players would then share their items.
- * @throws InvalidArgumentError
- */
-function asSaved(created: unknown): unknown {
-  const json: string | undefined = isThenable(created) ? undefined : strictJson(created)
-  if (json === undefined) throw new InvalidArgumentError('create() must return the state synchronously')
-  return JSON.parse(json)
-}
-
-function stateOf<State>(description: SaveDescription<State>, saved: unknown, node: MeshNode): State {
-  return description.revive ? description.revive(saved as never, node) : (saved as State)
 }

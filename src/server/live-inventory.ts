@@ -2,7 +2,9 @@
 
 import { InvalidArgumentError } from '../base/model/errors.js'
 import type { Container } from '../items/containers/container.js'
-import { forwardingItemReader, type ItemCounts, plainInventory } from '../items/saves/plain-inventory.js'
+import { IF_FIELD_IS_NEW } from '../items/saves/core/game-terms.js'
+import { forwardingItemNames } from '../items/saves/item-names.js'
+import { type ItemCounts, plainInventory } from '../items/saves/plain-inventory.js'
 import type { Amount } from '../items/storage/amounts.js'
 import type { SavedStack } from '../node/players/lent-saves.js'
 import type { Items, SaveDescription } from './description.js'
@@ -12,18 +14,28 @@ type AnyContainer = Container<Amount>
 export function inventoryOf<State>(
   description: SaveDescription<State>,
   stateOf: () => State | undefined,
+  { keepsCounts }: { readonly keepsCounts: boolean },
 ): AnyContainer | ReadonlyMap<string, AnyContainer> {
   const named = () => {
     const state = stateOf()
-    return state === undefined ? {} : description.inventories!(state)
+    return state === undefined ? {} : lookUp('inventories()', () => description.inventories!(state))
   }
+  const itemsOf = (name: string | undefined) =>
+    name === undefined
+      ? requireItems(
+          lookUp('inventory()', () => description.inventory!(stateOf()!)),
+          name,
+        )
+      : requireItems(named()[name], name)
   const containerOf = (name: string | undefined) =>
     liveContainer(
-      () => (name === undefined ? description.inventory!(stateOf()!) : named()[name]!),
+      () => itemsOf(name),
       (counts) => {
         const { spaceFor } = description
-        return plainInventory(counts, { spaceFor: spaceFor && ((item) => spaceFor(stateOf()!, item, name)) })
-          .inventory
+        return plainInventory(counts, {
+          keepsCounts,
+          spaceFor: spaceFor && ((item) => spaceFor(stateOf()!, item, name)),
+        }).inventory
       },
     )
   return description.inventories ? new LiveContainers(named, containerOf) : containerOf(undefined)
@@ -31,23 +43,45 @@ export function inventoryOf<State>(
 
 /** Lists the items of a saved state as its session would count them. */
 export function stacksOf<State>(description: SaveDescription<State>, state: State): SavedStack[] {
-  const inventory = inventoryOf(description, () => state)
+  const inventory = inventoryOf(description, () => state, { keepsCounts: true })
   const containers = inventory instanceof LiveContainers ? [...inventory] : [[undefined, inventory] as const]
   return containers.flatMap(([by, container]) =>
     [...(container as AnyContainer).contents()].map(({ amount, item }) => ({ item, amount, by })),
   )
 }
 
+/** A field that an older save lacks shows as undefined, or as a TypeError on the way to it. @throws InvalidArgumentError */
+function lookUp<Found>(callback: string, find: () => Found): Found {
+  let found: Found
+  try {
+    found = find()
+  } catch (cause) {
+    if ((cause as Error | undefined)?.name !== 'TypeError') throw cause
+    throw new InvalidArgumentError(`${callback} has failed with ${String(cause)}. ${IF_FIELD_IS_NEW}`, {
+      cause,
+    })
+  }
+  if (found === undefined || found === null)
+    throw new InvalidArgumentError(`${callback} has returned ${String(found)}. ${IF_FIELD_IS_NEW}`)
+  return found
+}
+
+/** @throws InvalidArgumentError */
+function requireItems(items: Items | undefined, name: string | undefined): Items {
+  if (typeof items === 'object' && items !== null && !Array.isArray(items)) return items
+  const subject = name === undefined ? 'an inventory' : `the inventory ${JSON.stringify(name)}`
+  const found = Array.isArray(items)
+    ? 'an array; for slots, return slotContainer(slots, mapping)'
+    : `${String(items)}. ${IF_FIELD_IS_NEW}`
+  throw new InvalidArgumentError(`${subject} must be a record of counts or a container, not ${found}`)
+}
+
 /** A container that stands for whatever `find` returns at the moment. */
 function liveContainer(find: () => Items, ofCounts: (counts: ItemCounts) => AnyContainer): AnyContainer {
-  const reader = forwardingItemReader()
+  const reader = forwardingItemNames()
   let last: { readonly items: Items; readonly container: AnyContainer } | undefined
   const present = () => {
     const items = find()
-    if (typeof items !== 'object' || items === null || Array.isArray(items))
-      throw new InvalidArgumentError(
-        `an inventory must be a record of counts or a container, not ${Array.isArray(items) ? 'an array' : String(items)}; for slots, write a container (docs/reference/inventories.md)`,
-      )
     if (items !== last?.items) {
       last = {
         items,

@@ -5,13 +5,27 @@ import { findSecrets, writeSecrets } from '../mesh/trust/key-files.js'
 import type { LedgerConfigOptions, MeshNodeOptions } from '../node/config/config.js'
 import { readOptionVariables, requireNames } from '../node/config/options-from-variables.js'
 import type { Variables } from '../node/config/variables.js'
-import { checkDescription, tuningOf } from './description.js'
+import { checkDefaults } from './defaults.js'
+import { checkDescription, SESSION_TUNING, tuningOf } from './description.js'
 import type { GameOptions } from './game-server.js'
 
 const LOCAL_NAME = 'local'
 const DEFAULT_SAVES = 'data/saves'
 const LOCAL_SECRET_NAME = 'mesh.key'
 const SECRET_BYTES = 32
+/** The options of `startServer` and of its descriptions that no variable sets. */
+const ONLY_IN_CODE = [
+  ...([
+    'control',
+    'defaults',
+    'keepEarlier',
+    'metricItems',
+    'reconcileAtStart',
+    'stopOnSignal',
+  ] satisfies (keyof ServerOptions)[]),
+  'identityComponent',
+  ...Object.keys(SESSION_TUNING),
+]
 
 /** The options of a node, as a game server takes them. */
 export interface NodeSettings extends Partial<Omit<MeshNodeOptions, 'ledger' | 'logger'>> {
@@ -21,7 +35,7 @@ export interface NodeSettings extends Partial<Omit<MeshNodeOptions, 'ledger' | '
   readonly logger?: Logger | false
 }
 
-/** The options of `startServer()`. A variable such as `SILO_MESH_KIND` replaces the option of that name. */
+/** The options of `startServer()`. A variable such as `SILO_MESH_KIND` replaces the option of that name, or causes a warning if it cannot. */
 export interface ServerOptions<Player = unknown, Chunk = unknown>
   extends GameOptions<Player, Chunk>,
     NodeSettings {
@@ -49,9 +63,10 @@ export function splitOptions<Player, Chunk, Rest extends Omit<NodeSettings, 'log
   options: GameOptions<Player, Chunk> & Rest,
 ) {
   checkDescription('player', options?.player)
-  const { chunk, keepEarlier, ledger = {}, player, reconcileAtStart, ...rest } = options
+  const { chunk, defaults, keepEarlier, ledger = {}, player, reconcileAtStart, ...rest } = options
+  checkDefaults(defaults)
   if (chunk !== undefined) checkDescription('chunk', chunk)
-  const game: GameOptions<Player, Chunk> = { player, chunk, keepEarlier, reconcileAtStart }
+  const game: GameOptions<Player, Chunk> = { defaults, player, chunk, keepEarlier, reconcileAtStart }
   const forBusyServers = {
     batchContainers: rest.batchContainers ?? true,
     beats: rest.beats ?? true,
@@ -103,7 +118,7 @@ export async function settle(
   const saves = savesVariable || (givenSaves ?? DEFAULT_SAVES)
   if (typeof saves !== 'string' || saves.trim() === '')
     throw new ConfigError('saves: the URL of a database, or a folder, expected; is a variable unset?')
-  const options = readOptionVariables(given, others)
+  const options = readOptionVariables(given, others, ONLY_IN_CODE)
   const hasPeers = Boolean(options.peers?.length || options.swarm || options.backend)
   if (!hasPeers && isDatabase(saves) && !options.found)
     throw new ConfigError(

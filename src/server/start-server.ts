@@ -69,7 +69,8 @@ export async function startServer<Player, Chunk = never>(
         onLeave: stopAndExit,
       }
       await serveAdmin(server.node, { ...admin, saves: server.saves })
-    }
+    } else if (context.variables.SILO_MESH_HTTP)
+      logger.warn({}, 'the variable SILO_MESH_HTTP has no effect, because the game passes control: false')
     serverAccess(server.node).retired.throwIfAborted()
     onAbort(interruption?.signal, () => void stopAndExit())
   } catch (error) {

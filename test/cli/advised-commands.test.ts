@@ -1,5 +1,6 @@
 import type { Command } from 'commander'
 import t from 'tap'
+import { withDataDir } from '../../src/base/model/advised-commands.js'
 import { createProgram } from '../../src/cli/program.js'
 import { processContext } from '../../src/terminal/context.js'
 import { sources } from '../layout/source.js'
@@ -9,6 +10,10 @@ const ADVICE = /(?:`|: |See |\\n {2}|^ {2}|` {2})silo-mesh ([a-z].*?)(?=\\?`|\\n
 const PLACEHOLDER = /\$\{.*?\}|<.*?>/g
 /** The title of a simulator's report, and the warning about an untested driver. */
 const NO_ADVICE = /^(simulation,|is tested with )/
+
+const COMMENT = /^ *(\/\*\*|\*|\/\/).*$/gm
+/** These need one of several options, which only their actions check. */
+const LACKS_SAVE = /^saves (accept|settle)(?!.* --(player|world|server|before-restore|restored-store|help))/
 
 const silent = { write: () => true }
 
@@ -21,6 +26,7 @@ function disarm(command: Command): void {
 
 /** Returns why the real parser refuses a line, if it does. */
 function refusalOf(line: string): string | undefined {
+  if (LACKS_SAVE.test(line)) return 'it names no save'
   const program = createProgram({ ...processContext(), stdout: silent, stderr: silent }, () => undefined)
   disarm(program)
   const words = line
@@ -37,21 +43,46 @@ function refusalOf(line: string): string | undefined {
     return undefined
   } catch (error) {
     const { code, message } = error as Error & { code: string }
-    // A text may name a command and leave all of its arguments to the reader.
-    const isNamedOnly = !words.includes('x') && /^commander\.missing/.test(code)
-    return isNamedOnly ? undefined : message
+    return words.includes('--help') && /^commander\.(missing|help)/.test(code) ? undefined : message
   }
 }
 
-t.test('the parser accepts every command line that a message advises', async (t) => {
-  const advised = sources().flatMap(({ text }) => Array.from(text.matchAll(ADVICE), ([, line]) => line!))
+t.test('every command that a message advises is whole, also with the data directory', async (t) => {
+  const advised = sources().flatMap(({ text }) =>
+    Array.from(text.replace(COMMENT, '').matchAll(ADVICE), ([, line]) => line!),
+  )
   // A rollback that is to be repeated gets all of its options from one expression.
-  const lines = new Set(advised.map((line) => line.replace(/^rollback \$\{.*/, 'rollback')))
+  const lines = new Set(
+    advised.map((line) =>
+      line.replace(/^rollback \$\{.*/, 'rollback').replace(/\$\{flagOfScope.*?\}/, '--player x'),
+    ),
+  )
   t.ok(lines.size > 60, `${lines.size} lines`)
-  for (const line of lines) if (!NO_ADVICE.test(line)) t.equal(refusalOf(line), undefined, line)
+  for (const line of [...lines].filter((each) => !NO_ADVICE.test(each))) {
+    const [, completed] = /`silo-mesh (.*)`/.exec(withDataDir(`\`silo-mesh ${line}\``, 'data/a'))!
+    t.equal(refusalOf(completed!), undefined, line)
+  }
+})
+
+t.test('advice gets the directory of the server on which it is to run', async (t) => {
+  for (const [text, expected = text] of [
+    ['Run `silo-mesh reclaim`.', "Run `silo-mesh reclaim -d 'my game'`."],
+    ['undo it: silo-mesh rollback --undo 7\n', "undo it: silo-mesh rollback --undo 7 -d 'my game'\n"],
+    ['`silo-mesh doctor` on another server', '`silo-mesh doctor -d <its directory>` on another server'],
+    ['`silo-mesh reclaim -d other`, `silo-mesh raft recover --help` and `silo-mesh dht`'],
+    ['this silo-mesh knows version 2\n'],
+  ])
+    t.equal(withDataDir(text!, 'my game'), expected)
 })
 
 t.test('the check refuses a missing command, flag or argument', async (t) => {
-  for (const line of ['retire', 'raft repair --help', 'doctor --all', 'duplicate resolve <id>'])
+  for (const line of [
+    'retire',
+    'raft repair --help',
+    'doctor --all',
+    'duplicate resolve <id>',
+    'members retire',
+    'saves accept -d a',
+  ])
     t.ok(refusalOf(line), line)
 })

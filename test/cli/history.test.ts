@@ -156,7 +156,7 @@ t.test('rollback: skips what a save can undo, or waits for the save', async (t) 
   t.match(await run(words), {
     exitCode: 75,
     stdout: /Skipped for now[\s\S]*-8 .*a save can still undo it[\s\S]*add --wait 1m.*saves settle --player/,
-    stderr: /To finish later: silo-mesh rollback --by steve --since \S+Z --until \S+Z\n/,
+    stderr: /To finish later: silo-mesh rollback --by steve --since \S+Z --until \S+Z -d \S+\n/,
   })
   node.storage('chest').deposit('diamond', 1, STEVE)
   t.match(await run([...words, '--into', 'mailbox']), { exitCode: 75, stderr: /--into waits/ })
@@ -206,7 +206,8 @@ t.test('rollback: says what to do if the only voter runs, but most servers do no
   await Promise.all([b.stop(), c.stop()])
   t.match(await run(['rollback', '--by', 'steve', '--since', '1h', '--yes', '--timeout-ms', '2000']), {
     exitCode: 75,
-    stderr: /needs answers from 2 servers, and has got 1[\s\S]*`silo-mesh members` does not show as alive/,
+    stderr:
+      /needs answers from 2 servers, and has got 1[\s\S]*`silo-mesh members -d \S+` does not show as alive/,
   })
 })
 

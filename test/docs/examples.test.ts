@@ -26,7 +26,9 @@ export type TypeChecked = [
   typeof import('../../docs/examples/disposable-server.js'),
   typeof import('../../docs/examples/embed.js'),
   typeof import('../../docs/examples/events.js'),
+  typeof import('../../docs/examples/existing-game.js'),
   typeof import('../../docs/examples/game-api.js'),
+  typeof import('../../docs/examples/game-update.js'),
   typeof import('../../docs/examples/game.js'),
   typeof import('../../docs/examples/items.js'),
   typeof import('../../docs/examples/joining.js'),
@@ -95,7 +97,12 @@ const EXPECTED: Readonly<Record<string, readonly RegExp[]>> = {
     /^lobby-1 notices minecraft:diamond_sword\{damage:5\} 1n$/m,
   ],
   'events.ts': [/^STORAGE_DEPOSIT on mine 5n minecraft:diamond now 5n$/m, /^sold for 42$/m],
+  'existing-game.ts': [
+    /^bag: \[ \{ id: 10, count: 150 \} \] bank: \[ \{ id: 10, count: 400 \} \]$/m,
+    /^guild: \[ \{ id: 10, count: 39 \} \]$/m,
+  ],
   'game-api.ts': [/^repeat \{"results":\[\{"amount":"64"\}\]\}$/m, /^stored 64n$/m],
+  'game-update.ts': [/^\{ xp: 0, pouch: \{\}, bag: \{ gold: 5 \} \}$/m],
   // test/docs/production.test.ts runs it as a network.
   'game.ts': [],
   'items.ts': [
@@ -129,6 +136,7 @@ const EXPECTED: Readonly<Record<string, readonly RegExp[]>> = {
     /^bought \{ 'minecraft:emerald': 35, 'minecraft:diamond': 1 \}$/m,
     /^refused: storage-lacks$/m,
     /^the hopper has fed 8n$/m,
+    /^transfers left: 0$/m,
     /^kicked: .*player:steve/m,
     /^the vault of alex has 96n$/m,
     /^after the wipe: undefined 0n$/m,
@@ -237,16 +245,16 @@ async function runHere(file: string): Promise<string> {
   }
 }
 
-/** The first one that users see, another that writes to ./data, and one that is a test of its own. */
-const ALONE = ['quickstart.ts', 'deals.ts', 'testing.ts']
+/** The first one that users see, others that write to ./data, and one that is a test of its own. */
+const ALONE = ['quickstart.ts', 'deals.ts', 'existing-game.ts', 'testing.ts']
 
 t.test('the examples do what they say', async (t) => {
   const names = readdirSync(EXAMPLES).sort()
   t.same(names, Object.keys(EXPECTED), 'every example has its expectations')
-  const directory = t.testdir()
+  const directory = t.testdir(Object.fromEntries(ALONE.map((name) => [name, {}])))
   for (const name of names.filter((each) => each !== 'game.ts')) {
     const file = join(ROOT, 'dist/docs/examples', name.replace(/ts$/, 'js'))
-    const output = await (ALONE.includes(name) ? runAlone(file, directory) : runHere(file))
+    const output = await (ALONE.includes(name) ? runAlone(file, join(directory, name)) : runHere(file))
     t.pass(`${name} ends well`)
     let from = 0
     for (const pattern of EXPECTED[name]!) {
@@ -255,6 +263,12 @@ t.test('the examples do what they say', async (t) => {
       from += found!.index + found![0].length
     }
   }
+})
+
+t.test('every example of startServer has the better defaults', async (t) => {
+  for (const name of readdirSync(EXAMPLES))
+    for (const [, next] of readFileSync(join(EXAMPLES, name), 'utf8').matchAll(/startServer\(.*\n(.*)/g))
+      t.equal(next!.trim(), "defaults: '0.8',", name)
 })
 
 t.test("the README's example says the same when it is run again", async (t) => {

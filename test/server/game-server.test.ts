@@ -271,8 +271,8 @@ t.test('a new state that a save could not hold is refused', async (t) => {
   const states: Record<string, [unknown, RegExp]> = {
     map: [{ quests: new Map() }, /"quests" is a Map/],
     bigint: [{ coins: 1n }, /"coins" is a bigint/],
-    promise: [Promise.resolve({}), /create\(\) must return the state synchronously/],
-    nothing: [undefined, /create\(\) must return the state synchronously/],
+    promise: [Promise.resolve(), /create\(\) must return the state/],
+    nothing: [undefined, /create\(\) must return the state/],
   }
   const server = await mesh.startServer('hub', {
     player: { create: (id) => states[id]![0], inventory: () => ({}) },

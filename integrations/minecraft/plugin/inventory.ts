@@ -1,5 +1,5 @@
 import type { Item } from 'prismarine-item'
-import type { Container, PreparedItem } from 'silo-mesh'
+import { type Container, type PreparedItem, slotContainer } from 'silo-mesh'
 import type { Slots } from './squid.js'
 import type { Stacks } from './stacks.js'
 
@@ -36,30 +36,16 @@ export class Inventory implements Container {
   }
 
   spaceFor(item: PreparedItem): number {
-    return this.openings(item).reduce((sum, { free }) => sum + free, 0)
+    return this.within(this.insertable(), (slots) => slots.spaceFor(item))
   }
 
   insert(item: PreparedItem, most: number): number {
-    let left = most
-    for (const { slot, held, free } of this.openings(item)) {
-      const added = Math.min(left, free)
-      if (added > 0) this.set(slot, item, held + added)
-      left -= added
-    }
-    return most - left
+    return this.within(this.insertable(), (slots) => slots.insert(item, most))
   }
 
-  extract(wanted: PreparedItem, most: number): number {
-    let left = most
-    const isClicked = ({ slot }: { slot: number }) => Number(slot === this.clickedSlot)
-    for (const { slot, item, amount } of this.contents().sort(
-      (one, other) => isClicked(other) - isClicked(one),
-    )) {
-      const removed = item.key === wanted.key ? Math.min(left, amount) : 0
-      if (removed > 0) this.set(slot, item, amount - removed)
-      left -= removed
-    }
-    return most - left
+  extract(item: PreparedItem, most: number): number {
+    const order = new Set([this.clickedSlot ?? 0, ...this.game.slots.keys()])
+    return this.within([...order], (slots) => slots.extract(item, most))
   }
 
   snapshot(): SavedInventory {
@@ -86,17 +72,26 @@ export class Inventory implements Container {
     this.game.updateSlot(slot, count > 0 ? (this.stacks.stackOf(item, count) ?? null) : null)
   }
 
-  /** The slots that can take the item, partial stacks first. */
-  private openings(item: PreparedItem): { slot: number; held: number; free: number }[] {
-    const stackSize = this.stacks.stackOf(item, 1)?.stackSize ?? 0
-    const openings = []
-    for (let slot = this.range.first; slot <= this.range.last; slot++) {
-      const stack = this.game.slots[slot]
-      const held = stack?.count ?? 0
-      if (held < stackSize && (!stack || this.stacks.itemOf(stack).key === item.key))
-        openings.push({ slot, held, free: stackSize - held })
-    }
-    return openings.sort((left, right) => right.held - left.held)
+  private insertable(): number[] {
+    const { first, last } = this.range
+    return Array.from({ length: last - first + 1 }, (_, offset) => first + offset)
+  }
+
+  /** Works on a copy of these slots, because the game tells its client only of changes through `updateSlot`. */
+  private within(numbers: readonly number[], use: (slots: Required<Container>) => number): number {
+    const { game, stacks } = this
+    const copy = numbers.map((slot) => game.slots[slot])
+    const result = use(
+      slotContainer<Item>(copy, {
+        size: copy.length,
+        read: (stack) => ({ item: stacks.itemOf(stack), amount: stack.count }),
+        make: (item, count) => stacks.stackOf(item, count),
+        stackSize: (stack) => stack.stackSize,
+      }),
+    )
+    for (const [at, slot] of numbers.entries())
+      if (copy[at] !== game.slots[slot]) game.updateSlot(slot, copy[at] ?? null)
+    return result
   }
 }
 

@@ -1,5 +1,11 @@
 import { setTimeout as sleep } from 'node:timers/promises'
-import { type AttachedContainer, type Position, SaveGroupEndedError, type SiloMeshError } from 'silo-mesh'
+import {
+  type AttachedContainer,
+  type Position,
+  SaveGroupEndedError,
+  SaveStateRefusedError,
+  type SiloMeshError,
+} from 'silo-mesh'
 import type { LoadedChunk } from 'silo-mesh/server'
 import { Belongings } from './belongings.js'
 import type { Holder } from './hands.js'
@@ -41,7 +47,8 @@ export class WorldMachines {
   /** The world's session ends with that of a player who is taken over in the middle of a deal with a machine. */
   private async ended(reason: Error): Promise<void> {
     this.loaded = undefined
-    while (reason instanceof SaveGroupEndedError && !this.loaded)
+    const mayReload = reason instanceof SaveGroupEndedError || reason instanceof SaveStateRefusedError
+    while (mayReload && !this.loaded)
       await this.load().catch((error: SiloMeshError) => {
         if (!error.retryable || error.code === 'NOT_RUNNING') throw error
         return sleep(RELOAD_PAUSE_MS)

@@ -1,4 +1,5 @@
 import { toJsonValue } from '../util/json-safe.js'
+import { flagOfScope } from './advised-commands.js'
 import type { LockedItems } from './shortfall.js'
 
 /** Every error that silo-mesh throws on purpose. There is one class per meaning, with a stable `code`. */
@@ -474,7 +475,7 @@ export class DhtAddressError extends SiloMeshError {
   readonly retryable = false
   constructor(address: string) {
     super(
-      `${address}: the service there is not a DHT node. Give the address that \`silo-mesh dht\` prints; the protocol is UDP`,
+      `${address}: the service there is not a DHT node. Give the address that \`silo-mesh dht --host <address>\` prints; the protocol is UDP`,
     )
   }
 }
@@ -622,7 +623,7 @@ export type JoinRefusal =
   | 'unreachable'
   | 'other-mesh'
 
-const ASK_AGAIN = 'Get a new one with `silo-mesh invite`'
+const ASK_AGAIN = 'Get a new one with `silo-mesh invite` on a server of the mesh'
 
 export const JOIN_REFUSALS: Readonly<Record<JoinRefusal, string>> = {
   unknown: `the mesh does not know this token: it was altered, or a server was removed since. ${ASK_AGAIN}`,
@@ -630,7 +631,7 @@ export const JOIN_REFUSALS: Readonly<Record<JoinRefusal, string>> = {
   expired: `this token has expired. ${ASK_AGAIN}`,
   revoked: `this token was revoked. ${ASK_AGAIN}`,
   'name-in-use':
-    'the name belongs to a server with another key. Take another name. If this server has lost its disk, run `silo-mesh release` with its name on another server, and repeat',
+    'the name belongs to a server with another key. Take another name. If this server has lost its disk, run `silo-mesh release <its name>` on another server, and repeat',
   'no-quorum': 'no majority of the Raft group answers. Repeat later with the same token and directory',
   busy: 'the mesh is busy with other tokens, or with a rotation. Repeat with the same token and directory',
   unreachable: 'no server that the token names answers. Check the network, and repeat',
@@ -779,7 +780,11 @@ export class SaveInUseError extends SiloMeshError {
   readonly serverId: string
 
   constructor(scope: string, serverId: string) {
-    super(`${scope} is online on server ${serverId}; make the change there, or try again after the logout`)
+    super(
+      String(scope).startsWith('world:')
+        ? `${scope} is loaded on server ${serverId}; unload it there first, or give the worlds of different servers different names`
+        : `${scope} is online on server ${serverId}; make the change there, or try again after the logout`,
+    )
     this.serverId = serverId
   }
 }
@@ -850,6 +855,17 @@ export class SaveGroupEndedError extends SiloMeshError {
     )
     this.reason = reason
     this.scope = scope
+  }
+}
+
+/** Under `defaults`, a session has ended because its state could not be saved for ten seconds. The next load gets the last good save. */
+export class SaveStateRefusedError extends SiloMeshError {
+  readonly code = 'SAVE_STATE_REFUSED'
+  readonly retryable = false
+
+  constructor(scope: string, cause: unknown) {
+    const why = cause instanceof SiloMeshError ? cause.message : `its state cannot be saved: ${String(cause)}`
+    super(`the session of ${scope} has ended without its latest changes, because ${why}`, { cause })
   }
 }
 
@@ -929,7 +945,7 @@ export class SaveOwnerRetiredError extends SiloMeshError {
 
   constructor(save: { readonly scope: string; readonly serverId: string; readonly mark: string }) {
     super(
-      `the save of ${save.scope} cannot be reconciled, because server ${save.serverId} is retired; open it with { accept: error.mark } to load it as it is, or run \`silo-mesh saves accept\``,
+      `the save of ${save.scope} cannot be reconciled, because server ${save.serverId} is retired; open it with { accept: error.mark } to load it as it is, or run \`silo-mesh saves accept --server ${save.serverId}\``,
     )
     this.serverId = save.serverId
     this.mark = save.mark
@@ -950,7 +966,7 @@ export class SaveUnverifiableError extends SiloMeshError {
     detail: string,
   ) {
     super(
-      `server ${save.serverId} cannot reconcile the save of ${save.scope} (${detail}); open it with { accept: error.mark } to load it as it is, or run \`silo-mesh saves accept\``,
+      `server ${save.serverId} cannot reconcile the save of ${save.scope} (${detail}); open it with { accept: error.mark } to load it as it is, or run \`silo-mesh saves accept ${flagOfScope(save.scope)}\``,
     )
     this.serverId = save.serverId
     this.mark = save.mark

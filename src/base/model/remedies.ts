@@ -4,11 +4,11 @@ export const TAKE_OVER_REMEDY =
 
 /** A take-over cannot bring discarded checkpoints back, so this remedy also says how to avoid losing them. */
 export const LOST_CHECKPOINTS_REMEDY =
-  'This server has discarded the checkpoints of its earlier runs, because its data directory was copied. To keep them, create a file named `moved` in the directory or set `onlyCopy` (`only_copy` in config.json) before its first start in a new place. `silo-mesh reclaim` unlocks the items, but not the checkpoints; `silo-mesh saves accept` lets a save load as it is'
+  'This server has discarded the checkpoints of its earlier runs, because its data directory was copied. To keep them, create a file named `moved` in the directory or set `onlyCopy` (`only_copy` in config.json) before its first start in a new place. `silo-mesh reclaim` unlocks the items, but not the checkpoints; `silo-mesh saves accept --player <id>` lets a save load as it is'
 
 /** Every step by which a server works again after it was moved, and has started as a copy. */
 export const startedAsCopyRemedy = (serverId: string): string =>
   'If the original is gone for good: (1) `silo-mesh reclaim` unlocks its items. ' +
-  '(2) If `silo-mesh raft peers` shows no leader although all other servers run, `silo-mesh raft recover --accept-data-loss` on one stopped server restores the Raft group; choose the one with the highest applied index. ' +
+  '(2) If `silo-mesh raft peers` shows no leader although all other servers run, stop this one, and `silo-mesh raft recover --accept-data-loss` restores the Raft group; if another server has a higher applied index, do that there instead. ' +
   `(3) \`silo-mesh saves accept --yes --server ${serverId}\` lets the saves that this server now refuses load as they are. ` +
   'To be asked before this happens again, set `confirmMoves` (`confirm_moves` in config.json); in a container, set `onlyCopy` (`only_copy` in config.json)'

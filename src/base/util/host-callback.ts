@@ -20,10 +20,10 @@ export function callHost<Args extends readonly unknown[], Result>(
 }
 
 /** A logger that never throws and never rejects, whatever the host's logger does: what it cannot write is lost. */
-export function guardLogger(logger: Logger): Logger {
+export function guardLogger(logger: Logger, reword = (message: string) => message): Logger {
   const guard = (level: keyof Logger) => (fields: object, message: string) => {
     callHost(
-      (given: object, text: string) => logger[level](given, text),
+      (given: object, text: string) => logger[level](given, reword(text)),
       [fields, message],
       () => undefined,
     )

@@ -3,19 +3,41 @@ import { InvalidArgumentError } from '../model/errors.js'
 /** Ends the search in a value that contains itself. */
 const MAX_PLAIN_DEPTH = 32
 
+/** What the error advises. */
+interface Hints {
+  /** A sentence that follows the report of a NaN. */
+  readonly ofNaN?: string
+  /** The game's function that loads a state. */
+  readonly rebuilder?: string
+}
+
 /**
  * Serialises a game's state, and refuses the values that `JSON.stringify` would change without a word. A Map, for
  * example, would be saved as `{}`, and its player would log in with nothing.
  * @throws InvalidArgumentError
  */
-export function strictJson(value: unknown): string {
+export function strictJson(value: unknown, { ofNaN, rebuilder }: Hints = {}): string {
   // A replacer makes the serialiser several times slower.
   if (isPlain(value, MAX_PLAIN_DEPTH)) return JSON.stringify(value)
+  /** The objects from the root down to the present one. */
+  const path: { readonly key: string; readonly value: unknown }[] = []
   return JSON.stringify(value, function (this: Record<string, unknown>, key: string, converted: unknown) {
     // A Buffer has already been through its `toJSON`, so it is only recognisable in its holder.
-    const problem = problemOf(this[key] instanceof Uint8Array ? this[key] : converted)
-    if (problem === undefined) return converted
-    throw new InvalidArgumentError(`the state cannot be saved as JSON: ${JSON.stringify(key)} is ${problem}`)
+    const problem = problemOf(this[key] instanceof Uint8Array ? this[key] : converted, rebuilder)
+    while (path.length > 0 && path.at(-1)!.value !== this) path.pop()
+    if (problem === undefined) {
+      if (typeof converted === 'object') path.push({ key, value: converted })
+      return converted
+    }
+    const holder = path
+      .slice(1)
+      .map((step) => step.key)
+      .join('.')
+    const place = holder === '' ? '' : `in ${JSON.stringify(holder)}, `
+    const hint = ofNaN && Number.isNaN(converted) ? `. ${ofNaN}` : ''
+    throw new InvalidArgumentError(
+      `the state cannot be saved as JSON: ${place}${JSON.stringify(key)} is ${problem}${hint}`,
+    )
   })
 }
 
@@ -29,12 +51,12 @@ function isPlain(value: unknown, depthLeft: number): boolean {
   return true
 }
 
-function problemOf(value: unknown): string | undefined {
+function problemOf(value: unknown, rebuilder = 'the function that loads it'): string | undefined {
   if (typeof value === 'bigint') return 'a bigint; convert it with Number() or String()'
   if (typeof value === 'number' && !Number.isFinite(value)) return String(value)
   if (typeof value !== 'object' || value === null) return undefined
   if (ArrayBuffer.isView(value) || value instanceof ArrayBuffer) return 'binary data; save it as base64'
   if (!Array.isArray(value) && Symbol.iterator in value)
-    return 'a Map, a Set or another iterable; save [...it], and rebuild it in apply()'
+    return `a Map, a Set or another iterable; save [...it], and rebuild it in ${rebuilder}`
   return undefined
 }

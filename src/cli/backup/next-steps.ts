@@ -1,6 +1,6 @@
+import { shellWord } from '../../base/util/shell-word.js'
 import { plain } from '../../terminal/visible.js'
 import { CONFIG_NAME } from '../config-file.js'
-import { shellWord } from '../shell-word.js'
 import { placesOf, type SavesOfBackup } from './manifest.js'
 import type { Restored, RestoreOptions } from './restore.js'
 import { setSearchPath } from './saves/postgres-search-path.js'

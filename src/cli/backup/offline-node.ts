@@ -30,27 +30,40 @@ const WITH_ABSENT_BACKEND: Partial<MeshNodeOptions> = {
 export async function startOffline(
   environment: Environment,
   dataDir: string,
-  { cluster_id: clusterId, server_id: serverId }: Identity,
+  identity: Identity,
   options: Partial<MeshNodeOptions> = {},
 ): Promise<MeshNode> {
+  await writeTextFile(environment.disk, { directory: dataDir, name: MOVED_FILE }, '\n')
+  const offline = await offlineOptions(environment, dataDir, identity)
+  const machineMemory = { read: () => undefined, write: () => undefined, forget: () => undefined }
+  return MeshNode.start({
+    ...offline,
+    environment: forRestore({ ...offline.environment, machineMemory }),
+    ...options,
+  })
+}
+
+/** The options of a node that can reach nobody. */
+export async function offlineOptions(
+  environment: Environment,
+  dataDir: string,
+  { cluster_id: clusterId, server_id: serverId }: Identity,
+): Promise<MeshNodeOptions & { readonly environment: Environment }> {
   const { disk, network, random } = environment
-  await writeTextFile(disk, { directory: dataDir, name: MOVED_FILE }, '\n')
   // The node may write this file again, and must then find its first secret unchanged.
   const rotated = await findSecrets(disk, `${dataDir}/${ROTATED_NAME}`)
   const dial = () => Promise.reject(new DialError('this node is offline'))
-  return MeshNode.start({
+  return {
     clusterId,
     serverId,
     dataDir,
     secret: rotated?.first ?? random.bytes(32),
     runTransfers: false,
-    environment: forRestore({
+    environment: {
       ...environment,
       network: { listen: (given) => network.listen(given), keyPair: (seed) => network.keyPair(seed), dial },
-      machineMemory: { read: () => undefined, write: () => undefined, forget: () => undefined },
-    }),
-    ...options,
-  })
+    },
+  }
 }
 
 /** Replays a backup in a temporary copy, which is the only real proof that it can be restored. @throws as `MeshNode.start` */

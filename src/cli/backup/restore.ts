@@ -29,7 +29,7 @@ const UNFINISHED_NOTE =
   'Do not remove this file alone, which could double items. Empty the directory, and repeat the restore.\n'
 
 export const WITHOUT_GROUP =
-  'Restore it without --whole-mesh, start it, and run `silo-mesh reclaim` and `silo-mesh members retire`'
+  'Restore it without --whole-mesh, start it, and run `silo-mesh reclaim` and `silo-mesh members retire <server>`'
 
 export const SAVES_NEED_ONE_MOMENT =
   '--saves goes with one backup and with --whole-mesh or --rehearsal, but not with --keep or --server, because the saves match only the mesh of their own backup'

@@ -1,6 +1,7 @@
 import type { Command } from 'commander'
 import { NoNodeError } from '../../admin/errors.js'
 import type { Given } from '../../admin/routes.js'
+import { withDataDirOf } from '../../base/model/advised-commands.js'
 import { OverloadedError } from '../../base/model/errors.js'
 import { describeSpan } from '../../base/util/span.js'
 import { isoTime } from '../../base/util/time-text.js'
@@ -43,7 +44,9 @@ async function doctor(context: CommandContext, options: CommonOptions): Promise<
   const paint = painter(stdout, variables)
   stdout.write(`${describeVerdict(health, paint)}\n`)
   for (const finding of health.findings) {
-    const { check, message, remedy, severity } = finding
+    const { check, found_on: servers = [], message, severity } = finding
+    const isElsewhere = servers.length > 0 && !servers.includes(health.server_id!)
+    const remedy = isElsewhere ? withDataDirOf(finding.remedy, servers[0]!) : finding.remedy
     stdout.write(
       `\n${paint(severity, TONES[severity])} (${check})${placeOf(finding, health)}: ${message}\n  ${remedy}\n`,
     )

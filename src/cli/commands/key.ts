@@ -7,7 +7,7 @@ import { addClientOptions, addTimeout, ask, type CommonOptions, type TimedOption
 
 const ROTATING = `
 No link closes. From then on the former secret lets no new server in. A member that is away gets the new one when it
-returns. Each server keeps it in ${ROTATED_NAME}. If the key of a server was stolen too, use \`silo-mesh members remove\`.`
+returns. Each server keeps it in ${ROTATED_NAME}. If the key of a server was stolen too, use \`silo-mesh members remove <server>\`.`
 
 export function addKey(program: Command, context: CommandContext): void {
   const key = program.command('key').description('Manage the mesh secret')

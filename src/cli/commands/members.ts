@@ -137,8 +137,8 @@ async function riskToWorlds(
   const names = plain(lost.map(({ world }) => world).join(', '))
   const loss = lost.every(({ hosts }) => hosts.every(isRetired))
     ? `no other server hosts ${names}, so this retirement would lose the items there`
-    : `no other lasting server hosts ${names}, so the items there would be lost with this retirement or with the remaining hosts. Run \`silo-mesh world add\` on a lasting server while one of those runs`
-  return `${loss}. Keep the data directories of the former hosts. One that starts again writes those items into a file for \`silo-mesh storage import\`.${outdated ? ` Besides, ${outdated}` : ''}`
+    : `no other lasting server hosts ${names}, so the items there would be lost with this retirement or with the remaining hosts. Run \`silo-mesh world add <world>\` on a lasting server while one of those runs`
+  return `${loss}. Keep the data directories of the former hosts. One that starts again writes those items into a file for \`silo-mesh storage import <file>\`.${outdated ? ` Besides, ${outdated}` : ''}`
 }
 
 function riskOfOutdatedHosts(

@@ -57,7 +57,7 @@ export function addPlayerCommands(saves: Command, context: CommandContext): void
     .action((options: RestoreCommandOptions) => restorePlayer(context, options))
   for (const { description, direction, flag } of MOVES)
     subcommand(direction, description)
-      .argument('<item>', 'an item as `silo-mesh saves show` or `storage show` prints it')
+      .argument('<item>', 'an item as `saves show` or `storage show` prints it')
       .argument('<amount>', "a whole number, money like 12.50, or 'all'")
       .requiredOption(`--${flag} <storage>`, 'the storage')
       .option('--world <world>', 'the world whose partition holds the storage')
@@ -70,5 +70,7 @@ export function addPlayerCommands(saves: Command, context: CommandContext): void
 function saveOrMoment(text: string): string | Moment {
   const chosen = SAVE_ID.test(text) ? text : parseMoment(text)
   if (chosen) return chosen
-  throw new CommanderArgumentError('an id from `silo-mesh saves show`, or a time like 18:00 or 2h expected.')
+  throw new CommanderArgumentError(
+    'an id from `silo-mesh saves show --player <id>`, or a time like 18:00 or 2h expected.',
+  )
 }

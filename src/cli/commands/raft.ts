@@ -1,9 +1,10 @@
 import type { Command } from 'commander'
 import { toWire } from '../../admin/wire.js'
+import { shellWord } from '../../base/util/shell-word.js'
 import { isoTime } from '../../base/util/time-text.js'
 import type { CommandContext } from '../../terminal/context.js'
 import { painter, printJson, printTable } from '../../terminal/output.js'
-import { findDataDir } from '../data-directory.js'
+import { findDataDir, isEmbedded } from '../data-directory.js'
 import { UsageError } from '../errors.js'
 import { loadSettings } from '../settings.js'
 import {
@@ -68,9 +69,7 @@ async function showPeers(context: CommandContext, options: CommonOptions): Promi
     return
   }
   if (view === null || view.group_id === '') {
-    stderr.write(
-      'this server is in no Raft group yet: the founder (`silo-mesh init`) takes it in once they are linked\n',
-    )
+    stderr.write('this server is in no Raft group yet: the founder takes it in once they are linked\n')
     return
   }
   const paint = painter(stdout, variables)
@@ -133,19 +132,24 @@ async function handOver(context: CommandContext, server: string, options: TimedO
 
 async function recoverGroup(context: CommandContext, options: RecoverOptions): Promise<void> {
   const dataDir = await findDataDir(options.dataDir, context)
-  const { config } = await loadSettings(context, dataDir)
+  const config = (await isEmbedded(context.environment.disk, dataDir))
+    ? undefined
+    : (await loadSettings(context, dataDir)).config
   if (!options.acceptDataLoss)
     throw new UsageError(`${LOSS}\nNothing has been done. To go on: add --accept-data-loss`)
   context.stderr.write(`${LOSS}\n`)
   const { recoverAlone } = await import('../recover-alone.js')
-  const { view, others } = await recoverAlone(context, dataDir, config)
+  const { others, serverId, view } = await recoverAlone(context, dataDir, config)
   if (options.json) printJson(context.stdout, toWire(view))
   else {
     context.stdout.write(
-      `Recovered: ${config.server_id} is the only voter, epoch ${view.epoch}, applied ${view.appliedIndex}.` +
+      `Recovered: ${serverId} is the only voter, epoch ${view.epoch}, applied ${view.appliedIndex}.` +
         ` Given up as voters: ${others.join(', ') || 'none'}.\n` +
-        `Next:\n  silo-mesh up --data-dir ${dataDir}        run it; servers that join or return become voters again\n` +
-        `  silo-mesh anchor list --data-dir ${dataDir}      list the anchors, and create again those that are missing\n`,
+        (config
+          ? `Next:\n  silo-mesh up --data-dir ${shellWord(dataDir)}        run it`
+          : 'Next:\n  start the game') +
+        '; servers that join or return become voters again\n' +
+        `  silo-mesh anchor list --data-dir ${shellWord(dataDir)}      list the anchors, and create again those that are missing\n`,
     )
   }
 }

@@ -73,7 +73,7 @@ async function renameItem(
   )
   if (!done.found)
     context.stderr.write(
-      `this server sees no such item: is ${done.from} spelled correctly? \`silo-mesh storage end-rename\` undoes the rename\n`,
+      `this server sees no such item: is ${done.from} spelled correctly? \`silo-mesh storage end-rename ${done.from}\` undoes the rename\n`,
     )
 }
 

@@ -5,6 +5,7 @@ import { prepareItem } from '../../base/model/items/item-key.js'
 import { idOfKey, RenamedIds } from '../../base/model/items/item-names.js'
 import { checkStorageId, checkWorldId } from '../../base/model/names.js'
 import { contentHash } from '../../base/util/content-hash.js'
+import { shellWord } from '../../base/util/shell-word.js'
 import { closestName } from '../../base/util/similar.js'
 import { MAX_IMPORTED_AT_ONCE } from '../../node/imports.js'
 import { CellReader } from './cell-reader.js'
@@ -176,7 +177,7 @@ function rowChecker(
       const meant = closestName(world, server.worlds)
       const remedy = meant ? `write ${JSON.stringify(meant)} if you mean that one, or see` : 'see'
       throw new InvalidArgumentError(
-        `this server does not host the world ${JSON.stringify(world)}: ${remedy} \`silo-mesh world add\``,
+        `this server does not host the world ${JSON.stringify(world)}: ${remedy} \`silo-mesh world add ${shellWord(world)}\``,
       )
     }
     const { scale, text } = checked.get(raw.item) ?? checkItem(raw.item)

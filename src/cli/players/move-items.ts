@@ -1,3 +1,4 @@
+import { shellWord } from '../../base/util/shell-word.js'
 import type { CommandContext } from '../../terminal/context.js'
 import { printJson } from '../../terminal/output.js'
 import { plain } from '../../terminal/visible.js'
@@ -41,7 +42,7 @@ export async function moveItems(
     : 'the player has no more'
   if (options.json) printJson(context.stdout, done)
   if (done.amount === '0' && amount !== '0') {
-    const lacking = `${plain(player)} has no ${plain(item)}. Give the item exactly as \`silo-mesh saves show\` prints it`
+    const lacking = `${plain(player)} has no ${plain(item)}. Give the item exactly as \`silo-mesh saves show --player ${plain(shellWord(player))}\` prints it`
     throw new RefusedError(done.shortfall ? `nothing has moved (${why})` : lacking)
   }
   const what = `${display.amount(item, done.amount)} ${display.item(item)}`

@@ -1,4 +1,5 @@
 import type { Given } from '../../admin/routes.js'
+import { shellWord } from '../../base/util/shell-word.js'
 import { isoTime } from '../../base/util/time-text.js'
 import type { CommandContext } from '../../terminal/context.js'
 import { printJson, printTable } from '../../terminal/output.js'
@@ -8,7 +9,6 @@ import { confirm } from '../confirm.js'
 import { RefusedError } from '../errors.js'
 import { displayOf, type ItemDisplay, placeName } from '../item-display.js'
 import { describeReadings, type Moment } from '../moment.js'
-import { shellWord } from '../shell-word.js'
 import { nameOf, type PlayerOptions, READING_MS, reasonOf } from './show-player.js'
 
 export interface RestoreCommandOptions extends PlayerOptions {

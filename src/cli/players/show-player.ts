@@ -82,7 +82,7 @@ function statusOf({ server_id: server, status }: Page): string {
     online: `is online on ${server}; this is the stored save`,
     unreconciled: `has not been reconciled since a session on ${server} ended without a last save`,
     unconfirmed: `has an open save on ${server}, of which this server cannot tell whether it still runs`,
-    damaged: 'has a damaged save, which `silo-mesh saves restore` replaces with an earlier one',
+    damaged: 'has a damaged save, which `saves restore` replaces with an earlier one',
   }[status]
 }
 

@@ -5,6 +5,7 @@ import { strictJson } from '../../base/util/strict-json.js'
 import type { OpenedStore } from '../../items/saves/core/store-uses.js'
 import { type JointSave, withJointSave } from '../../items/saves/groups/joint-store.js'
 import type { SaveArchive } from '../../items/saves/save-archive.js'
+import { collectingEarlier } from '../../items/saves/save-archive.js'
 import type {
   NewSave,
   SaveCallContext,
@@ -147,11 +148,11 @@ export function saveStores(kind: StoreKind): ArchivingSaveStores {
       for await (const listed of present('readAll', options, true))
         yield { id: listed.id, ...(listed.isIdLost && { isIdLost: true }), save: unlessDamaged(listed) }
     },
-    async earlier(id, options = {}) {
+    earlier: collectingEarlier((id, options = {}) => {
       checkId(id)
       requireKnownOptions('earlier', options, { signal: true })
       return earlier.read(id, signalOf(options))
-    },
+    }),
     async keepBeforeRestore(id, { mark, state, timeMs }) {
       checkId(id)
       return earlier.keepBeforeRestore(id, { json: strictJson(state), mark, state }, timeMs)

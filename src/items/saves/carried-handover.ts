@@ -44,6 +44,6 @@ export async function handOverCarried(
 export function alertOfDropped({ alert }: SaveParts, { checkpoint, owner }: SaveMark, detail: string): void {
   alert(
     { scope: checkpoint.scope, serverId: owner },
-    `server ${owner} cannot reconcile the save of ${checkpoint.scope} (${detail}). The save stays as it is, so moves that followed it on that server may be doubled or lost`,
+    `server ${owner} cannot reconcile the save of ${checkpoint.scope} (${detail}). The save stays as it is, so moves that followed it on that server may be doubled or lost: what went from it into storages counts twice, and what it took from them is gone`,
   )
 }

@@ -1,6 +1,7 @@
 import { SaveCallbackError, SaveDamagedError } from '../../base/model/errors.js'
 import type { Scheduler } from '../../base/ports/environment.js'
 import { armLimit } from '../../base/util/deadline.js'
+import { termsOf } from './core/game-terms.js'
 import type { SaveMark } from './core/save-mark.js'
 import type { OpenedStore } from './core/store-uses.js'
 import type { CheckedSaveOptions, LoginReadContext, SaveCallContext, StoredSave } from './save-options.js'
@@ -47,7 +48,7 @@ export class GameCallbacks {
         return await options.read({ ...context, ...more })
       } catch (cause) {
         if (cause instanceof SaveDamagedError) throw cause
-        const detail = `read() failed with ${String(cause)}`
+        const detail = `${termsOf(options).read} failed with ${String(cause)}`
         if (cause instanceof SyntaxError) throw new SaveDamagedError(scope, detail, { cause })
         throw new SaveCallbackError(`the save of ${scope} is out of reach: ${detail}; try again`, { cause })
       }
@@ -99,9 +100,9 @@ export class GameCallbacks {
     })
   }
 
-  private tooSlow(name: string): SaveCallbackError {
+  private tooSlow(name: 'apply' | 'correct' | 'read' | 'write'): SaveCallbackError {
     return new SaveCallbackError(
-      `${name}() of ${this.scope} did not finish within ${this.options.callbackTimeoutMs} ms; try again, or raise callbackTimeoutMs`,
+      `${termsOf(this.options)[name]} of ${this.scope} did not finish within ${this.options.callbackTimeoutMs} ms; try again, or raise callbackTimeoutMs`,
     )
   }
 }

@@ -53,7 +53,8 @@ function answerToWire(answer: HandoverAnswer): WireValue[] {
   const status = STATUSES.indexOf(answer.status)
   if (answer.status !== 'done') {
     const detail = answer.detail.slice(0, MAX_DETAIL_LENGTH).replace(/\p{Surrogate}/gu, '?')
-    return answer.status === 'unverifiable' && answer.isOutdated ? [status, detail, true] : [status, detail]
+    const isFlagged = answer.status === 'unverifiable' ? answer.isOutdated : answer.isLent
+    return isFlagged ? [status, detail, true] : [status, detail]
   }
   const { awaited, corrections, hasMore, undone } = answer
   const fields = [status, corrections.map(correctionToWire), hasMore, awaited.map(positionToWire)]
@@ -81,6 +82,7 @@ export function answerFromTuple(tuple: WireTuple): HandoverAnswer {
   if (status !== 'done') {
     const detail = expectString(fields[5], MAX_DETAIL_LENGTH, 'save_answer.detail')
     if (status === 'unverifiable' && fields[6] === true) return { status, detail, isOutdated: true }
+    if (status === 'in-use' && fields[6] === true) return { status, detail, isLent: true }
     return detail === UNFENCED_DETAIL ? { status: 'unfenced' } : { status, detail }
   }
   const corrections = expectArray(fields[5], MAX_PAGE_CORRECTIONS, 'save_answer.corrections').map(

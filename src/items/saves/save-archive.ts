@@ -60,3 +60,27 @@ export interface SaveArchive {
     save: Pick<EarlierSave, 'mark' | 'state' | 'timeMs'>,
   ) => Promise<void>
 }
+
+type ReadEarlier = (...call: Parameters<SaveArchive['earlier']>) => AsyncIterable<EarlierSave>
+
+/** It is attached to the very function, so that a game which wraps `earlier` is not bypassed. */
+const ONE_AT_A_TIME = Symbol.for('silo-mesh.each-earlier-save')
+
+/** Makes the method `earlier` of a store that can read its copies one at a time. */
+export function collectingEarlier(read: ReadEarlier): SaveArchive['earlier'] {
+  const earlier: SaveArchive['earlier'] = async (id, options) => {
+    const saves: EarlierSave[] = []
+    for await (const save of read(id, options)) saves.push(save)
+    return saves
+  }
+  return Object.assign(earlier, { [ONE_AT_A_TIME]: read })
+}
+
+/** As `SaveArchive.earlier`, but with a store of the package only one copy is in memory at a time. */
+export async function* eachEarlier(
+  store: Pick<SaveArchive, 'earlier'>,
+  id: string,
+): AsyncGenerator<EarlierSave> {
+  const read = (store.earlier as { [ONE_AT_A_TIME]?: ReadEarlier })[ONE_AT_A_TIME]
+  yield* read ? read(id) : await store.earlier(id)
+}

@@ -77,7 +77,9 @@ export class SaveLoader {
     private readonly options: Pick<
       CheckedSaveOptions,
       | 'accept'
+      | 'acceptsRetired'
       | 'ifOffline'
+      | 'refusesPlayed'
       | 'refuseOutdated'
       | 'signal'
       | 'takeOverAfterMs'
@@ -91,7 +93,7 @@ export class SaveLoader {
   /** @throws as `Saves.open` */
   async load(): Promise<LoadedSave> {
     const { serverId } = this.parts
-    const { ifOffline, takeOverAfterMs } = this.options
+    const { acceptsRetired, ifOffline, refusesPlayed, takeOverAfterMs } = this.options
     let handover: Handover | undefined
     let returned: Handover | undefined
     for (;;) {
@@ -109,14 +111,18 @@ export class SaveLoader {
       handover = continued(
         handover,
         mark?.isClean || isTakeOver ? undefined : mark,
-        ifOffline ? 'probe' : 'fence',
+        ifOffline || refusesPlayed ? 'probe' : 'fence',
       )
       if (handover && isPending(handover)) {
         if (!(await this.fenceStore(stored?.state, handover)))
           handover = await this.advance(handover, mayTakeOver)
         continue
       }
-      if (handover) this.requireLoadable(handover, usesTakeOver)
+      if (handover)
+        this.requireLoadable(
+          handover,
+          usesTakeOver || (acceptsRetired === true && (await this.isOfRetired(handover))),
+        )
 
       // The commit of a new mark would free the operations that followed this server's carried one.
       returned = continued(
@@ -198,6 +204,8 @@ export class SaveLoader {
     }
 
     this.requireWanted()
+    // A fence ends only the session that wrote this mark, so it cannot hit a game that loads the save after the lent one.
+    if (obstacle.isLent && !this.options.ifOffline) return beginHandover(mark, 'fence')
     if (obstacle.reason === 'in-use') throw new SaveInUseError(this.scope, mark.owner)
     const isLate = this.nowMs() >= this.untilMs
     const untilTakeOverMs = mayTakeOver
@@ -268,15 +276,24 @@ export class SaveLoader {
     )
   }
 
+  /** A new server under the name of a retired one can only say that it does not know the mark. */
+  private async isOfRetired(handover: FinishedHandover): Promise<boolean> {
+    if (handover.state === 'reconciled' || isOfOutdatedSave(handover)) return false
+    const { signal, timeoutMs } = this.options
+    const hasDeparted = await this.parts.hasEverDeparted(handover.mark.owner, { signal, timeoutMs })
+    this.requireWanted()
+    return hasDeparted
+  }
+
   /**
-   * With take-over, a mark that nobody can reconcile is dropped without a decision, unless its save is known to be outdated.
+   * With take-over or `acceptsRetired`, a mark that nobody can reconcile is dropped without a decision, unless its save is known to be outdated.
    * @throws SaveOwnerRetiredError, SaveUnverifiableError
    */
-  private requireLoadable(handover: FinishedHandover, usesTakeOver: boolean): void {
+  private requireLoadable(handover: FinishedHandover, needsNoDecision: boolean): void {
     const { accept, refuseOutdated } = this.options
     const { mark } = handover
     if (handover.state === 'reconciled') return
-    if (usesTakeOver) {
+    if (needsNoDecision) {
       if (isOfOutdatedSave(handover) && refuseOutdated && !isAcceptedBy(accept, mark))
         this.parts.outdated.refuse(mark)
       return

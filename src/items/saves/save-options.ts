@@ -191,7 +191,7 @@ export interface SessionOptions<State> extends SaveStore<State> {
    */
   readonly onReconciled?: ((reconciliation: SaveReconciliation) => unknown) | undefined
   /**
-   * Is called when a save fails after the login, at most twice a second.
+   * Is called when a save fails after the login, at most twice a second. With it, the game itself decides when to give up.
    * The session stays open, and is saved again once the store is back or
    * the game has repaired its state. A last snapshot that fails is taken once more when this callback has returned.
    */
@@ -212,6 +212,14 @@ export interface SessionOptions<State> extends SaveStore<State> {
    * marks of retired servers in the save, so that the game hears of them at the player's own login.
    */
   readonly isLent?: boolean | undefined
+  /** @internal `GameServer` has made the callbacks from a game's description. */
+  readonly isDescribed?: boolean | undefined
+  /** @internal Ends the session with SaveStateRefusedError once its own state has been refused for `REPAIR_MS`. */
+  readonly endsIfRefused?: boolean | undefined
+  /** @internal Rejects with SaveInUseError if the game of another server has the save. Unlike `ifOffline`, it ends a lent session, and allows take-over. */
+  readonly refusesPlayed?: boolean | undefined
+  /** @internal Loads the save of a retired server as it is, like a session with take-over. */
+  readonly acceptsRetired?: boolean | undefined
   /**
    * Rejects with SaveUnverifiableError if this server or the save's owner knows it to be an older copy, as after a restore of the game's
    * store alone. By default such a save is loaded if it was closed or may be taken over, and `onReconciled` and an alert report it.
@@ -289,6 +297,10 @@ const NAMES: OptionNames<CheckedSaveOptions> = {
   maxUnsavedMs: true,
   ifOffline: true,
   isLent: true,
+  isDescribed: true,
+  endsIfRefused: true,
+  refusesPlayed: true,
+  acceptsRetired: true,
   refuseOutdated: true,
   refuseMissing: true,
   onlyMeshStore: true,

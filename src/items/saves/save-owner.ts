@@ -163,7 +163,8 @@ export class SaveOwner {
       // Two lent sessions must not both give way.
       if (request.step === 'notice')
         return this.isInUse(scope, asker) && !this.sessionOf(scope)?.isLent ? IN_USE : DONE
-      if (request.step === 'probe' && this.isInUse(scope, asker)) return IN_USE
+      if (request.step === 'probe' && this.isInUse(scope, asker))
+        return this.sessionOf(scope)?.isLent ? { ...IN_USE, isLent: true } : IN_USE
       if (request.step === 'fence' || request.step === 'probe') return this.fence(request.mark, asker)
       this.parts.host.requireWritable()
       if (request.step === 'release') return this.release(request.mark)

@@ -10,7 +10,7 @@ import { ContainerCounter, forOneMove, type Tally } from '../containers/tally.js
 import type { Amount } from '../storage/amounts.js'
 import { otherStatesOf } from './core/item-identity.js'
 import type { SaveDebt } from './core/save-envelope.js'
-import { shareItemReader } from './plain-inventory.js'
+import { hasNamespace, shareItemNames } from './item-names.js'
 import type { SaveParts } from './save-parts.js'
 import { SavedStock } from './saved-stock.js'
 
@@ -35,6 +35,7 @@ export class SessionInventory {
   /** Whether a move is under way, so that a container and its storage may disagree. */
   isMoving = false
   private hasAlerted = false
+  private omitsNamespace = false
   private machineLimit: MachineLimit | undefined
 
   constructor(
@@ -47,6 +48,11 @@ export class SessionInventory {
   ) {
     this.defaultName = scope.length <= MAX_ACTOR_LENGTH ? scope : scope.slice(scope.indexOf(':') + 1)
     if (!(containers instanceof Map)) requireSynchronous(containers as Container<Amount>)
+  }
+
+  /** The game has named a valid item in a move. */
+  named(item: string | ItemKey): void {
+    this.omitsNamespace ||= !hasNamespace(typeof item === 'string' ? item : item.id)
   }
 
   debts(): SaveDebt[] {
@@ -286,7 +292,8 @@ export class SessionInventory {
     checkContainer('inventory', container)
     requireSynchronous(container)
     const reader = { prepare: this.parts.prepare, itemScales: this.parts.settings.itemScales }
-    if (!this.counters.has(container)) shareItemReader(container, reader.prepare)
+    if (!this.counters.has(container))
+      shareItemNames(container, { read: reader.prepare, omitsNamespace: () => this.omitsNamespace })
     const counter = this.counters.get(container) ?? new ContainerCounter(container, reader)
     this.counters.set(container, counter)
     const stranded: ContainerAudit['stranded'] = ({ text }, amount) => {

@@ -1,3 +1,4 @@
+import { flagOfScope } from '../../base/model/advised-commands.js'
 import { InvalidArgumentError, NotFoundError, SaveDamagedError } from '../../base/model/errors.js'
 import { eitherSignal } from '../../base/util/abort.js'
 import { correctionsOf } from './core/handover.js'
@@ -82,7 +83,7 @@ export class SessionLogin {
         if (options.refuseMissing && loaded.state === undefined && parts.log.hasOpenMoves(key))
           throw new SaveDamagedError(
             key,
-            'the store has no such save, although this server has moves that followed one. Name the store that has it, or if it is gone for good, run `silo-mesh saves settle` here',
+            `the store has no such save, although this server has moves that followed one. Name the store that has it, or if it is gone for good, run \`silo-mesh saves settle ${flagOfScope(key)}\` here`,
           )
         if (loaded.mark?.isClean === false && parts.outdated.has(loaded.mark))
           this.refuseOutdated(loaded.mark)

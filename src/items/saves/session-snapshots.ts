@@ -5,6 +5,7 @@ import { strictJson } from '../../base/util/strict-json.js'
 import type { CheckpointScope } from '../../durable/checkpoints/scope.js'
 import type { ScopedOperation } from '../../durable/checkpoints/scoped-operation.js'
 import { beginMark } from '../checkpoints/marking.js'
+import { IF_FIELD_IS_NEW, termsOf } from './core/game-terms.js'
 import { type SaveDebt, type SaveEnvelope, wrapState } from './core/save-envelope.js'
 import { makeSaveMark } from './core/save-mark.js'
 import type { SavePolicy } from './core/save-policy.js'
@@ -219,7 +220,10 @@ export class SessionSnapshots {
       const state = this.options.snapshot()
       if (state === undefined || isThenable(state))
         throw new InvalidArgumentError('saves.open: snapshot() must return the state synchronously')
-      return { state, json: inventory && strictJson(this.envelope(state, inventory.debts())) }
+      const hints = this.options.isDescribed
+        ? { ofNaN: IF_FIELD_IS_NEW, rebuilder: 'revive()' }
+        : { rebuilder: 'apply()' }
+      return { state, json: inventory && strictJson(this.envelope(state, inventory.debts()), hints) }
     } finally {
       this.isTaking = false
     }
@@ -230,7 +234,7 @@ export class SessionSnapshots {
     const now = { state: contentHash(JSON.stringify(state)), stock: inventory.stock() }
     if (now.state === this.previous?.state && now.stock.differsFrom(this.previous.stock))
       throw new InvalidArgumentError(
-        `not saved, because the inventory of ${this.session.key} has changed and snapshot() has not; it must return the same items that the inventory holds`,
+        `not saved, because the inventory of ${this.session.key} has changed and ${termsOf(this.options).snapshot} has not; ${termsOf(this.options).remedyOfIgnoredItems}`,
       )
     this.previous = now
   }

@@ -1,5 +1,6 @@
 import { prepareItem } from '../../base/model/items/item-key.js'
 import { idOfKey } from '../../base/model/items/item-names.js'
+import type { Limit } from '../../base/util/deadline.js'
 import { Pacer } from '../../base/util/pacer.js'
 import { RENAMES_KEY } from '../../consensus/registry/keys.js'
 import type { CheckpointParts } from '../../items/checkpoints/checkpoint-parts.js'
@@ -93,6 +94,7 @@ function saveParts(core: NodeCore, parts: CheckpointParts): SaveParts {
     storeTurns: new StoreTurns(environment.scheduler),
     pacer: new Pacer(environment.scheduler, SNAPSHOTS_PER_TURN),
     hasDisk: config.dataDir !== undefined,
+    dataDir: config.dataDir,
     awaitsDisk: config.durability === 'sync',
     prepare,
     renamed: (item) => {
@@ -140,11 +142,27 @@ function saveParts(core: NodeCore, parts: CheckpointParts): SaveParts {
     heldByLasting: disposable && ((limit) => disposable.whenHeld(limit)),
     requireAccepted: () => core.readiness.requireAccepted(),
     mayReportStand: () => core.standingReport.mayStand,
+    hasEverDeparted: (server, limit) => hasEverDeparted(core, server, limit),
     standingOf: (server) => {
       if (view.hasDeparted(server)) return 'departed'
       return directory.get(server) ? 'member' : 'unknown'
     },
   }
+}
+
+/** The server that replaces a retired one loads its chunks before it has the Raft log, so it has to ask. */
+async function hasEverDeparted(
+  { config, registry, view }: NodeCore,
+  server: string,
+  { signal, timeoutMs }: Limit,
+): Promise<boolean> {
+  if (view.hasEverDeparted(server)) return true
+  try {
+    await registry.parts.store.barrier({ timeoutMs, ...(signal && { signal }) })
+  } catch (error) {
+    config.logger.debug({ error, server }, 'the Raft group cannot say whether a server was retired')
+  }
+  return view.hasEverDeparted(server)
 }
 
 function serversBefore({ directory, view }: NodeCore, than: string): string[] {

@@ -311,7 +311,7 @@ export function checkGroupEntry(
   }
   if (recoverRaft && raftDisk.belongsTo === '') {
     throw new ConfigError(
-      'recoverRaft: this server belongs to no Raft group that could be recovered. Try another server, or `silo-mesh backup restore --whole-mesh`',
+      'recoverRaft: this server belongs to no Raft group that could be recovered. Try another server, or `silo-mesh backup restore <backup> --whole-mesh`',
     )
   }
   const goesOn = recoverRaft && committedState(raftDisk).get(GROUP_ENDED_KEY)

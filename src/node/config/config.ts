@@ -1,3 +1,4 @@
+import { withDataDir } from '../../base/model/advised-commands.js'
 import { checkClusterId, checkServerId } from '../../base/model/checks.js'
 import { ConfigError } from '../../base/model/errors.js'
 import { type Logger, silentLogger } from '../../base/model/logger.js'
@@ -308,7 +309,10 @@ export function checkOptions(options: MeshNodeOptions): CheckedOptions {
   const { environment: _, ...given } = readOptions(NODE_OPTIONS, options)
   const durability = given.durability ?? (given.dataDir === undefined ? 'memory' : 'group')
   const strongKeys = placeOfKeys(given)
-  const logger = given.logger === silentLogger ? silentLogger : guardLogger(given.logger)
+  const logger =
+    given.logger === silentLogger
+      ? silentLogger
+      : guardLogger(given.logger, (message) => withDataDir(message, given.dataDir))
   const implied = rolesOfKind(given.kind, options) ?? (given.disposable && ({ role: 'member' } as const))
   const config = { ...given, ...acceptDeprecatedOptions(given), ...implied, durability, strongKeys, logger }
   const worlds = checkNames(config)

@@ -97,7 +97,7 @@ const SWARM_OPTIONS = {
     default: [],
     inFile: true,
     meaning:
-      'host:port of DHT nodes to begin with, such as those of `silo-mesh dht`; without any, the public ones',
+      'host:port of DHT nodes to begin with, such as those of the command `dht`; without any, the public ones',
   },
   port: {
     schema: v.pipe(v.number(), v.integer(), v.minValue(0), v.maxValue(65_535)),

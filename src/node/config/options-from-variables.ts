@@ -6,13 +6,18 @@ import { optionsInFile } from './config-keys.js'
 import { NODE_OPTIONS } from './node-options.js'
 import { idleVariables, readVariables, type Variables, variableOf } from './variables.js'
 
-/** The keys of config.json, and the options that the command line takes from its data directory instead. */
+/** The keys of config.json, the options that the command line takes from its data directory instead, and those that only a game needs. */
 const OPTIONS = {
   ...NODE_OPTIONS,
   dataDir: { ...NODE_OPTIONS.dataDir, inFile: true },
   keyFile: { ...NODE_OPTIONS.keyFile, inFile: true },
   found: { ...NODE_OPTIONS.found, inFile: true },
+  batchContainers: { ...NODE_OPTIONS.batchContainers, inFile: true },
+  beats: { ...NODE_OPTIONS.beats, inFile: true },
+  preloadOnTake: { ...NODE_OPTIONS.preloadOnTake, inFile: true },
 } as const
+/** Version 0.7.0 started with any value in the variables of these, so a wrong one is only a warning. */
+const OF_BUSY_SERVERS = ['batchContainers', 'beats', 'preloadOnTake']
 
 /**
  * Reads the options for `MeshNode.start` from the `SILO_MESH_*` variables, such as `SILO_MESH_SERVER_ID` for `serverId`.
@@ -35,14 +40,22 @@ export function optionsFromVariables(
 export function readOptionVariables(
   defaults: Partial<MeshNodeOptions>,
   variables: Variables,
+  onlyInCode: readonly string[] = [],
 ): Partial<MeshNodeOptions> {
   // The game passes this one to `serveAdmin` itself.
-  const { SILO_MESH_HTTP: _, ...others } = variables
-  for (const warning of idleVariables(OPTIONS, others)) {
+  const { SILO_MESH_HTTP: _, ...others }: Record<string, string | undefined> = variables
+  const unreadable = OF_BUSY_SERVERS.map(variableOf).filter(
+    (name) => !/^(true|false|)$/i.test(others[name] ?? ''),
+  )
+  for (const name of unreadable) delete others[name]
+  const warnings = unreadable.map(
+    (name) => `the variable ${name} has no effect, because it is neither true nor false`,
+  )
+  for (const warning of [...warnings, ...idleVariables(OPTIONS, others, { onlyInCode })]) {
     if (defaults.logger) defaults.logger.warn({}, warning)
     else (defaults.environment ?? createRealEnvironment()).warn?.(warning)
   }
-  const read: Partial<MeshNodeOptions> = optionsInFile(OPTIONS, readVariables(OPTIONS, variables))
+  const read: Partial<MeshNodeOptions> = optionsInFile(OPTIONS, readVariables(OPTIONS, others))
   const options = { ...defaults, ...read }
   // A node refuses to have both.
   if (read.secretFile !== undefined) delete options.secret

@@ -70,19 +70,46 @@ function asJson(text: string): unknown[] {
 }
 
 /**
- * Warns of misspelt variables. Those that resemble no key pass, since platforms set some of their own for a service of
+ * Warns of variables that are misspelt, or name an option which no variable sets. Those that resemble no key pass, since platforms set some of their own for a service of
  * this name. The variables of a supervised node are the settings of its game, so all of them are reported.
  */
-export function idleVariables(table: Table, variables: Variables, isSupervised = false): string[] {
+export function idleVariables(
+  table: Table,
+  variables: Variables,
+  {
+    isSupervised,
+    onlyInCode = [],
+  }: { readonly isSupervised?: boolean | undefined; readonly onlyInCode?: readonly string[] } = {},
+): string[] {
+  const unread = unreadVariables(table, onlyInCode)
   const known = rowsInFile(table).map(([name]) => variableOf(name).slice(PREFIX.length))
   return Object.keys(variables).flatMap((name) => {
     const typed = name.slice(PREFIX.length)
     if (!name.startsWith(PREFIX) || known.includes(typed) || READ_ELSEWHERE.includes(typed)) return []
     // No variable holds the secret itself.
+    if (typed !== 'SECRET' && unread.has(name))
+      return [`the variable ${name} has no effect, because ${unread.get(name)}`]
     const meant = closestName(typed === 'SECRET' ? 'SECRET_FILE' : typed, known)
     if (meant) return [`the variable ${name} has no effect. Did you mean ${PREFIX}${meant}?`]
     return isSupervised
       ? [`the variable ${name} has no effect; \`silo-mesh init --help\` lists the keys`]
       : []
   })
+}
+
+/** For the variable that each option and each of its fields would have, what to do instead if it is not read. */
+function unreadVariables(table: Table, onlyInCode: readonly string[]): Map<string, string> {
+  const inCode = (option: string) => `only a program can set ${option}`
+  const reasons = new Map(
+    [...Object.keys(table), ...onlyInCode].map((name) => [variableOf(name), inCode(name)]),
+  )
+  for (const [name, row] of Object.entries(table))
+    for (const field of 'fields' in row ? Object.keys(row.fields) : [])
+      reasons.set(
+        variableOf(`${name}_${field}`),
+        row.inFile
+          ? `${snakeCase(field)} is a field of the JSON object in ${variableOf(name)}`
+          : inCode(`${name}.${field}`),
+      )
+  return reasons
 }

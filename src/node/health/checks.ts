@@ -84,7 +84,7 @@ function lostMajorities({ raft, servers }: HealthFacts) {
 
 const CORRECT_SKEW = 'Correct the setting on the servers that differ, and restart them.'
 const SKEW_REMEDIES: Partial<Record<SettingSkew['name'], string>> = {
-  itemNamespace: `${CORRECT_SKEW} Then merge the items that were stored under the wrong ids with \`silo-mesh storage rename-item\`.`,
+  itemNamespace: `${CORRECT_SKEW} Then merge the items that were stored under the wrong ids with \`silo-mesh storage rename-item <from> <to>\`.`,
   itemScales: `${CORRECT_SKEW} Then check the amounts that they have written in \`silo-mesh ledger --all\`.`,
 }
 
@@ -248,7 +248,7 @@ export const CHECKS = {
     if (notDisposed !== undefined)
       yield warning(
         `this server is disposable, but will not be retired by itself, because ${notDisposed}`,
-        'Until that has changed, run `silo-mesh members retire` for each server that is lost.',
+        'Until that has changed, run `silo-mesh members retire <server>` for each server that is lost.',
       )
     for (const { problem, serverId } of status.retiring) {
       if (problem === undefined) continue
@@ -334,13 +334,13 @@ export const CHECKS = {
     if (chunksBesideRestored)
       yield warning(
         `this server keeps chunks in ${chunksBesideRestored}, where they begin empty, and no server has opened a store of chunks that the restore has brought back`,
-        'Point this server at the restored saves. If they are no longer needed, find them with `silo-mesh saves stores`, and run `silo-mesh saves forget-store`.',
+        'Point this server at the restored saves. If they are no longer needed, find them with `silo-mesh saves stores`, and run `silo-mesh saves forget-store <id>`.',
       )
     for (const { message, remedy } of refusedStores) yield failure(message, remedy)
     if (saves?.outdated)
       yield warning(
         saves.outdated,
-        'Find out what brought the older save back, such as a restore or a plugin that syncs inventories, and put the newest one in its place. `silo-mesh saves accept` lets a refused one load.',
+        'Find out what brought the older save back, such as a restore or a plugin that syncs inventories, and put the newest one in its place. `silo-mesh saves accept --player <id>` lets a refused one load.',
       )
     if (saves?.doubled)
       yield warning(

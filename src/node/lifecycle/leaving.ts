@@ -88,7 +88,7 @@ export async function requireMayLeave(core: LeavingParts): Promise<void> {
     if (!hosts.some((server) => view.mayTakeWorld(world, server, core.config.serverId)))
       throw new DepartureRefusedError(
         'last-host',
-        `no other server hosts ${world}, unless it is disposable. Run \`silo-mesh world add\` on another one, or give up its items here with \`silo-mesh world drop --force\``,
+        `no other server hosts ${world}, unless it is disposable. Run \`silo-mesh world add ${world}\` on another one, or give up its items here with \`silo-mesh world drop ${world} --force\``,
       )
   }
   requireOtherVoters(core)

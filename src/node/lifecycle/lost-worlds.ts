@@ -26,7 +26,7 @@ export const WORLD_FILES = {
   lost: {
     finding: 'this server was retired with the only copy of some worlds, and has kept their items',
     remedy:
-      'Unless the items have been replaced since, host those worlds and run `silo-mesh storage import` with the file, first with --dry-run. Then delete the file. docs/operations/running.md says which items an import can double.',
+      'Unless the items have been replaced since, host those worlds and run `silo-mesh storage import <file>`, first with --dry-run. Then delete the file. docs/operations/running.md says which items an import can double.',
   },
   uncertain: {
     finding:

@@ -37,7 +37,7 @@ export async function requireFinishedRestore(disk: Disk, dataDir: string): Promi
 /** Until its restore has ended, a directory may lack files, or hold a member of the former mesh. */
 function unfinished(dataDir: string): ConfigError {
   return new ConfigError(
-    `the restore into ${dataDir} has not finished, and a server on it could double items. Unless \`silo-mesh backup restore\` is still running, empty this directory and the places that it got with --saves, and repeat it`,
+    `the restore into ${dataDir} has not finished, and a server on it could double items. Unless the restore is still running, empty this directory and the places that it got with --saves, and repeat it`,
   )
 }
 

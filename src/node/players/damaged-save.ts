@@ -2,6 +2,7 @@
  * A damaged save cannot be opened, and its mark may be gone, so it names no server that could reconcile it. A restore therefore asks
  * every server about the player, and replaces the save in the store.
  */
+import { flagOfScope } from '../../base/model/advised-commands.js'
 import { ConflictError, InvalidArgumentError } from '../../base/model/errors.js'
 import {
   identityComponentOf,
@@ -47,7 +48,7 @@ export async function confirmDamage(
   const busy = answers.find(({ isBusy }) => isBusy)
   if (busy)
     throw new ConflictError(
-      `the save of ${scope} is damaged, and server ${busy.server} has a session or unreconciled moves of that player. A session replaces the save by itself. Otherwise make those moves final with \`silo-mesh saves settle\` on that server, and try again`,
+      `the save of ${scope} is damaged, and server ${busy.server} has a session or unreconciled moves of that player. A session replaces the save by itself. Otherwise make those moves final with \`silo-mesh saves settle ${flagOfScope(scope)}\` on that server, and try again`,
     )
   const silent = answers.flatMap(({ isBusy, server }) => (isBusy === undefined ? server : []))
   const stops = await core.stoppedMembers.read(silent, request)

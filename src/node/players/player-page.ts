@@ -5,7 +5,7 @@ import type { LedgerLine } from '../../durable/ledger/entry.js'
 import type { MeshLedgerEntry } from '../../history/mesh-ledger.js'
 import { isKeptAsDamaged } from '../../items/saves/core/save-envelope.js'
 import { parseSaveMark } from '../../items/saves/core/save-mark.js'
-import type { EarlierSave } from '../../items/saves/save-archive.js'
+import { type EarlierSave, eachEarlier } from '../../items/saves/save-archive.js'
 import type { LedgerView } from '../api/ledger-view.js'
 import type { NodeCore } from '../node-core.js'
 import { difference } from './core/restoration.js'
@@ -56,11 +56,14 @@ export async function playerPage(
   const earlier: ListedEarlierSave[] = []
   let hasReadOne = false
   let next: HeldItems[] | undefined = damage ? undefined : allOf(current)
-  const copies = await store.earlier(id).catch((error: unknown) => {
-    notes.push(`the earlier saves cannot be read (${String(error)})`)
-    return []
-  })
-  for (const save of copies) {
+  async function* copies() {
+    try {
+      yield* eachEarlier(store, id)
+    } catch (error) {
+      notes.push(`the earlier saves cannot be read (${String(error)})`)
+    }
+  }
+  for await (const save of copies()) {
     await nextTurn(core.environment.scheduler)
     let held: HeldItems[] | undefined
     try {

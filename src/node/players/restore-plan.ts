@@ -13,7 +13,7 @@ import {
   unwrapState,
 } from '../../items/saves/core/save-envelope.js'
 import { markOfStored, parseSaveMark } from '../../items/saves/core/save-mark.js'
-import type { EarlierSave, RawSave } from '../../items/saves/save-archive.js'
+import { type EarlierSave, eachEarlier, type RawSave } from '../../items/saves/save-archive.js'
 import type { NodeCore } from '../node-core.js'
 import type { ItemHistory } from '../rollback/core/item-history.js'
 import { itemHistoryOf } from '../rollback/item-history-of.js'
@@ -86,6 +86,12 @@ export interface PlanRequest extends Limit {
   readonly acceptDoubling?: boolean | undefined
 }
 
+/** The earlier save that is restored, among all of them. Only its state is kept, since the others' may not fit into memory. */
+interface Choice {
+  readonly save: EarlierSave
+  readonly copies: readonly Omit<EarlierSave, 'state'>[]
+}
+
 /** A plan with what it rests on. */
 export interface Draft {
   readonly plan: RestorePlan
@@ -93,7 +99,7 @@ export interface Draft {
   readonly current: Belongings
   readonly earlier: Belongings
   readonly reader: SaveReader
-  readonly copies: readonly EarlierSave[]
+  readonly choice: Choice
   /** The earlier save's state with its envelope. */
   readonly stored: unknown
   /** What the store holds of a damaged save. */
@@ -112,8 +118,8 @@ export async function draftRestore(core: NodeCore, request: PlanRequest, before?
   const { scope } = player
   if (!player.damage) requireRestorable(core, player)
   // The copy of a logout since the first draft may have pushed the chosen save out.
-  const copies = before?.copies ?? (await store.earlier(id)).filter(({ state }) => !isKeptAsDamaged(state))
-  const save = chosenSave(copies, to, scope)
+  const choice = before?.choice ?? (await choose(eachEarlier(store, id), to, scope))
+  const { save } = choice
   const reader = new SaveReader(core.saves.itemParts, saves)
   const history = itemHistoryOf(core)
   const earlier = reader.asOf(history, save.timeMs).read(save.state, scope)
@@ -121,7 +127,7 @@ export async function draftRestore(core: NodeCore, request: PlanRequest, before?
   const damaged = player.damage && (await confirmDamage(core, player, request))
   const current = damaged ? NO_BELONGINGS : reader.read(player.state, scope)
 
-  const ledgers = await linesAfterMark(core, checkpointOf(save, copies, player), request)
+  const ledgers = await linesAfterMark(core, checkpointOf(choice, player), request)
   const moves = netMovesOf(ledgers, history)
   const texts = await textsOf(core, [...allOf(earlier), ...allOf(current)], moves, request)
   const textOf = (item: string) => texts.get(item) ?? item
@@ -177,7 +183,7 @@ export async function draftRestore(core: NodeCore, request: PlanRequest, before?
     current,
     earlier,
     reader,
-    copies,
+    choice,
     stored: save.state,
     damaged,
     containers,
@@ -186,10 +192,10 @@ export async function draftRestore(core: NodeCore, request: PlanRequest, before?
 }
 
 /** Where the ledgers' lines begin that the earlier save lacks, and which servers may have such lines. */
-function checkpointOf(save: EarlierSave, copies: readonly EarlierSave[], { scope, state }: StoredPlayer) {
+function checkpointOf({ copies, save }: Choice, { scope, state }: StoredPlayer) {
   // The server that restores dates the copy which it keeps.
   const visits = copies
-    .filter((copy) => copy.reason !== 'restore' && (copy !== save || copy.reason === 'play'))
+    .filter((copy) => copy.reason !== 'restore' && (copy.id !== save.id || copy.reason === 'play'))
     .map(({ mark, timeMs }) => ({ serverId: parseSaveMark(mark)!.owner, timeMs }))
   return {
     mark: markOfStored(save, scope)!.checkpoint.text,
@@ -282,19 +288,29 @@ export function awaitedError(scope: string, servers: readonly string[]): Conflic
 }
 
 /** @throws NotFoundError, ConflictError */
-function chosenSave(newestFirst: readonly EarlierSave[], to: string | number, scope: string): EarlierSave {
-  const save = newestFirst.find(({ id, timeMs }) => (typeof to === 'number' ? timeMs <= to : id === to))
+async function choose(
+  newestFirst: AsyncIterable<EarlierSave>,
+  to: string | number,
+  scope: string,
+): Promise<Choice> {
+  const copies: Omit<EarlierSave, 'state'>[] = []
+  let save: EarlierSave | undefined
+  for await (const { state, ...copy } of newestFirst) {
+    if (isKeptAsDamaged(state)) continue
+    copies.push(copy)
+    if (typeof to === 'number' ? copy.timeMs <= to : copy.id === to) save ??= { ...copy, state }
+  }
   if (!save) {
     const which =
       typeof to === 'number' ? `from ${isoTime(to)} or before` : `with the id ${JSON.stringify(to)}`
-    const oldest = newestFirst.at(-1)
+    const oldest = copies.at(-1)
     const hint = oldest
       ? `the oldest is from ${isoTime(oldest.timeMs)}`
       : 'a store keeps them only with keepEarlier'
     throw new NotFoundError(`${scope} has no earlier save ${which}; ${hint}`)
   }
   const awaited = serversAwaitedBy(save.state, scope)
-  if (awaited.length === 0) return save
+  if (awaited.length === 0) return { save, copies }
   throw new ConflictError(
     `the earlier save ${save.id} carries the mark of server ${awaited.join(', ')}, so it lacks moves that came before it; choose another`,
   )

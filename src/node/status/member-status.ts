@@ -8,7 +8,7 @@ import type { NodeCore } from '../node-core.js'
 export interface MemberStatus {
   /** Name of the server. */
   readonly serverId: string
-  /** 'unknown': it is a member, but no heartbeat of it arrived since this node started. */
+  /** 'unknown': it is a member, but no heartbeat of it arrived since this node started, and no standing report says that it has stopped. */
   readonly status: ServerStatus
   /** A human-readable reason for the status. */
   readonly reason: string
@@ -54,11 +54,13 @@ function describeMember(core: NodeCore, serverId: string, record: MemberRecord):
   const self = serverId === config.serverId
   const detail = gossip.membership.detail(serverId, nowMs)
   const isSilent = gossip.silence.isSilent(serverId)
-  const heard = self ? 'it is this server' : (detail?.reason ?? REASONS.unknown)
+  // This server may have missed the farewell, or have forgotten it at its own restart.
+  const isStopped = !view.isHeard(serverId) && view.standingReportOf(serverId) !== undefined
+  const heard = self ? 'it is this server' : isStopped ? REASONS.left : (detail?.reason ?? REASONS.unknown)
   const gone = retirements.isGivenUp(replica) ? 'an operator has retired it' : 'it has left the mesh'
   return {
     serverId,
-    status: departed ? 'left' : gossip.membership.status(serverId),
+    status: departed || isStopped ? 'left' : gossip.membership.status(serverId),
     reason: departed ? gone : heard + (isSilent ? '; its link is silent' : ''),
     forMs: Math.round(detail?.forMs ?? nowMs - core.startedMs),
     silentMs: detail && Math.round(detail.silentMs),

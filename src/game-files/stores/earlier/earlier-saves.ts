@@ -89,16 +89,19 @@ export class EarlierSaves {
     return this.keep(id, { ...save, reason: 'restore', timeMs }, this.retention)
   }
 
-  async read(id: string, signal: AbortSignal): Promise<EarlierSave[]> {
-    const saves = (await this.shelf.read(id, signal)).flatMap((copy) => {
+  /** Yields the copies newest first, and reads each only then, since all of them together may not fit into memory. */
+  async *read(id: string, signal: AbortSignal): AsyncGenerator<EarlierSave> {
+    const listed = (await this.shelf.list(id, signal)).toSorted((one, other) => other.timeMs - one.timeMs)
+    const ofOneTime: EarlierSave[] = []
+    for (const [index, copy] of listed.entries()) {
+      const json = await this.shelf.read(id, copy, signal)
       try {
-        return [decodeCopy(copy)]
+        if (json !== undefined) ofOneTime.push(decodeCopy({ id: copy.id, timeMs: copy.timeMs, json }))
       } catch (error) {
         this.warn(`The earlier save ${copy.id} of ${id} is damaged`, error)
-        return []
       }
-    })
-    return saves.sort(newestFirst)
+      if (listed[index + 1]?.timeMs !== copy.timeMs) yield* ofOneTime.splice(0).sort(newestFirst)
+    }
   }
 
   /** A store without `keepEarlier` needs no right to the copies, so there a denial is only a warning. */

@@ -7,6 +7,7 @@ import type { Copy, ListedCopy, Shelf } from './shelf.js'
 
 /** Also matches the temporary file that a crash has left, so that it expires and is deleted with the copies. */
 const FILE_NAME = /^(\d+)-([0-9a-f]+)\.json(.*)$/
+const fileNameOf = ({ id, timeMs }: ListedCopy) => `${timeMs}-${id}.json`
 
 /** Keeps each copy in a file `<time>-<id>.json`, in one directory for each save. */
 export class FolderShelf implements Shelf {
@@ -18,7 +19,7 @@ export class FolderShelf implements Shelf {
 
   async add(id: string, copy: Copy): Promise<void> {
     const { disk } = this.environment
-    const [directory, name] = [this.directoryOf(id), `${copy.timeMs}-${copy.id}.json`]
+    const [directory, name] = [this.directoryOf(id), fileNameOf(copy)]
     await disk.makeDirectory(directory)
     await writeTextFile(disk, { directory, name }, encodeSaveFile(copy.json, join(directory, name)))
   }
@@ -43,13 +44,9 @@ export class FolderShelf implements Shelf {
     }
   }
 
-  async read(id: string): Promise<Copy[]> {
-    const copies: Copy[] = []
-    for (const { isWhole, path, ...copy } of await this.filesIn(this.directoryOf(id))) {
-      const bytes = isWhole && (await readSaveFile(this.environment.disk, path))
-      if (bytes) copies.push({ ...copy, json: Buffer.from(bytes).toString() })
-    }
-    return copies
+  async read(id: string, copy: ListedCopy): Promise<string | undefined> {
+    const bytes = await readSaveFile(this.environment.disk, join(this.directoryOf(id), fileNameOf(copy)))
+    return bytes && Buffer.from(bytes).toString()
   }
 
   private async removeWhere(id: string, isSurplus: (copy: ListedCopy) => boolean): Promise<void> {

@@ -38,7 +38,7 @@ export class MariadbShelf implements Shelf {
   }
 
   list(id: string, signal: AbortSignal): Promise<ListedCopy[]> {
-    return this.run(signal, (execute) => this.select(execute, id, "''"))
+    return this.run(signal, (execute) => this.select(execute, id))
   }
 
   remove(id: string, copies: readonly string[], signal: AbortSignal): Promise<void> {
@@ -65,17 +65,19 @@ export class MariadbShelf implements Shelf {
     for (;;) if ((await this.run(signal, remove)).affectedRows < EXPIRED_AT_ONCE) return
   }
 
-  read(id: string, signal: AbortSignal): Promise<Copy[]> {
-    return this.run(signal, (execute) => this.select(execute, id, 'save'))
+  async read(id: string, copy: ListedCopy, signal: AbortSignal): Promise<string | undefined> {
+    const sql = `SELECT save FROM ${this.name} WHERE id = ? AND copy = ?`
+    const [row] = await this.run(signal, (execute) => execute<Buffer[][]>(sql, [id, copy.id]))
+    return row && `${row[0]}`
   }
 
-  private async select(execute: Execute, id: string, content: string): Promise<Copy[]> {
-    const sql = `SELECT copy, CAST(time_ms AS BINARY), ${content} FROM ${this.name} WHERE id = ?`
+  private async select(execute: Execute, id: string): Promise<ListedCopy[]> {
+    const sql = `SELECT copy, CAST(time_ms AS BINARY) FROM ${this.name} WHERE id = ?`
     const rows = await execute<Buffer[][]>(sql, [id]).catch((error: unknown) => {
       if (errnoOf(error) === NO_SUCH_TABLE) return []
       throw error
     })
-    return rows.map(([copy, time, json]) => ({ id: `${copy}`, timeMs: Number(`${time}`), json: `${json}` }))
+    return rows.map(([copy, time]) => ({ id: `${copy}`, timeMs: Number(`${time}`) }))
   }
 
   private run<Result>(signal: AbortSignal, work: (execute: Execute) => Promise<Result>): Promise<Result> {

@@ -65,10 +65,10 @@ export class PostgresShelf implements Shelf {
     for (;;) if ((await this.ifExists(signal, sql, String(beforeMs))).length < EXPIRED_AT_ONCE) return
   }
 
-  async read(id: string, signal: AbortSignal): Promise<Copy[]> {
-    const select = `SELECT copy, time_ms::text, save FROM ${this.name} WHERE id = $1`
-    const rows = await this.ifExists(signal, select, keyOf(id))
-    return rows.map((row) => ({ id: row.copy!, timeMs: Number(row.time_ms), json: row.save! }))
+  async read(id: string, copy: ListedCopy, signal: AbortSignal): Promise<string | undefined> {
+    const select = `SELECT save FROM ${this.name} WHERE id = $1 AND copy = $2`
+    const [row] = await this.run(signal, (query) => query(select, keyOf(id), copy.id))
+    return row?.save ?? undefined
   }
 
   private ifExists(signal: AbortSignal, text: string, value: string): ReturnType<Query> {

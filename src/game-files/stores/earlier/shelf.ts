@@ -25,8 +25,8 @@ export interface Shelf {
   clear(id: string, signal: AbortSignal): Promise<void>
   /** Removes the copies of all saves from before that time. */
   expire(beforeMs: number, signal: AbortSignal): Promise<void>
-  /** In any order. */
-  read(id: string, signal: AbortSignal): Promise<Copy[]>
+  /** Returns the JSON of one copy, or undefined if it has been removed. */
+  read(id: string, copy: ListedCopy, signal: AbortSignal): Promise<string | undefined>
 }
 
 /** The most copies that one statement removes, which bounds the rows that it locks and the time for which it does. */
@@ -51,6 +51,6 @@ export function memoryShelf(): Shelf {
       const isKept = ({ timeMs }: Copy) => timeMs >= beforeMs
       for (const [id, all] of copies) set(id, all.filter(isKept))
     },
-    read: async (id) => of(id),
+    read: async (id, copy) => of(id).find((each) => each.id === copy.id)?.json,
   }
 }

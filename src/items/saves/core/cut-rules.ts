@@ -5,7 +5,7 @@ import type { Failure } from './write-state.js'
 
 /** A session makes no further deal while one has been unstored for so long. That bounds what a crash takes back. */
 export const MAX_UNSTORED_MS = 2_000
-/** The time that a game has to repair a state which cannot be saved, before its group ends. */
+/** The time that a game has to repair a state which cannot be saved, before its session or its group ends. */
 export const REPAIR_MS = 10_000
 /** The snapshots of a cut are taken in one turn of the game's thread. */
 export const MAX_MEMBERS = 1_000

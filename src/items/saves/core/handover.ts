@@ -36,8 +36,8 @@ export interface Done {
 }
 
 export type NotDone =
-  /** `detail` is a clause for an error message, and no decision depends on it. */
-  | { readonly status: 'busy' | 'in-use'; readonly detail: string }
+  /** `detail` is a clause for an error message, and no decision depends on it. `isLent`: no game plays the save that is in use. */
+  | { readonly status: 'busy' | 'in-use'; readonly detail: string; readonly isLent?: true }
   /** `isOutdated`: the owner has stored a later save, whereas otherwise it has merely lost its undo log. */
   | { readonly status: 'unverifiable'; readonly detail: string; readonly isOutdated?: boolean }
   /** The owner has had a later session, which the asker's fence did not cover. */
@@ -53,6 +53,7 @@ export type Reply = Done | NotDone | { readonly status: 'silent'; readonly stand
 export interface Obstacle {
   readonly reason: 'busy' | 'in-use' | 'unreachable' | 'unknown'
   readonly detail: string
+  readonly isLent?: true
 }
 
 export interface PendingHandover {
@@ -120,7 +121,10 @@ export function afterReply(handover: PendingHandover, reply: Reply): Handover {
     }
     case 'busy':
     case 'in-use':
-      return { ...handover, obstacle: { reason: reply.status, detail: reply.detail } }
+      return {
+        ...handover,
+        obstacle: { reason: reply.status, detail: reply.detail, ...(reply.isLent && { isLent: true }) },
+      }
     case 'unfenced':
       return {
         ...beginHandover(mark, firstStep),

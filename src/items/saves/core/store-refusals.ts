@@ -42,7 +42,7 @@ export function objectionToStores(
     if (isReplaced(identity, restored))
       return refusal(
         place,
-        '`silo-mesh backup restore` has put another store in its place, and its saves would double items',
+        'the restore of a backup has put another store in its place, and its saves would double items',
         `Point this server at the restored saves. ${onPurpose}`,
       )
     // A mesh without a Raft group records nothing, and a server then knows only the stores of its own process.

@@ -157,7 +157,7 @@ export class SaveGroups implements MemberHost {
     const culprit = prepared.find(({ isOutdated }) => isOutdated())?.member
     if (!culprit) return prepared
     const error = new ConflictError(
-      `a snapshot() must not move items of ${culprit.session.key}, or close that session`,
+      `saving a state must not move items of ${culprit.session.key}, or close that session`,
     )
     return { culprit, error }
   }

@@ -25,7 +25,9 @@ export function together<Result>(
     groups.isCapturing ||
     sessions.some(({ inventory, snapshots }) => inventory?.isMoving || snapshots.isTaking)
   )
-    throw new ConflictError('neither snapshot() nor a method of an inventory may call together()')
+    throw new ConflictError(
+      'together() must not be called while a state is being saved, or from a method of an inventory',
+    )
   // A single save is always stored whole.
   if (sessions.length > 1) groups.tie(admit(parts, groups, sessions))
   const resumptions = sessions.map((session) => session.deferLogout())

@@ -80,7 +80,7 @@ export class Traders {
           ...PLAYER_OPTIONS,
           ...TAKE_OVER,
           accept: this.accepted.get(id),
-          inventory: inventoryOf(DEALERS_GAME.player, () => state),
+          inventory: inventoryOf(DEALERS_GAME.player, () => state, { keepsCounts: false }),
           snapshot: () => state,
           apply: (saved = newPlayer()) => {
             state = saved

@@ -55,7 +55,9 @@ export class Town implements Plan {
     run.onRunning((server, node) => {
       const draw = random.fork(`${server.number} ${server.generation}`)
       const line = new Line(run, server, node, quality, draw.fork('line'))
-      const game = new GameServer(node, described, storesIn(database.over(line), described))
+      // Each process decides anew, so that servers with and without the better defaults share their saves.
+      const defaults = draw.fork('defaults').pick(['0.8', undefined] as const)
+      const game = new GameServer(node, { ...described, defaults }, storesIn(database.over(line), described))
       if (!this.hosts.includes(server.number)) return
       const zone = new Zone(run, this, game, line, draw)
       this.zones.set(server.number, zone)

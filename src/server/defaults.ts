@@ -1,0 +1,49 @@
+/**
+ * A release never changes what an existing program does, so better defaults take effect only through the option `defaults`. Each
+ * is a row here, and one in docs/guide/defaults.md.
+ */
+
+import { ConfigError } from '../base/model/errors.js'
+
+/** The version whose better defaults a game has adopted, together with those of all earlier ones. */
+export type DefaultsVersion = '0.8'
+
+/** Oldest first. */
+const VERSIONS: readonly DefaultsVersion[] = ['0.8']
+
+export const BETTER_DEFAULTS = {
+  keepsCounts: {
+    since: '0.8',
+    without: 'an emptied count is deleted, and may return under another spelling',
+  },
+  endsRefusedStates: { since: '0.8', without: 'a player whose state cannot be saved plays on' },
+  refusesLoadedChunks: {
+    since: '0.8',
+    without: 'loading a chunk takes it from the server that is playing it',
+  },
+  loadsRetiredChunks: { since: '0.8', without: 'the chunks of a retired server need an operator' },
+} as const satisfies Record<string, { readonly since: DefaultsVersion; readonly without: string }>
+
+export type BetterDefault = keyof typeof BETTER_DEFAULTS
+
+export function hasDefault(adopted: DefaultsVersion | undefined, name: BetterDefault): boolean {
+  return adopted !== undefined && VERSIONS.indexOf(adopted) >= VERSIONS.indexOf(BETTER_DEFAULTS[name].since)
+}
+
+/** @throws ConfigError */
+export function checkDefaults(adopted: DefaultsVersion | undefined): void {
+  if (adopted === undefined || VERSIONS.includes(adopted)) return
+  const known = VERSIONS.map((version) => `'${version}'`).join(' or ')
+  throw new ConfigError(
+    `defaults: the text ${known} expected; those of a later version need a later silo-mesh`,
+  )
+}
+
+/** Returns undefined for a game that has adopted them all. */
+export function describeMissedDefaults(adopted: DefaultsVersion | undefined): string | undefined {
+  const missed = Object.entries(BETTER_DEFAULTS).flatMap(([name, { without }]) =>
+    hasDefault(adopted, name as BetterDefault) ? [] : without,
+  )
+  if (missed.length === 0) return undefined
+  return `this server runs without defaults: '${VERSIONS.at(-1)}', so ${missed.join('; ')} (docs/guide/defaults.md)`
+}

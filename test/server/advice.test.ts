@@ -1,0 +1,87 @@
+import { cpSync, readdirSync, rmSync } from 'node:fs'
+import { join } from 'node:path'
+import t, { type Test } from 'tap'
+import { eachEarlier } from '../../src/items/saves/save-archive.js'
+import { coreOf } from '../../src/node/internals.js'
+import { startServer } from '../../src/server.js'
+import { silo, temporaryDirectory } from '../cli/harness.js'
+import { warningsOf } from '../items/saves/carrier.js'
+import { until } from '../until.js'
+
+async function start(t: Test, folder: string, variables = {}) {
+  const { logger, warnings } = warningsOf()
+  const server = await startServer({
+    defaults: '0.8',
+    player: { create: () => ({ visits: 0, bag: { gold: 64 } }), inventory: (hero) => hero.bag },
+    serverId: 'home',
+    itemNamespace: 'game',
+    dataDir: join(folder, 'node'),
+    saves: join(folder, 'saves'),
+    stopOnSignal: false,
+    logger,
+    variables,
+  })
+  t.teardown(() => server.stop())
+  return { server, warnings }
+}
+
+t.test('a copied project works again after the commands of its log, as they are printed', async (t) => {
+  const root = await temporaryDirectory(t)
+  const [original, copy] = [join(root, 'one'), join(root, 'two')]
+  const first = await start(t, original)
+  ;(await first.server.logIn('ann')).session.storage('vault').insert('gold', 24)
+  await first.server.stop()
+  cpSync(original, copy, { recursive: true })
+
+  const { server, warnings } = await start(t, copy)
+  const advised = (command: string) =>
+    until(() => new RegExp(`\`silo-mesh (${command}.*?)\``).exec(warnings.join())?.[1]?.split(' '))
+  const [reclaim, recover] = [await advised('reclaim'), await advised('raft recover')]
+  t.match((await silo(['doctor', '-d', join(copy, 'node')])).stdout, `\`silo-mesh ${reclaim.join(' ')}\``)
+  t.match(await silo(reclaim), { exitCode: 0 })
+  t.match(await silo(recover), { stderr: /DIRECTORY_IN_USE/ })
+  await server.stop()
+  t.match(await silo(recover), { exitCode: 0, stdout: /home is the only voter.*start the game/s })
+
+  const { server: again } = await start(t, copy)
+  await again.node.storages.create({ id: 'shop' }, { timeoutMs: 60_000 })
+  t.equal((await (await again.logIn('ann')).session.storage('vault').take('gold', 64)).amount, 24n)
+  await again.stop()
+})
+
+t.test('a variable that names an option is read, or causes a warning', async (t) => {
+  const idle = [
+    'PRELOAD_ON_TAKE',
+    'DEFAULTS',
+    'MAX_UNSAVED_MS',
+    'LEDGER_MAX_BYTES',
+    'RAFT_ELECTION_MS',
+    'EPHEMERAL',
+  ]
+  const variables = Object.fromEntries([...idle, 'SERVICE_HOST'].map((name) => [`SILO_MESH_${name}`, '1']))
+  const { server, warnings } = await start(t, await temporaryDirectory(t), {
+    ...variables,
+    SILO_MESH_BEATS: 'false',
+  })
+  const { beats, preloadOnTake } = coreOf(server.node).config
+  t.same([beats, preloadOnTake], [false, true])
+  t.same(warnings.join().match(/(?<=variable SILO_MESH_)\w+/g), idle)
+  await server.stop()
+})
+
+t.test('an earlier save is read only when its turn comes', async (t) => {
+  const root = await temporaryDirectory(t)
+  const { server } = await start(t, root)
+  for (const visits of [1, 2]) {
+    const { session, state } = await server.logIn('ann')
+    state.visits = visits
+    await session.close()
+    await until(async () => (await server.players.earlier('ann')).length, { is: visits })
+  }
+  const copies = eachEarlier(server.players, 'ann')
+  t.match((await copies.next()).value, { state: { state: { visits: 2 } } })
+  const shelf = join(root, 'saves/players/earlier')
+  for (const name of readdirSync(shelf)) rmSync(join(shelf, name), { recursive: true })
+  t.ok((await copies.next()).done)
+  await server.stop()
+})
