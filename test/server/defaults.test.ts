@@ -208,6 +208,7 @@ t.test('a stopped occasional server stays stopped for a keeper that restarts', a
   const { mesh, start, until } = network(t)
   const hub = await start('hub')
   await until((await start('weekend', { kind: 'occasional' })).stop())
+  await mesh.pass(1_000) // Raft journals its commit index at its next tick.
   await until(hub.stop())
   const { node } = await mesh.startServer('hub', { player: GOLD })
   await mesh.pass(5_000)
