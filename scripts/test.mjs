@@ -232,7 +232,8 @@ async function runAll(programs) {
   const commandOf = ({ program, v8 }, file) => [
     program,
     ...(asked.length > 0 ? ['--enable-source-maps'] : []),
-    ...shortRunFlags(v8),
+    // With these flags, Node.js 20 has failed to construct a valid class in the process that loads every release.
+    ...(isIn(SUITES.apart, file.slice(TESTS.length + 1)) ? [] : shortRunFlags(v8)),
     CPU_TIME_FLAG,
     ...PRELOAD_FLAGS,
     file,

@@ -66,8 +66,9 @@ async function logIn(name: string) {
 }
 
 function importBank({ session, state }: LoggedIn<Player>, storage: string) {
+  if (session.awaitedServers.length > 0) return // A server that has crashed may have begun the import.
   const bank = session.storage(storage, { by: 'oldBank' })
-  for (const slot of [...state.bank]) if (slot) bank.insert(itemOf(slot.id), slot.count)
+  for (const slot of [...state.bank]) if (slot) bank.insert(SLOTS.read(slot).item, slot.count)
 }
 
 function openBank({ session }: LoggedIn<Player>, storage: string) {

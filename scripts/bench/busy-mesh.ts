@@ -143,6 +143,7 @@ export class MeshContender implements Contender {
       players.map(({ session }) => session),
       () => trade(players.map(({ items }) => items)),
     )
+    await players[0]!.session.save()
   }
 
   async loadChunks(rate: number): Promise<Hoppers> {

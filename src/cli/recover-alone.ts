@@ -1,7 +1,10 @@
 import { NoQuorumError } from '../base/model/errors.js'
 import { Deadline } from '../base/util/deadline.js'
 import { ForeignJournalError } from '../durable/commit/foreign-journal.js'
+import { OFF_MARKER } from '../durable/ledger/off-marker.js'
+import { segmentNumbers } from '../durable/ledger/segments.js'
 import type { MeshNodeOptions } from '../node/config/config.js'
+import { MAX_RETENTION_MS } from '../node/config/node-options.js'
 import { MeshNode } from '../node/mesh-node.js'
 import type { RaftView } from '../node/status/status.js'
 import type { CommandContext } from '../terminal/context.js'
@@ -13,6 +16,16 @@ import { founded } from './founding.js'
 /** A recovered server leads after an election timeout or two. */
 const RECOVERY_TIMEOUT_MS = 30_000
 const RECOVERY_LOCK = 'silo-mesh:recovery'
+
+/** A run without the ledger would leave a gap in it. The game's limits are unknown here, so this one deletes no line. */
+const WITH_WHOLE_LEDGER: Partial<MeshNodeOptions> = {
+  batchContainers: true,
+  ledger: {
+    retentionMs: MAX_RETENTION_MS,
+    maxBytes: Number.MAX_SAFE_INTEGER,
+    maxCopiedBytes: Number.MAX_SAFE_INTEGER,
+  },
+}
 
 export interface Recovered {
   readonly serverId: string
@@ -49,13 +62,19 @@ export async function recoverAlone(
 
 /** The options of an embedded server are in its game's code. Offline it needs only its name, which its journal reveals by refusing another. */
 async function startWithoutGame(
-  { environment }: CommandContext,
+  { environment, variables }: CommandContext,
   dataDir: string,
   options: Partial<MeshNodeOptions>,
 ): Promise<MeshNode> {
+  const names = await environment.disk.list(dataDir)
+  const hasLedger = segmentNumbers(names).length > 0 && !names.includes(OFF_MARKER)
   const startAs = async (serverId: string) =>
     MeshNode.start({
       ...(await offlineOptions(environment, dataDir, { cluster_id: 'offline', server_id: serverId })),
+      // The game may pass `onlyCopy`, and a start as a copy would discard its checkpoints for good.
+      confirmMoves: true,
+      onlyCopy: variables.SILO_MESH_ONLY_COPY?.toLowerCase() === 'true',
+      ...(hasLedger && WITH_WHOLE_LEDGER),
       ...options,
     })
   return startAs('local').catch((error: unknown) => {

@@ -1,6 +1,7 @@
 import { cpSync, readdirSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import t, { type Test } from 'tap'
+import { OFF_MARKER } from '../../src/durable/ledger/off-marker.js'
 import { eachEarlier } from '../../src/items/saves/save-archive.js'
 import { coreOf } from '../../src/node/internals.js'
 import { startServer } from '../../src/server.js'
@@ -32,6 +33,8 @@ t.test('a copied project works again after the commands of its log, as they are 
   ;(await first.server.logIn('ann')).session.storage('vault').insert('gold', 24)
   await first.server.stop()
   cpSync(original, copy, { recursive: true })
+  const early = await silo(['raft', 'recover', '--accept-data-loss', '-d', join(copy, 'node')])
+  t.match(early.stderr, 'was moved, copied or restored', 'only the game knows whether it is the only copy')
 
   const { server, warnings } = await start(t, copy)
   const advised = (command: string) =>
@@ -42,6 +45,7 @@ t.test('a copied project works again after the commands of its log, as they are 
   t.match(await silo(recover), { stderr: /DIRECTORY_IN_USE/ })
   await server.stop()
   t.match(await silo(recover), { exitCode: 0, stdout: /home is the only voter.*start the game/s })
+  t.notOk(readdirSync(join(copy, 'node')).includes(OFF_MARKER), 'the ledger gets no gap')
 
   const { server: again } = await start(t, copy)
   await again.node.storages.create({ id: 'shop' }, { timeoutMs: 60_000 })

@@ -214,3 +214,42 @@ t.test('a stopped occasional server stays stopped for a keeper that restarts', a
   await mesh.pass(5_000)
   t.match(node.members.list()[1], { serverId: 'weekend', status: 'left', reason: 'it shut down cleanly' })
 })
+
+t.test("an earlier retirement of its name does not excuse a server's lost directory", async (t) => {
+  const { mesh, start, until } = network(t)
+  const hub = await start('hub')
+  await start('zone')
+  mesh.crash('zone')
+  await mesh.pass(15_000)
+  await until(hub.node.members.retire(['zone']))
+  await mesh.pass(5_000)
+  const { session } = await until((await start('zone', { dataDir: '/second' })).loadChunk('a'))
+  session.storage('bank').insert('gold', 100)
+  await mesh.pass(2_000)
+  mesh.crash('zone')
+  const emptied = await start('zone', { dataDir: '/wrong', keyFile: '/second/server.key' })
+  for (const server of [emptied, hub]) {
+    await t.rejects(until(server.loadChunk('a')), { code: 'SAVE_UNVERIFIABLE' })
+    await mesh.pass(60_000)
+  }
+})
+
+t.test('of two servers that load a chunk at once, one is told that it is in use', async (t) => {
+  const { start, until } = network(t)
+  const servers = [await start('hub'), await start('zone')]
+  const loads = servers.map((server) =>
+    server.loadChunk('a').then(
+      () => 'loaded',
+      ({ code }) => code,
+    ),
+  )
+  t.same((await until(Promise.all(loads))).sort(), ['SAVE_IN_USE', 'loaded'])
+})
+
+t.test('a create that hangs does not keep the next login out', async (t) => {
+  const { start, until } = network(t)
+  const answers = [new Promise<State>(() => {}), { bag: { gold: 1 } }]
+  const hub = await start('hub', { player: { ...GOLD, create: () => answers.shift()! } })
+  await t.rejects(until(hub.logIn('ann')), { message: /try again/ })
+  t.same((await until(hub.logIn('ann'))).state, { bag: { gold: 1 } })
+})

@@ -9,7 +9,7 @@ import {
 } from '../../base/model/errors.js'
 import type { ItemNames } from '../../base/model/items/item-names.js'
 import { definitionHash } from '../../base/model/items/large-item.js'
-import { LOST_CHECKPOINTS_REMEDY } from '../../base/model/remedies.js'
+import { lostCheckpointsRemedy } from '../../base/model/remedies.js'
 import { MAX_BATCH_CHANGES } from '../../state/model/limits.js'
 import type { Quantity } from '../../state/model/rights.js'
 import { Definitions } from '../../state/partition/definitions.js'
@@ -541,7 +541,7 @@ export class CheckpointLog {
     const marks = this.scopes.get(scope)?.marks ?? []
     const mark = marks.find((each) => each.text === text)
     if (mark) return mark
-    const remedy = this.hasOtherCopy() ? `. ${LOST_CHECKPOINTS_REMEDY}` : ''
+    const remedy = this.hasOtherCopy() ? `. ${lostCheckpointsRemedy(scope)}` : ''
     if (marks.length > 0 && madeMs < marks[0]!.madeMs)
       throw new CheckpointTooOldError(
         `a later save has been committed or loaded since that checkpoint, or it is of another data directory${remedy}`,

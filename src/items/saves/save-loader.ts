@@ -280,9 +280,9 @@ export class SaveLoader {
   private async isOfRetired(handover: FinishedHandover): Promise<boolean> {
     if (handover.state === 'reconciled' || isOfOutdatedSave(handover)) return false
     const { signal, timeoutMs } = this.options
-    const hasDeparted = await this.parts.hasEverDeparted(handover.mark.owner, { signal, timeoutMs })
+    const isRetired = await this.parts.hasRetiredPast(handover.mark.owner, { signal, timeoutMs })
     this.requireWanted()
-    return hasDeparted
+    return isRetired
   }
 
   /**

@@ -71,8 +71,8 @@ export interface SaveParts extends CheckpointParts {
   readonly requireAccepted: () => void
   /** Whether a standing report may still tell the mesh that this server has no saves, so that logins have to wait. */
   readonly mayReportStand: () => boolean
-  /** Whether that server, or an earlier one of its name, was retired or has left. Without a majority, it goes by what this server knows. */
-  readonly hasEverDeparted: (server: string, limit: Limit) => Promise<boolean>
+  /** Whether that server, or every earlier one of its name, was retired or has left. Without a majority, it goes by what this server knows. */
+  readonly hasRetiredPast: (server: string, limit: Limit) => Promise<boolean>
   readonly standingOf: (server: string) => Standing
   /**
    * Resolves when a peer holds this server's writes so far in a partition, or the time is up. It does not wait if no other

@@ -1,3 +1,4 @@
+import { serverOfReplica } from '../../base/model/identity.js'
 import { prepareItem } from '../../base/model/items/item-key.js'
 import { idOfKey } from '../../base/model/items/item-names.js'
 import type { Limit } from '../../base/util/deadline.js'
@@ -142,7 +143,8 @@ function saveParts(core: NodeCore, parts: CheckpointParts): SaveParts {
     heldByLasting: disposable && ((limit) => disposable.whenHeld(limit)),
     requireAccepted: () => core.readiness.requireAccepted(),
     mayReportStand: () => core.standingReport.mayStand,
-    hasEverDeparted: (server, limit) => hasEverDeparted(core, server, limit),
+    hasRetiredPast: async (server, limit) =>
+      (await hasEverDeparted(core, server, limit)) && !hasUnretiredPast(core, server),
     standingOf: (server) => {
       if (view.hasDeparted(server)) return 'departed'
       return directory.get(server) ? 'member' : 'unknown'
@@ -163,6 +165,20 @@ async function hasEverDeparted(
     config.logger.debug({ error, server }, 'the Raft group cannot say whether a server was retired')
   }
   return view.hasEverDeparted(server)
+}
+
+/** A mark names no incarnation, so it may also be from a directory that the replacement has lost, and may find again. */
+function hasUnretiredPast({ durableState, view }: NodeCore, server: string): boolean {
+  if (view.hasDeparted(server)) return false
+  const { gone, shared } = durableState.partitions
+  const incarnations = [...shared.replicas().map(({ replica }) => replica), shared.folds.lastReleased(server)]
+  return incarnations.some(
+    (replica) =>
+      replica !== undefined &&
+      serverOfReplica(replica) === server &&
+      replica !== view.lastReplicaOf(server) &&
+      !gone.has(replica),
+  )
 }
 
 function serversBefore({ directory, view }: NodeCore, than: string): string[] {

@@ -21,7 +21,7 @@ import type {
 import type { OptionTable } from './option-table.js'
 
 const DAY_MS = 24 * 60 * 60 * 1000
-const MAX_RETENTION_MS = 10 * 366 * DAY_MS
+export const MAX_RETENTION_MS = 10 * 366 * DAY_MS
 const MAX_PEERS = 256
 /** Worlds that one server may host. */
 export const MAX_WORLDS = 256
