@@ -293,7 +293,7 @@ export const OWN_PROCESS = [
 ]
 
 /** The files of these folders take long, so the slow suite divides them among this many processes. */
-export const PROCESSES = { node: 2, items: 2, cli: 2, backends: 4 }
+export const PROCESSES = { node: 2, items: 2, cli: 4, backends: 4 }
 
 /** The files of these folders take less time than starting a process, so they share the process of another folder. */
 export const SHARED_WITH = {

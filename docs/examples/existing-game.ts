@@ -1,6 +1,12 @@
 // The game of docs/guide/existing-game.md, which had slots, numeric ids, a class for its players and saves of its own.
 import { log } from 'node:console'
-import { type LoggedIn, type SlotMapping, slotContainer, startServer } from 'silo-mesh/server'
+import {
+  type LoadOptions,
+  type LoggedIn,
+  type SlotMapping,
+  slotContainer,
+  startServer,
+} from 'silo-mesh/server'
 
 const [COIN, SWORD] = [10, 70]
 const ITEMS: Record<number, { maxStack: number }> = { [COIN]: { maxStack: 1_000 }, [SWORD]: { maxStack: 1 } }
@@ -56,20 +62,17 @@ const server = await startServer({
   },
 })
 
-async function logIn(name: string) {
-  const user = await server.logIn(name, {
-    signal: connection.closed, // When it fires, the player is saved and logged out.
-    onEnded: ({ message }) => connection.kick(message),
-  })
-  importBank(user, `bank:${name}`)
-  return user // Its `state` is the Player.
+async function load(id: string, options?: LoadOptions) {
+  const user = await server.logIn(id, options) // Its `state` is the Player.
+  if (user.session.awaitedServers.length > 0) return user // A crashed server may have begun the import.
+  const bank = user.session.storage(`bank:${id}`, { by: 'oldBank' })
+  for (const slot of [...user.state.bank]) if (slot) bank.insert(SLOTS.read(slot).item, slot.count)
+  return user
 }
 
-function importBank({ session, state }: LoggedIn<Player>, storage: string) {
-  if (session.awaitedServers.length > 0) return // A server that has crashed may have begun the import.
-  const bank = session.storage(storage, { by: 'oldBank' })
-  for (const slot of [...state.bank]) if (slot) bank.insert(SLOTS.read(slot).item, slot.count)
-}
+// When the signal fires, the player is saved and logged out.
+const logIn = (name: string) =>
+  load(name, { signal: connection.closed, onEnded: ({ message }) => connection.kick(message) })
 
 function openBank({ session }: LoggedIn<Player>, storage: string) {
   const bank = session.storage(storage, { by: 'bag' })
@@ -80,9 +83,7 @@ function openBank({ session }: LoggedIn<Player>, storage: string) {
   }
 }
 
-const guild = await server.logIn('guild/wolves')
-importBank(guild, 'guild:wolves')
-await guild.session.close()
+await (await load('guild/wolves')).session.close()
 
 /** The game's own trade, here of the first player's first slot for the other's second. */
 function completeTrade(one: Player, other: Player) {
@@ -95,8 +96,8 @@ server.together([ann.session, bob.session], () => completeTrade(ann.state, bob.s
 await ann.session.save() // Close the trade's window now.
 
 await openBank(ann, 'bank:ann').withdraw(COIN, 100)
-openBank(ann, 'guild:wolves').deposit(COIN, 30)
+openBank(ann, 'bank:guild/wolves').deposit(COIN, 30)
 const again = await logIn('ann')
 log('bag:', again.state.bag, 'bank:', openBank(again, 'bank:ann').list())
-log('guild:', openBank(bob, 'guild:wolves').list())
+log('guild:', openBank(bob, 'bank:guild/wolves').list())
 await server.stop()

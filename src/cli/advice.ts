@@ -1,7 +1,7 @@
 /** What an operator can do next, for errors whose message does not say it. */
 const ADVICE: Readonly<Record<string, string>> = {
   NO_QUORUM:
-    'Nothing has changed. `silo-mesh raft peers` shows who is missing; deposits and withdrawals go on meanwhile. ' +
+    'Nothing has changed. `silo-mesh members` shows who is missing; deposits and withdrawals go on meanwhile. ' +
     'If a majority of the voters is gone for good: `silo-mesh raft recover --help`.',
   READ_LEVEL_NOT_REACHED:
     'This command needs answers from other servers. Start or reconnect those that `silo-mesh members` does not show as alive, and repeat it.',

@@ -4,6 +4,7 @@ import { strictJson } from '../base/util/strict-json.js'
 import type { ServerAccess } from '../node/access/server.js'
 import type { MeshNode } from '../node/mesh-node.js'
 import type { SaveDescription } from './description.js'
+import { holdersOf } from './live-inventory.js'
 
 /** Searching a state costs about as much as serialising it, so only some of the saves during play are searched. */
 const SEARCH_EVERY_MS = 1_000
@@ -12,6 +13,8 @@ const MAX_DEPTH = 32
 /** Makes the states of a game's players, or of its chunks, as their description says. */
 export class DescribedStates<State> {
   private hasWarned = false
+  /** For each inventory, the save with which it was loaded. It is dropped after the one warning. */
+  private owners: WeakMap<object, string> | undefined = new WeakMap()
   private searchedAtMs = Number.NEGATIVE_INFINITY
 
   constructor(
@@ -43,6 +46,23 @@ export class DescribedStates<State> {
     if (state === undefined || isThenable(state))
       throw new InvalidArgumentError(`${what}.revive() must return the state synchronously`)
     return state
+  }
+
+  /** What `revive` returns cannot be copied, so `{ ...DEFAULTS, ...saved }` gives all older saves one and the same new inventory. */
+  warnOfSharing(id: string, state: State): void {
+    const { description, owners, what } = this
+    if (!owners || !description.revive) return
+    for (const items of holdersOf(description, state)) {
+      const other = owners.get(items) ?? id
+      owners.set(items, id)
+      if (other === id) continue
+      this.owners = undefined
+      this.access.alert(
+        { saves: [other, id] },
+        `${what}.revive() has put the same inventory into two saves, which doubles its items. Make new objects at each call, for example with structuredClone()`,
+      )
+      return
+    }
   }
 
   /** A state is about to be saved. */

@@ -135,6 +135,7 @@ export class GameServer<Player = unknown, Chunk = unknown> implements AsyncDispo
       // A store that the game has made shows this at the first login.
       earlierSaves: typeof game.player.store === 'object' ? undefined : game.keepEarlier !== false,
       reconcileAtStart: game.reconcileAtStart !== false,
+      defaults: game.defaults !== undefined,
     })
     if (stores.probe) this.#access.awaitDatabase(stores.probe)
   }
@@ -292,6 +293,7 @@ export class GameServer<Player = unknown, Chunk = unknown> implements AsyncDispo
       },
       apply: async (saved) => {
         state = saved === undefined ? await states.create(id) : states.revive(saved)
+        states.warnOfSharing(id, state)
       },
       ...more,
     })

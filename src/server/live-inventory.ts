@@ -5,6 +5,7 @@ import type { Container } from '../items/containers/container.js'
 import { IF_FIELD_IS_NEW } from '../items/saves/core/game-terms.js'
 import { forwardingItemNames } from '../items/saves/item-names.js'
 import { type ItemCounts, plainInventory } from '../items/saves/plain-inventory.js'
+import { slotsOf } from '../items/saves/slot-container.js'
 import type { Amount } from '../items/storage/amounts.js'
 import type { SavedStack } from '../node/players/lent-saves.js'
 import type { Items, SaveDescription } from './description.js'
@@ -47,6 +48,16 @@ export function stacksOf<State>(description: SaveDescription<State>, state: Stat
   const containers = inventory instanceof LiveContainers ? [...inventory] : [[undefined, inventory] as const]
   return containers.flatMap(([by, container]) =>
     [...(container as AnyContainer).contents()].map(({ amount, item }) => ({ item, amount, by })),
+  )
+}
+
+/** The objects in which a state keeps its items, as far as they are known here. @throws InvalidArgumentError */
+export function holdersOf<State>(description: SaveDescription<State>, state: State): object[] {
+  const all = description.inventories
+    ? Object.values(lookUp('inventories()', () => description.inventories!(state)))
+    : [lookUp('inventory()', () => description.inventory!(state))]
+  return all.flatMap((items) =>
+    typeof items === 'object' && items !== null ? [slotsOf(items) ?? items] : [],
   )
 }
 

@@ -118,7 +118,7 @@ export async function settle(
   const saves = savesVariable || (givenSaves ?? DEFAULT_SAVES)
   if (typeof saves !== 'string' || saves.trim() === '')
     throw new ConfigError('saves: the URL of a database, or a folder, expected; is a variable unset?')
-  const options = readOptionVariables(given, others, ONLY_IN_CODE)
+  const options = readOptionVariables(given, others, { onlyInCode: ONLY_IN_CODE, alsoRead: ['SAVES'] })
   const hasPeers = Boolean(options.peers?.length || options.swarm || options.backend)
   if (!hasPeers && isDatabase(saves) && !options.found)
     throw new ConfigError(

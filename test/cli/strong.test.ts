@@ -155,7 +155,7 @@ t.test('leadership is handed over; without a majority the command says so and wh
     '--data-dir',
     a,
   ])
-  t.match(cut, { exitCode: 75, stdout: '', stderr: /silo-mesh raft peers/ })
+  t.match(cut, { exitCode: 75, stdout: '', stderr: /silo-mesh members/ })
   t.match(
     await json(['anchor', 'show', anchor.id!, '--data-dir', a]),
     { id: anchor.id },

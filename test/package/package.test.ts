@@ -150,3 +150,12 @@ t.test('an old Node gets one sentence', async (t) => {
   t.match(readFileSync(program, 'utf8'), /^[^`]*$/, 'no template literal')
   for (const fit of ['20.19.0', '22.0.0']) t.equal(run(fit).status, 0, fit)
 })
+
+t.test('the declarations are valid for a game that checks its libraries too', async (t) => {
+  const { exports } = JSON.parse(readFileSync(join(ROOT, 'package.json'), 'utf8'))
+  const entries = Object.values<{ types?: string }>(exports).flatMap(({ types }) => types ?? [])
+  const flags = '--ignoreConfig --noEmit --strict --module nodenext --target esnext --types node'.split(' ')
+  const words = ['node_modules/typescript-native/bin/tsc', ...flags, ...entries]
+  const { status, stdout } = spawnSync(process.execPath, words, { cwd: ROOT, encoding: 'utf8' })
+  t.same([status, stdout], [0, ''])
+})

@@ -61,6 +61,7 @@ t.test('a variable that names an option is read, or causes a warning', async (t)
     'LEDGER_MAX_BYTES',
     'RAFT_ELECTION_MS',
     'EPHEMERAL',
+    'SAVE',
   ]
   const variables = Object.fromEntries([...idle, 'SERVICE_HOST'].map((name) => [`SILO_MESH_${name}`, '1']))
   const { server, warnings } = await start(t, await temporaryDirectory(t), {

@@ -253,3 +253,16 @@ t.test('a create that hangs does not keep the next login out', async (t) => {
   await t.rejects(until(hub.logIn('ann')), { message: /try again/ })
   t.same((await until(hub.logIn('ann'))).state, { bag: { gold: 1 } })
 })
+
+t.test('an inventory that revive shares among players causes one warning', async (t) => {
+  const { logged, start, until } = network(t)
+  const pouch = {}
+  const revive = (saved: State) => ({ pouch, ...saved })
+  const hub = await start('hub', { player: { ...GOLD, revive, inventory: (hero) => hero.pouch! } })
+  const warnings = []
+  for (const id of ['ann', 'ann', 'bob', 'cy']) {
+    await until(hub.logIn(id))
+    warnings.push(logged(/same inventory into two saves/).length)
+  }
+  t.same(warnings, [0, 0, 1, 1])
+})

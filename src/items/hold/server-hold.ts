@@ -34,6 +34,7 @@ export interface ServerHoldParts {
   readonly logger: Logger
   readonly instanceId: string
   readonly gate: MoveGate
+  /** @internal The published declarations of `Saves` lack these members. */
   readonly saves: Pick<
     Saves,
     'allowSnapshots' | 'fixSnapshots' | 'playedRemotely' | 'reconciler' | 'unreconciled'

@@ -25,6 +25,13 @@ export interface SlotMapping<Slot> {
   readonly empty?: ((index: number) => Slot) | 'remove' | undefined
 }
 
+const SLOTS = Symbol('slots')
+
+/** The array behind a `slotContainer`, and undefined for any other container. */
+export function slotsOf(container: object): object | undefined {
+  return (container as { [SLOTS]?: object })[SLOTS]
+}
+
 /** The part of a move that falls on one slot. */
 interface Change {
   readonly index: number
@@ -98,6 +105,7 @@ export function slotContainer<Slot>(
   }
 
   return {
+    ...{ [SLOTS]: slots },
     ...receivingItemNames((given) => {
       names = given
     }),

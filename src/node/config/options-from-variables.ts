@@ -4,7 +4,7 @@ import { allVariables } from '../../platform/variables.js'
 import type { MeshNodeOptions } from './config.js'
 import { optionsInFile } from './config-keys.js'
 import { NODE_OPTIONS } from './node-options.js'
-import { idleVariables, readVariables, type Variables, variableOf } from './variables.js'
+import { idleVariables, type OwnVariables, readVariables, type Variables, variableOf } from './variables.js'
 
 /** The keys of config.json, the options that the command line takes from its data directory instead, and those that only a game needs. */
 const OPTIONS = {
@@ -40,7 +40,7 @@ export function optionsFromVariables(
 export function readOptionVariables(
   defaults: Partial<MeshNodeOptions>,
   variables: Variables,
-  onlyInCode: readonly string[] = [],
+  own: OwnVariables = {},
 ): Partial<MeshNodeOptions> {
   // The game passes this one to `serveAdmin` itself.
   const { SILO_MESH_HTTP: _, ...others }: Record<string, string | undefined> = variables
@@ -51,7 +51,7 @@ export function readOptionVariables(
   const warnings = unreadable.map(
     (name) => `the variable ${name} has no effect, because it is neither true nor false`,
   )
-  for (const warning of [...warnings, ...idleVariables(OPTIONS, others, { onlyInCode })]) {
+  for (const warning of [...warnings, ...idleVariables(OPTIONS, others, own)]) {
     if (defaults.logger) defaults.logger.warn({}, warning)
     else (defaults.environment ?? createRealEnvironment()).warn?.(warning)
   }

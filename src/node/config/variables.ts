@@ -69,6 +69,14 @@ function asJson(text: string): unknown[] {
   }
 }
 
+/** What a caller adds to the table. */
+export interface OwnVariables {
+  /** Its options that no variable sets. */
+  readonly onlyInCode?: readonly string[]
+  /** The variables that it has taken out for itself, without their prefix. */
+  readonly alsoRead?: readonly string[]
+}
+
 /**
  * Warns of variables that are misspelt, or name an option which no variable sets. Those that resemble no key pass, since platforms set some of their own for a service of
  * this name. The variables of a supervised node are the settings of its game, so all of them are reported.
@@ -79,7 +87,8 @@ export function idleVariables(
   {
     isSupervised,
     onlyInCode = [],
-  }: { readonly isSupervised?: boolean | undefined; readonly onlyInCode?: readonly string[] } = {},
+    alsoRead = [],
+  }: OwnVariables & { readonly isSupervised?: boolean | undefined } = {},
 ): string[] {
   const unread = unreadVariables(table, onlyInCode)
   const known = rowsInFile(table).map(([name]) => variableOf(name).slice(PREFIX.length))
@@ -89,7 +98,7 @@ export function idleVariables(
     // No variable holds the secret itself.
     if (typed !== 'SECRET' && unread.has(name))
       return [`the variable ${name} has no effect, because ${unread.get(name)}`]
-    const meant = closestName(typed === 'SECRET' ? 'SECRET_FILE' : typed, known)
+    const meant = closestName(typed === 'SECRET' ? 'SECRET_FILE' : typed, [...known, ...alsoRead])
     if (meant) return [`the variable ${name} has no effect. Did you mean ${PREFIX}${meant}?`]
     return isSupervised
       ? [`the variable ${name} has no effect; \`silo-mesh init --help\` lists the keys`]

@@ -201,7 +201,7 @@ export const CHECKS = {
           )
         : warning(
             'the Raft group has no leader',
-            'An election takes a few seconds once a majority is linked. `silo-mesh raft peers` shows who is missing.',
+            'An election takes a few seconds once a majority is linked. `silo-mesh members` shows who is missing.',
           )
     }
   },

@@ -69,6 +69,11 @@ const PROTECTIONS = {
     'Open and close each of `saves.unreconciled()` after a start',
     'Remove `reconcileAtStart: false`',
   ],
+  defaults: [
+    'the better defaults, so emptied counts are deleted there, and a load there takes a chunk that is being played',
+    'See docs/guide/defaults.md for what to guard against',
+    "Pass the other servers' `defaults`",
+  ],
 } as const
 
 type Name = keyof typeof PROTECTIONS
