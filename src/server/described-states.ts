@@ -59,7 +59,7 @@ export class DescribedStates<State> {
       this.owners = undefined
       this.access.alert(
         { saves: [other, id] },
-        `${what}.revive() has put the same inventory into two saves, which doubles its items. Make new objects at each call, for example with structuredClone()`,
+        `${what}.revive() has put the same inventory into two saves, which doubles any item that it holds. Make new objects at each call, for example with structuredClone()`,
       )
       return
     }

@@ -67,7 +67,7 @@ export async function requireAnswer(disk: Disk, directory: string, move: Move): 
         'Create an empty file in it, without an ending such as .txt, and start again. ' +
         `Name it \`${MOVED_FILE}\` if the original will never run again: the server then keeps everything. ` +
         `Name it \`${COPY_FILE}\` if the original may run: the server then gives up its rights to items, its checkpoints and its vote. ` +
-        'If no copy ever runs, as with the volume of a container, set `onlyCopy` (`only_copy` in config.json) instead',
+        'If no copy ever runs, as with the volume of a container, set `onlyCopy` (`only_copy` in config.json) instead, or the variable SILO_MESH_ONLY_COPY=true',
     )
   return saysCopy
 }
