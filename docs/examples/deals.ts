@@ -16,7 +16,10 @@ await using server = await startServer({
   chunk: { create: (): Containers => ({ chest: {}, ground: {} }), inventories: (containers) => containers },
 })
 
+const has = (counts: Counts, item: string, amount: number) => (counts[item] ?? 0) >= amount
+
 function move(from: Counts, to: Counts, item: string, amount: number) {
+  if (!has(from, item, amount)) return
   from[item] = (from[item] ?? 0) - amount
   to[item] = (to[item] ?? 0) + amount
 }
@@ -33,6 +36,7 @@ async function keepLoaded(id: string, signal: AbortSignal) {
       })
   }
   chunks.set(id, await server.loadChunk(id, { signal, onEnded })) // Attach its machines next.
+  signal.onabort = () => chunks.delete(id) // Each chunk has its own signal, which unloads it.
 }
 
 await keepLoaded('overworld/0,0', new AbortController().signal)
@@ -41,6 +45,7 @@ const [ann, bob] = [await server.logIn('ann'), await server.logIn('bob')]
 
 try {
   server.together([ann.session, bob.session], () => {
+    if (!has(ann.state.bag, 'game:sword', 1) || !has(bob.state.bag, 'game:coin', 50)) return
     move(ann.state.bag, bob.state.bag, 'game:sword', 1)
     move(bob.state.bag, ann.state.bag, 'game:coin', 50)
   })

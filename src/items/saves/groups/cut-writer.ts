@@ -82,8 +82,14 @@ export class CutWriter {
     const failure = await this.parts.storeTurns.take(() => this.swap(), this.cancelled.signal)
     // A driver reports a lost connection like any other error, and only a read tells an outage from a rejection.
     if (failure?.kind === 'rejection') await pieces[0]!.member.session.writer.inspect(pieces[0]!.save)
-    if (failure?.kind === 'conflict') await allOver(pieces.map((piece) => this.explain(piece)))
-    return failure
+    if (failure?.kind !== 'conflict') return failure
+    const missing: string[] = []
+    await allOver(pieces.map((piece) => this.explain(piece, missing)))
+    if (missing.length === 0) return failure
+    const error = new ConflictError(
+      `the store has lost the save of ${missing[0]}, without which its deals cannot be stored`,
+    )
+    return { ...failure, error }
   }
 
   private async swap(): Promise<Failure | undefined> {
@@ -121,13 +127,14 @@ export class CutWriter {
     }
   }
 
-  /** Ends the member, and so the cut, if another session has its save. */
-  private async explain(piece: Piece): Promise<void> {
+  /** Ends the member, and so the cut, if another session has its save. Adds it to `missing` if the store has none. */
+  private async explain(piece: Piece, missing: string[]): Promise<void> {
     const { session } = piece.member
     const { found, verdict } = await session.writer.inspect(piece.save)
     if (verdict.kind === 'landed' || verdict.kind === 'followed') return
     if (verdict.kind !== 'unchanged') return session.replacedInCut(verdict, this.attempts.mayBeStored)
     // A save that is missing leaves the cut refused. Writing it back alone could store its half of a lost deal.
+    if (!found) missing.push(session.key)
     if (this.isCancelled || !found || found === (this.older.get(piece) ?? session.writer.expected)) return
     this.older.set(piece, found)
     session.writer.lostSave()

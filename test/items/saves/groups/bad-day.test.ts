@@ -208,7 +208,7 @@ t.test('a save that the store has lost altogether ends its group, of which nothi
   await tables.player.of('bob').write(DELETED, { replaces: (await read('bob')).mark })
   give(ann, bob, 10)
   await mesh.pass(31_000)
-  t.match(ann.session.signal.reason, ended('rejected'))
+  t.match(ann.session.signal.reason, { ...ended('rejected'), message: /lost the save of player:bob/ })
   t.same([await stored('ann'), await read('bob')], [[100], undefined])
 })
 
