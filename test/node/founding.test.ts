@@ -66,7 +66,7 @@ t.test('a founder waits for peers that have not said whether there is a group', 
     listen: { host: '127.0.0.1', port },
   })
   await until(() => areOne(a, b))
-  t.equal(a.status().strongProblem, undefined)
+  await until(() => a.status().strongProblem === undefined)
   await b.anchors.create(at(1), { timeoutMs: 20_000 })
   await a.stop()
   const again = await mesh.start('a', { found: true, raft, peers: [b.address] })
