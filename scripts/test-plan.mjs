@@ -136,6 +136,7 @@ const SERVERS = [
   'backends/sql/postgres-restarts',
   'backends/sql/save-store-waits',
   'backends/sql/shared-servers',
+  'server/database/',
   // The other commands and processes, the jar, odd file systems and a browser.
   'chaos/page',
   'cli/',

@@ -1,3 +1,4 @@
+import { tlsModeOf } from '../base/model/database-url/tls-modes.js'
 import { ConfigError } from '../base/model/errors.js'
 
 /**
@@ -49,7 +50,8 @@ const WAIVER = /insecure|skip|disable|trust|no_?verif/i
 
 /** Whether the value of a parameter declines what the parameter offers, or does not insist on it. */
 export function isOff(value: string): boolean {
-  return /^(0|false|no|off|(cert_)?none|disabled?|allow|prefer(red)?)$/i.test(value)
+  const mode = tlsModeOf(value)
+  return mode === 'off' || mode === 'preferred'
 }
 
 /**

@@ -1,3 +1,4 @@
+import { placeOfSaves } from '../base/model/database-url/place.js'
 import { ConfigError } from '../base/model/errors.js'
 import type { Logger } from '../base/model/logger.js'
 import type { Environment } from '../base/ports/environment.js'
@@ -146,8 +147,9 @@ export async function settle(
   return { node: { ...node, ...implied }, saves, lacks, hasNoRole: implied.kind === 'game' }
 }
 
-export function isDatabase(saves: string): boolean {
-  return /^[a-z][a-z0-9+.-]*:\/\//i.test(saves)
+function isDatabase(saves: string): boolean {
+  const { kind } = placeOfSaves(saves)
+  return kind !== 'folder' && kind !== 'mistyped'
 }
 
 /** Nobody else needs the secret of a server that runs alone. It is kept, so that others can join with it later. */

@@ -8,7 +8,8 @@ import { MeshNode } from '../node/mesh-node.js'
 import { exitProcess, processContext } from '../terminal/context.js'
 import { loggerFromVariables } from '../terminal/logs.js'
 import { GameServer } from './game-server.js'
-import { openPlace, storesIn } from './open-stores.js'
+import { storesIn } from './open-stores.js'
+import { openPlace } from './places/open-place.js'
 import { requireTakeOver, type ServerOptions, settle, splitOptions } from './settings.js'
 
 /** EX_TEMPFAIL of sysexits.h, after which every supervisor restarts a process. */
@@ -45,7 +46,7 @@ export async function startServer<Player, Chunk = never>(
     ofNode.environment ?? context.environment,
   )
   requireTakeOver(game, settings.node)
-  const stores = storesIn(await openPlace(settings.saves, logger), game)
+  const stores = storesIn(await openPlace(settings.saves, { environment: context.environment, logger }), game)
   // A signal during the start must not end the process while it has the journal open.
   const interruption = stopOnSignal === false ? undefined : context.interruption()
   let server: GameServer<Player, Chunk> | undefined

@@ -245,6 +245,8 @@ t.test('wrong flags hold nobody, and neither does a plain backup', async (t) => 
     [['--saves', 'postgres://game:hunter2/x@127.0.0.1/game'], /a URL such as/],
     [['--saves', 'dbname=game password=hunter2'], /PGPASSWORD/],
     [['--saves', 'mariadb://game:hunter2@127.0.0.1/game'], /MYSQL_PWD/],
+    [['--saves', '"mariadb://game:hunter2@127.0.0.1/game"'], /quotation mark/],
+    [['--saves', 'mysql://127.0.0.1/game?ssl={"passphrase":"hunter2"}'], /ssl-key/],
     [['--saves', 'mariadb://127.0.0.1'], /name of the database/],
     [['--saves', 'redis://127.0.0.1'], /--saves-command/],
     [['--saves', join(mesh.directory, 'nowhere')], /no folder/],

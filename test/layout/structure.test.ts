@@ -158,9 +158,9 @@ const PACKAGES: Readonly<Record<string, RegExp>> = {
   // An optional peer dependency: loaded when a server connects.
   ioredis: /^backends\/redis\//,
   kysely: /^backends\/sql\//,
-  pg: /^(backends\/sql\/postgres\/|chaos\/players\/database-pools\.ts$|server\/open-stores\.ts$)/,
+  pg: /^(backends\/sql\/postgres\/|chaos\/players\/database-pools\.ts$|server\/places\/postgres-place\.ts$)/,
   mysql2: /^(backends\/sql\/mariadb\/|chaos\/players\/database-pools\.ts$)/,
-  'mysql2/promise': /^server\/open-stores\.ts$/,
+  'mysql2/promise': /^server\/places\/mariadb-place\.ts$/,
   'better-sqlite3': /^backends\/sql\/sqlite\//,
   '@nats-io/jetstream': /^backends\/nats\//,
   '@nats-io/transport-node': /^backends\/nats\//,

@@ -1,5 +1,7 @@
 import { connect, isIP } from 'node:net'
 import type { PoolOptions, SslOptions } from 'mysql2'
+import { driverNotationOf } from '../../../base/model/database-url/mariadb-url.js'
+import { isOn, type TlsMode, tlsModeOf } from '../../../base/model/database-url/tls-modes.js'
 import { ConfigError } from '../../../base/model/errors.js'
 import { checkParameters, decoded, hostOf, isOff, parseBackendUrl, protectionOf } from '../../backend-url.js'
 import type { SqlPlace } from '../settings.js'
@@ -25,17 +27,14 @@ const TLS_SWITCHES = ['ssl', 'useSSL', 'useSsl', 'requireSSL']
 const TLS_MODES = ['sslMode', 'sslmode', 'ssl-mode', 'ssl_mode']
 const TLS_CHECKS = ['verifyServerCertificate', 'trustServerCertificate', 'disableSslHostnameVerification']
 /** What each mode changes in the default, which is to verify the certificate and its name. False: no TLS. */
-const MODES = new Map<string, SslOptions | false>([
-  ['disable', false],
-  ['disabled', false],
-  ['trust', { rejectUnauthorized: false }],
-  ['preferred', {}],
-  ['require', {}],
-  ['required', {}],
-  ['verify-ca', { verifyIdentity: false }],
-  ['verify-full', {}],
-  ['verify-identity', {}],
-])
+const MODES: Readonly<Record<TlsMode, SslOptions | false>> = {
+  off: false,
+  preferred: {},
+  unverified: { rejectUnauthorized: false },
+  required: {},
+  'verify-ca': { verifyIdentity: false },
+  'verify-full': {},
+}
 
 export interface MariaSettings {
   readonly config: PoolOptions
@@ -77,8 +76,10 @@ function tlsOf(
     if (TLS_SWITCHES.includes(name))
       return name === 'requireSSL' && value === 'false' ? [] : [switchOf(name, value)]
     if (!TLS_MODES.includes(name)) return []
-    const mode = MODES.get(value.toLowerCase().replace('_', '-'))
-    if (mode !== undefined || isOff(value)) return [mode ?? false]
+    // Unlike MySQL's PREFERRED, these words of libpq leave TLS off.
+    if (/^(allow|prefer)$/i.test(value)) return [false]
+    const mode = tlsModeOf(value)
+    if (mode !== undefined) return [MODES[mode]]
     throw new ConfigError(`${WHAT}: ${name}: disable, trust, verify-ca or verify-full expected`)
   })
   const wanted = [...wishes, ofOptions].filter(Boolean)
@@ -108,11 +109,9 @@ function tlsOf(
 }
 
 function switchOf(name: string, text: string): unknown {
-  const value = parsed(text)
-  if (typeof value === 'boolean' || value === 0 || value === 1) return Boolean(value)
-  if (isOff(text)) return false
-  if (/^(true|yes|on)$/i.test(text)) return true
-  if (name === 'ssl' && (typeof value === 'object' || value === 'Amazon RDS')) return value
+  if (isOff(text) || text === 'null') return false
+  const wish = isOn(text) || driverNotationOf({ name, value: text })
+  if (wish) return wish
   throw new ConfigError(`${WHAT}: ${name}: true or false expected`)
 }
 
@@ -120,7 +119,12 @@ function switchOf(name: string, text: string): unknown {
  * For a server that it dials by address, `mysql2` would have Node compare the certificate with the name 'localhost'.
  * Node prefers the name that the socket remembers, which it sets only for hosts that it looks up.
  */
-function dialling({ host = '', localAddress, port = DEFAULT_PORT, socketPath }: PoolOptions): PoolOptions {
+export function dialling({
+  host = '',
+  localAddress,
+  port = DEFAULT_PORT,
+  socketPath,
+}: PoolOptions): PoolOptions {
   if (socketPath || !isIP(host)) return {}
   const options = {
     host,

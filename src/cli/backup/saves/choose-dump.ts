@@ -1,3 +1,5 @@
+import { placeOfSaves } from '../../../base/model/database-url/place.js'
+import { isFolder } from '../../../platform/is-folder.js'
 import { UsageError } from '../../errors.js'
 import { commandDump } from './command-dump.js'
 import { folderDump } from './folder-dump.js'
@@ -41,15 +43,16 @@ export function chooseDumps(
 /** Tells what a value of `--saves` names. @throws UsageError */
 export function kindOfPlace(text: string): SaveLoad['kind'] {
   requireText('--saves', text)
-  const scheme = /^([a-z][a-z0-9+.:-]*):\/\//i.exec(text)?.[1]
-  if (scheme === undefined && /\b(password|pwd)\s*=/i.test(text))
+  const place = placeOfSaves(text)
+  if (place.kind === 'postgres' || place.kind === 'mariadb') return place.kind
+  const expected = '--saves takes a folder, or a URL that begins with postgres://, mariadb:// or mysql://'
+  if (place.kind === 'unsupported')
+    throw new UsageError(`${expected}. A backup of ${place.scheme} needs --saves-command`)
+  if (/\b(password|pwd)\s*=/i.test(text))
     throw new UsageError('--saves takes a folder or a URL. Give the password in PGPASSWORD or MYSQL_PWD')
-  if (scheme === undefined) return 'folder'
-  if (/^postgres(ql)?$/.test(scheme)) return 'postgres'
-  if (/^(mariadb|mysql)$/.test(scheme)) return 'mariadb'
-  throw new UsageError(
-    `--saves takes a folder, or a URL that begins with postgres://, mariadb:// or mysql://. A backup of ${scheme} needs --saves-command`,
-  )
+  if (place.kind === 'mistyped' && !isFolder(text))
+    throw new UsageError(`${expected}. This is neither, because ${place.mistake}`)
+  return 'folder'
 }
 
 function requireText(flag: string, text: string): void {

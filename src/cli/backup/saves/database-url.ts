@@ -1,10 +1,11 @@
+import { parametersOf } from '../../../base/model/database-url/parameters.js'
 import { UsageError } from '../../errors.js'
 
 const HOST = String.raw`(?:\[[^\]/]*\]|[^:,/?@]*)(?::\d*)?`
 /** libpq takes a list of hosts, or a user without a host, and no standard URL has either. */
 const LIBPQ_HOSTS = new RegExp(`^([^/]*//(?:[^/?]*@)?)${HOST}(?:,${HOST})*(?=[/?]|$)`)
 
-/** Checks a URL that goes to PostgreSQL's programs as it is. @throws UsageError */
+/** Checks a URL that goes to PostgreSQL's programs. @throws UsageError */
 export function checkPostgresUrl(text: string): void {
   const standard = text.replace(LIBPQ_HOSTS, '$1host')
   const database = /[?&](?:dbname|service)=([^&]+)/.exec(text)?.[1]
@@ -21,7 +22,7 @@ export function readDatabaseUrl(
   if (!URL.canParse(text))
     throw new UsageError('--saves: a URL such as postgres://user@host:5432/game expected')
   const url = new URL(text)
-  if (url.password !== '' || [...url.searchParams.keys()].some((name) => /password/i.test(name)))
+  if (url.password !== '' || parametersOf(text).some(({ key }) => /password|^pwd$/.test(key)))
     throw new UsageError(
       `--saves: other users of this machine can read a password in a flag. Put it into ${passwordPlaces}`,
     )

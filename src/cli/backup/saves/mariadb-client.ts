@@ -1,6 +1,9 @@
+import { mariadbTlsOf } from '../../../base/model/database-url/mariadb-url.js'
+import { systemAuthorities } from '../../../platform/authorities.js'
 import { outputOf, PipedProgram, type PipedProgramOptions } from '../../../platform/piped-program.js'
 import { RefusedError, UsageError } from '../../errors.js'
 import { decodePart, readDatabaseUrl } from './database-url.js'
+import { tlsFlagsOf } from './mariadb-tls-flags.js'
 
 export type Dialect = 'mariadb' | 'mysql'
 type Role = 'client' | 'dumper'
@@ -27,6 +30,7 @@ export class MariadbClient {
   dialect: Dialect
   readonly database: string
   private readonly connection: readonly string[]
+  private readonly tlsFlags: Readonly<Record<Dialect, readonly string[]>>
   private client!: Installed
   private dumper!: Installed
 
@@ -37,13 +41,21 @@ export class MariadbClient {
     private readonly signal: AbortSignal,
   ) {
     const { database, url } = readDatabaseUrl(text, '~/.my.cnf or MYSQL_PWD')
-    if (url.search !== '')
-      throw new UsageError('--saves: put further options of MariaDB or MySQL into ~/.my.cnf')
+    // Versions of the game's driver disagree about whether these count.
+    if (['host', 'port', 'user', 'database'].some((name) => url.searchParams.has(name)))
+      throw new UsageError(
+        '--saves: name the user, the host, the port and the database before the ? of the URL',
+      )
+    this.tlsFlags = tlsFlagsOf(mariadbTlsOf(text), systemAuthorities(variables))
+    const socket = url.searchParams.get('socketPath')
+    const address = [
+      ...(url.hostname ? [`--host=${url.hostname.replace(/^\[|\]$/g, '')}`] : []),
+      ...(url.port ? [`--port=${url.port}`] : []),
+    ]
     this.dialect = url.protocol === 'mysql:' ? 'mysql' : 'mariadb'
     this.database = database
     this.connection = [
-      ...(url.hostname ? [`--host=${url.hostname.replace(/^\[|\]$/g, '')}`] : []),
-      ...(url.port ? [`--port=${url.port}`] : []),
+      ...(socket ? ['--host=localhost', `--socket=${socket}`] : address),
       ...(url.username ? [`--user=${decodePart(url.username)}`] : []),
       ...COMMON_FLAGS,
     ]
@@ -65,7 +77,7 @@ export class MariadbClient {
       this.dialect = dialectOf(version.join())
       this.client = this.byPreference(clients, 'client')[0]!
       this.dumper = this.byPreference(await this.installed('dumper'), 'dumper')[0]!
-      return
+      return this.requireDemandedTls()
     }
     throw failures[0]
   }
@@ -88,12 +100,21 @@ export class MariadbClient {
     return new PipedProgram({ ...this.options(this.dumper, words, tables), ...output })
   }
 
+  /** Unless they verify its certificate, MariaDB's programs go on in clear text with a server that offers no TLS. */
+  private async requireDemandedTls(): Promise<void> {
+    if (this.tlsFlags.mariadb.length === 0) return
+    const [row] = await this.ask("SHOW SESSION STATUS LIKE 'Ssl_cipher'")
+    if (this.client.dialect === 'mariadb' && !row?.[1])
+      throw new RefusedError('--saves demands TLS, which this database does not offer. Turn it on there')
+  }
+
   private options(
-    { program }: Installed,
+    { dialect, program }: Installed,
     words: readonly string[],
     tables: readonly string[] = [],
   ): PipedProgramOptions {
-    const { connection, database, signal, variables } = this
+    const { database, signal, variables } = this
+    const connection = [...this.connection, ...this.tlsFlags[dialect]]
     return { program, words: [...connection, ...words, '--', database, ...tables], variables, signal }
   }
 

@@ -1,3 +1,5 @@
+import { urlForLibpq } from '../../../base/model/database-url/postgres-url.js'
+import { hasLibpqAuthorities, systemAuthorities } from '../../../platform/authorities.js'
 import { outputOf, PipedProgram, type PipedProgramOptions } from '../../../platform/piped-program.js'
 import { RefusedError } from '../../errors.js'
 
@@ -22,11 +24,18 @@ export function loadsInto(programVersion: number, serverVersion: number): boolea
 
 /** Runs the programs of PostgreSQL on one database. */
 export class PostgresClient {
+  private readonly url: string
+
   constructor(
-    private readonly url: string,
+    url: string,
     private readonly variables: PipedProgramOptions['variables'],
     private readonly signal: AbortSignal,
-  ) {}
+  ) {
+    this.url = urlForLibpq(url, {
+      ofSystem: systemAuthorities(variables),
+      areConfigured: hasLibpqAuthorities(variables),
+    })
+  }
 
   run(
     program: string,

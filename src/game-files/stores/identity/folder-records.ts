@@ -1,4 +1,5 @@
 import { join } from 'node:path'
+import { withoutPassword } from '../../../base/model/database-url/place.js'
 import { DiskError } from '../../../base/model/errors.js'
 import type { Environment } from '../../../base/ports/environment.js'
 import { readTextFile, removeIfThere, writeTextFile } from '../../../base/util/text-file.js'
@@ -15,7 +16,7 @@ export function folderRecords(environment: Environment, root: string): StoreReco
       const file = FILE_OF_RECORD[name]
       const read = () => readTextFile(environment.disk, join(root, file), MAX_FILE_BYTES)
       const text = (await read()) ?? (initial && (await create(environment, root, file, initial).then(read)))
-      return { place: `the folder ${root}`, text: text?.trim() }
+      return { place: `the folder ${withoutPassword(root)}`, text: text?.trim() }
     },
   }
 }

@@ -4,7 +4,7 @@ import type { StoreRecords } from '../../../game-files/stores/identity/store-rec
 import type { OwnSlot, SerialisedSave } from '../../../game-files/stores/save-slot.js'
 import { saveStores } from '../../../game-files/stores/save-stores.js'
 import type { JointStore } from '../../../items/saves/groups/joint-store.js'
-import { FOLDERS, type SavePlace } from '../../../server/open-stores.js'
+import { FOLDERS, type SavePlace } from '../../../server/places/save-place.js'
 import { requireOpenMarks, requireWholeDeals } from '../../checkers/deals-whole.js'
 import { requireDurableMark } from '../../checkers/marks-durable.js'
 import { type DealerRow, dealersOf } from '../../run/dealers.js'

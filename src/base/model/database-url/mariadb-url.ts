@@ -1,0 +1,83 @@
+/** Reads what a URL of saves in MariaDB or MySQL asks of TLS. `mysql2` itself knows only the parameter `ssl`, and ignores all others. */
+import { type Parameter, parametersOf } from './parameters.js'
+import { isOn, strictestOf, type TlsMode, tlsModeOf } from './tls-modes.js'
+
+export interface MariadbTls {
+  /** The strictest that any parameter asks for. */
+  readonly mode: TlsMode | undefined
+  /** The parameter `ssl` in the notation of `mysql2`: options of TLS, or the name of a profile. */
+  readonly ofDriver: Readonly<Record<string, unknown>> | string | undefined
+  readonly files: { readonly ca?: string; readonly cert?: string; readonly key?: string }
+}
+
+/** What each parameter means by `true`. It may also name a mode. */
+const SWITCHES = new Map<string, TlsMode>([
+  ['ssl', 'verify-full'],
+  ['tls', 'verify-full'],
+  ['sslmode', 'required'],
+  ['sslaccept', 'required'],
+  ['usessl', 'required'],
+  ['requiressl', 'required'],
+  ['sslverifycert', 'verify-ca'],
+  ['sslverifyidentity', 'verify-full'],
+  ['sslverifyservercert', 'verify-full'],
+])
+/** In JDBC these qualify TLS without turning it on. Each asks for a check of the certificate by this value. */
+const CHECKS = new Map([
+  ['verifyservercertificate', 'true'],
+  ['trustservercertificate', 'false'],
+])
+const FILES = new Map<string, keyof MariadbTls['files']>([
+  ['sslca', 'ca'],
+  ['sslrootcert', 'ca'],
+  ['serversslcert', 'ca'],
+  ['sslcert', 'cert'],
+  ['sslkey', 'key'],
+])
+
+export function isAboutTls({ key }: Parameter): boolean {
+  return SWITCHES.has(key) || CHECKS.has(key) || FILES.has(key)
+}
+
+export function mariadbTlsOf(url: string): MariadbTls {
+  const parameters = parametersOf(url).filter(({ value }) => value !== '')
+  const files = filesOf(parameters)
+  const ofDriver = parameters.map(driverNotationOf).findLast((each) => each !== undefined)
+  const named = strictestOf(parameters.map(modeOf)) ?? (files.ca || files.key ? 'required' : undefined)
+  const asksForCheck =
+    files.ca || parameters.some(({ key, value }) => CHECKS.get(key) === value.toLowerCase())
+  return { mode: named === 'required' && asksForCheck ? 'verify-ca' : named, ofDriver, files }
+}
+
+/** The value of the parameter `ssl`, if it is in the notation of `mysql2`. */
+export function driverNotationOf({ name, value }: Pick<Parameter, 'name' | 'value'>): MariadbTls['ofDriver'] {
+  if (name !== 'ssl') return undefined
+  if (/^"?Amazon RDS"?$/.test(value)) return 'Amazon RDS'
+  try {
+    const options = JSON.parse(value)
+    return typeof options === 'object' && options !== null ? options : undefined
+  } catch {
+    return undefined
+  }
+}
+
+/** A mode that nobody knows is taken for the strictest. */
+function modeOf(parameter: Parameter): TlsMode | undefined {
+  const { key, value } = parameter
+  const ofDriver = driverNotationOf(parameter)
+  if (typeof ofDriver === 'string') return 'verify-ca'
+  if (ofDriver?.rejectUnauthorized === false) return 'unverified'
+  if (ofDriver) return ofDriver.verifyIdentity ? 'verify-full' : 'verify-ca'
+  if (!SWITCHES.has(key) || value === 'null') return undefined
+  const mode = isOn(value) ? SWITCHES.get(key) : (tlsModeOf(value) ?? 'verify-full')
+  // To waive a check is not to turn TLS off.
+  return mode === 'off' && key.startsWith('sslverify') ? 'preferred' : mode
+}
+
+function filesOf(parameters: readonly Parameter[]): MariadbTls['files'] {
+  const files: MariadbTls['files'] = Object.fromEntries(
+    parameters.flatMap(({ key, value }) => (FILES.has(key) ? [[FILES.get(key), value]] : [])),
+  )
+  // A client's certificate needs its key. Without one, `sslcert` is Prisma's name for the authority.
+  return files.cert && !files.key ? { ca: files.ca ?? files.cert } : files
+}

@@ -1,0 +1,82 @@
+import type { Pool, PoolOptions } from 'mysql2/promise'
+import { withDrivers } from '../../backends/load-drivers.js'
+import { dialling } from '../../backends/sql/mariadb/mariadb-settings.js'
+import { isAboutTls, type MariadbTls, mariadbTlsOf } from '../../base/model/database-url/mariadb-url.js'
+import { withoutParameters } from '../../base/model/database-url/parameters.js'
+import { verifies } from '../../base/model/database-url/tls-modes.js'
+import { ConfigError } from '../../base/model/errors.js'
+import type { Logger } from '../../base/model/logger.js'
+import type { Disk } from '../../base/ports/environment.js'
+import { readTextFile } from '../../base/util/text-file.js'
+import { mariadbSaves } from '../../game-files/stores/mariadb-saves.js'
+import { type PlaceOptions, type SavePlace, TABLES } from './save-place.js'
+
+const MAX_PEM_BYTES = 4 * 1024 * 1024
+/** Beside other options, the driver takes only those of a connection from a URL. */
+const OF_POOL = ['connectionLimit', 'maxIdle', 'idleTimeout', 'queueLimit']
+const NO_TLS: ReadonlySet<unknown> = new Set(['HANDSHAKE_NO_SSL_SUPPORT', 'HANDSHAKE_SSL_ERROR'])
+
+/** The driver reads all of the URL but its wishes for TLS, so that it alone decides which database that names. @throws ConfigError */
+export async function mariadbPlace(url: string, { environment, logger }: PlaceOptions): Promise<SavePlace> {
+  // The driver's own error would carry the URL.
+  if (!URL.canParse(url))
+    throw new ConfigError(
+      'saves: the URL cannot be read. Check its host and port, and write # / ? in a password as %23 %2F %3F',
+    )
+  const missing = 'saves in MariaDB or MySQL need their driver: npm install mysql2'
+  const { createPool } = await withDrivers(['mysql2'], () => import('mysql2/promise'), missing)
+  const tls = mariadbTlsOf(url)
+  const ofPool = [...new URL(url).searchParams].filter(([name]) => OF_POOL.includes(name))
+  const pool = createPool({
+    uri: withoutParameters(url, isAboutTls),
+    ...Object.fromEntries(ofPool),
+    ...(await tlsOptionsOf(tls, environment.disk)),
+  })
+  if (tls.mode === 'verify-full') verifyName(pool)
+  if (tls.mode === 'preferred') fallBackToClearText(pool, logger)
+  return {
+    defaultNames: TABLES,
+    open: (name, options) => mariadbSaves(pool, name, options),
+    probe: async () => (await pool.getConnection()).release(),
+    close: () => pool.end(),
+  }
+}
+
+async function tlsOptionsOf({ files, mode = 'off', ofDriver }: MariadbTls, disk: Disk): Promise<PoolOptions> {
+  if (mode === 'off') return {}
+  if (typeof ofDriver === 'string') return { ssl: ofDriver }
+  const contents: Record<string, string> = {}
+  for (const [name, path] of Object.entries(files)) {
+    const text = await readTextFile(disk, path, MAX_PEM_BYTES)
+    if (text === undefined)
+      throw new ConfigError(
+        `saves: the URL names the file ${path} for TLS, which does not exist; correct that path`,
+      )
+    contents[name] = text
+  }
+  return { ssl: { ...contents, ...ofDriver, rejectUnauthorized: verifies(mode) } }
+}
+
+/** The settings with which a pool opens its next connection, after the driver has resolved the URL and any profile. */
+function settingsOf(pool: Pool): PoolOptions {
+  return (pool.pool.config as { connectionConfig: PoolOptions }).connectionConfig
+}
+
+function verifyName(pool: Pool): void {
+  const settings = settingsOf(pool)
+  Object.assign(settings, dialling(settings), { ssl: { ...(settings.ssl as object), verifyIdentity: true } })
+}
+
+/** The driver either insists on TLS or does not offer it. */
+function fallBackToClearText(pool: Pool, logger: Logger): void {
+  const settings = settingsOf(pool)
+  const connect = pool.getConnection.bind(pool)
+  pool.getConnection = () =>
+    connect().catch((error: { code?: string }) => {
+      if (!NO_TLS.has(error.code)) throw error
+      if (settings.ssl)
+        logger.warn({}, 'the database of saves offers no usable TLS, so saves travel in clear text')
+      delete settings.ssl
+      return connect()
+    })
+}

@@ -1,0 +1,21 @@
+import { withDrivers } from '../../backends/load-drivers.js'
+import { urlForPg } from '../../base/model/database-url/postgres-url.js'
+import { postgresSaves } from '../../game-files/stores/postgres-saves.js'
+import { type PlaceOptions, type SavePlace, TABLES } from './save-place.js'
+
+/** @throws ConfigError */
+export async function postgresPlace(url: string, { logger }: PlaceOptions): Promise<SavePlace> {
+  const missing = 'saves in PostgreSQL need its driver: npm install pg'
+  const { default: pg } = await withDrivers(['pg'], () => import('pg'), missing)
+  const pool = new pg.Pool({ connectionString: urlForPg(url) })
+  // Without a listener, an idle connection that drops would end the process. The error holds the whole client, with its keys.
+  pool.on('error', ({ message }) =>
+    logger.warn({ cause: message }, 'an idle connection to the database of saves was lost'),
+  )
+  return {
+    defaultNames: TABLES,
+    open: (name, options) => postgresSaves(pool, name, options),
+    probe: () => pool.query('SELECT 1'),
+    close: () => pool.end(),
+  }
+}

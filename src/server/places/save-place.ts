@@ -1,0 +1,21 @@
+import type { Logger } from '../../base/model/logger.js'
+import type { Environment } from '../../base/ports/environment.js'
+import type { SaveStoresOptions } from '../../game-files/stores/creation.js'
+import type { ArchivingSaveStores } from '../../game-files/stores/save-stores.js'
+import type { GameStores } from '../game-server.js'
+
+/** A database or folder, in which players and chunks get a store each. */
+export interface SavePlace {
+  readonly defaultNames: { readonly players: string; readonly chunks: string }
+  open(name: string, options: SaveStoresOptions): ArchivingSaveStores
+  readonly close?: () => Promise<void>
+  readonly probe?: GameStores['probe']
+}
+
+export interface PlaceOptions {
+  readonly environment: Pick<Environment, 'disk' | 'scheduler'>
+  readonly logger: Logger
+}
+
+export const TABLES = { players: 'player_saves', chunks: 'chunk_saves' } as const
+export const FOLDERS = { players: 'players', chunks: 'chunks' } as const

@@ -1,0 +1,71 @@
+import t from 'tap'
+import { mariadbTlsOf } from '../../../src/base/model/database-url/mariadb-url.js'
+import { placeOfSaves, withoutPassword } from '../../../src/base/model/database-url/place.js'
+import { urlForLibpq, urlForPg } from '../../../src/base/model/database-url/postgres-url.js'
+
+t.test('a mistyped URL is told from a folder', async (t) => {
+  const URL = 'postgres://game:sesame@db/game'
+  const kinds = {
+    postgres: [URL, 'PostgreSQL://game@/game?host=/run'],
+    mariadb: ['mysql://db/game', 'mariadb://db/game'],
+    unsupported: ['redis://db'],
+    folder: [
+      'saves',
+      'postgres',
+      'mysql/saves',
+      'C:\\Users\\a@b\\saves',
+      '/srv/game@1/12:30/saves',
+      '\\\\nas\\c$\\saves',
+    ],
+    mistyped: [
+      ...[`"${URL}"`, ` ${URL}`, `jdbc:${URL}`, `DATABASE_URL=${URL}`],
+      ...['$DATABASE_URL', '$(DATABASE_URL)', '%DATABASE_URL%', '{{ url }}'],
+      ...['sqlite:saves.db', 'postgres:/db/game', 'postgres//db/game', 'game:sesame@db/game', 'db:5432/game'],
+    ],
+  }
+  for (const [kind, texts] of Object.entries(kinds))
+    for (const text of texts) t.equal(placeOfSaves(text).kind, kind, text)
+  t.equal(withoutPassword('/srv/jdbc:mysql:/game:se@s/ame@db/game'), '/srv/jdbc:***@db/game')
+  t.equal(withoutPassword('C:\\Users\\a@b'), 'C:\\Users\\a@b')
+})
+
+t.test('pg and libpq each get a URL in their own words', async (t) => {
+  const base = 'postgres://game:100%@/game?'
+  for (const [given, ofPg, ofLibpq] of [
+    ['host=/run&schema=other', 'host=/run&schema=other', 'host=/run'],
+    ['sslmode=require', 'sslmode=require', 'sslmode=require'],
+    ['sslmode=no-verify', 'sslmode=no-verify', 'sslmode=require'],
+    ['ssl=1&sslaccept=accept_invalid_certs', 'ssl=1&sslaccept=accept_invalid_certs', 'sslmode=require'],
+    ['uselibpqcompat=true&sslmode=require', 'uselibpqcompat=true&sslmode=require', 'sslmode=require'],
+    ['ssl=false', 'sslmode=disable', 'sslmode=disable'],
+    ['sslMode=REQUIRED', 'sslmode=require', 'sslmode=require'],
+    ['requiressl=1', 'sslmode=require', 'sslmode=require'],
+    ['supa=x?sslmode=require', 'sslmode=require&supa=x?sslmode=require', 'sslmode=require'],
+    ['channel_binding=require', 'sslmode=require&channel_binding=require', 'channel_binding=require'],
+    ['sslrootcert=system', 'sslmode=verify-full', 'sslrootcert=all.pem&sslmode=verify-full'],
+    ['sslmode=verify-full', 'sslmode=verify-full', 'sslrootcert=all.pem&sslmode=verify-full'],
+  ]) {
+    t.equal(urlForPg(base + given), base + ofPg)
+    t.equal(urlForLibpq(base + given, { ofSystem: 'all.pem', areConfigured: false }), base + ofLibpq)
+  }
+  const pinned = `${base}sslmode=verify-full`
+  t.equal(urlForLibpq(pinned, { ofSystem: 'all.pem', areConfigured: true }), pinned)
+})
+
+t.test('the strictest wish of a MySQL URL counts', async (t) => {
+  for (const [query, mode] of [
+    ['charset=utf8mb4', undefined],
+    ['useSSL=false&verifyServerCertificate=true', 'off'],
+    ['ssl-mode=PREFERRED', 'preferred'],
+    ['ssl-mode=REQUIRED', 'required'],
+    ['charset=utf8&amp;useSSL=true', 'required'],
+    ['ssl={"rejectUnauthorized":false}&ssl-mode=DISABLED', 'unverified'],
+    ['ssl={}&ssl-mode=REQUIRED&verifyServerCertificate=false', 'verify-ca'],
+    ['ssl=Amazon+RDS', 'verify-ca'],
+    ['useSSL=true&verifyServerCertificate=true', 'verify-ca'],
+    ['sslcert=ca.pem', 'verify-ca'],
+    ['sslaccept=strict', 'verify-full'],
+    ['ssl-mode=REQIURED', 'verify-full'],
+  ])
+    t.equal(mariadbTlsOf(`mysql://db/game?${query}`).mode, mode, query!)
+})

@@ -1,0 +1,76 @@
+import { chownSync, mkdirSync, readdirSync } from 'node:fs'
+import { join } from 'node:path'
+import t from 'tap'
+import { silentLogger } from '../../../src/base/model/logger.js'
+import { MariadbClient } from '../../../src/cli/backup/saves/mariadb-client.js'
+import { PostgresClient } from '../../../src/cli/backup/saves/postgres-client.js'
+import { createRealEnvironment } from '../../../src/platform/real-environment.js'
+import { userInsteadOfRoot } from '../../../src/platform/server-program.js'
+import { openPlace } from '../../../src/server/places/open-place.js'
+import { PrivateMaria, withoutMariaServer } from '../../backends/sql/private-mariadb.js'
+import { PrivatePostgres, withoutPostgresServer } from '../../backends/sql/private-postgres.js'
+import { certificateFor } from '../../backends/tls.js'
+
+const environment = createRealEnvironment()
+const variables = { ...process.env, MYSQL_PWD: 'secret-word', PGPASSWORD: 'secret-word' }
+
+/** Whether the game and its backup connect. */
+async function connects(url: string): Promise<boolean[]> {
+  const place = await openPlace(url, { environment, logger: silentLogger })
+  const ofBackup = [url.replace(':secret-word', ''), variables, new AbortController().signal] as const
+  const outcomes = await Promise.allSettled([
+    place.open('saves', {}).of('ann').read(),
+    url.startsWith('postgres')
+      ? new PostgresClient(...ofBackup).run('psql', ['--command=SELECT 1']).ended
+      : new MariadbClient(...ofBackup).connect(),
+  ])
+  await place.close!()
+  return outcomes.map(({ status }) => status === 'fulfilled')
+}
+
+t.test('MariaDB with a self-signed certificate', { skip: withoutMariaServer }, async (t) => {
+  const { certFile, keyFile } = certificateFor(t, 'IP:127.0.0.1')
+  const database = await PrivateMaria.start(t, [`--ssl-cert=${certFile}`, `--ssl-key=${keyFile}`])
+  await database.run("alter user mesh@'%' require ssl")
+  const verified = `ssl-mode=VERIFY_IDENTITY&ssl-ca=${certFile}`
+  for (const query of ['ssl-mode=REQUIRED', 'ssl-mode=PREFERRED', 'useSSL=true&connectionLimit=2', verified])
+    t.same(await connects(`${database.url}?${query}`), [true, true], query)
+  for (const query of ['ssl=true', 'ssl-mode=VERIFY_CA', 'ssl={}&ssl-mode=REQUIRED'])
+    t.same(await connects(`${database.url}?${query}`), [false, false], query)
+  t.same(await connects(`${database.url.replace('127.0.0.1', 'localhost')}?${verified}`), [false, false])
+})
+
+t.test('MariaDB without TLS', { skip: withoutMariaServer }, async (t) => {
+  const { url } = await PrivateMaria.start(t, ['--skip-ssl'])
+  t.same(await connects(`${url}?ssl-mode=PREFERRED`), [true, true])
+  t.same(await connects(`${url}?ssl-mode=REQUIRED`), [false, false])
+})
+
+t.test('PostgreSQL with a self-signed certificate', { skip: withoutPostgresServer }, async (t) => {
+  const { certFile, keyFile } = certificateFor(t, 'DNS:localhost,IP:127.0.0.1')
+  const user = await userInsteadOfRoot('postgres')
+  if (user) chownSync(keyFile, user.uid, user.gid)
+  const { url } = await PrivatePostgres.start(t, [
+    '--ssl=on',
+    `--ssl_cert_file=${certFile}`,
+    `--ssl_key_file=${keyFile}`,
+  ])
+  for (const query of ['sslmode=no-verify&schema=other', `sslmode=verify-full&sslrootcert=${certFile}`])
+    t.same(await connects(`${url}?${query}`), [true, true], query)
+  t.same(await connects(`${url}?sslrootcert=system`), [false, false])
+})
+
+t.test('a mistyped URL is a folder only if that exists', async (t) => {
+  const root = t.testdir()
+  const saves = `${join(root, 'jdbc')}:mysql://game:sesame@127.0.0.1/game`
+  const warnings: string[] = []
+  const logger = { ...silentLogger, warn: (_: object, message: string) => void warnings.push(message) }
+  await t.rejects(openPlace(saves, { environment, logger }), {
+    code: 'CONFIG_INVALID',
+    message: /^(?!.*sesame)/,
+  })
+  t.same(readdirSync(root), [])
+  mkdirSync(saves, { recursive: true })
+  await openPlace(saves, { environment, logger })
+  t.match(warnings, [/^(?!.*sesame).*stay in the local folder/])
+})
