@@ -83,7 +83,7 @@ export interface GameStores {
   /** Ends the pool of the database, once the node has stopped. */
   readonly close?: () => Promise<void>
   /** Rejects unless the database answers. It creates no table, because a restore needs an empty database. */
-  readonly probe?: () => Promise<unknown>
+  readonly probe?: (signal: AbortSignal) => Promise<unknown>
 }
 
 interface Loaded<State> extends LoggedIn<State> {

@@ -97,8 +97,9 @@ function addOpenRoutes(app: FastifyInstance, served: ServedNode): ReadonlySet<st
     const facts = served.monitor.facts()
     const { findings, verdict } = judge(facts)
     const checks = [...new Set(findings.map(({ check }) => check))].join(', ')
+    const hasStarted = facts.status.standing === 'ready' && !facts.unreachedDatabase
     return reply
-      .code(facts.status.standing === 'ready' && verdict !== 'failure' ? 200 : 503)
+      .code(hasStarted && verdict !== 'failure' ? 200 : 503)
       .type(TEXT)
       .send(checks === '' ? `${verdict}\n` : `${verdict}: ${checks}\n`)
   })

@@ -1,5 +1,6 @@
 import { AbortedError, NotRunningError } from '../../base/model/errors.js'
 import { Deadline, type Limit, pause } from '../../base/util/deadline.js'
+import { withTimeLimit } from '../../base/util/time-limit.js'
 import { REMEDY_OF_UNREACHED_DATABASE } from '../../items/saves/core/store-refusals.js'
 import type { OpenOffline } from '../../items/saves/offline-reconciler.js'
 import { alertOf } from '../alert.js'
@@ -9,6 +10,8 @@ import type { NodeCore } from '../node-core.js'
 
 const LOOK_EVERY_MS = 1_000
 const PROBE_EVERY_MS = 5_000
+/** A hosted database may need several seconds to wake up. */
+const PROBE_LIMIT_MS = 10_000
 
 /** What `silo-mesh/server` needs of a node beyond its public API. */
 export interface ServerAccess extends Pick<NodeCore, 'config' | 'environment'> {
@@ -19,8 +22,8 @@ export interface ServerAccess extends Pick<NodeCore, 'config' | 'environment'> {
   isVoter(): boolean
   /** Resolves at once unless the data directory has never loaded its mesh. @throws NotRunningError, AbortedError, as `ready` */
   awaitFirstLink(limit: Limit): Promise<void>
-  /** Probes the database of the saves in the background until it first answers. Meanwhile the log and `doctor` say why it does not. */
-  awaitDatabase(probe: () => Promise<unknown>): void
+  /** Probes the database of the saves in the background until it first answers. Meanwhile the server is not ready, and the log and `doctor` say why it does not. */
+  awaitDatabase(probe: (signal: AbortSignal) => Promise<unknown>): void
   /** Lends the game's saves, and may have the stranded ones reconciled in the background. */
   lend(open: OpenOffline, described: NonNullable<NodeCore['saves']['described']>): void
 }
@@ -58,21 +61,25 @@ async function awaitFirstLink(core: NodeCore, limit: Limit): Promise<void> {
   await deadline.wait(core.ready).finally(() => deadline.dispose())
 }
 
-async function awaitDatabase(core: NodeCore, probe: () => Promise<unknown>): Promise<void> {
+async function awaitDatabase(
+  core: NodeCore,
+  probe: (signal: AbortSignal) => Promise<unknown>,
+): Promise<void> {
   const { config, environment, saves } = core
+  saves.unreachedDatabase = {}
   while (!core.stopping) {
     try {
-      await probe()
-      if (saves.unreachedDatabase) config.logger.info({}, 'the database of saves answers now')
+      await withTimeLimit(environment.scheduler, PROBE_LIMIT_MS, probe)
+      if (saves.unreachedDatabase?.problem) config.logger.info({}, 'the database of saves answers now')
       saves.unreachedDatabase = undefined
       return
     } catch (error) {
       // Only the text is kept, since a driver's error may hold the URL. That of a host with several addresses has only a code.
       const { code, message } = error as NodeJS.ErrnoException
       const problem = `this server has not reached its database of saves since it started, so logins fail: ${message || code}`
-      if (problem !== saves.unreachedDatabase && !core.stopping)
+      if (problem !== saves.unreachedDatabase?.problem && !core.stopping)
         config.logger.warn({}, `${problem}. ${REMEDY_OF_UNREACHED_DATABASE}`)
-      saves.unreachedDatabase = problem
+      saves.unreachedDatabase = { problem }
     }
     await pause(environment.scheduler, PROBE_EVERY_MS)
   }

@@ -329,8 +329,12 @@ export const CHECKS = {
       )
   },
 
-  *saves({ chunksBesideRestored, refusedStores = [], saves, unreachedDatabase }) {
-    if (unreachedDatabase) yield warning(unreachedDatabase, REMEDY_OF_UNREACHED_DATABASE)
+  *saves({ chunksBesideRestored, failingLoads = [], refusedStores = [], saves, unreachedDatabase }) {
+    if (unreachedDatabase?.problem) yield failure(unreachedDatabase.problem, REMEDY_OF_UNREACHED_DATABASE)
+    // A later outage is no failure, or `/readyz` would take every server out at once.
+    else
+      for (const problem of failingLoads)
+        yield warning(problem, 'Repair what the error names, which is usually the store of the saves.')
     if (chunksBesideRestored)
       yield warning(
         `this server keeps chunks in ${chunksBesideRestored}, where they begin empty, and no server has opened a store of chunks that the restore has brought back`,

@@ -69,7 +69,8 @@ export interface HealthFacts {
   /** Why the latest logins or chunks were refused for a store that is not the mesh's. */
   readonly refusedStores?: readonly StoreRefusal[]
   /** See `Saves.unreachedDatabase`. */
-  readonly unreachedDatabase?: string | undefined
+  readonly unreachedDatabase?: { readonly problem?: string } | undefined
+  readonly failingLoads?: readonly string[]
   /** What the node and its backends have said about their settings. */
   readonly warnings: readonly string[]
   /** The number of unresolved duplicates. */

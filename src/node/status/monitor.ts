@@ -99,6 +99,7 @@ export class Monitor {
       saves: core.saves.backlog(),
       chunksBesideRestored: core.saves.stores.chunksBesideRestored?.place,
       unreachedDatabase: core.saves.unreachedDatabase,
+      failingLoads: core.saves.failingLoads.problems,
       refusedStores: core.saves.stores.refusals,
       duplicates: core.duplicates.list().filter(({ state }) => state === 'unresolved').length,
       storages: this.census?.storages,

@@ -8,6 +8,7 @@ import { ConfigError } from '../../base/model/errors.js'
 import type { Logger } from '../../base/model/logger.js'
 import type { Disk } from '../../base/ports/environment.js'
 import { readTextFile } from '../../base/util/text-file.js'
+import { borrowerOf } from '../../game-files/stores/mariadb-pool.js'
 import { mariadbSaves } from '../../game-files/stores/mariadb-saves.js'
 import { type PlaceOptions, type SavePlace, TABLES } from './save-place.js'
 
@@ -37,7 +38,7 @@ export async function mariadbPlace(url: string, { environment, logger }: PlaceOp
   return {
     defaultNames: TABLES,
     open: (name, options) => mariadbSaves(pool, name, options),
-    probe: async () => (await pool.getConnection()).release(),
+    probe: (signal) => borrowerOf(pool).run(signal, (runCall) => runCall((execute) => execute('SELECT 1'))),
     close: () => pool.end(),
   }
 }

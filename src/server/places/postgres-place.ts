@@ -1,5 +1,6 @@
 import { withDrivers } from '../../backends/load-drivers.js'
 import { urlForPg } from '../../base/model/database-url/postgres-url.js'
+import { borrowerOf } from '../../game-files/stores/postgres-pool.js'
 import { postgresSaves } from '../../game-files/stores/postgres-saves.js'
 import { type PlaceOptions, type SavePlace, TABLES } from './save-place.js'
 
@@ -15,7 +16,8 @@ export async function postgresPlace(url: string, { logger }: PlaceOptions): Prom
   return {
     defaultNames: TABLES,
     open: (name, options) => postgresSaves(pool, name, options),
-    probe: () => pool.query('SELECT 1'),
+    probe: (signal) =>
+      borrowerOf(pool).run(signal, (client) => client.query({ text: 'SELECT 1', values: [] })),
     close: () => pool.end(),
   }
 }
