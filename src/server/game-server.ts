@@ -6,7 +6,7 @@ import {
   SiloMeshError,
 } from '../base/model/errors.js'
 import { requireKnownOptions } from '../base/model/options.js'
-import { CLOSE_STORES_MS } from '../base/model/timings.js'
+import { CLOSE_STORES_MS, LAST_SAVES_MS } from '../base/model/timings.js'
 import { onAbort } from '../base/util/abort.js'
 import { pause } from '../base/util/deadline.js'
 import { callHost } from '../base/util/host-callback.js'
@@ -80,6 +80,8 @@ export interface LoadedChunk<State> extends LoggedIn<State> {
 export interface GameStores {
   readonly players: ArchivingSaveStores
   readonly chunks: ArchivingSaveStores | undefined
+  /** Resolves when the earlier saves of all logouts so far are kept, or have failed. */
+  readonly copiesKept?: () => Promise<void>
   /** Ends the pool of the database, once the node has stopped. */
   readonly close?: () => Promise<void>
   /** Rejects unless the database answers. It creates no table, because a restore needs an empty database. */
@@ -188,7 +190,8 @@ export class GameServer<Player = unknown, Chunk = unknown> implements AsyncDispo
    * signals awaits this in its shutdown hook. The call is idempotent, and does not end the process.
    */
   stop(): Promise<StopReport> {
-    this.#stopping ??= this.#stopNode().finally(() => this.#closeStores())
+    const savesEndMs = this.#access.environment.clock.monotonicMs() + LAST_SAVES_MS
+    this.#stopping ??= this.#stopNode().finally(() => this.#closeStores(savesEndMs))
     return this.#stopping
   }
 
@@ -197,9 +200,12 @@ export class GameServer<Player = unknown, Chunk = unknown> implements AsyncDispo
     await this.stop()
   }
 
-  async #closeStores(): Promise<void> {
-    const { close } = this.#stores
-    if (close) await Promise.race([close(), pause(this.#access.environment.scheduler, CLOSE_STORES_MS)])
+  /** The copies get the time that the last saves have left over. */
+  async #closeStores(savesEndMs: number): Promise<void> {
+    const { close, copiesKept } = this.#stores
+    const { clock, scheduler } = this.#access.environment
+    if (copiesKept) await Promise.race([copiesKept(), pause(scheduler, savesEndMs - clock.monotonicMs())])
+    if (close) await Promise.race([close(), pause(scheduler, CLOSE_STORES_MS)])
   }
 
   async #stopNode(): Promise<StopReport> {

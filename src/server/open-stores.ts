@@ -1,4 +1,5 @@
 import { ConfigError } from '../base/model/errors.js'
+import { awaitCopiesAtStop } from '../game-files/stores/save-stores.js'
 import type { GameOptions, GameStores } from './game-server.js'
 import type { SavePlace } from './places/save-place.js'
 
@@ -14,10 +15,12 @@ export function storesIn(
   ]
   if (players === chunks)
     throw new ConfigError('players and chunks need a store each, or their ids could meet')
+  const ofPlayers = typeof players === 'string' ? open(players, keepEarlier ? { keepEarlier } : {}) : players
   return {
-    players: typeof players === 'string' ? open(players, keepEarlier ? { keepEarlier } : {}) : players,
+    players: ofPlayers,
     chunks: typeof chunks === 'string' ? open(chunks, {}) : chunks,
     ...(close && { close }),
+    ...(close && typeof players === 'string' && { copiesKept: awaitCopiesAtStop(ofPlayers) }),
     ...(probe && [players, chunks].some((store) => typeof store === 'string') && { probe }),
   }
 }

@@ -42,6 +42,8 @@ export interface ServerOptions<Player = unknown, Chunk = unknown>
     NodeSettings {
   /** A `postgres://` or `mariadb://` URL, or a folder that the servers of one machine share. The default is `data/saves`. */
   readonly saves?: string | undefined
+  /** The most connections to the database of saves. The default is 4. */
+  readonly savesConnections?: number | undefined
   /** The `host:port` for `/livez`, `/readyz`, `/metrics` and the dashboard. By default no port is opened. */
   readonly http?: string | undefined
   /** As `AdminOptions.metricItems`. */
@@ -115,7 +117,7 @@ export async function settle(
   variables: Variables,
   environment: Environment,
 ): Promise<Settings> {
-  const { SILO_MESH_SAVES: savesVariable, ...others } = variables
+  const { SILO_MESH_SAVES: savesVariable, SILO_MESH_SAVES_CONNECTIONS: _, ...others } = variables
   const saves = savesVariable || (givenSaves ?? DEFAULT_SAVES)
   if (typeof saves !== 'string' || saves.trim() === '')
     throw new ConfigError('saves: the URL of a database, or a folder, expected; is a variable unset?')
@@ -145,6 +147,16 @@ export async function settle(
   const node = { ...options, ...secret, clusterId, serverId, dataDir, found }
   const implied = kindFor(node)
   return { node: { ...node, ...implied }, saves, lacks, hasNoRole: implied.kind === 'game' }
+}
+
+/** @throws ConfigError */
+export function connectionsOf(given: number | undefined, variables: Variables): number | undefined {
+  const { SILO_MESH_SAVES_CONNECTIONS: text } = variables
+  const connections = text ? Number(text) : given
+  if (connections === undefined || (Number.isInteger(connections) && connections >= 1)) return connections
+  throw new ConfigError(
+    `${text ? 'SILO_MESH_SAVES_CONNECTIONS' : 'savesConnections'}: a whole number from 1 on expected`,
+  )
 }
 
 function isDatabase(saves: string): boolean {

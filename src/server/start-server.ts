@@ -10,7 +10,7 @@ import { loggerFromVariables } from '../terminal/logs.js'
 import { GameServer } from './game-server.js'
 import { storesIn } from './open-stores.js'
 import { openPlace } from './places/open-place.js'
-import { requireTakeOver, type ServerOptions, settle, splitOptions } from './settings.js'
+import { connectionsOf, requireTakeOver, type ServerOptions, settle, splitOptions } from './settings.js'
 
 /** EX_TEMPFAIL of sysexits.h, after which every supervisor restarts a process. */
 const EXIT_RETIRED = 75
@@ -34,6 +34,7 @@ export async function startServer<Player, Chunk = never>(
     logger: given,
     metricItems,
     saves,
+    savesConnections,
     stopOnSignal,
     variables: _,
     ...ofNode
@@ -46,7 +47,9 @@ export async function startServer<Player, Chunk = never>(
     ofNode.environment ?? context.environment,
   )
   requireTakeOver(game, settings.node)
-  const stores = storesIn(await openPlace(settings.saves, { environment: context.environment, logger }), game)
+  const connections = connectionsOf(savesConnections, context.variables)
+  const place = await openPlace(settings.saves, { connections, environment: context.environment, logger })
+  const stores = storesIn(place, game)
   // A signal during the start must not end the process while it has the journal open.
   const interruption = stopOnSignal === false ? undefined : context.interruption()
   let server: GameServer<Player, Chunk> | undefined

@@ -21,7 +21,6 @@ async function network(t: Test, fourth: TestNodeOptions = { beats: true }) {
     const bag = { [ORE]: 1_000 }
     const [store, items] = [saves.of(player), plainInventory(bag)]
     const [uncaptured, unstored, savedMs]: [number[], number[], number[]] = [[], [], []]
-    const inBeats: boolean[] = []
     const opening = node.saves.open<Record<string, number>>(
       { player },
       {
@@ -34,7 +33,6 @@ async function network(t: Test, fourth: TestNodeOptions = { beats: true }) {
         },
         async write(save, context) {
           await store.write(save, context)
-          inBeats.push(context.moment?.inBeat === true)
           savedMs.push(...unstored.splice(0).map((movedMs) => nowMs(node) - movedMs))
         },
       },
@@ -44,7 +42,7 @@ async function network(t: Test, fourth: TestNodeOptions = { beats: true }) {
       session.storage(player).insert(ORE, 1)
       uncaptured.push(nowMs(node))
     }
-    return { bag, inBeats, move, node, savedMs, session, store }
+    return { bag, move, node, savedMs, session, store }
   }
   const start = async (serverId: string, options: TestNodeOptions) => {
     const node = await mesh.start(serverId, options)
@@ -91,8 +89,6 @@ t.test('a store learns which saves belong to a beat, and so may share a statemen
   await mesh.pass(2 * BEAT_OF_OWN_WRITES_MS)
   await mesh.passUntil(a.session.save())
   await mesh.passUntil(a.session.close())
-  t.same(a.inBeats.slice(0, 2), [false, false], 'the login, and a move on a quiet server')
-  t.same(a.inBeats.slice(-3), [true, false, false], 'a move on a busy one, an awaited save, and the logout')
 })
 
 t.test('a game server has beats and preloads unless it says otherwise', async (t) => {

@@ -1,6 +1,7 @@
 import { onAbort } from '../../base/util/abort.js'
 import { armLimit, pause } from '../../base/util/deadline.js'
 import { createRealEnvironment } from '../../platform/real-environment.js'
+import { StatementQueue } from './queue/statement-queue.js'
 
 /** A connection that has answered so recently is used without a ping, which a busy server therefore never sends. */
 const TRUSTED_MS = 5_000
@@ -8,6 +9,8 @@ const PING_LIMIT_MS = 1_000
 /** A login can be aborted at any moment, which says nothing about an attempt to connect that has only just begun. */
 const MIN_CONNECT_LIMIT_MS = 1_000
 const POLL_MS = 100
+/** The default of both drivers. */
+const USUAL_POOL_SIZE = 10
 /** Neither driver can take a request out of its pool's queue, so further calls wait outside it. */
 const MAX_ABANDONED_REQUESTS = 64
 
@@ -27,6 +30,8 @@ export interface Loan<Connection> {
 
 /** What differs between the pools of two drivers. */
 export interface PoolDriver<Connection> {
+  /** The most connections of the pool, if it tells. */
+  readonly size?: number | undefined
   borrow(): Promise<Loan<Connection>>
   /** Absent if the pool does not report new connections. Its connections then cannot be told apart by age. */
   readonly onConnect: ((listener: (identity: object) => void) => void) | undefined
@@ -41,6 +46,10 @@ export interface PoolDriver<Connection> {
  * because a write that still lands is fenced by its comparison.
  */
 export class Borrower<Connection> {
+  /** The calls of all sessions on this pool go through it. */
+  readonly queue: StatementQueue
+  /** Whether each call gets a connection to itself. */
+  readonly isPool: boolean
   private readonly environment = createRealEnvironment()
   private readonly answeredMs = new WeakMap<object, number>()
   private readonly connectingSinceMs = new WeakMap<object, number>()
@@ -51,6 +60,8 @@ export class Borrower<Connection> {
   private abandonedRequests = 0
 
   constructor(private readonly driver: PoolDriver<Connection>) {
+    this.queue = new StatementQueue(this.environment, driver.size || USUAL_POOL_SIZE)
+    this.isPool = driver.onConnect !== undefined
     driver.onConnect?.((identity) => this.answeredMs.set(identity, this.nowMs()))
   }
 

@@ -17,6 +17,9 @@ const RESTORE_LOCK_WAITS =
   'SET SESSION lock_wait_timeout = @silo_table_wait, SESSION innodb_lock_wait_timeout = @silo_row_wait'
 /** MariaDB takes the limits for one statement, which saves two round trips. */
 const WITH_LIMITED_WAITS = 'SET STATEMENT lock_wait_timeout = 1, innodb_lock_wait_timeout = 1 FOR'
+const WITHOUT_ROW_WAITS = 'SET STATEMENT lock_wait_timeout = 1, innodb_lock_wait_timeout = 0 FOR'
+/** MySQL has no limit below a second, so a statement that must not wait has this after its `FOR UPDATE`. MariaDB skips it. */
+export const NOWAIT = '/*!80001 NOWAIT */'
 /** Only MariaDB runs this kind of comment. A proxy may announce another version than that of its server. */
 const IS_MARIADB = 'SELECT 1 FROM DUAL WHERE 0 /*M! + 1 */'
 /** Twice the limit of a wait for a lock. A statement that takes longer is probably on a silent connection. */
@@ -45,8 +48,12 @@ export interface MariadbSavesPool {
   }>
 }
 
-/** Runs one statement in a transaction of its own. */
-export type Execute = <Result>(sql: string, values?: readonly string[]) => Promise<Result>
+/** Runs one statement in a transaction of its own. With `waits: false`, it fails on a lock. */
+export type Execute = <Result>(
+  sql: string,
+  values?: readonly string[],
+  options?: { readonly waits: boolean },
+) => Promise<Result>
 
 /** Runs the statements of one call. The connection has the game's settings again afterwards. */
 export type RunCall = <Result>(work: (execute: Execute) => Promise<Result>) => Promise<Result>
@@ -59,6 +66,7 @@ interface CoreConnection {
 }
 
 interface CorePool extends Partial<EventEmitter> {
+  readonly config?: { readonly connectionLimit?: number }
   /** No public member leads to a connection that is still being opened. */
   readonly _allConnections?: { toArray?(): CoreConnection[] }
 }
@@ -76,6 +84,15 @@ const BORROWERS = new WeakMap<object, Borrower<RunCall>>()
 /** The answer to `IS_MARIADB` for each open connection. */
 const ARE_MARIADB = new WeakMap<object, boolean>()
 
+const DEDICATED_POOLS = new WeakSet<MariadbSavesPool>()
+/** The connections of those pools that have their limits for locks. */
+const LIMITED = new WeakSet<object>()
+
+/** Declares that only stores use this pool. Its connections then keep their limits, which saves two round trips of each call on MySQL. */
+export function dedicate(pool: MariadbSavesPool): void {
+  DEDICATED_POOLS.add(pool)
+}
+
 export function borrowerOf(pool: MariadbSavesPool): Borrower<RunCall> {
   const core = (pool as { pool?: CorePool }).pool
   // A game's wrapper may route its calls elsewhere, so only the driver's own pools stand for their core.
@@ -88,7 +105,8 @@ export function borrowerOf(pool: MariadbSavesPool): Borrower<RunCall> {
 
 function driverOf(pool: MariadbSavesPool, core: CorePool | undefined): PoolDriver<RunCall> {
   return {
-    borrow: async () => new MariadbLoan(await pool.getConnection()),
+    size: core?.config?.connectionLimit,
+    borrow: async () => new MariadbLoan(await pool.getConnection(), DEDICATED_POOLS.has(pool)),
     onConnect: core && ((listener) => core.on?.('connection', listener)),
     connecting: () =>
       (core?._allConnections?.toArray?.() ?? []).flatMap(({ authorized, stream }) =>
@@ -105,7 +123,10 @@ class MariadbLoan implements Loan<RunCall> {
   private isAltered = false
   private call: Promise<unknown> | undefined
 
-  constructor(private readonly borrowed: Connection) {
+  constructor(
+    private readonly borrowed: Connection,
+    private readonly isDedicated: boolean,
+  ) {
     this.identity = borrowed.connection ?? borrowed
   }
 
@@ -136,11 +157,19 @@ class MariadbLoan implements Loan<RunCall> {
     if (!ARE_MARIADB.has(this.identity))
       ARE_MARIADB.set(this.identity, (await execute<unknown[]>(this.borrowed, IS_MARIADB)).length > 0)
     if (ARE_MARIADB.get(this.identity))
-      return work((sql, values) => this.executeOnceUnlocked(`${WITH_LIMITED_WAITS} ${sql}`, values))
+      return work((sql, values, options) => {
+        const limits = options?.waits === false ? WITHOUT_ROW_WAITS : WITH_LIMITED_WAITS
+        return this.executeOnceUnlocked(`${limits} ${sql}`, values, options)
+      })
+    if (this.isDedicated) {
+      if (!LIMITED.has(this.identity)) await execute(this.borrowed, LIMIT_LOCK_WAITS)
+      LIMITED.add(this.identity)
+      return work((...statement) => this.executeOnceUnlocked(...statement))
+    }
     this.isAltered = true
     await execute(this.borrowed, LIMIT_LOCK_WAITS)
     try {
-      return await work((sql, values) => this.executeOnceUnlocked(sql, values))
+      return await work((...statement) => this.executeOnceUnlocked(...statement))
     } finally {
       // A failure to restore them costs the connection, and must not hide the outcome of the work.
       this.isAltered = await execute(this.borrowed, RESTORE_LOCK_WAITS).then(
@@ -150,12 +179,16 @@ class MariadbLoan implements Loan<RunCall> {
     }
   }
 
-  private async executeOnceUnlocked<Result>(sql: string, values?: readonly string[]): Promise<Result> {
+  private async executeOnceUnlocked<Result>(
+    sql: string,
+    values?: readonly string[],
+    { waits } = { waits: true },
+  ): Promise<Result> {
     while (!this.isDiscarded) {
       try {
         return await execute(this.borrowed, sql, values)
       } catch (error) {
-        if ((error as { errno?: number })?.errno !== LOCK_WAIT_TIMEOUT) throw error
+        if (!waits || (error as { errno?: number })?.errno !== LOCK_WAIT_TIMEOUT) throw error
       }
     }
     throw new Error('the call was given up')

@@ -1,35 +1,16 @@
 import { InvalidArgumentError } from '../../base/model/errors.js'
-import type { RawSave } from '../../items/saves/save-archive.js'
-import type { StoredSave } from '../../items/saves/save-options.js'
 import { warnIfUntested } from '../../platform/driver-versions.js'
 import { parseJsonBytes } from '../save-format.js'
-import type { Borrower } from './borrower.js'
 import { Creation, type SaveStoresOptions, settingsOf } from './creation.js'
 import { mariadbCutsOf } from './cuts/mariadb-cuts.js'
 import { MariadbShelf } from './earlier/mariadb-shelf.js'
 import { MariadbRecords } from './identity/mariadb-records.js'
-import { borrowerOf, type Execute, type MariadbSavesPool, type RunCall } from './mariadb-pool.js'
-import { type ListedSave, pagesOf, type ReadContext, type SerialisedSave } from './save-slot.js'
+import { sharedRecords } from './identity/shared-records.js'
+import { borrowerOf, type MariadbSavesPool } from './mariadb-pool.js'
+import { MariadbSaveTable } from './mariadb-table.js'
+import { MariadbRows } from './queue/mariadb-rows.js'
 import { type ArchivingSaveStores, saveStores } from './save-stores.js'
 import { earlierTableOf, quoteTableName } from './table-name.js'
-
-/** Binary columns, because even the `_bin` collations ignore trailing spaces. */
-const COLUMN_TYPES = { id: 'varbinary(765)', state: 'longblob', mark: 'blob' }
-/** A smaller state fits into the default `max_allowed_packet` of every version. */
-const LARGE_STATE_BYTES = 1_000_000
-/** Room in a packet for an id, two marks and the headers. */
-const PACKET_OVERHEAD_BYTES = 4_096
-/**
- * A session writes a save back to learn that the replicas have it, but an UPDATE that changes nothing is not replicated.
- * Such a write therefore adds or removes a trailing space, which JSON ignores.
- */
-const ALTERED_STATE = "CONCAT(?, IF(RIGHT(state, 1) = X'20', X'', X'20'))"
-const DUPLICATE_ENTRY = 1062
-const NO_SUCH_TABLE = 1146
-const NO_SUCH_KEY = 1176
-
-const errnoOf = (error: unknown) => (error as { errno?: number })?.errno
-const changesRow = async (result: Promise<{ affectedRows: number }>) => (await result).affectedRows === 1
 
 /**
  * Keeps saves in a table of MariaDB or MySQL, and creates the table if it is missing at first. The pool comes from
@@ -52,175 +33,26 @@ export function mariadbSaves(
   const name = quoteTableName('mariadbSaves', table, '`')
   const { create, retention } = settingsOf('mariadbSaves', options)
   const borrower = borrowerOf('promise' in pool ? pool.promise() : pool)
-  const saves = new SaveTable(borrower, name, new Creation(`table ${name}`, create))
+  const saves = new MariadbSaveTable(borrower, name, new Creation(`table ${name}`, create))
+  const rows = new MariadbRows(borrower, saves)
   const earlier = earlierTableOf('mariadbSaves', table, retention !== undefined)
   return saveStores({
     slotOf: (id) => ({
-      read: (context) => saves.read(id, context),
+      async read(context) {
+        const raw = await rows.select(id, context)
+        return raw && { state: parseJsonBytes(raw.bytes, `${id} in table ${name}`), mark: raw.mark }
+      },
       readRaw: (signal) => saves.readRaw(id, signal),
-      swap: (expected, save, signal) => saves.swap(id, expected, save, signal),
+      swap: (expected, { json, mark }, signal) => rows.swap({ id, expected, mark, json }, signal),
       remove: (expected, signal) => saves.remove(id, expected, signal),
     }),
     jointOf: (id) => ({ store: mariadbCutsOf(borrower), address: { table: saves, id } }),
-    records: new MariadbRecords(borrower, table),
+    records: sharedRecords(borrower.queue, name, new MariadbRecords(borrower, table)),
+    presentAmong: (ids, signal) => saves.presentAmong(ids, signal),
     list: (signal, withStates) => saves.list(signal, withStates),
     shelf: earlier
       ? new MariadbShelf(borrower, quoteTableName('mariadbSaves', earlier, '`'), create)
       : undefined,
     retention,
   })
-}
-
-class SaveTable {
-  /** Names the key on `id` once the table is checked. A statement with this hint fails if the table has lost that key. */
-  private keyHint: string | undefined
-
-  constructor(
-    private readonly borrower: Borrower<RunCall>,
-    readonly name: string,
-    private readonly creation: Creation,
-  ) {}
-
-  async read(id: string, { needsPrimary, signal }: ReadContext): Promise<StoredSave<unknown> | undefined> {
-    const raw = await this.readRaw(id, signal, needsPrimary)
-    return raw && { state: parseJsonBytes(raw.bytes, `${id} in table ${this.name}`), mark: raw.mark }
-  }
-
-  async readRaw(id: string, signal: AbortSignal, needsPrimary = false): Promise<RawSave | undefined> {
-    // Either lock sees the latest commit, whatever the isolation level. A read-only server refuses the first.
-    const lock = needsPrimary ? 'FOR UPDATE' : 'LOCK IN SHARE MODE'
-    const [row] = await this.run(signal, (execute, hint) =>
-      execute<[Buffer, Buffer | null][]>(
-        `SELECT state, mark FROM ${this.name} ${hint} WHERE id = ? ${lock}`,
-        [id],
-      ),
-    )
-    if (!row) return undefined
-    const [state, mark] = row
-    return { bytes: state, mark: mark?.toString() ?? null }
-  }
-
-  swap(
-    id: string,
-    expected: string | null,
-    { json, mark }: SerialisedSave,
-    signal: AbortSignal,
-  ): Promise<boolean> {
-    return this.run(signal, async (execute, hint) => {
-      await checkSize(execute, id, Buffer.byteLength(json))
-      const values = [json, mark, id]
-      const update = `UPDATE ${this.name} ${hint} SET state = ${expected === mark ? ALTERED_STATE : '?'}, mark = ? WHERE id = ? AND mark`
-      if (expected !== null) return changesRow(execute(`${update} = ?`, [...values, expected]))
-      // With the driver's default flags, ON DUPLICATE KEY UPDATE reports one row both for an insertion and for a refusal.
-      // An INSERT takes no hint, so a subquery that reads nothing carries it.
-      const insert = `INSERT INTO ${this.name} (state, mark, id) SELECT ?, ?, ? FROM DUAL
-        WHERE NOT EXISTS (SELECT 1 FROM ${this.name} AS keyed ${hint} WHERE FALSE)`
-      try {
-        return await changesRow(execute(insert, values))
-      } catch (error) {
-        if (errnoOf(error) !== DUPLICATE_ENTRY) throw error
-        return changesRow(execute(`${update} IS NULL`, values))
-      }
-    })
-  }
-
-  remove(id: string, expected: string | null, signal: AbortSignal): Promise<boolean> {
-    const sql = `DELETE FROM ${this.name} WHERE id = ? AND mark`
-    return this.run(signal, (execute) =>
-      changesRow(expected === null ? execute(`${sql} IS NULL`, [id]) : execute(`${sql} = ?`, [id, expected])),
-    )
-  }
-
-  list(signal: AbortSignal, withStates: boolean): AsyncIterable<ListedSave> {
-    return pagesOf(withStates, async (after, limit) => {
-      const sql = `SELECT id, mark${withStates ? ', state' : ''} FROM ${this.name} WHERE id > ? ORDER BY id LIMIT ${limit}`
-      const rows = await this.run(signal, (execute) =>
-        execute<[Buffer, Buffer | null, Buffer][]>(sql, [after]),
-      )
-      return rows.map(([id, mark, state]) => ({
-        id: id.toString(),
-        mark: mark?.toString() ?? null,
-        state: () => parseJsonBytes(state, id.toString()),
-      }))
-    })
-  }
-
-  async keyHintOf(execute: Execute): Promise<string> {
-    this.keyHint ??= await this.checkOrCreate(execute)
-    return this.keyHint
-  }
-
-  private run<Result>(
-    signal: AbortSignal,
-    work: (execute: Execute, keyHint: string) => Promise<Result>,
-  ): Promise<Result> {
-    const call = async (execute: Execute) => {
-      try {
-        return await work(execute, await this.keyHintOf(execute))
-      } catch (error) {
-        if (errnoOf(error) !== NO_SUCH_TABLE && errnoOf(error) !== NO_SUCH_KEY) throw error
-        // The table that takes its place may be another.
-        this.keyHint = undefined
-        throw errnoOf(error) === NO_SUCH_KEY ? this.keylessError() : this.creation.missingError(error)
-      }
-    }
-    return this.borrower.run(signal, (runCall) => runCall(call))
-  }
-
-  /** The table is created only once it is missed, so that a user without that privilege can use an existing one. */
-  private async checkOrCreate(execute: Execute): Promise<string> {
-    // Another call may create the table and use it while this one is learning that it was missing.
-    const mayBeNew = this.creation.isAllowed
-    try {
-      return await this.check(execute)
-    } catch (error) {
-      if (errnoOf(error) !== NO_SUCH_TABLE || !mayBeNew) throw error
-      const { id, mark, state } = COLUMN_TYPES
-      if (this.creation.isAllowed)
-        await execute(
-          `CREATE TABLE IF NOT EXISTS ${this.name} (id ${id} PRIMARY KEY, state ${state} NOT NULL, mark ${mark}) ENGINE = InnoDB`,
-        )
-      return this.check(execute)
-    }
-  }
-
-  /**
-   * Returns the hint for the key. Other types could merge two ids or truncate a state, and without the key two first
-   * saves would both be inserted. The database would report none of that.
-   */
-  private async check(execute: Execute): Promise<string> {
-    const columns = await execute<unknown[][]>(`SHOW COLUMNS FROM ${this.name}`)
-    this.creation.wasUsed = true
-    const types = new Map(columns.map(([column, type]) => [String(column), String(type)]))
-    for (const [column, type] of Object.entries(COLUMN_TYPES))
-      if (types.get(column) !== type)
-        throw new InvalidArgumentError(
-          `table ${this.name} has no column ${column} of type ${type}; alter it, or give mariadbSaves the name of a new table`,
-        )
-    const parts = (await execute<unknown[][]>(`SHOW INDEX FROM ${this.name}`)).map(
-      ([, nonUnique, key, , column]) => ({
-        key: String(key),
-        isUniqueId: Number(nonUnique) === 0 && String(column) === 'id',
-      }),
-    )
-    const found = parts.find(({ key }) => parts.every((part) => part.key !== key || part.isUniqueId))
-    if (!found) throw this.keylessError()
-    return `FORCE INDEX (\`${found.key.replaceAll('`', '``')}\`)`
-  }
-
-  private keylessError(): InvalidArgumentError {
-    return new InvalidArgumentError(
-      `table ${this.name} has no primary key on id; wait for its restore to finish, or add that key`,
-    )
-  }
-}
-
-/** The server answers an oversized packet by dropping the connection, which would hide the cause. */
-async function checkSize(execute: Execute, id: string, bytes: number): Promise<void> {
-  if (bytes < LARGE_STATE_BYTES) return
-  const [[limit]] = await execute<[[unknown]]>('SELECT @@max_allowed_packet')
-  if (bytes + PACKET_OVERHEAD_BYTES > Number(limit))
-    throw new InvalidArgumentError(
-      `the save of ${id} has ${bytes} bytes; raise max_allowed_packet of the database, which is ${limit}`,
-    )
 }

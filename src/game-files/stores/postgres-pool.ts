@@ -35,6 +35,7 @@ interface Client extends PostgresSavesPool, PostgresClient {
 interface Pool extends PostgresSavesPool, EventEmitter {
   /** No public member leads to a client that is still connecting. */
   readonly _clients?: readonly Client[]
+  readonly options?: { readonly max?: number }
   connect(): Promise<Client>
 }
 
@@ -59,6 +60,7 @@ function driverOf(pool: PostgresSavesPool): PoolDriver<PostgresSavesPool> {
     return { borrow: async () => loan, onConnect: undefined, connecting: () => [], isReadOnly }
   }
   return {
+    size: pool.options?.max,
     borrow: async () => loanOf(await pool.connect()),
     onConnect: (listener) => pool.on('connect', listener),
     connecting: () =>

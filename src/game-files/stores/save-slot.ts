@@ -1,6 +1,7 @@
 import { MOVED } from '../../items/saves/core/save-mark.js'
 import type { RawSave } from '../../items/saves/save-archive.js'
 import type { LoginReadContext, StoredSave } from '../../items/saves/save-options.js'
+import type { FoundRecord } from './identity/store-records.js'
 
 /**
  * Takes the place of a deleted save where it cannot be removed safely. The stores read it as no save. To an earlier
@@ -15,8 +16,6 @@ const PAGE_SIZE_WITH_STATES = 200
 export interface SerialisedSave {
   readonly json: string
   readonly mark: string
-  /** As `SaveMoment.inBeat`. */
-  readonly inBeat?: boolean | undefined
 }
 
 export interface ListedSave {
@@ -32,6 +31,8 @@ export interface ReadContext extends LoginReadContext {
   readonly signal: AbortSignal
   /** Whether the read must fail on a read-only server, whose saves may be outdated. */
   readonly needsPrimary: boolean
+  /** Is called if the statement that has read the save has also read the identity of its store. */
+  readonly foundIdentity?: (record: FoundRecord) => void
 }
 
 /** The place of one save: a compare-and-swap register. An expected mark of null stands for a save without a mark. */

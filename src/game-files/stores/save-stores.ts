@@ -16,18 +16,12 @@ import type {
 import { createRealEnvironment } from '../../platform/real-environment.js'
 import { carryingOver } from './carry-over.js'
 import { deleteSave } from './delete-save.js'
+import type { Originals } from './earlier/copy-writer.js'
 import { EarlierSaves } from './earlier/earlier-saves.js'
 import type { Retention } from './earlier/retention.js'
 import { memoryShelf, type Shelf } from './earlier/shelf.js'
-import { identify, type StoreRecords } from './identity/store-records.js'
-import {
-  DELETED,
-  isMoved,
-  type ListedSave,
-  type OwnSlot,
-  type ReadContext,
-  type SaveSlot,
-} from './save-slot.js'
+import { type FoundRecord, identify, type StoreRecords } from './identity/store-records.js'
+import { DELETED, isMoved, type ListedSave, type ReadContext, type SaveSlot } from './save-slot.js'
 
 /** In UTF-8 these fit into the 767 bytes that every row format of InnoDB allows for a key. */
 const MAX_ID_LENGTH = 255
@@ -96,10 +90,9 @@ export interface ManagedSaveStores extends SaveStores {
 export interface ArchivingSaveStores extends ManagedSaveStores, Omit<SaveArchive, 'of'> {}
 
 /** All that a kind of store has to implement. */
-interface StoreKind {
+interface StoreKind extends Originals {
   /** The default is the real one. */
   readonly environment?: Environment
-  slotOf(id: string): OwnSlot
   /** Where a cut finds the save. The login has carried it over from a former store by then. */
   jointOf(id: string): Pick<JointSave, 'address' | 'store'>
   readonly records: StoreRecords
@@ -110,13 +103,15 @@ interface StoreKind {
   formerStoresOf?(id: string): SaveStore<unknown>[]
 }
 
+const EARLIER_SAVES = new WeakMap<ArchivingSaveStores, EarlierSaves>()
+
 const signalOf = (context?: Partial<SaveCallContext>) => context?.signal ?? new AbortController().signal
 
 /** Adds what all stores have in common to their slots: the checks of arguments, JSON, the carry-over and earlier saves. */
 export function saveStores(kind: StoreKind): ArchivingSaveStores {
   const { formerStoresOf = () => [], list, records, retention, shelf = memoryShelf(), slotOf } = kind
   const { environment = createRealEnvironment() } = kind
-  const earlier = new EarlierSaves(environment, shelf, slotOf, retention)
+  const earlier = new EarlierSaves(environment, shelf, kind, retention)
   async function* present(call: string, options: Partial<SaveCallContext>, withStates: boolean) {
     requireKnownOptions(call, options, { signal: true })
     const signal = signalOf(options)
@@ -127,14 +122,14 @@ export function saveStores(kind: StoreKind): ArchivingSaveStores {
   }
   const slotWith = (id: string, formerStores: readonly SaveStore<unknown>[]) =>
     formerStores.length > 0 ? carryingOver(id, slotOf(id), formerStores) : slotOf(id)
-  return {
+  const stores: ArchivingSaveStores = {
     of(id, options = {}) {
       checkId(id)
       requireKnownOptions('of', options, { from: true })
       const from = checkFrom('of', options)
       const traits = { hasFormer: from !== undefined, keepsEarlier: retention !== undefined }
-      const describe = async (signal: AbortSignal) => ({
-        ...(await identify(environment, records, signal)),
+      const describe = async (signal: AbortSignal, found?: FoundRecord) => ({
+        ...(await identify(environment, records, signal, found)),
         ...traits,
       })
       const store = storeOf(id, slotWith(id, from ? [from] : formerStoresOf(id)), earlier, describe)
@@ -185,6 +180,13 @@ export function saveStores(kind: StoreKind): ArchivingSaveStores {
       return wasThere
     },
   }
+  EARLIER_SAVES.set(stores, earlier)
+  return stores
+}
+
+/** Lets logouts go on without their copies. In return, the owner of the pool awaits the returned function before it ends that pool. */
+export function awaitCopiesAtStop(stores: ArchivingSaveStores): () => Promise<void> {
+  return EARLIER_SAVES.get(stores)!.awaitAtStop()
 }
 
 function unlessDamaged({ mark, state }: ListedSave): StoredSave<unknown> | undefined {
@@ -206,14 +208,18 @@ function storeOf(
   id: string,
   slot: SaveSlot,
   earlier: EarlierSaves,
-  describe: (signal: AbortSignal) => Promise<OpenedStore>,
+  describe: (signal: AbortSignal, found?: FoundRecord) => Promise<OpenedStore>,
 ): SwappingStore {
   async function read(context?: Partial<ReadContext>) {
     const signal = signalOf(context)
     // A session always passes a context. A tool that passes none may well read from a replica.
     const { identified, needsPrimary = context !== undefined } = context ?? {}
-    const save = await slot.read({ signal, needsPrimary, identified })
-    identified?.(await describe(signal))
+    let found: FoundRecord | undefined
+    const foundIdentity = (record: FoundRecord) => {
+      found = record
+    }
+    const save = await slot.read({ signal, needsPrimary, identified, foundIdentity })
+    identified?.(await describe(signal, found))
     return save
   }
   return {
@@ -230,7 +236,7 @@ function storeOf(
       // This is how a store that has taken a save over from this one deletes the former copy.
       const isDone = await (mark === DELETED.mark
         ? slot.remove(context.replaces, signal)
-        : slot.swap(context.replaces, { json, mark, inBeat: context.moment?.inBeat }, signal))
+        : slot.swap(context.replaces, { json, mark }, signal))
       if (!isDone)
         throw new ConflictError(
           `the save of ${id} has been replaced since it was read, so this write had no effect`,

@@ -84,8 +84,6 @@ export interface SaveMoment {
   readonly timeMs: number
   /** Whether it is the session's last one, as at a logout. */
   readonly isLast: boolean
-  /** @internal Set if a busy node has taken it and nobody awaits it. A store may then write it together with others. */
-  readonly inBeat?: true
   /** The copies that the game has asked for before this snapshot, oldest first. They may be kept once this save is stored, and may come again with the next. */
   readonly copies?: readonly RequestedCopy[] | undefined
 }

@@ -15,15 +15,27 @@ export class StoreTurns {
   private readonly running = new Set<object>()
   /** At most one for each session, oldest first. Each is removed when its turn begins or its signal fires. */
   private readonly waiting = new Set<() => void>()
+  /** The same for those that let all others go first. */
+  private readonly yielding = new Set<() => void>()
+  private isStopping = false
   private timer: Timer | undefined
 
   constructor(private readonly scheduler: Scheduler) {}
 
+  /** From now on players go first, since only they have to wait for this server if their last save is missing. So do their cuts. */
+  preferPlayers(): void {
+    this.isStopping = true
+  }
+
   /** Runs `work` in its turn, synchronously if one is free. @throws what `work` throws, or the signal's reason */
-  async take<Result>(work: () => Promise<Result>, signal: AbortSignal): Promise<Result> {
+  async take<Result>(
+    work: () => Promise<Result>,
+    signal: AbortSignal,
+    { isLastOfWorld = false } = {},
+  ): Promise<Result> {
     const turn = {}
     if (this.running.size < MAX_STORE_TURNS) this.running.add(turn)
-    else await this.waitFor(turn, signal)
+    else await this.waitFor(turn, isLastOfWorld && this.isStopping ? this.yielding : this.waiting, signal)
     try {
       return await work()
     } finally {
@@ -31,16 +43,16 @@ export class StoreTurns {
     }
   }
 
-  private waitFor(turn: object, signal: AbortSignal): Promise<void> {
+  private waitFor(turn: object, queue: Set<() => void>, signal: AbortSignal): Promise<void> {
     return new Promise((resolve, reject) => {
       const begin = () => {
         unlisten()
         this.running.add(turn)
         resolve()
       }
-      this.waiting.add(begin)
+      queue.add(begin)
       const unlisten = onAbort(signal, () => {
-        this.waiting.delete(begin)
+        queue.delete(begin)
         reject(signal.reason)
       })
       this.watchForHangs()
@@ -48,14 +60,15 @@ export class StoreTurns {
   }
 
   private admit(): void {
-    for (const begin of this.waiting) {
-      if (this.running.size >= MAX_STORE_TURNS) break
-      this.waiting.delete(begin)
-      begin()
-    }
+    for (const queue of [this.waiting, this.yielding])
+      for (const begin of queue) {
+        if (this.running.size >= MAX_STORE_TURNS) break
+        queue.delete(begin)
+        begin()
+      }
     this.timer?.cancel()
     this.timer = undefined
-    if (this.waiting.size > 0) this.watchForHangs()
+    if (this.waiting.size + this.yielding.size > 0) this.watchForHangs()
   }
 
   /** One store that hangs must not keep the sessions of other stores waiting for its whole time limit. */

@@ -6,11 +6,17 @@ import { withoutParameters } from '../../base/model/database-url/parameters.js'
 import { verifies } from '../../base/model/database-url/tls-modes.js'
 import { ConfigError } from '../../base/model/errors.js'
 import type { Logger } from '../../base/model/logger.js'
-import type { Disk } from '../../base/ports/environment.js'
+import type { Disk, Scheduler, Timer } from '../../base/ports/environment.js'
 import { readTextFile } from '../../base/util/text-file.js'
-import { borrowerOf } from '../../game-files/stores/mariadb-pool.js'
+import { borrowerOf, dedicate } from '../../game-files/stores/mariadb-pool.js'
 import { mariadbSaves } from '../../game-files/stores/mariadb-saves.js'
-import { type PlaceOptions, type SavePlace, TABLES } from './save-place.js'
+import {
+  DEFAULT_CONNECTIONS,
+  IDLE_CONNECTION_MS,
+  type PlaceOptions,
+  type SavePlace,
+  TABLES,
+} from './save-place.js'
 
 const MAX_PEM_BYTES = 4 * 1024 * 1024
 /** Beside other options, the driver takes only those of a connection from a URL. */
@@ -18,7 +24,10 @@ const OF_POOL = ['connectionLimit', 'maxIdle', 'idleTimeout', 'queueLimit']
 const NO_TLS: ReadonlySet<unknown> = new Set(['HANDSHAKE_NO_SSL_SUPPORT', 'HANDSHAKE_SSL_ERROR'])
 
 /** The driver reads all of the URL but its wishes for TLS, so that it alone decides which database that names. @throws ConfigError */
-export async function mariadbPlace(url: string, { environment, logger }: PlaceOptions): Promise<SavePlace> {
+export async function mariadbPlace(
+  url: string,
+  { connections, environment, logger }: PlaceOptions,
+): Promise<SavePlace> {
   // The driver's own error would carry the URL.
   if (!URL.canParse(url))
     throw new ConfigError(
@@ -30,9 +39,13 @@ export async function mariadbPlace(url: string, { environment, logger }: PlaceOp
   const ofPool = [...new URL(url).searchParams].filter(([name]) => OF_POOL.includes(name))
   const pool = createPool({
     uri: withoutParameters(url, isAboutTls),
+    connectionLimit: DEFAULT_CONNECTIONS,
     ...Object.fromEntries(ofPool),
+    ...(connections && { connectionLimit: connections }),
     ...(await tlsOptionsOf(tls, environment.disk)),
   })
+  dedicate(pool)
+  closeIdleConnections(pool, environment.scheduler)
   if (tls.mode === 'verify-full') verifyName(pool)
   if (tls.mode === 'preferred') fallBackToClearText(pool, logger)
   return {
@@ -80,4 +93,14 @@ function fallBackToClearText(pool: Pool, logger: Logger): void {
       delete settings.ssl
       return connect()
     })
+}
+
+/** The driver's own `idleTimeout` works only together with `maxIdle`, which closes a connection within a second of its use. */
+function closeIdleConnections({ pool }: Pool, scheduler: Scheduler): void {
+  const timers = new WeakMap<object, Timer>()
+  pool.on('acquire', (connection) => timers.get(connection)?.cancel())
+  pool.on('release', (connection) => {
+    const timer = scheduler.after(IDLE_CONNECTION_MS, () => connection.destroy())
+    timers.set(connection, timer)
+  })
 }

@@ -15,7 +15,14 @@ export interface SavePlace {
 export interface PlaceOptions {
   readonly environment: Pick<Environment, 'disk' | 'scheduler'>
   readonly logger: Logger
+  /** The most connections to a database, if the owner has set that. */
+  readonly connections?: number | undefined
 }
+
+/** Twenty servers then fit into the hundred that PostgreSQL allows by default. */
+export const DEFAULT_CONNECTIONS = 4
+/** A new connection costs several round trips, so one is kept through a lull. */
+export const IDLE_CONNECTION_MS = 60_000
 
 export const TABLES = { players: 'player_saves', chunks: 'chunk_saves' } as const
 export const FOLDERS = { players: 'players', chunks: 'chunks' } as const

@@ -10,6 +10,8 @@ interface Pair {
 
 /** Stands between a pool and its database. Unlike a `LinkProxy`, it can cut the open connections and let new ones pass. */
 export class FaultyRelay {
+  /** How many requests the database has begun to answer. */
+  roundTrips = 0
   private readonly pairs: Pair[] = []
   private isAccepting = true
   private readonly server = createServer({ allowHalfOpen: true }, (near) => this.accept(near))
@@ -26,6 +28,11 @@ export class FaultyRelay {
     const url = new URL(this.target)
     url.host = `127.0.0.1:${(this.server.address() as AddressInfo).port}`
     return url.href
+  }
+
+  /** How many connections have been opened. */
+  get connections(): number {
+    return this.pairs.length
   }
 
   silence(): () => void {
@@ -54,6 +61,14 @@ export class FaultyRelay {
     const far = connect({ host: this.target.hostname, port: Number(this.target.port), noDelay: true })
     const pair: Pair = { near: near.setNoDelay(), far, ...(!this.isAccepting && { held: [] }) }
     this.pairs.push(pair)
+    let isAsked = false
+    near.on('data', () => {
+      isAsked = true
+    })
+    far.on('data', () => {
+      if (isAsked) this.roundTrips += 1
+      isAsked = false
+    })
     near.on('data', (chunk: Buffer) => (pair.held ? pair.held.push(chunk) : far.write(chunk)))
     far.on('data', (chunk) => pair.held ?? near.write(chunk))
     near.on('end', () => pair.held ?? far.end()).on('error', () => undefined)

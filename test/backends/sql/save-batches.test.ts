@@ -19,32 +19,26 @@ async function threeSaves(t: Test) {
   })
   const saves = postgresSaves(pool, table)
   for (const id of IDS) await saves.of(id).write({ state: 'old', mark: 'first' }, { replaces: null })
-  const inBeat = (
+  const write = (
     id: string,
     { replaces = 'first', signal = new AbortController().signal, state = id } = {},
-  ) =>
-    saves
-      .of(id)
-      .write(
-        { state, mark: 'second' },
-        { replaces, signal, moment: { timeMs: 0, isLast: false, inBeat: true } },
-      )
+  ) => saves.of(id).write({ state, mark: 'second' }, { replaces, signal })
   const states = () => Promise.all(IDS.map(async (id) => (await saves.of(id).read())!.state))
   const transactions = async () => (await pool.query(`select distinct xmin::text from ${table}`)).rowCount
   const waiting = async () =>
     (await pool.query(`select from pg_locks where not granted and relation = '${table}'::regclass`)).rowCount
-  return { admin, inBeat, states, transactions, waiting }
+  return { admin, write, states, transactions, waiting }
 }
 
-t.test('the saves of a beat share one statement', { skip }, async (t) => {
-  const { inBeat, states, transactions } = await threeSaves(t)
-  await Promise.all(IDS.map((id) => inBeat(id)))
+t.test('the saves of one turn share one statement', { skip }, async (t) => {
+  const { write, states, transactions } = await threeSaves(t)
+  await Promise.all(IDS.map((id) => write(id)))
   t.same([await states(), await transactions()], [IDS, 1])
 })
 
 t.test('a large save gets a statement of its own', { skip }, async (t) => {
-  const { inBeat, transactions } = await threeSaves(t)
-  await Promise.all([inBeat('ann', { state: 'x'.repeat(40_000) }), inBeat('bob'), inBeat('cid')])
+  const { write, transactions } = await threeSaves(t)
+  await Promise.all([write('ann', { state: 'x'.repeat(40_000) }), write('bob'), write('cid')])
   t.equal(await transactions(), 2)
 })
 
@@ -52,13 +46,8 @@ t.test(
   'a save that was replaced fails alone, and only one of two writes of a save wins',
   { skip },
   async (t) => {
-    const { inBeat, states } = await threeSaves(t)
-    const [ann, ...others] = [
-      inBeat('ann', { replaces: 'earlier' }),
-      inBeat('bob'),
-      inBeat('cid'),
-      inBeat('cid'),
-    ]
+    const { write, states } = await threeSaves(t)
+    const [ann, ...others] = [write('ann', { replaces: 'earlier' }), write('bob'), write('cid'), write('cid')]
     const [outcomes] = await Promise.all([Promise.allSettled(others), t.rejects(ann, { code: 'CONFLICT' })])
     t.same(outcomes.map(({ status }) => status).sort(), ['fulfilled', 'fulfilled', 'rejected'])
     t.same(await states(), ['old', 'bob', 'cid'])
@@ -66,9 +55,9 @@ t.test(
 )
 
 t.test('a save that the database refuses fails alone', { skip }, async (t) => {
-  const { admin, inBeat, states } = await threeSaves(t)
+  const { admin, write, states } = await threeSaves(t)
   await admin.query(`alter table ${table} add check (state <> '"ann"')`)
-  await Promise.all([t.rejects(inBeat('ann'), /check constraint/), inBeat('bob'), inBeat('cid')])
+  await Promise.all([t.rejects(write('ann'), /check constraint/), write('bob'), write('cid')])
   t.same(await states(), ['old', 'bob', 'cid'])
 })
 
@@ -88,9 +77,9 @@ for (const [obstacle, statements] of Object.entries({
   ],
 }))
   t.test(`a save that waits for ${obstacle} delays no other`, { skip }, async (t) => {
-    const { admin, inBeat, states } = await threeSaves(t)
+    const { admin, write, states } = await threeSaves(t)
     for (const statement of statements) await admin.query(statement)
-    const [ann, ...others] = IDS.map((id) => inBeat(id))
+    const [ann, ...others] = IDS.map((id) => write(id))
     await Promise.all(others)
     t.same(await states(), ['old', 'bob', 'cid'])
     await admin.query('rollback')
@@ -99,18 +88,18 @@ for (const [obstacle, statements] of Object.entries({
   })
 
 t.test('a table with other types of columns gets single statements', { skip }, async (t) => {
-  const { admin, inBeat, states, transactions } = await threeSaves(t)
+  const { admin, write, states, transactions } = await threeSaves(t)
   await admin.query(`alter table ${table} alter state type jsonb using state::jsonb`)
-  await Promise.all(IDS.map((id) => inBeat(id)))
+  await Promise.all(IDS.map((id) => write(id)))
   t.same([await states(), await transactions()], [IDS, 3])
 })
 
 for (const givenUp of [1, IDS.length])
   t.test(`while the table is locked, ${givenUp} of three sessions give up`, { skip }, async (t) => {
-    const { admin, inBeat, states, waiting } = await threeSaves(t)
+    const { admin, write, states, waiting } = await threeSaves(t)
     await admin.query(`begin; lock ${table}`)
     const giving = new AbortController()
-    const writes = IDS.map((id, index) => inBeat(id, index < givenUp ? { signal: giving.signal } : {}))
+    const writes = IDS.map((id, index) => write(id, index < givenUp ? { signal: giving.signal } : {}))
     await until(async () => (await waiting()) === 1)
     giving.abort(new Error('given up'))
     await Promise.all(writes.splice(0, givenUp).map((write) => t.rejects(write, /given up/)))

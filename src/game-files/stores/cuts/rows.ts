@@ -10,8 +10,20 @@ export interface RowAddress<Table> {
 export function byTable<Table extends { readonly name: string }>(
   swaps: readonly JointSwap<RowAddress<Table>>[],
 ): { table: Table; rows: JointSwap<RowAddress<Table>>[] }[] {
-  const keyOf = ({ address }: JointSwap<RowAddress<Table>>) => `${address.table.name}\n${address.id}`
   const sorted = swaps.toSorted((one, other) => (keyOf(one) < keyOf(other) ? -1 : 1))
   const tables = grouped(sorted, ({ address }) => address.table.name)
   return [...tables.values()].map((rows) => ({ table: rows[0]!.address.table, rows }))
+}
+
+type Cut = readonly JointSwap<RowAddress<{ readonly name: string }>>[]
+
+/** To the queue of a pool, a whole cut is one call. */
+export const OF_CUTS = {
+  lane: 'cuts',
+  rowsOf: (cut: Cut) => cut.map(keyOf),
+  bytesOf: (cut: Cut) => cut.reduce((sum, { json }) => sum + Buffer.byteLength(json), 0),
+}
+
+function keyOf({ address }: Cut[number]): string {
+  return `${address.table.name}\n${address.id}`
 }

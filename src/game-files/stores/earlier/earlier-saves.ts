@@ -1,50 +1,52 @@
 import { InvalidArgumentError } from '../../../base/model/errors.js'
 import type { Environment } from '../../../base/ports/environment.js'
-import { armLimit, pause } from '../../../base/util/deadline.js'
+import { pause } from '../../../base/util/deadline.js'
 import { remember } from '../../../base/util/remember.js'
 import { strictJson } from '../../../base/util/strict-json.js'
+import { withTimeLimit } from '../../../base/util/time-limit.js'
 import { wrapDamaged } from '../../../items/saves/core/save-envelope.js'
 import { parseSaveMark } from '../../../items/saves/core/save-mark.js'
 import type { EarlierSave, RawSave } from '../../../items/saves/save-archive.js'
 import type { SaveMoment } from '../../../items/saves/save-options.js'
-import { DELETED, type OwnSlot } from '../save-slot.js'
-import { decodeCopy, describeCopy, encodeCopy, type Original } from './copy-format.js'
+import { decodeCopy, encodeCopy, type Original } from './copy-format.js'
+import { CopyWriter, type Originals } from './copy-writer.js'
 import type { Retention } from './retention.js'
 import { type Shelf, ShelfDeniedError } from './shelf.js'
-import { surplusOf } from './thinning.js'
 
 /** As many as a server has sessions. Beyond that, the one that was copied least recently begins its interval anew. */
 const MAX_PLAYING = 65_536
-/** Copies that would take the waiting ones beyond this size are dropped. */
-const MAX_WAITING_CHARACTERS = 64_000_000
 /** A logout waits so long for its copy, since the game may end its pool or its process next. */
 const LOGOUT_WAIT_MS = 1_000
-const COPY_LIMIT_MS = 5_000
 const EXPIRE_EVERY_MS = 3_600_000
 const EXPIRE_LIMIT_MS = 600_000
 const WARN_EVERY_MS = 60_000
 
 type Save = Pick<Original, 'json' | 'mark' | 'state'>
 
-/**
- * Decides which saves are copied, and copies them after they are stored. It makes one copy at a time, so that a shelf which hangs
- * cannot take the connections that the saves need.
- */
+/** Decides which saves are copied, and has them copied after they are stored. */
 export class EarlierSaves {
   /** When the interval of each open session began. A logout removes its entry. */
   private readonly playingSinceMs = new Map<string, number>()
-  private tail: Promise<unknown> = Promise.resolve()
-  private waitingCharacters = 0
+  private readonly writer: CopyWriter | undefined
+  private isAwaitedAtStop = false
   private expiredAtMs = Number.NEGATIVE_INFINITY
   private warnedAtMs = Number.NEGATIVE_INFINITY
 
   constructor(
     private readonly environment: Environment,
     private readonly shelf: Shelf,
-    private readonly slotOf: (id: string) => OwnSlot,
+    originals: Originals,
     /** Undefined if this store makes no copies. It still reads and deletes those of other servers. */
     private readonly retention: Retention | undefined,
-  ) {}
+  ) {
+    this.writer = retention && new CopyWriter(environment.scheduler, shelf, originals, retention)
+  }
+
+  /** See `awaitCopiesAtStop`. */
+  awaitAtStop(): () => Promise<void> {
+    this.isAwaitedAtStop = true
+    return async () => this.writer?.settled
+  }
 
   /** A session has stored a save. It never rejects. */
   async stored(id: string, save: Save, moment: SaveMoment): Promise<void> {
@@ -62,7 +64,7 @@ export class EarlierSaves {
     const warn = (error: unknown) =>
       this.warn(`The save of ${id} is stored, but no copy of it was kept`, error)
     void Promise.all(keeping.map((kept) => kept.catch(warn))).finally(() => over.abort())
-    if (isLast) await pause(environment.scheduler, LOGOUT_WAIT_MS, over.signal)
+    if (isLast && !this.isAwaitedAtStop) await pause(environment.scheduler, LOGOUT_WAIT_MS, over.signal)
   }
 
   /** The copy has the mark of the save that replaces it, since every copy needs one. */
@@ -91,7 +93,10 @@ export class EarlierSaves {
 
   /** Yields the copies newest first, and reads each only then, since all of them together may not fit into memory. */
   async *read(id: string, signal: AbortSignal): AsyncGenerator<EarlierSave> {
-    const listed = (await this.shelf.list(id, signal)).toSorted((one, other) => other.timeMs - one.timeMs)
+    // The copy of a logout that has just resolved may still be on its way.
+    if (this.isAwaitedAtStop) await this.writer?.settled
+    const copies = (await this.shelf.list([id], signal)).get(id) ?? []
+    const listed = copies.toSorted((one, other) => other.timeMs - one.timeMs)
     const ofOneTime: EarlierSave[] = []
     for (const [index, copy] of listed.entries()) {
       const json = await this.shelf.read(id, copy, signal)
@@ -126,22 +131,8 @@ export class EarlierSaves {
 
   /** Resolves to the id of the copy. */
   private async keep(id: string, original: Original, retention: Retention): Promise<string> {
-    if (this.waitingCharacters >= MAX_WAITING_CHARACTERS) throw new Error('too many copies are waiting')
     const copy = encodeCopy(original)
-    const add = async (signal: AbortSignal) => {
-      await this.shelf.add(id, copy, signal)
-      // A deletion may have overtaken this copy.
-      const stored = await this.slotOf(id).readRaw(signal)
-      if (!stored || stored.mark === DELETED.mark) return this.shelf.clear(id, signal)
-      const surplus = surplusOf((await this.shelf.list(id, signal)).map(describeCopy), copy, retention)
-      if (surplus.length > 0) await this.shelf.remove(id, surplus, signal)
-    }
-    this.waitingCharacters += copy.json.length
-    const adding = this.tail.then(() => this.limited(COPY_LIMIT_MS, add))
-    this.tail = Promise.allSettled([adding]).then(() => {
-      this.waitingCharacters -= copy.json.length
-    })
-    await adding
+    await this.writer!.keep({ ...copy, owner: id })
     this.expireIfDue(copy.timeMs, retention)
     return copy.id
   }
@@ -149,15 +140,9 @@ export class EarlierSaves {
   private expireIfDue(nowMs: number, { forMs }: Retention): void {
     if (nowMs - this.expiredAtMs < Math.min(EXPIRE_EVERY_MS, forMs)) return
     this.expiredAtMs = nowMs
-    this.limited(EXPIRE_LIMIT_MS, (signal) => this.shelf.expire(nowMs - forMs, signal)).catch(
-      (error: unknown) => this.warn('Earlier saves that have expired could not be removed', error),
-    )
-  }
-
-  private limited(timeoutMs: number, work: (signal: AbortSignal) => Promise<void>): Promise<void> {
-    const limit = new AbortController()
-    const giveUp = () => limit.abort(new Error(`the store has not answered within ${timeoutMs} ms`))
-    return work(limit.signal).finally(armLimit(this.environment.scheduler, { timeoutMs }, giveUp))
+    withTimeLimit(this.environment.scheduler, EXPIRE_LIMIT_MS, (signal) =>
+      this.shelf.expire(nowMs - forMs, signal),
+    ).catch((error: unknown) => this.warn('Earlier saves that have expired could not be removed', error))
   }
 
   private warn(what: string, error: unknown): void {

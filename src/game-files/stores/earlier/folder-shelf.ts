@@ -1,9 +1,10 @@
 import { join } from 'node:path'
 import { FileNotFoundError } from '../../../base/model/errors.js'
 import type { Environment } from '../../../base/ports/environment.js'
+import { grouped } from '../../../base/util/grouped.js'
 import { removeIfThere, writeTextFile } from '../../../base/util/text-file.js'
 import { encodeSaveFile, readSaveFile } from '../../save-format.js'
-import type { Copy, ListedCopy, Shelf } from './shelf.js'
+import type { CopyKey, ListedCopy, OwnedCopy, Shelf } from './shelf.js'
 
 /** Also matches the temporary file that a crash has left, so that it expires and is deleted with the copies. */
 const FILE_NAME = /^(\d+)-([0-9a-f]+)\.json(.*)$/
@@ -17,19 +18,27 @@ export class FolderShelf implements Shelf {
     private readonly directoryNameOf: (id: string) => string,
   ) {}
 
-  async add(id: string, copy: Copy): Promise<void> {
+  async add(copies: readonly OwnedCopy[]): Promise<void> {
     const { disk } = this.environment
-    const [directory, name] = [this.directoryOf(id), fileNameOf(copy)]
-    await disk.makeDirectory(directory)
-    await writeTextFile(disk, { directory, name }, encodeSaveFile(copy.json, join(directory, name)))
+    for (const copy of copies) {
+      const [directory, name] = [this.directoryOf(copy.owner), fileNameOf(copy)]
+      await disk.makeDirectory(directory)
+      await writeTextFile(disk, { directory, name }, encodeSaveFile(copy.json, join(directory, name)))
+    }
   }
 
-  async list(id: string): Promise<ListedCopy[]> {
-    return (await this.filesIn(this.directoryOf(id))).filter(({ isWhole }) => isWhole)
+  async list(ids: readonly string[]): Promise<Map<string, ListedCopy[]>> {
+    const listed = new Map<string, ListedCopy[]>()
+    for (const id of ids) {
+      const whole = (await this.filesIn(this.directoryOf(id))).filter(({ isWhole }) => isWhole)
+      listed.set(id, whole)
+    }
+    return listed
   }
 
-  remove(id: string, copies: readonly string[]): Promise<void> {
-    return this.removeWhere(id, (copy) => copies.includes(copy.id))
+  async remove(copies: readonly CopyKey[]): Promise<void> {
+    for (const [owner, surplus] of grouped(copies, (copy) => copy.owner))
+      await this.removeWhere(owner, (copy) => surplus.some(({ id }) => id === copy.id))
   }
 
   clear(id: string): Promise<void> {

@@ -1,6 +1,15 @@
+import { grouped } from '../../../base/util/grouped.js'
 import type { Borrower } from '../borrower.js'
 import type { Execute, RunCall } from '../mariadb-pool.js'
-import { type Copy, EXPIRED_AT_ONCE, type ListedCopy, type Shelf, ShelfDeniedError } from './shelf.js'
+import { padded } from '../mariadb-statements.js'
+import {
+  type CopyKey,
+  EXPIRED_AT_ONCE,
+  type ListedCopy,
+  type OwnedCopy,
+  type Shelf,
+  ShelfDeniedError,
+} from './shelf.js'
 
 const NO_SUCH_TABLE = 1146
 /** A user whose grants name single tables gets this for any other table, whether or not it exists. */
@@ -16,17 +25,22 @@ const errnoOf = (error: unknown) => (error as { errno?: number })?.errno
  * prepared on its connection, and the database limits their number for all clients together.
  */
 export class MariadbShelf implements Shelf {
+  readonly sharesTrips = true
+
   constructor(
     private readonly borrower: Borrower<RunCall>,
     private readonly name: string,
     private readonly mayCreate: boolean,
   ) {}
 
-  add(id: string, copy: Copy, signal: AbortSignal): Promise<void> {
-    const sql = `INSERT INTO ${this.name} (id, copy, time_ms, save) VALUES (?, ?, CAST(? AS SIGNED), ?)
+  add(copies: readonly OwnedCopy[], signal: AbortSignal): Promise<void> {
+    // A filler has the key of an earlier row, and is skipped like any duplicate.
+    const rows = padded(copies, { ...copies[0]!, json: '' })
+    const values = rows.flatMap(({ id, json, owner, timeMs }) => [owner, id, String(timeMs), json])
+    const sql = `INSERT INTO ${this.name} (id, copy, time_ms, save) VALUES ${rows.map(() => '(?, ?, CAST(? AS SIGNED), ?)')}
       ON DUPLICATE KEY UPDATE copy = copy`
     return this.run(signal, async (execute) => {
-      const insert = () => execute(sql, [id, copy.id, String(copy.timeMs), copy.json])
+      const insert = () => execute(sql, values)
       await insert().catch(async (error: unknown) => {
         if (errnoOf(error) !== NO_SUCH_TABLE || !this.mayCreate) throw error
         await execute(
@@ -37,23 +51,26 @@ export class MariadbShelf implements Shelf {
     })
   }
 
-  list(id: string, signal: AbortSignal): Promise<ListedCopy[]> {
-    return this.run(signal, (execute) => this.select(execute, id))
+  async list(ids: readonly string[], signal: AbortSignal): Promise<Map<string, (CopyKey & ListedCopy)[]>> {
+    return grouped(await this.run(signal, (execute) => this.select(execute, ids)), ({ owner }) => owner)
   }
 
-  remove(id: string, copies: readonly string[], signal: AbortSignal): Promise<void> {
-    const places = Array.from({ length: REMOVED_AT_ONCE }, () => '?')
+  remove(copies: readonly CopyKey[], signal: AbortSignal): Promise<void> {
+    const places = Array.from({ length: REMOVED_AT_ONCE }, () => '(id = ? AND copy = ?)')
     // Only this form of DELETE takes a hint, without which a save that has most of the rows would lock those of all others.
-    const sql = `DELETE ${this.name} FROM ${this.name} FORCE INDEX (PRIMARY) WHERE id = ? AND copy IN (${places.join()})`
+    const sql = `DELETE ${this.name} FROM ${this.name} FORCE INDEX (PRIMARY) WHERE ${places.join(' OR ')}`
     return this.run(signal, async (execute) => {
-      for (let from = 0; from < copies.length; from += REMOVED_AT_ONCE)
-        await execute(sql, [id, ...places.map((_, at) => copies[from + at] ?? copies[from]!)])
+      for (let from = 0; from < copies.length; from += REMOVED_AT_ONCE) {
+        const keys = places.map((_, at) => copies[from + at] ?? copies[from]!)
+        const values = keys.flatMap(({ id, owner }) => [owner, id])
+        await execute(sql, values)
+      }
     })
   }
 
   async clear(id: string, signal: AbortSignal): Promise<void> {
-    const copies = (await this.list(id, signal)).map((copy) => copy.id)
-    if (copies.length > 0) await this.remove(id, copies, signal)
+    const copies = (await this.list([id], signal)).get(id)
+    if (copies) await this.remove(copies, signal)
   }
 
   async expire(beforeMs: number, signal: AbortSignal): Promise<void> {
@@ -71,13 +88,18 @@ export class MariadbShelf implements Shelf {
     return row && `${row[0]}`
   }
 
-  private async select(execute: Execute, id: string): Promise<ListedCopy[]> {
-    const sql = `SELECT copy, CAST(time_ms AS BINARY) FROM ${this.name} WHERE id = ?`
-    const rows = await execute<Buffer[][]>(sql, [id]).catch((error: unknown) => {
+  private async select(execute: Execute, ids: readonly string[]): Promise<(CopyKey & ListedCopy)[]> {
+    const values = padded(ids, '')
+    const sql = `SELECT id, copy, CAST(time_ms AS BINARY) FROM ${this.name} WHERE id IN (${values.map(() => '?')})`
+    const rows = await execute<Buffer[][]>(sql, values).catch((error: unknown) => {
       if (errnoOf(error) === NO_SUCH_TABLE) return []
       throw error
     })
-    return rows.map(([copy, time]) => ({ id: `${copy}`, timeMs: Number(`${time}`) }))
+    return rows.map(([owner, copy, time]) => ({
+      owner: `${owner}`,
+      id: `${copy}`,
+      timeMs: Number(`${time}`),
+    }))
   }
 
   private run<Result>(signal: AbortSignal, work: (execute: Execute) => Promise<Result>): Promise<Result> {

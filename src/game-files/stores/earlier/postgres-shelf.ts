@@ -1,7 +1,15 @@
+import { grouped } from '../../../base/util/grouped.js'
 import type { Borrower } from '../borrower.js'
 import { AS_TEXT, CREATED_BY_ANOTHER, type PostgresSavesPool } from '../postgres-pool.js'
-import { escapeText, isAscii, toAsciiJson } from '../postgres-text.js'
-import { type Copy, EXPIRED_AT_ONCE, type ListedCopy, type Shelf, ShelfDeniedError } from './shelf.js'
+import { escapeText, isAscii, toAsciiJson, unescapeText } from '../postgres-text.js'
+import {
+  type CopyKey,
+  EXPIRED_AT_ONCE,
+  type ListedCopy,
+  type OwnedCopy,
+  type Shelf,
+  ShelfDeniedError,
+} from './shelf.js'
 
 type Query = (text: string, ...values: unknown[]) => Promise<Readonly<Record<string, string | null>>[]>
 
@@ -17,6 +25,7 @@ const keyOf = (id: string) => (isAscii(id) ? id : escapeText(id))
 
 /** Keeps the copies in a table beside that of the saves. */
 export class PostgresShelf implements Shelf {
+  readonly sharesTrips = true
   private hasTable = false
 
   constructor(
@@ -25,26 +34,38 @@ export class PostgresShelf implements Shelf {
     private readonly mayCreate: boolean,
   ) {}
 
-  add(id: string, copy: Copy, signal: AbortSignal): Promise<void> {
+  add(copies: readonly OwnedCopy[], signal: AbortSignal): Promise<void> {
+    const rows = copies.map((_, at) => `(${[1, 2, 3, 4].map((column) => `$${4 * at + column}`)})`)
+    const values = copies.flatMap(({ id, json, owner, timeMs }) => [
+      keyOf(owner),
+      id,
+      String(timeMs),
+      toAsciiJson(json),
+    ])
     return this.run(signal, async (query) => {
       if (this.mayCreate && !(await this.exists(query))) await this.create(query)
-      const insert = `INSERT INTO ${this.name} (id, copy, time_ms, save) VALUES ($1, $2, $3, $4) ON CONFLICT DO NOTHING`
-      await query(insert, keyOf(id), copy.id, String(copy.timeMs), toAsciiJson(copy.json))
+      await query(
+        `INSERT INTO ${this.name} (id, copy, time_ms, save) VALUES ${rows} ON CONFLICT DO NOTHING`,
+        ...values,
+      )
     })
   }
 
-  async list(id: string, signal: AbortSignal): Promise<ListedCopy[]> {
-    const rows = await this.ifExists(
-      signal,
-      `SELECT copy, time_ms::text FROM ${this.name} WHERE id = $1`,
-      keyOf(id),
-    )
-    return rows.map((row) => ({ id: row.copy!, timeMs: Number(row.time_ms) }))
+  async list(ids: readonly string[], signal: AbortSignal): Promise<Map<string, ListedCopy[]>> {
+    const select = `SELECT id, copy, time_ms::text FROM ${this.name} WHERE id = ANY ($1)`
+    const rows = await this.ifExists(signal, select, ids.map(keyOf))
+    const copies = rows.map((row) => ({
+      owner: unescapeText(row.id!),
+      id: row.copy!,
+      timeMs: Number(row.time_ms),
+    }))
+    return grouped(copies, ({ owner }) => owner)
   }
 
-  async remove(id: string, copies: readonly string[], signal: AbortSignal): Promise<void> {
-    const sql = `DELETE FROM ${this.name} WHERE id = $1 AND copy = ANY (string_to_array($2, ','))`
-    await this.run(signal, (query) => query(sql, keyOf(id), copies.join()))
+  async remove(copies: readonly CopyKey[], signal: AbortSignal): Promise<void> {
+    const sql = `DELETE FROM ${this.name} WHERE (id, copy) IN (SELECT * FROM unnest($1::text[], $2::text[]))`
+    const [owners, ids] = [copies.map(({ owner }) => keyOf(owner)), copies.map(({ id }) => id)]
+    await this.run(signal, (query) => query(sql, owners, ids))
   }
 
   clear(id: string, signal: AbortSignal): Promise<void> {
@@ -71,7 +92,7 @@ export class PostgresShelf implements Shelf {
     return row?.save ?? undefined
   }
 
-  private ifExists(signal: AbortSignal, text: string, value: string): ReturnType<Query> {
+  private ifExists(signal: AbortSignal, text: string, value: unknown): ReturnType<Query> {
     return this.run(signal, async (query) => ((await this.exists(query)) ? query(text, value) : []))
   }
 

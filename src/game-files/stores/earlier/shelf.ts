@@ -10,17 +10,26 @@ export interface Copy extends ListedCopy {
   readonly json: string
 }
 
+/** A copy with the id of its save. */
+export interface OwnedCopy extends Copy {
+  readonly owner: string
+}
+
+export type CopyKey = Pick<OwnedCopy, 'id' | 'owner'>
+
 /** The database denies the place of the copies, and does not say whether that exists. */
 export class ShelfDeniedError extends SaveCallbackError {}
 
 /** The place where a kind of store keeps its earlier saves. Until the first `add`, that place may not exist. */
 export interface Shelf {
-  /** Has no effect if the save already has a copy with that id. */
-  add(id: string, copy: Copy, signal: AbortSignal): Promise<void>
-  /** In any order, and without reading the copies. */
-  list(id: string, signal: AbortSignal): Promise<ListedCopy[]>
-  /** Removes the copies of a save that have these ids, of which there is at least one. */
-  remove(id: string, copies: readonly string[], signal: AbortSignal): Promise<void>
+  /** Whether a call for many copies takes hardly longer than one for a single copy. */
+  readonly sharesTrips?: true
+  /** Skips a copy if its save already has one with that id. */
+  add(copies: readonly OwnedCopy[], signal: AbortSignal): Promise<void>
+  /** By save, in any order, and without reading the copies. */
+  list(ids: readonly string[], signal: AbortSignal): Promise<ReadonlyMap<string, readonly ListedCopy[]>>
+  /** There is at least one. */
+  remove(copies: readonly CopyKey[], signal: AbortSignal): Promise<void>
   /** Removes all copies of a save. */
   clear(id: string, signal: AbortSignal): Promise<void>
   /** Removes the copies of all saves from before that time. */
@@ -38,13 +47,16 @@ export function memoryShelf(): Shelf {
   const set = (id: string, kept: Copy[]) => void (kept.length > 0 ? copies.set(id, kept) : copies.delete(id))
   const of = (id: string) => copies.get(id) ?? []
   return {
-    async add(id, copy) {
-      if (!of(id).some((each) => each.id === copy.id)) set(id, [copy, ...of(id)])
+    async add(added) {
+      for (const { owner, ...copy } of added)
+        if (!of(owner).some((each) => each.id === copy.id)) set(owner, [copy, ...of(owner)])
     },
-    list: async (id) => of(id),
-    async remove(id, surplus) {
-      const isKept = (copy: Copy) => !surplus.includes(copy.id)
-      set(id, of(id).filter(isKept))
+    list: async (ids) => new Map(ids.map((id) => [id, of(id)])),
+    async remove(surplus) {
+      for (const { id, owner } of surplus) {
+        const kept = of(owner).filter((copy) => copy.id !== id)
+        set(owner, kept)
+      }
     },
     clear: async (id) => set(id, []),
     async expire(beforeMs) {

@@ -18,6 +18,9 @@ const SURVEY = `SELECT current_database()::text AS database, name, to_regclass(n
 
 /** Keeps the records of a table of saves in a table beside it. */
 export class PostgresRecords implements StoreRecords {
+  /** Where an identity was last found, so that the read of a save can fetch it too. The identity itself is never cached. */
+  knownTable: string | undefined
+
   constructor(
     private readonly borrower: Borrower<PostgresSavesPool>,
     private readonly table: string,
@@ -34,8 +37,14 @@ export class PostgresRecords implements StoreRecords {
       const text =
         identityTableOf(this.table) &&
         (await this.readOrCreate(query, survey, ROW_OF_RECORD[record], initial))
-      return { place: `the table ${this.table} of the database ${survey.database}`, text }
+      // Elsewhere a statement on a table that has gone could abort a transaction of the game.
+      if (record === 'identity' && this.borrower.isPool) this.knownTable = text ? survey.name! : undefined
+      return { place: this.placeIn(survey.database!), text }
     })
+  }
+
+  placeIn(database: string): string {
+    return `the table ${this.table} of the database ${database}`
   }
 
   private survey(query: Query): ReturnType<Query> {

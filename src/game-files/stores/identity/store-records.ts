@@ -24,8 +24,9 @@ export async function identify(
   { random }: Environment,
   records: StoreRecords,
   signal: AbortSignal,
+  found?: FoundRecord,
 ): Promise<Pick<OpenedStore, 'identity' | 'meshOf' | 'place'>> {
-  const { place, text } = await records.read('identity', newStoreIdentity(random), signal)
+  const { place, text } = found ?? (await records.read('identity', newStoreIdentity(random), signal))
   return {
     place,
     identity: isStoreIdentity(text) ? text : undefined,

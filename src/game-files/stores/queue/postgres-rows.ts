@@ -1,0 +1,130 @@
+import type { Borrower } from '../borrower.js'
+import { ROW_OF_RECORD } from '../identity/place.js'
+import type { PostgresRecords } from '../identity/postgres-records.js'
+import { DURABLY, type PostgresSavesPool } from '../postgres-pool.js'
+import type { PostgresSaveTable, Row } from '../postgres-table.js'
+import { toAsciiJson } from '../postgres-text.js'
+import type { ReadContext } from '../save-slot.js'
+import { impatience, spoiltBy } from './postgres-outcomes.js'
+import { eachAlone, OF_SWAPS, type Outcome, type Statement, type Swap } from './statement.js'
+
+/** A table is missing or denied. */
+const UNREADABLE: ReadonlySet<unknown> = new Set(['42P01', '42501'])
+
+/** Reads and writes the rows of one table through the queue of its pool. */
+export class PostgresRows {
+  private readonly reads: Statement<string, Row>
+  private readonly firstSaves: Statement<Swap, boolean>
+  private readonly swaps: Statement<Swap, boolean>
+  /** Whether the table suits the shared statements. It is looked up at first, and after a rejection. */
+  private isOrdinary: boolean | undefined
+
+  constructor(
+    private readonly borrower: Borrower<PostgresSavesPool>,
+    private readonly table: PostgresSaveTable,
+    private readonly records: PostgresRecords,
+  ) {
+    const lane = table.name
+    const ofSwaps = { ...OF_SWAPS, lane, one: (swap: Swap, signal: AbortSignal) => table.swap(swap, signal) }
+    this.reads = {
+      lane,
+      rowsOf: (id) => [id],
+      one: (id, signal) => table.select(id, { signal, needsPrimary: true }),
+      many: this.ifOrdinary((ids, signal) => this.readMany(ids, signal)),
+    }
+    this.firstSaves = { ...ofSwaps, many: this.ifOrdinary((swaps, signal) => this.insertMany(swaps, signal)) }
+    this.swaps = { ...ofSwaps, many: this.ifOrdinary((swaps, signal) => this.updateMany(swaps, signal)) }
+  }
+
+  async select(id: string, context: ReadContext): Promise<Row> {
+    if (!context.needsPrimary) return this.table.select(id, context)
+    const row = await this.borrower.queue.run(this.reads, id, context.signal)
+    if (row.identity)
+      context.foundIdentity?.({ place: this.records.placeIn(row.database!), text: row.identity })
+    return row
+  }
+
+  swap(swap: Swap, signal: AbortSignal): Promise<boolean> {
+    return this.borrower.queue.run(swap.expected === null ? this.firstSaves : this.swaps, swap, signal)
+  }
+
+  /** A game may have made a view, or a table that keeps its ids as `uuid` or its states as `jsonb`. */
+  private ifOrdinary<Call, Result>(many: Statement<Call, Result>['many']): Statement<Call, Result>['many'] {
+    const text = `SELECT attname FROM pg_attribute JOIN pg_class ON pg_class.oid = attrelid
+      WHERE attrelid = '${this.table.name}'::regclass AND relkind IN ('r', 'p')
+      AND attname IN ('id', 'mark', 'state') AND atttypid = 'text'::regtype`
+    return async (calls, signal) => {
+      try {
+        this.isOrdinary ??= (await this.table.run({ text, names: [] }, signal)).length === 3
+        return this.isOrdinary ? await many(calls, signal) : eachAlone(calls)
+      } catch (error) {
+        const spoilt = spoiltBy(error)
+        if (calls.length === 1 && spoilt.spoiltBy === 'rejected') this.isOrdinary = undefined
+        return spoilt
+      }
+    }
+  }
+
+  /** The same statement reads the identity, which every login needs anew. */
+  private async readMany(ids: readonly string[], signal: AbortSignal): Promise<Outcome<Row>[]> {
+    const { records, table } = this
+    const { knownTable } = records
+    const identity = knownTable
+      ? `(SELECT identity::text FROM ${knownTable} WHERE id = ${ROW_OF_RECORD.identity})`
+      : 'NULL'
+    const text = `SELECT ${table.columnsOfRead}, current_database()::text AS database, ${identity} AS identity
+      FROM (VALUES ${ids.map((_, at) => `(${at}, $${at + 1})`)}) AS wanted (silo_at, silo_id)
+      LEFT JOIN ${table.name} ON id = silo_id ORDER BY silo_at`
+    try {
+      const rows = await table.run({ text, names: ids, needsPrimary: true }, signal)
+      // Without its key, a table may have an id twice.
+      return rows.length === ids.length ? rows.map((result) => ({ result })) : eachAlone(ids)
+    } catch (error) {
+      const { cause, code } = error as { cause?: { code?: string }; code?: string }
+      if (!knownTable || !(UNREADABLE.has(code) || UNREADABLE.has(cause?.code))) throw error
+      records.knownTable = undefined
+      return this.readMany(ids, signal)
+    }
+  }
+
+  /** A row that exists may have no mark, and is left to the statement that can replace it. */
+  private async insertMany(swaps: readonly Swap[], signal: AbortSignal): Promise<Outcome<boolean>[]> {
+    const rows = await this.write(
+      swaps,
+      `silo_written AS (INSERT INTO ${this.table.name} (id, mark, state)
+        SELECT id, mark, state FROM silo_due WHERE ${impatience(this.borrower)} ORDER BY id
+        ON CONFLICT (id) DO NOTHING ${DURABLY}, id)`,
+      signal,
+    )
+    return rows.map(({ written }) => (written === 'true' ? { result: true } : 'alone'))
+  }
+
+  /** It skips locked rows, so that it neither waits for one nor deadlocks with the statement of another server. */
+  private async updateMany(swaps: readonly Swap[], signal: AbortSignal): Promise<Outcome<boolean>[]> {
+    const { name } = this.table
+    const unlocked = `SELECT id FROM ${name} WHERE id = ANY (ARRAY(SELECT id FROM silo_due)) FOR NO KEY UPDATE SKIP LOCKED`
+    const rows = await this.write(
+      swaps,
+      `silo_written AS (UPDATE ${name} AS stored SET mark = due.mark, state = due.state FROM silo_due AS due
+        WHERE stored.id = due.id AND stored.mark = due.expected AND stored.id = ANY (ARRAY(${unlocked}))
+        AND ${impatience(this.borrower)} ${DURABLY}, due.id)`,
+      signal,
+    )
+    return rows.map(({ matched, written }) =>
+      written !== 'true' && matched ? 'locked' : { result: written === 'true' },
+    )
+  }
+
+  /** Tells for each swap whether `step` has written it, and whether its mark matched when the statement began. */
+  private write(swaps: readonly Swap[], step: string, signal: AbortSignal): Promise<Row[]> {
+    const names = swaps.flatMap(({ expected, id, mark }) => [id, expected, mark])
+    const due = swaps.map(
+      (_, at) => `(${at}, $${3 * at + 1}, $${3 * at + 2}, $${3 * at + 3}, $${names.length + at + 1})`,
+    )
+    const text = `WITH silo_due (at, id, expected, mark, state) AS (VALUES ${due}), ${step}
+      SELECT (id IN (SELECT id FROM silo_written))::text AS written,
+        (SELECT 'true'::text FROM ${this.table.name} AS stored WHERE stored.id = due.id AND stored.mark = due.expected LIMIT 1) AS matched
+      FROM silo_due AS due ORDER BY at`
+    return this.table.run({ text, names, values: swaps.map(({ json }) => toAsciiJson(json)) }, signal)
+  }
+}
