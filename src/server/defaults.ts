@@ -22,6 +22,10 @@ export const BETTER_DEFAULTS = {
     without: 'loading a chunk takes it from the server that is playing it',
   },
   loadsRetiredChunks: { since: '0.8', without: 'the chunks of a retired server need an operator' },
+  refusesForeignFormer: {
+    since: '0.8',
+    without: 'saves are carried over from another mesh without their storages',
+  },
 } as const satisfies Record<string, { readonly since: DefaultsVersion; readonly without: string }>
 
 export type BetterDefault = keyof typeof BETTER_DEFAULTS

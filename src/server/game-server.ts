@@ -11,7 +11,7 @@ import { onAbort } from '../base/util/abort.js'
 import { pause } from '../base/util/deadline.js'
 import { callHost } from '../base/util/host-callback.js'
 import type { KeepEarlierOptions } from '../game-files/stores/earlier/retention.js'
-import type { ArchivingSaveStores } from '../game-files/stores/save-stores.js'
+import { type ArchivingSaveStores, probedOf } from '../game-files/stores/save-stores.js'
 import type { AttachedContainer } from '../items/containers/attached-container.js'
 import type { Container } from '../items/containers/container.js'
 import type { SessionAttachOptions } from '../items/containers/containers.js'
@@ -139,6 +139,8 @@ export class GameServer<Player = unknown, Chunk = unknown> implements AsyncDispo
       reconcileAtStart: game.reconcileAtStart !== false,
       defaults: game.defaults !== undefined,
     })
+    this.#guard(this.#playerStates, stores.players)
+    if (this.#chunkStates) this.#guard(this.#chunkStates, stores.chunks!)
     if (stores.probe) this.#access.awaitDatabase(stores.probe)
   }
 
@@ -198,6 +200,12 @@ export class GameServer<Player = unknown, Chunk = unknown> implements AsyncDispo
   /** Calls `stop`; for `await using`. */
   async [Symbol.asyncDispose](): Promise<void> {
     await this.stop()
+  }
+
+  #guard({ description, what }: DescribedStates<unknown>, stores: ArchivingSaveStores): void {
+    const probed = probedOf(stores)
+    if (probed && tuningOf(what, description).onlyMeshStore)
+      this.#access.guardStore(what === 'chunk' ? 'world' : what, probed)
   }
 
   /** The copies get the time that the last saves have left over. */
@@ -291,6 +299,7 @@ export class GameServer<Player = unknown, Chunk = unknown> implements AsyncDispo
       isDescribed: true,
       endsIfRefused: hasDefault(defaults, 'endsRefusedStates') && !more.onSaveFailed,
       refusesPlayed: what === 'chunk' && hasDefault(defaults, 'refusesLoadedChunks'),
+      refusesForeignFormer: hasDefault(defaults, 'refusesForeignFormer'),
       acceptsRetired: what === 'chunk' && hasDefault(defaults, 'loadsRetiredChunks'),
       inventory,
       snapshot: () => {

@@ -38,11 +38,20 @@ export function saveHandlers(saves: Saves): Handlers<typeof saveRoutes> {
       return { id }
     },
     save_store_use: async ({ holds, id, timeout_ms: timeoutMs }) => {
-      await (holds
-        ? saves.stores.choose(holds, id, { timeoutMs })
-        : saves.stores.reinstate(id, { timeoutMs }))
+      if (holds) return { id, is_sealed: await saves.admission.choose(holds, id, { timeoutMs }) }
+      await saves.stores.reinstate(id, { timeoutMs })
       return { id }
     },
+    save_store_allow_former: async ({ id, timeout_ms: timeoutMs }) => {
+      await saves.stores.allowFormer(id, { timeoutMs })
+      return { id }
+    },
+    save_stores_probe: async () => ({
+      writes: await saves.admission.liveWrites.probe(
+        saves.stores.list().flatMap(({ identity }) => identity ?? []),
+      ),
+    }),
+    save_stores_confirm: async ({ writes }) => ({ writes: await saves.admission.liveWrites.confirm(writes) }),
     save_settle: async ({ id, kind }) => ({ moves: await saves.settle(scopeOf(kind, id)) }),
   }
 }

@@ -1,4 +1,5 @@
 import * as v from 'valibot'
+import { TOKEN } from '../../base/model/store-token.js'
 import { call } from '../route.js'
 import { timeoutMs } from './fields.js'
 
@@ -6,6 +7,10 @@ const save = { kind: v.picklist(['player', 'world']), id: v.string() }
 const accepted = v.object({ accepted: v.boolean() })
 
 /** An operator's decisions about saves. */
+const liveWrites = v.array(
+  v.object({ identity: v.string(), token: v.pipe(v.string(), v.regex(TOKEN)), server: v.string() }),
+)
+
 export const saveRoutes = {
   save_accept: call(
     'POST /v1/saves/accept',
@@ -66,7 +71,29 @@ export const saveRoutes = {
     'POST /v1/saves/stores/use',
     'Move the mesh to a store of saves that it refuses, for players or worlds if that is given, and refuse the present one instead',
     { id: v.string(), holds: v.exactOptional(v.picklist(['player', 'world'])), timeout_ms: timeoutMs },
+    v.object({
+      id: v.string(),
+      /** False if no server could mark the store, so that its original and its other copies are accepted too. */
+      is_sealed: v.exactOptional(v.boolean()),
+    }),
+  ),
+  save_store_allow_former: call(
+    'POST /v1/saves/stores/allow-former',
+    'Let saves be carried over from a store of another mesh',
+    { id: v.string(), timeout_ms: timeoutMs },
     v.object({ id: v.string() }),
+  ),
+  save_stores_probe: call(
+    'POST /v1/saves/stores/probe',
+    'Have the servers write a probe into each store of saves, which a backup must then hold',
+    {},
+    v.object({ writes: liveWrites }),
+  ),
+  save_stores_confirm: call(
+    'POST /v1/saves/stores/confirm',
+    'Remove those probes, and list the ones that were still there',
+    { writes: liveWrites },
+    v.object({ writes: liveWrites }),
   ),
   save_settle: call(
     'POST /v1/saves/settle',

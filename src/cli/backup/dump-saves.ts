@@ -1,5 +1,6 @@
 import { AbortedError } from '../../base/model/errors.js'
 import { onAbort } from '../../base/util/abort.js'
+import type { LiveWrite } from '../../items/saves/copies/live-writes.js'
 import { digestOf, type HashedFile, hashTree } from '../../platform/tree-digest.js'
 import type { CommandContext } from '../../terminal/context.js'
 import { ProgressBar } from '../../terminal/progress-bar.js'
@@ -28,7 +29,7 @@ export async function dumpSaves(
   const { disk } = context.environment
   for (const index of dumps.keys())
     await disk.makeDirectory(`${backup}/${folderOfPlace(index, dumps.length)}`)
-  const { known, outcome } = await dumpUnderHold(context, dumps, holding)
+  const { known, outcome, writes } = await dumpUnderHold(context, dumps, holding)
   const progress = new ProgressBar(context, 'checking the saves', 1)
   const files = await hashTree(`${backup}/${SAVES_FOLDER}`, {
     sync: true,
@@ -45,7 +46,12 @@ export async function dumpSaves(
     findings.push(made)
     failedProgram ??= made.failedProgram
     for (const { identity, name } of made.contents?.identities ?? [])
-      copies.push({ from, identity, isElsewhere: (place) => made.isElsewhere?.(place, name) ?? false })
+      copies.push({
+        from,
+        identity,
+        tokens: made.tokens ?? [],
+        isElsewhere: (place) => made.isElsewhere?.(place, name) ?? false,
+      })
     if (made.contents)
       places.push({
         kind,
@@ -55,7 +61,7 @@ export async function dumpSaves(
         ...made.contents,
       })
   }
-  findings.push(checkKnownStores(known, places.length > 0 ? copies : undefined))
+  findings.push(checkKnownStores(known, places.length > 0 ? copies : undefined, writes))
   const faults = [...faultsOfEmpty(places), ...findings.flatMap((each) => each.faults)]
   const server = holding.server.serverId
   const gaps = [
@@ -79,7 +85,7 @@ async function dumpUnderHold(
   context: CommandContext,
   dumps: readonly SaveDump[],
   { ending, fixMesh, holdMs, server }: Holding,
-): Promise<{ outcome: HoldOutcome; known: KnownStores }> {
+): Promise<{ outcome: HoldOutcome; known: KnownStores; writes: LiveWrite[] }> {
   const { signal } = ending
   const interruption = context.interruption()
   onAbort(interruption.signal, () =>
@@ -93,13 +99,15 @@ async function dumpUnderHold(
   try {
     for (const dump of dumps) await dump.prepare()
     await server.reconcile(signal)
-    const outcome = await server.during(holdMs, async () => {
-      await fixMesh()
-      await inAll((dump) => dump.fix())
-    })
+    const [outcome, writes] = await server.withProbes(() =>
+      server.during(holdMs, async () => {
+        await fixMesh()
+        await inAll((dump) => dump.fix())
+      }),
+    )
     const known = await server.knownStores()
     await inAll((dump) => dump.finish())
-    return { outcome, known }
+    return { outcome, known, writes }
   } catch (error) {
     throw signal.aborted ? signal.reason : error
   } finally {

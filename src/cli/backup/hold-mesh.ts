@@ -3,10 +3,14 @@ import { ControlProtocolError, NoNodeError } from '../../admin/errors.js'
 import { ReportedError, unlessUnknown } from '../../admin/problem.js'
 import { type Given, routes } from '../../admin/routes.js'
 import { SiloMeshError } from '../../base/model/errors.js'
+import type { LiveWrite } from '../../items/saves/copies/live-writes.js'
 import type { CommandContext } from '../../terminal/context.js'
 import { ProgressBar } from '../../terminal/progress-bar.js'
 import { RefusedError } from '../errors.js'
 import type { KnownStores } from './known-stores.js'
+
+/** A server may have to ask several others, and each its database. */
+const PROBES_MS = 15_000
 
 export type HoldOutcome = Given<'backup_release'> & {
   /** From the request for the hold until both copies were fixed. */
@@ -66,6 +70,18 @@ export class HoldingServer {
     return { held_ms, ...(await this.release(id)) }
   }
 
+  /** Has the live servers write probes before `fix`, and returns those that they confirm after it. */
+  async withProbes<Result>(fix: () => Promise<Result>): Promise<[Result, LiveWrite[]]> {
+    const writes = await this.writesOf(this.client.call('save_stores_probe', {}, PROBES_MS))
+    const confirm = () =>
+      writes.length === 0 ? [] : this.writesOf(this.client.call('save_stores_confirm', { writes }, PROBES_MS))
+    const result = await fix().catch(async (error: unknown) => {
+      await confirm()
+      throw error
+    })
+    return [result, await confirm()]
+  }
+
   /** Never fails, because the dumps are worth keeping even if the server has stopped by now. */
   async knownStores(): Promise<KnownStores> {
     try {
@@ -73,6 +89,17 @@ export class HoldingServer {
     } catch (error) {
       if (!(error instanceof SiloMeshError)) throw error
       return { failure: error.message }
+    }
+  }
+
+  /** A store without a probe is reported as unchecked. */
+  private async writesOf(call: Promise<Given<'save_stores_probe'>>): Promise<LiveWrite[]> {
+    try {
+      return (await call.catch(unlessUnknown))?.writes ?? []
+    } catch (error) {
+      if (!(error instanceof SiloMeshError)) throw error
+      this.context.stderr.write(`The stores could not be checked for being copies: ${error.message}\n`)
+      return []
     }
   }
 

@@ -1,5 +1,6 @@
 import type { Given } from '../../admin/routes.js'
 import { isReplaced } from '../../base/model/store-identity.js'
+import type { LiveWrite } from '../../items/saves/copies/live-writes.js'
 import type { Findings } from './saves/save-dump.js'
 
 /** The stores that the mesh remembers, or why the copied server has not listed them. */
@@ -10,12 +11,17 @@ export interface StoreCopy {
   /** The value of `--saves` that it came from. */
   readonly from: string
   readonly identity: string
-  /** See `DumpReport`. */
+  /** For these two, see `DumpReport`. */
+  readonly tokens: readonly string[]
   isElsewhere(place: string): boolean
 }
 
 /** Compares the stores in a backup with those that the mesh knows. What an owner's command has `copied` is unknown. */
-export function checkKnownStores(known: KnownStores, copied: readonly StoreCopy[] | undefined): Findings {
+export function checkKnownStores(
+  known: KnownStores,
+  copied: readonly StoreCopy[] | undefined,
+  confirmed: readonly LiveWrite[],
+): Findings {
   if (known === 'older-server')
     return {
       faults: [],
@@ -45,6 +51,7 @@ export function checkKnownStores(known: KnownStores, copied: readonly StoreCopy[
   for (const { holds, identity, place, places: seenAt, servers } of known.stores) {
     const copies = copied?.filter((copy) => copy.identity === identity) ?? []
     const store = `${place} (${holds.map((kind) => `${kind}s`).join(' and ')} on ${servers.join(', ')})`
+    const write = confirmed.find((each) => each.identity === identity)
     if (copied === undefined) unchecked.push(`whether the command has copied ${store}`)
     else if (identity === undefined)
       unchecked.push(`whether the backup holds ${store}, which has no identity`)
@@ -52,13 +59,21 @@ export function checkKnownStores(known: KnownStores, copied: readonly StoreCopy[
       faults.push(
         `saves that lack ${store}. Add a --saves for it, or run \`silo-mesh saves forget-store ${identity}\` if it is no longer used`,
       )
-    else if (seenAt.length > 0 && copies.every((copy) => seenAt.every(copy.isElsewhere)))
+    else if (write && !copies.some(({ tokens }) => tokens.includes(write.token)))
+      faults.push(
+        `${copies[0]!.from}, which holds only a copy of ${store}, as it lacks what ${write.server} has just written there. Give --saves the one that the games use`,
+      )
+    else if (!write && seenAt.length > 0 && copies.every((copy) => seenAt.every(copy.isElsewhere)))
       faults.push(
         `${copies[0]!.from}, which holds only a copy of ${store}. Give --saves the one that the games use. If they have just moved, repeat the backup after a login`,
       )
     else if (copies.length < seenAt.length)
       unchecked.push(
         `whether ${seenAt.join(' and ')} are one store. They share an identity, so if one began as a copy of another, give it an identity of its own (docs/guide/save-stores.md)`,
+      )
+    else if (!write)
+      unchecked.push(
+        `whether ${copies[0]!.from} holds only a copy of ${store}, since no running server has confirmed a write there`,
       )
   }
   return { faults, unchecked }

@@ -7,6 +7,7 @@ import { addClientOptions, addTimeout, ask, type TimedOptions } from './common.j
 
 interface DecisionOptions extends TimedOptions {
   readonly yes?: boolean
+  readonly asFormer?: boolean
   readonly for?: 'players' | 'chunks'
 }
 
@@ -21,13 +22,23 @@ No save is deleted. A server that has a session in the store, or opens one later
 const USING = `The mesh then accepts the saves of this store, and refuses those of the store that it has used so far. Unless
 its saves are of the same moment as the storages, items that were moved in between are doubled or lost.`
 
+const CARRYING = `The game then carries saves over from this store, without the vaults and other storages of the mesh that has used it.
+That mesh must never use the store again.`
+
+const UNSEALED = `No running server could mark this store, so the mesh also accepts its original and its other copies. Repeat this command
+while a server of version 0.8.0 or later uses the store.`
+
 export function addStoreCommands(saves: Command, context: CommandContext): void {
   const subcommand = (name: string, description: string, help: string) =>
     addTimeout(addClientOptions(saves.command(name).description(description))).addHelpText(
       'after',
       `\n${help}`,
     )
-  const decision = (route: 'save_store_forget' | 'save_store_use', consequence: string, outcome: string) => {
+  const decision = (
+    route: 'save_store_allow_former' | 'save_store_forget' | 'save_store_use',
+    consequence: string,
+    outcome: string,
+  ) => {
     return async (id: string, options: DecisionOptions) => {
       context.stderr.write(`${consequence}\n`)
       await confirm(context, 'Go ahead?', options.yes)
@@ -38,6 +49,7 @@ export function addStoreCommands(saves: Command, context: CommandContext): void 
         { id, timeout_ms: options.timeoutMs, ...(options.for && { holds: HOLDS[options.for] }) },
         options.timeoutMs,
       )
+      if ('is_sealed' in done && !done.is_sealed) context.stderr.write(`${UNSEALED}\n`)
       if (options.json) printJson(context.stdout, done)
       else context.stdout.write(`${outcome} ${plain(id)}\n`)
     }
@@ -49,6 +61,12 @@ export function addStoreCommands(saves: Command, context: CommandContext): void 
     .argument('<id>', 'as `saves stores` lists it')
     .option('-y, --yes', 'do not ask')
     .action(decision('save_store_forget', FORGETTING, 'the mesh has forgotten the store'))
+  const use = decision('save_store_use', USING, 'the mesh now accepts the store')
+  const allowFormer = decision(
+    'save_store_allow_former',
+    CARRYING,
+    'saves may now be carried over from the store',
+  )
   subcommand('use-store', 'Move the mesh to a store of saves that it refuses', USING)
     .argument('<id>', 'as the error of a login or `doctor` names it')
     .addOption(
@@ -56,8 +74,14 @@ export function addStoreCommands(saves: Command, context: CommandContext): void 
         Object.keys(HOLDS),
       ),
     )
+    .addOption(
+      new Option(
+        '--as-former',
+        'only let `from` carry its saves over, although another mesh has used it',
+      ).conflicts('for'),
+    )
     .option('-y, --yes', 'do not ask')
-    .action(decision('save_store_use', USING, 'the mesh now accepts the store'))
+    .action((id: string, options: DecisionOptions) => (options.asFormer ? allowFormer : use)(id, options))
 }
 
 async function listStores(context: CommandContext, options: TimedOptions): Promise<void> {

@@ -10,6 +10,7 @@ import { folderCutsOf } from './cuts/folder-cuts.js'
 import { FolderShelf } from './earlier/folder-shelf.js'
 import { FileSlot, SAVE_FILE } from './file-slot.js'
 import { folderRecords } from './identity/folder-records.js'
+import { folderTokens } from './identity/folder-tokens.js'
 import { isMoved, type ListedSave, type OwnSlot } from './save-slot.js'
 import { type ArchivingSaveStores, saveStores } from './save-stores.js'
 
@@ -31,6 +32,7 @@ export function folderSaves(path: string, options: SaveStoresOptions = {}): Arch
   return saveStores({
     slotOf: (id) => folder.slotOf(id),
     jointOf: (id) => ({ store: cuts, address: folder.fileOf(id) }),
+    tokens: folderTokens(createRealEnvironment().disk, root),
     records: folderRecords(createRealEnvironment(), root),
     list: (_signal, withStates) => folder.list(withStates),
     shelf: new FolderShelf(createRealEnvironment(), join(root, 'earlier'), directoryNameOf),

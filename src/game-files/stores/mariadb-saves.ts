@@ -5,6 +5,7 @@ import { Creation, type SaveStoresOptions, settingsOf } from './creation.js'
 import { mariadbCutsOf } from './cuts/mariadb-cuts.js'
 import { MariadbShelf } from './earlier/mariadb-shelf.js'
 import { MariadbRecords } from './identity/mariadb-records.js'
+import { mariadbTokens } from './identity/mariadb-tokens.js'
 import { sharedRecords } from './identity/shared-records.js'
 import { borrowerOf, type MariadbSavesPool } from './mariadb-pool.js'
 import { MariadbSaveTable } from './mariadb-table.js'
@@ -36,6 +37,7 @@ export function mariadbSaves(
   const saves = new MariadbSaveTable(borrower, name, new Creation(`table ${name}`, create))
   const rows = new MariadbRows(borrower, saves)
   const earlier = earlierTableOf('mariadbSaves', table, retention !== undefined)
+  const records = new MariadbRecords(borrower, table)
   return saveStores({
     slotOf: (id) => ({
       async read(context) {
@@ -47,7 +49,8 @@ export function mariadbSaves(
       remove: (expected, signal) => saves.remove(id, expected, signal),
     }),
     jointOf: (id) => ({ store: mariadbCutsOf(borrower), address: { table: saves, id } }),
-    records: sharedRecords(borrower.queue, name, new MariadbRecords(borrower, table)),
+    ...(borrower.isPool && records.name && { tokens: mariadbTokens(borrower, records.name) }),
+    records: sharedRecords(borrower.queue, name, records),
     presentAmong: (ids, signal) => saves.presentAmong(ids, signal),
     list: (signal, withStates) => saves.list(signal, withStates),
     shelf: earlier

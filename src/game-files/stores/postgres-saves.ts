@@ -5,6 +5,7 @@ import { Creation, type SaveStoresOptions, settingsOf } from './creation.js'
 import { postgresCutsOf } from './cuts/postgres-cuts.js'
 import { PostgresShelf } from './earlier/postgres-shelf.js'
 import { PostgresRecords } from './identity/postgres-records.js'
+import { postgresTokens } from './identity/postgres-tokens.js'
 import { sharedRecords } from './identity/shared-records.js'
 import { borrowerOf, isClient, type PostgresSavesPool } from './postgres-pool.js'
 import { PostgresSaveTable } from './postgres-table.js'
@@ -47,6 +48,8 @@ export function postgresSaves(
       remove: (expected, signal) => saves.remove(id, expected, signal),
     }),
     jointOf: (id) => ({ store: postgresCutsOf(borrower), address: { table: saves, id } }),
+    // On a single client, a token could land in a transaction of the game, where no other server sees it.
+    ...(borrower.isPool && { tokens: postgresTokens(borrower, records) }),
     records: sharedRecords(borrower.queue, name, records),
     presentAmong: (ids, signal) => saves.presentAmong(ids, signal),
     list: (signal, withStates) => saves.list(signal, withStates),

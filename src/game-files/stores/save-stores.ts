@@ -2,7 +2,7 @@ import { ConflictError, InvalidArgumentError, SaveDamagedError } from '../../bas
 import { requireKnownOptions } from '../../base/model/options.js'
 import type { Environment } from '../../base/ports/environment.js'
 import { strictJson } from '../../base/util/strict-json.js'
-import type { OpenedStore } from '../../items/saves/core/store-uses.js'
+import type { OpenedStore, ProbedStore, StoreTokens } from '../../items/saves/core/store-uses.js'
 import { type JointSave, withJointSave } from '../../items/saves/groups/joint-store.js'
 import type { SaveArchive } from '../../items/saves/save-archive.js'
 import { collectingEarlier } from '../../items/saves/save-archive.js'
@@ -20,7 +20,7 @@ import type { Originals } from './earlier/copy-writer.js'
 import { EarlierSaves } from './earlier/earlier-saves.js'
 import type { Retention } from './earlier/retention.js'
 import { memoryShelf, type Shelf } from './earlier/shelf.js'
-import { type FoundRecord, identify, type StoreRecords } from './identity/store-records.js'
+import { type FoundRecord, identify, probedStore, type StoreRecords } from './identity/store-records.js'
 import { DELETED, isMoved, type ListedSave, type ReadContext, type SaveSlot } from './save-slot.js'
 
 /** In UTF-8 these fit into the 767 bytes that every row format of InnoDB allows for a key. */
@@ -96,6 +96,7 @@ interface StoreKind extends Originals {
   /** Where a cut finds the save. The login has carried it over from a former store by then. */
   jointOf(id: string): Pick<JointSave, 'address' | 'store'>
   readonly records: StoreRecords
+  readonly tokens?: StoreTokens
   readonly shelf: Shelf | undefined
   readonly retention: Retention | undefined
   list(signal: AbortSignal, withStates: boolean): AsyncIterable<ListedSave> | Iterable<ListedSave>
@@ -103,6 +104,7 @@ interface StoreKind extends Originals {
   formerStoresOf?(id: string): SaveStore<unknown>[]
 }
 
+const PROBED = new WeakMap<ArchivingSaveStores, ProbedStore>()
 const EARLIER_SAVES = new WeakMap<ArchivingSaveStores, EarlierSaves>()
 
 const signalOf = (context?: Partial<SaveCallContext>) => context?.signal ?? new AbortController().signal
@@ -112,6 +114,7 @@ export function saveStores(kind: StoreKind): ArchivingSaveStores {
   const { formerStoresOf = () => [], list, records, retention, shelf = memoryShelf(), slotOf } = kind
   const { environment = createRealEnvironment() } = kind
   const earlier = new EarlierSaves(environment, shelf, kind, retention)
+  const probed = kind.tokens && probedStore(records, kind.tokens)
   async function* present(call: string, options: Partial<SaveCallContext>, withStates: boolean) {
     requireKnownOptions(call, options, { signal: true })
     const signal = signalOf(options)
@@ -127,7 +130,7 @@ export function saveStores(kind: StoreKind): ArchivingSaveStores {
       checkId(id)
       requireKnownOptions('of', options, { from: true })
       const from = checkFrom('of', options)
-      const traits = { hasFormer: from !== undefined, keepsEarlier: retention !== undefined }
+      const traits = { hasFormer: from !== undefined, keepsEarlier: retention !== undefined, probed }
       const describe = async (signal: AbortSignal, found?: FoundRecord) => ({
         ...(await identify(environment, records, signal, found)),
         ...traits,
@@ -181,7 +184,13 @@ export function saveStores(kind: StoreKind): ArchivingSaveStores {
     },
   }
   EARLIER_SAVES.set(stores, earlier)
+  if (probed) PROBED.set(stores, probed)
   return stores
+}
+
+/** Stores that a game has wrapped show this only at their first login. */
+export function probedOf(stores: ArchivingSaveStores): ProbedStore | undefined {
+  return PROBED.get(stores)
 }
 
 /** Lets logouts go on without their copies. In return, the owner of the pool awaits the returned function before it ends that pool. */

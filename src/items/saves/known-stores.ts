@@ -4,45 +4,35 @@
  *     save-store/use/<server>/<player or world>/<store and place>   a `StoreUse`, as JSON
  *     save-store/restored/<lineage>                                 the identities that the latest restore has given, a line each
  *     save-store/rehearsal                                          present if that restore was a rehearsal
+ *     save-store/chosen/<player or world>                           the identity of the store of `onlyMeshStore`
+ *     save-store/seal/<player or world>                             that identity and the seal of an operator's choice, with a space between
+ *     save-store/former/<lineage>                                   present if an operator lets saves be carried over from that store
  *
  * A login never waits for its record, because players must be able to log in without a majority.
  */
 
-import {
-  InvalidArgumentError,
-  NoQuorumError,
-  NotFoundError,
-  SaveCallbackError,
-  SaveStoreReplacedError,
-  SiloMeshError,
-} from '../../base/model/errors.js'
+import { InvalidArgumentError, NoQuorumError, NotFoundError, SiloMeshError } from '../../base/model/errors.js'
 import type { Logger } from '../../base/model/logger.js'
 import { isReplaced, isStoreIdentity, lineageOf } from '../../base/model/store-identity.js'
 import type { Environment } from '../../base/ports/environment.js'
 import { contentHash } from '../../base/util/content-hash.js'
-import { holdsWithin, pause } from '../../base/util/deadline.js'
-import type { StrongOptions } from '../../consensus/group/strong-store.js'
+import { pause } from '../../base/util/deadline.js'
+import type { StrongOptions, StrongStore } from '../../consensus/group/strong-store.js'
 import type { Operation } from '../../consensus/kv/commands.js'
+import { change } from '../../consensus/registry/attempts.js'
 import { putText, remove, text, unchanged } from '../../consensus/registry/values.js'
-import { scopeOfKey } from '../../durable/checkpoints/scope.js'
-import {
-  findUnopened,
-  isOfOtherRestore,
-  objectionToStores,
-  type StoreRefusal,
-} from './core/store-refusals.js'
+import type { StoreChoice } from './core/store-admission.js'
+import { findUnopened, isOfOtherRestore, type StoreMemory } from './core/store-refusals.js'
 import {
   groupsOfPlayers,
   idOfStore,
   type KnownStore,
-  type OpenedStore,
   type SaveKind,
   type StoreGroup,
   type StoreLabel,
   type StoreUse,
   storesOf,
 } from './core/store-uses.js'
-import { MeshStore, type MeshStoreParts } from './mesh-store.js'
 
 /** In a hello, it tells a new server that its logins must wait for the strong store, which will refuse some stores. */
 export const REPLACED_STORES_FEATURE = 'replaced-stores'
@@ -55,15 +45,18 @@ const FURTHER_STORES: StoreLabel = { place: `the stores beyond the first ${MAX_U
 const PREFIX = 'save-store/'
 const USE_PREFIX = `${PREFIX}use/`
 const RESTORED_PREFIX = `${PREFIX}restored/`
+const CHOSEN_PREFIX = `${PREFIX}chosen/`
+const SEAL_PREFIX = `${PREFIX}seal/`
+const FORMER_PREFIX = `${PREFIX}former/`
 const REHEARSAL_KEY = `${PREFIX}rehearsal`
 const FIRST_VERSION = '0.7.0'
 const MAX_PLACE_LENGTH = 500
 /** Well below the most operations that a transaction may have. */
 const KEYS_AT_ONCE = 32
 const RETRY_MS = 1_000
-const FIRST_LOGIN_WAIT_MS = 2_000
 
-export interface KnownStoresParts extends MeshStoreParts {
+export interface KnownStoresParts {
+  readonly store: StrongStore
   readonly serverId: string
   readonly environment: Pick<Environment, 'clock' | 'scheduler'>
   readonly logger: Logger
@@ -76,29 +69,15 @@ export interface KnownStoresParts extends MeshStoreParts {
   readonly isStopping: () => boolean
   /** Whether this server's directory was restored as a rehearsal. */
   readonly isRehearsal: boolean
-  readonly hasLinkWithFeature: (feature: string) => boolean
-}
-
-interface Login {
-  readonly onlyMeshStore?: boolean | undefined
-  readonly signal: AbortSignal
-  readonly timeoutMs: number
 }
 
 export class KnownStores {
   /** This server's records that have yet to be written, by key. They count towards `MAX_USES_OF_SERVER`. */
   private readonly unwritten = new Map<string, StoreUse>()
   private isWriting = false
-  private hasWaitedForRecords = false
   private onChange: (() => void) | undefined
-  /** By kind, the stores that a login was last refused from. A login that is admitted clears them. */
-  private readonly lastRefused = new Map<SaveKind, readonly StoreLabel[]>()
 
-  readonly ofMesh: MeshStore
-
-  constructor(private readonly parts: KnownStoresParts) {
-    this.ofMesh = new MeshStore(parts, this)
-  }
+  constructor(private readonly parts: KnownStoresParts) {}
 
   /** The identities that restores have given. Every other store of their lineages is refused. */
   get restored(): string[] {
@@ -110,12 +89,24 @@ export class KnownStores {
     return this.parts.isRehearsal || this.parts.store.get(REHEARSAL_KEY) !== undefined
   }
 
-  /** Why this server's latest logins or chunks were refused for their stores, as far as that still holds. */
-  get refusals(): StoreRefusal[] {
-    const forRestores = [...this.lastRefused].flatMap(
-      ([holds, labels]) => this.objectionTo(holds, labels) ?? [],
+  get memory(): StoreMemory {
+    const { isRehearsal, restored } = this
+    return { restored, recorded: this.storedUses(), unwritten: [...this.unwritten.values()], isRehearsal }
+  }
+
+  choiceOf(holds: SaveKind): StoreChoice | undefined {
+    const [chosen, sealed] = [CHOSEN_PREFIX, SEAL_PREFIX].map((prefix) =>
+      this.parts.store.get(prefix + holds),
     )
-    return [...this.ofMesh.refusals.values(), ...forRestores]
+    if (!chosen) return undefined
+    const identity = text(chosen.value)
+    // A server of version 0.7.0 changes the choice, and leaves the seal.
+    const [ofSeal, seal] = sealed ? text(sealed.value).split(' ') : []
+    return { identity, revision: chosen.modRevision, seal: ofSeal === identity ? seal : undefined }
+  }
+
+  isAllowedFormer(identity: string): boolean {
+    return this.parts.store.get(FORMER_PREFIX + lineageOf(identity)) !== undefined
   }
 
   /** Resolves to false if no majority has confirmed that this server knows of all stores. */
@@ -162,47 +153,8 @@ export class KnownStores {
     })
   }
 
-  /**
-   * As `admit`, but first waits while a linked server knows of replaced stores and this one does not, as after a start with an
-   * empty directory.
-   * @throws SaveCallbackError, SaveStoreForeignError, SaveStoreReplacedError
-   */
-  async admitLogin(
-    scope: string,
-    labels: readonly OpenedStore[],
-    { onlyMeshStore, signal, timeoutMs }: Login,
-  ): Promise<void> {
-    const { environment, hasLinkWithFeature } = this.parts
-    const isInformed = () =>
-      labels.every(({ identity }) => !identity) ||
-      this.restored.length > 0 ||
-      !hasLinkWithFeature(REPLACED_STORES_FEATURE)
-    await holdsWithin(environment, () => signal.aborted || isInformed(), timeoutMs)
-    if (!isInformed())
-      throw new SaveCallbackError(
-        `the save of ${scope} cannot be loaded yet: the mesh was restored, and this server has not learnt from the Raft group which store of saves is the restored one; try again`,
-      )
-    if (labels.some(({ identity }) => identity)) await this.awaitRecordsOnce(signal)
-    const own = labels.at(-1)
-    if (onlyMeshStore && own && !this.objectionTo(kindOf(scope), labels))
-      await this.ofMesh.admit(kindOf(scope), own, { signal, timeoutMs })
-    this.admit(scope, labels)
-  }
-
-  /**
-   * Lets a session use these stores, and has the mesh remember that. A store that gives no label is the game's own.
-   * @throws SaveStoreReplacedError
-   */
-  admit(scope: string, labels: readonly StoreLabel[]): void {
-    const holds = kindOf(scope)
-    const objection = this.objectionTo(holds, labels)
-    if (objection) {
-      this.lastRefused.set(holds, labels)
-      throw new SaveStoreReplacedError(
-        `the save of ${scope} is refused: ${objection.message}. ${objection.remedy}`,
-      )
-    }
-    this.lastRefused.delete(holds)
+  /** Has the mesh remember the stores of a session. A store that gives no label is the game's own. */
+  record(holds: SaveKind, labels: readonly StoreLabel[]): void {
     for (const label of labels.length > 0 ? labels : [GAMES_OWN_STORE]) this.remember(holds, label)
   }
 
@@ -242,16 +194,55 @@ export class KnownStores {
     await this.write([...operations.values(), ...outdated.map(removalOf)], options)
   }
 
-  /** Makes a store the one in which the mesh keeps these saves. @throws InvalidArgumentError, and as a strong write */
-  async choose(holds: SaveKind, identity: string, options: StrongOptions): Promise<void> {
+  /** The choice of a first login. Returns its revision, unless it was no longer due. @throws as a strong write */
+  async chooseFirst(
+    holds: SaveKind,
+    identity: string,
+    isDue: () => boolean,
+    options: Required<StrongOptions>,
+  ): Promise<number | undefined> {
+    const key = CHOSEN_PREFIX + holds
+    const committed = await change(this.parts, 'the choice of a store', options, () =>
+      isDue()
+        ? { comparisons: [unchanged(this.parts.store, key)], operations: [putText(key, identity)] }
+        : undefined,
+    )
+    return committed === undefined ? undefined : this.choiceOf(holds)?.revision
+  }
+
+  /** Removes the present choice, unless another has replaced it. @throws as a strong write */
+  async withdraw(holds: SaveKind, options: StrongOptions): Promise<void> {
+    const { store } = this.parts
+    const key = CHOSEN_PREFIX + holds
+    await store.transact({ comparisons: [unchanged(store, key)], success: [remove(key)] }, options)
+  }
+
+  /** An operator's choice, after which saves may be carried over from the previous one. @throws InvalidArgumentError, and as a strong write */
+  async choose(
+    holds: SaveKind,
+    identity: string,
+    options: StrongOptions,
+    writeSeal?: () => Promise<string | undefined>,
+  ): Promise<void> {
     this.requireNoRehearsal()
-    if (!isStoreIdentity(identity))
-      throw new InvalidArgumentError(
-        `${identity} is no identity of a store; copy it from the error SAVE_STORE_FOREIGN`,
-      )
+    requireIdentity(identity)
     await this.parts.store.barrier(options)
     if (this.isRefusedCopy(identity)) await this.replace([{ identity }], options)
-    await this.ofMesh.chooseAnyway(holds, identity, options)
+    const seal = await writeSeal?.()
+    const previous = this.choiceOf(holds)?.identity ?? identity
+    const success = [
+      putText(CHOSEN_PREFIX + holds, identity),
+      seal ? putText(SEAL_PREFIX + holds, `${identity} ${seal}`) : remove(SEAL_PREFIX + holds),
+      ...(previous === identity ? [] : [allowanceOf(previous)]),
+    ]
+    await this.parts.store.transact({ success }, options)
+  }
+
+  /** @throws InvalidArgumentError, and as a strong write */
+  async allowFormer(identity: string, options: StrongOptions): Promise<void> {
+    this.requireNoRehearsal()
+    requireIdentity(identity)
+    await this.write([allowanceOf(identity)], options)
   }
 
   /** Lets a refused copy take the place of the mesh's store. @throws InvalidArgumentError, NotFoundError, and as a strong write */
@@ -271,19 +262,6 @@ export class KnownStores {
       throw new InvalidArgumentError(
         'this server is a rehearsal, which must use only the saves that were restored for it. Any other store may be that of the live game',
       )
-  }
-
-  private objectionTo(holds: SaveKind, labels: readonly StoreLabel[]): StoreRefusal | undefined {
-    const { isRehearsal, restored } = this
-    const unwritten = [...this.unwritten.values()]
-    return objectionToStores(holds, labels, { restored, recorded: this.storedUses(), unwritten, isRehearsal })
-  }
-
-  /** A new server has no records by which to judge a store. Without a majority it admits players, and judges later. */
-  private async awaitRecordsOnce(signal: AbortSignal): Promise<void> {
-    if (this.hasWaitedForRecords || !this.parts.isNew || !this.parts.canWrite()) return
-    await this.catchUp({ signal, timeoutMs: FIRST_LOGIN_WAIT_MS })
-    this.hasWaitedForRecords = true
   }
 
   private isRefusedCopy(identity: string): boolean {
@@ -386,7 +364,14 @@ export class KnownStores {
   }
 }
 
-const kindOf = (scope: string): SaveKind => ('player' in scopeOfKey(scope) ? 'player' : 'world')
+function requireIdentity(identity: string): void {
+  if (!isStoreIdentity(identity))
+    throw new InvalidArgumentError(
+      `${identity} is no identity of a store; copy it from the error SAVE_STORE_FOREIGN`,
+    )
+}
+
+const allowanceOf = (identity: string): Operation => putText(FORMER_PREFIX + lineageOf(identity), 'true')
 const parseUse = (value: Uint8Array): StoreUse => JSON.parse(text(value))
 const keyOf = (use: StoreUse): string =>
   `${USE_PREFIX}${use.serverId}/${use.holds}/${idOfStore(use)}@${contentHash(use.place).slice(0, 8)}`

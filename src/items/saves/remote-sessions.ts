@@ -209,7 +209,7 @@ export class RemoteSessions {
     if (this.neighbours.isEmbedded(key))
       throw new ConflictError(`${key} has a session in the process of the node; close that first`)
     if (this.parts.moveGate.isClosing || this.parts.mayReportStand()) return undefined
-    this.parts.stores.admit(key, [REMOTE_STORE])
+    this.parts.admission.admit(key, [REMOTE_STORE])
     const { outdated } = this.parts
     const isOutdated = mark !== undefined && mark.kind !== 'manual' && outdated.has(mark)
     const facts: OpeningFacts = {

@@ -218,6 +218,8 @@ export interface SessionOptions<State> extends SaveStore<State> {
   readonly refusesPlayed?: boolean | undefined
   /** @internal Loads the save of a retired server as it is, like a session with take-over. */
   readonly acceptsRetired?: boolean | undefined
+  /** @internal With `onlyMeshStore`, carries no save over from the store of another mesh until an operator allows that. */
+  readonly refusesForeignFormer?: boolean | undefined
   /**
    * Rejects with SaveUnverifiableError if this server or the save's owner knows it to be an older copy, as after a restore of the game's
    * store alone. By default such a save is loaded if it was closed or may be taken over, and `onReconciled` and an alert report it.
@@ -299,6 +301,7 @@ const NAMES: OptionNames<CheckedSaveOptions> = {
   endsIfRefused: true,
   refusesPlayed: true,
   acceptsRetired: true,
+  refusesForeignFormer: true,
   refuseOutdated: true,
   refuseMissing: true,
   onlyMeshStore: true,

@@ -17,6 +17,7 @@ import type { KnownStores } from './known-stores.js'
 import type { OutdatedSaves } from './outdated-saves.js'
 import type { OwnerWatch } from './owner-watch.js'
 import type { RemoteGames } from './remote-games.js'
+import type { StoreAdmission } from './store-admission.js'
 import type { StoreTurns } from './store-turns.js'
 
 /** The parts of a node that save sessions depend on. */
@@ -44,6 +45,7 @@ export interface SaveParts extends CheckpointParts {
   readonly replica: () => ReplicaId
   readonly acceptances: Acceptances
   readonly stores: KnownStores
+  readonly admission: StoreAdmission
   readonly outdated: OutdatedSaves
   readonly owners: OwnerWatch
   readonly games: RemoteGames

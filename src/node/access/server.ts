@@ -2,6 +2,7 @@ import { AbortedError, NotRunningError } from '../../base/model/errors.js'
 import { Deadline, type Limit, pause } from '../../base/util/deadline.js'
 import { withTimeLimit } from '../../base/util/time-limit.js'
 import { REMEDY_OF_UNREACHED_DATABASE } from '../../items/saves/core/store-refusals.js'
+import type { ProbedStore, SaveKind } from '../../items/saves/core/store-uses.js'
 import type { OpenOffline } from '../../items/saves/offline-reconciler.js'
 import { alertOf } from '../alert.js'
 import { coreOf } from '../internals.js'
@@ -24,6 +25,8 @@ export interface ServerAccess extends Pick<NodeCore, 'config' | 'environment'> {
   awaitFirstLink(limit: Limit): Promise<void>
   /** Probes the database of the saves in the background until it first answers. Meanwhile the server is not ready, and the log and `doctor` say why it does not. */
   awaitDatabase(probe: (signal: AbortSignal) => Promise<unknown>): void
+  /** Has a store compared with those of the other servers, even before its first login. */
+  guardStore(holds: SaveKind, store: ProbedStore): void
   /** Lends the game's saves, and may have the stranded ones reconciled in the background. */
   lend(open: OpenOffline, described: NonNullable<NodeCore['saves']['described']>): void
 }
@@ -41,6 +44,7 @@ export function serverAccess(node: MeshNode): ServerAccess {
       core.durableState.raftDisk.configuration.voters.includes(core.durableState.incarnation.replica),
     awaitFirstLink: (limit) => awaitFirstLink(core, limit),
     awaitDatabase: (probe) => void awaitDatabase(core, probe),
+    guardStore: (holds, store) => core.saves.admission.comparison.guard(holds, store),
     lend(open, described) {
       core.saves.described = described
       core.saves.reconciler.open = open

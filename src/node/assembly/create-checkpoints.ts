@@ -10,12 +10,13 @@ import { followRenames } from '../../items/checkpoints/follow-renames.js'
 import { Acceptances } from '../../items/saves/acceptances.js'
 import { FreedIds } from '../../items/saves/freed-ids.js'
 import { HeldLogouts } from '../../items/saves/held-logouts.js'
-import { KnownStores } from '../../items/saves/known-stores.js'
+import { KnownStores, type KnownStoresParts } from '../../items/saves/known-stores.js'
 import { OutdatedSaves } from '../../items/saves/outdated-saves.js'
 import { OwnerWatch } from '../../items/saves/owner-watch.js'
 import { RemoteGames } from '../../items/saves/remote-games.js'
 import type { SaveParts } from '../../items/saves/save-parts.js'
 import { Saves } from '../../items/saves/saves.js'
+import { type AdmissionParts, StoreAdmission } from '../../items/saves/store-admission.js'
 import { StoreTurns } from '../../items/saves/store-turns.js'
 import { isBefore, VERSION } from '../../version.js'
 import { alertOf } from '../alert.js'
@@ -32,6 +33,7 @@ export function createCheckpoints(core: NodeCore): { checkpoints: Checkpoints; s
   core.on('compensated', ({ scope }) => saves.compensated(scope))
   core.on('incarnation', () => saves.marksLost())
   core.on('linkUp', () => saves.linkOpened())
+  core.on('linkUp', ({ serverId }) => saves.admission.comparison.linkOpened(serverId))
   core.on('stopped', () => saves.stopped())
   watchRenames(core, parts)
   return { checkpoints: new Checkpoints(parts), saves }
@@ -112,7 +114,7 @@ function saveParts(core: NodeCore, parts: CheckpointParts): SaveParts {
     },
     replica: () => core.durableState.incarnation.replica,
     acceptances,
-    stores: knownStores(core),
+    ...storeParts(core),
     outdated: new OutdatedSaves({ ...parts, acceptances, alert }),
     owners: new OwnerWatch({
       clock,
@@ -185,9 +187,9 @@ function serversBefore({ directory, view }: NodeCore, than: string): string[] {
   return view.otherServers().filter((server) => isBefore(directory.get(server)?.version ?? VERSION, than))
 }
 
-function knownStores(core: NodeCore): KnownStores {
+function storeParts(core: NodeCore): Pick<SaveParts, 'admission' | 'stores'> {
   const { config, durableState, environment, links, registry, view } = core
-  return new KnownStores({
+  const parts: AdmissionParts & KnownStoresParts = {
     serverId: config.serverId,
     environment,
     logger: config.logger,
@@ -205,5 +207,11 @@ function knownStores(core: NodeCore): KnownStores {
     isStopping: () => core.stopping !== undefined,
     hasLinkWithFeature: (feature) =>
       [...links.links.values()].some(({ remote }) => remote.features.has(feature)),
-  })
+    linkTo: (server) => core.gossip.linkTo(server),
+    heardServers: () => view.otherServers().filter((server) => view.isHeard(server)),
+    hasDeparted: (server) => view.hasDeparted(server),
+    awaitsPeers: () => !core.readiness.reached && view.otherServers().length > 0,
+  }
+  const stores = new KnownStores(parts)
+  return { stores, admission: new StoreAdmission(parts, stores) }
 }

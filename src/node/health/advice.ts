@@ -1,4 +1,5 @@
-import type { StoreGroup } from '../../items/saves/core/store-uses.js'
+import { describeUnidentified, REMEDY_OF_UNIDENTIFIED } from '../../items/saves/core/store-refusals.js'
+import type { StoreGroup, StoreLabel } from '../../items/saves/core/store-uses.js'
 import { isAway, isOffDuty, isStopped } from './absences.js'
 import type { HealthFacts, PeerFacts } from './health-facts.js'
 
@@ -45,6 +46,22 @@ export function adviseStores(groups: readonly StoreGroup[]): Advice[] {
       remedy:
         'Unless that is intended, give all servers the same table or the same folder on one machine, and restart them. Then run `silo-mesh saves forget-store <id>` for the wrong store.',
     },
+  ]
+}
+
+/** A check that cannot be made is no finding, so that it changes no exit code. */
+export function adviseUncheckedStores(stores: readonly StoreLabel[], unchecked: readonly string[]): Advice[] {
+  const advice = (messages: readonly string[], remedy: string) =>
+    messages.slice(0, MAX_GROUPS_NAMED).map((message): Advice => ({ topic: 'saves', message, remedy }))
+  return [
+    ...advice(
+      stores.flatMap((store) => describeUnidentified(store) ?? []),
+      REMEDY_OF_UNIDENTIFIED,
+    ),
+    ...advice(
+      unchecked,
+      'Until that check can be made, make sure yourself that all servers name the same database or folder.',
+    ),
   ]
 }
 

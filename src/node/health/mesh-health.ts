@@ -6,7 +6,7 @@ import { isBefore } from '../../version.js'
 import type { NodeCore } from '../node-core.js'
 import { Monitor } from '../status/monitor.js'
 import { isAway } from './absences.js'
-import { type Advice, adviseStores } from './advice.js'
+import { type Advice, adviseStores, adviseUncheckedStores } from './advice.js'
 import type { HealthFacts } from './health-facts.js'
 import { adviseProtections, type Protections, protectionsOf } from './protections.js'
 import { type Finding, type Health, healthOf, judge } from './verdict.js'
@@ -39,6 +39,7 @@ const sessionsSchema = v.pipe(
     players: v.number(),
     failing: v.number(),
     failingScopes: v.array(v.string()),
+    uncheckedStores: v.optional(v.array(v.string())),
     protections: v.optional(v.record(v.string(), v.boolean())),
   }),
 )
@@ -54,6 +55,7 @@ export interface Report {
   /** Undefined from a server of an earlier version. */
   readonly sessions?: SaveActivity | undefined
   /** Undefined from a server before 0.7.0. */
+  readonly uncheckedStores?: readonly string[] | undefined
   readonly protections?: Protections | undefined
 }
 
@@ -71,7 +73,11 @@ export async function answerDoctor(core: NodeCore, isRoutine: boolean): Promise<
     const findings = judge(monitor.facts()).findings.slice(0, MAX_FINDINGS_SENT)
     const shorten = (_: string, value: unknown) =>
       typeof value === 'string' ? value.slice(0, MAX_TEXT_SENT) : value
-    const sessions = { ...core.saves.activity(), protections: protectionsOf(core) }
+    const sessions = {
+      ...core.saves.activity(),
+      protections: protectionsOf(core),
+      uncheckedStores: core.saves.admission.comparison.unchecked,
+    }
     return { findings: JSON.stringify(findings, shorten), sessions: JSON.stringify(sessions) }
   } finally {
     surveyed.abort()
@@ -88,7 +94,16 @@ export async function judgeMesh(
   const facts = monitor.facts()
   const protections = new Map([[core.config.serverId, protectionsOf(core)]])
   for (const [server, report] of answers) if (report?.protections) protections.set(server, report.protections)
-  const advice = [...adviseStores(core.saves.stores.groupsOfPlayers()), ...adviseProtections(protections)]
+  const { admission, stores } = core.saves
+  const unchecked = [
+    admission.comparison.unchecked,
+    ...[...answers].map(([, report]) => report?.uncheckedStores ?? []),
+  ].flat()
+  const advice = [
+    ...adviseStores(stores.groupsOfPlayers()),
+    ...adviseUncheckedStores(stores.list(), [...new Set(unchecked)]),
+    ...adviseProtections(protections),
+  ]
   return { facts, health: judgeAnswers(facts, answers), advice }
 }
 
@@ -122,8 +137,8 @@ async function askServer(
   if (!answer.success) return undefined
   const sessions = v.safeParse(sessionsSchema, reply?.sessions)
   if (!sessions.success) return { serverId, findings: answer.output }
-  const { protections, ...activity } = sessions.output
-  return { serverId, findings: answer.output, sessions: activity, protections }
+  const { protections, uncheckedStores, ...activity } = sessions.output
+  return { serverId, findings: answer.output, sessions: activity, protections, uncheckedStores }
 }
 
 function unanswered(server: string): Finding {

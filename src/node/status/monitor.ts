@@ -100,7 +100,7 @@ export class Monitor {
       chunksBesideRestored: core.saves.stores.chunksBesideRestored?.place,
       unreachedDatabase: core.saves.unreachedDatabase,
       failingLoads: core.saves.failingLoads.problems,
-      refusedStores: core.saves.stores.refusals,
+      refusedStores: core.saves.admission.refusals,
       duplicates: core.duplicates.list().filter(({ state }) => state === 'unresolved').length,
       storages: this.census?.storages,
       items: this.census?.items,

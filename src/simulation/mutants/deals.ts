@@ -1,4 +1,5 @@
 import { ScopeClosedError } from '../../base/model/errors.js'
+import { StoreWitness } from '../../items/saves/copies/store-witness.js'
 import { membersOf, Ties } from '../../items/saves/core/ties.js'
 import type { Failure } from '../../items/saves/core/write-state.js'
 import { CutWriter } from '../../items/saves/groups/cut-writer.js'
@@ -20,6 +21,18 @@ interface Severing {
 const common = { invariant: 'U13', workload: 'deals', withinSeeds: 12 } as const
 
 export const dealMutants: readonly Mutant[] = [
+  {
+    ...common,
+    invariant: 'U14',
+    name: 'an-equal-identity-passes-for-the-same-store',
+    apply: (run) =>
+      run.override(StoreWitness.prototype, 'ask', (ask) => {
+        return async function (this: StoreWitness, server, request) {
+          const answer = await ask.call(this, server, request)
+          return answer?.sight === 'unseen' ? { ...answer, sight: 'seen' } : answer
+        }
+      }),
+  },
   {
     ...common,
     name: 'groups-that-share-a-session-stay-apart',

@@ -249,12 +249,12 @@ t.test("a choice is withdrawn if another mesh is quicker, unless it is an operat
   const identity = newStoreIdentity(random)
   const meshOf = async (claim: string | undefined) => claim && 'quicker'
   const admit = (node: MeshNode) =>
-    node.saves.stores.ofMesh
-      .admit(
-        'player',
-        { identity, place: 'shared', meshOf },
-        { ...LIMIT, signal: new AbortController().signal },
-      )
+    node.saves.admission
+      .admitLogin('player:ann', [{ identity, place: 'shared', meshOf }], {
+        ...LIMIT,
+        onlyMeshStore: true,
+        signal: new AbortController().signal,
+      })
       .then(
         () => 'admitted',
         ({ code }) => code,
@@ -282,7 +282,9 @@ t.test('the refusal of a store names the mesh that owns it', async (t) => {
   const admit = (owner: string | undefined) => {
     const store = { identity: newStoreIdentity(random), place: 'a table', meshOf: async () => owner }
     const wait = { ...LIMIT, signal: new AbortController().signal }
-    return mesh.passUntil(hub.saves.stores.ofMesh.admit('player', store, wait))
+    return mesh.passUntil(
+      hub.saves.admission.admitLogin('player:ann', [store], { ...wait, onlyMeshStore: true }),
+    )
   }
   await admit(undefined)
   await t.rejects(admit('survival'), {
@@ -300,8 +302,11 @@ t.test('a backup names the copies that share an identity, and the servers that n
   const uncheckedWith = (older: string[]) => {
     const stores = hub.saves.stores.list().map((store) => ({ ...store, identity }))
     const places = [{ from: 'realm 1', identity, isElsewhere: () => false }]
-    return checkKnownStores({ stores, restored: [], older_servers: older, is_current: true }, places)
-      .unchecked
+    return checkKnownStores(
+      { stores, restored: [], older_servers: older, is_current: true },
+      places.map((place) => ({ ...place, tokens: ['fresh'] })),
+      [{ identity, token: 'fresh', server: 'hub' }],
+    ).unchecked
   }
   await visit(east, first)
   t.match(uncheckedWith(['old']), [/the stores of old, since a version before 0.7.0/])

@@ -1,7 +1,9 @@
-import { join, resolve } from 'node:path'
+import { basename, join, resolve } from 'node:path'
 import { FileNotFoundError } from '../../../base/model/errors.js'
+import { isSeal } from '../../../base/model/store-token.js'
 import { TICKETS, Ticket } from '../../../game-files/stores/cuts/ticket.js'
 import { FileSlot } from '../../../game-files/stores/file-slot.js'
+import { TOKENS_FOLDER } from '../../../game-files/stores/identity/place.js'
 import { FolderMirror } from '../../../platform/folder-mirror.js'
 import { ProgressBar } from '../../../terminal/progress-bar.js'
 import { UsageError } from '../../errors.js'
@@ -16,10 +18,13 @@ export function folderDump(folder: string, { context, directory, signal }: DumpP
   const { environment } = context
   /** The directories of the saves in which a cut was seen. The copy gets what has committed, and no trace of the protocol. */
   const withCuts = new Set<string>()
+  const probes = new Set<string>()
   const mirror = new FolderMirror(folder, directory, signal, (parent, name) => {
     const isAttempt = Ticket.of(environment.disk, parent, name) !== undefined
     if (isAttempt) withCuts.add(resolve(parent))
-    return isAttempt || name === TICKETS
+    const isProbe = basename(parent) === TOKENS_FOLDER && !isSeal(name)
+    if (isProbe) probes.add(name)
+    return isAttempt || isProbe || name === TICKETS
   })
   const completeCuts = async () => {
     for (const save of withCuts) await new FileSlot(environment, save).completeCut()
@@ -53,6 +58,7 @@ export function folderDump(folder: string, { context, directory, signal }: DumpP
     report: async (files) => ({
       contents: await folderContents(context.environment.disk, directory, files),
       isElsewhere: (place, name) => isInOtherFolder(place, join(folder, name)),
+      tokens: [...probes],
       faults: [],
       unchecked: [...mirror.danglingLinks].map(
         (link) => `the link ${link}, which leads nowhere and is left out`,

@@ -108,6 +108,7 @@ export function mariadbDump(text: string, { context, directory, signal }: DumpPl
         )
       return {
         contents: written.contents,
+        tokens: written.tokens,
         dialect: client.dialect,
         faults,
         unchecked,

@@ -1,5 +1,5 @@
 import { isStoreIdentity } from '../../../base/model/store-identity.js'
-import { IDENTITY_SUFFIX } from '../../../game-files/stores/identity/place.js'
+import { FIRST_ROW_OF_TOKENS, IDENTITY_SUFFIX } from '../../../game-files/stores/identity/place.js'
 import type { PsqlSession } from './postgres-client.js'
 import type { SaveContents } from './save-contents.js'
 import { MARK_COLUMN } from './save-dump.js'
@@ -38,4 +38,14 @@ export async function postgresContents(session: PsqlSession): Promise<SaveConten
   const identities = (await rowsOf(READ_IDENTITIES)).filter(({ identity }) => isStoreIdentity(identity))
   const digest = (await session.serverVersion()) >= FIRST_VERSION_WITH_SHA256 ? DIGEST : "quote_literal('')"
   return { saves: await rowsOf(countSaves(digest)), identities }
+}
+
+export async function postgresTokensIn(
+  session: PsqlSession,
+  { identities }: SaveContents,
+): Promise<string[]> {
+  const statements = identities.map(
+    ({ name }) => `SELECT identity FROM ${name} WHERE id >= ${FIRST_ROW_OF_TOKENS};`,
+  )
+  return statements.length === 0 ? [] : session.ask(statements.join('\n'))
 }

@@ -4,7 +4,7 @@ import { RefusedError } from '../../errors.js'
 import { checkPostgresUrl } from './database-url.js'
 import { isInOtherDatabase } from './other-places.js'
 import { loadsInto, PostgresClient, type PsqlSession } from './postgres-client.js'
-import { postgresContents, RELATIONS, TABLES_OF_SAVES } from './postgres-contents.js'
+import { postgresContents, postgresTokensIn, RELATIONS, TABLES_OF_SAVES } from './postgres-contents.js'
 import { surveySearchPath } from './postgres-search-path.js'
 import type { SaveContents } from './save-contents.js'
 import { type DumpPlace, POSTGRES_FILE, type SaveDump } from './save-dump.js'
@@ -33,6 +33,7 @@ export function postgresDump(text: string, { context, directory, signal }: DumpP
   let session: PsqlSession
   let dump: PipedProgram
   let contents: SaveContents
+  let tokens: string[]
   /** A pooler may know it by another name. */
   let database: string
   let search: { path: string[]; unchecked: string[] }
@@ -91,11 +92,13 @@ export function postgresDump(text: string, { context, directory, signal }: DumpP
     },
     async finish() {
       contents = (await Promise.all([dump.ended, postgresContents(session)]))[1]
+      tokens = await postgresTokensIn(session, contents)
       search = await surveySearchPath(session)
       await session.close()
     },
     report: async () => ({
       contents,
+      tokens,
       faults,
       isElsewhere: (place) => isInOtherDatabase(place, database),
       searchPath: search.path,

@@ -37,6 +37,8 @@ export interface Findings {
 export interface DumpReport extends Findings {
   /** Undefined for an owner's command, whose files mean nothing to us. */
   readonly contents?: SaveContents
+  /** The tokens that its stores had at the moment of the dump. */
+  readonly tokens?: readonly string[]
   /** The first program of an owner's command that has failed without failing the command. */
   readonly failedProgram?: string | undefined
   /** Tells MariaDB from MySQL. */

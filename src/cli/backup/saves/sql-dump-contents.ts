@@ -1,4 +1,5 @@
 import { isStoreIdentity } from '../../../base/model/store-identity.js'
+import { isToken } from '../../../base/model/store-token.js'
 import { contentHash } from '../../../base/util/content-hash.js'
 import { IDENTITY_SUFFIX } from '../../../game-files/stores/identity/place.js'
 import type { SaveContents } from './save-contents.js'
@@ -29,6 +30,7 @@ interface Table {
 export class SqlDumpContents {
   /** The length of the longest line. No statement is longer, unless it is a batch of small rows. */
   longestLine = 0
+  readonly tokens: string[] = []
   private readonly tables = new Map<string, Table>()
   private readonly lines = new SqlDumpLines((line, isInProgram) => {
     if (!isInProgram) this.read(line)
@@ -79,6 +81,7 @@ export class SqlDumpContents {
     if (name.endsWith(IDENTITY_SUFFIX) && table.columns.join() === 'id,identity')
       for (const [id, identity] of rowsOf(text))
         if (id === '1' && isStoreIdentity(identity)) table.identity = identity
+        else if (identity && isToken(identity)) this.tokens.push(identity)
     if (!holdsSaves(table)) return
     for (const row of rowsOf(text)) {
       const joined = row.map((value) => (value === null ? '-' : `${value.length}:${value}`)).join('')

@@ -6,7 +6,7 @@ import type { FoundRecord, RecordName, StoreRecords } from './store-records.js'
 
 const NO_SUCH_TABLE = 1146
 /** A user whose grants name single tables or columns gets these for any other, whether or not it exists. */
-const DENIED: ReadonlySet<unknown> = new Set([1142, 1143])
+export const DENIED: ReadonlySet<unknown> = new Set([1142, 1143])
 
 interface Reading {
   readonly text?: string
@@ -15,7 +15,8 @@ interface Reading {
 
 /** Keeps the records of a table of saves in a table beside it. */
 export class MariadbRecords implements StoreRecords {
-  private readonly name: string | undefined
+  /** Undefined if the name of the saves leaves no room for the suffix. */
+  readonly name: string | undefined
   private place: string | undefined
 
   constructor(

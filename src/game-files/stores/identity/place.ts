@@ -7,3 +7,14 @@ export const ROW_OF_RECORD = { identity: 1, mesh: 2 } as const
 /** A folder of saves has each record in a file, followed by a newline. */
 export const IDENTITY_FILE = 'silo-store'
 export const FILE_OF_RECORD = { identity: IDENTITY_FILE, mesh: 'silo-mesh-name' } as const
+
+/** Each token is an empty file of that name in this subfolder, or a further row among the records. */
+export const TOKENS_FOLDER = 'silo-tokens'
+export const FIRST_ROW_OF_TOKENS = 100
+const LAST_SMALLINT = 32_767
+
+/** The rows in which a token may be put, by its random digits. It takes a free one, because a game need not have the right to update. */
+export function rowsOfToken(token: string): number[] {
+  const numbers = token.slice(-24).match(/.{4}/g)!
+  return numbers.map((digits) => FIRST_ROW_OF_TOKENS + (Number.parseInt(digits, 16) % (LAST_SMALLINT - FIRST_ROW_OF_TOKENS)))
+}

@@ -23,6 +23,15 @@ export const REMEDY_OF_UNREACHED_DATABASE =
 export const REMEDY_OF_REHEARSAL =
   'Point this rehearsal at the saves that were restored for it, and never at those of the live game.'
 
+export const REMEDY_OF_UNIDENTIFIED =
+  'Create its table that ends in _silo_store, and grant SELECT, INSERT and DELETE on it. A folder must be writable and allow hard links (docs/guide/save-stores.md).'
+
+/** Only a table or a folder can be given an identity. The mesh's records tell them by their places alone. */
+export function describeUnidentified({ identity, place }: StoreLabel): string | undefined {
+  if (identity !== undefined || !/^the (table|folder) /.test(place)) return undefined
+  return `${place} has no identity, so a server or a backup that uses another store goes unnoticed`
+}
+
 /**
  * A mesh and its saves must be on the same side of every restore, or the moves in between are doubled or lost. `labels` has the
  * store of a session, after the one from which its save moves there, if any.

@@ -8,9 +8,27 @@ export interface StoreLabel {
   readonly place: string
 }
 
+/** See `base/model/store-token.ts`. */
+export interface StoreTokens {
+  /** Resolves to false if the store's rights do not allow it, or if it has no room. */
+  write(token: string, signal: AbortSignal): Promise<boolean>
+  /** Rejects where an absence proves nothing, as on a replica. */
+  has(token: string, signal: AbortSignal): Promise<boolean>
+  /** Also removes the expired probes, as far as the rights allow. */
+  remove(probe: string, signal: AbortSignal): Promise<void>
+}
+
+/** A store that can be told from its copies. */
+export interface ProbedStore {
+  /** Reads the identity anew, and creates nothing. */
+  label(signal: AbortSignal): Promise<StoreLabel>
+  readonly tokens: StoreTokens
+}
+
 /** What a store of the package tells a login beyond its label. */
 export interface OpenedStore extends StoreLabel {
   readonly keepsEarlier?: boolean
+  readonly probed?: ProbedStore | undefined
   /** Whether the game has named a store from which the save moves here. */
   readonly hasFormer?: boolean
   /** Returns the name of the mesh that the store records, and first writes `claim` if it records none. */

@@ -30,6 +30,8 @@ const SIGNED: ReadonlySet<unknown> = new Set([
   MessageType.saveAnswer,
   MessageType.hold,
   MessageType.holdAnswer,
+  MessageType.storeRequest,
+  MessageType.storeAnswer,
 ])
 
 export interface RouterPorts extends Pick<Signatures, 'sign' | 'verify'> {

@@ -20,13 +20,22 @@ interface Address {
 
 /** The statements of a database of saves, under the code that all stores of the package share. It never loses a commit. */
 export class Database {
-  private readonly rows: Map<string, DealerRow>
   /** The identity and the mesh of each table. */
   private readonly records = new Map<string, string>()
+  private readonly tokens = new Set<string>()
   private readonly shelf = memoryShelf()
 
-  constructor(private readonly run: Run) {
-    this.rows = dealersOf(run).rows
+  constructor(
+    private readonly run: Run,
+    private readonly rows: Map<string, DealerRow> = dealersOf(run).rows,
+  ) {}
+
+  /** What a dump and its load make. The checkers of deals go on watching the original. */
+  copy(): Database {
+    const copy = new Database(this.run, new Map(this.rows))
+    for (const [key, text] of this.records) copy.records.set(key, text)
+    for (const token of this.tokens) copy.tokens.add(token)
+    return copy
   }
 
   /** The database as one process sees it. */
@@ -41,6 +50,11 @@ export class Database {
           slotOf: (id) => this.slotOf(line, { table, id }),
           jointOf: (id) => ({ store, address: { table, id } }),
           records: this.recordsOf(line, table),
+          tokens: {
+            write: (token) => line.send(() => this.tokens.add(token)).then(() => true),
+            has: (token) => line.send(() => this.tokens.has(token)),
+            remove: (probe) => line.send(() => void this.tokens.delete(probe)),
+          },
           list: () =>
             [...this.rows]
               .filter(([, row]) => row.table === table)
@@ -105,6 +119,6 @@ export class Database {
     for (const { address, json, mark } of saves)
       this.rows.set(address.id, { table: address.table, json, mark, envelope: JSON.parse(json) })
     const changed = saves.map(({ address }) => address.id)
-    requireWholeDeals(this.run, changed, line.server.number)
+    if (this.rows === dealersOf(this.run).rows) requireWholeDeals(this.run, changed, line.server.number)
   }
 }

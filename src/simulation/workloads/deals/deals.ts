@@ -6,6 +6,7 @@ import { BACKUP_REFUSALS } from '../backups.js'
 import { untilItComesAbout } from '../come-about.js'
 import { scatter, type Workload } from '../workload.js'
 import { backUp } from './backup.js'
+import { strayOntoCopy } from './stray-server.js'
 import { Town } from './town.js'
 
 const STRIKES_A_SECOND = 0.2
@@ -19,7 +20,8 @@ const towns = new WeakMap<Run, Town>()
 /**
  * Players trade, click on chests, feed hoppers, bank, log out and switch servers, on a `GameServer` with its defaults (U13).
  * In the storm, the database also stalls, loses answers and goes away. The healed mesh must store the waiting deals unasked. A calm
- * follows, in which only a backup may refuse a deal, and no session may end with its group. Every save is then loaded once more.
+ * follows, in which only a backup may refuse a deal, and no session may end with its group. One server then strays onto a
+ * copy of the database (U14), and once it is back, every save is loaded once more.
  */
 export const deals: Workload = {
   name: 'deals',
@@ -59,6 +61,7 @@ async function afterStorm(run: Run, town: Town, random: SeededRandom): Promise<v
   await playCalm(run, town, random)
   await settle()
   await closeAll()
+  await strayOntoCopy(run, town)
   town.populate()
   await settle()
   await closeAll()

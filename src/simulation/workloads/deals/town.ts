@@ -2,7 +2,7 @@ import type { SeededRandom } from '../../../base/util/seeded-random.js'
 import { GameServer } from '../../../server/game-server.js'
 import { storesIn } from '../../../server/open-stores.js'
 import { unstoredDeal } from '../../checkers/deals-whole.js'
-import { DEALERS_GAME } from '../../run/dealers.js'
+import { DEALERS_GAME, type DealerState } from '../../run/dealers.js'
 import type { Run } from '../../run/run.js'
 import { ambush } from '../saves.js'
 import { Database } from './database.js'
@@ -24,8 +24,13 @@ export class Town implements Plan {
   isBackingUp = false
   readonly chunks: readonly string[]
   readonly homes = new Map<string, number>()
-  private readonly players: readonly string[]
-  private readonly hosts: readonly number[]
+  readonly database: Database
+  /** The servers whose next processes name another database. */
+  readonly misdirected = new Map<number, Database>()
+  /** The latest game of each server. */
+  readonly games = new Map<number, GameServer<DealerState, DealerState>>()
+  readonly players: readonly string[]
+  readonly hosts: readonly number[]
   /** The latest game of each host. */
   private readonly zones = new Map<number, Zone>()
   private readonly stormEndsUs: number
@@ -34,6 +39,7 @@ export class Town implements Plan {
     private readonly run: Run,
     private readonly random: SeededRandom,
   ) {
+    this.database = new Database(run)
     this.hosts = run.members.slice(-ZONES).map(({ number }) => number)
     this.chunks = this.hosts.map((host) => `chunk-${host}`)
     this.players = Array.from({ length: random.integer(4, 8) }, (_, number) => `player-${number}`)
@@ -42,7 +48,6 @@ export class Town implements Plan {
 
   begin(): void {
     const { random, run } = this
-    const database = new Database(run)
     const quality = {
       oneWayMs: random.pick([2, 20, 75]),
       failureShare: random.pick([0, 0.01, 0.05]),
@@ -57,7 +62,9 @@ export class Town implements Plan {
       const line = new Line(run, server, node, quality, draw.fork('line'))
       // Each process decides anew, so that servers with and without the better defaults share their saves.
       const defaults = draw.fork('defaults').pick(['0.8', undefined] as const)
+      const database = this.misdirected.get(server.number) ?? this.database
       const game = new GameServer(node, { ...described, defaults }, storesIn(database.over(line), described))
+      this.games.set(server.number, game)
       if (!this.hosts.includes(server.number)) return
       const zone = new Zone(run, this, game, line, draw)
       this.zones.set(server.number, zone)
