@@ -14,9 +14,12 @@ const server = await startServer({
   chunk: { create: () => ({}), inventories: (machines) => machines },
 })
 
-for await (const name of createInterface({ input: stdin })) {
+async function visit(name: string): Promise<void> {
   const { session, state } = await server.logIn(name)
   session.storage(`bank:${name}`).insert('diamond', 1)
   await session.close()
   log(name, 'keeps', state.bag['minecraft:diamond'])
 }
+
+for await (const name of createInterface({ input: stdin }))
+  await visit(name).catch((error) => log(String(error)))

@@ -18,6 +18,7 @@ export type TypeChecked = [
   typeof import('../../docs/examples/backend.js'),
   typeof import('../../docs/examples/backups.js'),
   typeof import('../../docs/examples/batches.js'),
+  typeof import('../../docs/examples/carry-over.js'),
   typeof import('../../docs/examples/by-hand.js'),
   typeof import('../../docs/examples/checkpoints.js'),
   typeof import('../../docs/examples/chest.js'),
@@ -103,7 +104,8 @@ const EXPECTED: Readonly<Record<string, readonly RegExp[]>> = {
   ],
   'game-api.ts': [/^repeat \{"results":\[\{"amount":"64"\}\]\}$/m, /^stored 64n$/m],
   'game-update.ts': [/^\{ xp: 0, pouch: \{\}, bag: \{ gold: 5 \} \}$/m],
-  // test/docs/production.test.ts runs it as a network.
+  // test/docs/production.test.ts runs these two.
+  'carry-over.ts': [],
   'game.ts': [],
   'items.ts': [
     /^2n$/m,
@@ -250,9 +252,9 @@ const ALONE = ['quickstart.ts', 'deals.ts', 'existing-game.ts', 'testing.ts']
 
 t.test('the examples do what they say', async (t) => {
   const names = readdirSync(EXAMPLES).sort()
-  t.same(names, Object.keys(EXPECTED), 'every example has its expectations')
+  t.same(names, Object.keys(EXPECTED).sort(), 'every example has its expectations')
   const directory = t.testdir(Object.fromEntries(ALONE.map((name) => [name, {}])))
-  for (const name of names.filter((each) => each !== 'game.ts')) {
+  for (const name of names.filter((each) => !['carry-over.ts', 'game.ts'].includes(each))) {
     const file = join(ROOT, 'dist/docs/examples', name.replace(/ts$/, 'js'))
     const output = await (ALONE.includes(name) ? runAlone(file, join(directory, name)) : runHere(file))
     t.pass(`${name} ends well`)

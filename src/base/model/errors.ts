@@ -753,7 +753,7 @@ export class SaveCallbackError extends SiloMeshError {
   readonly retryable = true
 }
 
-/** The store of saves belongs to another mesh, or this mesh keeps such saves in another store. Nothing was loaded. */
+/** The store of saves belongs to another mesh, or this mesh keeps such saves in another store or in another copy of it. Nothing was loaded. */
 export class SaveStoreForeignError extends SiloMeshError {
   readonly code = 'SAVE_STORE_FOREIGN'
   readonly retryable = false

@@ -54,8 +54,8 @@ export interface Report {
   readonly findings: readonly Finding[]
   /** Undefined from a server of an earlier version. */
   readonly sessions?: SaveActivity | undefined
-  /** Undefined from a server before 0.7.0. */
   readonly uncheckedStores?: readonly string[] | undefined
+  /** Undefined from a server before 0.7.0. */
   readonly protections?: Protections | undefined
 }
 

@@ -58,11 +58,15 @@ export async function startMysql(owner: Owner): Promise<string> {
   return `mysql://root@127.0.0.1:${port}`
 }
 
-export async function startPgBouncer(
+export async function startPgBouncer(...given: Parameters<typeof restartablePgBouncer>): Promise<string> {
+  return (await restartablePgBouncer(...given)).url
+}
+
+export async function restartablePgBouncer(
   owner: Owner,
   postgres: PrivatePostgres,
   pooling: readonly string[] = ['pool_mode = transaction'],
-): Promise<string> {
+) {
   const directory = mkdtempSync(join(tmpdir(), 'silo-pgbouncer-'))
   chmodSync(directory, 0o755)
   const [port, file] = [await freePort(), join(directory, 'pgbouncer.ini')]
@@ -79,8 +83,15 @@ export async function startPgBouncer(
   ]
   writeFileSync(file, settings.join('\n'))
   const user = await userInsteadOfRoot('postgres')
-  await runIn(owner, directory, new ServerProgram({ program: 'pgbouncer', words: [file], port, user }))
-  return `postgres://mesh@127.0.0.1:${port}/postgres`
+  const program = new ServerProgram({ program: 'pgbouncer', words: [file], port, user })
+  await runIn(owner, directory, program)
+  /** It then leads to that port. */
+  const restart = async (target: number) => {
+    await program.kill()
+    writeFileSync(file, settings.join('\n').replace(`port=${postgres.port}`, `port=${target}`))
+    await program.start()
+  }
+  return { url: `postgres://mesh@127.0.0.1:${port}/postgres`, restart }
 }
 
 async function runIn(owner: Owner, directory: string, program: ServerProgram): Promise<void> {

@@ -18,7 +18,11 @@ export function mariadbTokens(borrower: Borrower<RunCall>, table: string): Store
     async write(token, signal) {
       for (const row of rowsOfToken(token)) {
         try {
-          await run(`INSERT INTO ${table} VALUES (CAST(CONCAT(?) AS SIGNED), ?)`, [String(row), token], signal)
+          await run(
+            `INSERT INTO ${table} VALUES (CAST(CONCAT(?) AS SIGNED), ?)`,
+            [String(row), token],
+            signal,
+          )
           return true
         } catch (error) {
           if (DENIED.has(errnoOf(error))) return false
@@ -33,7 +37,8 @@ export function mariadbTokens(borrower: Borrower<RunCall>, table: string): Store
         const sql = `SELECT COUNT(*), CONCAT(@@read_only) IN ('0', 'OFF') FROM ${table} WHERE identity = ?`
         const [[count, isPrimary]] = await runCall((execute) => execute<[[unknown, unknown]]>(sql, [token]))
         if (Number(count) > 0) return true
-        if (!Number(isPrimary)) throw Object.assign(new Error('the database is read-only'), { errno: READ_ONLY })
+        if (!Number(isPrimary))
+          throw Object.assign(new Error('the database is read-only'), { errno: READ_ONLY })
         return false
       }),
     async remove(probe, signal) {

@@ -16,5 +16,7 @@ const LAST_SMALLINT = 32_767
 /** The rows in which a token may be put, by its random digits. It takes a free one, because a game need not have the right to update. */
 export function rowsOfToken(token: string): number[] {
   const numbers = token.slice(-24).match(/.{4}/g)!
-  return numbers.map((digits) => FIRST_ROW_OF_TOKENS + (Number.parseInt(digits, 16) % (LAST_SMALLINT - FIRST_ROW_OF_TOKENS)))
+  return numbers.map(
+    (digits) => FIRST_ROW_OF_TOKENS + (Number.parseInt(digits, 16) % (LAST_SMALLINT - FIRST_ROW_OF_TOKENS)),
+  )
 }

@@ -13,7 +13,8 @@ export function postgresTokens(borrower: Borrower<PostgresSavesPool>, records: P
       if (!records.knownTable) throw new Error('the store has lost its identity')
       const statement = { text: textOf(records.knownTable), values, types: AS_TEXT }
       const [row] = (await client.query(statement)).rows as Record<string, string>[]
-      if (row?.read_only === 'on') throw Object.assign(new Error('the database is read-only'), { code: READ_ONLY_TRANSACTION })
+      if (row?.read_only === 'on')
+        throw Object.assign(new Error('the database is read-only'), { code: READ_ONLY_TRANSACTION })
       return row
     })
   const unlessDenied = (error: { code?: string }) => {
@@ -21,7 +22,9 @@ export function postgresTokens(borrower: Borrower<PostgresSavesPool>, records: P
   }
   return {
     async write(token, signal) {
-      const insert = (table: string) => `INSERT INTO ${table} SELECT free, $1::text FROM unnest(ARRAY[${rowsOfToken(token)}]) AS free
+      const insert = (
+        table: string,
+      ) => `INSERT INTO ${table} SELECT free, $1::text FROM unnest(ARRAY[${rowsOfToken(token)}]) AS free
         WHERE NOT EXISTS (SELECT FROM ${table} WHERE id = free) LIMIT 1 ON CONFLICT DO NOTHING ${DURABLY}`
       return (await run(insert, [token], signal).catch(unlessDenied)) !== undefined
     },
@@ -31,7 +34,8 @@ export function postgresTokens(borrower: Borrower<PostgresSavesPool>, records: P
       return (await run(select, [token], signal))!.count !== '0'
     },
     async remove(probe, signal) {
-      const remove = (table: string) => `DELETE FROM ${table} WHERE id >= ${FIRST_ROW_OF_TOKENS} AND (identity = $1 OR identity < $2 COLLATE "C")`
+      const remove = (table: string) =>
+        `DELETE FROM ${table} WHERE id >= ${FIRST_ROW_OF_TOKENS} AND (identity = $1 OR identity < $2 COLLATE "C")`
       await run(remove, [probe, expiredBefore(probe)], signal).catch(unlessDenied)
     },
   }

@@ -39,9 +39,17 @@ export function isDecisive(testimony: Testimony, own: Seniority): boolean {
 }
 
 /** `silent` are the servers whose seniority is unknown. They are not taken to agree. */
-export function compare(own: Seniority, testimonies: readonly Testimony[], silent: readonly string[]): Comparison {
+export function compare(
+  own: Seniority,
+  testimonies: readonly Testimony[],
+  silent: readonly string[],
+): Comparison {
   const decisive = testimonies.toSorted(bySeniority).find((each) => isDecisive(each, own))
-  if (decisive) return decisive.sight === 'seen' ? { kind: 'agrees' } : { kind: 'differs', server: decisive.server }
-  const unsure = testimonies.find((each) => isSenior(each, own) && each.sight === 'unknown')?.server ?? silent[0]
-  return unsure === undefined ? { kind: 'agrees' } : { kind: 'unchecked', reason: `${unsure} or its store has not answered` }
+  if (decisive)
+    return decisive.sight === 'seen' ? { kind: 'agrees' } : { kind: 'differs', server: decisive.server }
+  const unsure =
+    testimonies.find((each) => isSenior(each, own) && each.sight === 'unknown')?.server ?? silent[0]
+  return unsure === undefined
+    ? { kind: 'agrees' }
+    : { kind: 'unchecked', reason: `${unsure} or its store has not answered` }
 }

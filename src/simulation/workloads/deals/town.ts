@@ -61,7 +61,7 @@ export class Town implements Plan {
       const draw = random.fork(`${server.number} ${server.generation}`)
       const line = new Line(run, server, node, quality, draw.fork('line'))
       // Each process decides anew, so that servers with and without the better defaults share their saves.
-      const defaults = draw.fork('defaults').pick(['0.8', undefined] as const)
+      const defaults = draw.fork('defaults').chance(0.5) ? '0.8' : undefined
       const database = this.misdirected.get(server.number) ?? this.database
       const game = new GameServer(node, { ...described, defaults }, storesIn(database.over(line), described))
       this.games.set(server.number, game)

@@ -1,0 +1,186 @@
+import { execFile } from 'node:child_process'
+import { cpSync } from 'node:fs'
+import { join } from 'node:path'
+import { promisify } from 'node:util'
+import t, { type Test } from 'tap'
+import { silentLogger } from '../../../src/base/model/logger.js'
+import { folderSaves } from '../../../src/index.js'
+import { freePort } from '../../../src/platform/free-port.js'
+import type { GameServer } from '../../../src/server.js'
+import { SHARED_URL as MARIADB_URL, withoutMaria } from '../../backends/sql/mariadb-server.js'
+import { SHARED_URL, withoutPostgres } from '../../backends/sql/postgres-server.js'
+import {
+  restartablePgBouncer,
+  startMysql,
+  withoutMysql,
+  withoutPgBouncer,
+} from '../../backends/sql/private-databases.js'
+import { PrivatePostgres, withoutPostgresServer } from '../../backends/sql/private-postgres.js'
+import { HOLD, variables } from '../../cli/backup-game.js'
+import { silo } from '../../cli/harness.js'
+import { until } from '../../until.js'
+import { DESCRIPTION, findingsOf, query, site } from './servers.js'
+
+type Server = Pick<GameServer, 'logIn'>
+const FOREIGN = { code: 'SAVE_STORE_FOREIGN' }
+
+const visit = async (server: Server, id = 'ann') => (await server.logIn(id)).session.close()
+const admits = (server: Server) =>
+  visit(server).then(
+    () => true,
+    () => false,
+  )
+
+async function followAdvice(server: Server, dataDir: string) {
+  const words = /`silo-mesh (saves [^`]*)`/.exec(String(await visit(server).catch(String)))![1]!.split(' ')
+  return silo([...words, '--yes', '-d', dataDir])
+}
+
+async function copyStores(from: string, to: string): Promise<void> {
+  if (from.startsWith('postgres'))
+    await promisify(execFile)('sh', ['-c', 'pg_dump "$0" | psql -Xq "$1"', from, to])
+  else if (!from.includes('://')) cpSync(from, to, { recursive: true })
+  else
+    for (const table of ['player_saves', 'player_saves_silo_store']) {
+      const original = `${new URL(from).pathname.slice(1)}.${table}`
+      await query(to, `create table ${table} like ${original}`)
+      await query(to, `insert into ${table} select * from ${original}`)
+    }
+}
+
+async function check(t: Test, host?: string): Promise<void> {
+  const { database, root, start } = site(t)
+  const place = (name: string) => (host ? database(host) : join(root, name))
+  const [original, copy] = [await place('original'), await place('copy')]
+  const lobby = await start('lobby', { saves: original })
+  await visit(lobby)
+  await copyStores(original, copy)
+
+  // The client programs on the PATH are MariaDB's.
+  if (!host?.startsWith('mysql')) {
+    const backUp = (name: string, saves: string) =>
+      silo(['backup', 'create', join(root, name), '--saves', saves, ...HOLD, '-d', join(root, 'lobby')], {
+        variables,
+      })
+    t.match(await backUp('wrong', copy), { exitCode: 1, stdout: /lacks what lobby has just written/ })
+    const right = await backUp('right', original)
+    t.equal(right.exitCode, 0)
+    t.notMatch(right.stdout, /only a copy/)
+  }
+
+  const peers = [lobby.node.address!]
+  const stray = await start('zone', { saves: copy, peers })
+  await t.rejects(visit(stray), { ...FOREIGN, message: /lobby does not see/ })
+  t.match(findingsOf(stray).at(-1), { severity: 'failure', message: /admits nobody/ })
+  await visit(await start('later', { saves: original, peers }))
+  await visit(lobby)
+  await stray.stop()
+  await visit(await start('zone', { saves: original, peers }))
+
+  const staging = await start('stage', { saves: copy, clusterId: 'staging' })
+  t.equal((await followAdvice(staging, join(root, 'stage'))).exitCode, 0)
+  await visit(staging)
+  await staging.stop()
+  await t.rejects(visit(await start('stage', { saves: original, clusterId: 'staging' })), {
+    ...FOREIGN,
+    message: /another copy/,
+  })
+}
+
+t.test('copies of a folder', (t) => check(t))
+t.test('copies on PostgreSQL', { skip: withoutPostgres }, (t) => check(t, SHARED_URL))
+t.test('copies on MariaDB', { skip: withoutMaria }, (t) => check(t, MARIADB_URL))
+t.test('copies on MySQL', { skip: withoutMysql }, async (t) => {
+  const host = await startMysql(t)
+  await t.test('are told apart', (t) => check(t, host))
+})
+
+t.test('a refused server stays so across restarts of the other, until that one is corrected', async (t) => {
+  const { root, start } = site(t)
+  const [former, moved] = [join(root, 'former'), join(root, 'moved')]
+  const listen = { host: '127.0.0.1', port: await freePort() }
+  let lobby = await start('lobby', { saves: former, listen })
+  await visit(lobby)
+  await copyStores(former, moved)
+  const zone = await start('zone', { saves: moved, peers: [lobby.node.address!] })
+  await t.rejects(visit(zone), FOREIGN)
+  await lobby.stop()
+  await t.rejects(visit(zone), FOREIGN)
+  lobby = await start('lobby', { saves: former, listen })
+  await visit(lobby, 'bob')
+  await t.rejects(visit(zone), FOREIGN)
+  await lobby.stop()
+  await start('lobby', { saves: moved, listen })
+  await until(() => admits(zone))
+})
+
+t.test(
+  'a database that comes back elsewhere behind a restarted PgBouncer locks nobody out',
+  { skip: withoutPostgresServer || withoutPgBouncer },
+  async (t) => {
+    const postgres = await PrivatePostgres.start(t)
+    const { restart, url: saves } = await restartablePgBouncer(t, postgres)
+    const { start } = site(t)
+    const lobby = await start('lobby', { saves })
+    await visit(lobby)
+    await postgres.kill()
+    const peers = [lobby.node.address!]
+    const during = await start('during', { saves, peers })
+    const port = await freePort()
+    await postgres.start(port)
+    await restart(port)
+    for (const server of [lobby, during, await start('after', { saves, peers })])
+      t.ok(await until(() => admits(server)))
+  },
+)
+
+t.test(
+  'fewer privileges refuse nobody, and doctor names what is unchecked',
+  { skip: withoutPostgres },
+  async (t) => {
+    const role = `silo_copies_${process.pid}`
+    await query(SHARED_URL, `create role ${role} login password 'game'`)
+    t.teardown(() => query(SHARED_URL, `drop role ${role}`))
+    for (const [grants, advice] of [
+      ['select, insert', /^(?!.*could not check)/s],
+      ['select', /zone could not check/],
+      ['references', /has no identity/],
+    ] as const)
+      await t.test(grants, async (t) => {
+        const { database, root, start } = site(t)
+        const url = await database(SHARED_URL)
+        const lobby = await start('lobby', { saves: url })
+        await visit(lobby)
+        await query(
+          url,
+          `revoke all on player_saves_silo_store from public; grant all on player_saves to ${role}; grant ${grants} on player_saves_silo_store to ${role}`,
+        )
+        const saves = Object.assign(new URL(url), { username: role, password: 'game' }).href
+        await visit(await start('zone', { saves, keepEarlier: false, peers: [lobby.node.address!] }))
+        const isAdvised = async () => {
+          const { exitCode, stdout } = await silo(['doctor', '--json', '-d', join(root, 'lobby')])
+          return exitCode === 0 && advice.test(stdout)
+        }
+        t.ok(await until(isAdvised))
+      })
+  },
+)
+
+t.test('saves of another mesh come with a warning, or under defaults after a confirmation', async (t) => {
+  const { root, start } = site(t)
+  const alone = await start('alone', { saves: join(root, 'former') })
+  for (const id of ['ann', 'bob']) await visit(alone, id)
+  await alone.stop()
+  const former = folderSaves(join(root, 'former/players'))
+  const player = { ...DESCRIPTION, from: (id: string) => former.of(id) }
+
+  const warnings: unknown[] = []
+  const logger = { ...silentLogger, warn: (_: unknown, message: unknown) => void warnings.push(message) }
+  await visit(await start('lenient', { player, logger, saves: join(root, 'one') }), 'bob')
+  t.match(warnings.join(), /without their vaults/)
+
+  const strict = await start('strict', { player, defaults: '0.8', saves: join(root, 'other') })
+  await t.rejects(visit(strict), { ...FOREIGN, message: /--as-former/ })
+  await followAdvice(strict, join(root, 'strict'))
+  await visit(strict)
+})
