@@ -9,6 +9,7 @@ import { network } from './network.js'
 import { paced } from './paced.js'
 import { propagation } from './propagation.js'
 import { ranking } from './ranking.js'
+import { regions } from './regions.js'
 import { rights } from './rights.js'
 import { scale } from './scale.js'
 import { search } from './search.js'
@@ -20,6 +21,7 @@ import { withdraw } from './withdraw.js'
 /** By the name given on the command line. A new benchmark is a file of its own and a line here. */
 export const BENCHMARKS: ReadonlyMap<string, Benchmark> = new Map([
   ['busy', busy],
+  ['regions', regions],
   ['core', core],
   ['crowd', crowd],
   ['game-api', gameApi],

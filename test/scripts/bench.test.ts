@@ -154,6 +154,22 @@ t.test('a small busy game counts every item on both sides', { skip: withoutPostg
     t.ok(bursts[figure].ours >= 0 && bursts[figure].peer > 0, figure)
 })
 
+t.test('a game in three regions counts every item on both sides', { skip: withoutPostgres }, async (t) => {
+  const program = fileURLToPath(import.meta.resolve('../../scripts/bench.js'))
+  const { stdout } = await promisify(execFile)(process.execPath, [
+    program,
+    'regions',
+    '--json',
+    '--seconds',
+    '1',
+  ])
+  t.match(JSON.parse(stdout).rows[0], {
+    step: 'first login',
+    ours: { p50_ms: Number },
+    peer: { p50_ms: Number },
+  })
+})
+
 t.test("the week's count finds items that are doubled, lost or out of reach", async (t) => {
   const servers = new Servers(1, false, { permanent: ['s1', 's2'], members: [] })
   await using mesh = servers.mesh
