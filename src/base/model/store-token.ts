@@ -9,6 +9,13 @@ const RANDOM_BYTES = 12
 /** No check takes this long. */
 const PROBE_LIFE_MS = 24 * 3_600_000
 
+/** A token that a server has written into its store. */
+export interface LiveWrite {
+  readonly identity: string
+  readonly token: string
+  readonly server: string
+}
+
 interface RandomBytes {
   bytes(count: number): Uint8Array
 }

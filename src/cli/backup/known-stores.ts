@@ -1,6 +1,6 @@
 import type { Given } from '../../admin/routes.js'
 import { isReplaced } from '../../base/model/store-identity.js'
-import type { LiveWrite } from '../../items/saves/copies/live-writes.js'
+import type { LiveWrite } from '../../base/model/store-token.js'
 import type { Findings } from './saves/save-dump.js'
 
 /** The stores that the mesh remembers, or why the copied server has not listed them. */

@@ -1,16 +1,9 @@
-import { newProbe, newSeal } from '../../../base/model/store-token.js'
+import { type LiveWrite, newProbe, newSeal } from '../../../base/model/store-token.js'
 import { bySeniority, NO_SENIORITY } from '../core/store-seniority.js'
 import type { StoreWitness, WitnessParts } from './store-witness.js'
 
 /** No further server is asked after this time, so that an operator's command ends. */
 const SEARCH_MS = 5_000
-
-/** A token that a server has written into its store. */
-export interface LiveWrite {
-  readonly identity: string
-  readonly token: string
-  readonly server: string
-}
 
 /** Writes tokens for an operator's commands, whose server need not have any store itself. */
 export class LiveWrites {
