@@ -64,20 +64,20 @@ export function checkFaults<Place extends Stores>(
     })
   }
 
+  // Each has a place of its own, because a store that shares its statements may have only one connection open.
   if (delay)
-    check('a write that was given up has no effect if it arrives after another', async (place) => {
-      await fillPool(place)
-      const deliver = delay(place)
-      const [known, fresh] = [PLAYERS[0]!, 'newcomer']
-      await Promise.all([
-        assert.rejects(write(place, known, 'late', 'first', GIVE_UP_MS)),
-        assert.rejects(write(place, fresh, 'late', null, GIVE_UP_MS)),
-      ])
-      await write(place, known, 'second', 'first')
-      await write(place, fresh, 'second', null)
-      await deliver()
-      for (const id of [known, fresh]) assert.deepEqual(await read(place, id), saveOf('second'))
-    })
+    for (const [what, id, replaces] of [
+      ['write', PLAYERS[0]!, 'first'],
+      ['first save', 'newcomer', null],
+    ] as const)
+      check(`a ${what} that was given up has no effect if it arrives after another`, async (place) => {
+        await fillPool(place)
+        const deliver = delay(place)
+        await assert.rejects(write(place, id, 'late', replaces, GIVE_UP_MS))
+        await write(place, id, 'second', replaces)
+        await deliver()
+        assert.deepEqual(await read(place, id), saveOf('second'))
+      })
 
   if (failOver) {
     check('after a fail-over, no read returns the outdated save of the former primary', async (place) => {

@@ -1,6 +1,6 @@
 import { AbortedError } from '../../base/model/errors.js'
-import { onAbort } from '../../base/util/abort.js'
 import type { LiveWrite } from '../../base/model/store-token.js'
+import { onAbort } from '../../base/util/abort.js'
 import { digestOf, type HashedFile, hashTree } from '../../platform/tree-digest.js'
 import type { CommandContext } from '../../terminal/context.js'
 import { ProgressBar } from '../../terminal/progress-bar.js'

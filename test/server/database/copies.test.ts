@@ -156,12 +156,14 @@ t.test(
           `revoke all on player_saves_silo_store from public; grant all on player_saves to ${role}; grant ${grants} on player_saves_silo_store to ${role}`,
         )
         const saves = Object.assign(new URL(url), { username: role, password: 'game' }).href
-        await visit(await start('zone', { saves, keepEarlier: false, peers: [lobby.node.address!] }))
+        const zone = await start('zone', { saves, keepEarlier: false, peers: [lobby.node.address!] })
+        await visit(zone)
         const isAdvised = async () => {
-          const { exitCode, stdout } = await silo(['doctor', '--json', '-d', join(root, 'lobby')])
-          return exitCode === 0 && advice.test(stdout)
+          const { stdout } = await silo(['doctor', '--json', '-d', join(root, 'lobby')])
+          return advice.test(stdout)
         }
-        t.ok(await until(isAdvised))
+        await until(isAdvised, { stepMs: 500 })
+        t.same(findingsOf(zone), [], 'so the exit code stays')
       })
   },
 )

@@ -9,7 +9,7 @@ import { judge } from '../../../src/node/health/verdict.js'
 import { coreOf } from '../../../src/node/internals.js'
 import { type GameServer, type ServerOptions, startServer } from '../../../src/server.js'
 
-export const GEM = 'minecraft:gem'
+const GEM = 'minecraft:gem'
 type Bag = { bag: ItemCounts }
 export const DESCRIPTION = { create: (): Bag => ({ bag: { [GEM]: 64 } }), inventory: ({ bag }: Bag) => bag }
 

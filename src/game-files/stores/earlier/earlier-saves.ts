@@ -30,6 +30,7 @@ export class EarlierSaves {
   private readonly writer: CopyWriter | undefined
   private isAwaitedAtStop = false
   private expiredAtMs = Number.NEGATIVE_INFINITY
+  private expiring: Promise<void> | undefined
   private warnedAtMs = Number.NEGATIVE_INFINITY
 
   constructor(
@@ -45,7 +46,11 @@ export class EarlierSaves {
   /** See `awaitCopiesAtStop`. */
   awaitAtStop(): () => Promise<void> {
     this.isAwaitedAtStop = true
-    return async () => this.writer?.settled
+    return async () => {
+      // The pool is about to end, so no further sweep begins.
+      this.expiredAtMs = Number.POSITIVE_INFINITY
+      await Promise.all([this.writer?.settled, this.expiring])
+    }
   }
 
   /** A session has stored a save. It never rejects. */
@@ -140,7 +145,7 @@ export class EarlierSaves {
   private expireIfDue(nowMs: number, { forMs }: Retention): void {
     if (nowMs - this.expiredAtMs < Math.min(EXPIRE_EVERY_MS, forMs)) return
     this.expiredAtMs = nowMs
-    withTimeLimit(this.environment.scheduler, EXPIRE_LIMIT_MS, (signal) =>
+    this.expiring = withTimeLimit(this.environment.scheduler, EXPIRE_LIMIT_MS, (signal) =>
       this.shelf.expire(nowMs - forMs, signal),
     ).catch((error: unknown) => this.warn('Earlier saves that have expired could not be removed', error))
   }
