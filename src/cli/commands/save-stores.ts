@@ -25,8 +25,8 @@ its saves are of the same moment as the storages, items that were moved in betwe
 const CARRYING = `The game then carries saves over from this store, without the vaults and other storages of the mesh that has used it.
 That mesh must never use the store again.`
 
-const UNSEALED = `No running server could mark this store, so the mesh also accepts its original and its other copies. Repeat this command
-while a server of version 0.8.0 or later uses the store.`
+const UNSEALED = `No running server could mark this store, so the mesh also accepts its original and its other copies, or only the copy that
+an earlier choice has marked. Repeat this command while a server of version 0.8.0 or later uses the store.`
 
 export function addStoreCommands(saves: Command, context: CommandContext): void {
   const subcommand = (name: string, description: string, help: string) =>

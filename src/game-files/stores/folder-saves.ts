@@ -1,4 +1,5 @@
 import { join, resolve } from 'node:path'
+import { withoutPassword } from '../../base/model/database-url/place.js'
 import { FileNotFoundError, InvalidArgumentError, SaveDamagedError } from '../../base/model/errors.js'
 import { contentHash } from '../../base/util/content-hash.js'
 import { parseSaveMark } from '../../items/saves/core/save-mark.js'
@@ -27,7 +28,7 @@ export function folderSaves(path: string, options: SaveStoresOptions = {}): Arch
   if (typeof path !== 'string' || path === '') throw new InvalidArgumentError('folderSaves: a path expected')
   const root = resolve(path)
   const { create, retention } = settingsOf('folderSaves', options)
-  const folder = new SaveFolder(root, new Creation(`the folder ${root}`, create))
+  const folder = new SaveFolder(root, new Creation(`the folder ${withoutPassword(root)}`, create))
   const cuts = folderCutsOf(createRealEnvironment(), root)
   return saveStores({
     slotOf: (id) => folder.slotOf(id),
@@ -105,7 +106,7 @@ class SaveFolder {
     if (id !== undefined) return { id, mark: save.mark, state: save.state }
     if (isMoved(save)) return undefined
     this.environment.warn?.(
-      `The save in ${join(this.root, name)} does not name its id, and is listed only after its next write.`,
+      `The save in ${withoutPassword(join(this.root, name))} does not name its id, and is listed only after its next write.`,
     )
     const state = () => {
       throw new SaveDamagedError(name, 'it does not name its id')

@@ -10,14 +10,17 @@ const LOCK_WAIT_TIMEOUT = 1205
  * A statement that waits for a lock may not notice that its client has gone, so it waits for a second at a time, and is
  * repeated while its call lasts. `KILL QUERY` would be worse: it needs another connection, behind a proxy it can hit
  * another server's thread, and MariaDB reports success for a commit whose wait for a replica it has ended.
+ * `sql_safe_updates` is turned off, because it forbids the join that writes several saves.
  */
 const LIMIT_LOCK_WAITS = `SET @silo_table_wait = @@lock_wait_timeout, @silo_row_wait = @@innodb_lock_wait_timeout,
-  SESSION lock_wait_timeout = 1, SESSION innodb_lock_wait_timeout = 1`
+  @silo_safe_updates = @@sql_safe_updates, SESSION lock_wait_timeout = 1, SESSION innodb_lock_wait_timeout = 1, SESSION sql_safe_updates = 0`
 const RESTORE_LOCK_WAITS =
-  'SET SESSION lock_wait_timeout = @silo_table_wait, SESSION innodb_lock_wait_timeout = @silo_row_wait'
+  'SET SESSION lock_wait_timeout = @silo_table_wait, SESSION innodb_lock_wait_timeout = @silo_row_wait, SESSION sql_safe_updates = @silo_safe_updates'
 /** MariaDB takes the limits for one statement, which saves two round trips. */
-const WITH_LIMITED_WAITS = 'SET STATEMENT lock_wait_timeout = 1, innodb_lock_wait_timeout = 1 FOR'
-const WITHOUT_ROW_WAITS = 'SET STATEMENT lock_wait_timeout = 1, innodb_lock_wait_timeout = 0 FOR'
+const WITH_LIMITED_WAITS =
+  'SET STATEMENT lock_wait_timeout = 1, innodb_lock_wait_timeout = 1, sql_safe_updates = 0 FOR'
+const WITHOUT_ROW_WAITS =
+  'SET STATEMENT lock_wait_timeout = 1, innodb_lock_wait_timeout = 0, sql_safe_updates = 0 FOR'
 /** MySQL has no limit below a second, so a statement that must not wait has this after its `FOR UPDATE`. MariaDB skips it. */
 export const NOWAIT = '/*!80001 NOWAIT */'
 /** Only MariaDB runs this kind of comment. A proxy may announce another version than that of its server. */

@@ -232,7 +232,9 @@ export class KnownStores {
     const previous = this.choiceOf(holds)?.identity ?? identity
     const success = [
       putText(CHOSEN_PREFIX + holds, identity),
-      seal ? putText(SEAL_PREFIX + holds, `${identity} ${seal}`) : remove(SEAL_PREFIX + holds),
+      ...(seal ? [putText(SEAL_PREFIX + holds, `${identity} ${seal}`)] : []),
+      // Without the earlier seal of the same store, a staging mesh would accept the live original.
+      ...(seal || previous === identity ? [] : [remove(SEAL_PREFIX + holds)]),
       ...(previous === identity ? [] : [allowanceOf(previous)]),
     ]
     await this.parts.store.transact({ success }, options)

@@ -60,7 +60,7 @@ export class StoreAdmission {
     private readonly parts: AdmissionParts,
     private readonly known: KnownStores,
   ) {
-    this.witness = new StoreWitness(parts)
+    this.witness = new StoreWitness(parts, (holds) => known.choiceOf(holds))
     this.comparison = new StoreComparison(parts, this.witness)
     this.liveWrites = new LiveWrites(parts, this.witness)
   }
@@ -117,10 +117,14 @@ export class StoreAdmission {
     this.conclude(scope, load, {}, this.judge(load, {}) as Verdict)
   }
 
-  /** An operator's choice. Resolves to whether it is bound to one copy of the store. @throws as `KnownStores.choose` */
+  /** An operator's choice. Resolves to whether this call has bound it to one copy of the store. @throws as `KnownStores.choose` */
   async choose(holds: SaveKind, identity: string, options: StrongOptions): Promise<boolean> {
-    await this.known.choose(holds, identity, options, () => this.liveWrites.seal(identity))
-    return this.known.choiceOf(holds)?.seal !== undefined
+    let seal: string | undefined
+    await this.known.choose(holds, identity, options, async () => {
+      seal = await this.liveWrites.seal(identity)
+      return seal
+    })
+    return seal !== undefined
   }
 
   private judge(load: Load, learnt: Learnt): Verdict | Step {

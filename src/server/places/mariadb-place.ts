@@ -62,6 +62,7 @@ async function tlsOptionsOf({ files, mode = 'off', ofDriver }: MariadbTls, disk:
   const contents: Record<string, string> = {}
   for (const [name, path] of Object.entries(files)) {
     const text = await readTextFile(disk, path, MAX_PEM_BYTES)
+    if (text === undefined && mode === 'preferred') continue
     if (text === undefined)
       throw new ConfigError(
         `saves: the URL names the file ${path} for TLS, which does not exist; correct that path`,
@@ -85,14 +86,25 @@ function verifyName(pool: Pool): void {
 function fallBackToClearText(pool: Pool, logger: Logger): void {
   const settings = settingsOf(pool)
   const connect = pool.getConnection.bind(pool)
-  pool.getConnection = () =>
-    connect().catch((error: { code?: string }) => {
-      if (!NO_TLS.has(error.code)) throw error
-      if (settings.ssl)
+  const ssl = settings.ssl!
+  let connecting = 0
+  let hasWarned = false
+  pool.getConnection = async () => {
+    connecting += 1
+    try {
+      return await connect()
+    } catch (error) {
+      if (!NO_TLS.has((error as { code?: string }).code)) throw error
+      if (!hasWarned)
         logger.warn({}, 'the database of saves offers no usable TLS, so saves travel in clear text')
+      hasWarned = true
       delete settings.ssl
-      return connect()
-    })
+      return await connect()
+    } finally {
+      // A handshake in clear text that found this setting would take its link for safe, and send the password.
+      if (--connecting === 0) settings.ssl = ssl
+    }
+  }
 }
 
 /** The driver's own `idleTimeout` works only together with `maxIdle`, which closes a connection within a second of its use. */

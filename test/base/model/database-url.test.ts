@@ -57,6 +57,7 @@ t.test('the strictest wish of a MySQL URL counts', async (t) => {
     ['charset=utf8mb4', undefined],
     ['useSSL=false&verifyServerCertificate=true', 'off'],
     ['ssl-mode=PREFERRED', 'preferred'],
+    ['ssl_ca=ca.pem&ssl_verify_identity=false', 'verify-ca'],
     ['ssl-mode=REQUIRED', 'required'],
     ['charset=utf8&amp;useSSL=true', 'required'],
     ['ssl={"rejectUnauthorized":false}&ssl-mode=DISABLED', 'unverified'],

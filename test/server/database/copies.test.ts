@@ -1,5 +1,5 @@
 import { execFile } from 'node:child_process'
-import { cpSync } from 'node:fs'
+import { cpSync, readFileSync, renameSync } from 'node:fs'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
 import t, { type Test } from 'tap'
@@ -186,3 +186,26 @@ t.test('saves of another mesh come with a warning, or under defaults after a con
   await followAdvice(strict, join(root, 'strict'))
   await visit(strict)
 })
+
+t.test(
+  'a seal outlasts a choice that can write none, and a server without it locks nobody out',
+  async (t) => {
+    const { root, start } = site(t)
+    const [original, copy, away] = [join(root, 'original'), join(root, 'copy'), join(root, 'away')]
+    await visit(await start('live', { saves: original, clusterId: 'live' }))
+    await copyStores(original, copy)
+    const identity = readFileSync(join(copy, 'players/silo-store'), 'utf8').trim()
+    const choose = () =>
+      silo(['saves', 'use-store', identity, '--for', 'players', '--yes', '-d', join(root, 'stage')])
+    const staging = await start('stage', { saves: copy })
+    await choose()
+    await visit(staging)
+    renameSync(copy, away)
+    t.match((await choose()).stderr, 'No running server could mark')
+    await staging.stop()
+
+    const stray = await start('stage', { saves: original })
+    await t.rejects(visit(stray), { ...FOREIGN, message: /another copy/ })
+    t.ok(await admits(await start('right', { saves: away, peers: [stray.node.address!] })))
+  },
+)

@@ -2,6 +2,7 @@ import { createPool } from 'mysql2/promise'
 import pg from 'pg'
 import t, { type Test } from 'tap'
 import { silentLogger } from '../../../src/base/model/logger.js'
+import { mariadbSaves } from '../../../src/index.js'
 import { createRealEnvironment } from '../../../src/platform/real-environment.js'
 import { openPlace } from '../../../src/server/places/open-place.js'
 import { FaultyRelay } from '../../backends/sql/faulty-relay.js'
@@ -97,6 +98,28 @@ async function check(t: Test, server: string, tripsOfLogin: number) {
     t.equal((await query(url, 'select id from players where length(state) > 200000')).length, 2)
     t.ok(relay.connections <= 4)
   })
+
+  if (server !== SHARED_URL)
+    await t.test('saves and cuts are stored under sql_safe_updates, which the game keeps', async (t) => {
+      const pool = createPool({ uri: await site(t).database(server), connectionLimit: 1 })
+      t.teardown(() => pool.end())
+      await pool.query('set sql_safe_updates = 1')
+      const saves = mariadbSaves(pool, 'players')
+      t.ok(await cut(await withOldSaves([saves.of('ann'), saves.of('bob')])))
+      await saves.of('ann').write({ state: 1, mark: 'newer' }, { replaces: 'new' })
+      t.same((await pool.query('select @@sql_safe_updates as kept'))[0], [{ kept: 1 }])
+    })
+  else
+    await t.test('a locked table of chunks holds up no players', async (t) => {
+      const { pairsOf, url } = await storesOn(t, server)
+      const [mixed, ann, bob] = await pairsOf(['mixed', 'ann', 'bob'])
+      const rival = new pg.Pool({ connectionString: url, idleTimeoutMillis: 0 })
+      await rival.query('begin; lock chunks in share mode')
+      const waiting = cut(mixed!)
+      t.ok(await cut([ann![1]!, bob![1]!]))
+      await rival.end()
+      t.ok(await waiting)
+    })
 
   await t.test('logins, logouts and a stop', async (t) => {
     const { database, start } = site(t)

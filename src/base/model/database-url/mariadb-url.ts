@@ -43,7 +43,9 @@ export function mariadbTlsOf(url: string): MariadbTls {
   const parameters = parametersOf(url).filter(({ value }) => value !== '')
   const files = filesOf(parameters)
   const ofDriver = parameters.map(driverNotationOf).findLast((each) => each !== undefined)
-  const named = strictestOf(parameters.map(modeOf)) ?? (files.ca || files.key ? 'required' : undefined)
+  const waivesCheck = parameters.some(({ key }) => key.startsWith('sslverify'))
+  const implied = files.ca || files.key ? 'required' : waivesCheck ? 'preferred' : undefined
+  const named = strictestOf(parameters.map(modeOf)) ?? implied
   const asksForCheck =
     files.ca || parameters.some(({ key, value }) => CHECKS.get(key) === value.toLowerCase())
   return { mode: named === 'required' && asksForCheck ? 'verify-ca' : named, ofDriver, files }
@@ -71,7 +73,7 @@ function modeOf(parameter: Parameter): TlsMode | undefined {
   if (!SWITCHES.has(key) || value === 'null') return undefined
   const mode = isOn(value) ? SWITCHES.get(key) : (tlsModeOf(value) ?? 'verify-full')
   // To waive a check is not to turn TLS off.
-  return mode === 'off' && key.startsWith('sslverify') ? 'preferred' : mode
+  return mode === 'off' && key.startsWith('sslverify') ? undefined : mode
 }
 
 function filesOf(parameters: readonly Parameter[]): MariadbTls['files'] {

@@ -5,7 +5,7 @@ import type { FoundRecord, StoreRecords } from './store-records.js'
 /** Logins that come together share one read of the identity. It begins after all of them have asked, so none gets an old answer. */
 export function sharedRecords(queue: StatementQueue, lane: string, records: StoreRecords): StoreRecords {
   const identities: Statement<string, FoundRecord> = {
-    lane,
+    laneOf: () => lane,
     rowsOf: () => [],
     one: (initial, signal) => records.read('identity', initial, signal),
     async many(initials, signal) {

@@ -28,6 +28,8 @@ export class Lane {
   /** Each is removed when it is sent or given up. */
   readonly waiting = new Set<Pending>()
   private running = 0
+  /** The lane of the same tables for saves of the other size. The two share their connections. */
+  twin: Lane | undefined
   private sentMs = Number.NEGATIVE_INFINITY
   private readonly tripsMs: number[] = []
 
@@ -43,7 +45,7 @@ export class Lane {
   /** When the next statement should leave, if one can. */
   get dueMs(): number | undefined {
     const [first] = this.waiting
-    if (!first || this.running >= this.connections) return undefined
+    if (!first || this.running + (this.twin?.running ?? 0) >= this.connections) return undefined
     const isSpread = this.running > 0 && first.party === 'all' && this.tripsMs.length > 0
     const gapMs = isSpread ? Math.min(MAX_GAP_MS, Math.min(...this.tripsMs) / this.connections) : 0
     return this.sentMs + Math.max(gapMs, this.minGapMs)

@@ -3,8 +3,8 @@ import type { Spoilt } from './statement.js'
 /** A wait that has timed out, a lock under NOWAIT, a deadlock, and a row that has changed since the statement's snapshot. */
 const LOCKED: ReadonlySet<unknown> = new Set([1205, 3572, 1213, 1020])
 const DUPLICATE_ENTRY = 1062
-/** A trigger's own error and MySQL's failed check, whose states say nothing. */
-const REJECTED: ReadonlySet<unknown> = new Set([1644, 3819])
+/** A join under `sql_safe_updates`, a trigger's own error and MySQL's failed check, whose states say nothing. */
+const REJECTED: ReadonlySet<unknown> = new Set([1175, 1644, 3819])
 /** A missing feature, bad data, a constraint, and a statement that is denied or not understood. */
 const REJECTED_STATES = /^(0A|22|23|42)/
 

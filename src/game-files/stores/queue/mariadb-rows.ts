@@ -25,7 +25,7 @@ export class MariadbRows {
       statementOf: (rows: readonly Swap[], hint: string) => Written,
     ): Statement<Swap, boolean> => ({
       ...OF_SWAPS,
-      lane: name,
+      laneOf: () => name,
       one: (swap, signal) => table.swap(swap, signal),
       many: (swaps, signal) =>
         table
@@ -33,7 +33,7 @@ export class MariadbRows {
           .catch(spoiltBy),
     })
     this.reads = {
-      lane: name,
+      laneOf: () => name,
       rowsOf: (id) => [id],
       one: (id, signal) => table.readRaw(id, signal, true),
       many: (ids, signal) => this.readMany(ids, signal).catch(spoiltBy),

@@ -24,10 +24,14 @@ export class PostgresRows {
     private readonly table: PostgresSaveTable,
     private readonly records: PostgresRecords,
   ) {
-    const lane = table.name
-    const ofSwaps = { ...OF_SWAPS, lane, one: (swap: Swap, signal: AbortSignal) => table.swap(swap, signal) }
+    const laneOf = () => table.name
+    const ofSwaps = {
+      ...OF_SWAPS,
+      laneOf,
+      one: (swap: Swap, signal: AbortSignal) => table.swap(swap, signal),
+    }
     this.reads = {
-      lane,
+      laneOf,
       rowsOf: (id) => [id],
       one: (id, signal) => table.select(id, { signal, needsPrimary: true }),
       many: this.ifOrdinary((ids, signal) => this.readMany(ids, signal)),

@@ -21,7 +21,7 @@ const UNSHARED_MS = 60_000
 const MAX_SUSPECTS = 1_024
 
 export class StatementQueue {
-  /** At most two for each table. */
+  /** One for each table, and for each set of tables that a cut has spanned. */
   private readonly named = new Map<string, Lane>()
   private readonly awaitingLock = new Lane(1)
   private readonly retrying = new Lane(1, RETRY_GAP_MS)
@@ -71,12 +71,20 @@ export class StatementQueue {
     return rows.some((row) => this.suspects.get(row) === statement) ? Symbol() : 'all'
   }
 
-  private homeOf({ bytes, statement }: Pending): Lane {
-    const name = bytes > LARGE_BYTES ? `large ${statement.lane}` : statement.lane
-    const lane = this.named.get(name) ?? new Lane(Math.max(1, this.connections - 1))
-    this.named.set(name, lane)
-    this.lanes.add(lane)
-    return lane
+  private homeOf({ bytes, call, statement }: Pending): Lane {
+    const name = statement.laneOf(call)
+    const ofSmall = this.named.get(name) ?? this.addLanes(name)
+    return bytes > LARGE_BYTES ? ofSmall.twin! : ofSmall
+  }
+
+  private addLanes(name: string): Lane {
+    const connections = Math.max(1, this.connections - 1)
+    const [ofSmall, ofLarge] = [new Lane(connections), new Lane(connections)]
+    ofSmall.twin = ofLarge
+    ofLarge.twin = ofSmall
+    this.named.set(name, ofSmall)
+    this.lanes.add(ofSmall).add(ofLarge)
+    return ofSmall
   }
 
   private dispatchSoon(): void {

@@ -11,6 +11,7 @@ import {
   isSenior,
   NO_SENIORITY,
   type Testimony,
+  type Unheard,
 } from '../core/store-seniority.js'
 import type { ProbedStore, SaveKind, StoreLabel } from '../core/store-uses.js'
 import {
@@ -26,6 +27,8 @@ const LONGEST_RETRY_MS = 60_000
 const SECOND_LOOK_MS = 500
 /** How long after its start a server's loads wait for its first link. */
 const FIRST_LINK_MS = 2_000
+/** How long after a new store or link loads wait for its comparison. That is enough to go past one senior whose store hangs. */
+const AWAITED_MS = STORE_LIMIT_MS + 2_000
 
 export interface ComparisonParts extends WitnessParts {
   readonly isStopping: () => boolean
@@ -52,6 +55,7 @@ export class StoreComparison {
   private isRunning = false
   /** Loads wait for a first comparison, but not for the repetition of one that has failed. */
   private isAwaited = false
+  private awaitedUntilMs = 0
   private retry: { readonly atMs: number; readonly afterMs: number } | undefined
   private timer: Timer | undefined
   private hasWarnedOfOlder = false
@@ -76,10 +80,14 @@ export class StoreComparison {
   guard(holds: SaveKind, store: ProbedStore, identity?: string): void {
     const { sinceMs } = this.witness
     this.witness.guard(holds, store, identity)
-    this.hasNewStore ||=
+    const isNew =
       this.witness.sinceMs !== sinceMs ||
       !this.identities.has(holds) ||
       this.identities.get(holds) !== identity
+    if (isNew) {
+      this.hasNewStore = true
+      this.awaitedUntilMs = this.nowMs() + AWAITED_MS
+    }
     this.identities.set(holds, identity)
     this.look()
   }
@@ -95,11 +103,8 @@ export class StoreComparison {
     const { awaitsPeers, environment } = this.parts
     const isSettled = () => {
       this.look()
-      return (
-        !this.isAwaited &&
-        !this.hasNewStore &&
-        !(awaitsPeers() && this.nowMs() - this.startedMs < FIRST_LINK_MS)
-      )
+      const isDue = (this.isAwaited || this.hasNewStore) && this.nowMs() < this.awaitedUntilMs
+      return !isDue && !(awaitsPeers() && this.nowMs() - this.startedMs < FIRST_LINK_MS)
     }
     await holdsWithin(environment, () => signal?.aborted || isSettled(), timeoutMs)
   }
@@ -119,6 +124,7 @@ export class StoreComparison {
       if (!peers.has(server) || newlyLinked.has(server)) greeted.delete(server)
     newlyLinked.clear()
     const newcomers = [...peers].filter((server) => !greeted.has(server))
+    if (newcomers.length > 0) this.awaitedUntilMs = this.nowMs() + AWAITED_MS
     const isRetry = this.retry !== undefined && this.nowMs() >= this.retry.atMs
     this.isAwaited = newcomers.length > 0 || (this.hasNewStore && peers.size > 0)
     const isWhole = this.hasNewStore || isRetry || this.disagreement !== undefined
@@ -155,7 +161,7 @@ export class StoreComparison {
       label = await this.limited((signal) => store.label(signal))
       this.identities.set(holds, label.identity)
       comparison = label.identity
-        ? await this.probe(store, label.identity, this.silentFor(holds))
+        ? await this.probe(store, label.identity, this.unheardFor(holds))
         : { kind: 'agrees' }
     } catch (error) {
       comparison = { kind: 'unchecked', reason: `it fails with ${String(error)}` }
@@ -164,23 +170,22 @@ export class StoreComparison {
   }
 
   /** A server that has disagreed counts until it has left the mesh, since it may be playing on behind a split. */
-  private silentFor(holds: SaveKind): string[] {
+  private unheardFor(holds: SaveKind): Unheard {
     const opponent = this.disagreements.get(holds)?.server
-    const counted = opponent === undefined || this.parts.hasDeparted(opponent) ? [] : [opponent]
-    return [...counted, ...this.greeted.keys()].filter((server) => !this.greeted.get(server))
+    const isAway = opponent !== undefined && !this.parts.hasDeparted(opponent) && !this.greeted.get(opponent)
+    return {
+      silent: [...this.greeted.keys()].filter((server) => !this.greeted.get(server)),
+      opponent: isAway ? opponent : undefined,
+    }
   }
 
-  private async probe(
-    { tokens }: ProbedStore,
-    identity: string,
-    silent: readonly string[],
-  ): Promise<Comparison> {
+  private async probe({ tokens }: ProbedStore, identity: string, unheard: Unheard): Promise<Comparison> {
     const { environment, logger } = this.parts
     const own = this.witness.seniority
     const seniors = [...this.greeted.values()].flatMap((each) =>
       each && each.sight !== 'absent' && isSenior(each, own) ? [each] : [],
     )
-    if (seniors.length === 0) return compare(own, [], silent)
+    if (seniors.length === 0) return compare(own, [], unheard)
     const token = newProbe(environment.clock.wallMs(), environment.random)
     if (!(await this.limited((signal) => tokens.write(token, signal))))
       return {
@@ -188,12 +193,11 @@ export class StoreComparison {
         reason: 'it takes no probe; grant INSERT and DELETE on its table that ends in _silo_store',
       }
     try {
-      const testimonies: Testimony[] = []
-      for (const senior of seniors.sort(bySeniority)) {
-        testimonies.push(await this.testimonyOf(senior, identity, token))
-        if (isDecisive(testimonies.at(-1)!, own)) break
-      }
-      const comparison = compare(own, testimonies, silent)
+      const [first, ...others] = seniors.sort(bySeniority)
+      const ask = (senior: Testimony) => this.testimonyOf(senior, identity, token)
+      const testimonies = [await ask(first!)]
+      if (!isDecisive(testimonies[0]!, own)) testimonies.push(...(await Promise.all(others.map(ask))))
+      const comparison = compare(own, testimonies, unheard)
       const isLost =
         comparison.kind === 'differs' && !(await this.limited((signal) => tokens.has(token, signal)))
       return isLost ? { kind: 'unchecked', reason: 'it has lost the probe, as in a failover' } : comparison

@@ -6,6 +6,7 @@ import type { Environment } from '../../../base/ports/environment.js'
 import { remember } from '../../../base/util/remember.js'
 import { withTimeLimit } from '../../../base/util/time-limit.js'
 import { PeerRequests } from '../../../mesh/link/peer-requests.js'
+import type { StoreChoice } from '../core/store-admission.js'
 import type { Seniority, Sight, Testimony } from '../core/store-seniority.js'
 import type { ProbedStore, SaveKind } from '../core/store-uses.js'
 import {
@@ -50,7 +51,10 @@ export class StoreWitness {
   private asked = 0
   private answering = 0
 
-  constructor(private readonly parts: WitnessParts) {
+  constructor(
+    private readonly parts: WitnessParts,
+    private readonly choiceOf: (holds: SaveKind) => StoreChoice | undefined,
+  ) {
     this.sinceMs = Math.floor(parts.environment.clock.wallMs())
     this.requests = new PeerRequests(parts.environment.scheduler)
   }
@@ -130,10 +134,17 @@ export class StoreWitness {
     const { identity, step, token } = request
     const tokens = (await this.storeOf(identity, signal))?.tokens
     if (!tokens) return 'absent'
+    // The mesh refuses a store that lacks its seal, so such a store must not speak against the right one.
+    const seal = step === 'remove' || isSeal(token) ? undefined : this.sealOf(identity)
+    if (seal !== undefined && !(await tokens.has(seal, signal))) return 'absent'
     if (step === 'write') return (await tokens.write(token, signal)) ? 'seen' : 'unknown'
     if (step === 'find') return (await tokens.has(token, signal)) ? 'seen' : 'unseen'
     if (!isSeal(token)) await tokens.remove(token, signal)
     return 'unknown'
+  }
+
+  private sealOf(identity: string): string | undefined {
+    return [...this.ofMesh.keys()].map(this.choiceOf).find((choice) => choice?.identity === identity)?.seal
   }
 
   /** The identity is read anew, because a pool may lead to another database by now. */

@@ -38,17 +38,24 @@ export function isDecisive(testimony: Testimony, own: Seniority): boolean {
   return isSenior(testimony, own) && (testimony.sight === 'seen' || testimony.sight === 'unseen')
 }
 
-/** `silent` are the servers whose seniority is unknown. They are not taken to agree. */
+/** The servers that have given no testimony. They are not taken to agree. */
+export interface Unheard {
+  /** Those whose seniority is unknown. */
+  readonly silent: readonly string[]
+  /** The server that has disagreed before, if it is away. The word of another senior replaces its own. */
+  readonly opponent?: string | undefined
+}
+
 export function compare(
   own: Seniority,
   testimonies: readonly Testimony[],
-  silent: readonly string[],
+  { opponent, silent }: Unheard,
 ): Comparison {
   const decisive = testimonies.toSorted(bySeniority).find((each) => isDecisive(each, own))
-  if (decisive)
-    return decisive.sight === 'seen' ? { kind: 'agrees' } : { kind: 'differs', server: decisive.server }
-  const unsure =
-    testimonies.find((each) => isSenior(each, own) && each.sight === 'unknown')?.server ?? silent[0]
+  if (decisive?.sight === 'unseen') return { kind: 'differs', server: decisive.server }
+  // While its own senior cannot tell, the decisive server may be on the same copy as this one.
+  const unable = testimonies.find((each) => isSenior(each, decisive ?? own) && each.sight === 'unknown')
+  const unsure = unable?.server ?? silent[0] ?? (decisive ? undefined : opponent)
   return unsure === undefined
     ? { kind: 'agrees' }
     : { kind: 'unchecked', reason: `${unsure} or its store has not answered` }
