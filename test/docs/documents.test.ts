@@ -191,10 +191,11 @@ t.test('every package that a user installs is explained', async (t) => {
   t.same(shown.sort(), Object.keys({ ...dependencies, ...optionalDependencies }).sort())
 })
 
-t.test('the index of the manual lists every page', async (t) => {
-  const index = read('docs/README.md')
-  for (const document of DOCUMENTS.filter((name) => /^docs\/\w+\//.test(name)))
-    t.ok(index.includes(`](${document.slice('docs/'.length)})`), document)
+t.test('the index of the manual, or that of the internals, lists every page', async (t) => {
+  for (const document of DOCUMENTS.filter((name) => /^docs\/\w+\/(?!README)/.test(name))) {
+    const folder = document.startsWith('docs/internals/') ? 'docs/internals/' : 'docs/'
+    t.ok(read(`${folder}README.md`).includes(`](${document.slice(folder.length)})`), document)
+  }
 })
 
 t.test('what a plugin author must read stays short', async (t) => {

@@ -27,8 +27,8 @@ import { Partition } from '../../src/state/partition/partition.js'
 import { ROOT } from '../project.js'
 
 const read = (path: string) => readFileSync(join(ROOT, path), 'utf8')
-const PROTOCOL = read('docs/reference/protocol.md')
-const VECTORS = JSON.parse(read('docs/reference/protocol-vectors.json'))
+const PROTOCOL = read('docs/internals/protocol.md')
+const VECTORS = JSON.parse(read('docs/internals/protocol-vectors.json'))
 
 const hex = (bytes: Uint8Array) => Buffer.from(bytes).toString('hex')
 const unhex = (text: string) => Uint8Array.from(Buffer.from(text, 'hex'))

@@ -18,7 +18,7 @@ export type ProbeEventName = keyof ProbeEvents
 export interface ProbeEvents {
   /**
    * Own writes with the numbers from `from` + 1 to `to` are durable: from now on they may leave this server. `delta` is
-   * the message that carries them (docs/reference/protocol.md).
+   * the message that carries them (docs/internals/protocol.md).
    */
   writesCommitted: {
     readonly partition: string
@@ -108,7 +108,7 @@ export interface ProbeEvents {
     readonly cellBytes: readonly [from: number, to: number]
   }
 
-  /** A message of a link, by its type in docs/reference/protocol.md. */
+  /** A message of a link, by its type in docs/internals/protocol.md. */
   messageReceived: { readonly peer: string; readonly type: number; readonly bytes: number }
 
   /** A message that other servers have routed here. */

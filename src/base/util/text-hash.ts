@@ -1,6 +1,6 @@
 /**
  * FNV-1a over UTF-16 code units, mixed as in MurmurHash3: for tables, filters and checksums, not against attackers.
- * Part of the protocol, since checksums are made with it: see docs/reference/protocol.md.
+ * Part of the protocol, since checksums are made with it: see docs/internals/protocol.md.
  */
 export function hashString(seed: number, text: string): number {
   let hash = seed | 0

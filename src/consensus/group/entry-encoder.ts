@@ -8,7 +8,7 @@ import type { RaftGroup } from './raft-records.js'
 
 /**
  * Commands are written by `CborWriter`, because that takes 6 us of CPU for 64 of them where `encodeMessage` takes 44
- * (docs/reference/protocol.md). All other messages and records go through `encodeMessage`.
+ * (docs/internals/protocol.md). All other messages and records go through `encodeMessage`.
  */
 const writer = new CborWriter()
 /** Kind of a command in the tuples of entries. */

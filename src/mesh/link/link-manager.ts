@@ -6,7 +6,7 @@
  * the protocol version and proves knowledge of the mesh secret with an HMAC bound to that hash, so a proof cannot be
  * replayed on another connection (hello-exchange.ts, proof.ts).
  *
- * docs/reference/protocol.md specifies the bytes, and docs/operations/security.md the threat model.
+ * docs/internals/protocol.md specifies the bytes, and docs/operations/security.md the threat model.
  */
 
 import { CertificateError, ConfigError, type RefusalReason } from '../../base/model/errors.js'

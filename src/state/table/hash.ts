@@ -5,7 +5,7 @@ import { itemKeyOf, pageOf } from './grant-pages.js'
 
 /**
  * Hashes for the checksum that servers compare per replica. They detect defects and bit rot, not attackers, so
- * 32-bit multiplicative mixing (MurmurHash3's finalizer) does. They are part of the protocol: see docs/reference/protocol.md.
+ * 32-bit multiplicative mixing (MurmurHash3's finalizer) does. They are part of the protocol: see docs/internals/protocol.md.
  */
 export function hashNumber(seed: number, value: number): number {
   // The common case, a small integer, without a division; the result is the same.

@@ -32,7 +32,7 @@ function tell(partition: Partition, number: number, { isOwn, last, replica, time
   })
 }
 
-/** As docs/reference/protocol.md says it. */
+/** As docs/internals/protocol.md says it. */
 function timeOf(all: readonly Told[], replica: number, number: number): number {
   const latest = new Map(all.map((one) => [`${one.replica} ${one.isOwn}`, one]))
   const of = (wanted: number) => [...latest.values()].filter((one) => one.replica === wanted)
