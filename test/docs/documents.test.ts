@@ -9,6 +9,7 @@ import { SYNC_OPTIONS } from '../../src/node/provider/sync-config.js'
 import { MUTANTS } from '../../src/simulation/mutants/all.js'
 import { ROOT } from '../project.js'
 import { commandSections, exitCodeTable } from './command-line.js'
+import { FOLDER_PAGES } from './pages.js'
 import { holdTables, table } from './tables.js'
 
 const read = (path: string) => readFileSync(join(ROOT, path), 'utf8')
@@ -18,6 +19,7 @@ const DOCUMENTS = [
   'CHANGELOG.md',
   'CONTRIBUTING.md',
   'SECURITY.md',
+  ...FOLDER_PAGES,
   ...readdirSync(join(ROOT, 'docs'), { recursive: true, encoding: 'utf8' })
     .filter((name) => name.endsWith('.md'))
     .map((name) => `docs/${name.replaceAll('\\', '/')}`),

@@ -6,6 +6,7 @@ import { pathToFileURL } from 'node:url'
 import { format } from 'node:util'
 import t from 'tap'
 import { ROOT } from '../project.js'
+import { FOLDER_PAGES } from './pages.js'
 
 const EXAMPLES = join(ROOT, 'docs/examples')
 const TIMEOUT_MS = 600_000
@@ -291,7 +292,7 @@ t.test('the code in the README and the manual is an excerpt of an example that r
     return readdirSync(path).map((name) => readFileSync(join(path, name), 'utf8'))
   })
   const sources = [...examples, ...plugin].map(unindented)
-  for (const document of ['README.md', ...pages]) {
+  for (const document of ['README.md', ...FOLDER_PAGES, ...pages]) {
     const text = readFileSync(join(ROOT, document), 'utf8')
     const blocks = [...text.matchAll(/^```[jt]s\n(.*?)^```$/gms)].map(([, code]) => code!)
     if (document === 'README.md') t.ok(examples.includes(blocks[0]!), 'the README shows a whole program')

@@ -1,7 +1,7 @@
 /**
  * A flying-squid plugin for Minecraft 1.20.2. Every ender chest opens one storage that all servers share, machines feed
  * it through container transfers, and inventories are saved so that no crash or change of server doubles an item.
- * docs/guide/minecraft.md walks through it.
+ * integrations/minecraft/README.md walks through it.
  */
 import type { GameServer } from 'silo-mesh/server'
 import type { Belongings } from './belongings.js'

@@ -1,7 +1,7 @@
 /**
  * A store that servers share, instead of links or together with them. A backend is a peer that stores: a server on any backend is
  * the same node, with the same journal, rights, settlement and storages. Only what carries cells, strong keys and messages
- * differs. docs/guide/writing-a-backend.md says how to write one, and `backendConformance` in `silo-mesh/testing` checks it.
+ * differs. src/backends/README.md says how to write one, and `backendConformance` in `silo-mesh/testing` checks it.
  *
  * Everything here is plain bytes and plain values. A backend looks into none of the bytes.
  */

@@ -13,7 +13,7 @@ export function isWithin(piece: Span, other: Span): boolean {
  * The stored pieces that a new piece replaces: those that end within its span, except the earliest one that overlaps
  * its start. That piece and the new one together cover the rest. Replacing only fully contained pieces is not
  * enough, because piece boundaries shift each time a writer offers its state again, and the store would keep every
- * copy (docs/guide/writing-a-backend.md).
+ * copy (src/backends/README.md).
  * @param stored in any order; none lies within another, and the new piece lies within no larger one
  */
 export function replacedBy<Piece extends Span>(piece: Span, stored: readonly Piece[]): Piece[] {

@@ -7,7 +7,7 @@ import java.util.Map;
 import java.util.Set;
 import net.minestom.server.Auth;
 
-/** What an owner can set in the server's variables. docs/guide/minestom.md lists them. */
+/** What an owner can set in the server's variables. integrations/minestom/README.md lists them. */
 record Settings(InetSocketAddress address, Auth auth, boolean allowsDrops) {
     static Settings of(Map<String, String> variables) {
         InetAddress host = hostOf(variables.getOrDefault("ADDRESS", "127.0.0.1"));
