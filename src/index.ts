@@ -1,7 +1,7 @@
 /**
  * Shared item storage for a network of game servers. Each server embeds a node, and the nodes replicate every storage
- * among themselves. Start with `MeshNode.start()`, `Saves.open()` and `SessionStorage`, which moves items between an
- * inventory and a storage so that no crash doubles or loses one.
+ * among themselves. A game begins with `startServer()` of `silo-mesh/server`, which turns on every protection.
+ * This module has the parts of such a server, for a game that assembles its own (docs/guide/embedding.md):
  *
  * ```ts
  * import { folderSaves, MeshNode, PLAYER_OPTIONS, plainInventory } from 'silo-mesh'

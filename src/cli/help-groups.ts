@@ -1,13 +1,15 @@
 import type { Command } from 'commander'
 
 const GROUPS = {
-  'Every day:': ['status', 'doctor', 'dashboard', 'storage', 'ledger', 'rollback', 'backup', 'watch'],
-  'Servers:': ['init', 'invite', 'join', 'up', 'stop', 'hand-over', 'leave', 'members', 'config', 'key'],
+  'Where to begin:': ['demo', 'init', 'up', 'invite', 'join'],
+  'Every day:': ['status', 'doctor', 'dashboard', 'storage', 'backup', 'watch'],
+  'The support desk:': ['saves', 'ledger', 'rollback'],
+  'Servers:': ['stop', 'hand-over', 'leave', 'members', 'config', 'key'],
   'Worlds and machines:': ['world', 'anchor', 'transfer'],
-  'Repairs:': ['saves', 'audit', 'conflict', 'compensation', 'duplicate', 'reclaim', 'release', 'raft'],
+  'Repairs:': ['audit', 'conflict', 'compensation', 'duplicate', 'reclaim', 'release', 'raft'],
 }
 
-/** Lists the commands in groups, with the daily ones first. Those that no group names come last. */
+/** Lists the commands in groups, with those for a new user first. Those that no group names come last. */
 export function groupCommands(program: Command): void {
   const order = Object.values(GROUPS).flat()
   const rankOf = (command: Command) =>

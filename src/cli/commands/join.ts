@@ -64,7 +64,11 @@ export function addJoin(
     .command('join')
     .description('Run a server; with a token, join a mesh first')
     .argument('[token]', `from \`silo-mesh invite\`; - reads it from stdin; or set ${TOKEN_VARIABLE}`)
-  addOptionFlags(command, { without: ['clusterId'], when: 'with a token: ' })
+  addOptionFlags(command, {
+    without: ['clusterId'],
+    when: 'with a token: ',
+    otherwise: { listen: 'a free port on loopback, and none with a backend or --swarm' },
+  })
   addSwarmFlags(command, 'with a token: find the servers over the DHT of the token, and need no address')
   addRunOptions(command)
   addJson(addDataDir(command, 'default: ./data/<server>, or the only one in ./data')).addHelpText(

@@ -34,7 +34,10 @@ export function addLeave(program: Command, context: CommandContext): void {
     .option('-y, --yes', 'in a terminal, do not ask about saves that need this server')
     .addHelpText('after', `\n${LEAVING}`)
     .action((options: LeaveOptions) => leave(context, options))
-  const saves = program.command('saves').description('List the saves that only this server can reconcile')
+  const saves = program
+    .command('saves')
+    .summary("Show, restore or move a player's items")
+    .description('Without a subcommand, list the saves that only this server can reconcile')
   addPlayerCommands(saves, context)
   addSaveDecisions(saves, context)
   addStoreCommands(saves, context)

@@ -300,7 +300,7 @@ export const NODE_OPTIONS = {
     fields: LISTEN_OPTIONS,
     inFile: true,
     flag: '-l, --listen <host:port>',
-    meaning: 'where it listens; without it, this server only dials',
+    meaning: 'where it accepts links; a server that listens nowhere only dials',
   },
   advertise: {
     schema: address,
