@@ -23,6 +23,7 @@ export type TypeChecked = [
   typeof import('../../docs/examples/carry-over.js'),
   typeof import('../../docs/examples/checkpoints.js'),
   typeof import('../../docs/examples/chest.js'),
+  typeof import('../../docs/examples/conflicts.js'),
   typeof import('../../docs/examples/crash.js'),
   typeof import('../../docs/examples/deals.js'),
   typeof import('../../docs/examples/disposable-server.js'),
@@ -39,6 +40,7 @@ export type TypeChecked = [
   typeof import('../../docs/examples/operable.js'),
   typeof import('../../docs/examples/own-container.js'),
   typeof import('../../docs/examples/persistence.js'),
+  typeof import('../../docs/examples/provider-redis.js'),
   typeof import('../../docs/examples/provider.js'),
   typeof import('../../docs/examples/quickstart.js'),
   typeof import('../../docs/examples/recipes.js'),
@@ -79,6 +81,7 @@ const EXPECTED: Readonly<Record<string, readonly RegExp[]>> = {
     /^found 1$/m,
     /^drained 2 kinds; left 0$/m,
   ],
+  'conflicts.ts': [/^mine: compensated$/m, /^arena: confirmed$/m, /^left: 2n$/m],
   'crash.ts': [
     /^before the crash: \{ 'minecraft:diamond': 10 \} and in the vault 54n$/m,
     /^while lobby is away: \{ 'minecraft:diamond': 40 \} and in the vault 54n$/m,
@@ -126,6 +129,8 @@ const EXPECTED: Readonly<Record<string, readonly RegExp[]>> = {
     /^mine-1 has \{ vault: 'The vault' \} from the cluster$/m,
     /^lobby-1 has \{ vault: 'The vault', ores: 'Ores' \} from the cluster$/m,
   ],
+  // test/node/config/backend-settings.test.ts runs it on a Redis.
+  'provider-redis.ts': [],
   'provider.ts': [/^sold: sword$/m, /^sold: shield$/m, /^sales: 3n$/m, /^diamonds: 100n$/m],
   'quickstart.ts': [
     /^inserted: 24n \{ 'minecraft:diamond': 40 \}$/m,
@@ -250,12 +255,14 @@ async function runHere(file: string): Promise<string> {
 
 /** The first one that users see, others that write to ./data, and one that is a test of its own. */
 const ALONE = ['quickstart.ts', 'deals.ts', 'existing-game.ts', 'testing.ts']
+/** These need a database. */
+const RUN_ELSEWHERE = ['carry-over.ts', 'game.ts', 'provider-redis.ts']
 
 t.test('the examples do what they say', async (t) => {
   const names = readdirSync(EXAMPLES).sort()
   t.same(names, Object.keys(EXPECTED).sort(), 'every example has its expectations')
   const directory = t.testdir(Object.fromEntries(ALONE.map((name) => [name, {}])))
-  for (const name of names.filter((each) => !['carry-over.ts', 'game.ts'].includes(each))) {
+  for (const name of names.filter((each) => !RUN_ELSEWHERE.includes(each))) {
     const file = join(ROOT, 'dist/docs/examples', name.replace(/ts$/, 'js'))
     const output = await (ALONE.includes(name) ? runAlone(file, join(directory, name)) : runHere(file))
     t.pass(`${name} ends well`)

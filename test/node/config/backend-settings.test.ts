@@ -1,6 +1,7 @@
+import { execFile } from 'node:child_process'
 import { writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
-import { inspect } from 'node:util'
+import { inspect, promisify } from 'node:util'
 import t from 'tap'
 import {
   BackendLoginError,
@@ -13,6 +14,7 @@ import {
 } from '../../../src/index.js'
 import { PASSWORD_VARIABLE } from '../../../src/node/config/backend-settings.js'
 import { PrivateRedis, withoutRedisServer } from '../../backends/redis/private-redis.js'
+import { ROOT } from '../../project.js'
 import { until } from '../../until.js'
 
 const PASSWORD = 'pass word/with@signs'
@@ -107,4 +109,12 @@ t.test('a provider takes the settings that go with its backendType', async (t) =
   t.throws(make('MEMORY', { type: 'redis' }), ConfigError)
   t.throws(make('REDIS', { type: 'none' }), ConfigError)
   t.throws(make('redis'), UnknownBackendError)
+})
+
+t.test("the manual's SyncProvider runs on a Redis", { skip: withoutRedisServer }, async (t) => {
+  const redis = await PrivateRedis.start(t)
+  const example = join(ROOT, 'dist/docs/examples/provider-redis.js')
+  const env = { ...process.env, REDIS_URL: redis.url, [PASSWORD_VARIABLE]: undefined }
+  const { stdout } = await promisify(execFile)(process.execPath, [example], { env })
+  t.equal(stdout, 'mine reads: welcome\n')
 })
