@@ -44,7 +44,12 @@ export interface ReconcileOptions {
 /**
  * `node.checkpoints`: the low-level steps for keeping saves and storages consistent on one server. After a crash the
  * game loads its last save while the storages are ahead of it, and the mark in the save tells by how much. Prefer
- * `node.saves`, which performs these steps and also follows a save from server to server. See docs/guide/checkpoints.md.
+ * `node.saves`, which performs these steps and also follows a save from server to server. See docs/guide/embedding.md.
+ *
+ * Each operation with a scope writes a note of about 150 bytes into the journal, in the same append as the
+ * operation, so a crash keeps both or neither. An undo is recorded in the same way. The notes are not
+ * replicated, since only the server that made the operations undoes them. The ledger could not replace them,
+ * because it is written after the journal and may lack the last operations before a crash.
  */
 export class Checkpoints {
   readonly #parts: CheckpointParts

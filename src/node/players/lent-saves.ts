@@ -71,6 +71,6 @@ export function requireLent<Name extends 'open' | 'store'>(saves: LentSaves, nam
   const lent = saves[name]
   if (lent) return lent
   throw new ConfigError(
-    `this needs saves.${name}, which the game has not lent here; ask a server whose game passes it to serveAdmin (docs/operations/support.md)`,
+    `this needs saves.${name}, which the game has not lent here; ask a server whose game passes it to serveAdmin (docs/guide/embedding.md)`,
   )
 }
