@@ -44,6 +44,10 @@ export interface PoolDriver<Connection> {
  * Runs statements on a game's pool, and rids that pool of connections that have become silent or read-only. With its
  * default settings, a pool would keep both for ever. Closing a connection that was merely slow costs only a new one,
  * because a write that still lands is fenced by its comparison.
+ *
+ * A connection is pinged first if it has been idle, or if any call has been abandoned since its last use. If
+ * it is silent or read-only, it is closed along with all older ones. Attempts to connect that hang are ended,
+ * and a call that has met a read-only server is repeated once on a new connection.
  */
 export class Borrower<Connection> {
   /** The calls of all sessions on this pool go through it. */

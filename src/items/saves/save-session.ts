@@ -112,6 +112,7 @@ export class SaveSession implements AsyncDisposable {
   /**
    * Takes a snapshot at once, such as just before a death, which the store keeps as an earlier save that routine ones do not push
    * out. It goes to the store with the next save, which follows promptly. A reason of more than 100 characters is cut.
+   * `earlier()` lists the copy with `reason: 'play'`, and with the game's text as `keptFor`.
    * @returns false, with a warning in the log, if no copy can be taken now: the session is ending, a `run` is in flight, a method of
    * the inventory is the caller, four copies are waiting for a save, or the node cannot write to its journal
    * @throws InvalidArgumentError if the store has no `keepEarlier`, the reason is empty or the state cannot be saved; what `snapshot` throws

@@ -1,6 +1,11 @@
 /**
  * Decides which copies of a save go when it has too many. Routine copies and those with a reason are thinned apart, and the latter
  * have at most half of the places, so that neither kind can push out the other.
+ *
+ * Expired copies go first, then those in the middle of a run of equal copies, and then the one whose removal
+ * leaves the smallest gap for its age. Copies are equal if their states, debts and carried marks are the same
+ * JSON. The newest copy of each kind always stays, and with two places the oldest stays until it expires. The
+ * test of this file checks the gaps that the manual promises.
  */
 import type { Retention } from './retention.js'
 

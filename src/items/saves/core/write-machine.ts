@@ -8,6 +8,13 @@
  *
  * Such a store may also show a write that a failover will lose, because its wait for a standby was cut short. A read therefore
  * proves nothing until a further write has been acknowledged, which the standby can only have received after the first.
+ *
+ * That write stores the save that was just read, with `replaces` equal to its own mark. It does so even for
+ * the save of the player's next session, unless that runs through the game API, where all saves of a session
+ * share one mark. A ConflictError under an unchanged mark is taken for a store that refuses writes which
+ * change nothing, and the read is believed. After any other error, a last save is written once more under a
+ * slightly different mark, and any other is repeated for `callbackTimeoutMs`. If that fails too, an open
+ * session lets its next save confirm this one, and a logout keeps retrying.
  */
 
 import { assertInvariant } from '../../../base/model/errors.js'
