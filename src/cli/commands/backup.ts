@@ -32,11 +32,24 @@ be running, with serveAdmin. If that is stopped, copy its directory instead.
 
 With --saves, it also holds the game's saves from the same moment. All servers hold their moves until both copies are
 fixed. Repeat --saves for each database or folder that holds saves. A database is dumped whole by its own programs,
-which take the password from ~/.pgpass or PGPASSWORD, and from ~/.my.cnf or MYSQL_PWD. A command of your own writes into
-the directory $SILO_MESH_SAVES. The hold ends when it exits, or when it prints the line "snapshot fixed". The exit code
-is 1 if the backup was made, but is not consistent.
+which take the password from ~/.pgpass or PGPASSWORD, and from ~/.my.cnf or MYSQL_PWD. The exit code is 1 if the
+backup was made, but is not consistent.
 
-  silo-mesh backup create /backups/monday --saves postgres://game@db.internal/game`
+  silo-mesh backup create /backups/monday --saves postgres://game@db.internal/game
+
+A --saves-command runs in Bash, without ~/.bashrc, and writes into the directory $SILO_MESH_SAVES. If it prints the line
+"snapshot fixed", the hold ends, and the backup waits for all programs that have the shell's output open. Otherwise the
+hold ends when the shell exits, and the files must be complete by then. If programs are left running, a file that changes
+within five seconds makes the backup inconsistent. Verifying finds later changes, unless the directory was empty.
+
+- The backup fails if the shell exits with an error, or if a program of a pipe fails other than by SIGPIPE, even in the
+  background. Write "{ program || true; } | next" to allow that.
+- If a program fails outside a pipe, or early in a group, loop or function inside one, the command runs on, and a line
+  "not checked" names the program. With "set -e" the backup fails instead, and "program || true" allows the failure.
+- Nothing notices a failing condition, such as the "a" of "a && b; c" or the last program of a pipe after "if". A program
+  in the background needs "wait $!", and a script or an eval needs its own "set -e -o pipefail".
+- On Windows, and where Bash is missing, the system's shell runs the command unwatched. A line "not checked" says so, and
+  also names a program that has exited with 1 and no message, as grep does without a match.`
 
 const RESTORING = `
 Without --whole-mesh the server rejoins its peers and gets from them what happened since. With it, every server is taken
