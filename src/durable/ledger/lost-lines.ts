@@ -16,6 +16,7 @@ export interface LostLines {
  * Every written line of a track is older than every held one, so they are the moves after the last written line of their track.
  *
  * A line that was written twice would be rolled back twice. In any doubt a line therefore stays lost, and the gap stands for it.
+ * None is rebuilt if the recent part of the ledger is damaged, and a track ends at its first large item or undone move.
  * @throws DiskError
  */
 export async function lostLines(store: LedgerStore, journalled: readonly LedgerLine[]): Promise<LostLines> {

@@ -1,6 +1,9 @@
 /**
  * A sum is how the files hold the lines of a container's moves that differ only in time and amount. It lists both for each move, and
  * takes a position for each. Readers get the single lines back, so a time range, a page or a restore may end anywhere within it.
+ *
+ * Unsaved moves get single lines after ten minutes, when their container has more than 1,024 of them, when
+ * the node stops, or when a rollback selects them. So do all further moves while 131,072 are waiting.
  */
 import { definitionHash } from '../../base/model/items/large-item.js'
 import { type LedgerFilter, type LedgerLine, type Move, passes, type StoredEntry } from './entry.js'
