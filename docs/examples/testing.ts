@@ -37,6 +37,25 @@ test('two servers sell the same diamonds while the network is cut', async () => 
   assert.equal(again.withdrawals.compensations().length, 1, 'the application has not acknowledged it')
 })
 
+test('a player plays on elsewhere after a crash', async () => {
+  await using mesh = new TestMesh()
+  const start = (name: string) =>
+    mesh.startServer(name, {
+      defaults: '0.8',
+      player: { create: () => ({ bag: { 'minecraft:diamond': 64 } }), inventory: (hero) => hero.bag },
+    })
+  const lobby = await start('lobby-1')
+  const mine = await start('mine-1')
+  const before = await mesh.passUntil(lobby.logIn('steve'))
+  before.session.storage('vault').insert('diamond', 24)
+  await mesh.pass(1_000)
+
+  mesh.crash('lobby-1')
+  const after = await mesh.passUntil(mine.logIn('steve'))
+  assert.deepEqual(after.state.bag, { 'minecraft:diamond': 40 })
+  assert.equal(mine.node.storage('vault').quantity('diamond'), 24n)
+})
+
 // More code to test: a login that is given its stores, so that a test can choose them.
 async function logIn(node: MeshNode, players: SaveStores, player: string) {
   const items = { 'minecraft:diamond': 64 }
@@ -47,7 +66,7 @@ async function logIn(node: MeshNode, players: SaveStores, player: string) {
   return { items, session }
 }
 
-test('a player plays on elsewhere after a crash', async () => {
+test('so does a player of a server that is assembled by hand', async () => {
   await using mesh = new TestMesh()
   const lobby = await mesh.start('lobby-1')
   const mine = await mesh.start('mine-1')

@@ -183,7 +183,7 @@ const EXPECTED: Readonly<Record<string, readonly RegExp[]>> = {
     /^restored minecraft:sword 1n$/m,
     /^level then: 3$/m,
   ],
-  'testing.ts': [/^# pass 3$/m, /^# fail 0$/m],
+  'testing.ts': [/^# pass 4$/m, /^# fail 0$/m],
   'trading.ts': [
     /^in the bank: 67.50$/m,
     /^ann has 7000 and bob 5000$/m,
