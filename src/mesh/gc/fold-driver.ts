@@ -39,7 +39,7 @@ export interface FoldDriverOptions extends LateGrantsOptions {
   readonly partitions: ReadonlyMap<string, Partition>
   readonly scheduler: Scheduler
   readonly clock: Pick<Clock, 'monotonicMs'>
-  readonly meshTime: MeshTime
+  readonly meshTime: Pick<MeshTime, 'nowMs'>
   readonly probe?: Probe | undefined
   /** How long ago a replica must have ended before it is folded: see `FoldDriver`. */
   readonly graceMs: number

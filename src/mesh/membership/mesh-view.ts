@@ -39,6 +39,9 @@ const AWAY_PACE = 1 / 30
 /** A name's binding may be older than its member cell, so several released keys are remembered. */
 const MAX_RELEASED_KEYS = 8
 
+/** What the failure detector says of the other servers. */
+export type Verdicts = Pick<Membership, 'isHeard' | 'replicaOf' | 'rival' | 'startsOf' | 'status'>
+
 /** This server's view of the mesh: the member records combined with the failure detector's verdicts. */
 export class MeshView {
   /** Tracks whether this server holds all the writes of its earlier incarnations. */
@@ -47,7 +50,7 @@ export class MeshView {
   constructor(
     private readonly self: string,
     private readonly directory: MemberDirectory,
-    private readonly membership: Membership,
+    private readonly membership: Verdicts,
     /** The released keys of a name, concatenated; see `releaseName`. */
     private readonly releasedKey: (server: string) => Uint8Array | undefined,
     /** The fenced and retired servers. */

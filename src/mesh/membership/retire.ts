@@ -46,7 +46,10 @@ export async function retire(
  * Plans the write that fences the servers and frees their names. Returns undefined if they are already retired.
  * @throws RetirementRefusedError
  */
-export function planRetirement(parts: RetireParts, servers: readonly string[]): Plan | undefined {
+export function planRetirement(
+  parts: Omit<RetireParts, 'environment'>,
+  servers: readonly string[],
+): Plan | undefined {
   const { serverId, store, view } = parts
   const replicas = servers.flatMap((server) => {
     const last = view.lastReplicaOf(server)

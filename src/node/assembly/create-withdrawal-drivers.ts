@@ -2,6 +2,7 @@ import { serverOfReplica } from '../../base/model/identity.js'
 import { SHARED_PARTITION } from '../../durable/commit/partitions.js'
 import type { KeeperProgress } from '../../items/keepers/core/keeper-watch.js'
 import { Keepers } from '../../items/keepers/keepers.js'
+import { memberConditions } from '../../items/withdrawals/member-conditions.js'
 import {
   WithdrawalDrivers,
   type WithdrawalDriversOptions,
@@ -44,10 +45,8 @@ function driverOptions(parts: NodeParts, presence: Presence): WithdrawalDriversO
     recorder,
     conditions: (partition: Partition) => ({
       isCertain: () => !durableState.committer.numberingHeld,
-      knowsFormer: () => view.formerWrites.areKnown(partition),
-      isSuperseded: (replica) => view.isSuperseded(replica),
+      ...memberConditions(view, partition),
       knowsNames: parts.knowsRenames,
-      knowsGrants: () => view.formerWrites.hasCaughtUp(partition),
       isHeldByAll: (number) => {
         const { name, ownReplica } = partition
         const holds = (server: string) => acknowledgements.get(server, name, ownReplica.replica) >= number

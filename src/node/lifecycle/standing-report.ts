@@ -19,8 +19,8 @@ import type { DuplicateWatch } from '../../items/retries/duplicate-watch.js'
 import type { LedgerRecorder } from '../../items/storage/ledger-recorder.js'
 import type { WithdrawalDrivers } from '../../items/withdrawals/withdrawal-drivers.js'
 import type { GossipDriver } from '../../mesh/gossip/gossip-driver.js'
-import { heldRows } from '../../mesh/membership/core/host-entry.js'
 import { type Closing, encodeStanding, type Holding } from '../../mesh/membership/core/retirement.js'
+import { reportAtStop } from '../../mesh/membership/core/stopped-member.js'
 import type { MemberDirectory } from '../../mesh/membership/members.js'
 import type { MeshView } from '../../mesh/membership/mesh-view.js'
 import { writeStanding } from '../../mesh/membership/retirement-records.js'
@@ -155,11 +155,7 @@ export class StandingReport {
   private report(): Holding {
     const { durableState, view } = this.core
     const partitions = [...durableState.partitions.byName.values()]
-    return {
-      replica: durableState.incarnation.replica,
-      knows: view.otherServers(),
-      shares: partitions.map((partition) => ({ partition: partition.name, rows: heldRows(partition) })),
-    }
+    return reportAtStop(durableState.incarnation.replica, view.otherServers(), partitions)
   }
 
   /** Undefined if the disk refuses ledger lines, since the keepers' copies would then look complete without them. */

@@ -1,0 +1,12 @@
+import type { MeshView } from '../../mesh/membership/mesh-view.js'
+import type { Partition } from '../../state/partition/partition.js'
+import type { SettlementConditions } from './core/settlement-conditions.js'
+
+/** The conditions of a settlement that follow from the membership alone. */
+export function memberConditions(view: MeshView, partition: Partition) {
+  return {
+    knowsFormer: () => view.formerWrites.areKnown(partition),
+    isSuperseded: (replica) => view.isSuperseded(replica),
+    knowsGrants: () => view.formerWrites.hasCaughtUp(partition),
+  } satisfies Partial<SettlementConditions>
+}
