@@ -111,6 +111,7 @@ const GATE = [
   'scripts/change',
   'scripts/ci-plan',
   'simulation/emptied-voter',
+  'simulation/rights/explore',
   'simulation/shrink',
   'state/codec/delta-codec',
   'state/partition/busy-sleepers',
@@ -246,6 +247,7 @@ const HISTORIES = [
   'scripts/bench',
   'scripts/busy-counts',
   'simulation/regressions',
+  'simulation/rights/mutants',
   'simulation/simulate',
 ]
 

@@ -25,6 +25,11 @@ export function longRun(seed: number): readonly Part[] {
         tests("the gate's property tests", 1200, `--properties --seed ${seed}`),
         simulation('fresh seeds', `${FRESH.join(' ')} --drawn-from ${seed}`),
         simulation('seeds that once failed', '--past'),
+        step(
+          'fresh histories of rights',
+          600,
+          `node dist/scripts/explore.js --histories 5000 --seed ${seed}`,
+        ),
       ],
     },
     {

@@ -1,0 +1,74 @@
+import type { Mesh } from './mesh.js'
+import type { Server } from './server.js'
+
+/** docs/internals/explorer.md says what each means. */
+export type Check =
+  | 'doubled'
+  | 'miscounted'
+  | 'minted'
+  | 'unequal'
+  | 'wrong-total'
+  | 'locked'
+  | 'undecided'
+  | 'stuck'
+  | 'thrown'
+
+export class Failure extends Error {
+  constructor(
+    readonly check: Check,
+    message: string,
+  ) {
+    super(message)
+  }
+}
+
+/** It returns if the failure has an excuse, so that the other checks still run. */
+export type Fail = (check: Check, message: string) => void
+
+/** Checks what must hold after every step (invariant W23). */
+export function checkStep(mesh: Mesh, changed: Server | undefined, fail: Fail): void {
+  const { stock } = mesh.books
+  const spendable = spendableIn(mesh)
+  if (spendable > stock) fail('doubled', `${spendable} can be spent, and ${stock} exist`)
+  if (changed?.journal.isIdle) checkCells(mesh, changed, fail)
+}
+
+function checkCells(
+  { books }: Mesh,
+  { entry, partition, quantity, replica, rights }: Server,
+  fail: Fail,
+): void {
+  if (entry === undefined) return
+  const { folds, ownReplica, table } = partition
+  const { own, sum } = folds.books(entry)
+  if (own !== rights || sum !== quantity)
+    fail('miscounted', `${replica} counts ${rights} of ${quantity}, and its cells say ${own} of ${sum}`)
+  const row = table.findCell(entry, ownReplica.index)
+  if (row < 0) return
+  const written = table.counters.grants(row).reduce((all, [, amount]) => all + Math.max(0, Number(amount)), 0)
+  if (written === 0) return
+  // A server also grants rights to a former replica, to cover the provisional withdrawals of that one.
+  const made = books.sum('grant', books.upTo(replica, ownReplica.known)) + books.sum('overdraw', books.seen)
+  if (written > made) fail('minted', `${replica} has written grants of ${written}, and made ${made}`)
+}
+
+/** Checks a mesh that has healed. */
+export function checkAtRest(mesh: Mesh, fail: Fail): void {
+  const { books, held } = mesh
+  const all = [...mesh.running.values()]
+  const { quantity } = all[0]!
+  if (all.some(({ records }) => records.open.size > 0)) fail('stuck', 'a retirement never ends')
+  if (all.some((server) => server.quantity !== quantity)) fail('unequal', 'the quantities differ')
+  if (spendableIn(mesh) < quantity) fail('locked', `some of ${quantity} cannot be spent`)
+  if (books.hasLostSeenMoves) return
+  if (all.some(({ entry, settlement }) => entry !== undefined && settlement.index.hasUndecided(entry)))
+    fail('undecided', 'a provisional withdrawal is never settled')
+  const count = books.sum('deposit', held) - books.sum('withdraw', held)
+  if (quantity !== count) fail('wrong-total', `the quantity is ${quantity}, and the moves add up to ${count}`)
+}
+
+function spendableIn({ running }: Mesh): number {
+  let sum = 0
+  for (const server of running.values()) sum += server.spendable
+  return sum
+}

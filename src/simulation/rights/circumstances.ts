@@ -1,0 +1,136 @@
+import { type ReplicaId, serverOfReplica } from '../../base/model/identity.js'
+import { formerReplicas } from '../../state/gc/rights-reclaimer.js'
+import { isUpTo } from '../../state/model/fold.js'
+import type { Check } from './checks.js'
+import type { Server } from './server.js'
+
+/** Something unusual that has happened in a history. excuses.ts says which of them explain a failure. */
+export type Circumstance =
+  | 'retirement'
+  | 'restore'
+  | 'standing-report'
+  | 'claim-given-back'
+  | 'unknown-holder'
+  | 'outdated-report'
+  | 'interrupted-load'
+  | 'claim-and-retirement'
+  | 'refused-writes'
+  | 'namesake-heir'
+  | 'late-lender'
+  | 'unannounced-borrower'
+
+/** What a server has been told during its run. */
+interface Told {
+  /** The members that its peers knew at their first reports. */
+  readonly members: Set<ReplicaId>
+  /** Each peer's latest version vector. */
+  readonly vectors: Map<string, ReadonlyMap<ReplicaId, number>>
+  retirementsAt: number
+}
+
+/**
+ * Watches a history from outside. It keeps its own record of what each server was told, so that a server which ignores what it
+ * could have known earns no excuse.
+ */
+export class Circumstances {
+  readonly found = new Set<Circumstance>()
+  /** The last replica of each retirement. */
+  private readonly fences: ReplicaId[] = []
+  /** One for each claim or fold of a server's own past. */
+  private readonly claims: { readonly by: ReplicaId; readonly former: ReplicaId }[] = []
+  private readonly told = new WeakMap<Server, Told>()
+
+  constructor(private readonly servers: () => readonly Server[]) {}
+
+  isFenced(replica: ReplicaId): boolean {
+    return this.fences.some((last) => isUpTo(replica, last))
+  }
+
+  reported(from: Server, to: Server, retirementsAt: number): void {
+    const told: Told = this.told.get(to) ?? { members: new Set(), vectors: new Map(), retirementsAt }
+    this.told.set(to, told)
+    if (!told.vectors.has(from.name))
+      for (const member of from.view.otherServers()) told.members.add(from.view.lastReplicaOf(member)!)
+    told.vectors.set(
+      from.name,
+      new Map(from.partition.replicas().map(({ known, replica }) => [replica, known])),
+    )
+    told.retirementsAt = Math.max(told.retirementsAt, retirementsAt)
+  }
+
+  fenced(last: ReplicaId): void {
+    this.fences.push(last)
+    this.found.add('retirement')
+    this.findContest()
+  }
+
+  /** A server has claimed the rights of `last`, or has begun to fold it. */
+  tookOver(at: Server, last: ReplicaId): void {
+    const isHeir = at.partitions.gone.has(last) || serverOfReplica(last) !== at.name
+    const { partition } = at
+    for (const holder of this.servers()) {
+      for (const { known, replica } of holder.partition.replicas()) {
+        if (!isUpTo(replica, isHeir ? last : at.replica)) continue
+        if (known <= partition.known(replica) || partition.folds.isReleased(replica)) continue
+        const reason = isHeir ? whyHeirLacks(at, holder, replica) : this.whyLacks(at, holder, replica)
+        if (reason) this.found.add(reason)
+      }
+    }
+    const told = this.told.get(at)
+    if (!told && at.start.hasNeverLoaded) this.found.add('interrupted-load')
+    if (isHeir || (told?.retirementsAt ?? 0) > at.store.revision) return
+    this.claims.push({ by: at.replica, former: last })
+    this.findContest()
+  }
+
+  /** Adds what the cells show at the moment of a failure. */
+  failed(check: Check): void {
+    const servers = this.servers()
+    for (const { entry, name, partition, records } of servers) {
+      const shares = check === 'stuck' ? records.open.get(name)?.shares : undefined
+      if (shares?.some(({ successor }) => successor === name) && formerReplicas(partition).length > 0)
+        this.found.add('namesake-heir')
+      const { folds, ownReplica, table } = partition
+      if (
+        check === 'stuck' &&
+        partition.replicas().some(({ known, replica }) => !folds.gone.takes(partition.name, replica, known))
+      )
+        this.found.add('refused-writes')
+      const receivers =
+        entry === undefined ? [] : table.cellsOf(entry).flatMap((row) => table.counters.receivers(row))
+      for (const receiver of receivers) {
+        if (check === 'locked' && !partition.replica(receiver) && !folds.isReleased(receiver))
+          this.found.add('unannounced-borrower')
+        const hasEnded = servers.some(({ partitions }) => partitions.gone.isRetired(receiver))
+        if (hasEnded && folds.isSuccessor(ownReplica.replica, receiver)) this.found.add('late-lender')
+      }
+    }
+  }
+
+  private whyLacks(at: Server, holder: Server, replica: ReplicaId): Circumstance | undefined {
+    const told = this.told.get(at)
+    if (!told) return undefined
+    const vector = told.vectors.get(holder.name)
+    if (vector)
+      return (vector.get(replica) ?? 0) <= at.partition.known(replica) ? 'outdated-report' : undefined
+    // A retired server of the same name says nothing about the holder.
+    const isNamed = [...told.members].some(
+      (member) => isUpTo(member, holder.replica) && !at.partitions.gone.has(member),
+    )
+    return isNamed || at.directory.isMember(holder.name) ? undefined : 'unknown-holder'
+  }
+
+  private findContest(): void {
+    for (const { by, former } of this.claims)
+      if (this.fences.some((last) => isUpTo(former, last) && last < by))
+        this.found.add('claim-and-retirement')
+  }
+}
+
+function whyHeirLacks(heir: Server, holder: Server, replica: ReplicaId): Circumstance | undefined {
+  const reports = heir.records.reports.get(serverOfReplica(replica))
+  const own = reports?.get(holder.name)
+  if (own) return own.replica === holder.replica ? undefined : 'outdated-report'
+  const isNamed = [...(reports?.values() ?? [])].some(({ knows }) => knows.includes(holder.name))
+  return isNamed ? undefined : 'unknown-holder'
+}

@@ -1,0 +1,207 @@
+import { serverOfReplica } from '../../base/model/identity.js'
+import type { SeededRandom } from '../../base/util/seeded-random.js'
+import { NAMES, OCCASIONAL, type Step, type StepKind } from './history.js'
+import type { Mesh } from './mesh.js'
+import { background } from './play.js'
+
+/** Most faults strike this server, so that they meet. */
+const VICTIM = 'a'
+
+/** Describes background steps that are held up. A field that is left out matches any step. */
+interface Stall extends Partial<Pick<Step, 'at' | 'kind' | 'to'>> {
+  readonly writer?: string
+}
+
+/** Continues a history with a few events. Each has its own mix of them, and stalls some steps for long, which a uniform choice would hardly ever do. */
+export class RandomSteps {
+  private readonly stalls: Stall[] = []
+
+  private readonly events: readonly (() => Iterable<Step>)[] = [
+    () => this.partlySent({ kind: 'deposit', at: this.victim(), amount: this.amount() }),
+    () => this.partlySent({ kind: 'withdraw', at: this.rich(), amount: this.amount() }),
+    () => this.partlySent({ kind: 'overdraw', at: this.victim(), amount: 1 }),
+    () => this.partlySent({ kind: 'grant', at: this.rich(), to: this.victim(), amount: this.amount() }),
+    () => this.inTurn(this.victim(), this.random.pick(['number', 'seal'] as const)),
+    () => this.inTurn(this.victim(), 'age'),
+    () => this.inTurn(this.victim(), 'wait', 'tick'),
+    () => this.links(this.victim()),
+    () => this.links(this.any()),
+    () => this.hear(this.any(), this.victim()),
+    () => [{ kind: 'cut', at: this.any(), to: this.any() }],
+    () => this.inTurn(this.victim(), 'isolate'),
+    () => this.comesBack(this.random.pick(['crash', 'kill'] as const), this.victim()),
+    () => (this.mesh.running.has(VICTIM) ? this.lose(this.victim()) : this.comesBack('start', VICTIM)),
+    () => (this.mesh.running.has(VICTIM) ? this.lose(VICTIM) : this.comesBack('start', VICTIM)),
+    () => this.replace(VICTIM),
+    () => this.replace(VICTIM),
+    () => this.backUpOrRestore(),
+    () => NAMES.map((name) => this.retire(name)),
+    () => this.comesBack('start', 'd'),
+    () => this.joinUnseen('d', this.victim()),
+    () =>
+      this.mesh.running.has(OCCASIONAL)
+        ? this.inTurn(OCCASIONAL, 'stop')
+        : this.comesBack('start', OCCASIONAL),
+  ]
+
+  constructor(
+    private readonly mesh: Mesh,
+    private readonly random: SeededRandom,
+  ) {}
+
+  *[Symbol.iterator](): Iterator<Step> {
+    // On a busy server, each turn's writes are a generation of their own.
+    const isBusy = this.random.chance(0.5)
+    for (const step of this.draw()) {
+      yield step
+      if (isBusy && step.kind === 'tick') yield { kind: 'seal', at: step.at }
+    }
+  }
+
+  private *draw(): Iterable<Step> {
+    const { events, mesh, random, stalls } = this
+    const mix = Array.from({ length: random.integer(3, events.length) }, () => random.pick(events))
+    const pace = random.integer(1, 4)
+    if (random.chance(0.75)) stalls.push({ kind: 'collect' })
+    for (let left = random.integer(0, 3); left > 0; left--) stalls.push(this.stall())
+    // A write that is still on its way is often what makes a situation rare.
+    for (const [at, { journal }] of mesh.running)
+      if (!journal.isIdle && random.chance(0.5)) stalls.push({ kind: 'commit', at })
+    for (let left = random.integer(2, 9); left > 0; left--) {
+      if (random.chance(0.1)) stalls.push(this.stall())
+      if (random.chance(0.1)) stalls.splice(random.integer(0, stalls.length), 1)
+      yield* random.pick(mix)()
+      for (let rounds = random.chance(0.5) ? random.integer(0, pace) : 0; rounds > 0; rounds--)
+        for (const step of background(mesh, true))
+          if (random.chance(0.85) && !stalls.some((stall) => holdsUp(stall, step))) yield step
+    }
+  }
+
+  private stall(): Stall {
+    return this.random.pick<Stall>([
+      { kind: this.random.pick(['apply', 'commit', 'tick', 'report'] as const), at: this.victim() },
+      { kind: 'send', at: this.any(), to: this.any() },
+      { writer: this.any(), to: this.victim() },
+      { writer: this.victim() },
+    ])
+  }
+
+  private lose(at: string): Step[] {
+    const lastMove = this.random.pick<Step>([
+      { kind: 'withdraw', at, amount: this.amount() },
+      { kind: 'grant', at, to: this.any(), amount: 1 },
+    ])
+    return [
+      ...this.maybe([lastMove, ...this.sendOn(at)]),
+      { kind: 'wipe', at },
+      ...this.maybe([this.retire(at)]),
+      ...this.maybe(this.comesBack('start', at)),
+    ]
+  }
+
+  /** A server returns on a new disk, greets some members, loads a part, and gets its chance to claim. */
+  private *replace(at: string): Iterable<Step> {
+    const { mesh, random } = this
+    if (mesh.running.has(at)) yield* this.lose(at)
+    for (let left = random.pick([0, 0, 2, 3, 6]); left > 0; left--) yield { kind: 'round' }
+    yield* this.comesBack('start', at)
+    const isHeard = random.chance(0.7)
+    for (const [peer, { partition }] of mesh.running.get(at)!.links) {
+      if (isHeard) yield* [...this.sendOn(at, peer), ...this.inTurn(peer, 'commit')]
+      for (const { replica } of partition.replicas())
+        if (random.chance(0.7)) yield { kind: 'send', at: peer, to: at, replica }
+      yield { kind: 'tell', at: peer, to: at }
+    }
+    yield* this.maybe(this.inTurn(at, random.pick(['isolate', 'isolate', 'kill'] as const)))
+    yield* this.inTurn(at, 'wait', 'tick')
+    yield* this.maybe(this.inTurn(at, 'age', 'tick', 'commit', 'commit', 'tick', 'commit'))
+  }
+
+  /** A server joins through one member and deals with it, before any other hears of it. */
+  private joinUnseen(at: string, to: string): Step[] {
+    const deal = this.random.pick<Step[]>([
+      [
+        { kind: 'deposit', at, amount: 1 },
+        { kind: 'grant', at, to, amount: 1 },
+      ],
+      [{ kind: 'grant', at: to, to: at, amount: 1 }],
+      [{ kind: 'withdraw', at: to, amount: 1 }],
+    ])
+    const parting: Step = this.random.chance(0.7) ? { kind: 'cut', at, to } : { kind: 'wipe', at }
+    const load: Step[] = [
+      { kind: 'commit', at: to },
+      { kind: 'send', at: to, to: at },
+    ]
+    return [{ kind: 'start', at }, { kind: 'link', at, to }, ...load, ...deal, ...load, parting]
+  }
+
+  private retire(name: string): Step {
+    const at = this.any()
+    const replica = this.mesh.running.get(at)!.view.lastReplicaOf(name)
+    return { kind: this.random.chance(0.8) ? 'retire' : 'propose', at, replica }
+  }
+
+  private backUpOrRestore(): Step[] {
+    const names = [...this.mesh.backups.keys()]
+    return names.length > 0 && this.random.chance(0.7)
+      ? this.comesBack('restore', this.random.pick(names))
+      : this.inTurn(this.any(), 'backup')
+  }
+
+  private hear(at: string, to: string): Step[] {
+    const { replica } = this.random.pick(this.mesh.running.get(at)!.partition.replicas())
+    return [
+      { kind: 'send', at, to, replica: this.random.chance(0.5) ? replica : undefined },
+      { kind: 'tell', at, to },
+    ]
+  }
+
+  private comesBack(kind: StepKind, at: string): Step[] {
+    return [{ kind, at }, ...this.links(at)]
+  }
+
+  private links(at: string): Step[] {
+    return NAMES.filter(() => this.random.chance(0.65)).map((to) => ({ kind: 'link', at, to }))
+  }
+
+  private partlySent(move: Step): Step[] {
+    return [move, ...this.maybe(this.sendOn(move.at!))]
+  }
+
+  private sendOn(at: string, to = this.any()): Step[] {
+    return [
+      { kind: 'commit', at },
+      { kind: 'send', at, to },
+    ]
+  }
+
+  private inTurn(at: string, ...kinds: StepKind[]): Step[] {
+    return kinds.map((kind) => ({ kind, at }))
+  }
+
+  private maybe(steps: Step[]): Step[] {
+    return this.random.chance(0.5) ? steps : []
+  }
+
+  private any(): string {
+    return this.random.pick([...this.mesh.running.keys()])
+  }
+
+  private victim(): string {
+    return this.random.chance(0.6) ? VICTIM : this.any()
+  }
+
+  private rich(): string {
+    const rich = [...this.mesh.running.values()].filter(({ spendable }) => spendable > 0)
+    return rich.length > 0 ? this.random.pick(rich).name : VICTIM
+  }
+
+  private amount(): number {
+    return this.random.integer(1, 2)
+  }
+}
+
+function holdsUp({ at, kind, to, writer }: Stall, step: Step): boolean {
+  if (writer && (!step.replica || serverOfReplica(step.replica) !== writer)) return false
+  return (!kind || kind === step.kind) && (!at || at === step.at) && (!to || to === step.to)
+}

@@ -1,0 +1,43 @@
+import t from 'tap'
+import { EXCUSES } from '../../../src/simulation/rights/excuses.js'
+import { explore, shrunk } from '../../../src/simulation/rights/explore.js'
+import { historyText, parseHistory } from '../../../src/simulation/rights/history.js'
+import { play } from '../../../src/simulation/rights/play.js'
+import { HISTORIES } from './histories.js'
+
+const replay = (steps: string, excuses = EXCUSES) => play(() => parseHistory(steps), { excuses })
+
+t.test('the histories that once failed need only their known excuses', async (t) => {
+  for (const [name, { needs, steps }] of Object.entries(HISTORIES)) {
+    const { excused, failure } = await replay(steps)
+    t.strictSame([failure?.message, [...excused].sort()], [undefined, needs], name)
+  }
+})
+
+t.test('a fixed seed finds nothing without an excuse', async (t) => {
+  const { findings } = await explore({ seed: 1, histories: 150 })
+  t.same(
+    findings.map(({ failure, history }) => `${failure?.message}: ${historyText(history)}`),
+    [],
+  )
+})
+
+t.test('provisional withdrawals, standing reports and restores take effect', async (t) => {
+  const settled = await replay('deposit a 2; calm; overdraw b 2; overdraw c 2')
+  t.strictSame([settled.failure, settled.mesh.books.stock], [undefined, 0])
+  const steps =
+    'deposit a 2; start e; calm; calm; backup a; withdraw a 1; calm; stop e; restore a; calm; calm'
+  const { circumstances, mesh } = await play(() => parseHistory(steps), { heals: false })
+  t.same([circumstances, mesh.running.get('a')!.spendable], [['restore', 'standing-report'], 1])
+})
+
+t.test('a finding is shrunk to a text that replays it', async (t) => {
+  const found = await replay(
+    HISTORIES['a claim that is given back while a retirement is on its way']!.steps,
+    {},
+  )
+  const { history } = await shrunk(found, {})
+  t.ok(history.length < found.history.length)
+  t.equal((await replay(historyText(history), {})).failure?.check, 'doubled')
+  t.throws(() => parseHistory('deposit z 2'), SyntaxError)
+})

@@ -1,0 +1,73 @@
+import type { Circumstance } from '../../../src/simulation/rights/circumstances.js'
+
+/** Histories that have doubled or locked items, each with the excuses that it still needs. */
+export const HISTORIES: Readonly<Record<string, { steps: string; needs: Circumstance[] }>> = {
+  'a claim before the member list is loaded': {
+    needs: [],
+    steps: `deposit a 2; round; grant a c 1; commit a; send a c; wipe a; start a; link a b; send b a a@1;
+      wait a; tick a`,
+  },
+  'a claim of a replica that is retired': {
+    needs: [],
+    steps: `deposit a 2; round; wipe a; retire b a@1; start a; report b; apply c; report c; apply b;
+      report b; apply b; tick b; commit b; link a b; send b a a@1; isolate a; wait a; tick a`,
+  },
+  'a claim, and a retirement that knows nothing of it': {
+    needs: ['claim-and-retirement'],
+    steps: `deposit a 2; round; wipe a; start a; link a b; link a c; send b a; tell b a; isolate a;
+      wait a; tick a; retire b a@1; round; round; round; round; round`,
+  },
+  'a claim that is given back after the takeover': {
+    needs: ['claim-and-retirement', 'unknown-holder'],
+    steps: `deposit a 2; round; start d; link d a; withdraw a 2; commit a; send a d; wipe a; start a;
+      link a b; link a c; send b a; tell b a; wait a; tick a; seal a; link a d; send d a; tick a;
+      isolate a; retire b a@1; apply c; report c; report b; apply b; report b; apply b; tick b;
+      commit b; tick b; commit b; link a b; send b a; commit a; commit a; send a b`,
+  },
+  'a claim that is given back while a retirement is on its way': {
+    needs: ['claim-and-retirement', 'unknown-holder'],
+    steps: `deposit a 2; round; start d; link d a; withdraw a 2; commit a; send a d; wipe a;
+      propose b a@1; start a; link a b; link a c; commit a; send a b; send a c; commit b; commit c;
+      send b a; tell b a; tell c a; commit a; deposit a 1; seal a; wait a; tick a; seal a;
+      link a d; send d a; tick a; apply b; apply c; apply a; commit a; report a; report c;
+      report b; apply b; report b; apply b; send a b a@1; commit b; tick b; commit b; tick b;
+      commit b; send b a; commit a; commit a`,
+  },
+  'a lender of whom the heir hears at the end': {
+    needs: ['late-lender'],
+    steps: `deposit a 1; round; start d; link d a; send a d; deposit d 2; grant d a 2; wipe a;
+      retire b a@1; round; round; round; round; round; link c d; tick b; tell c b; send d c d@1`,
+  },
+  'a borrower that leaves no write': {
+    needs: ['unannounced-borrower'],
+    steps: `start d; link d b; deposit b 2; grant b d 1; wipe d`,
+  },
+  'an heir that loses its disk during a fold': {
+    needs: [],
+    steps: `deposit b 2; grant b a 2; round; grant a b 1; commit a; send a b; wipe a; send b c a@1;
+      start a; link a b; link a c; send c a a@1; wait a; tick a; commit a; age a; tick a; commit a;
+      tick a; commit a; send a b; kill b; link b c; wait b; wipe a; retire b a@2; apply c;
+      commit c; report c; report b; apply b; report b; apply b; commit b; tick b; commit b;
+      start d; link d b; commit b; send b d; wipe b; start b; link c b; send c b c@1; apply b;
+      report b; send c b a@1; apply b; commit b; apply c; report c; report b; apply b; report b`,
+  },
+  'an heir that awaits writes beyond the final number': {
+    needs: ['refused-writes'],
+    steps: `deposit a 2; round; start d; link d a; withdraw a 1; commit a; send a d; wipe a;
+      retire b a@1; apply c; report c; report b; apply b; report b; apply b; wipe b; start b;
+      link b c; apply b`,
+  },
+  'an heir of its own name that is restored': {
+    needs: ['namesake-heir'],
+    steps: `wipe b; retire a b@1; start b; wipe a; start a; link a b; link a c; apply c;
+      start d; send c a b@1; send a b b@1; wipe a; report c; start a; link a c; commit a;
+      send a c a@3; link d b; link d c; wipe a; retire c a@3; start a; commit b; wipe d;
+      start d; link d a; link d b; apply b; report b; apply b; report b; commit b;
+      backup b; restore b`,
+  },
+  'a crash during the first load': {
+    needs: ['interrupted-load'],
+    steps: `deposit a 2; round; grant a c 1; commit a; send a c; wipe a; start a; link a b; send b a a@1;
+      commit a; crash a; tick a`,
+  },
+}

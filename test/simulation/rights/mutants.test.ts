@@ -1,0 +1,39 @@
+import t from 'tap'
+import { HeardRetirements } from '../../../src/consensus/group/core/heard-retirements.js'
+import { FormerWritesBarrier } from '../../../src/mesh/membership/former-writes-barrier.js'
+import { MUTANTS } from '../../../src/simulation/mutants/all.js'
+import { type Override, override } from '../../../src/simulation/override.js'
+import { explore, kindOf } from '../../../src/simulation/rights/explore.js'
+import type { Run } from '../../../src/simulation/run/run.js'
+
+const MAX_HISTORIES = 10_000
+
+/** These mutants of the simulator use nothing of a run but `override`. */
+const OF_SIMULATOR = [
+  'a-fold-counts-twice',
+  'a-fold-leaves-out-a-replica',
+  'grants-to-folded-replicas-are-lost',
+  'a-fold-asks-nobody',
+  'rights-of-former-incarnations-are-not-claimed',
+  'two-servers-take-one-over',
+]
+
+const DEFECTS: Record<string, (override: Override) => void> = {
+  ...Object.fromEntries(
+    OF_SIMULATOR.map((name) => [
+      name,
+      (override: Override) => MUTANTS.find((mutant) => mutant.name === name)!.apply({ override } as Run),
+    ]),
+  ),
+  'a-claim-precedes-the-member-list': (override) =>
+    override(FormerWritesBarrier.prototype, 'areOthersHere', () => () => true),
+  'a-claim-ignores-advertised-retirements': (override) =>
+    override(HeardRetirements.prototype, 'areApplied', () => () => true),
+}
+
+for (const [name, apply] of Object.entries(DEFECTS))
+  t.test(`the explorer catches ${name}`, async (t) => {
+    apply((target, method, replace) => t.teardown(override(target, method, replace)))
+    const { findings, histories } = await explore({ seed: 1, histories: MAX_HISTORIES })
+    t.equal(findings.length, 1, `${findings.map(kindOf)} in history ${histories}`)
+  })
