@@ -34,12 +34,13 @@ const PATIENT = { timeoutMs: 120_000 }
 const STOCKING = { by: 'machine:stock' }
 const HOPPER_SLOTS = 5
 
-/** What `silo-mesh/server` turns on. */
+/** What `silo-mesh/server` turns on with its latest `defaults`. */
 export const SERVER_OPTIONS: Partial<MeshNodeOptions> = {
   ledger: {},
   batchContainers: true,
   beats: true,
   preloadOnTake: true,
+  preloadHalf: true,
 }
 
 export class MeshContender implements Contender {

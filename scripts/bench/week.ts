@@ -31,7 +31,7 @@ export const week: Benchmark = {
     rows: 'the events to play, such as crash,one_off; or awake, or dormant (default: all)',
     seeds: 'the seeds to play them with (default: 1,2,3)',
     options: 'with or without (default: both)',
-    preload: 'when vaults are preloaded: take, never, window or login (default: take)',
+    preload: 'when vaults are preloaded: take, half, never, window or login (default: take)',
   },
   async run({ flags, report }) {
     const names = rowsOf(flags.rows ?? 'awake,dormant')
@@ -53,6 +53,10 @@ export const week: Benchmark = {
         const figures = figuresOf(outcomes)
         rows[name] = { ...rows[name], [side]: figures }
         report.line(`  ${side.padEnd(7)}  ${describe(figures)}`)
+        if (figures.takes_after_crash > 0)
+          report.line(
+            `           the crashed servers' own players: ${figures.takes_after_crash_short_percent} % of ${figures.takes_after_crash} takes short`,
+          )
       }
     }
     const inexact = names.filter((name) => {
@@ -93,6 +97,9 @@ function figuresOf(outcomes: readonly Outcome[]) {
     takes: sum(({ tally }) => tally.takes.all),
     takes_short_percent: pooled('takes'),
     takes_short_percent_by_seed: outcomes.map(({ tally }) => percent(tally.takes)),
+    takes_waiting_percent: pooled('takesAtOnce'),
+    takes_after_crash: sum(({ tally }) => tally.takesAfterCrash.all),
+    takes_after_crash_short_percent: pooled('takesAfterCrash'),
     trades_refused_percent: pooled('trades'),
     locks_refused_percent: pooled('locks'),
     dormant_percent: rounded(100 * Math.min(...outcomes.map(({ dormantShare }) => dormantShare)), 1),
@@ -107,7 +114,7 @@ function figuresOf(outcomes: readonly Outcome[]) {
 function describe(figures: Figures): string {
   return [
     `${figures.logins_refused_percent} % of ${figures.logins} logins refused, the longest in ${figures.longest_login_ms} ms`,
-    `${figures.takes_short_percent} % of ${figures.takes} takes short`,
+    `${figures.takes_short_percent} % of ${figures.takes} takes short, ${figures.takes_waiting_percent} % waiting`,
     `${figures.trades_refused_percent} % of trades and ${figures.locks_refused_percent} % of locks refused`,
     `${figures.doubled} items doubled, ${figures.lost} lost, ${figures.stuck} stuck`,
   ].join('; ')

@@ -26,6 +26,10 @@ export const BETTER_DEFAULTS = {
     since: '0.8',
     without: 'saves are carried over from another mesh without their storages',
   },
+  preloadsHalf: {
+    since: '0.8',
+    without: 'a crash locks the whole of every vault that a player was taking from',
+  },
 } as const satisfies Record<string, { readonly since: DefaultsVersion; readonly without: string }>
 
 export type BetterDefault = keyof typeof BETTER_DEFAULTS

@@ -6,7 +6,7 @@ import { findSecrets, writeSecrets } from '../mesh/trust/key-files.js'
 import type { LedgerConfigOptions, MeshNodeOptions } from '../node/config/config.js'
 import { readOptionVariables, requireNames } from '../node/config/options-from-variables.js'
 import type { Variables } from '../node/config/variables.js'
-import { checkDefaults } from './defaults.js'
+import { checkDefaults, hasDefault } from './defaults.js'
 import { checkDescription, SESSION_TUNING, tuningOf } from './description.js'
 import type { GameOptions } from './game-server.js'
 
@@ -74,6 +74,7 @@ export function splitOptions<Player, Chunk, Rest extends Omit<NodeSettings, 'log
     batchContainers: rest.batchContainers ?? true,
     beats: rest.beats ?? true,
     preloadOnTake: rest.preloadOnTake ?? true,
+    preloadHalf: rest.preloadHalf ?? hasDefault(defaults, 'preloadsHalf'),
   }
   return {
     game,

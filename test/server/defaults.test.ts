@@ -266,3 +266,24 @@ t.test('an inventory that revive shares among players causes one warning', async
   }
   t.same(warnings, [0, 0, 1, 1])
 })
+
+for (const [options, left] of [
+  [{}, [5n, 1n]],
+  [WITHOUT, [0n, 0n]],
+] as const)
+  t.test(
+    `after one coin and a crash, ${left[0]} of 9 swords and ${left[1]} of 1 crown can be taken`,
+    async (t) => {
+      const { mesh, start, until } = network(t)
+      const bank = (await start('hub')).node.storage('bank')
+      const zone = await start('zone', options)
+      for (const [item, amount] of Object.entries({ gold: 9, sword: 9, crown: 1 })) bank.deposit(item, amount)
+      await mesh.pass(5_000)
+      const { session } = await until(zone.logIn('ann'))
+      await until(session.storage('bank').take('gold', 1))
+      await mesh.pass(10_000)
+      t.equal(zone.node.storage('bank').takeable('gold'), 8n)
+      mesh.crash('zone')
+      t.same([bank.takeable('sword'), bank.takeable('crown')], left)
+    },
+  )

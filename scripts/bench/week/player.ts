@@ -19,8 +19,8 @@ const MEAN_STAY_MS = 30_000
 const RETRY_LOGIN_MS = 2_000
 const WINDOW_MS = 2_000
 
-/** When a player's vault is preloaded: by `preloadOnTake`, or else never, while its window is open for a move, or throughout the stay. */
-export const PRELOADS = ['take', 'never', 'window', 'login'] as const
+/** When a player's vault is preloaded: by `preloadOnTake` without or with `preloadHalf`, or else never, while its window is open for a move, or throughout the stay. */
+export const PRELOADS = ['take', 'half', 'never', 'window', 'login'] as const
 export type Preloads = (typeof PRELOADS)[number]
 
 /** What all players share. */
@@ -48,6 +48,8 @@ export class Player {
   private readonly character: Character
   private visit: Visit | undefined
   private nextMs = 0
+  /** The last server that has crashed under this player. */
+  private crashedOn = ''
 
   constructor(
     private readonly stage: Stage,
@@ -60,6 +62,7 @@ export class Player {
 
   async tick(): Promise<void> {
     const { game, isOpen, nowMs } = this.stage
+    if (this.visit && game.servers.crashed.has(this.visit.server)) this.crashedOn = this.visit.server
     if (this.visit && game.servers.up.get(this.visit.server) !== this.visit.node) this.leave(0)
     const { visit } = this
     if (visit?.isBusy || nowMs < this.nextMs) return
@@ -125,12 +128,17 @@ export class Player {
     }
     const wanted = Math.min(amount, Number(storage.quantity(kind)))
     if (wanted === 0) return
+    const followsCrash = game.servers.crashed.has(this.crashedOn)
+    const waits = visit.node.storage(wish.storage).takeable(kind) < wanted
     const taken = await storage.take(kind, wanted).catch(refused)
     const leftSome = (taken?.amount ?? 0) < wanted && storage.quantity(kind) > 0n
     // If another player was merely quicker, the items are gone from view a moment later.
     if (leftSome) await game.servers.mesh.pass(1_000)
-    if (this.visit === visit && !session.signal.aborted)
-      tally.takes.note(leftSome && storage.quantity(kind) > 0n)
+    if (this.visit !== visit || session.signal.aborted) return
+    const isShort = leftSome && storage.quantity(kind) > 0n
+    tally.takes.note(isShort)
+    tally.takesAtOnce.note(waits)
+    if (followsCrash) tally.takesAfterCrash.note(isShort)
   }
 
   private async buy(session: SaveSession): Promise<void> {

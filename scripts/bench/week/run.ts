@@ -32,7 +32,8 @@ export async function runEvent(
     disposable,
     members,
     permanent,
-    preloadOnTake: preloads === 'take',
+    preloadOnTake: preloads === 'take' || preloads === 'half',
+    preloadHalf: preloads === 'half',
     ...(gameless && { gameless }),
   })
   const { mesh } = servers

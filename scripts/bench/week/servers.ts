@@ -20,6 +20,7 @@ export interface Layout {
   readonly gameless?: readonly string[]
   /** By default a planned network has this option on, as in `startServer`. */
   readonly preloadOnTake?: boolean
+  readonly preloadHalf?: boolean
 }
 
 /** The game servers of one run, as their operator and the players' proxy see them. */
@@ -28,6 +29,8 @@ export class Servers {
   /** The servers that accept players. */
   readonly up = new Map<string, MeshNode>()
   readonly cutFromStore = new Set<string>()
+  /** The servers that have crashed, until they start again. */
+  readonly crashed = new Set<string>()
   /** The servers that are off, and will return with their disks. */
   private readonly away = new Set<string>()
   /** The servers that have been destroyed, and are not yet retired. */
@@ -49,17 +52,18 @@ export class Servers {
   }
 
   async start(name: string): Promise<void> {
-    const { gameless, members, permanent, preloadOnTake = true } = this.layout
+    const { gameless, members, permanent, preloadHalf = false, preloadOnTake = true } = this.layout
     const peers = permanent.filter((other) => other !== name).map((other) => `ws://${other}:${PORT}`)
     const node = await this.mesh.start(name, {
       listen: { host: name, port: PORT },
       logger: SILENT,
       ...(this.away.delete(name) && { peers }),
-      ...(this.hasOptions && { beats: true, preloadOnTake }),
+      ...(this.hasOptions && { beats: true, preloadHalf, preloadOnTake }),
       ...(this.hasOptions && (gameless ?? KEEPERS).includes(name) && { keeper: true }),
       ...(this.hasOptions && members.includes(name) && { role: 'member' }),
       ...(this.isDisposable(name) && { disposable: true }),
     })
+    this.crashed.delete(name)
     if (!gameless?.includes(name)) this.up.set(name, node)
   }
 
@@ -72,6 +76,7 @@ export class Servers {
 
   crash(name: string, { forGood = false } = {}): void {
     this.mesh.crash(name)
+    this.crashed.add(name)
     this.up.delete(name)
     if (!forGood) this.away.add(name)
     else if (!this.isDisposable(name)) this.destroyed.push(name)

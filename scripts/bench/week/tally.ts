@@ -15,6 +15,10 @@ export class Tally {
   /** The logins at servers that could reach the store of saves. */
   readonly loginsWithStore = new Share()
   readonly takes = new Share()
+  /** The takes of the players who were on a server when it crashed, until it is back. */
+  readonly takesAfterCrash = new Share()
+  /** All takes again, of which those fail that lack their rights and have to wait for another server. */
+  readonly takesAtOnce = new Share()
   readonly trades = new Share()
   readonly locks = new Share()
   /** The longest of `loginsWithStore`, whether it succeeded or not. */

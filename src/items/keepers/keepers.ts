@@ -18,7 +18,7 @@ import { holdsWithin } from '../../base/util/deadline.js'
 import { nextPoll } from '../../base/util/polls.js'
 import { SHARED_PARTITION } from '../../durable/commit/partitions.js'
 import { CellKind } from '../../state/model/cell.js'
-import { addQuantities, subtractQuantities } from '../../state/model/quantity.js'
+import { subtractQuantities } from '../../state/model/quantity.js'
 import { notNegative, type Quantity } from '../../state/model/rights.js'
 import type { EntryRow } from '../../state/model/rows.js'
 import type { Partition } from '../../state/partition/partition.js'
@@ -35,6 +35,7 @@ import type { WithdrawalDriversOptions } from '../withdrawals/withdrawal-drivers
 import { IdleRights, type IdleRightsPorts, PRELOADED_KINDS } from './core/idle-rights.js'
 import { KeeperWatch } from './core/keeper-watch.js'
 import type { Player } from './core/play.js'
+import { type PreloadTarget, preloadTargets } from './core/preload-targets.js'
 
 const TICK_MS = 100
 /** With `beats`, the sweep runs only this often, and the ticks between scans are further apart. */
@@ -60,6 +61,7 @@ export interface NodeHandOverOptions {
 export interface KeepersOptions extends WithdrawalDriversOptions {
   readonly isKeeper: boolean
   readonly preloadOnTake: boolean
+  readonly preloadHalf: boolean
   readonly withdrawals: (partition: Partition) => WithdrawalDriver
   /** Whether any other member is a keeper, reachable or not. */
   readonly areKnown: () => boolean
@@ -154,7 +156,7 @@ export class Keepers {
     const holders = keepers(partition)
     if (!storage || holders.length === 0 || !this.mayMoveRights(partition)) return
     if (!signal) this.idleRightsOf(partition).preloaded(storage, environment.clock.monotonicMs())
-    return this.borrowAll(partition, storage, holders, signal)
+    return this.borrow(partition, preloadTargets(partition, storage, holders), signal)
   }
 
   /**
@@ -162,7 +164,7 @@ export class Keepers {
    * a storage that no other server seems to use. The take does not wait for the other items.
    */
   played(partition: Partition, entry: EntryRow, taken: number, player: Player): void {
-    const { environment, logger, preloadOnTake, withdrawals } = this.options
+    const { environment, logger, preloadHalf, preloadOnTake, withdrawals } = this.options
     if (!preloadOnTake || !this.timer) return
     const storage = partition.table.namespaceOf(entry)
     const play = this.idleRightsOf(partition).played(storage, player, environment.clock.monotonicMs())
@@ -175,7 +177,8 @@ export class Keepers {
     if (!keeper) return
     play.stage = 'preloaded'
     this.preloadsOnTake += 1
-    this.borrowAll(partition, storage, [keeper], undefined)
+    const targets = preloadTargets(partition, storage, [keeper], (each) => preloadHalf && each !== entry)
+    this.borrow(partition, targets, undefined)
       .finally(() => this.preloadsOnTake--)
       .catch((error) =>
         logger.error({ error, storage: storage.name }, 'a take could not preload its storage'),
@@ -204,20 +207,11 @@ export class Keepers {
     return sole
   }
 
-  private async borrowAll(
+  private async borrow(
     partition: Partition,
-    storage: Namespace,
-    holders: readonly ReplicaId[],
+    items: readonly PreloadTarget[],
     signal: AbortSignal | undefined,
   ): Promise<void> {
-    const items: { entry: EntryRow; amount: Quantity }[] = []
-    for (const entry of storage.entries.values()) {
-      const rights = partition.rightsOf(entry)
-      const kept = holders.map((keeper) => notNegative(rights.get(keeper) ?? 0)).reduce(addQuantities)
-      if (kept > 0)
-        items.push({ entry, amount: addQuantities(kept, notNegative(partition.own.rights(entry))) })
-      if (items.length === PRELOADED_KINDS) break
-    }
     try {
       const { acquisitions } = this.options.withdrawals(partition)
       await acquisitions.acquire(

@@ -215,6 +215,11 @@ export interface MeshNodeOptions {
    */
   readonly preloadOnTake?: boolean
   /**
+   * Limits `preloadOnTake` to half of each kind that nobody has asked for, and so to no unique item. The rest stays available
+   * after a crash, and a take of more has to wait. Default false; `defaults: '0.8'` of `silo-mesh/server` turns it on.
+   */
+  readonly preloadHalf?: boolean
+  /**
    * Keeps a ledger of the operations on this server (`node.ledger`). It is in the data directory; without
    * one, the last 10,000 lines are in memory. Default: no ledger.
    */

@@ -486,6 +486,12 @@ export const NODE_OPTIONS = {
     meaning:
       "whether a player's first take that lacks its rights borrows for the whole storage, of which a crash then locks more; silo-mesh/server turns it on",
   },
+  preloadHalf: {
+    schema: v.boolean(),
+    default: false,
+    meaning:
+      "whether preloadOnTake borrows at most half of a kind that nobody has asked for; defaults: '0.8' of silo-mesh/server turns it on",
+  },
   ledger: {
     fields: LEDGER_OPTIONS,
     inFile: true,

@@ -47,7 +47,7 @@ function ofGameServer(isKeeper: boolean): Partial<MeshNodeOptions> {
   const { rest } = splitOptions<
     unknown,
     unknown,
-    Pick<MeshNodeOptions, 'batchContainers' | 'beats' | 'preloadOnTake'>
+    Pick<MeshNodeOptions, 'batchContainers' | 'beats' | 'preloadHalf' | 'preloadOnTake'>
   >(DEALERS_GAME)
   return { ...rest, ...kindFor({ found: isKeeper }) }
 }
