@@ -134,6 +134,8 @@ class Attempt {
       this.answerLength += outcome.length
     }
     await this.journal?.durable()
+    // A game may store a save as soon as it has the answer (invariant G8).
+    if (this.journal) await this.services.core.durableState.ledger?.beforeSave()
     const reached = this.request.level === undefined ? '' : `,"reached":${await this.reachLevel()}`
     return `{"results":[${outcomes.join(',')}]${reached}}`
   }

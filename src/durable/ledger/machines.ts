@@ -53,7 +53,7 @@ export class Machines {
 }
 
 /** Whether the move belongs to a player's save. */
-export function isOfPlayer({ scopes }: LedgerLine): boolean {
+function isOfPlayer({ scopes }: LedgerLine): boolean {
   return scopes?.some((scope) => scope.startsWith(PLAYER)) ?? false
 }
 

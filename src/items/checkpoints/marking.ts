@@ -7,7 +7,7 @@ import type { CheckpointParts } from './checkpoint-parts.js'
 /** A mark that has been appended to the journal. */
 export interface NewMark {
   readonly facts: MarkFacts
-  /** Resolves when the mark and all earlier writes are durable. */
+  /** Resolves when the mark and all earlier writes are durable, and so are their ledger lines (invariant G8). */
   durable(): Promise<void>
 }
 
@@ -28,17 +28,19 @@ export function beginMark(
   kind: MarkKind,
   stage?: RemoteStage,
 ): NewMark {
-  const { host, journal, log, openGroups, whenDurable } = parts
+  const { host, journal, log, openGroups, recorder, whenDurable } = parts
   host.requireWritable()
   const facts = nextMark(parts, scope)
   // Writes that a flush has already taken precede the mark in the journal; the others have to be awaited separately.
   const earlier = openGroups()
+  const linesSynced = recorder?.linesSoFar()
   const position: JournalPosition = changeMarks(journal, log.beginning(facts, kind, stage))
   host.environment.probe?.markBegun?.({ mark: facts.text, position })
   return {
     facts,
     durable: async () => {
       await Promise.all([whenDurable(position), ...earlier.map((group) => group.durable.wait())])
+      if (linesSynced) await linesSynced()
     },
   }
 }

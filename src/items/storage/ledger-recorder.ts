@@ -136,6 +136,16 @@ export class LedgerRecorder {
     )
   }
 
+  /** Returns a function that waits for the lines of the operations so far, as `Ledger.beforeSave` does. Call that once they are journalled. */
+  linesSoFar(): () => Promise<void> {
+    const groups = [...this.underWay.keys()]
+    return async () => {
+      // A group hands its lines to the ledger a moment after the journal has synced it.
+      for (const group of groups) if (this.underWay.has(group)) await group.durable.follow()
+      await this.ledger.beforeSave()
+    }
+  }
+
   /** Flushes the durable moves that have only been aggregated so far. */
   writeSums(): void {
     this.writeMoves(this.sums.all())

@@ -98,6 +98,13 @@ class Home {
     await this.run(this.ledger.flush())
   }
 
+  async saved(): Promise<void> {
+    const wait = this.ledger.beforeSave()!
+    // The write must reach the disk first, or `Turns` would find only the timeout to run.
+    await new Promise((resolve) => setImmediate(resolve))
+    await this.run(wait)
+  }
+
   all(options: LedgerOptions = {}): Promise<LedgerEntry[]> {
     return this.run(collect(this.ledger.entries(checkQuery(options))))
   }
@@ -822,26 +829,61 @@ t.test("a full disk leaves no empty file for each attempt at a machine's line", 
   t.same(await home.all(HOPPER), [line(0, HOPPER), line(2, HOPPER)])
 })
 
-t.test("lines gather for 50 ms, except a player's moves and undos on a node with beats", async (t) => {
-  const ofPlayer = { scopes: ['player:steve'] }
-  const cases: [hasBeats: boolean, rest: Partial<LedgerLine>, gathers: boolean][] = [
-    [true, ofPlayer, false],
-    [true, { undoes: { by: 'hopper', timeMs: 900 } }, false],
-    [true, { ...ofPlayer, outcome: 'refused', code: 'INSUFFICIENT_RIGHTS' }, true],
-    [true, { scopes: ['world:w'] }, true],
-    [false, ofPlayer, true],
+const SAVED = { scopes: ['player:steve'] }
+
+t.test('a save waits for the lines of moves and undos, which then outlast a power cut', async (t) => {
+  const cases: [rest: Partial<LedgerLine>, isAwaited: boolean][] = [
+    [SAVED, true],
+    [{ scopes: ['world:w'] }, true],
+    [{ undoes: { by: 'hopper', timeMs: 900 } }, true],
+    [{ ...SAVED, outcome: 'refused', code: 'INSUFFICIENT_RIGHTS' }, false],
+    [{}, false],
   ]
-  for (const [hasBeats, rest, gathers] of cases) {
+  for (const [rest, isAwaited] of cases) {
     const home = new Home()
-    await home.open({ hasBeats })
-    const waitsAfter = async (delayMs: number) => {
-      await home.run(new Promise<void>((resolve) => home.turns.after(delayMs, resolve)))
-      return home.ledger.hasUnwritten
-    }
-    home.ledger.record(line(0))
+    await home.open()
+    home.ledger.record(line(0, rest))
+    const wait = home.ledger.beforeSave()
+    t.equal(wait !== undefined, isAwaited, JSON.stringify(rest))
+    if (!wait) continue
     home.ledger.record(line(1, rest))
-    t.same([await waitsAfter(40), await waitsAfter(20)], [gathers, false], JSON.stringify({ hasBeats, rest }))
+    await home.saved()
+    home.crash(true)
+    await home.open()
+    t.same(told(await home.all()), [0, 1, 'crash'])
   }
+})
+
+for (const fault of ['fails', 'stalls'])
+  t.test(`a ledger that ${fault} holds up only the first save, and a crash then leaves a gap`, async (t) => {
+    const home = new Home()
+    await home.open()
+    await home.written(0, 1)
+    const append = t.capture(FileStore.prototype, 'append', () =>
+      fault === 'fails' ? Promise.reject(new Error('EIO')) : new Promise(() => undefined),
+    )
+    home.ledger.record(line(1, SAVED))
+    await home.saved()
+    home.ledger.record(line(2, SAVED))
+    t.equal(home.ledger.beforeSave(), undefined)
+    t.equal(home.warnings.length, 1)
+    append.restore()
+    home.crash(false)
+    await home.open()
+    t.same(told(await home.all()), [0, 'crash'])
+  })
+
+t.test('saves wait again once the ledger has recovered', async (t) => {
+  const home = new Home()
+  await home.open()
+  home.storage.fault = (operation) => (operation === 'append' ? 'ENOSPC' : undefined)
+  home.ledger.record(line(0, SAVED))
+  await home.saved()
+  home.storage.fault = () => undefined
+  await home.run(home.ledger.flush())
+  home.ledger.record(line(1, SAVED))
+  await home.saved()
+  t.notOk(home.ledger.hasUnwritten)
 })
 
 t.test('a flush ends although lines keep being missed', async (t) => {
