@@ -411,12 +411,6 @@ export class NodeCore implements StorageHost, DurableStateOwner {
         return [...linked, ...this.links.unlinked(others())]
       },
       hasNeverLoaded: this.start.hasNeverLoaded,
-      isRecovery: config.recoverRaft !== undefined,
-      onStranded: () =>
-        config.logger.warn(
-          {},
-          'the first load of this server was interrupted, and it knows no peer to finish it. It waits until one links with it; give it `peers`',
-        ),
       isNonVoter: config.role === 'member',
       isRefused: () => this.readiness.standing === 'refused',
       mayBeReady: () => this.readiness.crowdedOut === undefined && !this.standingReport.mayStand,

@@ -194,21 +194,6 @@ export class FormerWritesBarrier {
     return this.areOthersHere(partition) && this.hasCaughtUp(shared)
   }
 
-  /**
-   * The known servers that may still take a former replica for this server's latest. A retirement that one of them began would give
-   * the former rights to an heir, and neither fence this replica nor wait for it.
-   */
-  unaware(partition: Partition, holdsMemberCell: (server: string) => boolean): string[] {
-    return this.knownServers(partition.name).filter(
-      (server) => server !== this.self && !holdsMemberCell(server) && !this.standingReportOf(server),
-    )
-  }
-
-  /** Whether the writes of a former replica of this server have reached the shared partition. */
-  get hasPast(): boolean {
-    return this.shared !== undefined && this.hasFormers(this.shared)
-  }
-
   private hasFormers({ ownReplica, states }: Partition): boolean {
     return states.ofServer(this.self).some((state) => state !== ownReplica)
   }
@@ -267,12 +252,8 @@ function isLater(replica: ReplicaId, than: ReplicaId): boolean {
   return incarnationOfReplica(replica) > incarnationOfReplica(than)
 }
 
-/**
- * Whether this server holds the reported writes of a replica, with no overwritten cell missing. A server that a retirement has
- * overlooked may report more than the final number, and those writes never arrive.
- */
-function isHere(partition: Partition, replica: ReplicaId, reported: number): boolean {
-  const number = Math.min(reported, partition.folds.gone.finalNumber(partition.name, replica))
+/** Whether this server holds the replica's writes up to `number`, with no overwritten cell missing. */
+function isHere(partition: Partition, replica: ReplicaId, number: number): boolean {
   if (number === 0) return true
   const state = partition.replica(replica)
   return state !== undefined && state.known >= number && isComplete(state)

@@ -83,11 +83,6 @@ export class RetirementSteps {
     return this.transaction(server, this.update(server, withShares(entry, shares)), read)
   }
 
-  /** Writes the entry as it is, so that any step which is still on its way fails. */
-  repeat(server: string): StrongTransaction {
-    return this.transaction(server, [putEntry(server, this.records.open.get(server)!)])
-  }
-
   private update(server: string, entry: Retirement): Operation[] {
     const cleanUp = entry.phase === 'over' ? [deleteReports(server), deleteReportMarker(server)] : []
     return [putEntry(server, entry), ...cleanUp]

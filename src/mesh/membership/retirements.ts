@@ -6,7 +6,6 @@ import type { StrongChange, StrongStore } from '../../consensus/group/strong-sto
 import {
   GROUP_RESTORED_KEY,
   RESTORE_TERMS_KEY,
-  RETIREMENT_PREFIX,
   RETIREMENTS_KEY,
   STANDING_PREFIX,
 } from '../../consensus/kv/group-keys.js'
@@ -18,7 +17,6 @@ import { isUpTo } from '../../state/model/fold.js'
 import type { Partition } from '../../state/partition/partition.js'
 import { hasUnfinishedWithdrawals } from '../../state/partition/provisional.js'
 import { MAX_RESTORES, type RestoreTerms } from '../link/restores.js'
-import { DoubtfulEnds } from './core/doubtful-ends.js'
 import { type HeldRow, hasAll } from './core/host-entry.js'
 import { type HeldShare, type Holding, namesThatFit, type Retirement, type Share } from './core/retirement.js'
 import { hasMet, isAlive, Retiring, type SeenMesh } from './core/retiring.js'
@@ -84,7 +82,6 @@ export class Retirements implements Succession {
   /** Called while a retirement needs this server in a world that it has dropped. */
   onWorldNeeded: (partition: string) => void = () => undefined
   private readonly known: Retiring
-  private readonly ends: DoubtfulEnds
   private readonly steps: RetirementSteps
   private readonly writes: RetirementWrites
   private readonly look: Coalesced
@@ -99,7 +96,6 @@ export class Retirements implements Succession {
   constructor(private readonly options: RetirementsOptions) {
     const { environment, logger, partitions, records, store } = options
     this.known = new Retiring(records.open, records.reports)
-    this.ends = new DoubtfulEnds((server) => store.get(RETIREMENT_PREFIX + server)?.modRevision)
     this.steps = new RetirementSteps(store, records)
     this.look = new Coalesced(environment.scheduler, () => this.takeSteps())
     this.writes = new RetirementWrites({
@@ -110,18 +106,12 @@ export class Retirements implements Succession {
     })
     partitions.gone.takes = (partition, replica, to) =>
       !partitions.gone.isRetired(replica) && this.known.takes(partition, replica, to)
-    partitions.gone.finalNumber = (partition, replica) => this.known.finalNumber(partition, replica)
-    partitions.gone.holdsBack = (delta) => this.ends.holdsBack(delta)
   }
 
   /** Applies the stored retirements, now and whenever they change. Call it before any link opens. */
   follow(): void {
     this.unwatch = this.options.store.watch(RETIREMENTS_KEY, (change) => this.changed(change))
     this.take(this.options.records.readAll())
-    // The last run may have proposed the end of any fold that it had released.
-    for (const { entry, share } of this.duties())
-      if (this.options.partitions.byName.get(share.partition)?.folds.isReleased(entry.last))
-        this.ends.proposed(entry.last)
   }
 
   /** Call it when this server may write to the strong store. */
@@ -258,7 +248,6 @@ export class Retirements implements Succession {
     const share = this.known.entries.get(server)!.shares.find((each) => each.partition === partition)!
     const isKnown = Object.entries(news).every(([field, value]) => share[field as keyof Share] === value)
     if (isKnown || !this.writes.isReady(server)) return
-    if (news.isDone) this.ends.proposed(this.known.entries.get(server)!.last)
     const transaction = this.steps.progress(server, { ...share, ...news }, passesStopped)
     void this.writes.send(server, 'finish', transaction).then((isWritten) => {
       if (isWritten && !this.known.entries.has(server))
@@ -315,7 +304,6 @@ export class Retirements implements Succession {
       if (atMs !== undefined) this.undatedMs.delete(server)
       else this.undatedMs.set(server, Math.floor(this.options.environment.clock.wallMs()))
       this.writes.forget(server)
-      this.ends.entryRead(server)
       const isOver = phase === 'over'
       const over = isOver ? last : before
       if (over !== '' && retired.get(server) !== over) {
@@ -365,10 +353,6 @@ export class Retirements implements Succession {
 
   private takeStep(server: string, entry: Retirement, mesh: SeenMesh): void {
     const { logger, serverId } = this.options
-    if (this.ends.isPressing(server)) {
-      void this.writes.send(server, 'repeat', this.steps.repeat(server))
-      return
-    }
     const step = this.known.next(server, mesh)
     switch (step?.do) {
       case undefined:

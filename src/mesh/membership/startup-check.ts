@@ -30,10 +30,6 @@ export interface StartupCheckOptions {
   readonly expected: () => readonly string[]
   /** Whether this server has never finished a load, in this run or an earlier one. */
   readonly hasNeverLoaded: boolean
-  /** Whether an operator has declared all other servers lost. */
-  readonly isRecovery?: boolean
-  /** Called if the server waits for a peer although it knows none. */
-  readonly onStranded?: () => void
   readonly isNonVoter?: boolean
   /** Whether the mesh refuses this server's name, so that the peers which accept it are not the mesh. */
   readonly isRefused?: () => boolean
@@ -63,11 +59,6 @@ export class StartupCheck {
   private verified = false
   private isGraceOver = false
   private isPatient: boolean
-  /**
-   * A first load has broken off after this server's former writes and before any member cell. Those writes came from a peer, so the
-   * server only seems to be alone, and their rights may have been given away.
-   */
-  private isStranded = false
   awaitsFirstPeer = false
   private graceTimer: Timer | undefined
   private readonly load: LoadWatch
@@ -91,9 +82,6 @@ export class StartupCheck {
   }
 
   start(): void {
-    const { formerWrites, hasNeverLoaded, isNew, isRecovery, onStranded, others } = this.options
-    this.isStranded = hasNeverLoaded && !isNew && !isRecovery && formerWrites.hasPast && others().length === 0
-    if (this.isStranded) onStranded?.()
     this.awaitsFirstPeer = true
     this.membersChanged()
     // Do not wait forever, because unnumbered writes accumulate on disk.
@@ -103,7 +91,7 @@ export class StartupCheck {
 
   /** A server has nobody to wait for if it knows no other, which is also so once an operator has retired them all. */
   membersChanged(): void {
-    if (!this.awaitsFirstPeer || this.isStranded || this.options.others().length > 0) return
+    if (!this.awaitsFirstPeer || this.options.others().length > 0) return
     this.awaitsFirstPeer = false
     this.options.formerWrites.graceIsOver()
     this.verify()

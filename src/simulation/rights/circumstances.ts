@@ -1,5 +1,7 @@
 import { type ReplicaId, serverOfReplica } from '../../base/model/identity.js'
+import { formerReplicas } from '../../state/gc/rights-reclaimer.js'
 import { isUpTo } from '../../state/model/fold.js'
+import type { Check } from './checks.js'
 import type { Server } from './server.js'
 
 /** Something unusual that has happened in a history. excuses.ts says which of them explain a failure. */
@@ -12,6 +14,10 @@ export type Circumstance =
   | 'outdated-report'
   | 'interrupted-load'
   | 'claim-and-retirement'
+  | 'refused-writes'
+  | 'namesake-heir'
+  | 'late-lender'
+  | 'unannounced-borrower'
 
 /** What a server has been told during its run. */
 interface Told {
@@ -20,8 +26,6 @@ interface Told {
   /** Each peer's latest version vector. */
   readonly vectors: Map<string, ReadonlyMap<ReplicaId, number>>
   retirementsAt: number
-  /** Whether any peer has reported a write of this replica. */
-  isKnown?: boolean
 }
 
 /**
@@ -51,7 +55,6 @@ export class Circumstances {
       from.name,
       new Map(from.partition.replicas().map(({ known, replica }) => [replica, known])),
     )
-    told.isKnown ||= from.partition.known(to.replica) > 0
     told.retirementsAt = Math.max(told.retirementsAt, retirementsAt)
   }
 
@@ -74,15 +77,34 @@ export class Circumstances {
       }
     }
     const told = this.told.get(at)
-    if (
-      !told &&
-      at.disk.records.every((record) => !('delta' in record) || record.delta.replica !== at.replica)
-    )
-      this.found.add('interrupted-load')
+    if (!told && at.start.hasNeverLoaded) this.found.add('interrupted-load')
     if (isHeir || (told?.retirementsAt ?? 0) > at.store.revision) return
-    if (told && !told.isKnown && at.view.otherServers().length > 0) return
     this.claims.push({ by: at.replica, former: last })
     this.findContest()
+  }
+
+  /** Adds what the cells show at the moment of a failure. */
+  failed(check: Check): void {
+    const servers = this.servers()
+    for (const { entry, name, partition, records } of servers) {
+      const shares = check === 'stuck' ? records.open.get(name)?.shares : undefined
+      if (shares?.some(({ successor }) => successor === name) && formerReplicas(partition).length > 0)
+        this.found.add('namesake-heir')
+      const { folds, ownReplica, table } = partition
+      if (
+        check === 'stuck' &&
+        partition.replicas().some(({ known, replica }) => !folds.gone.takes(partition.name, replica, known))
+      )
+        this.found.add('refused-writes')
+      const receivers =
+        entry === undefined ? [] : table.cellsOf(entry).flatMap((row) => table.counters.receivers(row))
+      for (const receiver of receivers) {
+        if (check === 'locked' && !partition.replica(receiver) && !folds.isReleased(receiver))
+          this.found.add('unannounced-borrower')
+        const hasEnded = servers.some(({ partitions }) => partitions.gone.isRetired(receiver))
+        if (hasEnded && folds.isSuccessor(ownReplica.replica, receiver)) this.found.add('late-lender')
+      }
+    }
   }
 
   private whyLacks(at: Server, holder: Server, replica: ReplicaId): Circumstance | undefined {

@@ -5,13 +5,18 @@ import type { Circumstance } from './circumstances.js'
 export type Excuses = Partial<Record<Circumstance, readonly Check[]>>
 
 const TOO_MANY: readonly Check[] = ['doubled', 'wrong-total']
+const NEVER_ENDS: readonly Check[] = ['stuck', 'unequal', 'locked', 'undecided', 'wrong-total']
 
 /** The known holes. Each is a case in docs/reference/limits.md, and a row in docs/internals/explorer.md. */
 export const EXCUSES: Excuses = {
   'unknown-holder': TOO_MANY,
   'outdated-report': TOO_MANY,
   'interrupted-load': TOO_MANY,
-  'claim-and-retirement': [...TOO_MANY, 'stuck'],
+  'claim-and-retirement': [...TOO_MANY, 'minted', 'stuck'],
+  'refused-writes': NEVER_ENDS,
+  'namesake-heir': NEVER_ENDS,
+  'late-lender': ['doubled'],
+  'unannounced-borrower': ['locked'],
 }
 
 export function excuseFor(

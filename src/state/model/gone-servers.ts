@@ -1,5 +1,4 @@
 import { type ReplicaId, serverOfReplica } from '../../base/model/identity.js'
-import type { Delta } from './cell.js'
 import { isUpTo } from './fold.js'
 
 /**
@@ -15,10 +14,6 @@ export class GoneServers {
   readonly retired = new Map<string, ReplicaId>()
   /** Whether a replica's writes up to sequence number `to` may be merged. */
   takes: (partition: string, replica: ReplicaId, to: number) => boolean = () => true
-  /** The last sequence number of a replica that will ever be merged, which is infinite until a retirement has fixed it. */
-  finalNumber: (partition: string, replica: ReplicaId) => number = () => Number.POSITIVE_INFINITY
-  /** Whether a delta has to wait until this server knows if a retirement has ended. */
-  holdsBack: (delta: Delta) => boolean = () => false
 
   isFenced(replica: ReplicaId): boolean {
     return isIn(this.fenced, replica)

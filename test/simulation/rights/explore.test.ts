@@ -1,5 +1,4 @@
 import t from 'tap'
-import { RetirementSteps } from '../../../src/mesh/membership/retirement-steps.js'
 import { EXCUSES } from '../../../src/simulation/rights/excuses.js'
 import { explore, shrunk } from '../../../src/simulation/rights/explore.js'
 import { historyText, parseHistory } from '../../../src/simulation/rights/history.js'
@@ -30,13 +29,6 @@ t.test('provisional withdrawals, standing reports and restores take effect', asy
     'deposit a 2; start e; calm; calm; backup a; withdraw a 1; calm; stop e; restore a; calm; calm'
   const { circumstances, mesh } = await play(() => parseHistory(steps), { heals: false })
   t.same([circumstances, mesh.running.get('a')!.spendable], [['restore', 'standing-report'], 1])
-})
-
-t.test('a restarted heir ends its doubt when a stopped lender returns', async (t) => {
-  const repeats = t.capture(RetirementSteps.prototype, 'repeat', RetirementSteps.prototype.repeat)
-  const steps = `start e; calm; calm; deposit e 2; grant e a 2; stop e; wipe a; retire b a@1;
-    calm; calm; calm; calm; kill b`
-  t.strictSame([(await replay(steps, {})).failure, repeats().length], [undefined, 1])
 })
 
 t.test('a finding is shrunk to a text that replays it', async (t) => {

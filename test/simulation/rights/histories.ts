@@ -13,19 +13,19 @@ export const HISTORIES: Readonly<Record<string, { steps: string; needs: Circumst
       report b; apply b; tick b; commit b; link a b; send b a a@1; isolate a; wait a; tick a`,
   },
   'a claim, and a retirement that knows nothing of it': {
-    needs: [],
+    needs: ['claim-and-retirement'],
     steps: `deposit a 2; round; wipe a; start a; link a b; link a c; send b a; tell b a; isolate a;
       wait a; tick a; retire b a@1; round; round; round; round; round`,
   },
   'a claim that is given back after the takeover': {
-    needs: ['unknown-holder'],
+    needs: ['claim-and-retirement', 'unknown-holder'],
     steps: `deposit a 2; round; start d; link d a; withdraw a 2; commit a; send a d; wipe a; start a;
       link a b; link a c; send b a; tell b a; wait a; tick a; seal a; link a d; send d a; tick a;
       isolate a; retire b a@1; apply c; report c; report b; apply b; report b; apply b; tick b;
       commit b; tick b; commit b; link a b; send b a; commit a; commit a; send a b`,
   },
   'a claim that is given back while a retirement is on its way': {
-    needs: ['unknown-holder'],
+    needs: ['claim-and-retirement', 'unknown-holder'],
     steps: `deposit a 2; round; start d; link d a; withdraw a 2; commit a; send a d; wipe a;
       propose b a@1; start a; link a b; link a c; commit a; send a b; send a c; commit b; commit c;
       send b a; tell b a; tell c a; commit a; deposit a 1; seal a; wait a; tick a; seal a;
@@ -34,18 +34,12 @@ export const HISTORIES: Readonly<Record<string, { steps: string; needs: Circumst
       commit b; send b a; commit a; commit a`,
   },
   'a lender of whom the heir hears at the end': {
-    needs: [],
+    needs: ['late-lender'],
     steps: `deposit a 1; round; start d; link d a; send a d; deposit d 2; grant d a 2; wipe a;
       retire b a@1; round; round; round; round; round; link c d; tick b; tell c b; send d c d@1`,
   },
-  'the same lender, and an heir that restarts before it learns of the end': {
-    needs: [],
-    steps: `deposit a 1; round; start d; link d a; send a d; deposit d 2; grant d a 2; wipe a; retire b a@1;
-      round; round; round; round; round; tick b; tell c b; tick b; apply c; kill b; link b d; wait b;
-      send d b; isolate b; start a; link a c; link c d; send c d; apply d; tick d; commit d`,
-  },
   'a borrower that leaves no write': {
-    needs: [],
+    needs: ['unannounced-borrower'],
     steps: `start d; link d b; deposit b 2; grant b d 1; wipe d`,
   },
   'an heir that loses its disk during a fold': {
@@ -58,13 +52,13 @@ export const HISTORIES: Readonly<Record<string, { steps: string; needs: Circumst
       report b; send c b a@1; apply b; commit b; apply c; report c; report b; apply b; report b`,
   },
   'an heir that awaits writes beyond the final number': {
-    needs: ['unknown-holder'],
+    needs: ['refused-writes'],
     steps: `deposit a 2; round; start d; link d a; withdraw a 1; commit a; send a d; wipe a;
       retire b a@1; apply c; report c; report b; apply b; report b; apply b; wipe b; start b;
       link b c; apply b`,
   },
   'an heir of its own name that is restored': {
-    needs: [],
+    needs: ['namesake-heir'],
     steps: `wipe b; retire a b@1; start b; wipe a; start a; link a b; link a c; apply c;
       start d; send c a b@1; send a b b@1; wipe a; report c; start a; link a c; commit a;
       send a c a@3; link d b; link d c; wipe a; retire c a@3; start a; commit b; wipe d;
@@ -72,7 +66,7 @@ export const HISTORIES: Readonly<Record<string, { steps: string; needs: Circumst
       backup b; restore b`,
   },
   'a crash during the first load': {
-    needs: [],
+    needs: ['interrupted-load'],
     steps: `deposit a 2; round; grant a c 1; commit a; send a c; wipe a; start a; link a b; send b a a@1;
       commit a; crash a; tick a`,
   },

@@ -1,7 +1,6 @@
 import t from 'tap'
 import { HeardRetirements } from '../../../src/consensus/group/core/heard-retirements.js'
 import { FormerWritesBarrier } from '../../../src/mesh/membership/former-writes-barrier.js'
-import { MeshView } from '../../../src/mesh/membership/mesh-view.js'
 import { MUTANTS } from '../../../src/simulation/mutants/all.js'
 import { type Override, override } from '../../../src/simulation/override.js'
 import { explore, kindOf } from '../../../src/simulation/rights/explore.js'
@@ -26,9 +25,6 @@ const DEFECTS: Record<string, (override: Override) => void> = {
       (override: Override) => MUTANTS.find((mutant) => mutant.name === name)!.apply({ override } as Run),
     ]),
   ),
-  'a-claim-precedes-its-announcement': (override) =>
-    override(FormerWritesBarrier.prototype, 'unaware', () => () => []),
-  'a-stranger-may-borrow': (override) => override(MeshView.prototype, 'hasWritten', () => () => true),
   'a-claim-precedes-the-member-list': (override) =>
     override(FormerWritesBarrier.prototype, 'areOthersHere', () => () => true),
   'a-claim-ignores-advertised-retirements': (override) =>

@@ -20,7 +20,6 @@ class Incarnation extends Holder {
       isCertain: () => conditions.certain,
       knowsFormer: () => conditions.knowsFormer,
       isSuperseded: (other) => conditions.superseded.has(other),
-      hasWritten: () => true,
       knowsNames: () => true,
       isHeldByAll: () => true,
       exchangesDeltasWith: () => true,
