@@ -51,6 +51,7 @@ export class StoreAdmission {
   private readonly claimed = new Map<SaveKind, StoreChoice>()
   /** The inquiries under way, by kind and store. Each belongs to a load. */
   private readonly inquiries = new Map<string, Promise<Learnt>>()
+  private readonly admitted = new Set<SaveKind>()
   private readonly warned = new Set<Warning>()
   private hasAwaitedGroup = false
   private hasAwaitedRecords = false
@@ -60,7 +61,10 @@ export class StoreAdmission {
     private readonly parts: AdmissionParts,
     private readonly known: KnownStores,
   ) {
-    this.witness = new StoreWitness(parts, (holds) => known.choiceOf(holds))
+    // A seal ends no open session, so a server that may have some must go on speaking for its store.
+    this.witness = new StoreWitness(parts, (holds) =>
+      this.admitted.has(holds) ? undefined : known.choiceOf(holds),
+    )
     this.comparison = new StoreComparison(parts, this.witness)
     this.liveWrites = new LiveWrites(parts, this.witness)
   }
@@ -246,6 +250,7 @@ export class StoreAdmission {
     if (verdict.kind === 'admit-claimed')
       this.claimed.set(holds, { ...this.known.choiceOf(holds)!, identity: store!.identity! })
     if (load.onlyMeshStore || !this.refused.get(holds)?.load.onlyMeshStore) this.refused.delete(holds)
+    this.admitted.add(holds)
     this.known.record(holds, labels)
     if (verdict.warning) this.warnOnce(`former ${holds}`, verdict.warning)
     const message = store && describeUnidentified(store)

@@ -58,6 +58,7 @@ t.test('the strictest wish of a MySQL URL counts', async (t) => {
     ['useSSL=false&verifyServerCertificate=true', 'off'],
     ['ssl-mode=PREFERRED', 'preferred'],
     ['ssl_ca=ca.pem&ssl_verify_identity=false', 'verify-ca'],
+    ['ssl-ca=ca.pem&ssl-verify-server-cert=false', 'required'],
     ['ssl-mode=REQUIRED', 'required'],
     ['charset=utf8&amp;useSSL=true', 'required'],
     ['ssl={"rejectUnauthorized":false}&ssl-mode=DISABLED', 'unverified'],

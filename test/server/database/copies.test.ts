@@ -209,3 +209,18 @@ t.test(
     t.ok(await admits(await start('right', { saves: away, peers: [stray.node.address!] })))
   },
 )
+
+t.test('a sealed copy stays refused while players are still on its original', async (t) => {
+  const { root, start } = site(t)
+  const [original, copy] = [join(root, 'original'), join(root, 'copy')]
+  const lobby = await start('lobby', { saves: original })
+  await lobby.logIn('ann')
+  await copyStores(original, copy)
+  const identity = readFileSync(join(copy, 'players/silo-store'), 'utf8').trim()
+  const onCopy = { saves: copy, peers: [lobby.node.address!] }
+  const zone = await start('zone', onCopy)
+  const words = ['saves', 'use-store', identity, '--for', 'players', '--yes', '-d', join(root, 'zone')]
+  t.match(await silo(words), { exitCode: 0 })
+  await zone.stop()
+  await t.rejects(visit(await start('zone', onCopy), 'bob'), { ...FOREIGN, message: /lobby does not see/ })
+})

@@ -46,8 +46,12 @@ export function mariadbTlsOf(url: string): MariadbTls {
   const waivesCheck = parameters.some(({ key }) => key.startsWith('sslverify'))
   const implied = files.ca || files.key ? 'required' : waivesCheck ? 'preferred' : undefined
   const named = strictestOf(parameters.map(modeOf)) ?? implied
+  const waivesAuthority = parameters.some(
+    ({ key, value }) => /^sslverify(server)?cert$/.test(key) && !isOn(value),
+  )
   const asksForCheck =
-    files.ca || parameters.some(({ key, value }) => CHECKS.get(key) === value.toLowerCase())
+    (files.ca && !waivesAuthority) ||
+    parameters.some(({ key, value }) => CHECKS.get(key) === value.toLowerCase())
   return { mode: named === 'required' && asksForCheck ? 'verify-ca' : named, ofDriver, files }
 }
 

@@ -28,7 +28,7 @@ const SECOND_LOOK_MS = 500
 /** How long after its start a server's loads wait for its first link. */
 const FIRST_LINK_MS = 2_000
 /** How long after a new store or link loads wait for its comparison. That is enough to go past one senior whose store hangs. */
-const AWAITED_MS = STORE_LIMIT_MS + 2_000
+const AWAITED_MS = STORE_LIMIT_MS + 4_000
 
 export interface ComparisonParts extends WitnessParts {
   readonly isStopping: () => boolean
@@ -196,7 +196,10 @@ export class StoreComparison {
       const [first, ...others] = seniors.sort(bySeniority)
       const ask = (senior: Testimony) => this.testimonyOf(senior, identity, token)
       const testimonies = [await ask(first!)]
-      if (!isDecisive(testimonies[0]!, own)) testimonies.push(...(await Promise.all(others.map(ask))))
+      for (const answer of isDecisive(testimonies[0]!, own) ? [] : others.map(ask)) {
+        testimonies.push(await answer)
+        if (isDecisive(testimonies.at(-1)!, own)) break
+      }
       const comparison = compare(own, testimonies, unheard)
       const isLost =
         comparison.kind === 'differs' && !(await this.limited((signal) => tokens.has(token, signal)))
