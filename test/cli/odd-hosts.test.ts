@@ -13,7 +13,7 @@ const NO_SOCKETS = `
 import net from 'node:net'
 const listen = net.Server.prototype.listen
 net.Server.prototype.listen = function (...words) {
-  if (!String(words[0]).includes('control.sock')) return listen.apply(this, words)
+  if (!String(words[0]?.path ?? words[0]).includes('control.sock')) return listen.apply(this, words)
   process.nextTick(() => this.emit('error', Object.assign(new Error('listen EPERM'), { code: 'EPERM' })))
   return this
 }`
