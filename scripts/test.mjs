@@ -232,7 +232,7 @@ async function runAll(programs) {
   const commandOf = ({ program, v8 }, file) => [
     program,
     ...(asked.length > 0 ? ['--enable-source-maps'] : []),
-    // With these flags, Node.js 20 has failed to construct a valid class in the process that loads every release.
+    // The suites that run apart take minutes, and test the package as its users run it.
     ...(isIn(SUITES.apart, file.slice(TESTS.length + 1)) ? [] : shortRunFlags(v8)),
     CPU_TIME_FLAG,
     ...PRELOAD_FLAGS,

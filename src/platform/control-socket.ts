@@ -144,16 +144,28 @@ function readPointer(directory: string): string | undefined {
 function removeLeftovers(directory: string): void {
   for (const name of [FAILURE_NAME, PIPE_NOTE_NAME]) fs.rmSync(join(directory, name), { force: true })
   if (process.platform === 'win32') return
-  fs.rmSync(join(directory, SOCKET_NAME), { force: true })
+  removeSocket(join(directory, SOCKET_NAME))
   const far = readPointer(directory)
   if (far === undefined) return
-  fs.rmSync(far, { force: true })
+  removeSocket(far)
   try {
     fs.rmdirSync(dirname(far))
   } catch {
     // The directory is already gone, or holds files that are not ours.
   }
   fs.rmSync(join(directory, POINTER_NAME), { force: true })
+}
+
+/**
+ * `rmSync` would stat the socket first, after which Node.js resolves no symbolic links until the next stat
+ * (nodejs/node#51142). Under pnpm, an import at that moment fails or loads a second copy of its package.
+ */
+function removeSocket(path: string): void {
+  try {
+    fs.unlinkSync(path)
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).code !== 'ENOENT') throw error
+  }
 }
 
 /**

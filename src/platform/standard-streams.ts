@@ -9,7 +9,8 @@ export function standardOutput(): { readonly isTTY?: boolean | undefined; write(
   const { stdout } = process
   // The stream of a worker thread leads to its parent, and has no descriptor.
   if (stdout.fd === undefined) return stdout
-  const target = fstatSync(stdout.fd)
+  // After a plain stat of a pipe, imports would not follow the symbolic links of pnpm (nodejs/node#51142).
+  const target = fstatSync(stdout.fd, { bigint: true })
   if (stdout.isTTY || !(target.isFile() || target.isCharacterDevice())) return stdout
   return {
     write(text) {

@@ -96,6 +96,24 @@ t.test(
   },
 )
 
+t.test("imports follow pnpm's links after a socket is removed or a pipe is examined", async (t) => {
+  const program = `
+    import { createServer } from 'node:net'
+    import { listenOnControlSocket } from ${moduleAt('platform/control-socket')}
+    import { standardOutput } from ${moduleAt('platform/standard-streams')}
+    const server = createServer()
+    const { remove } = await listenOnControlSocket('.', server)
+    remove()
+    const found = [import.meta.resolve('./link/first.js')]
+    standardOutput()
+    found.push(import.meta.resolve('./link/second.js'))
+    console.log(JSON.stringify(found))
+    server.close()`
+  const root = t.testdir({ store: { 'first.js': '', 'second.js': '' } })
+  fs.symlinkSync(join(root, 'store'), join(root, 'link'), 'junction')
+  t.match(await jsonFrom(program, root), [/store\/first/, /store\/second/])
+})
+
 t.test('commands find an embedded server that listens on a named pipe', async (t) => {
   // Outside Windows, the name of the pipe is that of a socket in the working directory.
   const program = `

@@ -1,7 +1,6 @@
 import { execFile } from 'node:child_process'
 import { rmSync } from 'node:fs'
-import { mkdir, mkdtemp, rm, symlink, writeFile } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
+import { mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { promisify } from 'node:util'
@@ -78,7 +77,6 @@ async function buildRelease(version: Version, scratch: string): Promise<Build> {
     })
   })
   await run('tar', ['-xf', archive], folder)
-  await symlink(join(ROOT, 'node_modules'), join(folder, 'node_modules'))
   await compile(folder, ['src'], { noCheck: true })
   return { name: version, folder, library: await importFrom(folder, 'index.js') }
 }
@@ -91,7 +89,10 @@ export async function buildReleases(): Promise<{
   releases: Record<Version, Build>
   remove(): Promise<void>
 }> {
-  const scratch = await mkdtemp(join(tmpdir(), 'silo-mesh-releases-'))
+  // Inside the project, the releases find its packages without a symbolic link. Node.js stops following those after a stat
+  // of a socket (nodejs/node#51142), which a server of an earlier release can cause while another imports its driver.
+  await mkdir(join(ROOT, '.tap'), { recursive: true })
+  const scratch = await mkdtemp(join(ROOT, '.tap', 'releases-'))
   const whole = { recursive: true, force: true }
   process.once('exit', () => rmSync(scratch, whole))
   // On a busy machine, builds that ran together would push each other over their time limit.
