@@ -1,3 +1,4 @@
+import { withoutPassword } from '../base/model/database-url/place.js'
 import { InvalidArgumentError, SaveDamagedError } from '../base/model/errors.js'
 import type { Disk } from '../base/ports/environment.js'
 import { decodeText } from '../base/util/decode-text.js'
@@ -21,7 +22,8 @@ export function encodeSaveFile(json: string, file: string): Uint8Array {
 
 /** A damaged file must stop the login. Treating it as a first login would replace it with a starter kit. */
 export function parseSaveFile(bytes: Uint8Array, file: string): StoredSave<unknown> {
-  const save = parseJsonBytes(bytes, file)
+  const where = withoutPassword(file)
+  const save = parseJsonBytes(bytes, where)
   if (typeof save === 'object' && save !== null) {
     const keys = Object.keys(save)
     if ('state' in save && 'mark' in save) return save as StoredSave<unknown>
@@ -29,7 +31,7 @@ export function parseSaveFile(bytes: Uint8Array, file: string): StoredSave<unkno
     const isHalf = keys.join() === 'state' || parseSaveMark((save as { mark?: unknown }).mark) !== undefined
     if (!isHalf) return { state: save, mark: null }
   }
-  throw new SaveDamagedError(file, 'it must have the form { "state": …, "mark": … }')
+  throw new SaveDamagedError(where, 'it must have the form { "state": …, "mark": … }')
 }
 
 /** @throws SaveDamagedError */
@@ -50,6 +52,6 @@ export function parseJson(json: string, where: string): unknown {
 
 function tooLarge(file: string, size: number): Error {
   return new InvalidArgumentError(
-    `${file}: a save of ${size} bytes, at most ${MAX_SAVE_FILE_BYTES} fit in a file`,
+    `${withoutPassword(file)}: a save of ${size} bytes, at most ${MAX_SAVE_FILE_BYTES} fit in a file`,
   )
 }

@@ -1,5 +1,6 @@
-import { chownSync, mkdirSync, readdirSync } from 'node:fs'
+import { chownSync, mkdirSync, readdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
+import { inspect } from 'node:util'
 import t from 'tap'
 import { silentLogger } from '../../../src/base/model/logger.js'
 import { MariadbClient } from '../../../src/cli/backup/saves/mariadb-client.js'
@@ -71,6 +72,18 @@ t.test('a mistyped URL is a folder only if that exists', async (t) => {
   })
   t.same(readdirSync(root), [])
   mkdirSync(saves, { recursive: true })
-  await openPlace(saves, { environment, logger })
+  const place = await openPlace(saves, { environment, logger })
   t.match(warnings, [/^(?!.*sesame).*stay in the local folder/])
+
+  writeFileSync(join(saves, 'blocked'), '')
+  mkdirSync(join(saves, 'damaged'))
+  writeFileSync(join(saves, 'damaged', 'ann.json'), '{')
+  for (const name of ['blocked', 'damaged']) {
+    const reading = place.open(name, {}).of('ann').read({ signal: new AbortController().signal })
+    t.match(
+      await reading.catch(inspect),
+      /^(?!.*sesame).*jdbc:\*\*\*@/s,
+      `the error of a ${name} save has no password`,
+    )
+  }
 })

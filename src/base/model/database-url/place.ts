@@ -25,7 +25,10 @@ export function placeOfSaves(text: string): PlaceOfSaves {
   return mistake === undefined ? { kind: 'folder' } : { kind: 'mistyped', mistake }
 }
 
-/** For the path of a folder that was made of a mistyped URL. The colon of a drive begins no password. */
-export function withoutPassword(path: string): string {
-  return path.replace(/(?<!^[a-z]):.*@/is, ':***@')
+/**
+ * For the path of a folder that was made of a mistyped URL, or a text that quotes that path. The colon of a drive begins no password.
+ */
+export function withoutPassword(path: string, text = path): string {
+  const credentials = /(?<!^[a-z]):.*@/is.exec(path)?.[0]
+  return credentials ? text.replaceAll(credentials, ':***@') : text
 }

@@ -12,6 +12,7 @@
  */
 
 import { basename, dirname, join, relative } from 'node:path'
+import { withoutPassword } from '../../../base/model/database-url/place.js'
 import type { Environment } from '../../../base/ports/environment.js'
 import { allOver } from '../../../base/util/all-over.js'
 import { readTextFile, removeIfThere } from '../../../base/util/text-file.js'
@@ -42,7 +43,7 @@ export class FolderCuts implements JointStore<FileSlot> {
     private readonly environment: Environment,
     private readonly parent: string,
   ) {
-    this.name = `a folder in ${parent}`
+    this.name = `a folder in ${withoutPassword(parent)}`
   }
 
   objectionTo({ directory }: FileSlot): string | undefined {

@@ -1,4 +1,5 @@
 import { basename, dirname, join } from 'node:path'
+import { withoutPassword } from '../../../base/model/database-url/place.js'
 import { FileNotFoundError, SaveCallbackError } from '../../../base/model/errors.js'
 import type { Disk } from '../../../base/ports/environment.js'
 import { removeIfThere } from '../../../base/util/text-file.js'
@@ -59,7 +60,7 @@ export class Ticket {
     }
     if (await isFound(disk.list(folder))) return false
     throw new SaveCallbackError(
-      `a save has an unfinished write ${this.attemptName}, and only ${folder} can tell whether that counts; put the folders of saves side by side again, or if that one is gone for good, create it empty`,
+      `a save has an unfinished write ${this.attemptName}, and only ${withoutPassword(folder)} can tell whether that counts; put the folders of saves side by side again, or if that one is gone for good, create it empty`,
     )
   }
 }
