@@ -71,10 +71,11 @@ export class PostgresSaveTable {
     return (await this.run({ text, names: ids }, signal)).map(({ id }) => unescapeText(id!))
   }
 
-  async swap({ expected, id, json, mark }: Swap, signal: AbortSignal): Promise<boolean> {
+  /** @param condition what an update evaluates before it locks its row */
+  async swap({ expected, id, json, mark }: Swap, signal: AbortSignal, condition = 'true'): Promise<boolean> {
     const insert = `INSERT INTO ${this.name} AS stored (id, mark, state) VALUES ($1, $2, $3)
       ON CONFLICT (id) DO UPDATE SET state = excluded.state, mark = excluded.mark WHERE stored.mark IS NULL ${DURABLY}`
-    const update = `UPDATE ${this.name} SET mark = $2, state = $4 WHERE id = $1 AND mark = $3 ${DURABLY}`
+    const update = `UPDATE ${this.name} SET mark = $2, state = $4 WHERE id = $1 AND mark = $3 AND ${condition} ${DURABLY}`
     const statement =
       expected === null ? { text: insert, names: [id, mark] } : { text: update, names: [id, mark, expected] }
     return (await this.run({ ...statement, values: [toAsciiJson(json)] }, signal)).length === 1

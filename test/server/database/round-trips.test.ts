@@ -145,3 +145,18 @@ async function check(t: Test, server: string, tripsOfLogin: number) {
 t.test('PostgreSQL', { skip: withoutPostgres }, (t) => check(t, SHARED_URL, 2))
 t.test('MariaDB', { skip: withoutMaria }, (t) => check(t, MARIADB_URL, 3))
 t.test('MySQL', { skip: withoutMysql }, async (t) => check(t, await startMysql(t), 3))
+
+t.test('locked rows of a table with jsonb hold up no others', { skip: withoutPostgres }, async (t) => {
+  const { url, write } = await storesOn(t, SHARED_URL)
+  await query(url, 'create table players (id text primary key, state jsonb not null, mark text)')
+  const locked = idsOf('locked', 8)
+  await Promise.all([...locked, 'free'].map((id) => write(id, null, 'old')))
+  const rival = new pg.Pool({ connectionString: url, idleTimeoutMillis: 0 })
+  await rival.query("begin; select from players where id like 'locked%' for update")
+  const waiting = Promise.all(locked.map((id) => write(id, 'old', 'new')))
+  await write('free', 'old', 'newer')
+  await write('free', 'newer', 'new')
+  await rival.end()
+  await waiting
+  t.equal((await query(url, "select id from players where mark = 'new'")).length, 9)
+})

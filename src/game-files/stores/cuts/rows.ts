@@ -19,7 +19,7 @@ type Cut = readonly JointSwap<RowAddress<{ readonly name: string }>>[]
 
 /** To the queue of a pool, a whole cut is one call. */
 export const OF_CUTS = {
-  laneOf: (cut: Cut) => [...new Set(cut.map(({ address }) => address.table.name))].sort().join(),
+  tablesOf: (cut: Cut) => [...new Set(cut.map(({ address }) => address.table.name))].sort(),
   rowsOf: (cut: Cut) => cut.map(keyOf),
   bytesOf: (cut: Cut) => cut.reduce((sum, { json }) => sum + Buffer.byteLength(json), 0),
 }

@@ -3,9 +3,9 @@ import type { StatementQueue } from '../queue/statement-queue.js'
 import type { FoundRecord, StoreRecords } from './store-records.js'
 
 /** Logins that come together share one read of the identity. It begins after all of them have asked, so none gets an old answer. */
-export function sharedRecords(queue: StatementQueue, lane: string, records: StoreRecords): StoreRecords {
+export function sharedRecords(queue: StatementQueue, table: string, records: StoreRecords): StoreRecords {
   const identities: Statement<string, FoundRecord> = {
-    laneOf: () => lane,
+    tablesOf: () => [table],
     rowsOf: () => [],
     one: (initial, signal) => records.read('identity', initial, signal),
     async many(initials, signal) {

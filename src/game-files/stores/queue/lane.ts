@@ -20,6 +20,13 @@ export interface Pending {
   reject(error: unknown): void
 }
 
+/** Limits the connections of all statements that one cause could hold up together. */
+export class Quota {
+  used = 0
+
+  constructor(readonly connections: number) {}
+}
+
 /**
  * Calls that wait for the same connections, oldest first. Their statements are spread over a round trip. If they left at once, each
  * with one call, all later calls would wait for a whole trip.
@@ -28,13 +35,11 @@ export class Lane {
   /** Each is removed when it is sent or given up. */
   readonly waiting = new Set<Pending>()
   private running = 0
-  /** The lane of the same tables for saves of the other size. The two share their connections. */
-  twin: Lane | undefined
   private sentMs = Number.NEGATIVE_INFINITY
   private readonly tripsMs: number[] = []
 
   constructor(
-    private readonly connections: number,
+    private readonly quotas: readonly Quota[],
     private readonly minGapMs = 0,
   ) {}
 
@@ -45,9 +50,10 @@ export class Lane {
   /** When the next statement should leave, if one can. */
   get dueMs(): number | undefined {
     const [first] = this.waiting
-    if (!first || this.running + (this.twin?.running ?? 0) >= this.connections) return undefined
+    if (!first || this.quotas.some(({ connections, used }) => used >= connections)) return undefined
     const isSpread = this.running > 0 && first.party === 'all' && this.tripsMs.length > 0
-    const gapMs = isSpread ? Math.min(MAX_GAP_MS, Math.min(...this.tripsMs) / this.connections) : 0
+    const connections = Math.min(...this.quotas.map((quota) => quota.connections))
+    const gapMs = isSpread ? Math.min(MAX_GAP_MS, Math.min(...this.tripsMs) / connections) : 0
     return this.sentMs + Math.max(gapMs, this.minGapMs)
   }
 
@@ -70,12 +76,14 @@ export class Lane {
       for (const row of pending.rows) rows.add(row)
     }
     this.running += 1
+    for (const quota of this.quotas) quota.used += 1
     this.sentMs = nowMs
     return batch
   }
 
   ended(tripMs: number): void {
     this.running -= 1
+    for (const quota of this.quotas) quota.used -= 1
     if (this.tripsMs.push(tripMs) > TRIPS_REMEMBERED) this.tripsMs.shift()
   }
 }

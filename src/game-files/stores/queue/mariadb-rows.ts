@@ -25,7 +25,7 @@ export class MariadbRows {
       statementOf: (rows: readonly Swap[], hint: string) => Written,
     ): Statement<Swap, boolean> => ({
       ...OF_SWAPS,
-      laneOf: () => name,
+      tablesOf: () => [name],
       one: (swap, signal) => table.swap(swap, signal),
       many: (swaps, signal) =>
         table
@@ -33,7 +33,7 @@ export class MariadbRows {
           .catch(spoiltBy),
     })
     this.reads = {
-      laneOf: () => name,
+      tablesOf: () => [name],
       rowsOf: (id) => [id],
       one: (id, signal) => table.readRaw(id, signal, true),
       many: (ids, signal) => this.readMany(ids, signal).catch(spoiltBy),

@@ -6,7 +6,7 @@ import type { PostgresSaveTable, Row } from '../postgres-table.js'
 import { toAsciiJson } from '../postgres-text.js'
 import type { ReadContext } from '../save-slot.js'
 import { impatience, spoiltBy } from './postgres-outcomes.js'
-import { eachAlone, OF_SWAPS, type Outcome, type Statement, type Swap } from './statement.js'
+import { eachAlone, OF_SWAPS, type Outcome, type Spoilt, type Statement, type Swap } from './statement.js'
 
 /** A table is missing or denied. */
 const UNREADABLE: ReadonlySet<unknown> = new Set(['42P01', '42501'])
@@ -24,20 +24,26 @@ export class PostgresRows {
     private readonly table: PostgresSaveTable,
     private readonly records: PostgresRecords,
   ) {
-    const laneOf = () => table.name
+    const tablesOf = () => [table.name]
     const ofSwaps = {
       ...OF_SWAPS,
-      laneOf,
+      tablesOf,
       one: (swap: Swap, signal: AbortSignal) => table.swap(swap, signal),
     }
     this.reads = {
-      laneOf,
+      tablesOf,
       rowsOf: (id) => [id],
       one: (id, signal) => table.select(id, { signal, needsPrimary: true }),
       many: this.ifOrdinary((ids, signal) => this.readMany(ids, signal)),
     }
     this.firstSaves = { ...ofSwaps, many: this.ifOrdinary((swaps, signal) => this.insertMany(swaps, signal)) }
-    this.swaps = { ...ofSwaps, many: this.ifOrdinary((swaps, signal) => this.updateMany(swaps, signal)) }
+    this.swaps = {
+      ...ofSwaps,
+      many: this.ifOrdinary(
+        (swaps, signal) => this.updateMany(swaps, signal),
+        (swaps, signal) => this.updateSingly(swaps, signal),
+      ),
+    }
   }
 
   async select(id: string, context: ReadContext): Promise<Row> {
@@ -53,14 +59,17 @@ export class PostgresRows {
   }
 
   /** A game may have made a view, or a table that keeps its ids as `uuid` or its states as `jsonb`. */
-  private ifOrdinary<Call, Result>(many: Statement<Call, Result>['many']): Statement<Call, Result>['many'] {
+  private ifOrdinary<Call, Result>(
+    many: Statement<Call, Result>['many'],
+    otherwise: Statement<Call, Result>['many'] = async (calls) => eachAlone(calls),
+  ): Statement<Call, Result>['many'] {
     const text = `SELECT attname FROM pg_attribute JOIN pg_class ON pg_class.oid = attrelid
       WHERE attrelid = '${this.table.name}'::regclass AND relkind IN ('r', 'p')
       AND attname IN ('id', 'mark', 'state') AND atttypid = 'text'::regtype`
     return async (calls, signal) => {
       try {
         this.isOrdinary ??= (await this.table.run({ text, names: [] }, signal)).length === 3
-        return this.isOrdinary ? await many(calls, signal) : eachAlone(calls)
+        return await (this.isOrdinary ? many : otherwise)(calls, signal)
       } catch (error) {
         const spoilt = spoiltBy(error)
         if (calls.length === 1 && spoilt.spoiltBy === 'rejected') this.isOrdinary = undefined
@@ -117,6 +126,15 @@ export class PostgresRows {
     return rows.map(({ matched, written }) =>
       written !== 'true' && matched ? 'locked' : { result: written === 'true' },
     )
+  }
+
+  /** Has the queue divide the batch, and then makes the plain statement without its wait for a locked row. */
+  private async updateSingly(
+    swaps: readonly Swap[],
+    signal: AbortSignal,
+  ): Promise<Outcome<boolean>[] | Spoilt<boolean>> {
+    if (swaps.length > 1) return { spoiltBy: 'alone' }
+    return [{ result: await this.table.swap(swaps[0]!, signal, impatience(this.borrower)) }]
   }
 
   /** Tells for each swap whether `step` has written it, and whether its mark matched when the statement began. */

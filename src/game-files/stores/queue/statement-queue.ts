@@ -4,12 +4,13 @@
  *
  * - A statement that one call has spoilt is divided until that call is found. A call itself is never divided, so a cut stays whole.
  * - One connection waits in the database for a locked row. Further locked calls hold none, and are tried again now and then.
- * - Large saves share statements only with each other.
+ * - Large saves share statements only with each other, and leave connections to the small ones.
+ * - The statements of one table leave a connection to the others, since that table may be locked.
  */
 import type { Environment, Timer } from '../../../base/ports/environment.js'
 import { onAbort } from '../../../base/util/abort.js'
 import { remember } from '../../../base/util/remember.js'
-import { Lane, type Pending } from './lane.js'
+import { Lane, type Pending, Quota } from './lane.js'
 import type { Outcome, Statement } from './statement.js'
 
 const LARGE_BYTES = 32 * 1024
@@ -21,10 +22,12 @@ const UNSHARED_MS = 60_000
 const MAX_SUSPECTS = 1_024
 
 export class StatementQueue {
-  /** One for each table, and for each set of tables that a cut has spanned. */
+  /** One for the small and one for the large calls of each table, and of each set of tables that a cut has spanned. */
   private readonly named = new Map<string, Lane>()
-  private readonly awaitingLock = new Lane(1)
-  private readonly retrying = new Lane(1, RETRY_GAP_MS)
+  private readonly ofTables = new Map<string, Quota>()
+  private readonly ofLargeCalls: Quota
+  private readonly awaitingLock = new Lane([new Quota(1)])
+  private readonly retrying = new Lane([new Quota(1)], RETRY_GAP_MS)
   /** In the order in which they get the next free connection. */
   private readonly lanes = new Set([this.awaitingLock, this.retrying])
   /** The rows whose latest call was rejected, with its statement. Their repetitions must not spoil one batch after another. */
@@ -37,7 +40,9 @@ export class StatementQueue {
   constructor(
     private readonly environment: Pick<Environment, 'clock' | 'scheduler'>,
     private readonly connections: number,
-  ) {}
+  ) {
+    this.ofLargeCalls = new Quota(Math.max(1, connections - 2))
+  }
 
   /** Rejects as soon as the signal fires. A write that has left may still land then, as may any write that is given up. */
   run<Call, Result>(statement: Statement<Call, Result>, call: Call, signal: AbortSignal): Promise<Result> {
@@ -72,19 +77,24 @@ export class StatementQueue {
   }
 
   private homeOf({ bytes, call, statement }: Pending): Lane {
-    const name = statement.laneOf(call)
-    const ofSmall = this.named.get(name) ?? this.addLanes(name)
-    return bytes > LARGE_BYTES ? ofSmall.twin! : ofSmall
+    const tables = statement.tablesOf(call)
+    const isLarge = bytes > LARGE_BYTES
+    const name = `${isLarge} ${tables}`
+    let lane = this.named.get(name)
+    if (!lane) {
+      const quotas = tables.map((table) => this.quotaOf(table))
+      lane = new Lane(isLarge ? [...quotas, this.ofLargeCalls] : quotas)
+      this.named.set(name, lane)
+      this.lanes.add(lane)
+    }
+    return lane
   }
 
-  private addLanes(name: string): Lane {
-    const connections = Math.max(1, this.connections - 1)
-    const [ofSmall, ofLarge] = [new Lane(connections), new Lane(connections)]
-    ofSmall.twin = ofLarge
-    ofLarge.twin = ofSmall
-    this.named.set(name, ofSmall)
-    this.lanes.add(ofSmall).add(ofLarge)
-    return ofSmall
+  /** With a quota of one, two busy tables would never be free at once for a cut that spans them. */
+  private quotaOf(table: string): Quota {
+    const quota = this.ofTables.get(table) ?? new Quota(Math.max(2, this.connections - 1))
+    this.ofTables.set(table, quota)
+    return quota
   }
 
   private dispatchSoon(): void {

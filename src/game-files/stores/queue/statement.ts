@@ -15,8 +15,8 @@ export interface Spoilt<Result> {
 
 /** One kind of call, such as the reads of one table. */
 export interface Statement<Call, Result> {
-  /** Calls that a lock of one table would hold up together have the same lane. No lane takes all connections. */
-  laneOf(call: Call): string
+  /** The tables whose lock would hold the call up, in sorted order. */
+  tablesOf(call: Call): readonly string[]
   /** Calls with a row in common never share a statement. */
   rowsOf(call: Call): readonly string[]
   /** How much the call sends. */

@@ -1,0 +1,62 @@
+import { setImmediate } from 'node:timers/promises'
+import t from 'tap'
+import type { Statement } from '../../../src/game-files/stores/queue/statement.js'
+import { StatementQueue } from '../../../src/game-files/stores/queue/statement-queue.js'
+import { createRealEnvironment } from '../../../src/platform/real-environment.js'
+
+interface Call {
+  readonly tables: string[]
+  readonly bytes?: number
+}
+
+/** Its statements end only when the test ends them. All calls name one row, so each gets a statement of its own. */
+function queueOf(connections: number) {
+  const queue = new StatementQueue(createRealEnvironment(), connections)
+  const sent: { call: Call; end(): void }[] = []
+  const statement: Statement<Call, boolean> = {
+    tablesOf: ({ tables }) => tables,
+    rowsOf: () => ['row'],
+    bytesOf: ({ bytes = 0 }) => bytes,
+    many: ([call]) =>
+      new Promise((resolve) => sent.push({ call: call!, end: () => resolve([{ result: true }]) })),
+    one: () => Promise.reject(new Error('no call is made alone')),
+  }
+  const ask = async (...calls: Call[]) => {
+    for (const call of calls) void queue.run(statement, call, new AbortController().signal)
+    await setImmediate()
+    await setImmediate()
+  }
+  return { ask, sent, calls: () => sent.map(({ call }) => call) }
+}
+
+const [player, chunk, deal] = [
+  { tables: ['players'] },
+  { tables: ['chunks'] },
+  { tables: ['chunks', 'players'] },
+]
+
+t.test('saves and deals that wait for one table leave a connection to the other', async (t) => {
+  const { ask, calls } = queueOf(4)
+  await ask(chunk, chunk, chunk, deal, deal, deal)
+  await ask(player)
+  t.same(calls(), [chunk, deal, chunk, player])
+})
+
+t.test('large saves leave connections to the small ones of every table', async (t) => {
+  const { ask, calls } = queueOf(4)
+  const large = { ...chunk, bytes: 2e6 }
+  await ask(large, large, large, large)
+  await ask(chunk, player)
+  t.same(calls(), [large, large, chunk, player])
+})
+
+t.test('a deal gets its turn between two busy tables on two connections', async (t) => {
+  const { ask, calls, sent } = queueOf(2)
+  await ask(player, chunk, player, chunk, player, chunk)
+  await ask(deal)
+  for (const at of [0, 1, 2]) {
+    sent[at]!.end()
+    await ask()
+  }
+  t.same(calls(), [player, chunk, player, chunk, deal])
+})
