@@ -223,7 +223,7 @@ t.test(
     }
     const inventory = new OddInventory('fraction')
     const { shop } = await enter(inventory)
-    const rule = /gives 100.5 of minecraft:cash.*safe integer or a bigint.*at most 2 decimals/
+    const rule = /has 100.5 of minecraft:cash.*safe integer or a bigint.*at most 2 decimals/
     await t.rejects(shop.take(CASH, 1), rule)
     t.throws(() => shop.insert(CASH, 1), rule)
     t.equal((await shop.take(ORE, 1)).amount, 1n, 'other items still move')
