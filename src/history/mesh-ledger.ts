@@ -1,10 +1,10 @@
-import { InvalidArgumentError } from '../base/model/errors.js'
 import { inSlices, type Pacing } from '../base/util/slices.js'
 import { originIn, serverOfRun } from '../durable/ledger/core/spans.js'
 import type { LedgerGroup, LedgerSum } from '../durable/ledger/entry.js'
 import { type LedgerEntry, passes, type StoredEntry, shownEntry } from '../durable/ledger/entry.js'
 import { decodeLine, linesIn } from '../durable/ledger/lines.js'
 import { LedgerSums } from '../durable/ledger/sums.js'
+import { copyOfCursor, type PageCursor, UNPAGED, writeCursor } from './core/page-cursor.js'
 import type { FailedReply, LedgerDetails, LedgerReply, LedgerSearch } from './core/search.js'
 import type { LedgerShortfall, LedgerSource } from './core/shortfalls.js'
 
@@ -43,15 +43,9 @@ export interface MeshLedgerSums {
 export interface ServerLedger extends LedgerSource {
   readonly entries: readonly StoredEntry[]
   readonly details?: LedgerDetails | undefined
+  /** Whether a keeper has answered from its copies of other ledgers. */
+  readonly isOfCopies?: true
 }
-
-/** For each server, the position before which the next page lies. */
-export type PageCursor = ReadonlyMap<string, number>
-
-/** In a cursor, marks a server of version 0.2 that has older lines but cannot page. */
-export const UNPAGED = -1
-/** In a cursor, marks a server whose lines come from copies, and must go on doing so although it may have returned. */
-export const AWAY = -2
 
 export function readReply(
   serverId: string,
@@ -105,12 +99,13 @@ export function mergeLedgers(
     // That server's next line may be newer than all that are left here.
     if (pile.left === 0 && pile.details?.hasOlder) break
   }
-  const cursor = new Map(before)
+  const cursor = copyOfCursor(before)
   const servers = piles.map(({ details, left, ...pile }) => {
     const state = !details && left > 0 ? 'truncated' : pile.state
-    if (details) cursor.set(pile.serverId, details.positions[left] ?? (details.positions.at(-1) ?? -1) + 1)
-    else if (state === 'truncated') cursor.set(pile.serverId, UNPAGED)
-    else if (state === 'answered') cursor.set(pile.serverId, 0)
+    const positions = pile.isOfCopies ? cursor.inCopies : cursor.inLedger
+    if (details) positions.set(pile.serverId, details.positions[left] ?? (details.positions.at(-1) ?? -1) + 1)
+    else if (state === 'truncated') positions.set(pile.serverId, UNPAGED)
+    else if (state === 'answered') positions.set(pile.serverId, 0)
     return sourceOf({ ...pile, state })
   })
   const hasOlder = piles.some(({ details, left }) => details && (left > 0 || details.hasOlder))
@@ -119,20 +114,8 @@ export function mergeLedgers(
     entries: [...runs.keys()].reverse().sort((left, right) => left.timeMs - right.timeMs),
     runs,
     servers,
-    next: hasOlder ? Buffer.from(JSON.stringify([...cursor])).toString('base64url') : undefined,
+    next: hasOlder ? writeCursor(cursor) : undefined,
   }
-}
-
-/** @throws InvalidArgumentError */
-export function readCursor(text: string | undefined): PageCursor {
-  if (text === undefined) return new Map()
-  try {
-    const cursor = new Map<string, number>(JSON.parse(Buffer.from(text, 'base64url').toString()))
-    if ([...cursor.values()].every((each) => Number.isSafeInteger(each) && each >= AWAY)) return cursor
-  } catch {
-    // Refused below, like a cursor with bad positions.
-  }
-  throw new InvalidArgumentError('ledger: before is the value `next` of an earlier page')
 }
 
 /** Adds up the servers' sums, and the lines of those that cannot sum. An item counts under its present key. */

@@ -1,9 +1,10 @@
 import type { Limit } from '../base/util/deadline.js'
 import type { LedgerFilter } from '../durable/ledger/entry.js'
+import { readCursor } from './core/page-cursor.js'
 import { MAX_LINES_ASKED } from './core/search.js'
 import type { LedgerShortfall } from './core/shortfalls.js'
 import type { HistoryParts } from './history-parts.js'
-import { type MeshLedgerEntry, mergeLedgers, readCursor } from './mesh-ledger.js'
+import { type MeshLedgerEntry, mergeLedgers } from './mesh-ledger.js'
 import { searchAll } from './search-all.js'
 
 /** An entry with the id of the run that wrote it, unless a version before 0.6.0 did. */

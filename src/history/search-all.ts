@@ -3,19 +3,14 @@ import type { Limit } from '../base/util/deadline.js'
 import { LINE_LAG_MS } from '../durable/ledger/core/reversals.js'
 import { originIn, type Positions, type RunRanges } from '../durable/ledger/core/spans.js'
 import { askLedger } from './ask-ledger.js'
+import { AWAY, copyOfCursor, isFirstPage, type PageCursor, UNPAGED } from './core/page-cursor.js'
 import type { LedgerSearch } from './core/search.js'
 import { type CopyPart, overlaps, type ServerHistory } from './core/server-history.js'
 import { isAway, type LedgerShortfall, type LedgerSource, shortfallsOf } from './core/shortfalls.js'
 import type { HistoryParts } from './history-parts.js'
-import { AWAY, type PageCursor, type ServerLedger, UNPAGED } from './mesh-ledger.js'
+import type { ServerLedger } from './mesh-ledger.js'
 import { type Survey, surveyOf } from './survey.js'
 
-/** Follows a keeper's name to name its copies, in a cursor and among the answers. No server's name has a slash. */
-const COPIES = '/copies'
-/** In a cursor, follows a server's name for the beginning of a run from whose own ledger it has supplied lines. */
-const OWN = '/own'
-/** In a cursor, joins a server that is away and the keeper whose copy of it comes first. */
-const FROM = '/from/'
 const UNREAD = Number.MAX_SAFE_INTEGER
 
 /** The answers to one search, in which no line occurs twice. */
@@ -23,7 +18,7 @@ export interface AllLedgers {
   readonly ledgers: readonly ServerLedger[]
   /** The given cursor, with the choices to which later pages must keep. */
   readonly cursor: PageCursor
-  /** Turns the sources of the merged answers into one for each server whose lines are included or missing. */
+  /** Turns the sources of the merged answers, in the order of `ledgers`, into one for each server whose lines are included or missing. */
   describe(sources: readonly LedgerSource[]): { servers: LedgerSource[]; shortfalls: LedgerShortfall[] }
 }
 
@@ -38,20 +33,22 @@ export async function searchAll(
   limit: Limit,
 ): Promise<AllLedgers> {
   const members = core.view.knownServers().sort()
-  const answers = await Promise.all(members.map((id) => askMember(core, id, search, before.get(id), limit)))
+  const answers = await Promise.all(
+    members.map((id) => askMember(core, id, search, before.inLedger.get(id), limit)),
+  )
   const keepers = keepersFor(answers, before)
   const preferredFor = (id: string) =>
-    keepers.find(({ serverId }) => before.has(id + FROM + serverId))?.serverId
+    keepers.find(({ serverId }) => serverId === before.preferredKeeper.get(id))?.serverId
   const survey = await surveyOf(core, answers, limit, { keepers, preferredFor })
   const histories = new Map(survey.histories)
-  const cursor = new Map(before)
-  for (const { serverId } of keepers) cursor.set(serverId + COPIES, before.get(serverId + COPIES) ?? UNREAD)
+  const cursor = copyOfCursor(before)
+  for (const { serverId } of keepers) cursor.inCopies.set(serverId, before.inCopies.get(serverId) ?? UNREAD)
   for (const answer of answers) noteSource(cursor, answer, histories.get(answer.serverId))
   for (const [serverId, history] of histories) {
-    const beganMs = before.get(serverId + OWN)
+    const beganMs = before.runBeganMs.get(serverId)
     const runs = answers.find((answer) => answer.serverId === serverId)?.details?.runs
     if (beganMs !== undefined && !runs?.some((run) => run.beganMs === beganMs))
-      histories.set(serverId, withoutLedger(history, beganMs, before.get(serverId) === 0))
+      histories.set(serverId, withoutLedger(history, beganMs, before.inLedger.get(serverId) === 0))
   }
   // Sums also need the undos that follow the range.
   const range = {
@@ -62,10 +59,10 @@ export async function searchAll(
     each.parts.filter(({ span }) => overlaps(span, range)),
   )
   const copies = await Promise.all(
-    [...new Set(parts.map(({ keeper }) => keeper))].map(async (keeper) => {
+    [...new Set(parts.map(({ keeper }) => keeper))].map(async (keeper): Promise<ServerLedger> => {
       const ranges = rangesOf(parts.filter((part) => part.keeper === keeper))
-      const asked = { ...search, ranges, before: cursor.get(keeper + COPIES) }
-      return { ...(await askLedger(core, keeper, asked, limit)), serverId: keeper + COPIES }
+      const asked = { ...search, ranges, before: cursor.inCopies.get(keeper) }
+      return { ...(await askLedger(core, keeper, asked, limit)), isOfCopies: true }
     }),
   )
   if (limit.signal?.aborted) throw new AbortedError('the search of the ledgers was aborted')
@@ -73,7 +70,12 @@ export async function searchAll(
     ledgers: [...answers, ...copies],
     cursor,
     describe(all) {
-      const servers = describe(all, { ...survey, histories }, search)
+      const servers = describe(
+        all.slice(0, answers.length),
+        all.slice(answers.length),
+        { ...survey, histories },
+        search,
+      )
       return { servers, shortfalls: servers.flatMap(shortfallsOf) }
     },
   }
@@ -81,17 +83,19 @@ export async function searchAll(
 
 /** Notes where a member's lines come from, if this is the first page that knows. */
 function noteSource(
-  cursor: Map<string, number>,
+  cursor: PageCursor,
   { details, serverId, state }: ServerLedger,
   history: ServerHistory | undefined,
 ): void {
   const keeper = history?.parts.at(-1)?.keeper
-  if (isAway({ state }) && keeper !== undefined && !cursor.has(serverId))
-    cursor.set(serverId, AWAY).set(serverId + FROM + keeper, 0)
+  if (isAway({ state }) && keeper !== undefined && !cursor.inLedger.has(serverId)) {
+    cursor.inLedger.set(serverId, AWAY)
+    cursor.preferredKeeper.set(serverId, keeper)
+  }
   const { positions = [], runs = [] } = details ?? {}
   const origin = originIn(runs, positions.at(-1) ?? 0)
   const run = runs.find(({ id }) => id === origin?.run)
-  if (run && !cursor.has(serverId + OWN)) cursor.set(serverId + OWN, run.beganMs)
+  if (run && !cursor.runBeganMs.has(serverId)) cursor.runBeganMs.set(serverId, run.beganMs)
 }
 
 /**
@@ -137,21 +141,20 @@ async function askMember(
 /** Later pages use the keepers of the first. If one of those is away, any other would repeat or skip lines. */
 function keepersFor(answers: readonly ServerLedger[], before: PageCursor): ServerLedger[] {
   const keepers = answers.filter(({ details }) => details?.copies?.length)
-  if (before.size === 0) return keepers
-  const chosen = keepers.filter(({ serverId }) => before.has(serverId + COPIES))
-  return chosen.length === [...before.keys()].filter((id) => id.endsWith(COPIES)).length ? chosen : []
+  if (isFirstPage(before)) return keepers
+  const chosen = keepers.filter(({ serverId }) => before.inCopies.has(serverId))
+  return chosen.length === before.inCopies.size ? chosen : []
 }
 
 function describe(
-  sources: readonly LedgerSource[],
+  members: readonly LedgerSource[],
+  copies: readonly LedgerSource[],
   { histories, stops }: Survey,
   search: LedgerSearch,
 ): LedgerSource[] {
-  const servers = new Map(sources.map((source) => [source.serverId, source]))
+  const servers = new Map(members.map((source) => [source.serverId, source]))
   const failed = new Set<string>()
-  for (const { error, serverId, state } of sources.filter((source) => source.serverId.endsWith(COPIES))) {
-    const keeper = serverId.slice(0, -COPIES.length)
-    servers.delete(serverId)
+  for (const { error, serverId: keeper, state } of copies) {
     if (state !== 'answered')
       servers.set(keeper, { ...servers.get(keeper)!, state, ...(error !== undefined && { error }) })
     if (state !== 'answered' && state !== 'truncated') failed.add(keeper)

@@ -2,6 +2,7 @@ import t from 'tap'
 import type { Pacing } from '../../src/base/util/slices.js'
 import { encodeLines } from '../../src/durable/ledger/lines.js'
 import { LedgerSums, MAX_SUMS } from '../../src/durable/ledger/sums.js'
+import { readCursor } from '../../src/history/core/page-cursor.js'
 import { mergeLedgers, mergeSums, readReply } from '../../src/history/mesh-ledger.js'
 import { InvalidArgumentError, type LedgerLine, type MeshLedgerEntry } from '../../src/index.js'
 import { TestMesh } from '../../src/testing.js'
@@ -113,7 +114,7 @@ t.test('the lines of a server of version 0.2 are filtered and summed here, and m
     servers: [{ state: 'answered' }],
   })
   t.match((await mergeSums(UNHURRIED, [read(3)], [], String)).servers, [{ state: 'truncated' }])
-  t.match(mergeLedgers([read(10)], 1, new Map()), {
+  t.match(mergeLedgers([read(10)], 1, readCursor(undefined)), {
     entries: [{ timeMs: 2 }],
     servers: [{ state: 'truncated' }],
   })

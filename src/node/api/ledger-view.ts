@@ -5,15 +5,9 @@ import { inSlices } from '../../base/util/slices.js'
 import type { LedgerGroup } from '../../durable/ledger/entry.js'
 import { LEDGER_GROUPS, type LedgerEntry } from '../../durable/ledger/entry.js'
 import { checkQuery, type LedgerOptions } from '../../durable/ledger/query.js'
+import { type PageCursor, readCursor } from '../../history/core/page-cursor.js'
 import { type LedgerSearch, MAX_LINES_ASKED } from '../../history/core/search.js'
-import {
-  type MeshLedger,
-  type MeshLedgerSums,
-  mergeLedgers,
-  mergeSums,
-  type PageCursor,
-  readCursor,
-} from '../../history/mesh-ledger.js'
+import { type MeshLedger, type MeshLedgerSums, mergeLedgers, mergeSums } from '../../history/mesh-ledger.js'
 import { type AllLedgers, searchAll } from '../../history/search-all.js'
 import type { NodeCore } from '../node-core.js'
 
@@ -132,7 +126,7 @@ export class LedgerView {
   #askAll(
     search: LedgerSearch,
     { signal, timeoutMs = 5_000 }: Pick<LedgerSearchOptions, 'signal' | 'timeoutMs'>,
-    cursor: PageCursor = new Map(),
+    cursor: PageCursor = readCursor(undefined),
   ): Promise<AllLedgers> {
     if (!(Number.isFinite(timeoutMs) && timeoutMs > 0))
       throw new InvalidArgumentError('ledger: timeoutMs is above 0')
