@@ -9,10 +9,10 @@ import type { Run } from '../run/run.js'
 import type { Checker } from './checker.js'
 
 /**
- * In a healed mesh without tiers, a value reaches all servers within this time. With tiers, a delta that misses a server as a link
- * closes waits for anti-entropy, which picks its partners at random and skips rounds while writes are in flight. Only C2 bounds that.
+ * In a healed mesh, a value reaches all servers within this time. With tiers, a delta that misses a server as a link closes
+ * waits for anti-entropy, which picks its partners at random and skips rounds while writes are in flight.
  */
-const SPREAD_MS = 3_000
+export const SPREAD_MS = { flat: 3_000, tiered: 12_000 } as const
 
 /**
  * A value with a time to live is visible on each server that has it until it expires, and on none afterwards (K3). Both
@@ -45,7 +45,7 @@ export function timesToLive(run: Run): Checker {
     const toleranceMs = (isCalm ? 2 * MAX_CLOCK_OFFSET_MS : offsetsMs) + driftMs + 100
     const mustShow = ageMs < timeToLiveMs - toleranceMs
     const mustHide = ageMs > timeToLiveMs + toleranceMs
-    if (!mustShow && !mustHide) return
+    if (!mustShow && !mustHide && !isCalm) return
     for (const { name, node, number } of run.cluster.servers) {
       if (node === undefined) continue
       const isVisible = node.state.get(key) !== undefined
@@ -55,8 +55,11 @@ export function timesToLive(run: Run): Checker {
       const { partitions, tier } = inspect(node)
       const shared = partitions.get('')!
       const isHere =
-        (isCalm && (hasMerged(shared, key) || (tier === 'flat' && ageMs > SPREAD_MS))) ||
+        (isCalm && (hasMerged(shared, key) || (tier === 'flat' && ageMs > SPREAD_MS.flat))) ||
         shared.table.findNamespace(CellKind.register, '')?.entries.has(key) === true
+      // By then the value has expired, so only the version vector can show that it has arrived.
+      if (writes.has(key) && !isHere && ageMs > SPREAD_MS.tiered)
+        run.fail('K3', `${key} has not reached ${name} after ${ageMs} ms`, number)
       if (mustShow && isHere && !isVisible)
         run.fail('K3', `${name} shows ${key} no more after ${ageMs} ms of ${timeToLiveMs}`, number)
     }

@@ -2,8 +2,10 @@ import type { Clock } from '../../base/ports/environment.js'
 import { RunningTime } from '../../durable/commit/running-time.js'
 import { Publications, type PublicationsOptions } from '../../items/shared/publications.js'
 import { MeshTime } from '../../mesh/gossip/core/mesh-time.js'
+import { Replicator } from '../../mesh/gossip/core/replicator.js'
 import { ExpirySweep } from '../../state/gc/expiry.js'
 import { WriterClocks } from '../../state/partition/writer-clocks.js'
+import { SPREAD_MS } from '../checkers/times-to-live.js'
 import { neverFolds } from './folds.js'
 import type { Mutant } from './mutant.js'
 
@@ -97,6 +99,26 @@ const sweepsEarly: Mutant = {
   },
 }
 
+/** The servers converge in the end, so only a deadline shows the delay. */
+const spreadsLate: Mutant = {
+  name: 'a-value-spreads-late-through-tiers',
+  invariant: 'K3',
+  withinSeeds: 20,
+  workload: 'expiry',
+  replaceOptions: ({ node }) => ({ node: { ...node, tiersAbove: 2 } }),
+  apply(run) {
+    const isDelayed = () =>
+      run.timedValues.some(
+        ({ isCalm, setUs }) => isCalm && (run.nowUs - setUs) / 1_000 < SPREAD_MS.tiered + 2_000,
+      )
+    run.override(Replicator.prototype as unknown as Methods, 'accepts', (original) => {
+      return function (this: unknown, ...given: never[]) {
+        return !isDelayed() && original.apply(this, given)
+      }
+    })
+  },
+}
+
 export const expiryMutants: readonly Mutant[] = [
   byWallClock,
   beginsAnew,
@@ -104,4 +126,5 @@ export const expiryMutants: readonly Mutant[] = [
   eventsByWallClock,
   stateByWallClock,
   sweepsEarly,
+  spreadsLate,
 ]
