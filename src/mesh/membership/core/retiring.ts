@@ -1,3 +1,18 @@
+/**
+ * Retirement removes a lost server for good, and passes its rights to a successor. It resembles the flush that precedes a view
+ * change in virtual synchrony (Birman, Schiper and Stephenson, "Lightweight Causal and Atomic Group Multicast"): the survivors
+ * first agree on which of its writes count. A majority cannot decide that, because any member may hold a later grant and have
+ * spent it. So every member reports, and Raft only orders the steps:
+ *
+ * 1. *Fenced.* Members refuse the server's links, and report how many of its writes they hold. They merge none beyond the highest
+ *    report. The standing report of a stopped member serves as its own, unless it would add writes.
+ * 2. *Taken.* The highest reports are final, and one successor for each partition folds the server's cells into its own. If the
+ *    only holder of the last writes is lost first, all members report again. A lost successor is retired in turn.
+ * 3. *Over.* Every member holds the fold, and no cell names the server any more.
+ *
+ * docs/internals/garbage-collection.md describes the protocol.
+ */
+
 import { type ReplicaId, serverOfReplica } from '../../../base/model/identity.js'
 import { isUpTo } from '../../../state/model/fold.js'
 import type { HeldRow } from './host-entry.js'
