@@ -61,7 +61,7 @@ export class StoreAdmission {
     private readonly parts: AdmissionParts,
     private readonly known: KnownStores,
   ) {
-    // A seal ends no open session, so a server that may have some must go on speaking for its store.
+    // A server that has played may have saves that a sealed copy lacks, so it goes on speaking for its store until it stops.
     this.witness = new StoreWitness(parts, (holds) =>
       this.admitted.has(holds) ? undefined : known.choiceOf(holds),
     )

@@ -60,3 +60,16 @@ t.test('a deal gets its turn between two busy tables on two connections', async 
   }
   t.same(calls(), [player, chunk, player, chunk, deal])
 })
+
+t.test('calls that wait for the table of chunks never exhaust a quota of the players', async (t) => {
+  for (const [connections, waiting, unrelated] of [
+    [4, deal, player],
+    [4, { ...chunk, bytes: 4e4 }, { ...player, bytes: 4e4 }],
+    [2, chunk, player],
+  ] as const) {
+    const { ask, calls } = queueOf(connections)
+    await ask(waiting, waiting, waiting, waiting)
+    await ask(unrelated)
+    t.equal(calls().at(-1), unrelated)
+  }
+})

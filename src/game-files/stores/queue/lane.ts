@@ -81,6 +81,11 @@ export class Lane {
     return batch
   }
 
+  /** Lets the next statement follow at once. */
+  skipGap(): void {
+    this.sentMs = Number.NEGATIVE_INFINITY
+  }
+
   ended(tripMs: number): void {
     this.running -= 1
     for (const quota of this.quotas) quota.used -= 1

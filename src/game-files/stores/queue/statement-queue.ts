@@ -4,7 +4,7 @@
  *
  * - A statement that one call has spoilt is divided until that call is found. A call itself is never divided, so a cut stays whole.
  * - One connection waits in the database for a locked row. Further locked calls hold none, and are tried again now and then.
- * - Large saves share statements only with each other, and leave connections to the small ones.
+ * - Large saves share statements only with each other, and leave a connection to the small ones.
  * - The statements of one table leave a connection to the others, since that table may be locked.
  */
 import type { Environment, Timer } from '../../../base/ports/environment.js'
@@ -41,7 +41,7 @@ export class StatementQueue {
     private readonly environment: Pick<Environment, 'clock' | 'scheduler'>,
     private readonly connections: number,
   ) {
-    this.ofLargeCalls = new Quota(Math.max(1, connections - 2))
+    this.ofLargeCalls = new Quota(Math.max(1, connections - 1))
   }
 
   /** Rejects as soon as the signal fires. A write that has left may still land then, as may any write that is given up. */
@@ -82,7 +82,9 @@ export class StatementQueue {
     const name = `${isLarge} ${tables}`
     let lane = this.named.get(name)
     if (!lane) {
-      const quotas = tables.map((table) => this.quotaOf(table))
+      // A lane that uses two quotas exhausts neither, or the lock of one table would hold up the calls of the other.
+      const own = new Quota(Math.max(1, this.connections - (isLarge || tables.length > 1 ? 2 : 1)))
+      const quotas = [own, ...tables.map((table) => this.quotaOf(table))]
       lane = new Lane(isLarge ? [...quotas, this.ofLargeCalls] : quotas)
       this.named.set(name, lane)
       this.lanes.add(lane)
@@ -153,6 +155,8 @@ export class StatementQueue {
   private async sendShared(batch: readonly Pending[], lane: Lane): Promise<void> {
     const calls = batch.map(({ call }) => call)
     const answer = await whileWanted(batch, (signal) => batch[0]!.statement.many(calls, signal))
+    if (lane === this.retrying && !(Array.isArray(answer) ? answer : [answer.spoiltBy]).includes('locked'))
+      lane.skipGap()
     if (Array.isArray(answer)) for (const [at, pending] of batch.entries()) this.settle(pending, answer[at]!)
     else if (batch.length === 1) this.settle(batch[0]!, answer.spoiltBy)
     else {
