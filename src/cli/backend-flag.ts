@@ -1,7 +1,7 @@
 import { ConfigError } from '../base/model/errors.js'
+import { UsageError } from '../base/model/program-errors.js'
 import { type BackendSettings, hasPasswordIn, PASSWORD_VARIABLE } from '../node/config/backend-settings.js'
 import { BACKEND_URL_EXAMPLES, backendTypeOf } from '../node/config/backend-types.js'
-import { UsageError } from './errors.js'
 
 const HOW = `set the variable ${PASSWORD_VARIABLE}, or name a file in config.json: "password": { "file": "…" }`
 /** Names of options that hold a secret, whatever the driver. */

@@ -1,5 +1,5 @@
+import { RefusedError } from '../base/model/program-errors.js'
 import type { CommandContext } from '../terminal/context.js'
-import { RefusedError } from './errors.js'
 
 /** Asks on stderr, unless `--yes` was given. Any answer but yes, and an input that ends, refuses. @throws RefusedError */
 export async function confirm(

@@ -1,10 +1,10 @@
 import { join, resolve } from 'node:path'
 import { ConfigError, DiskError } from '../base/model/errors.js'
+import { UsageError } from '../base/model/program-errors.js'
 import type { Disk } from '../base/ports/environment.js'
 import { requireFinishedRestore } from '../node/lifecycle/restored-directory.js'
 import type { CommandContext } from '../terminal/context.js'
 import { CONFIG_NAME, type FileConfig, loadConfig, readConfigFile } from './config-file.js'
-import { UsageError } from './errors.js'
 
 /** Where `init` and `join <token>` put a server that names no place of its own. */
 export const DATA_ROOT = 'data'

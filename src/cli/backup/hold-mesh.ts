@@ -3,10 +3,10 @@ import { ControlProtocolError, NoNodeError } from '../../admin/errors.js'
 import { ReportedError, unlessUnknown } from '../../admin/problem.js'
 import { type Given, routes } from '../../admin/routes.js'
 import { SiloMeshError } from '../../base/model/errors.js'
+import { RefusedError } from '../../base/model/program-errors.js'
 import type { LiveWrite } from '../../base/model/store-token.js'
 import type { CommandContext } from '../../terminal/context.js'
 import { ProgressBar } from '../../terminal/progress-bar.js'
-import { RefusedError } from '../errors.js'
 import type { KnownStores } from './known-stores.js'
 
 /** A server may have to ask several others, and each its database. */

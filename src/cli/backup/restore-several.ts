@@ -1,7 +1,7 @@
+import { RefusedError, UsageError } from '../../base/model/program-errors.js'
 import type { CommandContext } from '../../terminal/context.js'
 import { plain } from '../../terminal/visible.js'
 import { homeOf } from '../data-directory.js'
-import { RefusedError, UsageError } from '../errors.js'
 import { requireEmpty } from './create.js'
 import { type Manifest, readIntactBackup } from './manifest.js'
 import {

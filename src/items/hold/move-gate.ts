@@ -1,8 +1,9 @@
 import { AbortedError, OverloadedError } from '../../base/model/errors.js'
 import type { Clock } from '../../base/ports/environment.js'
 import { onAbort } from '../../base/util/abort.js'
-import { MAX_NAMED } from './core/hold-messages.js'
 import { InFlight } from './in-flight.js'
+
+const MAX_NAMED = 10
 
 /** The most calls that wait for the end of a hold. The saves and logins of all sessions fit twice. */
 const MAX_WAITING = 262_144

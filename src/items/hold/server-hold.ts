@@ -4,7 +4,7 @@ import { armLimit, pause } from '../../base/util/deadline.js'
 import type { CheckpointLog } from '../../durable/checkpoints/checkpoint-log.js'
 import type { Saves } from '../saves/saves.js'
 import { type HoldEvent, type HoldState, NO_HOLD, standingOf, stepHold } from './core/hold-machine.js'
-import type { Finding, HoldAnswer, HoldRequest } from './core/hold-messages.js'
+import { type Finding, type HoldAnswer, type HoldRequest, MAX_NAMED } from './core/hold-messages.js'
 import { aboutSaves } from './core/verdict.js'
 import { type GameHoldReport, HeldGames } from './held-games.js'
 import type { InFlight } from './in-flight.js'
@@ -83,7 +83,7 @@ export class ServerHold {
         instance,
         standing,
         count,
-        names: [...names],
+        names: [...names].slice(0, MAX_NAMED),
         findings: standing === 'held' ? this.findings : [],
       })
     }

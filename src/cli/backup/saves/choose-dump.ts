@@ -1,6 +1,6 @@
 import { placeOfSaves } from '../../../base/model/database-url/place.js'
+import { UsageError } from '../../../base/model/program-errors.js'
 import { isFolder } from '../../../platform/is-folder.js'
-import { UsageError } from '../../errors.js'
 import { commandDump } from './command-dump.js'
 import { folderDump } from './folder-dump.js'
 import { mariadbDump } from './mariadb-dump.js'

@@ -1,5 +1,5 @@
 import { parametersOf } from '../../../base/model/database-url/parameters.js'
-import { UsageError } from '../../errors.js'
+import { UsageError } from '../../../base/model/program-errors.js'
 
 const HOST = String.raw`(?:\[[^\]/]*\]|[^:,/?@]*)(?::\d*)?`
 /** libpq takes a list of hosts, or a user without a host, and no standard URL has either. */

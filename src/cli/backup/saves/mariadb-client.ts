@@ -1,7 +1,7 @@
 import { mariadbTlsOf } from '../../../base/model/database-url/mariadb-url.js'
+import { RefusedError, UsageError } from '../../../base/model/program-errors.js'
 import { systemAuthorities } from '../../../platform/authorities.js'
 import { outputOf, PipedProgram, type PipedProgramOptions } from '../../../platform/piped-program.js'
-import { RefusedError, UsageError } from '../../errors.js'
 import { decodePart, readDatabaseUrl } from './database-url.js'
 import { tlsFlagsOf } from './mariadb-tls-flags.js'
 

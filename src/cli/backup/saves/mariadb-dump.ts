@@ -1,5 +1,5 @@
+import { RefusedError } from '../../../base/model/program-errors.js'
 import type { PipedProgram } from '../../../platform/piped-program.js'
-import { RefusedError } from '../../errors.js'
 import { MariadbClient } from './mariadb-client.js'
 import { isInOtherDatabase } from './other-places.js'
 import { type DumpPlace, MARIADB_FILE, MARK_COLUMN, type SaveDump } from './save-dump.js'

@@ -1,7 +1,7 @@
+import { RefusedError } from '../../../base/model/program-errors.js'
 import { IDENTITY_SUFFIX } from '../../../game-files/stores/identity/place.js'
 import { piecesOfFile } from '../../../platform/file-listing.js'
 import { plain } from '../../../terminal/visible.js'
-import { RefusedError } from '../../errors.js'
 import { readDatabaseUrl } from './database-url.js'
 import { MariadbClient } from './mariadb-client.js'
 import { FIND_TABLES_OF_SAVES } from './mariadb-dump.js'

@@ -1,6 +1,6 @@
 import type { MariadbTls } from '../../../base/model/database-url/mariadb-url.js'
 import { demandsTls, verifies } from '../../../base/model/database-url/tls-modes.js'
-import { UsageError } from '../../errors.js'
+import { UsageError } from '../../../base/model/program-errors.js'
 
 /**
  * The flags with which the programs of each make do what a URL demands of TLS. If it demands nothing, `~/.my.cnf` decides.

@@ -1,7 +1,7 @@
 import { urlForLibpq } from '../../../base/model/database-url/postgres-url.js'
+import { RefusedError } from '../../../base/model/program-errors.js'
 import { hasLibpqAuthorities, systemAuthorities } from '../../../platform/authorities.js'
 import { outputOf, PipedProgram, type PipedProgramOptions } from '../../../platform/piped-program.js'
-import { RefusedError } from '../../errors.js'
 
 const END_OF_ANSWER = 'silo-mesh: end of answer'
 const PSQL_FLAGS = ['--no-psqlrc', '--quiet', '--tuples-only', '--no-align', '--set=ON_ERROR_STOP=1']

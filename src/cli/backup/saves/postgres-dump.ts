@@ -1,6 +1,6 @@
+import { RefusedError } from '../../../base/model/program-errors.js'
 import { pause } from '../../../base/util/deadline.js'
 import type { PipedProgram } from '../../../platform/piped-program.js'
-import { RefusedError } from '../../errors.js'
 import { checkPostgresUrl } from './database-url.js'
 import { isInOtherDatabase } from './other-places.js'
 import { loadsInto, PostgresClient, type PsqlSession } from './postgres-client.js'

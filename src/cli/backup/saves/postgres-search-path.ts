@@ -1,4 +1,4 @@
-import { RefusedError } from '../../errors.js'
+import { RefusedError } from '../../../base/model/program-errors.js'
 import type { PsqlSession } from './postgres-client.js'
 import { TABLES_OF_SAVES } from './postgres-contents.js'
 
