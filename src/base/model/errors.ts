@@ -690,7 +690,7 @@ export class NoLastingServerError extends SiloMeshError {
   constructor(timeoutMs: number, world?: string) {
     const host = world === undefined ? 'lasting server' : `lasting host of the world ${world}`
     super(
-      `this server is disposable, and no ${host} has confirmed its writes within ${timeoutMs} ms, so it stores no save. Start ${world === undefined ? 'one' : 'or add one'}, or repair the network`,
+      `this server is disposable, and no ${host} has confirmed its writes within ${timeoutMs} ms, so it stores no save. Start ${world === undefined ? 'one' : 'or add one'}, or repair the network. A new server also needs a majority of the voters`,
     )
   }
 }
