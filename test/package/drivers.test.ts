@@ -8,13 +8,19 @@ import { ROOT } from '../project.js'
 
 type Installed = Exclude<DriverName, 'better-sqlite3'>
 
+const OF_STORES = [
+  'test/backends/sql/cuts.test.ts',
+  'test/backends/sql/save-store.test.ts',
+  'test/backends/sql/save-store-faults.test.ts',
+  'test/backends/sql/save-store-waits.test.ts',
+]
 const TESTS: Record<Installed, readonly string[]> = {
-  '@nats-io/jetstream': ['nats/nats-backend'],
-  '@nats-io/transport-node': ['nats/nats-backend'],
-  ioredis: ['redis/redis-backend', 'redis/cluster'],
-  kysely: ['sql/postgres', 'sql/mariadb'],
-  mysql2: ['sql/mariadb', 'sql/save-store', 'sql/save-store-faults', 'sql/save-store-waits'],
-  pg: ['sql/postgres', 'sql/save-store', 'sql/save-store-faults', 'sql/save-store-waits'],
+  '@nats-io/jetstream': ['test/backends/nats/nats-backend.test.ts'],
+  '@nats-io/transport-node': ['test/backends/nats/nats-backend.test.ts'],
+  ioredis: ['test/backends/redis/redis-backend.test.ts', 'test/backends/redis/cluster.test.ts'],
+  kysely: ['test/backends/sql/postgres.test.ts', 'test/backends/sql/mariadb.test.ts'],
+  mysql2: ['test/backends/sql/mariadb.test.ts', ...OF_STORES],
+  pg: ['test/backends/sql/postgres.test.ts', ...OF_STORES],
 }
 /** The newest versions of some drivers no longer support Node.js 20. */
 const NODES = { oldest: [process.execPath], newest: ['npx', '--yes', '--package=node@24', '--', 'node'] }
@@ -45,10 +51,10 @@ async function copyWith(t: Test, packages: readonly string[]): Promise<string> {
     ...packages,
   ])
   if (failed) throw new Error(output)
-  for (const path of ['package.json', 'dist', 'scripts'])
+  for (const path of ['package.json', 'dist', 'scripts', 'test'])
     cpSync(join(ROOT, path), join(folder, path), {
       recursive: true,
-      filter: (file) => !/\.(map|ts)$/.test(file),
+      filter: (file) => !/\.(map|d\.ts)$/.test(file),
     })
   return folder
 }
@@ -75,9 +81,7 @@ for (const end of ['oldest', 'newest'] as const)
     )
     // The slow suite has run with the project's own versions.
     const others = all.filter(({ name, version }) => version !== devDependencies[name])
-    const files = new Set(
-      others.flatMap(({ name }) => TESTS[name].map((test) => `test/backends/${test}.test.ts`)),
-    )
+    const files = new Set(others.flatMap(({ name }) => TESTS[name]))
     const { failed, output } = await run(folder, [...NODES[end], 'scripts/test.mjs', '--no-build', ...files])
     t.comment(output.replace(/^\.\.\. .*\n/gm, '').replace(/^# \{.*\n/m, ''))
     t.notOk(failed, output.match(/^(FAILED| *not ok).*/gm)?.join('; ') ?? 'pass their tests')
