@@ -73,3 +73,26 @@ t.test('calls that wait for the table of chunks never exhaust a quota of the pla
     t.equal(calls().at(-1), unrelated)
   }
 })
+
+t.test('sharing ends only if the database keeps rejecting the shared form alone', async (t) => {
+  const sharesAfter = async (ids: string[], wereRefused: boolean) => {
+    const queue = new StatementQueue(createRealEnvironment(), 4)
+    let rejects = 'both'
+    const statement: Statement<string, string> = {
+      tablesOf: () => ['players'],
+      rowsOf: (id) => [id],
+      many: async (calls) =>
+        rejects === 'none' ? calls.map(() => ({ result: 'shared' })) : { spoiltBy: 'rejected' },
+      one: async () => (rejects === 'both' ? Promise.reject(new Error('a constraint')) : 'plain'),
+    }
+    const run = (id: string) => queue.run(statement, id, new AbortController().signal)
+    if (wereRefused) for (const id of ids) await t.rejects(run(id))
+    rejects = 'shared'
+    for (const id of ids) await run(id)
+    rejects = 'none'
+    return (await run('other')) === 'shared'
+  }
+  t.ok(await sharesAfter(['a'], false), 'a cause may vanish between two attempts')
+  t.ok(await sharesAfter(['a', 'b', 'c'], true), 'a dropped constraint frees all of its rows')
+  t.notOk(await sharesAfter(['a', 'b', 'c'], false))
+})

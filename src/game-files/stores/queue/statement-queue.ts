@@ -19,6 +19,8 @@ const RETRY_GAP_MS = 50
 const SHORTEST_WAIT_MS = 2
 /** How long a kind of call is made one by one, once the database has rejected its shared form and taken the plain one. */
 const UNSHARED_MS = 60_000
+/** That has to happen so often in a row, because a cause may also have gone between the two attempts. */
+const DOUBTS_BEFORE_UNSHARED = 3
 const MAX_SUSPECTS = 1_024
 
 export class StatementQueue {
@@ -33,6 +35,7 @@ export class StatementQueue {
   /** The rows whose latest call was rejected, with its statement. Their repetitions must not spoil one batch after another. */
   private readonly suspects = new Map<string, object>()
   private readonly unsharedUntilMs = new WeakMap<object, number>()
+  private readonly doubts = new WeakMap<object, number>()
   private running = 0
   private isScheduled = false
   private timer: Timer | undefined
@@ -73,7 +76,11 @@ export class StatementQueue {
 
   private partyOf(statement: object, rows: readonly string[]): Pending['party'] {
     if (this.nowMs() < (this.unsharedUntilMs.get(statement) ?? Number.NEGATIVE_INFINITY)) return 'alone'
-    return rows.some((row) => this.suspects.get(row) === statement) ? Symbol() : 'all'
+    return this.isSuspect(statement, rows) ? Symbol() : 'all'
+  }
+
+  private isSuspect(statement: object, rows: readonly string[]): boolean {
+    return rows.some((row) => this.suspects.get(row) === statement)
   }
 
   private homeOf({ bytes, call, statement }: Pending): Lane {
@@ -149,12 +156,16 @@ export class StatementQueue {
   private async sendAlone(pending: Pending): Promise<void> {
     const { call, signal, statement, wasRejected } = pending
     this.settle(pending, { result: await statement.one(call, signal) })
-    if (wasRejected) this.unsharedUntilMs.set(statement, this.nowMs() + UNSHARED_MS)
+    if (!wasRejected) return
+    const doubts = (this.doubts.get(statement) ?? 0) + 1
+    this.doubts.set(statement, doubts)
+    if (doubts >= DOUBTS_BEFORE_UNSHARED) this.unsharedUntilMs.set(statement, this.nowMs() + UNSHARED_MS)
   }
 
   private async sendShared(batch: readonly Pending[], lane: Lane): Promise<void> {
     const calls = batch.map(({ call }) => call)
     const answer = await whileWanted(batch, (signal) => batch[0]!.statement.many(calls, signal))
+    if (Array.isArray(answer)) this.doubts.delete(batch[0]!.statement)
     if (lane === this.retrying && !(Array.isArray(answer) ? answer : [answer.spoiltBy]).includes('locked'))
       lane.skipGap()
     if (Array.isArray(answer)) for (const [at, pending] of batch.entries()) this.settle(pending, answer[at]!)
@@ -171,8 +182,10 @@ export class StatementQueue {
       for (const row of rows) if (this.suspects.get(row) === statement) this.suspects.delete(row)
       pending.resolve(outcome.result)
     } else if (outcome !== 'locked') {
-      pending.wasRejected = outcome === 'rejected'
-      if (pending.wasRejected) for (const row of rows) remember(this.suspects, row, statement, MAX_SUSPECTS)
+      // A suspect has failed in its plain form too, so its success will say nothing against the shared one.
+      pending.wasRejected = outcome === 'rejected' && !this.isSuspect(statement, rows)
+      if (outcome === 'rejected')
+        for (const row of rows) remember(this.suspects, row, statement, MAX_SUSPECTS)
       requeue(pending, this.homeOf(pending), 'alone')
     } else if (this.awaitingLock.isIdle) requeue(pending, this.awaitingLock, 'alone')
     else requeue(pending, this.retrying, 'all')
