@@ -1,6 +1,10 @@
 import { withDrivers } from '../../backends/load-drivers.js'
 import { urlForPg } from '../../base/model/database-url/postgres-url.js'
-import { borrowerOf } from '../../game-files/stores/postgres-pool.js'
+import {
+  borrowerOf,
+  type PostgresSavesPool,
+  READ_ONLY_TRANSACTION,
+} from '../../game-files/stores/postgres-pool.js'
 import { postgresSaves } from '../../game-files/stores/postgres-saves.js'
 import {
   DEFAULT_CONNECTIONS,
@@ -29,8 +33,15 @@ export async function postgresPlace(
   return {
     defaultNames: TABLES,
     open: (name, options) => postgresSaves(pool, name, options),
-    probe: (signal) =>
-      borrowerOf(pool).run(signal, (client) => client.query({ text: 'SELECT 1', values: [] })),
+    probe: (signal) => borrowerOf(pool).run(signal, requirePrimary),
     close: () => pool.end(),
   }
+}
+
+/** Hosts print the URL of a replica beside that of the primary, and no login can work there. */
+async function requirePrimary(client: PostgresSavesPool): Promise<void> {
+  const query = { text: "SELECT 1 WHERE current_setting('transaction_read_only') = 'off'", values: [] }
+  if ((await client.query(query)).rows.length > 0) return
+  const message = 'the database is read-only; the URL must lead to the primary'
+  throw Object.assign(new Error(message), { code: READ_ONLY_TRANSACTION })
 }

@@ -19,7 +19,14 @@ t.test('a mistyped URL is told from a folder', async (t) => {
     ],
     mistyped: [
       ...[`"${URL}"`, ` ${URL}`, `jdbc:${URL}`, `DATABASE_URL=${URL}`],
-      ...['$DATABASE_URL', '$(DATABASE_URL)', '%DATABASE_URL%', '{{ url }}'],
+      ...[
+        '$DATABASE_URL',
+        '$(DATABASE_URL)',
+        '%DATABASE_URL%',
+        '{{ url }}',
+        'undefined',
+        'mysql -h db -psesame',
+      ],
       ...['sqlite:saves.db', 'postgres:/db/game', 'postgres//db/game', 'game:sesame@db/game', 'db:5432/game'],
     ],
   }

@@ -2,12 +2,14 @@ import { chownSync, mkdirSync, readdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { inspect } from 'node:util'
 import t from 'tap'
+import { withParameter } from '../../../src/base/model/database-url/parameters.js'
 import { silentLogger } from '../../../src/base/model/logger.js'
 import { MariadbClient } from '../../../src/cli/backup/saves/mariadb-client.js'
 import { PostgresClient } from '../../../src/cli/backup/saves/postgres-client.js'
 import { createRealEnvironment } from '../../../src/platform/real-environment.js'
 import { userInsteadOfRoot } from '../../../src/platform/server-program.js'
 import { openPlace } from '../../../src/server/places/open-place.js'
+import { SHARED_URL, withoutPostgres } from '../../backends/sql/postgres-server.js'
 import { PrivateMaria, withoutMariaServer } from '../../backends/sql/private-mariadb.js'
 import { PrivatePostgres, withoutPostgresServer } from '../../backends/sql/private-postgres.js'
 import { certificateFor } from '../../backends/tls.js'
@@ -86,4 +88,11 @@ t.test('a mistyped URL is a folder only if that exists', async (t) => {
       `the error of a ${name} save has no password`,
     )
   }
+})
+
+t.test('a read-only PostgreSQL does not count as reached', { skip: withoutPostgres }, async (t) => {
+  const url = withParameter(SHARED_URL, 'options', '-c default_transaction_read_only=on')
+  const place = await openPlace(url, { environment, logger: silentLogger })
+  t.teardown(place.close!)
+  await t.rejects(place.probe!(new AbortController().signal), /must lead to the primary/)
 })

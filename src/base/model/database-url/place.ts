@@ -10,6 +10,8 @@ const MISTAKES: readonly (readonly [RegExp, string])[] = [
   [/^\s*["'`“‘]/, 'it begins with a quotation mark, which `docker run --env-file` does not remove'],
   [/^\s*jdbc:/i, 'it begins with jdbc:, which only Java understands'],
   [/\$[{(]|\{\{|^\$[A-Za-z_]|^%\w+%/, 'it has a variable that nothing has expanded'],
+  [/^(undefined|null)$/, 'it is the text of a variable that is not set'],
+  [/^\s*(psql|mariadb|mysql)\s+-/, 'it is the command line of a client'],
   [/^\s*(sqlite3?|file|rediss?|mongodb):/i, 'it is a URL of something that cannot hold saves'],
   [/:\/\//, 'something stands before its URL, such as a space or the name of a variable'],
   [/^\s*(postgres(ql)?|mariadb|mysql)(:|;?\/\/)/i, 'its scheme is not followed by ://'],
