@@ -14,12 +14,14 @@ async function mineWithDiamonds(t: Test, world?: string) {
   const vaultOn = (node: MeshNode) => node.storage('vault', world === undefined ? {} : { world })
   const lobby = await mesh.start('lobby', hosting)
   const city = await mesh.start('city', hosting)
-  vaultOn(await mesh.start('mine', ofMine)).deposit('diamond', 10)
+  const mine = await mesh.start('mine', ofMine)
+  vaultOn(mine).deposit('diamond', 10)
   await mesh.pass(5_000)
   return {
     mesh,
     lobby,
     city,
+    mine,
     vaultOn,
     take: async (node: MeshNode, most = 10) =>
       (await mesh.passUntil(vaultOn(node).take('diamond', most))).amount,
@@ -124,4 +126,16 @@ t.test('a server that has loaded all there is gets its rights back without any l
   isolate('mine')
   await mesh.pass(45_000)
   t.equal(await take(mine), 10n)
+})
+
+t.test('nobody lends to a server that could vanish without a write', async (t) => {
+  const { city, lobby, mesh, mine, take, vaultOn } = await mineWithDiamonds(t)
+  for (const node of [lobby, city, mine]) delayWrites(node, 'pod')
+  const pod = await mesh.start('pod')
+  await mesh.passUntil(pod.ready)
+  t.strictSame([vaultOn(pod).quantity('diamond'), await take(pod)], [10n, 0n])
+  mesh.crash('pod')
+  const next = await mesh.start('next')
+  await mesh.passUntil(next.ready)
+  t.equal(await take(next), 10n, 'any other new server borrows at once')
 })

@@ -7,6 +7,7 @@ export function memberConditions(view: MeshView, partition: Partition) {
   return {
     knowsFormer: () => view.formerWrites.areKnown(partition),
     isSuperseded: (replica) => view.isSuperseded(replica),
+    hasWritten: (replica) => view.hasWritten(replica),
     knowsGrants: () => view.formerWrites.hasCaughtUp(partition),
   } satisfies Partial<SettlementConditions>
 }

@@ -188,6 +188,11 @@ export class MeshView {
     return this.hasDeparted(server) || this.gone.fenced.has(server) || this.gone.retired.has(server)
   }
 
+  /** Whether some write of the replica has arrived here. Its first is its member cell. */
+  hasWritten(replica: ReplicaId): boolean {
+    return this.directory.shared.known(replica) > 0
+  }
+
   /** The latest incarnation that is known of a server. */
   lastReplicaOf(server: string): ReplicaId | undefined {
     return this.directory.get(server)?.replica

@@ -17,7 +17,6 @@ export type Circumstance =
   | 'refused-writes'
   | 'namesake-heir'
   | 'late-lender'
-  | 'unannounced-borrower'
 
 /** What a server has been told during its run. */
 interface Told {
@@ -99,8 +98,6 @@ export class Circumstances {
       const receivers =
         entry === undefined ? [] : table.cellsOf(entry).flatMap((row) => table.counters.receivers(row))
       for (const receiver of receivers) {
-        if (check === 'locked' && !partition.replica(receiver) && !folds.isReleased(receiver))
-          this.found.add('unannounced-borrower')
         const hasEnded = servers.some(({ partitions }) => partitions.gone.isRetired(receiver))
         if (hasEnded && folds.isSuccessor(ownReplica.replica, receiver)) this.found.add('late-lender')
       }

@@ -16,7 +16,6 @@ export const EXCUSES: Excuses = {
   'refused-writes': NEVER_ENDS,
   'namesake-heir': NEVER_ENDS,
   'late-lender': ['doubled'],
-  'unannounced-borrower': ['locked'],
 }
 
 export function excuseFor(

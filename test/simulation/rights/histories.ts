@@ -39,7 +39,7 @@ export const HISTORIES: Readonly<Record<string, { steps: string; needs: Circumst
       retire b a@1; round; round; round; round; round; link c d; tick b; tell c b; send d c d@1`,
   },
   'a borrower that leaves no write': {
-    needs: ['unannounced-borrower'],
+    needs: [],
     steps: `start d; link d b; deposit b 2; grant b d 1; wipe d`,
   },
   'an heir that loses its disk during a fold': {

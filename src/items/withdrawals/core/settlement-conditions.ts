@@ -18,6 +18,11 @@ export interface SettlementConditions {
    */
   isSuperseded(replica: ReplicaId): boolean
   /**
+   * Whether some write of the replica has arrived here. If it lost its disk before that, nobody could retire it or claim what it
+   * had borrowed.
+   */
+  hasWritten(replica: ReplicaId): boolean
+  /**
    * Whether this server knows every rename that its linked peers know. Otherwise an item that looks overdrawn may
    * just have moved to another name.
    */
@@ -47,6 +52,7 @@ export const ALL_CERTAIN: SettlementConditions = {
   isCertain: () => true,
   knowsFormer: () => true,
   isSuperseded: () => false,
+  hasWritten: () => true,
   knowsNames: () => true,
   knowsGrants: () => true,
   isHeldByAll: () => true,

@@ -281,8 +281,8 @@ export class Settlement implements RowHolder {
     const amount = lesser(wanted, spareRights(ask.purpose, { rights, claimed, reserve }))
     // For a request from before the stable point, the record of what was passed since then may be gone.
     const isCurrent = known >= ownReplica.stableUpTo
-    const mayGrant =
-      amount > 0 && isCurrent && own.canGrant(from) && this.conditions.exchangesDeltasWith(from)
+    const canArrive = () => this.conditions.hasWritten(from) && this.conditions.exchangesDeltasWith(from)
+    const mayGrant = amount > 0 && isCurrent && own.canGrant(from) && canArrive()
     if (mayGrant) own.grant(entry, from, amount)
     const poller = pollerOf(from, ask)
     if (poller && mayGrant) this.items.get(entry)?.queue?.remove(from)

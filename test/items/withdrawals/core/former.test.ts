@@ -20,6 +20,7 @@ class Incarnation extends Holder {
       isCertain: () => conditions.certain,
       knowsFormer: () => conditions.knowsFormer,
       isSuperseded: (other) => conditions.superseded.has(other),
+      hasWritten: () => true,
       knowsNames: () => true,
       isHeldByAll: () => true,
       exchangesDeltasWith: () => true,
