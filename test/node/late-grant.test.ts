@@ -2,6 +2,7 @@ import t from 'tap'
 import { coreOf } from '../../src/node/internals.js'
 import type { MeshNode } from '../../src/node/mesh-node.js'
 import { CellKind } from '../../src/state/model/cell.js'
+import { until } from '../until.js'
 import { ChangingMesh, DIRT, MEMBER } from './changing-mesh.js'
 
 const phaseOf = (node: MeshNode) => coreOf(node).retirements.get('lost')?.phase
@@ -106,3 +107,31 @@ t.test(
     t.equal((await mesh.passUntil(chestOf(heir).take(DIRT, 100))).amount, 11n)
   },
 )
+
+t.test('an heir on a new disk does not await writes that the retirement has refused', async (t) => {
+  const { keeper: voter, mesh } = await ChangingMesh.found(t, { keeper: false })
+  const ofHeir = { ...MEMBER, keeper: true, keyFile: '/heir.key', formerGraceMs: 1_000 }
+  const heir = await mesh.ready('heir', ofHeir)
+  const lost = await mesh.match('lost', 10)
+  const [catchUp] = [voter, heir].map((node) => lagBehind(node, 'stranger'))
+  for (const node of [voter, heir]) lagBehind(node, 'lost')
+  await mesh.ready('stranger')
+  lost.storage('other').deposit(DIRT, 1)
+  await mesh.pass(500)
+  mesh.crash('stranger')
+  coreOf(heir).retirements.due = () => []
+  await mesh.lose('lost', voter)
+  t.equal(phaseOf(voter), 'taken')
+  mesh.crash('heir')
+  catchUp!()
+  await mesh.start('stranger', MEMBER)
+  await mesh.pass(10_000)
+  const loading = await mesh.start('heir', { ...ofHeir, dataDir: '/new-disk' })
+  // The new disk must learn of the retirement before the stranger's copy can arrive.
+  const load = lagBehind(loading, 'lost')
+  await until(() => phaseOf(loading), { is: 'taken', mesh })
+  load()
+  await mesh.pass(30_000)
+  t.equal(phaseOf(voter), 'over')
+  t.equal(await mesh.takeAll(voter), 10n)
+})

@@ -252,8 +252,12 @@ function isLater(replica: ReplicaId, than: ReplicaId): boolean {
   return incarnationOfReplica(replica) > incarnationOfReplica(than)
 }
 
-/** Whether this server holds the replica's writes up to `number`, with no overwritten cell missing. */
-function isHere(partition: Partition, replica: ReplicaId, number: number): boolean {
+/**
+ * Whether this server holds the reported writes of a replica, with no overwritten cell missing. A server that a retirement has
+ * overlooked may report more than the final number, and those writes never arrive.
+ */
+function isHere(partition: Partition, replica: ReplicaId, reported: number): boolean {
+  const number = Math.min(reported, partition.folds.gone.finalNumber(partition.name, replica))
   if (number === 0) return true
   const state = partition.replica(replica)
   return state !== undefined && state.known >= number && isComplete(state)

@@ -106,6 +106,7 @@ export class Retirements implements Succession {
     })
     partitions.gone.takes = (partition, replica, to) =>
       !partitions.gone.isRetired(replica) && this.known.takes(partition, replica, to)
+    partitions.gone.finalNumber = (partition, replica) => this.known.finalNumber(partition, replica)
   }
 
   /** Applies the stored retirements, now and whenever they change. Call it before any link opens. */

@@ -14,7 +14,6 @@ export type Circumstance =
   | 'outdated-report'
   | 'interrupted-load'
   | 'claim-and-retirement'
-  | 'refused-writes'
   | 'namesake-heir'
   | 'late-lender'
 
@@ -90,11 +89,6 @@ export class Circumstances {
       if (shares?.some(({ successor }) => successor === name) && formerReplicas(partition).length > 0)
         this.found.add('namesake-heir')
       const { folds, ownReplica, table } = partition
-      if (
-        check === 'stuck' &&
-        partition.replicas().some(({ known, replica }) => !folds.gone.takes(partition.name, replica, known))
-      )
-        this.found.add('refused-writes')
       const receivers =
         entry === undefined ? [] : table.cellsOf(entry).flatMap((row) => table.counters.receivers(row))
       for (const receiver of receivers) {

@@ -13,7 +13,6 @@ export const EXCUSES: Excuses = {
   'outdated-report': TOO_MANY,
   'interrupted-load': TOO_MANY,
   'claim-and-retirement': [...TOO_MANY, 'minted', 'stuck'],
-  'refused-writes': NEVER_ENDS,
   'namesake-heir': NEVER_ENDS,
   'late-lender': ['doubled'],
 }

@@ -14,6 +14,8 @@ export class GoneServers {
   readonly retired = new Map<string, ReplicaId>()
   /** Whether a replica's writes up to sequence number `to` may be merged. */
   takes: (partition: string, replica: ReplicaId, to: number) => boolean = () => true
+  /** The last sequence number of a replica that will ever be merged, which is infinite until a retirement has fixed it. */
+  finalNumber: (partition: string, replica: ReplicaId) => number = () => Number.POSITIVE_INFINITY
 
   isFenced(replica: ReplicaId): boolean {
     return isIn(this.fenced, replica)

@@ -52,7 +52,7 @@ export const HISTORIES: Readonly<Record<string, { steps: string; needs: Circumst
       report b; send c b a@1; apply b; commit b; apply c; report c; report b; apply b; report b`,
   },
   'an heir that awaits writes beyond the final number': {
-    needs: ['refused-writes'],
+    needs: ['unknown-holder'],
     steps: `deposit a 2; round; start d; link d a; withdraw a 1; commit a; send a d; wipe a;
       retire b a@1; apply c; report c; report b; apply b; report b; apply b; wipe b; start b;
       link b c; apply b`,

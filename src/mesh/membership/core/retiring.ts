@@ -95,6 +95,13 @@ export class Retiring {
     return shares.some((some) => to <= numberIn(some, partition, replica))
   }
 
+  /** See `GoneServers.finalNumber`. */
+  finalNumber(partition: string, replica: ReplicaId): number {
+    const entry = this.entries.get(serverOfReplica(replica))
+    const isFixed = entry?.phase === 'taken' && isUpTo(replica, entry.last)
+    return isFixed ? numberIn(entry.shares, partition, replica) : Number.POSITIVE_INFINITY
+  }
+
   /**
    * The members that have yet to report on a fenced server, including those that only another report names. A standing
    * report serves instead, unless it has writes or a world of the server that no running member has reported.
