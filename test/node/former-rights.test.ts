@@ -139,3 +139,18 @@ t.test('nobody lends to a server that could vanish without a write', async (t) =
   await mesh.passUntil(next.ready)
   t.equal(await take(next), 10n, 'any other new server borrows at once')
 })
+
+t.test('a server claims nothing while the others could retire its past without it', async (t) => {
+  const { city, isolate, lobby, mesh, startOnNewDisk, take } = await mineWithDiamonds(t)
+  mesh.crash('mine')
+  await mesh.pass(20_000)
+  for (const node of [lobby, city]) delayWrites(node, 'mine')
+  const mine = await startOnNewDisk()
+  await mesh.pass(500)
+  isolate('mine')
+  await mesh.pass(45_000)
+  t.same(mine.status().formersWaitFor, ['city', 'lobby'])
+  await mesh.passUntil(lobby.members.retire(['mine']))
+  await mesh.pass(5_000)
+  t.strictSame([await take(lobby), await take(mine)], [10n, 0n])
+})

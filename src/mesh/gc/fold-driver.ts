@@ -20,6 +20,7 @@ import type { Clock, Scheduler } from '../../base/ports/environment.js'
 import type { Probe } from '../../base/ports/probe.js'
 import { TimerScope } from '../../base/util/timer-scope.js'
 import { uuidV7Ms } from '../../base/util/uuid.js'
+import { SHARED_PARTITION } from '../../durable/commit/partitions.js'
 import { FoldWriter, latest } from '../../state/gc/fold-writer.js'
 import { RightsReclaimer } from '../../state/gc/rights-reclaimer.js'
 import { isUpTo } from '../../state/model/fold.js'
@@ -68,6 +69,8 @@ interface Work {
   readonly rights: RightsReclaimer
   readonly fold: FoldWriter
   readonly retiredGrants: RetiredGrants
+  /** The replica of this server that every known server has acknowledged. Those that join later learn of it as they load. */
+  announced?: ReplicaId
 }
 
 /**
@@ -129,7 +132,9 @@ export class FoldDriver {
       const fold = this.workOf(partition).fold
       if (fold.formers().length === 0) continue
       const missing = fold.doneAt() === undefined
-      const lacking = missing ? this.options.formerWrites.missing(partition) : this.lacking(partition, fold)
+      const lacking = missing
+        ? [...this.options.formerWrites.missing(partition), ...this.unaware(partition)]
+        : this.lacking(partition, fold)
       for (const server of lacking) servers.add(server)
     }
     return [...servers].sort()
@@ -139,8 +144,7 @@ export class FoldDriver {
     const { canWrite, partitions } = this.options
     return [...partitions.values()].some((partition) => {
       const { fold, rights } = this.workOf(partition)
-      const isClaiming =
-        rights.isScanningFormers && fold.formers().length > 0 && this.options.formerWrites.areKnown(partition)
+      const isClaiming = rights.isScanningFormers && fold.formers().length > 0 && this.mayClaim(partition)
       const hasWork = fold.isScanning || isClaiming || partition.folds.hasLeaving
       return hasWork && canWrite() && !partition.sleepers.isCrowded && !partition.sleepers.isDamaged
     })
@@ -173,7 +177,7 @@ export class FoldDriver {
       if (!partition.own.isEmpty) flush(partition)
       return
     }
-    if (formerWrites.areKnown(partition)) rights.step(CELLS_PER_TURN)
+    if (this.mayClaim(partition)) rights.step(CELLS_PER_TURN)
     if (last !== undefined && this.mayBegin(partition, fold, last)) {
       fold.begin(last)
       probe?.foldBegun?.({ partition: partition.name, last })
@@ -187,6 +191,21 @@ export class FoldDriver {
     if (!partition.own.isEmpty) flush(partition)
   }
 
+  /** Whether this server may take the rights of its former replicas (invariant F4). */
+  private mayClaim(partition: Partition): boolean {
+    if (!this.options.formerWrites.areKnown(partition) || this.unaware(partition).length > 0) return false
+    this.workOf(partition).announced = partition.ownReplica.replica
+    return true
+  }
+
+  private unaware(partition: Partition): string[] {
+    const { replica } = partition.ownReplica
+    if (this.workOf(partition).announced === replica) return []
+    return this.options.formerWrites.unaware(partition, (server) =>
+      this.holds(server, SHARED_PARTITION, { replica, number: 1 }),
+    )
+  }
+
   /**
    * Whether a fold may begin, which requires that no known server holds more of the former replicas (invariant F3).
    */
@@ -194,7 +213,7 @@ export class FoldDriver {
     // Run one fold at a time, because each new fold rescans all cells.
     if (fold.last !== undefined && (isUpTo(last, fold.last) || !fold.isReleased())) return false
     if (partition.folds.isReleased(last)) return false
-    return this.options.formerWrites.areKnown(partition) && fold.formers().every(isComplete)
+    return this.mayClaim(partition) && fold.formers().every(isComplete)
   }
 
   /** Known servers that do not hold all of the fold, and of what it takes over. Stopped members get it at their return. */

@@ -194,6 +194,16 @@ export class FormerWritesBarrier {
     return this.areOthersHere(partition) && this.hasCaughtUp(shared)
   }
 
+  /**
+   * The known servers that may still take a former replica for this server's latest. A retirement among such servers would give the
+   * former rights to an heir, and neither fence this replica nor wait for its report.
+   */
+  unaware(partition: Partition, holdsMemberCell: (server: string) => boolean): string[] {
+    return this.knownServers(partition.name).filter(
+      (server) => server !== this.self && !holdsMemberCell(server) && !this.standingReportOf(server),
+    )
+  }
+
   private hasFormers({ ownReplica, states }: Partition): boolean {
     return states.ofServer(this.self).some((state) => state !== ownReplica)
   }

@@ -13,12 +13,12 @@ export const HISTORIES: Readonly<Record<string, { steps: string; needs: Circumst
       report b; apply b; tick b; commit b; link a b; send b a a@1; isolate a; wait a; tick a`,
   },
   'a claim, and a retirement that knows nothing of it': {
-    needs: ['claim-and-retirement'],
+    needs: [],
     steps: `deposit a 2; round; wipe a; start a; link a b; link a c; send b a; tell b a; isolate a;
       wait a; tick a; retire b a@1; round; round; round; round; round`,
   },
   'a claim that is given back after the takeover': {
-    needs: ['claim-and-retirement', 'unknown-holder'],
+    needs: ['unknown-holder'],
     steps: `deposit a 2; round; start d; link d a; withdraw a 2; commit a; send a d; wipe a; start a;
       link a b; link a c; send b a; tell b a; wait a; tick a; seal a; link a d; send d a; tick a;
       isolate a; retire b a@1; apply c; report c; report b; apply b; report b; apply b; tick b;
