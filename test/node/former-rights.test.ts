@@ -2,8 +2,10 @@ import assert from 'node:assert/strict'
 import t, { type Test } from 'tap'
 import { serverOfReplica } from '../../src/base/model/identity.js'
 import type { MeshNode } from '../../src/index.js'
+import { planRetirement } from '../../src/mesh/membership/retire.js'
 import { coreOf } from '../../src/node/internals.js'
 import { deltaFromTuple } from '../../src/state/codec/delta-codec.js'
+import type { TestNodeOptions } from '../../src/testing.js'
 import { virtualMesh } from './virtual-mesh.js'
 
 /** Three servers, of which `mine` has the rights to all ten diamonds. */
@@ -25,7 +27,14 @@ async function mineWithDiamonds(t: Test, world?: string) {
     vaultOn,
     take: async (node: MeshNode, most = 10) =>
       (await mesh.passUntil(vaultOn(node).take('diamond', most))).amount,
-    startOnNewDisk: () => mesh.start('mine', { ...ofMine, dataDir: '/new-disk' }),
+    startOnNewDisk: (options: TestNodeOptions = {}) =>
+      mesh.start('mine', { ...ofMine, dataDir: '/new-disk', ...options }),
+    /** Plans the retirement of `mine` now. It reaches the Raft log when the returned function is called. */
+    retireSlowly() {
+      const { parts } = coreOf(lobby).trust
+      const { comparisons, operations } = planRetirement(parts, ['mine'])!
+      return () => mesh.passUntil(parts.store.transact({ comparisons, success: operations }))
+    },
     isolate(server: string) {
       mesh.heal()
       for (const other of ['lobby', 'city', 'mine']) if (other !== server) mesh.cut(server, other)
@@ -153,4 +162,25 @@ t.test('a server claims nothing while the others could retire its past without i
   await mesh.passUntil(lobby.members.retire(['mine']))
   await mesh.pass(5_000)
   t.strictSame([await take(lobby), await take(mine)], [10n, 0n])
+})
+
+t.test('a retirement that overtakes a claim makes the claimant the heir', async (t) => {
+  const { city, lobby, mesh, retireSlowly, startOnNewDisk, take } = await mineWithDiamonds(t)
+  mesh.crash('mine')
+  await mesh.pass(20_000)
+  const commit = retireSlowly()
+  const mine = await startOnNewDisk()
+  await mesh.pass(500)
+  const delays = [lobby, city].map((node) => delayWrites(node, 'mine'))
+  await mesh.pass(5_000)
+  t.equal(await take(mine), 10n)
+  // The claimant would otherwise see another heir's fold, and borrow the rights back at once.
+  for (const writer of ['lobby', 'city']) delays.unshift(delayWrites(mine, writer))
+  await commit()
+  await mesh.pass(10_000)
+  t.equal(await take(lobby), 0n)
+  for (const resume of delays) resume()
+  mine.storage('vault').deposit('diamond', 1)
+  await mesh.pass(20_000)
+  t.strictSame([lobby.status().retiring, await take(city)], [[], 1n])
 })

@@ -43,6 +43,10 @@ export class RetirementSteps {
     return this.transaction(server, [put(key, value), put(REPORTED_PREFIX + server)], read)
   }
 
+  appoint(server: string, entry: Retirement): StrongTransaction {
+    return this.transaction(server, [putEntry(server, entry)])
+  }
+
   takeOver(server: string, shares: readonly Share[], passesStopped: boolean): StrongTransaction {
     const entry = this.records.open.get(server)!
     const reports = [...(this.records.reports.get(server)?.values() ?? [])]

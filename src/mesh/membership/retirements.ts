@@ -12,6 +12,7 @@ import {
 import type { KeyEvent } from '../../consensus/kv/key-value-store.js'
 import { put } from '../../consensus/registry/values.js'
 import { type Partitions, SHARED_PARTITION } from '../../durable/commit/partitions.js'
+import { claimantOf } from '../../state/gc/claimant.js'
 import { formerReplicas } from '../../state/gc/rights-reclaimer.js'
 import { isUpTo } from '../../state/model/fold.js'
 import type { Partition } from '../../state/partition/partition.js'
@@ -19,7 +20,7 @@ import { hasUnfinishedWithdrawals } from '../../state/partition/provisional.js'
 import { MAX_RESTORES, type RestoreTerms } from '../link/restores.js'
 import { type HeldRow, hasAll } from './core/host-entry.js'
 import { type HeldShare, type Holding, namesThatFit, type Retirement, type Share } from './core/retirement.js'
-import { hasMet, isAlive, Retiring, type SeenMesh } from './core/retiring.js'
+import { hasMet, isAlive, Retiring, type SeenMesh, withClaimants } from './core/retiring.js'
 import type { DueFold, Succession } from './retirement-folds.js'
 import { type RetirementRecords, writeStanding } from './retirement-records.js'
 import { RetirementSteps } from './retirement-steps.js'
@@ -361,7 +362,7 @@ export class Retirements implements Succession {
         return
       case 'report': {
         const holding = this.holding(server, entry, mesh)
-        if (holding && !this.putsOff(server, entry, holding, mesh))
+        if (holding && !this.putsOff(server, entry, holding, mesh) && !this.appointsClaimant(server, entry))
           void this.writes.send(
             server,
             step.do,
@@ -370,6 +371,7 @@ export class Retirements implements Succession {
         return
       }
       case 'take-over': {
+        if (this.appointsClaimant(server, entry)) return
         const { passesStopped, shares } = step
         void this.writes
           .send(server, step.do, this.steps.takeOver(server, shares, passesStopped))
@@ -386,6 +388,14 @@ export class Retirements implements Succession {
         )
         void this.writes.send(server, step.do, this.steps.reportAgain(server, mesh))
     }
+  }
+
+  /** Every report comes after this step, so the takeover cannot miss a claim that some member held at its report. */
+  private appointsClaimant(server: string, entry: Retirement): boolean {
+    const { byName } = this.options.partitions
+    const appointed = withClaimants(entry, byName.keys(), (name) => claimantOf(byName.get(name)!, entry.last))
+    if (appointed) void this.writes.send(server, 'appoint', this.steps.appoint(server, appointed))
+    return appointed !== undefined
   }
 
   private putsOff(server: string, entry: Retirement, holding: Holding, mesh: SeenMesh): boolean {

@@ -25,7 +25,7 @@ export const HISTORIES: Readonly<Record<string, { steps: string; needs: Circumst
       commit b; tick b; commit b; link a b; send b a; commit a; commit a; send a b`,
   },
   'a claim that is given back while a retirement is on its way': {
-    needs: ['claim-and-retirement', 'unknown-holder'],
+    needs: ['unknown-holder'],
     steps: `deposit a 2; round; start d; link d a; withdraw a 2; commit a; send a d; wipe a;
       propose b a@1; start a; link a b; link a c; commit a; send a b; send a c; commit b; commit c;
       send b a; tell b a; tell c a; commit a; deposit a 1; seal a; wait a; tick a; seal a;

@@ -28,8 +28,8 @@ export interface Retirement {
   /** The latest incarnation of an earlier retirement under this name that is over; '' for none. */
   readonly before: ReplicaId | ''
   /**
-   * One share per partition. In the 'fenced' phase these are left from an earlier round of reports, if there was
-   * one.
+   * One share per partition. In the 'fenced' phase these are left from an earlier round of reports, or name a
+   * later replica of the server that has claimed its rights.
    */
   readonly shares: readonly Share[]
   /** The mesh's time at the fence, which bounds the ledger lines that may be missing. Versions before 0.6.0 omit it. */

@@ -391,6 +391,26 @@ export function fencedEntry(last: ReplicaId, by: string, earlier: Retirement | u
 }
 
 /**
+ * Returns the fenced entry with a later replica of the retired name as the successor wherever that one has claimed the rights, or
+ * undefined if there is nothing to add. Any other heir would get them a second time. The takeover of every version keeps a successor
+ * that it finds in the entry.
+ */
+export function withClaimants(
+  entry: Retirement,
+  partitions: Iterable<string>,
+  claimantIn: (partition: string) => ReplicaId | undefined,
+): Retirement | undefined {
+  if (entry.phase !== 'fenced') return undefined
+  const added = [...partitions].flatMap((partition) => {
+    const chosenAs = shareIn(entry.shares, partition) ? undefined : claimantIn(partition)
+    return chosenAs
+      ? [{ partition, successor: serverOfReplica(chosenAs), chosenAs, rows: [], isDone: false }]
+      : []
+  })
+  return added.length > 0 ? { ...entry, shares: [...entry.shares, ...added] } : undefined
+}
+
+/**
  * Returns the entry with updated shares. A finished retirement keeps only the final sequence numbers, from which a
  * returning server can tell which of its writes were never replicated.
  */

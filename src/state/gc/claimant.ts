@@ -1,0 +1,44 @@
+import { type ReplicaId, serverOfReplica } from '../../base/model/identity.js'
+import { CellKind } from '../model/cell.js'
+import { foldedBy, isOfServer, isUpTo } from '../model/fold.js'
+import type { Partition } from '../partition/partition.js'
+import type { ReplicaState } from '../partition/replica-state.js'
+
+/**
+ * Finds a later replica of the same server that has begun to take the rights of `last` or its predecessors, by a claim or a fold.
+ * It wakes no storage, so it guesses that a sleeping one has a claim if the later replica has written there and some cell names them.
+ */
+export function claimantOf(partition: Partition, last: ReplicaId): ReplicaId | undefined {
+  return partition.states
+    .ofServer(serverOfReplica(last))
+    .find((state) => state.replica > last && hasClaimed(partition, state, last))?.replica
+}
+
+function hasClaimed(partition: Partition, state: ReplicaState, last: ReplicaId): boolean {
+  const { folds, ownReplica, sleepers, table } = partition
+  const receiver = (replica: ReplicaId) => isUpTo(replica, last) && !folds.isRetired(replica)
+  const isOwn = state === ownReplica
+  const folded = [...state.folds.map((fold) => fold.last), ...(isOwn ? foldsUnderWay(partition) : [])]
+  if (folded.some((replica) => isOfServer(replica, last) && !folds.isRetired(replica))) return true
+  if (isOwn && receiversUnderWay(partition).some(receiver)) return true
+  if (table.counters.awakeRowsNaming(receiver).some((row) => table.replicaOf(row) === state.index))
+    return true
+  const mayName = sleepers.cells.testFor({ receiver, onlyWrittenBy: state })
+  for (let ordinal = 0; mayName && ordinal < table.storages.count; ordinal++)
+    if (mayName(ordinal)) return true
+  return false
+}
+
+function foldsUnderWay({ own, ownReplica, table }: Partition): ReplicaId[] {
+  return [...(table.findNamespace(CellKind.fold, '')?.entries.values() ?? [])].flatMap((entry) => {
+    const value = own.pendingObject(entry)
+    return (value && foldedBy(value, ownReplica.replica)) ?? []
+  })
+}
+
+/** A claim counts even if a later write gives it back, since the two reach the other servers one by one. */
+function receiversUnderWay(partition: Partition): ReplicaId[] {
+  return partition
+    .generationsUnderWay()
+    .flatMap((changes) => changes.flatMap(({ granted }) => [...(granted?.keys() ?? [])]))
+}
