@@ -184,3 +184,18 @@ t.test('a retirement that overtakes a claim makes the claimant the heir', async 
   await mesh.pass(20_000)
   t.strictSame([lobby.status().retiring, await take(city)], [[], 1n])
 })
+
+t.test('a retirement ends although an heir of the retired name has a former replica', async (t) => {
+  const { lobby, mesh, retireSlowly, startOnNewDisk, take } = await mineWithDiamonds(t)
+  mesh.crash('mine')
+  await mesh.pass(20_000)
+  const commit = retireSlowly()
+  await startOnNewDisk()
+  await mesh.pass(5_000)
+  mesh.crash('mine')
+  await mesh.pass(20_000)
+  await commit()
+  await startOnNewDisk({ dataDir: '/third-disk', formerGraceMs: 5_000 })
+  await mesh.pass(30_000)
+  t.strictSame([lobby.status().retiring, await take(lobby)], [[], 10n])
+})

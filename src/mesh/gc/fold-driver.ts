@@ -179,7 +179,7 @@ export class FoldDriver {
     }
     if (this.mayClaim(partition)) rights.step(CELLS_PER_TURN)
     if (last !== undefined && this.mayBegin(partition, fold, last)) {
-      fold.begin(last)
+      fold.begin(last, this.retirementFolds.inheritsOwnPast(partition))
       probe?.foldBegun?.({ partition: partition.name, last })
     }
     fold.step(CELLS_PER_TURN, meshTime.nowMs())

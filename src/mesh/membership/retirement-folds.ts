@@ -1,7 +1,7 @@
 import { type ReplicaId, serverOfReplica } from '../../base/model/identity.js'
 import type { Probe } from '../../base/ports/probe.js'
 import type { FoldWriter } from '../../state/gc/fold-writer.js'
-import { isUpTo } from '../../state/model/fold.js'
+import { isOfServer, isUpTo } from '../../state/model/fold.js'
 import { rowsWithGrants } from '../../state/partition/dormant/scans.js'
 import type { Partition } from '../../state/partition/partition.js'
 import type { Holding } from './core/retirement.js'
@@ -80,6 +80,19 @@ export class RetirementFolds {
       fold.begin(last, true)
       probe?.foldBegun?.({ partition: partition.name, last })
     }
+  }
+
+  /**
+   * Whether this server is the heir of an earlier one of its name, and holds its writes. The fold of its former replicas then serves
+   * as the takeover too, since each would otherwise wait for the other.
+   */
+  inheritsOwnPast(partition: Partition): boolean {
+    return this.options.succession
+      .due(partition)
+      .some(
+        ({ after, isHeld, last }) =>
+          isOfServer(last, partition.ownReplica.replica) && after.length === 0 && isHeld(),
+      )
   }
 
   /** Releases completed folds, and reports those that have ended everywhere or are settled. */

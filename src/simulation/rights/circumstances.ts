@@ -1,7 +1,5 @@
 import { type ReplicaId, serverOfReplica } from '../../base/model/identity.js'
-import { formerReplicas } from '../../state/gc/rights-reclaimer.js'
 import { isUpTo } from '../../state/model/fold.js'
-import type { Check } from './checks.js'
 import type { Server } from './server.js'
 
 /** Something unusual that has happened in a history. excuses.ts says which of them explain a failure. */
@@ -14,7 +12,6 @@ export type Circumstance =
   | 'outdated-report'
   | 'interrupted-load'
   | 'claim-and-retirement'
-  | 'namesake-heir'
   | 'late-lender'
 
 /** What a server has been told during its run. */
@@ -82,12 +79,9 @@ export class Circumstances {
   }
 
   /** Adds what the cells show at the moment of a failure. */
-  failed(check: Check): void {
+  failed(): void {
     const servers = this.servers()
-    for (const { entry, name, partition, records } of servers) {
-      const shares = check === 'stuck' ? records.open.get(name)?.shares : undefined
-      if (shares?.some(({ successor }) => successor === name) && formerReplicas(partition).length > 0)
-        this.found.add('namesake-heir')
+    for (const { entry, partition } of servers) {
       const { folds, ownReplica, table } = partition
       const receivers =
         entry === undefined ? [] : table.cellsOf(entry).flatMap((row) => table.counters.receivers(row))

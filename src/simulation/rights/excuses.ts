@@ -5,7 +5,6 @@ import type { Circumstance } from './circumstances.js'
 export type Excuses = Partial<Record<Circumstance, readonly Check[]>>
 
 const TOO_MANY: readonly Check[] = ['doubled', 'wrong-total']
-const NEVER_ENDS: readonly Check[] = ['stuck', 'unequal', 'locked', 'undecided', 'wrong-total']
 
 /** The known holes. Each is a case in docs/reference/limits.md, and a row in docs/internals/explorer.md. */
 export const EXCUSES: Excuses = {
@@ -13,7 +12,6 @@ export const EXCUSES: Excuses = {
   'outdated-report': TOO_MANY,
   'interrupted-load': TOO_MANY,
   'claim-and-retirement': [...TOO_MANY, 'minted', 'stuck'],
-  'namesake-heir': NEVER_ENDS,
   'late-lender': ['doubled'],
 }
 

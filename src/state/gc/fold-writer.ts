@@ -204,7 +204,11 @@ export class FoldWriter {
     const { ownReplica, table } = this.partition
     for (const entry of table.findNamespace(CellKind.freed, '')?.entries.values() ?? []) {
       const row = table.findCell(entry, ownReplica.index)
-      if (row >= 0 && table.objectValue(row)[2] === last) return table.numberOf(row)
+      if (row < 0) continue
+      const released = String(table.objectValue(row)[2])
+      // The fold of this server's own past may reach beyond a retired replica of its name.
+      if (isOfServer(last, ownReplica.replica) ? isUpTo(last, released) : released === last)
+        return table.numberOf(row)
     }
     return undefined
   }

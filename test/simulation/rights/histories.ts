@@ -58,7 +58,7 @@ export const HISTORIES: Readonly<Record<string, { steps: string; needs: Circumst
       link b c; apply b`,
   },
   'an heir of its own name that is restored': {
-    needs: ['namesake-heir'],
+    needs: [],
     steps: `wipe b; retire a b@1; start b; wipe a; start a; link a b; link a c; apply c;
       start d; send c a b@1; send a b b@1; wipe a; report c; start a; link a c; commit a;
       send a c a@3; link d b; link d c; wipe a; retire c a@3; start a; commit b; wipe d;
