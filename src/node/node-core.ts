@@ -580,6 +580,7 @@ export class NodeCore implements StorageHost, DurableStateOwner {
         restores: () => this.retirements.restores(),
         due: (partition: Partition) => this.retirements.due(partition),
         mayEnd: (...fold) => this.retirements.mayEnd(...fold),
+        reopenings: () => this.retirements.reopenings(),
         ended: (...fold) => this.retirements.ended(...fold),
         settled: (...fold) => this.retirements.settled(...fold),
         namedBy: (...fold) => this.retirements.namedBy(...fold),

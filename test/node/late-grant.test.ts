@@ -1,4 +1,6 @@
-import t from 'tap'
+import t, { type Test } from 'tap'
+import type { StrongTransaction } from '../../src/consensus/group/strong-store.js'
+import type { RetirementWrites } from '../../src/mesh/membership/retirement-writes.js'
 import { coreOf } from '../../src/node/internals.js'
 import type { MeshNode } from '../../src/node/mesh-node.js'
 import { CellKind } from '../../src/state/model/cell.js'
@@ -135,3 +137,70 @@ t.test('an heir on a new disk does not await writes that the retirement has refu
   t.equal(phaseOf(voter), 'over')
   t.equal(await mesh.takeAll(voter), 10n)
 })
+
+/** A server of which the heir has never heard lends ten items to `lost`, and goes off. */
+async function withUnknownLender(t: Test, worlds: string[] = []) {
+  const { keeper: heir, mesh } = await ChangingMesh.found(t, { keeper: false, worlds })
+  const lost = await mesh.ready('lost', { ...MEMBER, worlds })
+  const catchUp = lagBehind(heir, 'lender')
+  const lender = await mesh.ready('lender')
+  lender.storage('vault').deposit(DIRT, 10)
+  const { own, table } = coreOf(lender).durableState.partitions.shared
+  own.grant(table.findNamespace(CellKind.counter, 'vault')!.entries.get(DIRT)!, lost.status().replica, 10)
+  await mesh.pass(500)
+  for (const server of ['lender', 'lost']) mesh.crash(server)
+  await mesh.pass(500)
+  catchUp()
+  return { heir, mesh }
+}
+
+/** Keeps the heir's proposal of the end on its way, until the returned function is called. */
+function delayEnd(heir: MeshNode): () => void {
+  const writes: RetirementWrites = Reflect.get(coreOf(heir).retirements, 'writes')
+  const send = writes.send.bind(writes)
+  let proposal: StrongTransaction | undefined
+  writes.send = async (server, step, transaction) => {
+    if (step !== 'finish') return send(server, step, transaction)
+    proposal ??= transaction
+    return false
+  }
+  return () => {
+    writes.send = send
+    void send('lost', 'finish', proposal!)
+  }
+}
+
+/** Lets only the shared partition's part of a retirement end, until the returned function is called. */
+function delayWorlds(heir: MeshNode): () => void {
+  const { retirements } = coreOf(heir)
+  const ended = retirements.ended.bind(retirements)
+  retirements.ended = (partition, ...rest) => {
+    if (partition.name === '') ended(partition, ...rest)
+  }
+  return () => {
+    retirements.ended = ended
+  }
+}
+
+for (const [when, worlds, delay] of [
+  ['the end is proposed', [], delayEnd],
+  ['only a world is left', ['nether'], delayWorlds],
+] as const)
+  t.test(`a loan that surfaces when ${when} is spent once`, async (t) => {
+    const { heir, mesh } = await withUnknownLender(t, [...worlds])
+    const resume = delay(heir)
+    await mesh.lose('lost', heir)
+    const lender = await mesh.start('lender', MEMBER)
+    const catchUp = lagBehind(lender, 'keeper')
+    await mesh.pass(10_000)
+    t.equal(await mesh.takeAll(heir), 10n)
+    // An heir in debt would otherwise borrow the rights again at once.
+    const hearLender = lagBehind(heir, 'lender')
+    resume()
+    await mesh.pass(10_000)
+    t.equal(await mesh.takeAll(lender), 0n)
+    catchUp()
+    hearLender()
+    await mesh.pass(20_000)
+    t.equal(phaseOf(heir), 'over')
+  })

@@ -21,6 +21,8 @@ export interface Succession {
   due(partition: Partition): readonly DueFold[]
   /** Whether the fold may be forgotten, although the members with these standing reports do not hold it. */
   mayEnd(partition: Partition, last: ReplicaId, stopped: readonly Holding[]): boolean
+  /** How often a share has been reopened for a late loan, which a scan from before may have missed. */
+  reopenings(): number
   /** Reports that no server holds or refers to a cell of the retired server in the partition any more. */
   ended(partition: Partition, last: ReplicaId, passesStopped: boolean): void
   /** Reports that no running server holds such a cell, while stopped members still need the fold. */
@@ -59,9 +61,10 @@ interface Search {
  */
 export class RetirementFolds {
   /** The scan in progress in each partition, which is removed when it ends. */
-  private readonly searches = new WeakMap<Partition, Search>()
+  private searches = new WeakMap<Partition, Search>()
   /** The retired servers that no cell names. Each is removed once its fold has ended, or cannot end after all. */
-  private readonly unnamed = new WeakMap<Partition, ReadonlySet<ReplicaId>>()
+  private unnamed = new WeakMap<Partition, ReadonlySet<ReplicaId>>()
+  private reopenings = 0
 
   constructor(private readonly options: RetirementFoldsOptions) {}
 
@@ -128,10 +131,11 @@ export class RetirementFolds {
   }
 
   /**
-   * Returns those of the retired servers to which a complete scan has found no grant. One scan suffices, because no new grants
-   * are made to a server once its fold has begun.
+   * Returns those of the retired servers to which a complete scan has found no grant. One scan suffices, because an heir merges
+   * no further one after its release unless it reopens the share.
    */
   private findUnnamed(partition: Partition, retired: readonly ReplicaId[]): ReplicaId[] {
+    this.forgetOutdatedScans()
     const known = retired.filter((last) => this.unnamed.get(partition)?.has(last))
     const open = retired.filter((last) => !known.includes(last))
     const onGrant = (last: ReplicaId, writer: ReplicaId) => this.foundGrant(partition, last, writer)
@@ -143,6 +147,14 @@ export class RetirementFolds {
     if (isOver) known.push(...open.filter((last) => search?.unnamed.has(last)))
     this.unnamed.set(partition, new Set(known))
     return known
+  }
+
+  private forgetOutdatedScans(): void {
+    const reopenings = this.options.succession.reopenings()
+    if (reopenings === this.reopenings) return
+    this.reopenings = reopenings
+    this.searches = new WeakMap()
+    this.unnamed = new WeakMap()
   }
 
   /**

@@ -3,7 +3,7 @@
  * comparisons that does not depend on the size of the mesh.
  */
 
-import type { ReplicaId } from '../../base/model/identity.js'
+import { type ReplicaId, serverOfReplica } from '../../base/model/identity.js'
 import type { StrongStore, StrongTransaction } from '../../consensus/group/strong-store.js'
 import type { Operation } from '../../consensus/kv/commands.js'
 import {
@@ -15,6 +15,7 @@ import {
   STANDING_PREFIX,
 } from '../../consensus/kv/group-keys.js'
 import { put, unchanged } from '../../consensus/registry/values.js'
+import { withReopened } from './core/late-loans.js'
 import { encodeHolding, type Holding, type Retirement, type Share } from './core/retirement.js'
 import { isAlive, type SeenMesh, withShares } from './core/retiring.js'
 import {
@@ -85,6 +86,12 @@ export class RetirementSteps {
     const shares = entry.shares.map((each) => (each.partition === share.partition ? share : each))
     const read = passesStopped ? [STANDING_KEY] : []
     return this.transaction(server, this.update(server, withShares(entry, shares)), read)
+  }
+
+  /** Even if the share is still open, this makes any proposal of its end fail that is on its way. */
+  reopen(server: string, partition: string, heir: ReplicaId): StrongTransaction {
+    const entry = withReopened(this.records.open.get(server)!, partition, heir)
+    return this.transaction(server, [putEntry(server, entry)], [RETIREMENT_PREFIX + serverOfReplica(heir)])
   }
 
   private update(server: string, entry: Retirement): Operation[] {

@@ -2,6 +2,7 @@ import { type ReplicaId, serverOfReplica } from '../../base/model/identity.js'
 import type { Logger } from '../../base/model/logger.js'
 import type { Environment, Timer } from '../../base/ports/environment.js'
 import { Coalesced } from '../../base/util/coalesced.js'
+import { TimerScope } from '../../base/util/timer-scope.js'
 import type { StrongChange, StrongStore } from '../../consensus/group/strong-store.js'
 import {
   GROUP_RESTORED_KEY,
@@ -19,6 +20,7 @@ import type { Partition } from '../../state/partition/partition.js'
 import { hasUnfinishedWithdrawals } from '../../state/partition/provisional.js'
 import { MAX_RESTORES, type RestoreTerms } from '../link/restores.js'
 import { type HeldRow, hasAll } from './core/host-entry.js'
+import { LateLoans } from './core/late-loans.js'
 import { type HeldShare, type Holding, namesThatFit, type Retirement, type Share } from './core/retirement.js'
 import { hasMet, isAlive, Retiring, type SeenMesh, withClaimants } from './core/retiring.js'
 import type { DueFold, Succession } from './retirement-folds.js'
@@ -73,6 +75,8 @@ const FIRST_REPORT_MS = 2_000
  * there, because a new round of reports would wait for every member.
  */
 const WORLD_FETCH_MS = 30_000
+/** A reopened share stays so for a few rounds of anti-entropy, which bring the refused loan again. */
+const REOPENED_MS = 5_000
 
 /**
  * Drives this server's part in the retirement of others (docs/internals/garbage-collection.md). It refuses their new
@@ -85,6 +89,8 @@ export class Retirements implements Succession {
   private readonly known: Retiring
   private readonly steps: RetirementSteps
   private readonly writes: RetirementWrites
+  private readonly lateLoans = new LateLoans()
+  private readonly closings: TimerScope
   private readonly look: Coalesced
   /** When a step that this server puts off first became due. It goes with the entry from which the step follows. */
   private readonly dueSinceMs = new WeakMap<Retirement, number>()
@@ -98,6 +104,7 @@ export class Retirements implements Succession {
     const { environment, logger, partitions, records, store } = options
     this.known = new Retiring(records.open, records.reports)
     this.steps = new RetirementSteps(store, records)
+    this.closings = new TimerScope(environment.scheduler)
     this.look = new Coalesced(environment.scheduler, () => this.takeSteps())
     this.writes = new RetirementWrites({
       store,
@@ -108,6 +115,8 @@ export class Retirements implements Succession {
     partitions.gone.takes = (partition, replica, to) =>
       !partitions.gone.isRetired(replica) && this.known.takes(partition, replica, to)
     partitions.gone.finalNumber = (partition, replica) => this.known.finalNumber(partition, replica)
+    partitions.gone.holdsBack = (delta) =>
+      this.lateLoans.holdsBack(partitions.byName.get(delta.partition)!, delta)
   }
 
   /** Applies the stored retirements, now and whenever they change. Call it before any link opens. */
@@ -124,6 +133,7 @@ export class Retirements implements Succession {
 
   stop(): void {
     this.look.stop()
+    this.closings.stop()
     this.timer?.cancel()
     this.unwatch?.()
   }
@@ -226,7 +236,12 @@ export class Retirements implements Succession {
   mayEnd(partition: Partition, last: ReplicaId, stopped: readonly Holding[]): boolean {
     const server = serverOfReplica(last)
     const entry = this.known.entries.get(server)!
+    if (this.lateLoans.isReopened(server, partition.name)) return false
     return !stopped.some((report) => hasMet(report, entry)) && this.known.mayEnd(server, partition.name)
+  }
+
+  reopenings(): number {
+    return this.lateLoans.reopenings
   }
 
   ended(partition: Partition, last: ReplicaId, passesStopped: boolean): void {
@@ -313,6 +328,7 @@ export class Retirements implements Succession {
         for (const partition of partitions.byName.values()) this.forget(partition, over)
         isNews = true
       }
+      if (isOver) this.lateLoans.forget(server)
       if (isOver) fenced.delete(server)
       else if (fenced.get(server) !== last) {
         fenced.set(server, last)
@@ -349,8 +365,24 @@ export class Retirements implements Succession {
     }
     const mesh = { ...this.options.mesh(), holdsHere, hostsHere: (name: string) => byName.has(name) }
     for (const [server, entry] of this.known.entries)
-      if (this.writes.isReady(server)) this.takeStep(server, entry, mesh)
+      if (this.writes.isReady(server) && !this.reopens(server)) this.takeStep(server, entry, mesh)
     this.finishDroppedWorlds()
+  }
+
+  private reopens(server: string): boolean {
+    const { gone, shared } = this.options.partitions
+    const { replica } = shared.ownReplica
+    const partition = this.lateLoans.wanted(server)
+    // An heir that is leaving could not finish the share, and leaves the loan to its own heir.
+    if (partition === undefined || gone.has(replica)) return false
+    void this.writes
+      .send(server, 'reopen', this.steps.reopen(server, partition, replica))
+      .then((isWritten) => {
+        if (!isWritten) return
+        this.lateLoans.reopened(server, partition)
+        this.closings.after(REOPENED_MS, () => this.lateLoans.close(server, partition))
+      })
+    return true
   }
 
   private takeStep(server: string, entry: Retirement, mesh: SeenMesh): void {

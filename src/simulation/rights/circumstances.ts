@@ -12,7 +12,6 @@ export type Circumstance =
   | 'outdated-report'
   | 'interrupted-load'
   | 'claim-and-retirement'
-  | 'late-lender'
 
 /** What a server has been told during its run. */
 interface Told {
@@ -76,20 +75,6 @@ export class Circumstances {
     if (isHeir || (told?.retirementsAt ?? 0) > at.store.revision) return
     this.claims.push({ by: at.replica, former: last })
     this.findContest()
-  }
-
-  /** Adds what the cells show at the moment of a failure. */
-  failed(): void {
-    const servers = this.servers()
-    for (const { entry, partition } of servers) {
-      const { folds, ownReplica, table } = partition
-      const receivers =
-        entry === undefined ? [] : table.cellsOf(entry).flatMap((row) => table.counters.receivers(row))
-      for (const receiver of receivers) {
-        const hasEnded = servers.some(({ partitions }) => partitions.gone.isRetired(receiver))
-        if (hasEnded && folds.isSuccessor(ownReplica.replica, receiver)) this.found.add('late-lender')
-      }
-    }
   }
 
   private whyLacks(at: Server, holder: Server, replica: ReplicaId): Circumstance | undefined {

@@ -12,7 +12,6 @@ export const EXCUSES: Excuses = {
   'outdated-report': TOO_MANY,
   'interrupted-load': TOO_MANY,
   'claim-and-retirement': [...TOO_MANY, 'minted', 'stuck'],
-  'late-lender': ['doubled'],
 }
 
 export function excuseFor(

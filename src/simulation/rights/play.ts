@@ -56,7 +56,6 @@ export async function play(
   const history: Step[] = []
   const excused = new Set<Circumstance>()
   const fail: Fail = (check, message) => {
-    mesh.circumstances.failed()
     const excuse = excuseFor(check, [...mesh.circumstances.found], excuses)
     if (!excuse) throw new Failure(check, message)
     excused.add(excuse)

@@ -61,7 +61,7 @@ function stepOfOne(mesh: Mesh, at: Server, { amount = 1, kind, replica }: Step):
       return timers.startup.fire(0, GRACE_MS)
     case 'age':
       at.nowMs += GRACE_MS
-      timers.folds.fire(GRACE_MS, UNLIMITED)
+      for (const each of [timers.folds, timers.retirements]) each.fire(GRACE_MS, UNLIMITED)
       return true
     case 'isolate':
       mesh.isolate(at)

@@ -1,4 +1,5 @@
 import { type ReplicaId, serverOfReplica } from '../../base/model/identity.js'
+import type { Delta } from './cell.js'
 import { isUpTo } from './fold.js'
 
 /**
@@ -16,6 +17,8 @@ export class GoneServers {
   takes: (partition: string, replica: ReplicaId, to: number) => boolean = () => true
   /** The last sequence number of a replica that will ever be merged, which is infinite until a retirement has fixed it. */
   finalNumber: (partition: string, replica: ReplicaId) => number = () => Number.POSITIVE_INFINITY
+  /** Whether a delta has to wait until this server has made sure that a retirement has not ended. */
+  holdsBack: (delta: Delta) => boolean = () => false
 
   isFenced(replica: ReplicaId): boolean {
     return isIn(this.fenced, replica)

@@ -34,9 +34,15 @@ export const HISTORIES: Readonly<Record<string, { steps: string; needs: Circumst
       commit b; send b a; commit a; commit a`,
   },
   'a lender of whom the heir hears at the end': {
-    needs: ['late-lender'],
+    needs: [],
     steps: `deposit a 1; round; start d; link d a; send a d; deposit d 2; grant d a 2; wipe a;
       retire b a@1; round; round; round; round; round; link c d; tick b; tell c b; send d c d@1`,
+  },
+  'the same lender, and an heir that restarts before it learns of the end': {
+    needs: [],
+    steps: `deposit a 1; round; start d; link d a; send a d; deposit d 2; grant d a 2; wipe a; retire b a@1;
+      round; round; round; round; round; tick b; tell c b; tick b; apply c; kill b; link b d; wait b;
+      send d b; isolate b; start a; link a c; link c d; send c d; apply d; tick d; commit d`,
   },
   'a borrower that leaves no write': {
     needs: [],
