@@ -204,3 +204,20 @@ for (const [when, worlds, delay] of [
     await mesh.pass(20_000)
     t.equal(phaseOf(heir), 'over')
   })
+
+t.test('a loan to a retired server does not count for a later server of its name', async (t) => {
+  const { heir, mesh } = await withUnknownLender(t)
+  await mesh.lose('lost', heir)
+  const options = { ...MEMBER, keyFile: '/lost.key', formerGraceMs: 1_000 }
+  await mesh.ready('lost', { ...options, dataDir: '/second-disk' })
+  mesh.crash('lost')
+  await mesh.pass(10_000)
+  const namesake = await mesh.ready('lost', { ...options, dataDir: '/third-disk' })
+  await mesh.pass(5_000)
+  const lender = await mesh.start('lender', MEMBER)
+  lagBehind(lender, 'lost')
+  await until(() => namesake.storage('vault').quantity(DIRT), { is: 10n, mesh })
+  lagBehind(namesake, 'lender')
+  await mesh.pass(10_000)
+  t.strictSame([await mesh.takeAll(lender), await mesh.takeAll(namesake)], [10n, 0n])
+})

@@ -336,7 +336,7 @@ export class FoldWriter {
     const isOther = !isOfServer(withdrawal.replica, ownReplica.replica)
     if (isOther) {
       const counter = table.findNamespace(CellKind.counter, withdrawal.storage)?.entries.get(withdrawal.item)
-      const holder = counter === undefined ? undefined : folds.holderOf(counter, withdrawal.replica)
+      const holder = counter === undefined ? undefined : folds.debtorOf(counter, withdrawal.replica)
       if (holder !== ownReplica.replica) return counter !== undefined && folds.isUnfinished(counter)
       withdrawal = { ...withdrawal, replica: holder }
     }

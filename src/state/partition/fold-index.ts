@@ -46,6 +46,11 @@ export class FoldIndex implements FoldView {
    * gone.
    */
   private readonly byServer = new Map<string, ReplicaState[]>()
+  /**
+   * For those of these servers whose name has been retired, the last replica whose retirement is over. It follows `gone` only with
+   * `forgetRetired`, so that the caller can count the rights before and after.
+   */
+  private readonly retiredUpTo = new Map<string, ReplicaId>()
   gone = new GoneServers()
   /** How often `forgetRetired` was called. */
   retirementsEnded = 0
@@ -104,6 +109,8 @@ export class FoldIndex implements FoldView {
     state.folds.push({ last, number, key })
     const server = serverOfReplica(last)
     this.byServer.set(server, [...new Set([...this.of(server), state])])
+    const retired = this.gone.retired.get(server)
+    if (retired !== undefined) this.retiredUpTo.set(server, retired)
     const cover = { by: state, above: number }
     for (const other of states) if (isUpTo(other.replica, last)) other.coveredBy = [...other.coveredBy, cover]
     return true
@@ -172,6 +179,7 @@ export class FoldIndex implements FoldView {
       state.folds.splice(0, state.folds.length, ...left)
       if (!left.some((fold) => serverOfReplica(fold.last) === server)) this.removeSuccessor(server, state)
     }
+    if (this.byServer.has(server)) this.retiredUpTo.set(server, last)
     const released = this.released.get(server)
     if (released && isUpTo(released.last, last)) this.released.delete(server)
   }
@@ -179,7 +187,7 @@ export class FoldIndex implements FoldView {
   private removeSuccessor(server: string, state: ReplicaState): void {
     const left = this.of(server).filter((other) => other !== state)
     if (left.length > 0) this.byServer.set(server, left)
-    else this.byServer.delete(server)
+    else for (const rows of [this.byServer, this.retiredUpTo]) rows.delete(server)
   }
 
   /** For each server the latest replica whose cells are, in every entry, part of a later one's. */
@@ -233,6 +241,17 @@ export class FoldIndex implements FoldView {
 
   /** Who holds the rights of `replica` under the entry: the latest successor that includes its cell there (invariant F2). */
   holderOf(entry: EntryRow, replica: ReplicaId): ReplicaId {
+    return this.goesBack(replica) ? replica : this.debtorOf(entry, replica)
+  }
+
+  /** A grant to a retired replica goes back to its giver, although the folds of a later server of that name still cover it. */
+  private goesBack(receiver: ReplicaId): boolean {
+    if (this.retiredUpTo.size === 0) return false
+    return receiver <= (this.retiredUpTo.get(serverOfReplica(receiver)) ?? '')
+  }
+
+  /** Who answers for the withdrawals of `replica` under the entry. That is its holder, and stays so after a retirement. */
+  debtorOf(entry: EntryRow, replica: ReplicaId): ReplicaId {
     if (this.isEmpty) return replica
     let holder = replica
     for (let step = 0; step < MAX_SUCCESSION; step++) {
@@ -352,6 +371,7 @@ export class FoldIndex implements FoldView {
       const isOwn = table.replicaOf(row) === self.index
       if (!isOwn && (folds.length === 0 || !this.counts(row))) continue
       for (const receiver of table.counters.receivers(row)) {
+        if (this.goesBack(receiver)) continue
         const holder = this.holderOf(entry, receiver)
         const isTaken = isAmong(holder, folds)
         if (isOwn ? isTaken || holder !== receiver : isTaken && holder !== self.replica) yield holder

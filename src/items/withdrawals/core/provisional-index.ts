@@ -65,7 +65,7 @@ export class ProvisionalIndex {
     const { folds } = this.partition
     const held = new Map<ReplicaId, Quantity>()
     for (const [maker, sum] of this.byItem.get(item)?.sums ?? [])
-      addTo(held, folds.isEmpty ? maker : folds.holderOf(item, maker), sum)
+      addTo(held, folds.isEmpty ? maker : folds.debtorOf(item, maker), sum)
     return held
   }
 
@@ -90,7 +90,7 @@ export class ProvisionalIndex {
   private asHeld(item: EntryRow, withdrawal: ProvisionalWithdrawal): ProvisionalWithdrawal {
     const { folds } = this.partition
     if (folds.isEmpty) return withdrawal
-    const replica = folds.holderOf(item, withdrawal.replica)
+    const replica = folds.debtorOf(item, withdrawal.replica)
     return replica === withdrawal.replica ? withdrawal : { ...withdrawal, replica }
   }
 
