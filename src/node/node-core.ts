@@ -46,7 +46,7 @@ import type { GossipDriver } from '../mesh/gossip/gossip-driver.js'
 import { ROUTING_PROTOCOL_VERSION } from '../mesh/link/hello.js'
 import type { LinkManager } from '../mesh/link/link-manager.js'
 import { numberIn } from '../mesh/membership/core/retiring.js'
-import { kindOfStart, type StartKind } from '../mesh/membership/core/start-kind.js'
+import { kindOfStart, STRANDED, type StartKind } from '../mesh/membership/core/start-kind.js'
 import type { DepartedNames } from '../mesh/membership/departed-names.js'
 import type { DisposableServers } from '../mesh/membership/disposable-servers.js'
 import { Joining, skipsAdmission } from '../mesh/membership/joining.js'
@@ -190,7 +190,7 @@ export class NodeCore implements StorageHost, DurableStateOwner {
         reportUnsentItems(config.serverId, refuser, this.partitions(), alertOf(config.logger, environment)),
     })
     this.directory = new MemberDirectory(shared, config.logger)
-    this.start = kindOfStart(durableState.incarnation.starts, this.directory.get(config.serverId))
+    this.start = kindOfStart(durableState.incarnation.starts, this.directory)
     requireStillDisposable(config, this.directory)
     this.standingReport = new StandingReport(this, (hasCellChanged) => this.mayMerge(hasCellChanged))
     this.events = createEvents(
@@ -411,6 +411,7 @@ export class NodeCore implements StorageHost, DurableStateOwner {
         return [...linked, ...this.links.unlinked(others())]
       },
       hasNeverLoaded: this.start.hasNeverLoaded,
+      isStranded: this.start.isStranded && config.recoverRaft === undefined,
       isNonVoter: config.role === 'member',
       isRefused: () => this.readiness.standing === 'refused',
       mayBeReady: () => this.readiness.crowdedOut === undefined && !this.standingReport.mayStand,
@@ -438,6 +439,7 @@ export class NodeCore implements StorageHost, DurableStateOwner {
       onReady: () => {
         for (const skew of findSettingSkews(this.directory.members()))
           config.logger.warn({}, describeSkew(skew))
+        if (view.formerWrites.seemsAlone) config.logger.warn({}, STRANDED)
         this.readiness.reach(undefined)
         this.updateReachable()
       },

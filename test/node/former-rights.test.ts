@@ -3,6 +3,7 @@ import t, { type Test } from 'tap'
 import { serverOfReplica } from '../../src/base/model/identity.js'
 import type { MeshNode } from '../../src/index.js'
 import { planRetirement } from '../../src/mesh/membership/retire.js'
+import { adminAccess } from '../../src/node/access/admin.js'
 import { coreOf } from '../../src/node/internals.js'
 import { deltaFromTuple } from '../../src/state/codec/delta-codec.js'
 import type { TestNodeOptions } from '../../src/testing.js'
@@ -199,3 +200,28 @@ t.test('a retirement ends although an heir of the retired name has a former repl
   await mesh.pass(30_000)
   t.strictSame([lobby.status().retiring, await take(lobby)], [[], 10n])
 })
+
+for (const remedy of ['a link', 'reclaim'])
+  t.test(`a server whose first load broke off starts alone, and claims only after ${remedy}`, async (t) => {
+    const { isolate, mesh, startOnNewDisk, take, vaultOn } = await mineWithDiamonds(t)
+    mesh.crash('mine')
+    await mesh.pass(20_000)
+    const listen = { host: 'mine', port: 7000 }
+    let mine = await startOnNewDisk({ listen })
+    for (const writer of ['lobby', 'city']) delayWrites(mine, writer)
+    await mesh.pass(1_000)
+    isolate('mine')
+    for (const start of ['second', 'third']) {
+      mesh.crash('mine')
+      mine = await startOnNewDisk({ listen, peers: [] })
+      await mesh.passUntil(mine.ready, { timeoutMs: 100 })
+      await mesh.passUntil(vaultOn(mine).deposit('dirt', 1).reached('QUORUM'))
+      await mesh.pass(6_000)
+      t.strictSame([vaultOn(mine).quantity('diamond'), await take(mine)], [10n, 0n], `the ${start} start`)
+    }
+    t.equal(adminAccess(mine).strandedReplicas().length, 1)
+    if (remedy === 'reclaim') await mesh.passUntil(mine.members.takeOver())
+    else mesh.heal()
+    await mesh.pass(60_000)
+    t.strictSame([await take(mine), coreOf(mine).presence.admission], [10n, 'admitted'])
+  })

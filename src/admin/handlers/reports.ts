@@ -73,8 +73,9 @@ export function reportHandlers(
     },
     members_take_over: async () => {
       const { serverId, writtenElsewhere } = node.status()
+      const stranded = adminAccess(node).strandedReplicas()
       await node.members.takeOver()
-      return { server_id: serverId, taken_over: [...writtenElsewhere] }
+      return { server_id: serverId, taken_over: [...writtenElsewhere, ...stranded] }
     },
     audit: async (_, send, signal) => {
       for await (const entry of node.audit.items({ signal })) await send(describeSums(entry))

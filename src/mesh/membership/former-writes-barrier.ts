@@ -37,6 +37,8 @@ export class FormerWritesBarrier {
   /** The partitions for which somebody has found the barrier closed since the last `takeAwaited`. That call empties it. */
   private readonly wanted = new Set<string>()
   private isGraceOver = false
+  /** See `StartKind.isStranded`. An operator may end it by saying that no other server is left. */
+  isStranded = false
   /** The latest incarnation of this server that was ever named here. */
   private latest: ReplicaId | undefined
 
@@ -145,6 +147,14 @@ export class FormerWritesBarrier {
     this.isGraceOver = true
   }
 
+  /** Whether this server is stranded, and has yet to load what a first peer holds. */
+  get seemsAlone(): boolean {
+    const { shared } = this
+    if (this.isStranded && shared && this.heard.has(shared.name))
+      this.isStranded = this.knownServers(shared.name).length === 1 && !this.areOthersHere(shared)
+    return this.isStranded
+  }
+
   /** Known servers that have not reported yet. */
   missing(partition: Partition): string[] {
     const heard = this.heard.get(partition.name)
@@ -180,6 +190,7 @@ export class FormerWritesBarrier {
   }
 
   private isOpen(partition: Partition): boolean {
+    if (this.seemsAlone) return false
     if (!this.isGraceOver || !this.knowsRetirements() || this.missing(partition).length > 0) return false
     for (const [server, report] of this.heard.get(partition.name) ?? []) {
       if (this.hasLeft(server)) continue

@@ -29,7 +29,13 @@ export interface JoiningOptions {
   readonly gossip: Pick<GossipDriver, 'membership' | 'reads' | 'replicator'>
   readonly view: Pick<
     MeshView,
-    'admissionOf' | 'isDisposable' | 'isLasting' | 'isObserver' | 'knownServers' | 'otherServers'
+    | 'admissionOf'
+    | 'formerWrites'
+    | 'isDisposable'
+    | 'isLasting'
+    | 'isObserver'
+    | 'knownServers'
+    | 'otherServers'
   >
   readonly presence: Pick<Presence, 'admission' | 'setAdmission'>
   /** Whether this is the replica's first run, so that only servers that run now can have heard of it. */
@@ -85,6 +91,8 @@ export class Joining {
     if (!this.isUnderWay) return
     // In a mass start the first digest shows a small mesh, whose size turns out only now.
     if (view.otherServers().length > MOST_SERVERS_FOR_ADMISSION) this.admit()
+    // The member cell goes on saying 'loading', by which the next start knows that it is still stranded.
+    else if (view.formerWrites.seemsAlone) this.becomeReady()
     else this.takeNextStep()
   }
 

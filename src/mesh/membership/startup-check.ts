@@ -30,6 +30,8 @@ export interface StartupCheckOptions {
   readonly expected: () => readonly string[]
   /** Whether this server has never finished a load, in this run or an earlier one. */
   readonly hasNeverLoaded: boolean
+  /** See `StartKind.isStranded`. */
+  readonly isStranded?: boolean
   readonly isNonVoter?: boolean
   /** Whether the mesh refuses this server's name, so that the peers which accept it are not the mesh. */
   readonly isRefused?: () => boolean
@@ -68,6 +70,7 @@ export class StartupCheck {
 
   constructor(private readonly options: StartupCheckOptions) {
     this.timers = new TimerScope(options.scheduler)
+    options.formerWrites.isStranded = options.isStranded === true
     this.isPatient = options.hasNeverLoaded && options.isNonVoter === true
     this.load = new LoadWatch({
       partitions: options.partitions,

@@ -130,6 +130,7 @@ export class WriterIdentity {
     if (this.nameClaim.hasRival)
       throw new ConflictError('another process has the name of this server, and is alive: stop it first')
     this.leftToOthers = []
+    this.options.formerWrites.isStranded = false
     return durableState.takeOver(
       durableState.isCopy || this.isChanging || duplicateCheck.later() !== undefined,
     )

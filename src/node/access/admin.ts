@@ -3,6 +3,7 @@ import type { StrongOptions } from '../../consensus/group/strong-store.js'
 import { partitionOfWorld } from '../../durable/commit/partitions.js'
 import type { Ledger } from '../../durable/ledger/ledger.js'
 import type { OpenOffline } from '../../items/saves/offline-reconciler.js'
+import { formerReplicas } from '../../state/gc/rights-reclaimer.js'
 import { judgeMesh } from '../health/mesh-health.js'
 import { MeshWatch } from '../health/mesh-watch.js'
 import { coreOf } from '../internals.js'
@@ -18,6 +19,8 @@ export interface AdminAccess extends Pick<NodeCore, 'config' | 'environment' | '
   readonly storages: ScannedNode
   readonly ledger: Pick<Ledger, 'counts' | 'reach'> | undefined
   isWritable(): boolean
+  /** The former replicas whose rights are locked because this server's first load was interrupted. */
+  strandedReplicas(): string[]
   /** Whether the server has left for good or is retired. `members` gives the same status to one that has only stopped. */
   hasDeparted(server: string): boolean
   /** Whether the server can keep a world: it has a disk, and is neither disposable nor an observer. */
@@ -58,6 +61,10 @@ export function adminAccess(node: MeshNode): AdminAccess {
     storages: core,
     ledger: core.durableState.ledger,
     isWritable: () => core.isWritable,
+    strandedReplicas: () =>
+      core.view.formerWrites.seemsAlone
+        ? formerReplicas(core.durableState.partitions.shared).map(({ replica }) => replica)
+        : [],
     hasDeparted: (server) => core.view.hasDeparted(server),
     isLastingHost: (server) => core.view.isLasting(server) && !core.view.isObserver(server),
     mayLackWrites: (server, world) => {

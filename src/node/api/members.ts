@@ -30,7 +30,8 @@ export class Members {
    * Declares that every other process with this server's name is gone for good. Such a process ran on another copy
    * of the data directory, and `status().writtenElsewhere` lists its replicas. This server then takes over that
    * process's writes and remaining rights, and the call resolves once that is durable. If the other process does
-   * come back, both may spend the same items.
+   * come back, both may spend the same items. It also frees the former rights of a server whose first load was interrupted,
+   * and whose mesh is gone.
    * @throws ConflictError while such a process is alive; JournalFailedError, DiskFullError
    */
   async takeOver(): Promise<void> {

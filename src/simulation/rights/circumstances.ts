@@ -10,7 +10,6 @@ export type Circumstance =
   | 'claim-given-back'
   | 'unknown-holder'
   | 'outdated-report'
-  | 'interrupted-load'
   | 'claim-and-retirement'
 
 /** What a server has been told during its run. */
@@ -71,7 +70,6 @@ export class Circumstances {
       }
     }
     const told = this.told.get(at)
-    if (!told && at.start.hasNeverLoaded) this.found.add('interrupted-load')
     if (isHeir || (told?.retirementsAt ?? 0) > at.store.revision) return
     this.claims.push({ by: at.replica, former: last })
     this.findContest()

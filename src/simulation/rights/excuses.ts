@@ -10,7 +10,6 @@ const TOO_MANY: readonly Check[] = ['doubled', 'wrong-total']
 export const EXCUSES: Excuses = {
   'unknown-holder': TOO_MANY,
   'outdated-report': TOO_MANY,
-  'interrupted-load': TOO_MANY,
   'claim-and-retirement': [...TOO_MANY, 'minted', 'stuck'],
 }
 

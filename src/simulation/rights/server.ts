@@ -100,7 +100,7 @@ export class Server {
     this.store.applyUpTo(this.journal.revision)
     this.records = new RetirementRecords(this.store, logger)
     this.directory = new MemberDirectory(this.partition, logger)
-    this.start = kindOfStart(disk.starts, this.directory.get(this.name))
+    this.start = kindOfStart(disk.starts, this.directory)
     this.view = this.buildView()
     this.startup = this.buildStartupCheck()
     this.startCollectors(this.startRetirements())
@@ -145,7 +145,12 @@ export class Server {
   }
 
   private get isLoading(): boolean {
-    return this.start.hasNeverLoaded && this.startup.stage !== 'loaded'
+    return this.start.hasNeverLoaded && (this.startup.stage !== 'loaded' || this.view.formerWrites.seemsAlone)
+  }
+
+  /** Stands in for the admission, which follows the load. */
+  join(): void {
+    if (this.directory.get(this.name)?.admission === 'loading' && !this.isLoading) this.announce()
   }
 
   private announce(): void {
@@ -184,7 +189,7 @@ export class Server {
   }
 
   private buildStartupCheck(): StartupCheck {
-    const { hasNeverLoaded, isNewReplica } = this.start
+    const { hasNeverLoaded, isNewReplica, isStranded } = this.start
     // Only the first start is given a peer, as by `silo-mesh join`.
     const others = () => this.view.others(isNewReplica ? ['peer'] : [])
     return new StartupCheck({
@@ -199,11 +204,10 @@ export class Server {
       others,
       expected: () => [...this.links.keys(), ...this.view.otherServers()],
       hasNeverLoaded,
+      isStranded,
       mayBeReady: () => !this.mayStand,
       onVerified: () => (this.isVerified = true),
-      onStage: (stage) => {
-        if (stage === 'loaded' && hasNeverLoaded) this.announce()
-      },
+      onStage: () => this.join(),
     })
   }
 

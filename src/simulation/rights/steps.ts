@@ -165,6 +165,7 @@ function send(from: Server, to: Server, only: ReplicaId | undefined): boolean {
     if (!delta || comesTooLate(to.partition, delta, to.partitions.gone)) continue
     to.journal.merge(delta)
     to.startup.progressed()
+    to.join()
     hasMerged = true
   }
   return hasMerged

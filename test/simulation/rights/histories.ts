@@ -72,7 +72,7 @@ export const HISTORIES: Readonly<Record<string, { steps: string; needs: Circumst
       backup b; restore b`,
   },
   'a crash during the first load': {
-    needs: ['interrupted-load'],
+    needs: [],
     steps: `deposit a 2; round; grant a c 1; commit a; send a c; wipe a; start a; link a b; send b a a@1;
       commit a; crash a; tick a`,
   },
