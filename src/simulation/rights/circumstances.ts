@@ -8,6 +8,7 @@ export type Circumstance =
   | 'restore'
   | 'standing-report'
   | 'claim-given-back'
+  | 'unnoticed-restore'
   | 'unknown-holder'
   | 'outdated-report'
   | 'claim-and-retirement'

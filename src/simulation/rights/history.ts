@@ -11,7 +11,7 @@ const KINDS = [
   ...['seal', 'number', 'commit', 'send', 'tell', 'apply'],
   ...['tick', 'collect', 'report', 'settle', 'wait', 'age'],
   ...['link', 'cut', 'isolate'],
-  ...['start', 'stop', 'kill', 'crash', 'wipe', 'backup', 'restore', 'propose', 'retire'],
+  ...['start', 'stop', 'kill', 'crash', 'wipe', 'backup', 'restore', 'rewind', 'propose', 'retire'],
   ...['round', 'calm'],
 ] as const
 export type StepKind = (typeof KINDS)[number]

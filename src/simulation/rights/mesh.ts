@@ -74,6 +74,11 @@ export class Mesh implements Surroundings {
     for (const other of server.links.values()) this.cut(server, other)
   }
 
+  verified(at: Server): void {
+    if (this.withDisks.some((other) => other.hasLostWritesOf(at)))
+      this.circumstances.found.add('unnoticed-restore')
+  }
+
   foldBegun(at: Server, last: ReplicaId): void {
     this.circumstances.tookOver(at, last)
   }

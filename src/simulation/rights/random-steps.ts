@@ -35,6 +35,8 @@ export class RandomSteps {
     () => this.replace(VICTIM),
     () => this.replace(VICTIM),
     () => this.backUpOrRestore(),
+    () => this.forget(this.rich()),
+    () => this.outlive('d', VICTIM),
     () => NAMES.map((name) => this.retire(name)),
     () => this.comesBack('start', 'd'),
     () => this.joinUnseen('d', this.victim()),
@@ -86,13 +88,40 @@ export class RandomSteps {
     ])
   }
 
-  private lose(at: string): Step[] {
-    const lastMove = this.random.pick<Step>([
+  private lastMove(at: string): Step[] {
+    const move = this.random.pick<Step>([
       { kind: 'withdraw', at, amount: this.amount() },
       { kind: 'grant', at, to: this.any(), amount: 1 },
     ])
+    return [move, ...this.sendOn(at)]
+  }
+
+  /** A server returns from a backup that lacks its last move, and meets only some of its peers in time. */
+  private forget(at: string): Step[] {
     return [
-      ...this.maybe([lastMove, ...this.sendOn(at)]),
+      ...this.inTurn(at, 'backup'),
+      ...this.lastMove(at),
+      ...this.comesBack('rewind', at),
+      ...this.inTurn(at, 'wait'),
+    ]
+  }
+
+  /** A stranger outlives the only member that it has met, and turns up at some point of that member's retirement. */
+  private *outlive(at: string, lost: string): Iterable<Step> {
+    yield* [...this.joinUnseen(at, lost), ...this.inTurn(lost, 'wipe')]
+    yield this.retire(lost)
+    for (let left = this.random.integer(2, 9); left > 0; left--) yield { kind: 'round' }
+    yield* this.maybe(this.comesBack(this.random.pick(['kill', 'crash'] as const), this.any()))
+    const to = this.any()
+    yield* [{ kind: 'link', at, to } as const, ...this.sendOn(at, to), ...this.links(at)]
+    yield* this.inTurn(at, 'wait', 'apply')
+    for (const [peer] of this.mesh.running.get(at)?.links ?? []) yield* this.maybe(this.hear(peer, at))
+    yield* [...this.maybe([{ kind: 'deposit', at, amount: 1 }]), ...this.inTurn(at, 'tick', 'commit')]
+  }
+
+  private lose(at: string): Step[] {
+    return [
+      ...this.maybe(this.lastMove(at)),
       { kind: 'wipe', at },
       ...this.maybe([this.retire(at)]),
       ...this.maybe(this.comesBack('start', at)),
@@ -144,7 +173,7 @@ export class RandomSteps {
   private backUpOrRestore(): Step[] {
     const names = [...this.mesh.backups.keys()]
     return names.length > 0 && this.random.chance(0.7)
-      ? this.comesBack('restore', this.random.pick(names))
+      ? this.comesBack(this.random.pick(['restore', 'rewind'] as const), this.random.pick(names))
       : this.inTurn(this.any(), 'backup')
   }
 

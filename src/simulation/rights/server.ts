@@ -46,6 +46,7 @@ const MEMBER = {
 export interface Surroundings {
   readonly books: Books
   readonly log: StrongLog
+  verified(at: Server): void
   foldBegun(at: Server, last: ReplicaId): void
 }
 
@@ -140,6 +141,11 @@ export class Server {
     return this.isVerified && 2 * this.reach.filter((name) => VOTERS.includes(name)).length > VOTERS.length
   }
 
+  /** Whether this server holds writes that the other one has made and forgotten. */
+  hasLostWritesOf({ partition, replica }: Server): boolean {
+    return this.partition.known(replica) > partition.ownReplica.known
+  }
+
   moved(kind: MoveKind, amount: Quantity, id?: string): void {
     if (amount > 0) this.journal.wrote(this.around.books.add(kind, Number(amount), id))
   }
@@ -206,7 +212,10 @@ export class Server {
       hasNeverLoaded,
       isStranded,
       mayBeReady: () => !this.mayStand,
-      onVerified: () => (this.isVerified = true),
+      onVerified: () => {
+        this.isVerified = true
+        this.around.verified(this)
+      },
       onStage: () => this.join(),
     })
   }

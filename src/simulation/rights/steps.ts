@@ -20,6 +20,7 @@ export function takeStep(mesh: Mesh, step: Step): boolean {
   if (name === undefined) return false
   if (kind === 'start') return start(mesh, name)
   if (kind === 'restore') return restore(mesh, name)
+  if (kind === 'rewind') return rewind(mesh, name)
   const at = mesh.running.get(name)
   if (!at) return false
   if (step.to === undefined) return stepOfOne(mesh, at, step)
@@ -151,7 +152,7 @@ function link(mesh: Mesh, one: Server, other: Server): boolean {
   one.links.set(other.name, other)
   other.links.set(one.name, one)
   tell(mesh, one, other)
-  tell(mesh, other, one)
+  if (one.links.has(other.name)) tell(mesh, other, one)
   return true
 }
 
@@ -177,6 +178,10 @@ function tell(mesh: Mesh, from: Server, to: Server): void {
   const retirementsAt = store.get(RETIREMENTS_KEY)?.modRevision ?? 0
   to.heardRetirements.heard({ groupId: GROUP_ID, retirementsAt })
   if (from.mayStand) return
+  if (from.hasLostWritesOf(to)) {
+    mesh.boot({ ...to.journal.copy('written'), replica: mesh.nextReplica(to.name) })
+    return
+  }
   mesh.circumstances.reported(from, to, retirementsAt)
   const rows = partition.replicas().map(({ known, replica }) => ({ replica, first: known, second: 0 }))
   const partitions = [{ partition: partition.name, rows }]
@@ -258,6 +263,16 @@ function restore(mesh: Mesh, name: string): boolean {
   if (!backup || mesh.circumstances.isFenced(backup.replica)) return false
   mesh.circumstances.found.add('restore')
   mesh.boot({ ...backup, replica: mesh.nextReplica(name) })
+  return true
+}
+
+/** The backup goes on as the same replica, until a peer tells it of later writes. */
+function rewind(mesh: Mesh, name: string): boolean {
+  const backup = mesh.backups.get(name)
+  if (!backup || backup.replica !== mesh.running.get(name)?.replica) return false
+  if (mesh.circumstances.isFenced(backup.replica)) return false
+  mesh.circumstances.found.add('restore')
+  mesh.boot(backup)
   return true
 }
 

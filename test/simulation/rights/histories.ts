@@ -71,6 +71,19 @@ export const HISTORIES: Readonly<Record<string, { steps: string; needs: Circumst
       start d; link d a; link d b; apply b; report b; apply b; report b; commit b;
       backup b; restore b`,
   },
+  'a restore while the holder of its last write is away': {
+    needs: ['unnoticed-restore'],
+    steps: `deposit a 2; calm; backup a; withdraw a 2; commit a; send a c; rewind a; link a b; wait a`,
+  },
+  'a restore while all peers are away': {
+    needs: [],
+    steps: `deposit a 2; calm; backup a; withdraw a 2; calm; rewind a; wait a; age a; tick a; withdraw a 2`,
+  },
+  'a retirement that is on its way during a claim': {
+    needs: [],
+    steps: `deposit a 2; calm; wipe a; propose b a@1; start a; link a b; link a c; commit a; send a b; send a c;
+      commit b; commit c; send b a; tell b a; tell c a; wait a; tick a; withdraw a 2`,
+  },
   'a crash during the first load': {
     needs: [],
     steps: `deposit a 2; round; grant a c 1; commit a; send a c; wipe a; start a; link a b; send b a a@1;
