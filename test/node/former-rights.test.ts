@@ -6,6 +6,7 @@ import { planRetirement } from '../../src/mesh/membership/retire.js'
 import { adminAccess } from '../../src/node/access/admin.js'
 import { coreOf } from '../../src/node/internals.js'
 import { deltaFromTuple } from '../../src/state/codec/delta-codec.js'
+import { CellKind } from '../../src/state/model/cell.js'
 import type { TestNodeOptions } from '../../src/testing.js'
 import { virtualMesh } from './virtual-mesh.js'
 
@@ -225,3 +226,25 @@ for (const remedy of ['a link', 'reclaim'])
     await mesh.pass(60_000)
     t.strictSame([await take(mine), coreOf(mine).presence.admission], [10n, 'admitted'])
   })
+
+t.test('a claim that an heir has voided is not given back to it', async (t) => {
+  const { city, lobby, mesh, mine: lost, retireSlowly, startOnNewDisk } = await mineWithDiamonds(t)
+  const { replica } = lost.status()
+  mesh.crash('mine')
+  await mesh.pass(20_000)
+  const commit = retireSlowly()
+  const mine = await startOnNewDisk()
+  await mesh.pass(5_000)
+  // An earlier retirement of the name may have fixed another heir.
+  for (const node of [lobby, city, mine])
+    for (const method of ['appointsClaimant', 'ended']) suspend(coreOf(node).retirements, method)
+  await commit()
+  await mesh.pass(5_000)
+  const { own, table } = coreOf(mine).durableState.partitions.shared
+  const entry = table.findNamespace(CellKind.counter, 'vault')!.entries.values().next().value!
+  // The return of an excess may have waited for the disk until now.
+  own.claim(entry, replica, -4)
+  await mesh.passUntil(mine.storage('other').deposit('dirt', 1).reached('QUORUM'))
+  t.same(table.counters.grants(table.findCell(entry, coreOf(mine).partition('')!.ownReplica.index)), [])
+  t.equal(own.rights(entry), 0)
+})

@@ -1,4 +1,6 @@
+import type { ReplicaId } from '../../base/model/identity.js'
 import { type Cell, CellKind, type CounterCell, type CounterValue, type ObjectCell } from '../model/cell.js'
+import { isOfServer } from '../model/fold.js'
 import { type EntryRow, NO_CELL } from '../model/rows.js'
 import type { CellTable } from '../table/cell-table.js'
 import { mostGrants, pageKey, splitGrants } from '../table/grant-pages.js'
@@ -30,7 +32,8 @@ export function numberedCell(
   if (row < 0 && folds.isEmpty && change.granted === undefined && !change.isTouched)
     return changeAsCell(table, change, number)
   const key = table.keyOf(entry)
-  const value = row < 0 ? changeAsValue(change) : table.counters.plus(row, change)
+  const sum = row < 0 ? changeAsValue(change) : table.counters.plus(row, change)
+  const value = change.givesBack ? withoutVoidReturns(folds, change, sum) : sum
   const whole = folds.isEmpty ? value : folds.valueToWrite(entry, number, value)
   const present = withoutRetired(folds, whole)
   if (present !== whole) change.changesLists = true
@@ -38,6 +41,18 @@ export function numberedCell(
   const cell: CounterCell = { kind: CellKind.counter, number, namespace, key, value: passed }
   if (passed.granted.length <= mostGrants(passed, table.pages.limits) && !change.isTouched) return cell
   return withPages(table, folds, change, cell)
+}
+
+/** A claim is void once an heir has taken its replica over. What is given back after that would become a grant to the heir. */
+function withoutVoidReturns(
+  folds: FoldIndex,
+  { entry, granted }: OwnChange,
+  value: CounterValue,
+): CounterValue {
+  const isOwn = (replica: ReplicaId) => isOfServer(replica, folds.self!.replica)
+  const isVoid = (former: ReplicaId) =>
+    granted?.has(former) && isOwn(former) && !isOwn(folds.holderOf(entry, former))
+  return { ...value, granted: value.granted.filter(([receiver]) => !isVoid(receiver)) }
 }
 
 /** Returns the main cell followed by the grant pages that change with it. */

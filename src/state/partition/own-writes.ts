@@ -25,6 +25,8 @@ export interface OwnChange {
   isTouched: boolean
   /** Set when the flush moves grants between the entry's cells or removes some. */
   changesLists: boolean
+  /** Set if `granted` gives back part of a claim. */
+  givesBack?: true
 }
 
 /** One write of a batch. Amounts are positive increments. */
@@ -136,6 +138,7 @@ export class OwnWrites {
   claim(entry: EntryRow, former: ReplicaId, amount: Quantity): void {
     this.leaveFullSpan(entry, MAX_GRANTING_BYTES)
     this.addGrant(entry, former, -amount)
+    if (amount < 0) this.changeOf(entry).givesBack = true
   }
 
   /** Everything ever granted to a replica, grants under way included. Monotone within an incarnation. */
