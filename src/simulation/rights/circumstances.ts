@@ -20,6 +20,8 @@ interface Told {
   /** Each peer's latest version vector. */
   readonly vectors: Map<string, ReadonlyMap<ReplicaId, number>>
   retirementsAt: number
+  /** Whether any peer has reported a write of this replica. */
+  isKnown?: boolean
 }
 
 /**
@@ -49,13 +51,13 @@ export class Circumstances {
       from.name,
       new Map(from.partition.replicas().map(({ known, replica }) => [replica, known])),
     )
+    told.isKnown ||= from.partition.known(to.replica) > 0
     told.retirementsAt = Math.max(told.retirementsAt, retirementsAt)
   }
 
   fenced(last: ReplicaId): void {
     this.fences.push(last)
     this.found.add('retirement')
-    this.findContest()
   }
 
   /** A server has claimed the rights of `last`, or has begun to fold it. */
@@ -71,9 +73,9 @@ export class Circumstances {
       }
     }
     const told = this.told.get(at)
-    if (isHeir || (told?.retirementsAt ?? 0) > at.store.revision) return
-    this.claims.push({ by: at.replica, former: last })
-    this.findContest()
+    if (serverOfReplica(last) !== at.name) this.findContest(at, last)
+    else if (!isHeir && told?.isKnown && told.retirementsAt <= at.store.revision)
+      this.claims.push({ by: at.replica, former: last })
   }
 
   private whyLacks(at: Server, holder: Server, replica: ReplicaId): Circumstance | undefined {
@@ -89,10 +91,18 @@ export class Circumstances {
     return isNamed || at.directory.isMember(holder.name) ? undefined : 'unknown-holder'
   }
 
-  private findContest(): void {
-    for (const { by, former } of this.claims)
-      if (this.fences.some((last) => isUpTo(former, last) && last < by))
-        this.found.add('claim-and-retirement')
+  /** A claimant becomes the heir, unless it cannot report or the heir has been fixed before. */
+  private findContest(heir: Server, last: ReplicaId): void {
+    const server = serverOfReplica(last)
+    const before = heir.records.get(server)?.before ?? ''
+    const isExtended = this.fences.some((other) => other > before && other !== last && isUpTo(other, last))
+    const reporter = heir.records.reports.get(server)?.get(server)?.replica
+    for (const { by, former } of this.claims) {
+      if (!isUpTo(former, last) || by <= last) continue
+      const hasDisk = this.servers().some(({ replica }) => replica === by)
+      const isForgotten = reporter !== by && heir.partition.known(by) === 0
+      if (isExtended || !hasDisk || isForgotten) this.found.add('claim-and-retirement')
+    }
   }
 }
 

@@ -12,7 +12,7 @@ export const EXCUSES: Excuses = {
   'unnoticed-restore': [...TOO_MANY, 'unequal', 'locked', 'undecided', 'minted'],
   'unknown-holder': TOO_MANY,
   'outdated-report': TOO_MANY,
-  'claim-and-retirement': [...TOO_MANY, 'minted', 'stuck'],
+  'claim-and-retirement': [...TOO_MANY, 'stuck'],
 }
 
 export function excuseFor(

@@ -1,6 +1,6 @@
 import { serverOfReplica } from '../../base/model/identity.js'
 import type { SeededRandom } from '../../base/util/seeded-random.js'
-import { NAMES, OCCASIONAL, type Step, type StepKind } from './history.js'
+import { NAMES, OCCASIONAL, type Step, type StepKind, VOTERS } from './history.js'
 import type { Mesh } from './mesh.js'
 import { background } from './play.js'
 
@@ -37,6 +37,7 @@ export class RandomSteps {
     () => this.backUpOrRestore(),
     () => this.forget(this.rich()),
     () => this.outlive('d', VICTIM),
+    () => this.overtake(VICTIM),
     () => NAMES.map((name) => this.retire(name)),
     () => this.comesBack('start', 'd'),
     () => this.joinUnseen('d', this.victim()),
@@ -117,6 +118,25 @@ export class RandomSteps {
     yield* this.inTurn(at, 'wait', 'apply')
     for (const [peer] of this.mesh.running.get(at)?.links ?? []) yield* this.maybe(this.hear(peer, at))
     yield* [...this.maybe([{ kind: 'deposit', at, amount: 1 }]), ...this.inTurn(at, 'tick', 'commit')]
+  }
+
+  /** A server is replaced while its retirement is still on its way. */
+  private *overtake(at: string): Iterable<Step> {
+    yield* [...this.maybe(this.joinUnseen('d', at)), ...this.inTurn(at, 'wipe')]
+    const proposal: Step = { ...this.retire(at), kind: 'propose' }
+    yield* [proposal, ...this.inTurn(at, 'start'), ...VOTERS.map((to) => ({ kind: 'link', at, to }) as const)]
+    const stalls: Stall[] = [{ kind: 'apply', at: proposal.at }]
+    for (let left = 2; left > 0; left--) yield* this.roundDespite(stalls)
+    yield* this.maybe([{ kind: 'deposit', at, amount: 1 }, ...this.inTurn(at, 'seal')])
+    yield* this.inTurn(at, 'tick')
+    yield* this.maybe([{ kind: 'link', at, to: 'd' }, ...this.sendOn('d', at), ...this.inTurn(at, 'tick')])
+    const stall = this.stall()
+    for (let left = this.random.integer(0, 6); left > 0; left--) yield* this.roundDespite([stall])
+  }
+
+  private *roundDespite(stalls: readonly Stall[]): Iterable<Step> {
+    for (const step of background(this.mesh, true))
+      if (!stalls.some((stall) => holdsUp(stall, step))) yield step
   }
 
   private lose(at: string): Step[] {

@@ -1,7 +1,7 @@
 import t from 'tap'
 import { EXCUSES } from '../../../src/simulation/rights/excuses.js'
 import { explore, shrunk } from '../../../src/simulation/rights/explore.js'
-import { historyText, parseHistory } from '../../../src/simulation/rights/history.js'
+import { historyText, parseHistory, VOTERS } from '../../../src/simulation/rights/history.js'
 import { play } from '../../../src/simulation/rights/play.js'
 import { HISTORIES } from './histories.js'
 
@@ -29,6 +29,19 @@ t.test('provisional withdrawals, standing reports and restores take effect', asy
     'deposit a 2; start e; calm; calm; backup a; withdraw a 1; calm; stop e; restore a; calm; calm'
   const { circumstances, mesh } = await play(() => parseHistory(steps), { heals: false })
   t.same([circumstances, mesh.running.get('a')!.spendable], [['restore', 'standing-report'], 1])
+})
+
+t.test('no member can tell whether an unknown server holds writes of a lost disk', async (t) => {
+  const ending = 'wipe a; start a; link a b; link a c; round; round; round'
+  const after = async (steps: string) => {
+    const history = parseHistory(`deposit a 2; round; ${steps}`)
+    const { excused, mesh } = await play(() => history, { excuses: EXCUSES, heals: false })
+    return { excused: [...excused], journals: VOTERS.map((name) => mesh.running.get(name)!.journal.records) }
+  }
+  const unspent = await after(ending)
+  const spent = await after(`start d; link d a; withdraw a 2; commit a; send a d; ${ending}`)
+  t.strictSame([unspent.excused, spent.excused], [[], ['unknown-holder']])
+  t.strictSame(spent.journals, unspent.journals)
 })
 
 t.test('a finding is shrunk to a text that replays it', async (t) => {

@@ -84,6 +84,12 @@ export const HISTORIES: Readonly<Record<string, { steps: string; needs: Circumst
     steps: `deposit a 2; calm; wipe a; propose b a@1; start a; link a b; link a c; commit a; send a b; send a c;
       commit b; commit c; send b a; tell b a; tell c a; wait a; tick a; withdraw a 2`,
   },
+  'the same, while an earlier retirement of the name is open': {
+    needs: ['claim-and-retirement'],
+    steps: `start e; calm; calm; stop e; wipe a; retire b a@1; calm; calm; calm; start a; calm; calm; deposit a 2; calm;
+      wipe a; propose b a@2; start a; link a b; link a c; commit a; send a b; send a c; commit b; commit c;
+      send b a; tell b a; tell c a; apply a; wait a; tick a; apply a; age a; tick a; withdraw a 2`,
+  },
   'a crash during the first load': {
     needs: [],
     steps: `deposit a 2; round; grant a c 1; commit a; send a c; wipe a; start a; link a b; send b a a@1;

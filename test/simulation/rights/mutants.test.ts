@@ -1,6 +1,10 @@
 import t from 'tap'
 import { HeardRetirements } from '../../../src/consensus/group/core/heard-retirements.js'
+import { LateLoans } from '../../../src/mesh/membership/core/late-loans.js'
+import { Retiring } from '../../../src/mesh/membership/core/retiring.js'
 import { FormerWritesBarrier } from '../../../src/mesh/membership/former-writes-barrier.js'
+import { MeshView } from '../../../src/mesh/membership/mesh-view.js'
+import { Retirements } from '../../../src/mesh/membership/retirements.js'
 import { MUTANTS } from '../../../src/simulation/mutants/all.js'
 import { type Override, override } from '../../../src/simulation/override.js'
 import { explore, kindOf } from '../../../src/simulation/rights/explore.js'
@@ -25,6 +29,18 @@ const DEFECTS: Record<string, (override: Override) => void> = {
       (override: Override) => MUTANTS.find((mutant) => mutant.name === name)!.apply({ override } as Run),
     ]),
   ),
+  'a-claim-precedes-its-announcement': (override) =>
+    override(FormerWritesBarrier.prototype, 'unaware', () => () => []),
+  'a-claimant-is-passed-over': (override) =>
+    override(
+      Retirements.prototype as unknown as { appointsClaimant(): boolean },
+      'appointsClaimant',
+      () => () => false,
+    ),
+  'an-heir-merges-a-late-loan': (override) => override(LateLoans.prototype, 'holdsBack', () => () => false),
+  'an-heir-awaits-refused-writes': (override) =>
+    override(Retiring.prototype, 'finalNumber', () => () => Number.POSITIVE_INFINITY),
+  'a-stranger-may-borrow': (override) => override(MeshView.prototype, 'hasWritten', () => () => true),
   'a-claim-precedes-the-member-list': (override) =>
     override(FormerWritesBarrier.prototype, 'areOthersHere', () => () => true),
   'a-claim-ignores-advertised-retirements': (override) =>
