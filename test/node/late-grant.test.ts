@@ -221,3 +221,23 @@ t.test('a loan to a retired server does not count for a later server of its name
   await mesh.pass(10_000)
   t.strictSame([await mesh.takeAll(lender), await mesh.takeAll(namesake)], [10n, 0n])
 })
+
+t.test('an open withdrawal that a retirement has overlooked goes with its server', async (t) => {
+  const { keeper, mesh } = await ChangingMesh.found(t)
+  keeper.storage('vault').deposit(DIRT, 10)
+  const lost = await mesh.ready('lost')
+  const catchUp = lagBehind(keeper, 'stranger')
+  const stranger = await mesh.ready('stranger')
+  const { durableState, settlements } = coreOf(stranger)
+  const { shared } = durableState.partitions
+  const entry = shared.table.findNamespace(CellKind.counter, 'vault')!.entries.get(DIRT)!
+  const open = () => settlements.of(shared).undecided(entry).length
+  for (const server of ['lost', 'stranger']) mesh.cut('keeper', server)
+  void lost.storage('vault').withdraw(DIRT, 4)
+  await until(open, { is: 1, mesh })
+  await mesh.lose('lost', keeper)
+  catchUp()
+  mesh.heal()
+  await until(() => phaseOf(stranger), { is: 'over', mesh })
+  t.equal(open(), 0)
+})

@@ -90,6 +90,11 @@ export const HISTORIES: Readonly<Record<string, { steps: string; needs: Circumst
       wipe a; propose b a@2; start a; link a b; link a c; commit a; send a b; send a c; commit b; commit c;
       send b a; tell b a; tell c a; apply a; wait a; tick a; apply a; age a; tick a; withdraw a 2`,
   },
+  'an open withdrawal that a retirement overlooks': {
+    needs: [],
+    steps: `deposit b 2; calm; overdraw a 1; start d; link d a; commit a; send a d; wipe a; retire c a@1;
+      round; round; round`,
+  },
   'a crash during the first load': {
     needs: [],
     steps: `deposit a 2; round; grant a c 1; commit a; send a c; wipe a; start a; link a b; send b a a@1;

@@ -39,6 +39,8 @@ interface Undecided {
 export class ProvisionalIndex {
   /** A withdrawal is removed when it is settled. There is no bound, because each is a promise to a player. */
   private readonly byItem = new Map<EntryRow, Undecided>()
+  /** The item of each withdrawal in `byItem`, by id, and removed with it. */
+  private readonly itemOf = new Map<string, EntryRow>()
   /** This server's withdrawals, each removed when it is settled and the application has acknowledged that. */
   private readonly own = new Map<string, Known>()
 
@@ -114,7 +116,10 @@ export class ProvisionalIndex {
   read(entry: EntryRow): { item: EntryRow; withdrawal: ProvisionalWithdrawal } | undefined {
     try {
       const found = readProvisional(this.partition, entry)
-      if (!found) return undefined
+      if (!found) {
+        this.forgetDropped(this.partition.table.keyOf(entry))
+        return undefined
+      }
       const { withdrawal, expiresAtMs } = found
       const item = despiteDamage(() => this.itemEntry(withdrawal))
       if (item === undefined) return undefined
@@ -175,13 +180,27 @@ export class ProvisionalIndex {
     const { id, state } = withdrawal
     if (isUnfinished(state) && this.isOwn(withdrawal)) this.own.set(id, { withdrawal, expiresAtMs })
     else this.own.delete(id)
+    this.setUndecided(item, id, isUndecided(state) ? withdrawal : undefined)
+  }
+
+  /** A withdrawal that a fold has overlooked goes with the cells of its maker, as does its debt. */
+  private forgetDropped(id: string): void {
+    const item = this.itemOf.get(id)
+    if (item === undefined) return
+    if (!this.partition.folds.isReleased(this.byItem.get(item)!.byId.get(id)!.replica)) return
+    this.own.delete(id)
+    this.setUndecided(item, id, undefined)
+  }
+
+  private setUndecided(item: EntryRow, id: string, withdrawal: ProvisionalWithdrawal | undefined): void {
     const known: Undecided = this.byItem.get(item) ?? { byId: new Map(), sums: new Map() }
     const before = known.byId.get(id)
     if (before) addTo(known.sums, before.replica, -before.amount)
-    if (isUndecided(state)) {
+    if (withdrawal) {
       known.byId.set(id, withdrawal)
+      this.itemOf.set(id, item)
       addTo(known.sums, withdrawal.replica, withdrawal.amount)
-    } else known.byId.delete(id)
+    } else for (const rows of [known.byId, this.itemOf]) rows.delete(id)
     if (known.byId.size > 0) this.byItem.set(item, known)
     else this.byItem.delete(item)
   }
