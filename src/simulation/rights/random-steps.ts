@@ -6,6 +6,8 @@ import { background } from './play.js'
 
 /** Most faults strike this server, so that they meet. */
 const VICTIM = 'a'
+/** A retirement that nothing holds up needs fewer rounds. */
+const MAX_ROUNDS = 10
 
 /** Describes background steps that are held up. A field that is left out matches any step. */
 interface Stall extends Partial<Pick<Step, 'at' | 'kind' | 'to'>> {
@@ -110,11 +112,21 @@ export class RandomSteps {
   /** A stranger outlives the only member that it has met, and turns up at some point of that member's retirement. */
   private *outlive(at: string, lost: string): Iterable<Step> {
     yield* [...this.joinUnseen(at, lost), ...this.inTurn(lost, 'wipe')]
-    yield this.retire(lost)
-    for (let left = this.random.integer(2, 9); left > 0; left--) yield { kind: 'round' }
-    yield* this.maybe(this.comesBack(this.random.pick(['kill', 'crash'] as const), this.any()))
-    const to = this.any()
-    yield* [{ kind: 'link', at, to } as const, ...this.sendOn(at, to), ...this.links(at)]
+    const { mesh, random } = this
+    const others = VOTERS.filter((name) => name !== lost)
+    yield { ...this.retire(lost), at: random.pick(others) }
+    const phase = random.pick(['taken', 'over'])
+    const isReached = () => mesh.withDisks.some(({ records }) => records.get(lost)?.phase === phase)
+    for (let left = MAX_ROUNDS; left > 0 && !isReached(); left--) yield { kind: 'round' }
+    const [share] = mesh.withDisks.flatMap(({ records }) => records.open.get(lost)?.shares ?? [])
+    const heir = share?.successor ?? this.any()
+    if (phase === 'taken') {
+      yield* this.inTurn(heir, 'wipe', 'start')
+      for (const to of others) yield { kind: 'link', at: heir, to }
+      yield* this.inTurn(heir, 'apply')
+    } else if (random.chance(0.3)) yield* this.comesBack('crash', heir)
+    yield* this.links(at)
+    for (const to of others) yield* this.sendOn(at, to)
     yield* this.inTurn(at, 'wait', 'apply')
     for (const [peer] of this.mesh.running.get(at)?.links ?? []) yield* this.maybe(this.hear(peer, at))
     yield* [...this.maybe([{ kind: 'deposit', at, amount: 1 }]), ...this.inTurn(at, 'tick', 'commit')]
@@ -126,11 +138,11 @@ export class RandomSteps {
     const proposal: Step = { ...this.retire(at), kind: 'propose' }
     yield* [proposal, ...this.inTurn(at, 'start'), ...VOTERS.map((to) => ({ kind: 'link', at, to }) as const)]
     const stalls: Stall[] = [{ kind: 'apply', at: proposal.at }]
-    for (let left = 2; left > 0; left--) yield* this.roundDespite(stalls)
+    for (let left = 2; left > 0; left--) yield* this.roundDespite([...stalls, { kind: 'tick', at }])
     yield* this.maybe([{ kind: 'deposit', at, amount: 1 }, ...this.inTurn(at, 'seal')])
     yield* this.inTurn(at, 'tick')
     yield* this.maybe([{ kind: 'link', at, to: 'd' }, ...this.sendOn('d', at), ...this.inTurn(at, 'tick')])
-    const stall = this.stall()
+    const stall = this.random.pick<Stall>([this.stall(), { kind: 'commit', at }])
     for (let left = this.random.integer(0, 6); left > 0; left--) yield* this.roundDespite([stall])
   }
 
@@ -153,12 +165,15 @@ export class RandomSteps {
     const { mesh, random } = this
     if (mesh.running.has(at)) yield* this.lose(at)
     for (let left = random.pick([0, 0, 2, 3, 6]); left > 0; left--) yield { kind: 'round' }
-    yield* this.comesBack('start', at)
-    const isHeard = random.chance(0.7)
+    const entrance: Step = { kind: 'link', at, to: this.any() }
+    yield* [...this.inTurn(at, 'start'), entrance, ...this.maybe(this.links(at))]
+    const loaded = random.pick([0.3, 0.7, 1])
+    const isHeard = random.chance(0.85)
     for (const [peer, { partition }] of mesh.running.get(at)!.links) {
       if (isHeard) yield* [...this.sendOn(at, peer), ...this.inTurn(peer, 'commit')]
       for (const { replica } of partition.replicas())
-        if (random.chance(0.7)) yield { kind: 'send', at: peer, to: at, replica }
+        if (random.chance(serverOfReplica(replica) === at ? 0.85 : loaded))
+          yield { kind: 'send', at: peer, to: at, replica }
       yield { kind: 'tell', at: peer, to: at }
     }
     yield* this.maybe(this.inTurn(at, random.pick(['isolate', 'isolate', 'kill'] as const)))
@@ -168,14 +183,15 @@ export class RandomSteps {
 
   /** A server joins through one member and deals with it, before any other hears of it. */
   private joinUnseen(at: string, to: string): Step[] {
-    const deal = this.random.pick<Step[]>([
+    const deals: Step[][] = [
       [
         { kind: 'deposit', at, amount: 1 },
         { kind: 'grant', at, to, amount: 1 },
       ],
       [{ kind: 'grant', at: to, to: at, amount: 1 }],
       [{ kind: 'withdraw', at: to, amount: 1 }],
-    ])
+    ]
+    const deal = deals.flatMap((steps) => this.maybe(steps))
     const parting: Step = this.random.chance(0.7) ? { kind: 'cut', at, to } : { kind: 'wipe', at }
     const load: Step[] = [
       { kind: 'commit', at: to },

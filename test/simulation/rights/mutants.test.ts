@@ -7,7 +7,9 @@ import { MeshView } from '../../../src/mesh/membership/mesh-view.js'
 import { Retirements } from '../../../src/mesh/membership/retirements.js'
 import { MUTANTS } from '../../../src/simulation/mutants/all.js'
 import { type Override, override } from '../../../src/simulation/override.js'
+import { EXCUSES } from '../../../src/simulation/rights/excuses.js'
 import { explore, kindOf } from '../../../src/simulation/rights/explore.js'
+import { play } from '../../../src/simulation/rights/play.js'
 import type { Run } from '../../../src/simulation/run/run.js'
 
 const MAX_HISTORIES = 10_000
@@ -49,7 +51,14 @@ const DEFECTS: Record<string, (override: Override) => void> = {
 
 for (const [name, apply] of Object.entries(DEFECTS))
   t.test(`the explorer catches ${name}`, async (t) => {
-    apply((target, method, replace) => t.teardown(override(target, method, replace)))
-    const { findings, histories } = await explore({ seed: 1, histories: MAX_HISTORIES })
+    const undos: (() => void)[] = []
+    apply((target, method, replace) => void undos.unshift(override(target, method, replace)))
+    const { findings, histories } = await explore({ seed: 1, histories: MAX_HISTORIES }).finally(() => {
+      for (const undo of undos) undo()
+    })
     t.equal(findings.length, 1, `${findings.map(kindOf)} in history ${histories}`)
+    for (const { history } of findings) {
+      const { failure } = await play(() => history, { excuses: EXCUSES })
+      t.equal(failure, undefined, 'that history is right without the defect')
+    }
   })
