@@ -248,3 +248,25 @@ t.test('a claim that an heir has voided is not given back to it', async (t) => {
   t.same(table.counters.grants(table.findCell(entry, coreOf(mine).partition('')!.ownReplica.index)), [])
   t.equal(own.rights(entry), 0)
 })
+
+t.test('a claim that is given back before it is durable is not due a second time', async (t) => {
+  const { mesh, mine: lost, startOnNewDisk } = await mineWithDiamonds(t)
+  const { replica } = lost.status()
+  mesh.crash('mine')
+  await mesh.pass(20_000)
+  const mine = await startOnNewDisk()
+  await mesh.pass(5_000)
+  const { own, table } = coreOf(mine).durableState.partitions.shared
+  const entry = table.findNamespace(CellKind.counter, 'vault')!.entries.values().next().value!
+  own.claim(entry, replica, 4)
+  own.seal()
+  own.claim(entry, replica, -4)
+  const totals: unknown[] = []
+  const merged = own.merged.bind(own)
+  own.merged = (generation) => {
+    merged(generation)
+    totals.push(own.grantedTotal(entry, replica))
+  }
+  await mesh.passUntil(mine.storage('other').deposit('dirt', 1).reached('QUORUM'))
+  t.strictSame(totals.slice(0, 2), [-10, -10])
+})

@@ -71,6 +71,8 @@ export class OwnWrites {
   private readonly pendingObjects = new Map<EntryRow, ObjectValue>()
   /** The grants that are not in the table yet, by entry and receiver. They are bounded and removed like `pendingObjects`. */
   private readonly pendingGrants = new Map<EntryRow, Map<ReplicaId, Quantity>>()
+  /** A claim and its return cancel out in `pendingGrants`, which may then be empty although both are under way. */
+  private hasClaimed = false
   readonly notes = new JournalNotes()
   readonly withheld = new WithheldRights()
   readonly fresh = new FreshDeposits()
@@ -180,6 +182,7 @@ export class OwnWrites {
   }
 
   private addGrant(entry: EntryRow, receiver: ReplicaId, amount: Quantity): void {
+    if (amount < 0) this.hasClaimed = true
     this.addPendingGrant(entry, receiver, amount)
     this.table.addRightsElsewhere(entry, amount)
     const change = this.changeOf(entry)
@@ -376,7 +379,7 @@ export class OwnWrites {
 
   /** Drops a generation's pending objects and grants, now that the table holds them. */
   merged(generation: Generation): void {
-    if (this.pendingObjects.size === 0 && this.pendingGrants.size === 0) return
+    if (this.pendingObjects.size === 0 && this.pendingGrants.size === 0 && !this.hasClaimed) return
     for (const change of generation) {
       for (const [receiver, amount] of change.granted ?? []) {
         this.addPendingGrant(change.entry, receiver, -amount)

@@ -95,6 +95,12 @@ export const HISTORIES: Readonly<Record<string, { steps: string; needs: Circumst
     steps: `deposit b 2; calm; overdraw a 1; start d; link d a; commit a; send a d; wipe a; retire c a@1;
       round; round; round`,
   },
+  'a claim that is given back before it is durable': {
+    needs: ['unknown-holder'],
+    steps: `deposit b 2; grant b a 2; commit b; send b a; withdraw a 2; start d; link d a; commit a; send a d; wipe a;
+      start a; link a b; link a c; send b a; wait a; commit a; send a b a@2; send a c a@2; commit b; tell b a;
+      commit c; tell c a; tick a; seal a`,
+  },
   'a crash during the first load': {
     needs: [],
     steps: `deposit a 2; round; grant a c 1; commit a; send a c; wipe a; start a; link a b; send b a a@1;
