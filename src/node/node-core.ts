@@ -138,7 +138,7 @@ export class NodeCore implements StorageHost, DurableStateOwner {
   readonly presence: Presence
   readonly consistency: Consistency
   readonly startupCheck: StartupCheck
-  private readonly joining: Joining
+  readonly joining: Joining
   readonly garbageCollector: GarbageCollector
   readonly links: LinkManager
   readonly trust: NodeTrust
@@ -190,7 +190,11 @@ export class NodeCore implements StorageHost, DurableStateOwner {
         reportUnsentItems(config.serverId, refuser, this.partitions(), alertOf(config.logger, environment)),
     })
     this.directory = new MemberDirectory(shared, config.logger)
-    this.start = kindOfStart(durableState.incarnation.starts, this.directory)
+    this.start = kindOfStart(
+      durableState.incarnation.starts,
+      this.directory,
+      durableState.partitions.byName.values(),
+    )
     requireStillDisposable(config, this.directory)
     this.standingReport = new StandingReport(this, (hasCellChanged) => this.mayMerge(hasCellChanged))
     this.events = createEvents(
@@ -292,7 +296,8 @@ export class NodeCore implements StorageHost, DurableStateOwner {
       isMember: (server) => this.directory.isMember(server),
       ownWritesLost: (replica, number, name) => this.writerIdentity.writesLost(replica, number, name),
       digestHeard: (server, digest, isReport) => {
-        if (this.presence.admission === 'loading' && skipsAdmission(digest)) this.presence.skipAdmission()
+        if (this.presence.admission === 'loading' && skipsAdmission(digest, durableState.incarnation.replica))
+          this.presence.skipAdmission()
         this.readiness.digestHeard()
         this.startupCheck.heardFrom(server, digest, isReport)
         this.writerIdentity.progressed()

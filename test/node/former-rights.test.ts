@@ -1,11 +1,14 @@
 import assert from 'node:assert/strict'
 import t, { type Test } from 'tap'
 import { serverOfReplica } from '../../src/base/model/identity.js'
+import { DEFAULT_TUNING } from '../../src/base/model/tuning.js'
 import type { MeshNode } from '../../src/index.js'
+import { skipsAdmission } from '../../src/mesh/membership/joining.js'
 import { planRetirement } from '../../src/mesh/membership/retire.js'
 import { adminAccess } from '../../src/node/access/admin.js'
 import { coreOf } from '../../src/node/internals.js'
 import { deltaFromTuple } from '../../src/state/codec/delta-codec.js'
+import { claimantOf } from '../../src/state/gc/claimant.js'
 import { CellKind } from '../../src/state/model/cell.js'
 import type { TestNodeOptions } from '../../src/testing.js'
 import { virtualMesh } from './virtual-mesh.js'
@@ -221,8 +224,11 @@ for (const remedy of ['a link', 'reclaim'])
       t.strictSame([vaultOn(mine).quantity('diamond'), await take(mine)], [10n, 0n], `the ${start} start`)
     }
     t.equal(adminAccess(mine).strandedReplicas().length, 1)
-    if (remedy === 'reclaim') await mesh.passUntil(mine.members.takeOver())
-    else mesh.heal()
+    if (remedy === 'reclaim') {
+      await mesh.passUntil(mine.members.takeOver())
+      mesh.crash('mine', { losePower: true })
+      mine = await startOnNewDisk({ listen, peers: [] })
+    } else mesh.heal()
     await mesh.pass(60_000)
     t.strictSame([await take(mine), coreOf(mine).presence.admission], [10n, 'admitted'])
   })
@@ -270,3 +276,56 @@ t.test('a claim that is given back before it is durable is not due a second time
   await mesh.passUntil(mine.storage('other').deposit('dirt', 1).reached('QUORUM'))
   t.strictSame(totals.slice(0, 2), [-10, -10])
 })
+
+t.test('a first load that broke off after the writes of a world strands the server too', async (t) => {
+  const { isolate, mesh, startOnNewDisk, take, vaultOn } = await mineWithDiamonds(t, 'nether')
+  mesh.crash('mine')
+  await mesh.pass(20_000)
+  const loading = await startOnNewDisk()
+  for (const writer of ['lobby', 'city', 'mine']) delayWrites(loading, writer)
+  await mesh.pass(1_000)
+  isolate('mine')
+  mesh.crash('mine')
+  const mine = await startOnNewDisk({ peers: [] })
+  await mesh.pass(10_000)
+  t.strictSame([vaultOn(mine).quantity('diamond'), await take(mine)], [10n, 0n])
+})
+
+t.test('in a large mesh, only a server without a past counts as admitted before its load', async (t) => {
+  const rows = Array.from({ length: 40 }, (_, at) => ({ replica: `s${at}@1` }))
+  const skips = (own: string) =>
+    skipsAdmission({ partitions: [{ partition: '', rows }] } as never, own as never)
+  t.same(['new@1', 's7@1', 's7@2'].map(skips), [true, true, false])
+})
+
+for (const hasClaimed of [true, false])
+  t.test(
+    `a dormant storage shows that a replacement has ${hasClaimed ? 'claimed' : 'only deposited'}`,
+    async (t) => {
+      const mesh = virtualMesh(t)
+      mesh.tuning = { dormancy: { ...DEFAULT_TUNING.dormancy, worthPackingCells: 1, idleMs: 2_000 } }
+      const ofMine = { role: 'member', keyFile: '/mine.key' } as const
+      const lobby = await mesh.start('lobby')
+      await mesh.start('town', { role: 'member' })
+      const lost = await mesh.start('mine', ofMine)
+      const { replica } = lost.status()
+      lobby.storage('vault').deposit('dirt', 10)
+      lost.storage('vault').deposit('diamond', 10)
+      await mesh.pass(3_000)
+      await mesh.passUntil(lost.storage('vault').take('dirt', 2))
+      await mesh.pass(1_000)
+      // No claim is made while a member is away.
+      for (const server of hasClaimed ? ['mine'] : ['mine', 'town']) mesh.crash(server)
+      await mesh.pass(20_000)
+      const mine = await mesh.start('mine', { ...ofMine, dataDir: '/new-disk' })
+      await mesh.passUntil(mine.ready)
+      mine.storage('vault').deposit('stone', 1)
+      await mesh.pass(15_000)
+      const later = mine.status().replica
+      mesh.crash('mine')
+      await mesh.pass(90_000)
+      const { shared } = coreOf(lobby).durableState.partitions
+      t.notOk(shared.table.awakeNamespace(CellKind.counter, 'vault'))
+      t.equal(claimantOf(shared, replica), hasClaimed ? later : undefined)
+    },
+  )

@@ -63,7 +63,13 @@ export function adminAccess(node: MeshNode): AdminAccess {
     isWritable: () => core.isWritable,
     strandedReplicas: () =>
       core.view.formerWrites.seemsAlone
-        ? formerReplicas(core.durableState.partitions.shared).map(({ replica }) => replica)
+        ? [
+            ...new Set(
+              [...core.partitions()].flatMap((partition) =>
+                formerReplicas(partition).map(({ replica }) => replica),
+              ),
+            ),
+          ]
         : [],
     hasDeparted: (server) => core.view.hasDeparted(server),
     isLastingHost: (server) => core.view.isLasting(server) && !core.view.isObserver(server),

@@ -35,7 +35,14 @@ export class Members {
    * @throws ConflictError while such a process is alive; JournalFailedError, DiskFullError
    */
   async takeOver(): Promise<void> {
-    await this.#core.writerIdentity.takeOver()
+    const { durableState, joining, view, writerIdentity } = this.#core
+    const wasStranded = view.formerWrites.seemsAlone
+    await writerIdentity.takeOver()
+    if (!wasStranded) return
+    // Only the admission in the member cell tells the next start that the server is no longer stranded.
+    joining.advance()
+    if (!durableState.committer.numberingHeld)
+      await durableState.groupOf(durableState.partitions.shared).durable.wait()
   }
 
   /**

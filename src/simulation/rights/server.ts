@@ -101,7 +101,7 @@ export class Server {
     this.store.applyUpTo(this.journal.revision)
     this.records = new RetirementRecords(this.store, logger)
     this.directory = new MemberDirectory(this.partition, logger)
-    this.start = kindOfStart(disk.starts, this.directory)
+    this.start = kindOfStart(disk.starts, this.directory, [this.partition])
     this.view = this.buildView()
     this.startup = this.buildStartupCheck()
     this.startCollectors(this.startRetirements())

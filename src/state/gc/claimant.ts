@@ -1,12 +1,13 @@
 import { type ReplicaId, serverOfReplica } from '../../base/model/identity.js'
 import { CellKind } from '../model/cell.js'
 import { foldedBy, isOfServer, isUpTo } from '../model/fold.js'
+import { despiteDamage } from '../packed/damage.js'
 import type { Partition } from '../partition/partition.js'
 import type { ReplicaState } from '../partition/replica-state.js'
 
 /**
  * Finds a later replica of the same server that has begun to take the rights of `last` or its predecessors, by a claim or a fold.
- * It wakes no storage, so it guesses that a sleeping one has a claim if the later replica has written there and some cell names them.
+ * It wakes no storage, and guesses that a damaged one has a claim.
  */
 export function claimantOf(partition: Partition, last: ReplicaId): ReplicaId | undefined {
   return partition.states
@@ -15,7 +16,7 @@ export function claimantOf(partition: Partition, last: ReplicaId): ReplicaId | u
 }
 
 function hasClaimed(partition: Partition, state: ReplicaState, last: ReplicaId): boolean {
-  const { folds, ownReplica, sleepers, table } = partition
+  const { folds, ownReplica, table } = partition
   const receiver = (replica: ReplicaId) => isUpTo(replica, last) && !folds.isRetired(replica)
   const isOwn = state === ownReplica
   const folded = [...state.folds.map((fold) => fold.last), ...(isOwn ? foldsUnderWay(partition) : [])]
@@ -23,9 +24,22 @@ function hasClaimed(partition: Partition, state: ReplicaState, last: ReplicaId):
   if (isOwn && receiversUnderWay(partition).some(receiver)) return true
   if (table.counters.awakeRowsNaming(receiver).some((row) => table.replicaOf(row) === state.index))
     return true
-  const mayName = sleepers.cells.testFor({ receiver, onlyWrittenBy: state })
-  for (let ordinal = 0; mayName && ordinal < table.storages.count; ordinal++)
-    if (mayName(ordinal)) return true
+  return despiteDamage(() => hasDormantClaim(partition, state, receiver)) ?? true
+}
+
+/** The summary of a storage does not say whose cell names a replica, so it only chooses the blocks to read. */
+function hasDormantClaim(
+  { sleepers: { cells }, table }: Partition,
+  state: ReplicaState,
+  receiver: (replica: ReplicaId) => boolean,
+): boolean {
+  const mayName = cells.testFor({ receiver, onlyWrittenBy: state })
+  const writer = cells.findWriter(state)?.number
+  for (let ordinal = 0; mayName && ordinal < table.storages.count; ordinal++) {
+    if (table.awakeStorage(ordinal) || !mayName(ordinal)) continue
+    for (const cell = cells.cellsOf(ordinal); cell.next(); )
+      if (cell.writer === writer && cell.value().granted.some(([replica]) => receiver(replica))) return true
+  }
   return false
 }
 

@@ -29,8 +29,12 @@ interface StoredMembers {
   members(): ReadonlyMap<string, unknown>
 }
 
-export function kindOfStart(starts: number, directory: StoredMembers): StartKind {
-  const { ownReplica, states } = directory.shared
+export function kindOfStart(
+  starts: number,
+  directory: StoredMembers,
+  partitions: Iterable<Partition>,
+): StartKind {
+  const { ownReplica } = directory.shared
   const self = serverOfReplica(ownReplica.replica)
   // A replica whose first run ended before it heard a peer has no member cell, and one that crashed early may have a predecessor's.
   const stored = directory.get(self)
@@ -39,7 +43,9 @@ export function kindOfStart(starts: number, directory: StoredMembers): StartKind
   const isStranded =
     !isNewReplica &&
     (stored === undefined || stored.replica < ownReplica.replica || stored.admission === 'loading') &&
-    states.ofServer(self).some((state) => state !== ownReplica) &&
+    [...partitions].some(({ states }) =>
+      states.ofServer(self).some(({ replica }) => replica !== ownReplica.replica),
+    ) &&
     [...directory.members().keys()].every((member) => member === self)
   const admission = isFirstRun || isStranded ? 'loading' : (stored.admission ?? 'admitted')
   return { isNewReplica, isFirstRun, isStranded, admission, hasNeverLoaded: admission === 'loading' }
