@@ -57,23 +57,23 @@ const GATE = [
   'game-files/stores/cuts',
   'game-files/stores/earlier/thinning',
   'game-files/stores/save-stores',
-  'items/hold/hold',
+  'saves/hold/hold',
   'items/keepers/preload-on-take',
-  'items/saves/decisions',
-  'items/saves/failing-store',
-  'items/saves/groups/',
-  'items/saves/handover',
-  'items/saves/idle-cost',
-  'items/saves/known-stores',
-  'items/saves/requested-copies',
-  'items/saves/session',
-  'items/saves/session-storage',
-  'items/saves/standby',
-  'items/saves/store-cases',
-  'items/saves/take-over',
-  'items/saves/tied-state',
-  'items/saves/unsaved-moves',
-  'items/saves/write-machine',
+  'saves/decisions',
+  'saves/failing-store',
+  'saves/groups/',
+  'saves/handover',
+  'saves/idle-cost',
+  'saves/known-stores',
+  'saves/requested-copies',
+  'saves/session',
+  'saves/session-storage',
+  'saves/standby',
+  'saves/store-cases',
+  'saves/take-over',
+  'saves/tied-state',
+  'saves/unsaved-moves',
+  'saves/write-machine',
   'items/storage/move-sums',
   'items/transfers/core/arrivals',
   'items/transfers/core/mover',
@@ -175,14 +175,14 @@ const HISTORIES = [
   'durable/dormant/stack',
   'game-api/event-feed',
   'game-files/sync-aware-persistence',
-  'items/hold/lent-open',
+  'saves/hold/lent-open',
   'items/keepers/keepers',
-  'items/saves/freed-ids',
-  'items/saves/odd-inventories',
-  'items/saves/other-features',
-  'items/saves/restored-store',
-  'items/saves/stalled-owner',
-  'items/saves/store-outage',
+  'saves/freed-ids',
+  'saves/odd-inventories',
+  'saves/other-features',
+  'saves/restored-store',
+  'saves/stalled-owner',
+  'saves/store-outage',
   'items/withdrawals/core/settlement',
   'mesh/gossip/core/catch-ups',
   'mesh/gossip/core/history',
@@ -270,6 +270,7 @@ export const CORE = [
   'durable/',
   'mesh/',
   'items/',
+  'saves/',
   'platform/',
   'virtual/',
   'node/',
@@ -282,7 +283,7 @@ export const PLATFORM = ['base/', 'platform/']
  * The slow tests of these folders mostly compute, for which the newest Node.js needs a third less CPU than the oldest.
  * The quick suite and the gate always run on the Node.js that started the runner.
  */
-export const COMPUTING = ['node', 'state', 'consensus', 'items', 'mesh', 'simulation']
+export const COMPUTING = ['node', 'state', 'consensus', 'items', 'saves', 'mesh', 'simulation']
 
 /** These files do not share the process of their folder, because they wait for a long time or replace modules. */
 export const OWN_PROCESS = [
@@ -296,7 +297,7 @@ export const OWN_PROCESS = [
 ]
 
 /** The files of these folders take long, so the slow suite divides them among this many processes. */
-export const PROCESSES = { node: 2, items: 2, cli: 4, backends: 4 }
+export const PROCESSES = { node: 2, saves: 2, cli: 4, backends: 4 }
 
 /** The files of these folders take less time than starting a process, so they share the process of another folder. */
 export const SHARED_WITH = {
@@ -318,6 +319,7 @@ export const FIRST = [
   'mesh',
   'state',
   'consensus',
+  'saves',
   'items',
   'docs',
   'durable',

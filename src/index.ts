@@ -35,17 +35,17 @@ export { memorySaves } from './game-files/stores/memory-saves.js'
 export { postgresSaves } from './game-files/stores/postgres-saves.js'
 export type { ManagedSaveStores, SaveStores } from './game-files/stores/save-stores.js'
 export type { Container } from './items/containers/container.js'
-export type { Containers } from './items/containers/containers.js'
-export { plainInventory } from './items/saves/plain-inventory.js'
-export { PLAYER_OPTIONS, type SessionOptions } from './items/saves/save-options.js'
-export type { SaveSession } from './items/saves/save-session.js'
-export type { Saves } from './items/saves/saves.js'
-export type { SessionStorage } from './items/saves/session-storage.js'
-export { type SlotMapping, slotContainer } from './items/saves/slot-container.js'
-export type { TradeStep } from './items/saves/trade.js'
+export type { Containers } from './node/api/containers.js'
 export type { MeshNodeOptions } from './node/config/config.js'
 export type { StopReport } from './node/lifecycle/shut-down.js'
 export { MeshNode } from './node/mesh-node.js'
+export { plainInventory } from './saves/plain-inventory.js'
+export { PLAYER_OPTIONS, type SessionOptions } from './saves/save-options.js'
+export type { SaveSession } from './saves/save-session.js'
+export type { Saves } from './saves/saves.js'
+export type { SessionStorage } from './saves/session-storage.js'
+export { type SlotMapping, slotContainer } from './saves/slot-container.js'
+export type { TradeStep } from './saves/trade.js'
 
 // Starting a node
 
@@ -290,8 +290,8 @@ export type {
 } from './consensus/registry/transfers.js'
 export type { AttachedContainer, ContainerProgress } from './items/containers/attached-container.js'
 export type { ContainerStack } from './items/containers/container.js'
-export type { AttachOptions, SessionAttachOptions } from './items/containers/containers.js'
 export type { PauseReason, TransferProgress } from './items/transfers/transfer-runner.js'
+export type { AttachOptions, SessionAttachOptions } from './node/api/containers.js'
 export type { LockGroup } from './node/api/locks.js'
 export type { TransferGroup, TransferStatus } from './node/api/transfers.js'
 export type { AddWorldOptions, DropWorldOptions, Worlds } from './node/api/worlds.js'
@@ -343,15 +343,15 @@ export type {
   RemainingItems,
 } from './items/checkpoints/reconciliation.js'
 export type { ScopeOption } from './items/checkpoints/scoped-writes.js'
-export type { SaveCorrection, SaveReconciliation } from './items/saves/core/save-correction.js'
-export type { SaveDebt, SaveEnvelope } from './items/saves/core/save-envelope.js'
+export type { SaveCorrection, SaveReconciliation } from './saves/core/save-correction.js'
+export type { SaveDebt, SaveEnvelope } from './saves/core/save-envelope.js'
 export type {
   ItemCounts,
   ItemMap,
   PlainInventory,
   PlainInventoryOptions,
-} from './items/saves/plain-inventory.js'
-export type { EarlierSave, IdentifiedSave, RawSave, SaveArchive } from './items/saves/save-archive.js'
+} from './saves/plain-inventory.js'
+export type { EarlierSave, IdentifiedSave, RawSave, SaveArchive } from './saves/save-archive.js'
 export type {
   NewSave,
   RequestedCopy,
@@ -363,9 +363,9 @@ export type {
   SaveStore,
   SaveWriteContext,
   StoredSave,
-} from './items/saves/save-options.js'
-export type { UnreconciledSave } from './items/saves/saves.js'
-export type { SessionStorageOptions, WaitOptions } from './items/saves/session-storage.js'
+} from './saves/save-options.js'
+export type { UnreconciledSave } from './saves/saves.js'
+export type { SessionStorageOptions, WaitOptions } from './saves/session-storage.js'
 
 // The backend-independent SyncProvider
 
@@ -396,7 +396,6 @@ export type { LedgerOptions } from './durable/ledger/query.js'
 export type { LedgerPeriod } from './history/core/server-history.js'
 export type { LedgerShortfall, LedgerSource } from './history/core/shortfalls.js'
 export type { MeshLedger, MeshLedgerEntry, MeshLedgerSums } from './history/mesh-ledger.js'
-export type { BackupHold } from './items/hold/server-hold.js'
 export type { NodeHandOverOptions } from './items/keepers/keepers.js'
 export type { HandOverProgress, HandOverResult } from './items/withdrawals/hand-over.js'
 export type { ServerStatus } from './mesh/gossip/core/membership.js'
@@ -417,6 +416,7 @@ export type { HomeView, MoveHomeOptions, StrongHome } from './node/api/strong-ho
 export type { MemberStatus } from './node/status/member-status.js'
 export type { Fullness } from './node/status/nearly-full.js'
 export type { NodeStatus, PartitionStatus, RaftPeerView, RaftView } from './node/status/status.js'
+export type { BackupHold } from './saves/hold/server-hold.js'
 
 // The support desk: players, rankings and restores
 

@@ -6,12 +6,12 @@
 
 export type { PreparedItem } from './base/model/items/item-key.js'
 export type { Container, ContainerStack } from './items/containers/container.js'
-export type { ItemCounts } from './items/saves/plain-inventory.js'
-export type { SaveFailure, SaveStore } from './items/saves/save-options.js'
-export type { SaveSession } from './items/saves/save-session.js'
-export { type SlotMapping, slotContainer } from './items/saves/slot-container.js'
 export type { ServerKind } from './node/config/kinds.js'
 export type { MeshNode } from './node/mesh-node.js'
+export type { ItemCounts } from './saves/plain-inventory.js'
+export type { SaveFailure, SaveStore } from './saves/save-options.js'
+export type { SaveSession } from './saves/save-session.js'
+export { type SlotMapping, slotContainer } from './saves/slot-container.js'
 export type { DefaultsVersion } from './server/defaults.js'
 export type { Items, SaveDescription, SessionTuning } from './server/description.js'
 export {

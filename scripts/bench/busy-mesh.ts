@@ -9,8 +9,8 @@ import {
   type SaveSession,
   type SaveStores,
 } from '../../src/index.js'
-import { type JointSave, jointSaveOf, withJointSave } from '../../src/items/saves/groups/joint-store.js'
 import { coreOf } from '../../src/node/internals.js'
+import { type JointSave, jointSaveOf, withJointSave } from '../../src/saves/groups/joint-store.js'
 import {
   baseOf,
   type Contender,

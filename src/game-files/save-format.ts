@@ -3,8 +3,8 @@ import { InvalidArgumentError, SaveDamagedError } from '../base/model/errors.js'
 import type { Disk } from '../base/ports/environment.js'
 import { decodeText } from '../base/util/decode-text.js'
 import { readFileBytes } from '../base/util/file-bytes.js'
-import { parseSaveMark } from '../items/saves/core/save-mark.js'
-import type { StoredSave } from '../items/saves/save-options.js'
+import { parseSaveMark } from '../saves/core/save-mark.js'
+import type { StoredSave } from '../saves/save-options.js'
 
 const MAX_SAVE_FILE_BYTES = 256 * 1024 * 1024
 

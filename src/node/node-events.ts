@@ -3,10 +3,10 @@ import type { RefusalReason, SiloMeshError } from '../base/model/errors.js'
 import type { SyncEvent } from '../base/model/event.js'
 import type { Logger } from '../base/model/logger.js'
 import { callHost } from '../base/util/host-callback.js'
-import type { BackupHold } from '../items/hold/server-hold.js'
 import type { DuplicateOperation } from '../items/retries/duplicate-operation.js'
 import type { CapacityExcess } from '../items/storage/capacity-alarm.js'
 import type { WithdrawalCase } from '../items/withdrawals/withdrawal.js'
+import type { BackupHold } from '../saves/hold/server-hold.js'
 
 /** Events of a node, for `node.on()`. Each has the arguments of its listener. */
 export interface NodeEvents {

@@ -3,15 +3,15 @@ import type { PreparedItem } from '../base/model/items/item-key.js'
 import { type OptionNames, requireKnownOptions } from '../base/model/options.js'
 import type { ArchivingSaveStores } from '../game-files/stores/save-stores.js'
 import type { Container } from '../items/containers/container.js'
-import { type ItemCounts, plainInventory } from '../items/saves/plain-inventory.js'
+import type { Amount } from '../items/storage/amounts.js'
+import type { MeshNode } from '../node/mesh-node.js'
+import { type ItemCounts, plainInventory } from '../saves/plain-inventory.js'
 import {
   checkSaveOptions,
   PLAYER_OPTIONS,
   type SaveStore,
   type SessionOptions,
-} from '../items/saves/save-options.js'
-import type { Amount } from '../items/storage/amounts.js'
-import type { MeshNode } from '../node/mesh-node.js'
+} from '../saves/save-options.js'
 
 /** Counts by item, such as `{ 'minecraft:diamond': 64 }`, or a container such as `slotContainer` makes. */
 export type Items = ItemCounts | Container<Amount>

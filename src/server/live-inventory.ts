@@ -2,12 +2,12 @@
 
 import { InvalidArgumentError } from '../base/model/errors.js'
 import type { Container } from '../items/containers/container.js'
-import { IF_FIELD_IS_NEW } from '../items/saves/core/game-terms.js'
-import { forwardingItemNames } from '../items/saves/item-names.js'
-import { type ItemCounts, plainInventory } from '../items/saves/plain-inventory.js'
-import { slotsOf } from '../items/saves/slot-container.js'
 import type { Amount } from '../items/storage/amounts.js'
 import type { SavedStack } from '../node/players/lent-saves.js'
+import { IF_FIELD_IS_NEW } from '../saves/core/game-terms.js'
+import { forwardingItemNames } from '../saves/item-names.js'
+import { type ItemCounts, plainInventory } from '../saves/plain-inventory.js'
+import { slotsOf } from '../saves/slot-container.js'
 import type { Items, SaveDescription } from './description.js'
 
 type AnyContainer = Container<Amount>

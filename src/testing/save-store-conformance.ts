@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict'
-import type { SaveStore } from '../items/saves/save-options.js'
+import type { SaveStore } from '../saves/save-options.js'
 import type { DefineTest } from './define-test.js'
 import { checkFaults, type SaveStoreFaults } from './save-store-faults.js'
 import { raceProcesses } from './save-store-processes.js'

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { holdsWithin, pause } from '../base/util/deadline.js'
-import type { SaveStore } from '../items/saves/save-options.js'
 import { createRealEnvironment } from '../platform/real-environment.js'
+import type { SaveStore } from '../saves/save-options.js'
 
 /** More calls than a pool has connections by default. */
 const PLAYERS = Array.from({ length: 12 }, (_, index) => `player ${index}`)

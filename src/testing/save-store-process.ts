@@ -1,7 +1,7 @@
 import { nextTurn } from '../base/util/next-turn.js'
-import type { SaveStore } from '../items/saves/save-options.js'
 import { createRealEnvironment } from '../platform/real-environment.js'
 import { reportToParent, serveParent } from '../platform/serve-parent.js'
+import type { SaveStore } from '../saves/save-options.js'
 
 export type RacerHandlers = {
   started(): void

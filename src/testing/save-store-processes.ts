@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
-import type { SaveStore } from '../items/saves/save-options.js'
 import { ForkedProgram } from '../platform/forked-program.js'
+import type { SaveStore } from '../saves/save-options.js'
 import type { RacerHandlers } from './save-store-process.js'
 
 const PROCESSES = 3

@@ -11,7 +11,7 @@ import { readOptions } from '../../src/node/config/option-table.js'
 import { coreOf } from '../../src/node/internals.js'
 import { Rollbacks } from '../../src/node/rollback/rollbacks.js'
 import { TestMesh } from '../../src/testing.js'
-import { Login, SaveFile, twoServers } from '../items/saves/player.js'
+import { Login, SaveFile, twoServers } from '../saves/player.js'
 import { udpPorts } from '../udp-ports.js'
 import { silo, temporaryDirectory } from './harness.js'
 

@@ -1,7 +1,7 @@
 import t, { type Test } from 'tap'
 import type { MeshNode } from '../../src/index.js'
-import { Login, SaveFile } from '../items/saves/player.js'
 import { LoopbackMesh, RAFT } from '../node/loopback-mesh.js'
+import { Login, SaveFile } from '../saves/player.js'
 import { until } from '../until.js'
 import { silo } from './harness.js'
 import { controlOf } from './served.js'

@@ -6,8 +6,8 @@ import type {
   PreparedItem,
   StoredSave,
 } from '../../src/index.js'
-import { MAX_ATTACHED_CONTAINERS } from '../../src/items/containers/containers.js'
 import { MAX_REMEMBERED } from '../../src/items/transfers/core/candidates.js'
+import { MAX_ATTACHED_CONTAINERS } from '../../src/node/api/containers.js'
 import { TestMesh } from '../../src/testing/test-mesh.js'
 
 const PLACE = { world: 'overworld', position: { x: 1, y: 64, z: -3 } }

@@ -6,8 +6,8 @@ import { silentLogger } from '../../src/base/model/logger.js'
 import { MeshNode } from '../../src/index.js'
 import { createRealEnvironment } from '../../src/platform/real-environment.js'
 import { TestMesh } from '../../src/testing/test-mesh.js'
-import { recommendedNetwork } from '../items/saves/database.js'
-import { DIAMOND, inVault } from '../items/saves/player.js'
+import { recommendedNetwork } from '../saves/database.js'
+import { DIAMOND, inVault } from '../saves/player.js'
 import { until } from '../until.js'
 
 const withoutDisk: object = { dataDir: undefined }

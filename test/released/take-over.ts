@@ -1,6 +1,6 @@
 import type { Test } from 'tap'
 import type { MeshNode } from '../../src/index.js'
-import { Bag, type Items } from '../items/saves/carrier.js'
+import { Bag, type Items } from '../saves/carrier.js'
 import { until } from '../until.js'
 import type { Build } from './releases.js'
 import { LOOPBACK, PATIENT, Servers } from './servers.js'

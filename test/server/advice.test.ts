@@ -2,11 +2,11 @@ import { cpSync, readdirSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import t, { type Test } from 'tap'
 import { OFF_MARKER } from '../../src/durable/ledger/off-marker.js'
-import { eachEarlier } from '../../src/items/saves/save-archive.js'
 import { coreOf } from '../../src/node/internals.js'
+import { eachEarlier } from '../../src/saves/save-archive.js'
 import { startServer } from '../../src/server.js'
 import { silo, temporaryDirectory } from '../cli/harness.js'
-import { warningsOf } from '../items/saves/carrier.js'
+import { warningsOf } from '../saves/carrier.js'
 import { until } from '../until.js'
 
 async function start(t: Test, folder: string, variables = {}) {

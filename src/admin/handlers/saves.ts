@@ -1,4 +1,4 @@
-import type { Saves } from '../../items/saves/saves.js'
+import type { Saves } from '../../saves/saves.js'
 import type { Handlers } from '../handler.js'
 import type { saveRoutes } from '../routes/saves.js'
 

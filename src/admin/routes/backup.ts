@@ -1,5 +1,5 @@
 import * as v from 'valibot'
-import { MAX_HOLD_MS } from '../../items/hold/core/hold-messages.js'
+import { MAX_HOLD_MS } from '../../saves/hold/core/hold-messages.js'
 import { call, stream } from '../route.js'
 
 export const MIN_HOLD_MS = 100

@@ -1,9 +1,9 @@
 import * as v from 'valibot'
 import { InvalidArgumentError } from '../../base/model/errors.js'
-import { correctionsOf, type FinishedHandover, isOfOutdatedSave } from '../../items/saves/core/handover.js'
-import type { SaveCorrection } from '../../items/saves/core/save-correction.js'
-import { MAX_CARRIED_MARKS } from '../../items/saves/core/save-envelope.js'
 import type { MeshNode } from '../../node/mesh-node.js'
+import { correctionsOf, type FinishedHandover, isOfOutdatedSave } from '../../saves/core/handover.js'
+import type { SaveCorrection } from '../../saves/core/save-correction.js'
+import { MAX_CARRIED_MARKS } from '../../saves/core/save-envelope.js'
 import {
   clientName,
   described,

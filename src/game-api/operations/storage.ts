@@ -1,10 +1,10 @@
 import * as v from 'valibot'
 import { worldOfPartition } from '../../durable/commit/partitions.js'
-import type { Trade, TradeStep } from '../../items/saves/trade.js'
 import type { BatchWrite } from '../../items/storage/batch.js'
 import type { OperationOptions } from '../../items/withdrawals/withdraw-options.js'
 import type { WithdrawalCase } from '../../items/withdrawals/withdrawal.js'
 import type { MeshNode } from '../../node/mesh-node.js'
+import type { Trade, TradeStep } from '../../saves/trade.js'
 import { MAX_BATCH_CHANGES } from '../../state/model/limits.js'
 import {
   amount,

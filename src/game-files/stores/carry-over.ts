@@ -1,8 +1,8 @@
 import { SaveDamagedError } from '../../base/model/errors.js'
-import { MOVED } from '../../items/saves/core/save-mark.js'
-import type { StoreLabel } from '../../items/saves/core/store-uses.js'
-import type { SaveStore, StoredSave } from '../../items/saves/save-options.js'
 import { createRealEnvironment } from '../../platform/real-environment.js'
+import { MOVED } from '../../saves/core/save-mark.js'
+import type { StoreLabel } from '../../saves/core/store-uses.js'
+import type { SaveStore, StoredSave } from '../../saves/save-options.js'
 import { DELETED, isMoved, type ReadContext, type SaveSlot } from './save-slot.js'
 
 interface FormerSave {

@@ -1,7 +1,7 @@
 import { ConflictError, SaveInUseError } from '../../base/model/errors.js'
-import { takeOverFactsOf } from '../../items/saves/core/save-envelope.js'
-import { parseSaveMark } from '../../items/saves/core/save-mark.js'
-import type { StoredSave } from '../../items/saves/save-options.js'
+import { takeOverFactsOf } from '../../saves/core/save-envelope.js'
+import { parseSaveMark } from '../../saves/core/save-mark.js'
+import type { StoredSave } from '../../saves/save-options.js'
 import { StrandedSaveError } from './carry-over.js'
 import type { SaveSlot } from './save-slot.js'
 

@@ -1,5 +1,5 @@
 import { InvalidArgumentError } from '../../base/model/errors.js'
-import type { RawSave } from '../../items/saves/save-archive.js'
+import type { RawSave } from '../../saves/save-archive.js'
 import { parseJsonBytes } from '../save-format.js'
 import type { Borrower } from './borrower.js'
 import type { Creation } from './creation.js'

@@ -1,4 +1,4 @@
-import type { JointStore } from '../../items/saves/groups/joint-store.js'
+import type { JointStore } from '../../saves/groups/joint-store.js'
 import { type SaveStoresOptions, settingsOf } from './creation.js'
 import { memoryShelf } from './earlier/shelf.js'
 import type { OwnSlot, SerialisedSave } from './save-slot.js'

@@ -1,6 +1,6 @@
 import { SaveCallbackError } from '../../base/model/errors.js'
-import type { RawSave } from '../../items/saves/save-archive.js'
 import { UnconfirmedCommitError } from '../../platform/postgres-client.js'
+import type { RawSave } from '../../saves/save-archive.js'
 import { parseJson } from '../save-format.js'
 import type { Borrower } from './borrower.js'
 import type { Creation } from './creation.js'

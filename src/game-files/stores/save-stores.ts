@@ -2,18 +2,18 @@ import { ConflictError, InvalidArgumentError, SaveDamagedError } from '../../bas
 import { requireKnownOptions } from '../../base/model/options.js'
 import type { Environment } from '../../base/ports/environment.js'
 import { strictJson } from '../../base/util/strict-json.js'
-import type { OpenedStore, ProbedStore, StoreTokens } from '../../items/saves/core/store-uses.js'
-import { type JointSave, withJointSave } from '../../items/saves/groups/joint-store.js'
-import type { SaveArchive } from '../../items/saves/save-archive.js'
-import { collectingEarlier } from '../../items/saves/save-archive.js'
+import { createRealEnvironment } from '../../platform/real-environment.js'
+import type { OpenedStore, ProbedStore, StoreTokens } from '../../saves/core/store-uses.js'
+import { type JointSave, withJointSave } from '../../saves/groups/joint-store.js'
+import type { SaveArchive } from '../../saves/save-archive.js'
+import { collectingEarlier } from '../../saves/save-archive.js'
 import type {
   NewSave,
   SaveCallContext,
   SaveStore,
   SaveWriteContext,
   StoredSave,
-} from '../../items/saves/save-options.js'
-import { createRealEnvironment } from '../../platform/real-environment.js'
+} from '../../saves/save-options.js'
 import { carryingOver } from './carry-over.js'
 import { deleteSave } from './delete-save.js'
 import type { Originals } from './earlier/copy-writer.js'

@@ -1,7 +1,7 @@
 import { NotRunningError } from '../../base/model/errors.js'
 import { partitionOfWorld } from '../../durable/commit/partitions.js'
-import { MeshHold } from '../../items/hold/mesh-hold.js'
-import { ServerHold } from '../../items/hold/server-hold.js'
+import { MeshHold } from '../../saves/hold/mesh-hold.js'
+import { ServerHold } from '../../saves/hold/server-hold.js'
 import { isBefore, VERSION } from '../../version.js'
 import type { NodeCore } from '../node-core.js'
 

@@ -1,5 +1,5 @@
-import { describeUnidentified, REMEDY_OF_UNIDENTIFIED } from '../../items/saves/core/store-refusals.js'
-import type { StoreGroup, StoreLabel } from '../../items/saves/core/store-uses.js'
+import { describeUnidentified, REMEDY_OF_UNIDENTIFIED } from '../../saves/core/store-refusals.js'
+import type { StoreGroup, StoreLabel } from '../../saves/core/store-uses.js'
 import { isAway, isOffDuty, isStopped } from './absences.js'
 import type { HealthFacts, PeerFacts } from './health-facts.js'
 

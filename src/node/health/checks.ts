@@ -1,5 +1,5 @@
 import { describeSpan } from '../../base/util/span.js'
-import { REMEDY_OF_UNREACHED_DATABASE } from '../../items/saves/core/store-refusals.js'
+import { REMEDY_OF_UNREACHED_DATABASE } from '../../saves/core/store-refusals.js'
 import { describeSkew, type SettingSkew } from '../config/mesh-settings.js'
 import { WORLD_FILES } from '../lifecycle/lost-worlds.js'
 import { AWAITS_MAJORITY } from '../lifecycle/standing-report.js'

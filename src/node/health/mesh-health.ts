@@ -1,7 +1,7 @@
 import * as v from 'valibot'
 import type { HealthAnswer } from '../../audit/core/inquiry-messages.js'
 import { pause } from '../../base/util/deadline.js'
-import type { SaveActivity } from '../../items/saves/saves.js'
+import type { SaveActivity } from '../../saves/saves.js'
 import { isBefore } from '../../version.js'
 import type { NodeCore } from '../node-core.js'
 import { Monitor } from '../status/monitor.js'

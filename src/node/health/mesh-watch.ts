@@ -1,5 +1,5 @@
 import { pause } from '../../base/util/deadline.js'
-import type { SaveActivity } from '../../items/saves/saves.js'
+import type { SaveActivity } from '../../saves/saves.js'
 import type { NodeCore } from '../node-core.js'
 import type { Monitor } from '../status/monitor.js'
 import { isAway } from './absences.js'

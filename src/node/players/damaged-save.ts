@@ -4,13 +4,8 @@
  */
 import { flagOfScope } from '../../base/model/advised-commands.js'
 import { ConflictError, InvalidArgumentError } from '../../base/model/errors.js'
-import {
-  identityComponentOf,
-  type SaveDebt,
-  unwrapState,
-  wrapState,
-} from '../../items/saves/core/save-envelope.js'
-import type { RawSave } from '../../items/saves/save-archive.js'
+import { identityComponentOf, type SaveDebt, unwrapState, wrapState } from '../../saves/core/save-envelope.js'
+import type { RawSave } from '../../saves/save-archive.js'
 import type { NodeCore } from '../node-core.js'
 import { difference, sharesOf } from './core/restoration.js'
 import { requireLent } from './lent-saves.js'

@@ -8,7 +8,7 @@ import { type LedgerPeriod, overlaps } from '../../history/core/server-history.j
 import type { LedgerShortfall } from '../../history/core/shortfalls.js'
 import type { HistoryParts } from '../../history/history-parts.js'
 import { runsOf, type Survey } from '../../history/survey.js'
-import { type Opening, replicaTag } from '../../items/saves/core/openings.js'
+import { type Opening, replicaTag } from '../../saves/core/openings.js'
 
 /** These gaps stand for lines that would have followed all the lines before them. That of a restored directory is written late. */
 const AT_THE_END: ReadonlySet<LedgerGap['reason']> = new Set(['crash', 'off'])

@@ -8,7 +8,7 @@ import { measureOffsetMs, offsetOfCopyMs, offsetOfMeshMs } from '../../history/c
 import type { HistoryParts } from '../../history/history-parts.js'
 import { type ReadEntry, readLines } from '../../history/read-lines.js'
 import { runsOf, type Survey, surveyLedgers } from '../../history/survey.js'
-import { type Openings, openingsBetween, replicaTag } from '../../items/saves/core/openings.js'
+import { type Openings, openingsBetween, replicaTag } from '../../saves/core/openings.js'
 import { orderOf, SAVE_TIME_SLACK_MS } from './core/line-order.js'
 import { type SaveTime, saveTimeBy } from './core/save-time.js'
 import { doubtsAbout, type Evidence, type LedgerDoubt } from './ledger-doubts.js'

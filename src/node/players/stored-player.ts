@@ -1,15 +1,9 @@
 import { NotFoundError, SaveDamagedError } from '../../base/model/errors.js'
 import { parseMark } from '../../durable/checkpoints/mark.js'
 import { scopeKey } from '../../durable/checkpoints/scope.js'
-import { takeOverFactsOf, unwrapState } from '../../items/saves/core/save-envelope.js'
-import {
-  isFenced,
-  MOVED,
-  markOfStored,
-  processTagOf,
-  type SaveMark,
-} from '../../items/saves/core/save-mark.js'
-import type { StoredSave } from '../../items/saves/save-options.js'
+import { takeOverFactsOf, unwrapState } from '../../saves/core/save-envelope.js'
+import { isFenced, MOVED, markOfStored, processTagOf, type SaveMark } from '../../saves/core/save-mark.js'
+import type { StoredSave } from '../../saves/save-options.js'
 import type { NodeCore } from '../node-core.js'
 import { type LentSaves, requireLent } from './lent-saves.js'
 import { SaveReader } from './save-reader.js'

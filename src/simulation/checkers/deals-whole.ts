@@ -1,6 +1,6 @@
-import type { SaveEnvelope } from '../../items/saves/core/save-envelope.js'
-import { parseSaveMark } from '../../items/saves/core/save-mark.js'
 import type { MeshNode } from '../../node/mesh-node.js'
+import type { SaveEnvelope } from '../../saves/core/save-envelope.js'
+import { parseSaveMark } from '../../saves/core/save-mark.js'
 import {
   type Counts,
   DEPOT,

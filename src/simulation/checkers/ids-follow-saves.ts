@@ -1,7 +1,7 @@
 import { partitionOfWorld, SHARED_PARTITION } from '../../durable/commit/partitions.js'
-import type { StoredSave } from '../../items/saves/save-options.js'
 import { coreOf } from '../../node/internals.js'
 import type { MeshNode } from '../../node/mesh-node.js'
+import type { StoredSave } from '../../saves/save-options.js'
 
 /** The storage in which buyers place their orders. */
 export const SHOP = 'shop'

@@ -1,5 +1,5 @@
-import { parseSaveMark } from '../../items/saves/core/save-mark.js'
 import { inspect, type NodeInspection } from '../../node/inspect.js'
+import { parseSaveMark } from '../../saves/core/save-mark.js'
 import type { Run } from '../run/run.js'
 import type { Checker } from './checker.js'
 

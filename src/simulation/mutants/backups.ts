@@ -1,7 +1,7 @@
-import type { Finding } from '../../items/hold/core/hold-messages.js'
-import { MoveGate } from '../../items/hold/move-gate.js'
-import { ServerHold } from '../../items/hold/server-hold.js'
-import { Saves } from '../../items/saves/saves.js'
+import { MoveGate } from '../../items/gate/move-gate.js'
+import type { Finding } from '../../saves/hold/core/hold-messages.js'
+import { ServerHold } from '../../saves/hold/server-hold.js'
+import { Saves } from '../../saves/saves.js'
 import type { Mutant } from './mutant.js'
 
 interface Holding {

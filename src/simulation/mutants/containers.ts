@@ -1,7 +1,7 @@
 import { ContainerStock } from '../../items/containers/container-rules.js'
-import { Containers } from '../../items/containers/containers.js'
 import { GuardedContainer } from '../../items/containers/guarded-container.js'
 import { HeldLines } from '../../items/storage/held-lines.js'
+import { Containers } from '../../node/api/containers.js'
 import type { Mutant } from './mutant.js'
 
 const common = { invariant: 'T4', withinSeeds: 60, workload: 'containers' }

@@ -1,6 +1,6 @@
-import { SessionSnapshots } from '../../items/saves/session-snapshots.js'
 import type { Link } from '../../mesh/link/link.js'
 import { PeerProcesses } from '../../mesh/link/peer-processes.js'
+import { SessionSnapshots } from '../../saves/session-snapshots.js'
 import type { Mutant } from './mutant.js'
 
 export const takeOverMutants: readonly Mutant[] = [

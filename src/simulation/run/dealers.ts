@@ -1,5 +1,5 @@
 import type { SerialisedSave } from '../../game-files/stores/save-slot.js'
-import type { SaveEnvelope } from '../../items/saves/core/save-envelope.js'
+import type { SaveEnvelope } from '../../saves/core/save-envelope.js'
 import type { GameOptions } from '../../server/game-server.js'
 import type { Run } from './run.js'
 

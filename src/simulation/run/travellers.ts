@@ -1,6 +1,6 @@
-import { unwrapState } from '../../items/saves/core/save-envelope.js'
-import type { StoredSave } from '../../items/saves/save-options.js'
 import type { MeshNode } from '../../node/mesh-node.js'
+import { unwrapState } from '../../saves/core/save-envelope.js'
+import type { StoredSave } from '../../saves/save-options.js'
 import type { Run } from './run.js'
 
 /** The one item that travellers carry and exchange through the storages. */

@@ -1,7 +1,7 @@
 import type { SeededRandom } from '../../base/util/seeded-random.js'
-import type { Verdict } from '../../items/hold/core/verdict.js'
 import { coreOf } from '../../node/internals.js'
 import type { MeshNode } from '../../node/mesh-node.js'
+import type { Verdict } from '../../saves/hold/core/verdict.js'
 import type { Server } from '../cluster/server.js'
 import type { Run } from '../run/run.js'
 import { inStorages, STARTING_ITEMS, savedItems, travellersOf } from '../run/travellers.js'

@@ -1,6 +1,6 @@
 import type { SeededRandom } from '../../base/util/seeded-random.js'
-import { parseSaveMark } from '../../items/saves/core/save-mark.js'
 import type { MeshNode } from '../../node/mesh-node.js'
+import { parseSaveMark } from '../../saves/core/save-mark.js'
 import { type Buyer, faultOfBuyer, SHOP } from '../checkers/ids-follow-saves.js'
 import type { Server } from '../cluster/server.js'
 import type { Run } from '../run/run.js'

@@ -1,6 +1,6 @@
 import { ConflictError, SaveCallbackError } from '../../base/model/errors.js'
 import type { SeededRandom } from '../../base/util/seeded-random.js'
-import type { StoredSave } from '../../items/saves/save-options.js'
+import type { StoredSave } from '../../saves/save-options.js'
 import type { Run } from '../run/run.js'
 
 const CONNECTED_MS = { least: 1_000, most: 6_000 } as const

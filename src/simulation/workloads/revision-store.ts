@@ -1,5 +1,5 @@
 import type { SeededRandom } from '../../base/util/seeded-random.js'
-import type { Holder } from '../../items/saves/core/handover.js'
+import type { Holder } from '../../saves/core/handover.js'
 import type { Run } from '../run/run.js'
 
 const USUAL_MS = 30

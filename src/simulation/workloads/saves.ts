@@ -1,5 +1,5 @@
 import type { SeededRandom } from '../../base/util/seeded-random.js'
-import { takeOverFactsOf } from '../../items/saves/core/save-envelope.js'
+import { takeOverFactsOf } from '../../saves/core/save-envelope.js'
 import type { Run } from '../run/run.js'
 import { storedOnEachServer, type Traveller, travellersOf } from '../run/travellers.js'
 import { comeAbout } from './come-about.js'

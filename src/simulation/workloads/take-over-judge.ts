@@ -1,8 +1,8 @@
-import { takeOverFactsOf } from '../../items/saves/core/save-envelope.js'
-import { isFenced, parseSaveMark } from '../../items/saves/core/save-mark.js'
-import type { StoredSave } from '../../items/saves/save-options.js'
 import type { MeshNode } from '../../node/mesh-node.js'
 import type { MemberStatus } from '../../node/status/member-status.js'
+import { takeOverFactsOf } from '../../saves/core/save-envelope.js'
+import { isFenced, parseSaveMark } from '../../saves/core/save-mark.js'
+import type { StoredSave } from '../../saves/save-options.js'
 import type { Server } from '../cluster/server.js'
 import type { Run } from '../run/run.js'
 

@@ -1,6 +1,6 @@
 import type { Test } from 'tap'
 import type { SaveStores, SwappingStore } from '../../../src/index.js'
-import { jointSaveOf } from '../../../src/items/saves/groups/joint-store.js'
+import { jointSaveOf } from '../../../src/saves/groups/joint-store.js'
 
 const { signal } = new AbortController()
 

@@ -5,7 +5,7 @@ import {
   memorySaves,
   type SaveStoresOptions,
 } from '../../../src/index.js'
-import { makeSaveMark } from '../../../src/items/saves/core/save-mark.js'
+import { makeSaveMark } from '../../../src/saves/core/save-mark.js'
 import { until } from '../../until.js'
 
 const MINUTE_MS = 60_000

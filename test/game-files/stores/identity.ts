@@ -1,5 +1,5 @@
 import type { SaveStores } from '../../../src/index.js'
-import type { StoreLabel } from '../../../src/items/saves/core/store-uses.js'
+import type { StoreLabel } from '../../../src/saves/core/store-uses.js'
 
 /** What a store tells a login about itself. */
 export async function labelsOf(store: ReturnType<SaveStores['of']>): Promise<StoreLabel[]> {

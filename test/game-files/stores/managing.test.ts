@@ -10,7 +10,7 @@ import {
   saveFile,
 } from '../../../src/index.js'
 import { TestMesh } from '../../../src/testing.js'
-import { Bag, type Items } from '../../items/saves/carrier.js'
+import { Bag, type Items } from '../../saves/carrier.js'
 
 const FIRST = { replaces: null }
 const DIAMOND = 'minecraft:diamond'

@@ -7,7 +7,7 @@ import { folderSaves, type MeshNode, memorySaves, type SaveStore, saveFile } fro
 import { createRealEnvironment } from '../../../src/platform/real-environment.js'
 import { saveStoreConformance, TestMesh } from '../../../src/testing.js'
 import { defineIn } from '../../define-in.js'
-import { Bag, type Items } from '../../items/saves/carrier.js'
+import { Bag, type Items } from '../../saves/carrier.js'
 
 const FIRST = { replaces: null }
 

@@ -13,8 +13,8 @@ import {
   vault,
 } from '../../durable/dormant/vaults.js'
 import { virtualMesh } from '../../node/virtual-mesh.js'
+import { warningsOf } from '../../saves/carrier.js'
 import { fillDisk } from '../fill-disk.js'
-import { warningsOf } from '../saves/carrier.js'
 
 const KEEPER = { keeper: true }
 const vaults = Array.from({ length: VAULTS }, (_, number) => vault(number))

@@ -17,7 +17,7 @@ import type { Environment } from '../../../base/ports/environment.js'
 import { allOver } from '../../../base/util/all-over.js'
 import { readTextFile, removeIfThere } from '../../../base/util/text-file.js'
 import { WeakValues } from '../../../base/util/weak-values.js'
-import type { JointStore, JointSwap } from '../../../items/saves/groups/joint-store.js'
+import type { JointStore, JointSwap } from '../../../saves/groups/joint-store.js'
 import { type AttemptOutcome, createDurably, FileSlot, untilUndisturbed } from '../file-slot.js'
 import { isFound, MAX_STORE_NAME_BYTES, TICKET_NAME, TICKETS, Ticket } from './ticket.js'
 

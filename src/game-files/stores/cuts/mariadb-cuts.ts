@@ -1,5 +1,5 @@
 import { InvalidArgumentError } from '../../../base/model/errors.js'
-import type { JointStore, JointSwap } from '../../../items/saves/groups/joint-store.js'
+import type { JointStore, JointSwap } from '../../../saves/groups/joint-store.js'
 import type { Borrower } from '../borrower.js'
 import type { Execute, RunCall } from '../mariadb-pool.js'
 import { bytesOfValues, type TablePart, updateOf } from '../mariadb-statements.js'

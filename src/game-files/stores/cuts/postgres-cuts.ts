@@ -1,6 +1,6 @@
 import { SaveCallbackError } from '../../../base/model/errors.js'
-import type { JointStore, JointSwap } from '../../../items/saves/groups/joint-store.js'
 import { UnconfirmedCommitError } from '../../../platform/postgres-client.js'
+import type { JointStore, JointSwap } from '../../../saves/groups/joint-store.js'
 import type { Borrower } from '../borrower.js'
 import { AS_TEXT, DURABLY, type PostgresSavesPool } from '../postgres-pool.js'
 import { toAsciiJson } from '../postgres-text.js'

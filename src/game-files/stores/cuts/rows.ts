@@ -1,5 +1,5 @@
 import { grouped } from '../../../base/util/grouped.js'
-import type { JointSwap } from '../../../items/saves/groups/joint-store.js'
+import type { JointSwap } from '../../../saves/groups/joint-store.js'
 
 export interface RowAddress<Table> {
   readonly table: Table

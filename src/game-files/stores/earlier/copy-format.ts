@@ -9,9 +9,9 @@
  * which at worst keeps that copy for longer.
  */
 import { contentHash } from '../../../base/util/content-hash.js'
-import { parseSaveMark } from '../../../items/saves/core/save-mark.js'
-import { boundedReason } from '../../../items/saves/requested-copies.js'
-import type { EarlierSave } from '../../../items/saves/save-archive.js'
+import { parseSaveMark } from '../../../saves/core/save-mark.js'
+import { boundedReason } from '../../../saves/requested-copies.js'
+import type { EarlierSave } from '../../../saves/save-archive.js'
 import type { Copy, ListedCopy } from './shelf.js'
 import type { ThinnedCopy } from './thinning.js'
 

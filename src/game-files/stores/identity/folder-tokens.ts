@@ -3,7 +3,7 @@ import { FileNotFoundError } from '../../../base/model/errors.js'
 import { expiredBefore } from '../../../base/model/store-token.js'
 import type { Disk } from '../../../base/ports/environment.js'
 import { removeIfThere, writeTextFile } from '../../../base/util/text-file.js'
-import type { StoreTokens } from '../../../items/saves/core/store-uses.js'
+import type { StoreTokens } from '../../../saves/core/store-uses.js'
 import { TOKENS_FOLDER } from './place.js'
 
 export function folderTokens(disk: Disk, root: string): StoreTokens {

@@ -1,5 +1,5 @@
 import { expiredBefore } from '../../../base/model/store-token.js'
-import type { StoreTokens } from '../../../items/saves/core/store-uses.js'
+import type { StoreTokens } from '../../../saves/core/store-uses.js'
 import type { Borrower } from '../borrower.js'
 import type { RunCall } from '../mariadb-pool.js'
 import { DENIED } from './mariadb-records.js'

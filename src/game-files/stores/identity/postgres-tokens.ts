@@ -1,5 +1,5 @@
 import { expiredBefore } from '../../../base/model/store-token.js'
-import type { StoreTokens } from '../../../items/saves/core/store-uses.js'
+import type { StoreTokens } from '../../../saves/core/store-uses.js'
 import type { Borrower } from '../borrower.js'
 import { AS_TEXT, DURABLY, type PostgresSavesPool, READ_ONLY_TRANSACTION } from '../postgres-pool.js'
 import { FIRST_ROW_OF_TOKENS, rowsOfToken } from './place.js'

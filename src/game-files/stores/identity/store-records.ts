@@ -1,11 +1,6 @@
 import { isStoreIdentity, newStoreIdentity } from '../../../base/model/store-identity.js'
 import type { Environment } from '../../../base/ports/environment.js'
-import type {
-  OpenedStore,
-  ProbedStore,
-  StoreLabel,
-  StoreTokens,
-} from '../../../items/saves/core/store-uses.js'
+import type { OpenedStore, ProbedStore, StoreLabel, StoreTokens } from '../../../saves/core/store-uses.js'
 
 /** What a store records of itself: its identity, and the name of the mesh that has claimed it. Each is written once. */
 export type RecordName = 'identity' | 'mesh'

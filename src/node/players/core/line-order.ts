@@ -1,7 +1,7 @@
 /** Decides whether a ledger line of a player comes after one of that player's saves. */
 import { type MarkFacts, parseMark } from '../../../durable/checkpoints/mark.js'
 import type { LedgerLine } from '../../../durable/ledger/entry.js'
-import type { Opening } from '../../../items/saves/core/openings.js'
+import type { Opening } from '../../../saves/core/openings.js'
 import { isNear, type SaveTime } from './save-time.js'
 
 /** Within this time of a save, marks order the lines of its replica even against the clock, which may have been set. */

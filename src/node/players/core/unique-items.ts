@@ -5,7 +5,7 @@ import { parseItemKey } from '../../../base/model/items/item-key.js'
 import type { ItemVocabulary } from '../../../base/model/items/item-search.js'
 import type { ItemCompound } from '../../../base/model/items/item-value.js'
 import { TextCache } from '../../../base/util/text-cache.js'
-import { holdsItems, identityOf } from '../../../items/saves/core/item-identity.js'
+import { holdsItems, identityOf } from '../../../saves/core/item-identity.js'
 import type { Count } from './restoration.js'
 
 /** What a restore needs to know of an item's text. */

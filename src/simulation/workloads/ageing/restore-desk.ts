@@ -1,6 +1,6 @@
 import type { SeededRandom } from '../../../base/util/seeded-random.js'
-import type { SaveEnvelope } from '../../../items/saves/core/save-envelope.js'
 import type { MeshNode } from '../../../node/mesh-node.js'
+import type { SaveEnvelope } from '../../../saves/core/save-envelope.js'
 import type { Run } from '../../run/run.js'
 import { STARTING_ITEMS } from '../../run/travellers.js'
 import type { Absences } from './absences.js'

@@ -1,7 +1,7 @@
 import type { SeededRandom } from '../../../base/util/seeded-random.js'
-import type { Gap } from '../../../items/hold/core/verdict.js'
 import { coreOf } from '../../../node/internals.js'
 import type { MeshNode } from '../../../node/mesh-node.js'
+import type { Gap } from '../../../saves/hold/core/verdict.js'
 import { bankedOn, miscount } from '../../checkers/deals-whole.js'
 import type { Run } from '../../run/run.js'
 import { pauseOf } from '../attempt.js'

@@ -1,0 +1,156 @@
+import { MessageType } from '../../base/codec/message-type.js'
+import type { WireTuple } from '../../base/codec/wire-value.js'
+import type { Logger } from '../../base/model/logger.js'
+import { isSeal } from '../../base/model/store-token.js'
+import type { Environment } from '../../base/ports/environment.js'
+import { remember } from '../../base/util/remember.js'
+import { withTimeLimit } from '../../base/util/time-limit.js'
+import { PeerRequests } from '../../mesh/link/peer-requests.js'
+import type { StoreChoice } from '../core/store-admission.js'
+import type { Seniority, Sight, Testimony } from '../core/store-seniority.js'
+import type { ProbedStore, SaveKind } from '../core/store-uses.js'
+import {
+  answerFromTuple,
+  encodeAnswer,
+  encodeRequest,
+  idFromTuple,
+  requestFromTuple,
+  type TokenRequest,
+} from './token-messages.js'
+
+export const FIRST_VERSION_WITH_TOKENS = '0.8.0'
+/** A distant database may need a new connection. */
+export const STORE_LIMIT_MS = 5_000
+const GREETING_MS = 1_000
+const ANY_STORE = '*'
+const MAX_OPENED = 64
+/** Further requests get no answer, and their checks are repeated. */
+const MAX_ANSWERING = 256
+
+export interface WitnessParts {
+  readonly serverId: string
+  readonly instanceId: string
+  readonly environment: Pick<Environment, 'clock' | 'random' | 'scheduler'>
+  readonly logger: Logger
+  readonly linkTo: (server: string) => { sendControl(message: Uint8Array): unknown } | undefined
+  readonly heardServers: () => string[]
+  readonly serversBefore: (version: string) => string[]
+}
+
+/** Writes and looks for tokens in this server's stores when a server asks for that, and asks the others in turn. */
+export class StoreWitness {
+  /** See `Seniority`. */
+  sinceMs: number
+  /** The stores of `onlyMeshStore`. Those of `silo-mesh/server` are here before any login. */
+  readonly ofMesh = new Map<SaveKind, ProbedStore>()
+  /** The stores of the latest loads, by identity. */
+  private readonly opened = new Map<string, ProbedStore>()
+  /** The identities of which this server has said that it has no such store. */
+  private readonly denied = new Map<string, true>()
+  private readonly requests: PeerRequests<Testimony>
+  private asked = 0
+  private answering = 0
+
+  constructor(
+    private readonly parts: WitnessParts,
+    private readonly choiceOf: (holds: SaveKind) => StoreChoice | undefined,
+  ) {
+    this.sinceMs = Math.floor(parts.environment.clock.wallMs())
+    this.requests = new PeerRequests(parts.environment.scheduler)
+  }
+
+  get seniority(): Seniority {
+    return { server: this.parts.serverId, sinceMs: this.sinceMs }
+  }
+
+  /** The other servers that can be asked. */
+  get peers(): string[] {
+    const older = new Set(this.parts.serversBefore(FIRST_VERSION_WITH_TOKENS))
+    return this.parts.heardServers().filter((server) => !older.has(server))
+  }
+
+  /** Nobody has compared a store that this server has denied having, so it becomes the junior, whose job that is. */
+  guard(holds: SaveKind, store: ProbedStore, identity: string | undefined): void {
+    this.ofMesh.set(holds, store)
+    const wasDenied = [ANY_STORE, identity ?? ANY_STORE]
+      .map((each) => this.denied.delete(each))
+      .includes(true)
+    if (wasDenied) this.sinceMs = Math.max(this.sinceMs, Math.floor(this.parts.environment.clock.wallMs()))
+  }
+
+  noteOpened(identity: string, store: ProbedStore): void {
+    remember(this.opened, identity, store, MAX_OPENED)
+  }
+
+  /** Returns the answers of those that give one. A server without any store says 'absent'. */
+  async greet(servers: readonly string[]): Promise<Testimony[]> {
+    const answers = await Promise.all(servers.map((server) => this.ask(server, { step: 'greet' })))
+    return answers.filter((answer) => answer !== undefined)
+  }
+
+  /** Resolves to undefined if the server, which may be this one, does not answer. */
+  async ask(server: string, request: TokenRequest): Promise<Testimony | undefined> {
+    const { instanceId, linkTo, serverId } = this.parts
+    if (server === serverId) return this.answer(request)
+    const key = `${instanceId.slice(0, 12)}${this.asked++}`
+    const send = () => linkTo(server)?.sendControl(encodeRequest(key, request))
+    const timeoutMs = GREETING_MS + (request.step === 'greet' ? 0 : STORE_LIMIT_MS)
+    return linkTo(server) && this.requests.ask({ server, key, send, timeoutMs })
+  }
+
+  /** @throws FrameError */
+  receive(server: string, type: number, tuple: WireTuple): void {
+    const id = idFromTuple(tuple)
+    if (type === MessageType.storeAnswer)
+      this.requests.answered(server, id, { server, ...answerFromTuple(tuple) })
+    else if (this.answering < MAX_ANSWERING) void this.reply(server, id, requestFromTuple(tuple))
+  }
+
+  private async reply(server: string, id: string, request: TokenRequest): Promise<void> {
+    this.answering += 1
+    const answer = await this.answer(request)
+    this.answering -= 1
+    this.parts.linkTo(server)?.sendControl(encodeAnswer(id, answer))
+  }
+
+  private async answer(request: TokenRequest): Promise<Testimony> {
+    const { environment, logger } = this.parts
+    const sight = await withTimeLimit(environment.scheduler, STORE_LIMIT_MS, (signal) =>
+      this.perform(request, signal),
+    ).catch((error: unknown): Sight => {
+      logger.info(
+        { step: request.step, cause: String(error) },
+        'a store of saves has not answered a check for copies',
+      )
+      return 'unknown'
+    })
+    if (sight === 'absent')
+      remember(this.denied, request.step === 'greet' ? ANY_STORE : request.identity, true, MAX_OPENED)
+    return { ...this.seniority, sight }
+  }
+
+  private async perform(request: TokenRequest, signal: AbortSignal): Promise<Sight> {
+    if (request.step === 'greet') return this.ofMesh.size + this.opened.size > 0 ? 'unknown' : 'absent'
+    const { identity, step, token } = request
+    const tokens = (await this.storeOf(identity, signal))?.tokens
+    if (!tokens) return 'absent'
+    // The mesh refuses a store that lacks its seal, so such a store must not speak against the right one.
+    const seal = step === 'remove' || isSeal(token) ? undefined : this.sealOf(identity)
+    if (seal !== undefined && !(await tokens.has(seal, signal))) return 'absent'
+    if (step === 'write') return (await tokens.write(token, signal)) ? 'seen' : 'unknown'
+    if (step === 'find') return (await tokens.has(token, signal)) ? 'seen' : 'unseen'
+    if (!isSeal(token)) await tokens.remove(token, signal)
+    return 'unknown'
+  }
+
+  private sealOf(identity: string): string | undefined {
+    return [...this.ofMesh.keys()].map(this.choiceOf).find((choice) => choice?.identity === identity)?.seal
+  }
+
+  /** The identity is read anew, because a pool may lead to another database by now. */
+  private async storeOf(identity: string, signal: AbortSignal): Promise<ProbedStore | undefined> {
+    for (const store of new Set([this.opened.get(identity), ...this.ofMesh.values()]))
+      if (store && (await store.label(signal)).identity === identity) return store
+    return undefined
+  }
+}

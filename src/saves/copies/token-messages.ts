@@ -1,0 +1,49 @@
+import { encodeMessage } from '../../base/codec/encode.js'
+import { expectString, expectTuple, expectUint } from '../../base/codec/expect.js'
+import { MessageType } from '../../base/codec/message-type.js'
+import type { WireTuple } from '../../base/codec/wire-value.js'
+import { FrameError } from '../../base/model/errors.js'
+import { isToken } from '../../base/model/store-token.js'
+import { SIGHTS, type Testimony } from '../core/store-seniority.js'
+
+const MAX_TEXT_LENGTH = 64
+/** The wire carries positions in this list. */
+const STEPS = ['greet', 'find', 'write', 'remove'] as const
+
+export type TokenRequest =
+  | { readonly step: 'greet' }
+  | { readonly step: 'find' | 'write' | 'remove'; readonly identity: string; readonly token: string }
+
+export type TokenAnswer = Omit<Testimony, 'server'>
+
+export function encodeRequest(id: string, request: TokenRequest): Uint8Array {
+  const subject = request.step === 'greet' ? [] : [request.identity, request.token]
+  return encodeMessage([MessageType.storeRequest, id, STEPS.indexOf(request.step), ...subject])
+}
+
+export function encodeAnswer(id: string, { sight, sinceMs }: TokenAnswer): Uint8Array {
+  return encodeMessage([MessageType.storeAnswer, id, SIGHTS.indexOf(sight), sinceMs])
+}
+
+/** @throws FrameError */
+export function idFromTuple(tuple: WireTuple): string {
+  return expectString(expectTuple(tuple, 3, 'store')[1], MAX_TEXT_LENGTH, 'store.id')
+}
+
+/** @throws FrameError */
+export function requestFromTuple(tuple: WireTuple): TokenRequest {
+  const step = STEPS[expectUint(tuple[2], 'store.step', STEPS.length - 1)]!
+  if (step === 'greet') return { step }
+  const token = expectString(tuple[4], MAX_TEXT_LENGTH, 'store.token')
+  // A token becomes the name of a file.
+  if (!isToken(token)) throw new FrameError('store.token: not a token')
+  return { step, identity: expectString(tuple[3], MAX_TEXT_LENGTH, 'store.identity'), token }
+}
+
+/** @throws FrameError */
+export function answerFromTuple(tuple: WireTuple): TokenAnswer {
+  return {
+    sight: SIGHTS[expectUint(tuple[2], 'store.sight', SIGHTS.length - 1)]!,
+    sinceMs: expectUint(tuple[3], 'store.since'),
+  }
+}

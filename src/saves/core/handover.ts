@@ -1,0 +1,157 @@
+import { assertInvariant } from '../../base/model/errors.js'
+import type { SaveCorrection } from './save-correction.js'
+import type { SaveMark } from './save-mark.js'
+
+/** A running game in another process, by the name and the instance under which it sends its requests. */
+export interface Holder {
+  readonly client: string
+  readonly instance: string
+}
+
+/**
+ * A request to the owner of a save. Every step is idempotent, so the asker simply repeats it until it is done.
+ *
+ * - 'fence': end the session that wrote the mark, so that it never writes again.
+ * - 'probe': the same as a fence, except that a session of the scope is reported and not ended.
+ * - 'reconcile': undo the operations since the mark, and return the corrections from `offset` on.
+ * - 'release': a newer save contains the corrections, so the owner may free them. It is not answered.
+ * - 'notice': the mark's owner sends this to all others before a lent session reads the save; see `LentNotices`.
+ */
+export interface HandoverRequest {
+  readonly step: 'fence' | 'probe' | 'reconcile' | 'release' | 'notice'
+  readonly mark: SaveMark
+  readonly offset: number
+  /** Makes a fence a *recall*, which asks this game to close the session and does not wait for that. */
+  readonly holder?: Holder
+}
+
+export interface Done {
+  readonly status: 'done'
+  readonly corrections: readonly SaveCorrection[]
+  readonly hasMore: boolean
+  /** What the owner has undone, for the game's information. It comes with the last page. */
+  readonly undone: readonly SaveCorrection[]
+  /** In the answer to a recall: there is evidence that the session is over. */
+  readonly hasEnded?: boolean
+}
+
+export type NotDone =
+  /** `detail` is a clause for an error message, and no decision depends on it. `isLent`: no game plays the save that is in use. */
+  | { readonly status: 'busy' | 'in-use'; readonly detail: string; readonly isLent?: true }
+  /** `isOutdated`: the owner has stored a later save, whereas otherwise it has merely lost its undo log. */
+  | { readonly status: 'unverifiable'; readonly detail: string; readonly isOutdated?: boolean }
+  /** The owner has had a later session, which the asker's fence did not cover. */
+  | { readonly status: 'unfenced' }
+
+/** 'departed': the server was retired or has left for good. 'unknown': this server has never heard of it. */
+export type Standing = 'member' | 'departed' | 'unknown'
+
+/** What became of a request. */
+export type Reply = Done | NotDone | { readonly status: 'silent'; readonly standing: Standing }
+
+/** Why the last request brought no progress. */
+export interface Obstacle {
+  readonly reason: 'busy' | 'in-use' | 'unreachable' | 'unknown'
+  readonly detail: string
+  readonly isLent?: true
+}
+
+export interface PendingHandover {
+  readonly state: 'fencing' | 'reconciling'
+  readonly mark: SaveMark
+  readonly firstStep: 'fence' | 'probe'
+  /** The pages that have arrived so far. */
+  readonly corrections: readonly SaveCorrection[]
+  readonly obstacle?: Obstacle
+}
+
+export type FinishedHandover =
+  | {
+      readonly state: 'reconciled'
+      readonly mark: SaveMark
+      readonly corrections: readonly SaveCorrection[]
+      readonly undone: readonly SaveCorrection[]
+    }
+  /** Nobody will ever know what followed the mark. */
+  | {
+      readonly state: 'unverifiable' | 'owner-retired'
+      readonly mark: SaveMark
+      readonly detail: string
+      /** The save is known to be an older copy. */
+      readonly isOutdated?: boolean | undefined
+    }
+
+/** The asker's side of the reconciliation of one mark, be it that of the stored save or one that the save carries. */
+export type Handover = PendingHandover | FinishedHandover
+
+const SILENCE: Readonly<Record<Exclude<Standing, 'departed'>, Obstacle>> = {
+  member: { reason: 'unreachable', detail: 'it is down or cut off' },
+  unknown: { reason: 'unknown', detail: 'this server has not heard of it' },
+}
+
+export function beginHandover(mark: SaveMark, firstStep: 'fence' | 'probe' = 'fence'): PendingHandover {
+  assertInvariant(!mark.isClean, 'U2', 'a save that was closed cleanly needs no handover')
+  return { state: 'fencing', mark, firstStep, corrections: [] }
+}
+
+export function isPending(handover: Handover): handover is PendingHandover {
+  return handover.state === 'fencing' || handover.state === 'reconciling'
+}
+
+export function correctionsOf(handover: FinishedHandover | undefined): readonly SaveCorrection[] {
+  return handover?.state === 'reconciled' ? handover.corrections : []
+}
+
+export function isOfOutdatedSave(handover: FinishedHandover): boolean {
+  return handover.state !== 'reconciled' && handover.isOutdated === true
+}
+
+export function nextRequest({ corrections, firstStep, mark, state }: PendingHandover): HandoverRequest {
+  return { step: state === 'fencing' ? firstStep : 'reconcile', mark, offset: corrections.length }
+}
+
+export function afterReply(handover: PendingHandover, reply: Reply): Handover {
+  const { firstStep, mark } = handover
+  switch (reply.status) {
+    case 'done': {
+      const corrections = [...handover.corrections, ...reply.corrections]
+      return handover.state === 'fencing' || reply.hasMore
+        ? { state: 'reconciling', mark, firstStep, corrections }
+        : { state: 'reconciled', mark, corrections, undone: reply.undone }
+    }
+    case 'busy':
+    case 'in-use':
+      return {
+        ...handover,
+        obstacle: { reason: reply.status, detail: reply.detail, ...(reply.isLent && { isLent: true }) },
+      }
+    case 'unfenced':
+      return {
+        ...beginHandover(mark, firstStep),
+        obstacle: { reason: 'busy', detail: 'it has opened the save again' },
+      }
+    case 'unverifiable':
+      return { state: 'unverifiable', mark, detail: reply.detail, isOutdated: reply.isOutdated }
+    case 'silent':
+      return reply.standing === 'departed'
+        ? { state: 'owner-retired', mark, detail: 'it is retired' }
+        : { ...handover, obstacle: SILENCE[reply.standing] }
+  }
+}
+
+/** The situation of a login whose handover has met an obstacle. */
+export interface Waiting {
+  /** Whether the login has used up its `timeoutMs`. */
+  readonly isLate: boolean
+  /** See `untilTakeOver`. It is infinite for a save that cannot be taken over. */
+  readonly untilTakeOverMs: number
+  /** Whether the game has named this save in `accept`, or an operator has accepted it. */
+  readonly isAccepted: boolean
+}
+
+export function judgeWait(obstacle: Obstacle, waiting: Waiting): 'wait' | 'take-over' | 'accept' | 'give-up' {
+  if (waiting.untilTakeOverMs < 1) return 'take-over'
+  if (!waiting.isLate) return 'wait'
+  // The save may come from a mesh that no longer exists, where there is no server to retire.
+  return obstacle.reason === 'unknown' && waiting.isAccepted ? 'accept' : 'give-up'
+}

@@ -1,0 +1,77 @@
+import { SaveDamagedError } from '../../base/model/errors.js'
+import { type MarkFacts, parseMark } from '../../durable/checkpoints/mark.js'
+import { makeSaveMark, markOfStored, parseSaveMark, type SaveMark } from './save-mark.js'
+
+/** What a game in another process has stored beside its state. */
+export interface RemoteSave {
+  readonly mark: string
+  /** The highest position among the results that the state contains. */
+  readonly position?: number | undefined
+  /** Whether the game ended the session at this position with no operation in flight. */
+  readonly closed?: boolean | undefined
+  /** The marks of sessions that were taken over, each with its position in it. */
+  readonly carried?: readonly string[] | undefined
+}
+
+/** A save that the game made with `checkpoints.begin`, before it used sessions. */
+interface ManualSave extends MarkFacts {
+  readonly kind: 'manual'
+}
+
+/**
+ * Returns the mark of a session with the game's position in it, or the facts of a manual checkpoint.
+ * @throws SaveDamagedError
+ */
+export function readSave(
+  scope: string,
+  { closed = false, mark: text, position }: RemoteSave,
+): SaveMark | ManualSave {
+  const manual = parseMark(text)?.facts
+  if (manual && manual.scope !== scope) throw new SaveDamagedError(scope, `it belongs to ${manual.scope}`)
+  if (manual) return { ...manual, kind: 'manual' }
+  const mark = markOfStored({ state: null, mark: text }, scope)!
+  if (mark.kind === 'embedded') return mark
+  if (position === undefined || position < mark.position)
+    throw new SaveDamagedError(scope, 'its position is missing or altered')
+  return makeSaveMark({ ...mark, isClean: closed, position })
+}
+
+/** What a node knows when a game in another process asks to open a save. */
+export interface OpeningFacts {
+  readonly mark: SaveMark | ManualSave | undefined
+  readonly carriesMarks: boolean
+  readonly isReconciling: boolean
+  /** Whether this server knows of a later save. */
+  readonly isOutdated: boolean
+  /** The mark of that later save, while reconciling it would make this one right again. */
+  readonly equivalent: SaveMark | undefined
+  readonly accept?: boolean | undefined
+  readonly claimed?: boolean | undefined
+  readonly refuseOutdated?: boolean | undefined
+}
+
+export type OpeningRoute =
+  /** With 'wait', the game asks again. */
+  | { readonly to: 'wait' | 'first-login' }
+  | { readonly to: 'resume-manual'; readonly mark: ManualSave }
+  | { readonly to: 'refuse-outdated' | 'load-closed' | 'reconcile'; readonly mark: SaveMark }
+  | { readonly to: 'reconcile-equivalent'; readonly mark: SaveMark; readonly equivalent: SaveMark }
+
+export function routeOfOpening(facts: OpeningFacts): OpeningRoute {
+  const { equivalent, isOutdated, mark } = facts
+  if (facts.isReconciling) return { to: 'wait' }
+  if (mark === undefined) return { to: 'first-login' }
+  if (mark.kind === 'manual') return { to: 'resume-manual', mark }
+  if (isOutdated && (facts.refuseOutdated || !mark.isClean) && !facts.accept)
+    return { to: 'refuse-outdated', mark }
+  // A login that has lost its claim also presents an outdated save, and must not undo the moves of the winner.
+  if (isOutdated && equivalent && !facts.claimed) return { to: 'reconcile-equivalent', mark, equivalent }
+  return { to: mark.isClean && !facts.carriesMarks ? 'load-closed' : 'reconcile', mark }
+}
+
+/** @throws SaveDamagedError */
+export function readCarried(scope: string, text: string): SaveMark {
+  const mark = parseSaveMark(text)
+  if (mark?.checkpoint.scope === scope && !mark.isClean) return mark
+  throw new SaveDamagedError(scope, 'a mark that it carries is truncated or altered')
+}

@@ -1,0 +1,142 @@
+import { InvalidArgumentError, SaveDamagedError } from '../../base/model/errors.js'
+import { type Openings, parseOpenings } from './openings.js'
+import { parseSaveMark, type SaveMark } from './save-mark.js'
+
+/** Versions that know nothing of take-over drop unknown fields, so a save that carries marks has a format that they refuse. */
+const PLAIN_VERSION = 1
+const CARRYING_VERSION = 2
+const DAMAGED_VERSION = 0
+/** A save that carries so many marks, each of another absent server, is not taken over again. */
+export const MAX_CARRIED_MARKS = 16
+const WHOLE_NUMBER = /^-?\d{1,160}$/
+
+/** Items that are still to be given to an inventory, or taken from it. */
+export interface SaveDebt {
+  /** The item's canonical text. */
+  readonly text: string
+  /** Positive: the inventory is owed so many, and had no space. Negative: it owes so many, and did not have them. */
+  readonly amount: bigint
+  /** The name of the container, if the save has several. */
+  readonly by: string | undefined
+}
+
+/** What a session with an inventory stores as its `state`: the game's own state, and the debts. It is plain JSON. */
+export interface SaveEnvelope<State> {
+  /** The version of this format, which is 2 while the save carries marks. */
+  readonly siloMeshSave: 1 | 2
+  /** What `snapshot` returned. */
+  readonly state: State
+  /** The debts, with their amounts as decimal strings. */
+  readonly debts: readonly { readonly text: string; readonly amount: string; readonly by?: string }[]
+  /** Set if the session that wrote the save had `takeOverAfterMs`. */
+  readonly mayBeTakenOver?: true
+  /** The marks of saves that were taken over, and that their owners have yet to reconcile. */
+  readonly carried?: readonly string[]
+  /** In a player's save, the `identityComponent` of the session that wrote it. A restore goes by it. */
+  readonly identityComponent?: string
+  /** In a player's save, the replicas that have lately opened it. It tells a restore whose ledgers it needs. */
+  readonly openedBy?: string
+}
+
+/** What a player's save tells a restore. Version 0.6.0 ignores and drops it. */
+export type SupportFacts = Pick<SaveEnvelope<unknown>, 'identityComponent' | 'openedBy'>
+
+export interface TakeOverFacts {
+  /** Only an owner that has set this knows what to do when it finds its mark carried. */
+  readonly mayBeTakenOver: boolean
+  readonly carried: readonly SaveMark[]
+}
+
+export function wrapState<State>(
+  state: State,
+  debts: readonly SaveDebt[],
+  { carried, mayBeTakenOver }: TakeOverFacts,
+  forSupport: SupportFacts = {},
+): SaveEnvelope<State> {
+  return {
+    siloMeshSave: carried.length > 0 ? CARRYING_VERSION : PLAIN_VERSION,
+    state,
+    debts: debts.map(({ amount, by, text }) => ({
+      text,
+      amount: String(amount),
+      ...(by !== undefined && { by }),
+    })),
+    ...(mayBeTakenOver && { mayBeTakenOver }),
+    ...(carried.length > 0 && { carried: carried.map(({ text }) => text) }),
+    ...forSupport,
+  }
+}
+
+/** Keeps the content of a damaged save in an envelope of the format 0, which no version loads or restores. */
+export function wrapDamaged({
+  bytes,
+  mark,
+}: {
+  readonly bytes: Uint8Array
+  readonly mark: string | null
+}): object {
+  const buffer = Buffer.from(bytes)
+  const text = buffer.toString()
+  const content = Buffer.from(text).equals(buffer) ? { text } : { base64: buffer.toString('base64') }
+  return { siloMeshSave: DAMAGED_VERSION, state: { mark, ...content } }
+}
+
+export function isKeptAsDamaged(stored: unknown): boolean {
+  return isEnvelope(stored) && Number(stored.siloMeshSave) === DAMAGED_VERSION
+}
+
+export function openingsOf(stored: unknown): Openings | undefined {
+  return isEnvelope(stored) ? parseOpenings(stored.openedBy) : undefined
+}
+
+export function identityComponentOf(stored: unknown): string | undefined {
+  return isEnvelope(stored) && typeof stored.identityComponent === 'string'
+    ? stored.identityComponent
+    : undefined
+}
+
+/** Skips whatever is damaged, since the save's owner may yet replace it. `unwrapState` refuses such an envelope. */
+export function takeOverFactsOf(stored: unknown, scope: string): TakeOverFacts {
+  if (!isEnvelope(stored)) return { mayBeTakenOver: false, carried: [] }
+  const marks = Array.isArray(stored.carried) ? [...new Set(stored.carried)].map(parseSaveMark) : []
+  return {
+    mayBeTakenOver: stored.mayBeTakenOver === true,
+    carried: marks.filter((mark): mark is SaveMark => mark?.checkpoint.scope === scope && !mark.isClean),
+  }
+}
+
+/**
+ * Opens an envelope. Any other value is a plain state without debts.
+ * @throws SaveDamagedError; InvalidArgumentError for an envelope of a later version
+ */
+export function unwrapState(stored: unknown, scope: string): { state: unknown; debts: SaveDebt[] } {
+  if (!isEnvelope(stored)) return { state: stored, debts: [] }
+  const { carried, debts, siloMeshSave: version, state } = stored
+  if (version > CARRYING_VERSION)
+    throw new InvalidArgumentError(
+      `the save of ${scope} has format ${version}, which a later version of silo-mesh wrote; upgrade this server`,
+    )
+  const isKnown = version === PLAIN_VERSION || version === CARRYING_VERSION
+  if (!isKnown || state === undefined || !Array.isArray(debts) || !debts.every(isStoredDebt))
+    throw new SaveDamagedError(
+      scope,
+      'its state must be { siloMeshSave: 1, state, debts }, as it was written',
+    )
+  if (version === CARRYING_VERSION && takeOverFactsOf(stored, scope).carried.length !== carried?.length)
+    throw new SaveDamagedError(scope, 'the marks that it carries are missing or altered')
+  return { state, debts: debts.map(({ amount, by, text }) => ({ text, amount: BigInt(amount), by })) }
+}
+
+function isEnvelope(stored: unknown): stored is SaveEnvelope<unknown> {
+  return typeof stored === 'object' && stored !== null && 'siloMeshSave' in stored
+}
+
+function isStoredDebt(debt: Partial<Record<keyof SaveDebt, unknown>> | null): boolean {
+  const { amount, by = '', text } = debt ?? {}
+  return (
+    typeof text === 'string' &&
+    typeof by === 'string' &&
+    typeof amount === 'string' &&
+    WHOLE_NUMBER.test(amount)
+  )
+}

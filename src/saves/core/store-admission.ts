@@ -1,0 +1,226 @@
+/**
+ * Decides whether a session may use its stores. It asks for one fact or action at a time, and is called again with the outcome.
+ *
+ * 1. A mesh and its saves must be on the same side of every restore.
+ * 2. A server whose store has proved to differ from that of a senior server admits nobody.
+ * 3. With `onlyMeshStore`, a mesh has one store for its players and one for its worlds. The first login chooses it in the strong store,
+ *    and then writes the mesh's name into it. A store that has a name and is not chosen therefore belongs to another mesh, even if that
+ *    has the same name, as a staging network or a mesh before its wipe may.
+ * 4. An operator's choice stands whatever name the store has, but only for the store with its seal, and not for that store's original.
+ * 5. Saves that are carried over from the store of another mesh leave its storages behind, so that needs an operator's consent.
+ *
+ * A store without an identity cannot be told from any other, and is admitted.
+ */
+import { lineageOf } from '../../base/model/store-identity.js'
+import {
+  objectionToStores,
+  REMEDY_OF_REHEARSAL,
+  type StoreMemory,
+  type StoreRefusal,
+} from './store-refusals.js'
+import type { KnownStore, OpenedStore, SaveKind, StoreLabel } from './store-uses.js'
+
+export interface Load {
+  readonly holds: SaveKind
+  /** The store of the session comes last, after the one from which its save moves there, if any. */
+  readonly labels: readonly OpenedStore[]
+  readonly onlyMeshStore?: boolean | undefined
+  /** Without it, rule 5 only causes a warning. */
+  readonly refusesForeignFormer?: boolean | undefined
+}
+
+/** Another server cannot see what this one has written to a store of the same identity. */
+export interface Disagreement extends StoreLabel {
+  readonly server: string
+}
+
+export interface StoreChoice {
+  readonly identity: string
+  readonly revision: number
+  /** Absent from the choice of a first login, and from those of version 0.7.0. */
+  readonly seal?: string | undefined
+}
+
+/** What a server knows without asking anybody. */
+export interface Knowledge extends StoreMemory {
+  readonly clusterId: string
+  /** Whether it has a strong store, or is about to found one. */
+  readonly hasGroup: boolean
+  /** Whether it has never been part of its mesh before this start. */
+  readonly isNew: boolean
+  readonly choice: StoreChoice | undefined
+  /** The store in which this process has found the name of a mesh, and the seal with which it did. */
+  readonly claimed: StoreChoice | undefined
+  readonly disagreement: Disagreement | undefined
+  /** Whether an operator has allowed saves to be carried over from that store. */
+  isAllowedFormer(identity: string): boolean
+  present(): readonly KnownStore[]
+}
+
+/** The outcomes of the steps so far. */
+export interface Learnt {
+  /** The name of the mesh in the store, or null if it has none. */
+  readonly mesh?: string | null
+  readonly hasMajority?: boolean
+  readonly former?: { readonly identity: string; readonly mesh: string | undefined }
+  readonly seal?: { readonly token: string; readonly isLacking: boolean }
+  /** That of the choice which this very load has made. */
+  readonly ownRevision?: number | undefined
+  /** The name in the store after this mesh has tried to write its own. */
+  readonly claimant?: string
+}
+
+export type Step =
+  | 'read-former'
+  | 'read-mesh'
+  | 'ask-majority'
+  | 'choose'
+  | 'find-seal'
+  | 'claim'
+  | 'withdraw'
+
+export type Verdict =
+  | { readonly kind: 'admit' | 'admit-claimed' | 'needs-majority'; readonly warning?: StoreRefusal }
+  | { readonly kind: 'replaced' | 'copy' | 'foreign'; readonly refusal: StoreRefusal }
+
+type Identified = OpenedStore & { readonly identity: string }
+
+export function judgeLoad(load: Load, known: Knowledge, learnt: Learnt = {}): Verdict | Step {
+  const { holds, labels, onlyMeshStore } = load
+  const { disagreement } = known
+  const ofRestore = objectionToStores(holds, labels, known)
+  if (ofRestore) return { kind: 'replaced', refusal: ofRestore }
+  if (disagreement && (onlyMeshStore || labels.some(({ identity }) => identity === disagreement.identity)))
+    return { kind: 'copy', refusal: refusalOfCopy(disagreement) }
+  const store = labels.at(-1)
+  if (!onlyMeshStore || !known.hasGroup) return { kind: 'admit' }
+  // This comes first, so that a mesh which was begun by mistake does not claim the new store.
+  const ofFormer = objectionToFormer(labels.at(-2), known, learnt)
+  if (ofFormer === 'read-former') return ofFormer
+  if (ofFormer && load.refusesForeignFormer) return { kind: 'foreign', refusal: ofFormer }
+  const next: Verdict | Step = isIdentified(store)
+    ? judgeChoice(holds, store, known, learnt)
+    : { kind: 'admit' }
+  return ofFormer && typeof next === 'object' && !('refusal' in next) ? { ...next, warning: ofFormer } : next
+}
+
+function objectionToFormer(
+  former: OpenedStore | undefined,
+  known: Knowledge,
+  learnt: Learnt,
+): StoreRefusal | 'read-former' | undefined {
+  if (!isIdentified(former) || isChosen(former.identity, known) || known.isAllowedFormer(former.identity))
+    return undefined
+  const { identity, place } = former
+  if (learnt.former?.identity !== identity) return 'read-former'
+  const { mesh } = learnt.former
+  if (
+    mesh === undefined ||
+    (mesh === known.clusterId && known.recorded.some((use) => use.identity === identity))
+  )
+    return undefined
+  return {
+    message: `\`from\` names ${place}, which belongs to ${describeMesh(mesh, known.clusterId)}, so its saves come without their vaults and other storages`,
+    remedy: known.isRehearsal
+      ? REMEDY_OF_REHEARSAL
+      : `To keep the storages, let that mesh grow instead of founding a new one (docs/guide/production.md). To take only the saves, stop that mesh for good, and run \`silo-mesh saves use-store ${identity} --as-former\`.`,
+  }
+}
+
+function judgeChoice(holds: SaveKind, store: Identified, known: Knowledge, learnt: Learnt): Verdict | Step {
+  const { choice, claimed, clusterId } = known
+  const refuse = (reason: string): Verdict => ({
+    kind: 'foreign',
+    refusal: refusalOfForeign(holds, store, reason, known),
+  })
+
+  if (!isChosen(store.identity, known)) {
+    // The name is read first, so that a peer which has just written it has its choice in the strong store.
+    if (learnt.mesh === undefined) return 'read-mesh'
+    if (learnt.hasMajority === undefined) return 'ask-majority'
+    if (!learnt.hasMajority && known.isNew) return { kind: 'needs-majority' }
+    // A guess: a server that was in the mesh before plays on through a split, unless what it knows speaks against the store.
+    const mesh = !learnt.hasMajority && learnt.mesh === clusterId ? null : learnt.mesh
+    const objection = objectionToChoosing(holds, store, mesh, known)
+    if (objection !== undefined) return refuse(objection)
+    return learnt.hasMajority ? 'choose' : { kind: 'admit' }
+  }
+
+  if (claimed?.identity === store.identity && claimed.seal === choice?.seal) return { kind: 'admit' }
+  if (choice?.seal !== undefined && choice.identity === store.identity) {
+    if (learnt.seal?.token !== choice.seal) return 'find-seal'
+    if (learnt.seal.isLacking)
+      return refuse(
+        'its mesh was admitted to another copy of that store. This one may be the original, or a newer copy of it',
+      )
+  }
+  if (learnt.claimant === undefined) return 'claim'
+  // Another mesh has been quicker with a fresh store.
+  return learnt.claimant !== clusterId && learnt.ownRevision === choice?.revision
+    ? 'withdraw'
+    : { kind: 'admit-claimed' }
+}
+
+export function refusalOfCopy({ place, server }: Disagreement): StoreRefusal {
+  return {
+    message: `this server admits nobody, because ${server} does not see what it writes to ${place}, so one of the two uses a copy`,
+    remedy: `Give both servers the same database or folder, and restart the one that you have corrected. This server keeps checking. Restart it unchanged only if its store is the right one: while ${server} is off, it then admits players unchecked, and a copy would double their items.`,
+  }
+}
+
+function refusalOfForeign(
+  holds: SaveKind,
+  { identity, place }: Identified,
+  reason: string,
+  known: Knowledge,
+): StoreRefusal {
+  const what = holds === 'player' ? 'players' : 'chunks'
+  return {
+    message: `this server loads no ${what} from ${place}, because ${reason}`,
+    remedy: known.isRehearsal
+      ? REMEDY_OF_REHEARSAL
+      : `Correct where it keeps its saves. To move the mesh to this store on purpose, make sure that no other mesh uses it any more, and run \`silo-mesh saves use-store ${identity} --for ${what}\`.`,
+  }
+}
+
+function isIdentified(store: OpenedStore | undefined): store is Identified {
+  return store?.identity !== undefined
+}
+
+/** A restore's copy takes the place of the chosen store, in the restored mesh alone. */
+function isChosen(identity: string, { choice, restored }: Knowledge): boolean {
+  if (choice === undefined || lineageOf(choice.identity) !== lineageOf(identity)) return false
+  return choice.identity === identity || restored.includes(identity)
+}
+
+function objectionToChoosing(
+  holds: SaveKind,
+  store: Identified,
+  mesh: string | null,
+  known: Knowledge,
+): string | undefined {
+  const { choice, clusterId } = known
+  const others = known.present().filter((each) => each.identity && each.holds.includes(holds))
+  if (choice !== undefined) {
+    const place = others.find(({ id }) => id === choice.identity)?.place ?? 'another store'
+    const kept =
+      place === store.place
+        ? `its mesh keeps them in another store of that name (${choice.identity}), so this one was deleted and made anew, or is on another host`
+        : `its mesh keeps them in ${place} (${choice.identity})`
+    if (mesh === null) return kept
+    return mesh === clusterId
+      ? `that store belongs to another mesh of the same name, or is a former one of this mesh, and ${kept}`
+      : `that store belongs to the mesh ${mesh}, and ${kept}`
+  }
+  if (mesh !== null) return `that store belongs to ${describeMesh(mesh, clusterId)}`
+  // Servers that were assembled by hand choose nothing, but the mesh knows their stores.
+  const [first] = others
+  if (!first || store.hasFormer || others.some(({ id }) => id === store.identity)) return undefined
+  return `${first.servers.join(', ')} keep them in ${first.place} (${first.id})`
+}
+
+function describeMesh(mesh: string, clusterId: string): string {
+  return mesh === clusterId
+    ? 'another mesh of the same name, or to this one before its data directories were emptied'
+    : `the mesh ${mesh}`
+}

@@ -1,0 +1,267 @@
+/**
+ * Decides how the saves of one session get into the game's store, and which of them is stored.
+ *
+ * A time limit cannot stop a write. If a stalled write took effect after a later save, or after an undo, the stored state would
+ * no longer match the storages. So no other save is written, and the session holds its scope, until that write has settled. A
+ * store that compares and swaps need not wait: the same save is written again, and whichever copy arrives first replaces the mark
+ * that all the others require.
+ *
+ * Such a store may also show a write that a failover will lose, because its wait for a standby was cut short. A read therefore
+ * proves nothing until a further write has been acknowledged, which the standby can only have received after the first.
+ *
+ * That write stores the save that was just read, with `replaces` equal to its own mark. It does so even for
+ * the save of the player's next session, unless that runs through the game API, where all saves of a session
+ * share one mark. A ConflictError under an unchanged mark is taken for a store that refuses writes which
+ * change nothing, and the read is believed. After any other error, a last save is written once more under a
+ * slightly different mark, and any other is repeated for `callbackTimeoutMs`. If that fails too, an open
+ * session lets its next save confirm this one, and a logout keeps retrying.
+ */
+
+import { assertInvariant } from '../../base/model/errors.js'
+import { afterFailedAttempt, afterRequest, withNewAttempt } from './last-save-rules.js'
+import { parseSaveMark, twinOf } from './save-mark.js'
+import { judgeStored, type Replacement, type StoreVerdict } from './stored-save.js'
+import type {
+  Failure,
+  Marked,
+  StoreCall,
+  StoreRead,
+  StoreWrite,
+  WriteEvent,
+  WriteOutcome,
+  WriteState,
+  WriteStep,
+} from './write-state.js'
+
+/** A guess: a store that has lacked a last save for this long, and then shows a foreign one, may have been restored. */
+export const RESTORE_SUSPECTED_AFTER_MS = 30_000
+
+export function step<Save extends Marked>(state: WriteState<Save>, event: WriteEvent<Save>): WriteStep<Save> {
+  const { call, doubt, logout, nowMs, policy } = state
+  switch (event.kind) {
+    case 'time':
+      return { state: { ...state, nowMs: event.nowMs } }
+    case 'loaded':
+      return { state: { ...state, loaded: event.mark } }
+    case 'wanted':
+      return { state: { ...state, logout: afterRequest(policy, logout, event.isHere, nowMs) } }
+    case 'abandoned':
+      return { state: { ...state, doubt: undefined } }
+    case 'write':
+      return proceed({
+        ...state,
+        request: { ...event, wasStalled: doubt?.isStalled === true },
+        logout: event.isLast ? withNewAttempt(logout, nowMs) : logout,
+      })
+    case 'stored-in-cut':
+      assertInvariant(doubt === undefined, 'U13', 'a cut must follow the earlier writes of its members')
+      return { state: { ...state, saved: event.save.mark, unproven: undefined }, stored: event.save }
+    case 'cut-failed': {
+      // The group decides when a rejection lasts, so for the logout every failure is an outage.
+      const after = afterFailedAttempt(policy, withNewAttempt(logout, nowMs), {
+        isOutage: true,
+        mayGiveUp: true,
+      })
+      return {
+        state: { ...state, logout: after.logout },
+        next: { kind: after.verdict, failure: event.failure, hasStalled: false },
+      }
+    }
+    case 'late-answer':
+      if (event.failure) return { state: afterRefusal(state, event.write, event.failure) }
+      return doubt?.save === event.write.save ? { state: withStored(state), stored: doubt.save } : { state }
+  }
+
+  assertInvariant(call !== undefined, 'U2', `the answer ${event.kind} belongs to no call of the store`)
+  // A stalled copy was acknowledged during this call, whose answer may therefore describe the save before it.
+  if (isStored(state, call.save)) return proceed(state)
+  if (isWrite(call))
+    return event.kind === 'failed' ? afterFailedWrite(state, call, event.failure) : confirm(state)
+  if (event.kind === 'failed') return fail(state, event.failure)
+  // A save that has become damaged is simply replaced, because the live state is authoritative while the session lasts.
+  if (event.kind !== 'read') return afterUnchanged(state, call, expectedMark(state))
+  const known = { session: state.session, loaded: state.loaded, sent: doubt?.save.mark }
+  return afterRead(state, call, event.mark ?? null, judgeStored(known, event.mark, event.carried))
+}
+
+/** Whether the previous write may still replace the stored save. */
+export function mayLand({ doubt, nowMs }: WriteState<Marked>): boolean {
+  return doubt !== undefined && (doubt.isStalled || nowMs < doubt.repeatsUntilMs)
+}
+
+export function isWrite<Save>(call: StoreCall<Save>): call is StoreWrite<Save> {
+  return call.kind === 'send' || call.kind === 'write-back'
+}
+
+/** Resolves the doubt about the previous write, and then stores the requested save. */
+function proceed<Save extends Marked>(state: WriteState<Save>): WriteStep<Save> {
+  const { doubt, policy, request } = state
+  if (doubt && !mayLand(state)) return calling(state, { kind: 'settle', save: doubt.save })
+  if (doubt)
+    return policy.swaps ? calling(state, { kind: 'check', save: doubt.save }) : fail(state, { kind: 'stall' })
+  const save = request?.save
+  if (!save || isStored(state, save)) return ending(state, { kind: 'done' })
+  // A swap checks the stored mark by itself. But if a clean save were sent before its session knew of a foreign one, that would
+  // pass for the proof that this one was stored.
+  if (policy.swaps && !save.mark.isClean) return send(state, save, expectedMark(state), true)
+  return calling(state, { kind: 'check', save })
+}
+
+function send<Save extends Marked>(
+  state: WriteState<Save>,
+  save: Save,
+  replaces: string | null,
+  isBlind: boolean,
+): WriteStep<Save> {
+  const { nowMs, policy, saved } = state
+  // A first write that lands late is harmless, since no operation has followed it.
+  const repeatsUntilMs = policy.swaps && saved ? nowMs + policy.patienceMs : 0
+  const doubt = state.doubt ?? { save, isStalled: false, repeatsUntilMs }
+  const unrefusedCleanCopies = state.unrefusedCleanCopies + Number(save.mark.isClean)
+  return calling({ ...state, doubt, unrefusedCleanCopies }, { kind: 'send', save, replaces, isBlind })
+}
+
+function afterFailedWrite<Save extends Marked>(
+  before: WriteState<Save>,
+  write: StoreWrite<Save>,
+  failure: Failure,
+): WriteStep<Save> {
+  if (failure.kind === 'stall') return fail(withStall(before, true), failure)
+  const state = afterRefusal(before, write, failure)
+  const needsRead = write.kind === 'send' ? write.isBlind : !isUnavailable(failure)
+  return needsRead
+    ? calling(state, { kind: 'explain', save: write.save, write, failure })
+    : fail(state, failure)
+}
+
+/** Only a store that compares and swaps may refuse a write that can still take effect. */
+function afterRefusal<Save extends Marked>(
+  state: WriteState<Save>,
+  { kind, save }: StoreWrite<Save>,
+  failure: Failure,
+): WriteState<Save> {
+  if (!state.policy.swaps) return state.doubt?.save === save ? withStall(state, false) : state
+  const isRefusedCopy = kind === 'send' && save.mark.isClean && failure.kind === 'conflict'
+  return { ...state, unrefusedCleanCopies: state.unrefusedCleanCopies - Number(isRefusedCopy) }
+}
+
+function afterRead<Save extends Marked>(
+  state: WriteState<Save>,
+  read: StoreRead<Save>,
+  found: string | null,
+  judged: StoreVerdict,
+): WriteStep<Save> {
+  const { doubt, missingSinceMs, nowMs, saved, unproven } = state
+  const verdict: StoreVerdict = leavesFateOpen(state, judged) ? { kind: 'unknown' } : judged
+  if (verdict.kind === 'landed' || verdict.kind === 'followed')
+    return afterSighting(state, read, found!, verdict.kind)
+  if (verdict.kind !== 'unchanged') return replaced(state, verdict)
+  const noted = doubt?.save.mark.isClean ? { ...state, missingSinceMs: missingSinceMs ?? nowMs } : state
+  const hasLostSave = saved !== undefined && found !== saved.text && found !== unproven?.text
+  return { ...afterUnchanged(noted, read, found), hasLostSave }
+}
+
+/** Whether a foreign save leaves the fate of the last save open, so that the session may neither report success nor undo. */
+function leavesFateOpen(state: WriteState<Marked>, { kind }: StoreVerdict): boolean {
+  const { missingSinceMs, nowMs, policy, unrefusedCleanCopies } = state
+  // A copy that a read has shown missing may have landed since, with the very moves that an undo would take back.
+  if (kind === 'overwritten') return policy.swaps && unrefusedCleanCopies > 0
+  if (kind !== 'followed') return false
+  // If every copy was refused, the other server has dropped our mark, because this server is retired or its clone has
+  // answered. That is still not certain, since a game's `write` may retry by itself.
+  if (unrefusedCleanCopies === 0) return true
+  return missingSinceMs !== undefined && nowMs - missingSinceMs >= RESTORE_SUSPECTED_AFTER_MS
+}
+
+/** The store holds a save that this session may replace, and not the one in doubt. */
+function afterUnchanged<Save extends Marked>(
+  state: WriteState<Save>,
+  read: StoreRead<Save>,
+  found: string | null,
+): WriteStep<Save> {
+  if (read.kind === 'settle') return proceed({ ...state, doubt: undefined })
+  if (read.kind === 'explain' && (read.write.kind === 'write-back' || found === read.write.replaces))
+    return fail(state, read.failure)
+  return send(state, read.save, found, false)
+}
+
+/** The store shows the save in doubt, or a foreign one that has followed it. */
+function afterSighting<Save extends Marked>(
+  before: WriteState<Save>,
+  read: StoreRead<Save>,
+  found: string,
+  sighting: 'landed' | 'followed',
+): WriteStep<Save> {
+  const { save } = read
+  const mark = parseSaveMark(found)
+  // Writing back could replace the next session's save if the store does not swap, or if all saves of that session share a mark.
+  // A save that has moved has no intact mark, and is in another store by now.
+  if (!before.policy.swaps || mark?.kind !== 'embedded') return confirm(before)
+  // The mark that the other copies require is gone, and one of them has landed whatever the store has answered.
+  const unrefusedCleanCopies = Math.max(before.unrefusedCleanCopies, Number(save.mark.isClean))
+  const state = { ...withStall(before, false), missingSinceMs: undefined, unrefusedCleanCopies }
+  if (read.kind !== 'explain' || read.write.kind === 'send')
+    return calling(state, { kind: 'write-back', save, replaces: found, mark: found })
+  if (found !== read.write.replaces) return fail(state, read.failure)
+
+  // Some stores refuse a write that changes nothing. A conflict says so, whereas any other error may have cut a wait short.
+  if (read.failure.kind === 'conflict') return confirm(state)
+  // No later save can be the further write of a last one, so it is written under another text.
+  if (sighting === 'landed' && save.mark.isClean && read.write.mark === found)
+    return calling(state, { kind: 'write-back', save, replaces: found, mark: twinOf(mark).text })
+  if (mayLand(state)) return fail(state, read.failure)
+  if (sighting === 'followed') return replaced(state, { kind: 'unknown' })
+  if (save.mark.isClean || save === state.request?.save) return fail(state, read.failure)
+  // The next save, which has another mark, will be the further write.
+  return proceed({ ...state, doubt: undefined, unproven: save.mark })
+}
+
+function confirm<Save extends Marked>(state: WriteState<Save>): WriteStep<Save> {
+  return { ...proceed(withStored(state)), stored: state.doubt!.save }
+}
+
+function replaced<Save>(state: WriteState<Save>, replacement: Replacement): WriteStep<Save> {
+  return ending({ ...state, doubt: undefined }, { kind: 'replaced', replacement, inDoubt: state.doubt?.save })
+}
+
+function fail<Save extends Marked>(state: WriteState<Save>, failure: Failure): WriteStep<Save> {
+  const { doubt, policy, request } = state
+  const hasStalled = request?.wasStalled === true || doubt?.isStalled === true
+  const maySwapAgain = policy.swaps && doubt !== undefined
+  if (!request?.isLast || !(hasStalled || maySwapAgain || failure.kind === 'outage'))
+    return ending(state, { kind: 'failed', failure })
+  const { logout, verdict } = afterFailedAttempt(policy, state.logout, {
+    isOutage: hasStalled || isUnavailable(failure),
+    // Nothing can fence a stalled write of a store that does not swap, so its session holds on whatever it costs.
+    mayGiveUp: !hasStalled || maySwapAgain,
+  })
+  return ending({ ...state, logout }, { kind: verdict, failure, hasStalled })
+}
+
+function calling<Save>(state: WriteState<Save>, call: StoreCall<Save>): WriteStep<Save> {
+  return { state: { ...state, call }, next: call }
+}
+
+function ending<Save>(state: WriteState<Save>, outcome: WriteOutcome<Save>): WriteStep<Save> {
+  return { state: { ...state, request: undefined, call: undefined }, next: outcome }
+}
+
+function withStored<Save extends Marked>(state: WriteState<Save>): WriteState<Save> {
+  return { ...state, saved: state.doubt!.save.mark, unproven: undefined, doubt: undefined }
+}
+
+function withStall<Save>(state: WriteState<Save>, isStalled: boolean): WriteState<Save> {
+  return { ...state, doubt: { ...state.doubt!, isStalled } }
+}
+
+function isStored({ saved }: WriteState<Marked>, { mark }: Marked): boolean {
+  return saved?.text === mark.text
+}
+
+export function expectedMark({ loaded, saved, unproven }: WriteState<Marked>): string | null {
+  return (unproven ?? saved ?? loaded)?.text ?? null
+}
+
+function isUnavailable({ kind }: Failure): boolean {
+  return kind === 'outage' || kind === 'disk'
+}

@@ -1,0 +1,267 @@
+import { ConflictError, SaveCallbackError, SaveGroupEndedError } from '../../base/model/errors.js'
+import { membersOf, type Tie, Ties } from '../core/ties.js'
+import type { SaveParts } from '../save-parts.js'
+import { RETRY_MS } from '../save-schedule.js'
+import type { SessionDriver } from '../session-driver.js'
+import { CutWriter } from './cut-writer.js'
+import { GroupMember, type MemberHost, type Piece, type PreparedPiece } from './group-member.js'
+import type { JointSave } from './joint-store.js'
+
+/**
+ * A group holds back new operations for as long as it has waited so far, within these bounds, and then lets them pass. One that
+ * it holds back may be part of another member's `run`, for which it would otherwise wait in vain.
+ */
+const MIN_HOLD_BACK_MS = 100
+const MAX_HOLD_BACK_MS = 5_000
+
+type Group = Tie<GroupMember>
+
+/** Drives `core/ties.ts` for the sessions of one server: it cuts their groups, has the cuts stored, and ends those that cannot be. */
+export class SaveGroups implements MemberHost {
+  readonly ties = new Ties<GroupMember>()
+  /** Whether the snapshots of a cut are being taken. */
+  isCapturing = false
+  /** One for each cut, until that is stored, reopened or broken. */
+  private readonly writers = new Map<Group, CutWriter>()
+  /** The sessions that have made a deal, until they end. */
+  private readonly members = new Set<GroupMember>()
+  private readonly plannedReviews = new Set<'turn' | 'beat'>()
+  private resavedAtMs = Number.NEGATIVE_INFINITY
+  private isEndingAll = false
+  /** Whether the game has ever asked this process for a deal. */
+  private isUsed = false
+
+  constructor(
+    private readonly parts: SaveParts,
+    private readonly sessions: () => Iterable<SessionDriver>,
+  ) {}
+
+  memberOf(session: SessionDriver, joint: JointSave): GroupMember {
+    if (!this.isUsed) {
+      this.isUsed = true
+      for (const each of this.sessions()) if (each.schedule.isFailing) this.saveFailed(each)
+    }
+    session.member ??= new GroupMember(this.parts, this, session, joint)
+    this.members.add(session.member)
+    return session.member
+  }
+
+  tie(members: readonly GroupMember[]): void {
+    this.ties.tie(members, this.nowMs())
+    this.parts.beat.playerMoved()
+    this.reviewInBeat()
+  }
+
+  hurry(): void {
+    this.planReview('turn', (review) => this.parts.host.environment.scheduler.soon(review))
+  }
+
+  /** The session's deals are refused until a save succeeds, and its next autosave may be half a minute away. A cut repeats itself. */
+  saveFailed({ isOpen, member, schedule }: SessionDriver): void {
+    if (this.isUsed && isOpen && !member?.isTied) schedule.saveSoon()
+  }
+
+  /** The save that a store has lost may have been part of a cut, whose other saves must then follow it back into the store. */
+  storeLostSave(): void {
+    // Each of those saves reports the same loss.
+    if (this.nowMs() < this.resavedAtMs + RETRY_MS) return
+    this.resavedAtMs = this.nowMs()
+    for (const { session } of this.members) if (session.isOpen) session.schedule.saveSoon()
+  }
+
+  /** Calls a function that ends every session for a reason of its own, so that none is said to have ended with its group. */
+  endingAll(endAll: () => void): void {
+    this.isEndingAll = true
+    try {
+      endAll()
+    } finally {
+      this.isEndingAll = false
+    }
+  }
+
+  ended(member: GroupMember, reason: unknown): (() => void) | undefined {
+    this.members.delete(member)
+    return member.isTied && !member.broken ? this.sever(member, 'partner-ended', reason) : undefined
+  }
+
+  private reviewInBeat(): void {
+    const { beat } = this.parts
+    if (beat.isBusy) this.planReview('beat', (review) => void beat.next('own').then(review))
+    else this.hurry()
+  }
+
+  private planReview(when: 'turn' | 'beat', plan: (review: () => void) => void): void {
+    if (this.plannedReviews.has(when)) return
+    this.plannedReviews.add(when)
+    plan(() => {
+      this.plannedReviews.delete(when)
+      for (const group of this.ties.groups) this.review(group)
+    })
+  }
+
+  private review(group: Group): void {
+    const members = [...group.members]
+    const nowMs = this.nowMs()
+    if (!this.ties.mayCut(group)) return
+    const [stuck] = members.filter((member) => member.isStuck(nowMs))
+    if (members.some(({ isPaused }) => isPaused)) return
+    // A backup has stopped waiting for this group, and nothing may reach the store until it has its copy.
+    if (this.parts.moveGate.isClosed) this.pause(group)
+    else if (members.every(({ session }) => session.gate.allowsSnapshot)) this.cut(group)
+    else {
+      const limitMs = Math.min(Math.max(nowMs - group.sinceMs, MIN_HOLD_BACK_MS), MAX_HOLD_BACK_MS)
+      for (const { session } of members) session.gate.holdBack(limitMs, () => this.hurry())
+      if (stuck) this.cannotSave(group, stuck, stuck.stuckError())
+    }
+  }
+
+  private cut(group: Group): void {
+    for (const { session } of group.members) session.gate.letPass()
+    const pieces = this.capture(group)
+    if (!pieces) return
+    const cut = this.ties.cut(group)
+    for (const piece of pieces) piece.member.cut(piece)
+    const writer = new CutWriter(this.parts, pieces)
+    this.writers.set(cut, writer)
+    if (this.ties.maySend(cut)) writer.proceed()
+    this.store(cut, writer).catch((error: unknown) => this.break(pieces[0]!.member, 'rejected', error))
+  }
+
+  private capture(group: Group): Piece[] | undefined {
+    const prepared = this.prepare(group)
+    if ('culprit' in prepared) {
+      this.cannotSave(group, prepared.culprit, prepared.error)
+      return undefined
+    }
+    try {
+      return prepared.map(({ mark }) => mark())
+    } catch (error) {
+      this.fail([group], error)
+      this.pause(group)
+      return undefined
+    }
+  }
+
+  private prepare({ members }: Group): PreparedPiece[] | { culprit: GroupMember; error: unknown } {
+    const prepared: PreparedPiece[] = []
+    for (const member of members) {
+      this.isCapturing = true
+      try {
+        prepared.push(member.prepare())
+      } catch (error) {
+        return { culprit: member, error }
+      } finally {
+        this.isCapturing = false
+      }
+    }
+    const culprit = prepared.find(({ isOutdated }) => isOutdated())?.member
+    if (!culprit) return prepared
+    const error = new ConflictError(
+      `saving a state must not move items of ${culprit.session.key}, or close that session`,
+    )
+    return { culprit, error }
+  }
+
+  private async store(cut: Group, writer: CutWriter): Promise<void> {
+    try {
+      await writer.prepare()
+    } catch (error) {
+      if (!writer.isCancelled) this.reopen(cut, error)
+      return
+    }
+    await writer.write((error) => this.fail(this.ties.from(cut), error))
+    if (writer.isCancelled) return
+    this.writers.delete(cut)
+    this.ties.remove(cut)
+    for (const piece of writer.pieces) piece.member.stored(piece)
+    for (const next of new Set([...cut.members].flatMap((member) => this.ties.of(member)[0] ?? [])))
+      if (this.ties.maySend(next)) this.writers.get(next)?.proceed()
+    const following = membersOf([...this.ties.groups])
+    if ([...following].some(({ session }) => session.isSaveAwaited)) this.hurry()
+    else if (following.size > 0) this.reviewInBeat()
+  }
+
+  /** The marks of a cut are not in the journal, so it has to be taken again, together with all that has followed it. */
+  private reopen(cut: Group, error: unknown): void {
+    const ties = this.ties.from(cut)
+    for (const tie of ties) this.cancel(tie)
+    this.ties.merge(ties)
+    for (const member of membersOf(ties)) member.reopened(error)
+    this.fail(ties, error)
+    this.pause(cut)
+  }
+
+  private cannotSave(group: Group, culprit: GroupMember, cause: unknown): void {
+    if (!culprit.awaitsRepair(this.nowMs())) {
+      this.break(culprit, 'unsaveable', cause)
+      return
+    }
+    const error = new SaveCallbackError(
+      `not saved yet, because a deal ties this save to that of ${culprit.session.key}, which fails with ${String(cause)}`,
+      { cause },
+    )
+    this.alertOnce([culprit], cause)
+    for (const member of group.members) member.failed(member === culprit ? cause : error)
+    this.pause(group)
+  }
+
+  private fail(ties: readonly Group[], error: unknown): void {
+    const members = [...membersOf(ties)]
+    this.alertOnce(members, error)
+    for (const member of members) member.failed(error)
+  }
+
+  private alertOnce(members: readonly GroupMember[], error: unknown): void {
+    if (members.some(({ session }) => session.schedule.isFailing)) return
+    const scope = members[0]!.session.key
+    this.parts.alert({ scope, error }, `a deal of ${scope} is not stored yet: ${String(error)}`)
+  }
+
+  private pause({ members }: Group): void {
+    for (const member of members) member.isPaused = true
+    this.parts.host.environment.scheduler.after(RETRY_MS, () => {
+      for (const member of members) member.isPaused = false
+      this.hurry()
+    })
+  }
+
+  /** Ends all sessions that are connected with the origin. For their saves, that is a crash of this server. */
+  private break(origin: GroupMember, reason: SaveGroupEndedError['reason'], cause: unknown): void {
+    this.sever(origin, reason, cause)()
+  }
+
+  /** Gives up the ties of those sessions, and returns the function that ends them. */
+  private sever(origin: GroupMember, reason: SaveGroupEndedError['reason'], cause: unknown): () => void {
+    const ties = this.ties.connectedWith(origin)
+    const members = [...membersOf(ties)]
+    const scopes = members.map(({ session }) => session.key)
+    const error = this.isEndingAll
+      ? (cause as Error)
+      : new SaveGroupEndedError(reason, origin.session.key, cause)
+    // The game reacts to the end of one session while the others are still open, and must not get to save or tie those.
+    for (const member of members) member.broken = error
+    for (const tie of ties) {
+      if (this.writers.get(tie)?.wasSent) for (const { session } of tie.members) session.leftWriteBehind()
+      this.cancel(tie)
+      this.ties.remove(tie)
+    }
+    if (this.isEndingAll) return () => {}
+    this.parts.alert(
+      { scopes, error },
+      `${scopes.length} sessions end without their last deals: ${String(cause)}`,
+    )
+    for (const { session } of members) session.schedule.gaveUp(error)
+    return () => {
+      for (const { session } of members) session.end(error)
+    }
+  }
+
+  private cancel(tie: Group): void {
+    this.writers.get(tie)?.cancel()
+    this.writers.delete(tie)
+  }
+
+  private nowMs(): number {
+    return this.parts.host.environment.clock.monotonicMs()
+  }
+}

@@ -1,0 +1,123 @@
+/** The call that ties sessions. Everything that can refuse it comes before the game's callback. */
+
+import { ConflictError, InvalidArgumentError, TogetherRefusedError } from '../../base/model/errors.js'
+import { isThenable } from '../../base/util/host-callback.js'
+import { objectionToMember, objectionToSize, type Refusal } from '../core/cut-rules.js'
+import type { SaveParts } from '../save-parts.js'
+import type { SessionDriver } from '../session-driver.js'
+import type { GroupMember } from './group-member.js'
+import { type JointSave, jointSaveOf } from './joint-store.js'
+import type { SaveGroups } from './save-groups.js'
+
+/** As `Saves.together`. */
+export function together<Result>(
+  parts: SaveParts,
+  groups: SaveGroups,
+  sessions: readonly SessionDriver[],
+  change: () => Result,
+): Result {
+  if (typeof change !== 'function' || change.constructor.name === 'AsyncFunction')
+    throw new InvalidArgumentError(
+      'together: the second argument must be a synchronous function, because a save could fall into any await',
+    )
+  requireOpen(sessions)
+  if (
+    groups.isCapturing ||
+    sessions.some(({ inventory, snapshots }) => inventory?.isMoving || snapshots.isTaking)
+  )
+    throw new ConflictError(
+      'together() must not be called while a state is being saved, or from a method of an inventory',
+    )
+  // A single save is always stored whole.
+  if (sessions.length > 1) groups.tie(admit(parts, groups, sessions))
+  const resumptions = sessions.map((session) => session.deferLogout())
+  try {
+    const result = change()
+    if (!isThenable(result)) return result
+    // The game never gets this promise, so its rejection would end the process.
+    Promise.resolve(result).catch((error: unknown) =>
+      parts.alert({ error }, `the callback of together() has failed: ${String(error)}`),
+    )
+    throw new InvalidArgumentError(
+      'together: the callback has run and returned a promise, but only what it has changed before its first await is stored together; make it synchronous',
+    )
+  } finally {
+    for (const resume of resumptions) resume()
+  }
+}
+
+function admit(parts: SaveParts, groups: SaveGroups, sessions: readonly SessionDriver[]): GroupMember[] {
+  const members = sessions.map((session) => groups.memberOf(session, requireJointSave(session)))
+  requireCommonStore(parts, members)
+  requireAvailable(parts)
+  for (const member of members) if (!member.isInGroup) trySnapshot(member)
+  // The snapshots have run code of the game.
+  requireOpen(sessions)
+  const nowMs = parts.host.environment.clock.monotonicMs()
+  for (const member of members) {
+    const { key, lag } = member.session
+    const unstoredMs = nowMs - Math.min(nowMs, ...groups.ties.of(member).map(({ sinceMs }) => sinceMs))
+    const objection = objectionToMember({ key, problem: lag.problem, unstoredMs })
+    if (objection) refuse(objection)
+  }
+  const sizesOf = (some: Iterable<GroupMember>) => [...some].map(({ bytes }) => bytes)
+  const { maxBytes = Number.POSITIVE_INFINITY } = members[0]!.joint.store
+  const objection = objectionToSize(sizesOf(members), sizesOf(groups.ties.joined(members)), maxBytes)
+  return objection ? refuse(objection) : members
+}
+
+function requireOpen(sessions: readonly SessionDriver[]): void {
+  const ended = sessions.find(({ isOpen, member }) => !isOpen || member?.broken)
+  if (ended) refuse({ reason: 'ended', detail: `the session of ${ended.key} has ended` })
+}
+
+function requireJointSave({ key, options, policy }: SessionDriver): JointSave {
+  const joint = policy.swaps ? jointSaveOf(options.write) : undefined
+  const why = joint
+    ? joint.store.objectionTo?.(joint.address)
+    : 'its write() is not that of postgresSaves, mariadbSaves, folderSaves or memorySaves; use one of these without wrapping it'
+  if (joint && why === undefined) return joint
+  return refuse({ reason: 'stores', detail: `the save of ${key} cannot be stored with others: ${why}` })
+}
+
+function requireCommonStore(parts: SaveParts, members: readonly GroupMember[]): void {
+  const { store } = members[0]!.joint
+  const other = members.find(({ joint }) => joint.store !== store)
+  if (other)
+    refuse({
+      reason: 'stores',
+      detail:
+        `the save of ${members[0]!.session.key} is in ${store.name}, which cannot commit together with the store of ` +
+        `${other.session.key}, ${other.joint.store.name}; make both stores from the same pool, or as folders side by side`,
+    })
+  const older = store.needsVersion === undefined ? [] : parts.serversBefore(store.needsVersion)
+  if (older.length > 0)
+    refuse({
+      reason: 'older-servers',
+      detail: `servers before version ${store.needsVersion} could load half of a deal from ${store.name}; upgrade or retire ${older.join(', ')}`,
+    })
+}
+
+function requireAvailable({ host, moveGate, requireAccepted }: SaveParts): void {
+  if (moveGate.isClosing) refuse({ reason: 'backup', detail: 'a backup holds all moves' })
+  try {
+    host.requireWritable()
+    requireAccepted()
+  } catch (cause) {
+    refuse({ reason: 'unsaved', detail: `this server cannot save at present (${String(cause)})`, cause })
+  }
+}
+
+/** It settles no debt, because the game may have counted the items before its call. */
+function trySnapshot(member: GroupMember): void {
+  const { key, snapshots } = member.session
+  try {
+    member.bytes = snapshots.measure()
+  } catch (cause) {
+    refuse({ reason: 'unsaveable', detail: `the state of ${key} cannot be saved (${String(cause)})`, cause })
+  }
+}
+
+function refuse({ cause, detail, reason }: Refusal): never {
+  throw new TogetherRefusedError(reason, detail, cause === undefined ? undefined : { cause })
+}

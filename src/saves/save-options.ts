@@ -1,0 +1,396 @@
+import { InvalidArgumentError } from '../base/model/errors.js'
+import type { ItemKey } from '../base/model/items/item-key.js'
+import { type OptionNames, requireKnownOptions } from '../base/model/options.js'
+import { TAKE_OVER_AFTER_MS, TAKE_OVER_SILENT_AFTER_MS } from '../base/model/timings.js'
+import { type Container, checkContainer } from '../items/containers/container.js'
+import type { Amount } from '../items/storage/amounts.js'
+import type { SaveCorrection, SaveReconciliation } from './core/save-correction.js'
+import type { OpenedStore } from './core/store-uses.js'
+
+const DEFAULT_TIMEOUT_MS = 10_000
+const DEFAULT_CALLBACK_TIMEOUT_MS = 30_000
+
+/**
+ * The options that a player's session should have. Spread them into the options of `Saves.open()`. A player can then log in
+ * two seconds after a server's crash, a server that only lags keeps its saves for a minute, an older copy of a save is refused,
+ * and a crash undoes at most five seconds of other play.
+ */
+export const PLAYER_OPTIONS: Readonly<{
+  takeOverAfterMs: number
+  takeOverSilentAfterMs: number
+  refuseOutdated: boolean
+  autosaveMs: number
+}> = Object.freeze({
+  takeOverAfterMs: TAKE_OVER_AFTER_MS,
+  takeOverSilentAfterMs: TAKE_OVER_SILENT_AFTER_MS,
+  refuseOutdated: true,
+  autosaveMs: 5_000,
+})
+
+/** A save as the game stores it. The state and the mark must be written and read together, atomically. */
+export interface StoredSave<State> {
+  /** The game's own data, which silo-mesh never inspects. */
+  readonly state: State
+  /** An opaque string of at most 280 characters. Return null for a save from before the game used `node.saves`. */
+  readonly mark: string | null
+}
+
+/** A save that the game is asked to write. */
+export interface NewSave<State> extends StoredSave<State> {
+  /** The mark to store with the state. */
+  readonly mark: string
+}
+
+/** The context that every asynchronous callback receives. */
+export interface SaveCallContext {
+  /**
+   * Fires when the session has stopped waiting for this call. For a `write` that does not compare and swap it fires only
+   * when the node has stopped, because the session has to learn when such a write is really over.
+   */
+  readonly signal: AbortSignal
+}
+
+/**
+ * What a login adds to the context of its first read. The stores of the package identify themselves this way, and not by an
+ * option, so that a game which wraps or overrides their `read` is never credited with a store that it does not use.
+ */
+export interface LoginReadContext {
+  readonly identified?: ((label: OpenedStore) => void) | undefined
+}
+
+/** The context of `apply`. */
+export interface SaveApplyContext extends SaveCallContext {
+  /**
+   * Gives items to the session's inventory once `apply` has returned, or takes them away if the amount is negative. Whatever is not
+   * possible yet becomes a debt. It suits a starter kit. With several containers, `by` names one of them.
+   */
+  readonly give: (item: string | ItemKey, amount: number | bigint, by?: string) => void
+}
+
+/** The context of `write`. */
+export interface SaveWriteContext {
+  /**
+   * The mark of the stored save that this write replaces, or null if there is none. A store that can compare and swap
+   * should throw when it holds another mark, which rules out two servers opening one save at the same instant.
+   */
+  readonly replaces: string | null
+  /** When the state was captured, for a store that keeps earlier saves. It is absent if the write stores an old state again. */
+  readonly moment?: SaveMoment | undefined
+}
+
+/** When a session took a snapshot. */
+export interface SaveMoment {
+  /** By the wall clock of its server, in milliseconds since the Unix epoch. */
+  readonly timeMs: number
+  /** Whether it is the session's last one, as at a logout. */
+  readonly isLast: boolean
+  /** The copies that the game has asked for before this snapshot, oldest first. They may be kept once this save is stored, and may come again with the next. */
+  readonly copies?: readonly RequestedCopy[] | undefined
+}
+
+/** A snapshot that `SaveSession.keepCopy()` has taken, with the mark of the same moment. */
+export interface RequestedCopy extends NewSave<unknown> {
+  /** The game's reason, of at most 100 characters. */
+  readonly reason: string
+  /** As `SaveMoment.timeMs`. */
+  readonly timeMs: number
+}
+
+/** Where a save is kept. docs/guide/save-stores.md lists the stores of the package, such as `folderSaves(path).of(id)`. */
+export interface SaveStore<State> {
+  /**
+   * Reads the stored save, or returns undefined if there is none. It must see the latest completed write of any server
+   * and have no side effects, because it is called several times while opening, and around writes. A
+   * SyntaxError or SaveDamagedError means that the save is damaged, and any other error that the store is unavailable.
+   */
+  read(context: SaveCallContext): StoredSave<State> | undefined | Promise<StoredSave<State> | undefined>
+  /**
+   * Replaces the stored save atomically, and returns or resolves only when the new one is durable. Unless the store
+   * compares and swaps, it must not reject while the write can still take effect. In a session with an inventory, treat
+   * `state` as opaque JSON: it is a `SaveEnvelope` around the game's state.
+   */
+  write(save: NewSave<State>, context: SaveWriteContext & SaveCallContext): unknown
+  /**
+   * Declares that `write` has no effect, and throws, unless the stored mark equals `replaces`. A session can then get
+   * past a write that fails or never answers, by repeating it, and need not read before each write. A ConflictError tells the
+   * session that the write had no effect.
+   */
+  readonly comparesAndSwaps?: boolean | undefined
+}
+
+/** A save of an open session that has failed. See `SessionOptions.onSaveFailed`. */
+export interface SaveFailure {
+  /** What `snapshot` or the store threw, or why the state cannot be stored. */
+  readonly error: unknown
+  /** How many saves in a row have failed, including this one. */
+  readonly failures: number
+  /** The age of the oldest move that the stored save lacks, in milliseconds, or 0 if it lacks none. */
+  readonly unsavedMs: number
+  /** Whether the session is closing, so that no later save will make up for this one. */
+  readonly isLast: boolean
+}
+
+/** The game's side of a save session, and the options of `Saves.open()`. */
+export interface SessionOptions<State> extends SaveStore<State> {
+  /**
+   * The items that the save contains. With it the session moves both sides, and makes its own corrections. A save with
+   * several containers, such as a chunk, gives a map of them by name; the game may add and remove entries at any time, and
+   * a container that it removes moves nothing more.
+   */
+  readonly inventory?: Container<Amount> | ReadonlyMap<string, Container<Amount>> | undefined
+  /**
+   * The component that identifies a unique item while its other data changes, such as `'serial'`. A debt that finds no exact
+   * match then takes an item with the same id and the same value of this component, unless that holds other items. It needs an
+   * `inventory`. By default, and for items without the component, a debt takes only exact matches.
+   */
+  readonly identityComponent?: string | undefined
+  /** Replaces the live state with the stored one. It is called once, with undefined on a first login. */
+  readonly apply: (state: State | undefined, context: SaveApplyContext) => unknown
+  /**
+   * Returns the live state, synchronously. With an inventory it must include the items, and be data that JSON can hold; the
+   * session copies it at once, for the last time before `SaveSession.signal` fires. Without an inventory, or while a
+   * `SaveSession.run()` is in flight, it has to work until `SaveSession.close()` has settled. Without one it returns a copy.
+   */
+  readonly snapshot: () => State
+  /**
+   * Applies corrections to the live state, additions first. It is required without an inventory, and with one it leaves
+   * corrections and compensations to the game. It is called after `apply`, and only if there are any. They become part of
+   * the save that `open` writes, so they count once even if a crash makes the call happen again.
+   */
+  readonly correct?:
+    | ((corrections: readonly SaveCorrection[], context: SaveCallContext) => unknown)
+    | undefined
+  /**
+   * Saves at this interval, in milliseconds, until the session ends. A session with an inventory skips the write while
+   * nothing has changed, and that of a player also saves at once after it inserts items that its stored save lacks. By default
+   * only `save()` and `close()` save.
+   */
+  readonly autosaveMs?: number | undefined
+  /**
+   * Lets a player log in while the server that last had the save is away. If its process is known to have ended, `open` loads
+   * the stored save after so many milliseconds, and the session reconciles it when the server is back. 2,000 suits players. A
+   * server that is merely silent keeps the save for `takeOverSilentAfterMs`.
+   *
+   * It needs an `inventory` and a store that compares and swaps, and applies to saves that were written with this option.
+   * The session saves after every move, takes this as the default of `maxUnsavedMs`, and refuses
+   * operation ids and provisional withdrawals.
+   */
+  readonly takeOverAfterMs?: number | undefined
+  /**
+   * How long a server that may still be running keeps the save, in milliseconds. It may only lag, and a take-over would then
+   * double what the player has dropped or handed over there since the last save. 60,000 suits players. The time counts across
+   * logins, and one that reaches `timeoutMs` earlier rejects with SaveOwnerUnavailableError. By default the limit is
+   * `timeoutMs`, and every login succeeds.
+   */
+  readonly takeOverSilentAfterMs?: number | undefined
+  /**
+   * Tells the game what a reconciliation has undone or corrected, or that none is possible, so that it can tell the
+   * player. It is called after `open` has resolved, and only once the outcome is saved. There is nothing left to apply.
+   */
+  readonly onReconciled?: ((reconciliation: SaveReconciliation) => unknown) | undefined
+  /**
+   * Is called when a save fails after the login, at most twice a second. With it, the game itself decides when to give up.
+   * The session stays open, and is saved again once the store is back or
+   * the game has repaired its state. A last snapshot that fails is taken once more when this callback has returned.
+   */
+  readonly onSaveFailed?: ((failure: SaveFailure) => unknown) | undefined
+  /**
+   * Refuses moves with SaveOverdueError, which names the cause, while an earlier move has been unsaved for so many
+   * milliseconds. The session saves after half that time at the latest. Without `takeOverAfterMs`, the default is no limit.
+   */
+  readonly maxUnsavedMs?: number | undefined
+  /**
+   * Opens the save only if no server has a session of it, and otherwise rejects with SaveInUseError, as an admin's tool
+   * needs it. Such a call never ends a session and never takes a save over, but it loads
+   * the save of a retired server wherever a login would. A later login ends its session as usual.
+   */
+  readonly ifOffline?: boolean | undefined
+  /**
+   * @internal The library has called a lent `open`. The session creates no save, and gives way to any login. It leaves the carried
+   * marks of retired servers in the save, so that the game hears of them at the player's own login.
+   */
+  readonly isLent?: boolean | undefined
+  /** @internal `GameServer` has made the callbacks from a game's description. */
+  readonly isDescribed?: boolean | undefined
+  /** @internal Ends the session with SaveStateRefusedError once its own state has been refused for `REPAIR_MS`. */
+  readonly endsIfRefused?: boolean | undefined
+  /** @internal Rejects with SaveInUseError if the game of another server has the save. Unlike `ifOffline`, it ends a lent session, and allows take-over. */
+  readonly refusesPlayed?: boolean | undefined
+  /** @internal Loads the save of a retired server as it is, like a session with take-over. */
+  readonly acceptsRetired?: boolean | undefined
+  /** @internal With `onlyMeshStore`, carries no save over from the store of another mesh until an operator allows that. */
+  readonly refusesForeignFormer?: boolean | undefined
+  /**
+   * Rejects with SaveUnverifiableError if this server or the save's owner knows it to be an older copy, as after a restore of the game's
+   * store alone. By default such a save is loaded if it was closed or may be taken over, and `onReconciled` and an alert report it.
+   */
+  readonly refuseOutdated?: boolean | undefined
+  /**
+   * Rejects with SaveDamagedError if the store has no save although this server has unsaved moves for it, which means that the save is
+   * in another store. By default that is a first login, and makes those moves final.
+   */
+  readonly refuseMissing?: boolean | undefined
+  /**
+   * Rejects with SaveStoreForeignError unless the store is the one in which the mesh keeps its players, or its worlds. The first such
+   * login chooses that store, unless another mesh has it. Stores without an identity are not checked.
+   */
+  readonly onlyMeshStore?: boolean | undefined
+  /**
+   * The `mark` of a SaveOwnerRetiredError or SaveUnverifiableError. That one save is then loaded as it is, although
+   * items that were moved after it was written may be doubled or lost. A save that can be reconciled still is.
+   */
+  readonly accept?: string | undefined
+  /**
+   * How long `open` waits for the server that last had the save, and how long a save waits for `SaveSession.run()`, in
+   * milliseconds. The default is 10,000, or `takeOverAfterMs` if that is longer.
+   */
+  readonly timeoutMs?: number | undefined
+  /**
+   * How long one call of `read`, `write`, `apply` or `correct` may take, in milliseconds. The default is 30,000, or
+   * `timeoutMs` if that is longer.
+   */
+  readonly callbackTimeoutMs?: number | undefined
+  /** Aborts `open`, for example when the player disconnects. It has no effect on a session that is already open. */
+  readonly signal?: AbortSignal | undefined
+}
+
+/** The options of a session without an inventory, whose callbacks need no context. See `SessionOptions`. */
+export interface SaveOptions<State> {
+  /** As `SaveStore.read`. */
+  readonly read: () => StoredSave<State> | undefined | Promise<StoredSave<State> | undefined>
+  /** As `SaveStore.write`. */
+  readonly write: (save: NewSave<State>, context: SaveWriteContext) => unknown
+  /** As `SessionOptions.apply`. */
+  readonly apply: (state: State | undefined) => unknown
+  /** As `SessionOptions.correct`. */
+  readonly correct: (corrections: readonly SaveCorrection[]) => unknown
+  /** As `SessionOptions.snapshot`. */
+  readonly snapshot: () => State
+  /** As `SessionOptions.accept`. */
+  readonly accept?: string | undefined
+  /** As `SessionOptions.timeoutMs`. */
+  readonly timeoutMs?: number | undefined
+  /** As `SessionOptions.signal`. */
+  readonly signal?: AbortSignal | undefined
+}
+
+/** The options with their defaults. */
+export interface CheckedSaveOptions extends SessionOptions<unknown> {
+  readonly timeoutMs: number
+  readonly callbackTimeoutMs: number
+}
+
+const NAMES: OptionNames<CheckedSaveOptions> = {
+  read: true,
+  write: true,
+  comparesAndSwaps: true,
+  inventory: true,
+  identityComponent: true,
+  apply: true,
+  correct: true,
+  snapshot: true,
+  autosaveMs: true,
+  takeOverAfterMs: true,
+  takeOverSilentAfterMs: true,
+  onReconciled: true,
+  onSaveFailed: true,
+  maxUnsavedMs: true,
+  ifOffline: true,
+  isLent: true,
+  isDescribed: true,
+  endsIfRefused: true,
+  refusesPlayed: true,
+  acceptsRetired: true,
+  refusesForeignFormer: true,
+  refuseOutdated: true,
+  refuseMissing: true,
+  onlyMeshStore: true,
+  accept: true,
+  timeoutMs: true,
+  callbackTimeoutMs: true,
+  signal: true,
+}
+
+/** @throws InvalidArgumentError */
+export function checkSaveOptions<State>(given: SessionOptions<State>): CheckedSaveOptions {
+  const options = given as CheckedSaveOptions
+  requireKnownOptions('saves.open', options, NAMES)
+  const { accept, autosaveMs, correct, inventory, takeOverAfterMs, maxUnsavedMs = takeOverAfterMs } = options
+  if (takeOverAfterMs !== undefined) checkTakeOver(options, takeOverAfterMs)
+  else if (options.takeOverSilentAfterMs !== undefined)
+    refuse('takeOverSilentAfterMs needs takeOverAfterMs, such as 2000, without which no save is taken over')
+  const { timeoutMs = Math.max(DEFAULT_TIMEOUT_MS, takeOverAfterMs ?? 0) } = options
+  const { callbackTimeoutMs = Math.max(timeoutMs, DEFAULT_CALLBACK_TIMEOUT_MS) } = options
+  for (const name of ['read', 'write'] as const)
+    if (typeof options[name] !== 'function')
+      refuse(
+        `${name} must be a function; a store such as ...folderSaves(path).of(id) provides read and write`,
+      )
+  for (const name of ['apply', 'snapshot'] as const)
+    if (typeof options[name] !== 'function') refuse(`${name} must be a function`)
+  if (typeof correct !== 'function' && (correct !== undefined || inventory === undefined))
+    refuse('correct must be a function, unless an inventory lets the session make corrections itself')
+  if (inventory !== undefined)
+    for (const container of inventory instanceof Map ? inventory.values() : [inventory])
+      checkContainer('saves.open: inventory', container)
+  if (options.identityComponent !== undefined) checkIdentity(options)
+  if (!(Number.isFinite(timeoutMs) && timeoutMs >= 0)) refuse('timeoutMs must be a number of 0 or more')
+  for (const [name, ms] of Object.entries({ autosaveMs, callbackTimeoutMs, maxUnsavedMs }))
+    if (ms !== undefined && !(Number.isFinite(ms) && ms > 0))
+      refuse(`${name} must be a number of milliseconds above 0`)
+  for (const name of ['onReconciled', 'onSaveFailed'] as const)
+    if (options[name] !== undefined && typeof options[name] !== 'function')
+      refuse(`${name} must be a function`)
+  for (const name of [
+    'comparesAndSwaps',
+    'ifOffline',
+    'onlyMeshStore',
+    'refuseMissing',
+    'refuseOutdated',
+  ] as const)
+    if (options[name] !== undefined && typeof options[name] !== 'boolean')
+      refuse(`${name} must be true or false`)
+  if (options.signal && typeof options.signal.addEventListener !== 'function')
+    refuse('signal must be an AbortSignal, such as controller.signal')
+  if (accept !== undefined && typeof accept !== 'string')
+    refuse('accept must be the mark of the error that refused the save')
+  return { ...options, timeoutMs, callbackTimeoutMs, maxUnsavedMs }
+}
+
+function checkIdentity({ identityComponent, inventory }: SessionOptions<unknown>): void {
+  if (typeof identityComponent !== 'string' || !/^([^\s:]+:)?[^\s.]+$/.test(identityComponent))
+    refuse(
+      "identityComponent must be the name of a component at the top level of an item's data, such as 'serial', and not a path",
+    )
+  if (inventory === undefined)
+    refuse('identityComponent needs an inventory, from which debts take their items')
+}
+
+function checkTakeOver(options: SessionOptions<unknown>, afterMs: number): void {
+  const {
+    comparesAndSwaps,
+    correct,
+    inventory,
+    takeOverSilentAfterMs = afterMs,
+    timeoutMs = afterMs,
+  } = options
+  if (!(Number.isFinite(afterMs) && afterMs > 0))
+    refuse('takeOverAfterMs must be a number of milliseconds above 0, such as 2000')
+  if (inventory === undefined || correct !== undefined)
+    refuse(
+      'takeOverAfterMs needs an inventory and no correct(), because the session makes corrections during play; onReconciled reports them',
+    )
+  if (comparesAndSwaps !== true)
+    refuse(
+      'takeOverAfterMs needs a store that compares and swaps, which saveFile() does not; docs/guide/save-stores.md lists those of the package',
+    )
+  if (!(Number.isFinite(takeOverSilentAfterMs) && takeOverSilentAfterMs >= afterMs))
+    refuse(
+      'takeOverSilentAfterMs must be a number of milliseconds of at least takeOverAfterMs, such as 60000',
+    )
+  if (timeoutMs < afterMs) refuse('timeoutMs must not be less than takeOverAfterMs')
+}
+
+function refuse(problem: string): never {
+  throw new InvalidArgumentError(`saves.open: ${problem}`)
+}

@@ -1,0 +1,100 @@
+import type { ReplicaId } from '../base/model/identity.js'
+import type { ItemKey, PreparedItem } from '../base/model/items/item-key.js'
+import type { Logger } from '../base/model/logger.js'
+import type { Limit } from '../base/util/deadline.js'
+import type { Pacer } from '../base/util/pacer.js'
+import type { Beat } from '../durable/commit/beat.js'
+import type { CheckpointParts } from '../items/checkpoints/checkpoint-parts.js'
+import type { MoveGate } from '../items/gate/move-gate.js'
+import type { Storage } from '../items/storage/storage.js'
+import type { PeerLink } from '../mesh/gossip/core/peer.js'
+import type { ProvisionalWithdrawal } from '../state/partition/provisional.js'
+import type { Acceptances } from './acceptances.js'
+import type { Standing } from './core/handover.js'
+import type { FreedIds } from './freed-ids.js'
+import type { HeldLogouts } from './held-logouts.js'
+import type { KnownStores } from './known-stores.js'
+import type { OutdatedSaves } from './outdated-saves.js'
+import type { OwnerWatch } from './owner-watch.js'
+import type { RemoteGames } from './remote-games.js'
+import type { StoreAdmission } from './store-admission.js'
+import type { StoreTurns } from './store-turns.js'
+
+/** The parts of a node that save sessions depend on. */
+export interface SaveParts extends CheckpointParts {
+  readonly logger: Logger
+  /** Warns of a fault in the game's code or store. Unlike the log, it reaches a developer who has set no logger. */
+  readonly alert: (fields: object, message: string) => void
+  /** @throws InvalidArgumentError, WorldNotHostedError */
+  readonly storage: (id: string, world: string | undefined) => Storage
+  readonly hasDisk: boolean
+  /** For the commands that errors advise. */
+  readonly dataDir: string | undefined
+  /** True with durability 'sync'. */
+  readonly awaitsDisk: boolean
+  /** @throws InvalidArgumentError, DefinitionMissingError */
+  readonly prepare: (item: string | ItemKey) => PreparedItem
+  /** The same item under its present name, if it has been renamed. */
+  readonly renamed: (item: PreparedItem) => PreparedItem
+  /** This server's provisional withdrawals with that scope which are undecided, or compensated and unacknowledged. */
+  readonly unfinishedWithdrawals: (scope: string) => readonly ProvisionalWithdrawal[]
+  /** Returns false if the compensation has been acknowledged already. */
+  readonly acknowledge: (withdrawalId: string) => boolean
+  /** The present key and the full text of an item that may have been renamed. */
+  readonly describeItem: (key: string) => { readonly item: string; readonly text: string }
+  readonly replica: () => ReplicaId
+  readonly acceptances: Acceptances
+  readonly stores: KnownStores
+  readonly admission: StoreAdmission
+  readonly outdated: OutdatedSaves
+  readonly owners: OwnerWatch
+  readonly games: RemoteGames
+  readonly heldLogouts: HeldLogouts
+  /** The random id by which peers know this process. */
+  readonly instanceId: string
+  /** See `PeerProcesses.askToBeWatched`. */
+  readonly askToBeWatched: () => void
+  readonly freedIds: FreedIds
+  readonly moveGate: MoveGate
+  readonly beat: Pick<Beat, 'isBusy' | 'next' | 'playerMoved'>
+  /** Has all peers acknowledge without waiting for their beats, until the returned function is called. */
+  readonly hurryPeers: () => () => void
+  readonly storeTurns: StoreTurns
+  /** Spreads a rush of logins or autosaves over several turns. */
+  readonly pacer: Pacer
+  readonly linkTo: (server: string) => PeerLink | undefined
+  /** The other servers that seem to be running. */
+  readonly heardServers: () => readonly string[]
+  /** Whether a server runs an earlier version, which would take a newer request for a broken one and close the link. */
+  readonly predates: (server: string, version: string) => boolean
+  /** The other members that run an earlier version, or ran one before they stopped. */
+  readonly serversBefore: (version: string) => readonly string[]
+  /** @throws LinkRefusedError while the mesh refuses this server */
+  readonly requireAccepted: () => void
+  /** Whether a standing report may still tell the mesh that this server has no saves, so that logins have to wait. */
+  readonly mayReportStand: () => boolean
+  /** Whether that server, or every earlier one of its name, was retired or has left. Without a majority, it goes by what this server knows. */
+  readonly hasRetiredPast: (server: string, limit: Limit) => Promise<boolean>
+  readonly standingOf: (server: string) => Standing
+  /**
+   * Resolves when a peer holds this server's writes so far in a partition, or the time is up. It does not wait if no other
+   * host is linked, and never rejects. A wait `inBeat` is only for the writes that are already durable, and cuts no beat short.
+   */
+  readonly replicated: (partition: string, timeoutMs: number, inBeat: boolean) => Promise<void>
+  /**
+   * Only on a disposable server: resolves when a lasting server durably holds all that this one has written or merged.
+   * @throws NoLastingServerError, AbortedError
+   */
+  readonly heldByLasting: ((limit: Limit) => Promise<void>) | undefined
+}
+
+/** Waits briefly for a peer to hold a scope's moves. If this server never returns, they survive only there. */
+export async function movesReplicated(
+  { log, replicated }: SaveParts,
+  scope: string,
+  timeoutMs: number,
+  inBeat = false,
+): Promise<void> {
+  const partitions = new Set(log.since(scope, { at: 0 }).map(({ partition }) => partition))
+  await Promise.all([...partitions].map((partition) => replicated(partition, timeoutMs, inBeat)))
+}

@@ -1,0 +1,662 @@
+import type { WireTuple } from '../base/codec/wire-value.js'
+import { addDataDirTo } from '../base/model/advised-commands.js'
+import {
+  AbortedError,
+  DisposableError,
+  InvalidArgumentError,
+  NotRunningError,
+  OverloadedError,
+  SaveInUseError,
+  SiloMeshError,
+} from '../base/model/errors.js'
+import { UNDO_BORROW_MS } from '../base/model/timings.js'
+import { eitherSignal } from '../base/util/abort.js'
+import { pause } from '../base/util/deadline.js'
+import { type CheckpointScope, scopeKey, scopeKeys, scopeOfKey } from '../durable/checkpoints/scope.js'
+import { nextMark } from '../items/checkpoints/marking.js'
+import type { SaveMark } from './core/save-mark.js'
+import { makeSaveMark, SESSION_ID_BYTES } from './core/save-mark.js'
+import { protectionsOfOptions, type SessionProtections } from './core/session-protections.js'
+import { FailingLoads } from './failing-loads.js'
+import { SaveGroups } from './groups/save-groups.js'
+import { together } from './groups/together.js'
+import { HandoverChannel } from './handover-channel.js'
+import { LentOpens } from './lent-opens.js'
+import { OfflineReconciler } from './offline-reconciler.js'
+import { RemoteSessions } from './remote-sessions.js'
+import { requireNotAborted } from './save-loader.js'
+import { type CheckedSaveOptions, checkSaveOptions, type SessionOptions } from './save-options.js'
+import { SaveOutage } from './save-outage.js'
+import { SaveOwner } from './save-owner.js'
+import type { SaveParts } from './save-parts.js'
+import type { SaveBacklog, SaveLag } from './save-schedule.js'
+import { SaveSession } from './save-session.js'
+import { type FixedSnapshot, SessionDriver } from './session-driver.js'
+import { settleSave } from './settle.js'
+
+/** The most sessions on one server, which is half the number of scopes that the undo log retains. */
+export const MAX_SESSIONS = 65_536
+/** The interval at which `open` and `stop` poll for the end of sessions. */
+const POLL_MS = 10
+/** The interval at which a login looks whether the server's standing report is deleted. */
+const REPORT_POLL_MS = 50
+/** The most scopes that a warning names. */
+const MAX_NAMED = 10
+
+/** A save that no other server can load without this one. */
+export interface UnreconciledSave {
+  /** Its player or world. */
+  readonly scope: CheckpointScope
+  /** Whether it has a session on this server now. A clean close takes it off the list. */
+  readonly isOpen: boolean
+}
+
+/** The sessions of one server, as operators see them. */
+export interface SaveActivity {
+  /** The players with an open session, including those of games in other processes. */
+  readonly players: number
+  /** The number of sessions whose saves fail. */
+  readonly failing: number
+  /** The first few of their scopes. */
+  readonly failingScopes: readonly string[]
+}
+
+/**
+ * `node.saves`: keeps the saves of players and worlds consistent with the storages, across crashes and across servers.
+ * See docs/guide/saves.md.
+ */
+export class Saves {
+  /** @internal The sessions of the game API. */
+  readonly remote: RemoteSessions
+  /** @internal Every call of a lent `open` goes through this. */
+  readonly lent: LentOpens
+  /** @internal */
+  readonly reconciler: OfflineReconciler
+  /** @internal The protections that the latest login of a player has had. */
+  lastLogin: SessionProtections | undefined
+  /** @internal The protections that a game has described to `silo-mesh/server`, which are known before any login. */
+  described: (SessionProtections & Readonly<Record<'defaults' | 'reconcileAtStart', boolean>>) | undefined
+  /** @internal Set until the database that was named to `silo-mesh/server` first answers. `problem` tells of the latest attempt. */
+  unreachedDatabase: { readonly problem?: string } | undefined
+  /** @internal */
+  readonly failingLoads: FailingLoads
+  readonly #parts: SaveParts
+  /** A session stays from `open` until its last write has settled. Beyond `MAX_SESSIONS`, `open` is refused. */
+  readonly #sessions = new Map<string, SessionDriver>()
+  /** The sessions that the game has got, and that no other server is known to have taken over. */
+  readonly #played = new WeakSet<SessionDriver>()
+  /**
+   * The scopes whose session has ended without its last save. Each is removed at its next login here, and the oldest
+   * beyond `MAX_SESSIONS`.
+   */
+  readonly #unsaved = new Set<string>()
+  /** The unreconciled scopes that an operator has been warned of. Each `leave` replaces them. */
+  #givenUp: ReadonlySet<string> = new Set()
+  /** The scopes whose undo at a disposable server's stop has reached no lasting server, although their moves may have. */
+  #undoneOnlyHere: readonly string[] = []
+  readonly #groups: SaveGroups
+  readonly #owner: SaveOwner
+  readonly #channel: HandoverChannel
+  /** Fires when the node begins to stop, and ends the logins that are under way. */
+  readonly #stopping = new AbortController()
+  /** Does the same for lent sessions, which a departure lets go on beside the last saves. */
+  readonly #lendingEnds = new AbortController()
+  readonly #stopped = new AbortController()
+  /** Undefined unless the server is disposable. */
+  readonly #outage: SaveOutage | undefined
+  #closingForStop: Promise<void> | undefined
+  #loginsAwaitingReport = 0
+  #hasWarnedOfRun = false
+  #hasWarnedOfMemory = false
+
+  /** @internal What the players' sessions in this process have last named. */
+  identityComponent: string | undefined
+  /** @internal */
+  hasOpenedPlayer = false
+
+  /** @internal */
+  constructor(parts: SaveParts) {
+    this.#parts = parts
+    this.#groups = new SaveGroups(parts, () => this.#sessions.values())
+    this.failingLoads = new FailingLoads(parts.host.environment.clock)
+    this.lent = new LentOpens(parts)
+    this.#owner = new SaveOwner(parts, (scope) => this.#sessions.get(scope))
+    this.#channel = new HandoverChannel(parts, this.#owner)
+    this.remote = new RemoteSessions(parts, this.#owner, this.#channel, {
+      stopped: this.#stopped.signal,
+      isEmbedded: (scope) => this.#sessions.has(scope),
+    })
+    this.reconciler = new OfflineReconciler(parts, this, this.#lendingEnds.signal)
+    this.#outage = parts.heldByLasting && new SaveOutage(() => this.#probeStore())
+    parts.admission.watch(() => this.#admitStoresAgain())
+  }
+
+  /**
+   * Loads a player or world on this server. It reads the stored save and, unless that was closed cleanly, has the server
+   * that wrote it end its session and undo the operations since. It then calls `apply`, corrects the inventory by what
+   * could not be undone, and writes a first save that names this server. An earlier session of the scope, on this server
+   * or another, is closed. With `standingReport`, a login first waits until this start has reached a majority of the voters.
+   *
+   * If the promise rejects, the game must not let anybody play with the state, even if `apply` has been called.
+   * @throws SaveOwnerUnavailableError, SaveInUseError, SaveCallbackError, SaveWriteStalledError: try again later.
+   * @throws SaveOwnerRetiredError, SaveUnverifiableError: the save can only be opened with `accept`.
+   * @throws SaveDamagedError, SaveStoreForeignError, SaveStoreReplacedError, InvalidArgumentError: nothing has changed.
+   * @throws what a callback throws, ScopeClosedError if another server opened the save at the same time, AbortedError,
+   * NotRunningError, DiskFullError, JournalFailedError, OverloadedError: the stored save stays valid.
+   */
+  async open<State>(scope: CheckpointScope, options: SessionOptions<State>): Promise<SaveSession> {
+    const key = scopeKey(scope)
+    const checked = this.lent.complete(key, checkSaveOptions(options))
+    if (this.#parts.heldByLasting && checked.takeOverAfterMs === undefined)
+      throw new DisposableError(
+        'open a session without take-over, whose save would need an operator once the server is gone',
+        'Pass PLAYER_OPTIONS, or set takeOverAfterMs',
+      )
+    if (checked.inventory) this.#warnOfMemory()
+    if ('player' in scope) {
+      this.hasOpenedPlayer = true
+      this.identityComponent = checked.identityComponent ?? this.identityComponent
+    }
+    const stopping = checked.isLent ? this.#lendingEnds : this.#stopping
+    const { signal, release } = eitherSignal(stopping.signal, checked.signal)
+    try {
+      if (this.#parts.mayReportStand()) await this.#outwaitReport(key, signal)
+      return await this.#openInTurn(key, { ...checked, signal })
+    } catch (error) {
+      const isStopped = error instanceof AbortedError && !checked.signal?.aborted && signal.aborted
+      // The command that has asked for a lent session adds the directory as its user has typed it.
+      if (error instanceof SiloMeshError && !checked.isLent) addDataDirTo(error, this.#parts.dataDir)
+      throw isStopped ? signal.reason : error
+    } finally {
+      release()
+    }
+  }
+
+  /**
+   * Calls `change`, in which the game moves items between the states of these sessions with its own code, and returns its
+   * result. Those changes are stored in all of the saves or in none, promptly, and a later `save()` of any of the sessions confirms them.
+   * If one of the sessions ends before that, as in a take-over, the others end with a SaveGroupEndedError.
+   *
+   * The callback must be synchronous. If it throws, whatever it has changed is still stored together.
+   * @throws TogetherRefusedError, InvalidArgumentError or ConflictError without having called it
+   * @throws what it throws, and InvalidArgumentError if it returns a promise
+   */
+  together<Result>(sessions: readonly SaveSession[], change: () => Result): Result {
+    const given: unknown[] = Array.isArray(sessions) ? [...new Set(sessions)] : []
+    const drivers = given.flatMap((session) => SaveSession.driverOf(session, this.#parts) ?? [])
+    if (drivers.length === 0 || drivers.length < given.length)
+      throw new InvalidArgumentError(
+        'together: the first argument must be an array of sessions of this server, such as [player.session, chunk.session]',
+      )
+    return together(this.#parts, this.#groups, drivers, change)
+  }
+
+  /**
+   * Closes every open session. `node.stop()` does so too, but resolves with the saves that have failed.
+   * @throws the first error of a `SaveSession.close()`, after all of them have settled
+   */
+  async closeAll(): Promise<void> {
+    const closing = [...this.#sessions.values()].flatMap((session) =>
+      session.isOpening ? [] : [session.close()],
+    )
+    for (const result of await Promise.allSettled(closing))
+      if (result.status === 'rejected') throw result.reason
+  }
+
+  /**
+   * Lists the saves that only this server can reconcile: those that are open, and those whose session ended without a
+   * clean save. Open and close each of them before this server leaves for good, or they will need `accept`. The list
+   * errs on the safe side, since the server cannot see the game's store.
+   */
+  unreconciled(): UnreconciledSave[] {
+    return this.#parts.log
+      .unreconciled()
+      .map((key) => ({ scope: scopeOfKey(key), isOpen: this.#sessions.get(key)?.isOpen === true }))
+  }
+
+  /** @internal How far the stored saves lag behind the sessions of this server. */
+  backlog(): SaveBacklog {
+    const lags = this.#lags()
+    const failing = lags.filter(({ problem }) => problem !== undefined)
+    const oldestOf = (some: readonly SaveLag[]) =>
+      some.reduce((oldest, lag) => (lag.unsavedMs > oldest!.unsavedMs ? lag : oldest), some[0])
+    return {
+      sessions: new Set([...lags.map(({ scope }) => scope), ...this.#openRemotely()]).size,
+      failing: failing.length,
+      oldestUnsavedMs: oldestOf(lags)?.unsavedMs ?? 0,
+      worst: oldestOf(failing) ?? oldestOf(lags),
+      outdated: this.#parts.outdated.problem('outdated'),
+      doubled: this.#parts.outdated.problem('doubled'),
+    }
+  }
+
+  /** @internal */
+  activity(): SaveActivity {
+    const embedded = [...this.#sessions.values()].flatMap(({ isOpen, key }) => (isOpen ? [key] : []))
+    const failing = this.#lags().filter(({ problem }) => problem !== undefined)
+    return {
+      players: [...embedded, ...this.#openRemotely()].filter((key) => 'player' in scopeOfKey(key)).length,
+      failing: failing.length,
+      failingScopes: failing.slice(0, MAX_NAMED).map(({ scope }) => scope),
+    }
+  }
+
+  /** @internal Whether no session has an operation in flight, or a deal that is not stored. */
+  get allowSnapshots(): boolean {
+    for (const { gate } of this.#sessions.values()) if (!gate.allowsSnapshot) return false
+    return this.#groups.ties.isEmpty
+  }
+
+  /** @internal Takes the snapshots of all sessions in this turn, for the hold of a backup. */
+  fixSnapshots(): FixedSnapshot[] {
+    return [...this.#sessions.values()].flatMap((session) => session.fixSnapshot() ?? [])
+  }
+
+  /** @internal The sessions that have ended without their last save, unless another server has loaded them since. */
+  unsaved(): string[] {
+    const unreconciled = new Set(this.#parts.log.unreconciled())
+    return [...this.#unsaved].filter((key) => unreconciled.has(key))
+  }
+
+  /** @internal Whether a stop now would leave a session without its last save. */
+  get hasLostSaves(): boolean {
+    return (
+      [...this.#sessions.values()].some((session) => this.#played.has(session)) || this.unsaved().length > 0
+    )
+  }
+
+  /** @internal A link has opened. While it was down, that server may have taken saves over without being able to say so. */
+  linkOpened(): void {
+    for (const session of this.#sessions.values()) session.suspectTakeOver()
+  }
+
+  /** @internal Lets the server leave in spite of the unreconciled saves that have no session now. */
+  giveUpUnreconciled(isGivenUp: boolean): void {
+    const keys = isGivenUp ? this.#parts.log.unreconciled() : []
+    this.#givenUp = new Set(keys.filter((key) => !this.#sessions.has(key)))
+  }
+
+  /** @internal The scopes with moves that their stored saves may lack, and that are neither undone for the whole mesh nor final. */
+  notUndone(): string[] {
+    const { log } = this.#parts
+    const open = log.unreconciled().filter((key) => log.hasOpenMoves(key))
+    return [...new Set([...open, ...this.#undoneOnlyHere])]
+  }
+
+  /** @internal Only this server can undo a move that no stored save contains, so it must not leave with one. */
+  whyNotLeave(): string | undefined {
+    if (!this.#parts.hasDisk) return undefined
+    const keys = this.notUndone().filter((key) => !this.#givenUp.has(key))
+    if (keys.length === 0) return undefined
+    const { remedy = 'It opens and closes those saves once their store answers' } = this.reconciler
+    return (
+      `the stored saves of ${named(keys)} may lack moves that only this server can undo. Keep its data directory, ` +
+      `start it again, before the mesh retires it if it is disposable, and repeat the departure. ${remedy}`
+    )
+  }
+
+  /** @internal */
+  get acceptances(): SaveParts['acceptances'] {
+    return this.#parts.acceptances
+  }
+
+  /** @internal */
+  get stores(): SaveParts['stores'] {
+    return this.#parts.stores
+  }
+
+  /** @internal */
+  get admission(): SaveParts['admission'] {
+    return this.#parts.admission
+  }
+
+  /** @internal How sessions read the items of an inventory. */
+  get itemParts(): Pick<SaveParts, 'describeItem' | 'prepare' | 'renamed' | 'settings'> {
+    return this.#parts
+  }
+
+  /** @internal Whether a login is under way that is no lent one. */
+  get isLoggingIn(): boolean {
+    for (const { isLent, isOpening } of this.#sessions.values()) if (isOpening && !isLent) return true
+    return false
+  }
+
+  /** @internal Whether a session in this process has the save, which may be logging in or out. */
+  hasSession(key: string): boolean {
+    return this.#sessions.has(key)
+  }
+
+  /** @internal Whether this server has a session of the save, also in another process, or moves that it may yet undo. */
+  isBusy(key: string): boolean {
+    const { log, unfinishedWithdrawals } = this.#parts
+    return (
+      this.hasSession(key) ||
+      log.remoteMark(key) !== undefined ||
+      log.hasOpenMoves(key) ||
+      unfinishedWithdrawals(key).length > 0
+    )
+  }
+
+  /** @internal The mark for a save that no session has written. Nobody is ever asked about a closed one, so it needs no journal. */
+  closedMark(key: string): string {
+    const { host, serverId: owner } = this.#parts
+    const session = Buffer.from(host.environment.random.bytes(SESSION_ID_BYTES)).toString('hex')
+    return makeSaveMark({
+      kind: 'embedded',
+      owner,
+      isClean: true,
+      session,
+      checkpoint: nextMark(this.#parts, key),
+    }).text
+  }
+
+  /** @internal See `settleSave`. */
+  settle(scope: CheckpointScope): Promise<number> {
+    return settleSave(this.#parts, this.#owner, scopeKey(scope))
+  }
+
+  /**
+   * @internal Undoes what a stopping server may never be asked to undo: the moves after carried marks if it departs, and on a
+   * disposable one the moves that no store has been given. Returns undefined if there is nothing to wait for.
+   */
+  undoUnasked(departs: boolean): Promise<void> | undefined {
+    const { alert, heldByLasting } = this.#parts
+    if (heldByLasting) {
+      for (const session of this.#sessions.values()) session.withholdSnapshots()
+      this.#endWithoutSaves(this.#stopping.signal.reason)
+    }
+    const toUndo = this.notUndone()
+    const undoing = this.#owner.undoUnasked({ carried: departs, unsent: heldByLasting !== undefined })
+    if (!heldByLasting) return undoing
+    const report = () => {
+      const keys = this.notUndone()
+      if (keys.length === 0) return
+      alert(
+        { scopes: keys },
+        `this disposable server stops with moves of ${named(keys)} that it could not undo. Unless their last writes have landed, those items stay doubled or lost`,
+      )
+    }
+    if (!undoing) return void report()
+    const awaitLasting = () =>
+      heldByLasting({ timeoutMs: UNDO_BORROW_MS }).catch(() => {
+        this.#undoneOnlyHere = toUndo
+      })
+    return undoing.then(awaitLasting).then(report)
+  }
+
+  /** @internal The server is about to leave for good. */
+  warnOfUnreconciled(): void {
+    const keys = this.#parts.log.unreconciled()
+    if (keys.length === 0) return
+    this.#parts.alert(
+      { count: keys.length },
+      `this server leaves with saves that only it could reconcile, so their unsaved moves stay doubled or lost, and without take-over they need the option accept: ${named(keys)}`,
+    )
+  }
+
+  /**
+   * @internal Refuses new sessions and closes the open ones, for so long at most. A departure reconciles its stranded saves in the
+   * same time. Returns undefined if there is nothing to wait for.
+   */
+  closeForStop(timeoutMs: number, departs: boolean): Promise<void> | undefined {
+    if (this.#stopping.signal.aborted) return this.#closingForStop
+    this.#stopping.abort(new NotRunningError('the node is stopping'))
+    // A pass skips the saves that have a session, and a lent one or a login may end before it has reconciled its save.
+    const needsSecondPass =
+      departs && [...this.#sessions.values()].some(({ isLent, isOpening }) => isLent || isOpening)
+    const isReconciling = (departs && this.reconciler.advance() > 0) || needsSecondPass
+    if (!isReconciling) this.#lendingEnds.abort(this.#stopping.signal.reason)
+    if (isReconciling || this.#sessions.size > 0)
+      this.#closingForStop = this.#closeWithin(timeoutMs, needsSecondPass)
+    return this.#closingForStop
+  }
+
+  /** @internal An awaited call of `node.storage()` begins. */
+  awaitedWithScope(call: string, scope: CheckpointScope | readonly CheckpointScope[]): void {
+    if (this.#hasWarnedOfRun || this.#sessions.size === 0) return
+    const session = this.#sessions.get(scopeKeys(scope)[0]!)
+    if (!session?.isOpen || session.isInsideRun) return
+    this.#hasWarnedOfRun = true
+    this.#parts.alert(
+      { scope: session.key },
+      `${call}() has the scope of ${session.key} but is outside session.run(), so a save can fall between its write and ` +
+        "the game's side, and a crash then doubles or loses the items. Use session.storage(), or call it inside session.run()",
+    )
+  }
+
+  /** @internal A provisional withdrawal with this scope was compensated. */
+  compensated(scope: CheckpointScope | readonly CheckpointScope[] | undefined): void {
+    if (scope !== undefined) this.#sessions.get(scopeKeys(scope)[0]!)?.collectCompensations()
+  }
+
+  /** @internal Handles a handover message from another server. @throws FrameError */
+  receive(server: string, type: number, tuple: WireTuple): void {
+    this.#channel.receive(server, type, tuple)
+  }
+
+  /** @internal A new incarnation has dropped the marks of earlier runs, which an open session may have loaded. */
+  marksLost(): void {
+    for (const [scope, session] of this.#sessions) {
+      if (!session.isOpen) continue
+      session.save().catch((error: unknown) => this.#parts.logger.warn({ scope, error }, 'a save failed'))
+    }
+  }
+
+  /** @internal A disposable server has found itself retired, so none of its sessions can save again. */
+  endAll(reason: Error): void {
+    const keys = [...this.#sessions.keys()]
+    if (keys.length === 0 || this.#stopping.signal.aborted) return
+    this.#parts.alert(
+      { scopes: keys },
+      `this disposable server was retired, and ends the sessions of ${named(keys)}. They lose what has happened since their last saves`,
+    )
+    this.#endWithoutSaves(reason)
+  }
+
+  /** @internal */
+  stopped(): void {
+    const reason = new NotRunningError('the node has stopped')
+    this.#stopping.abort(reason)
+    this.#lendingEnds.abort(reason)
+    this.#stopped.abort(reason)
+    this.#endWithoutSaves(reason)
+  }
+
+  /** A server that has admitted players before its first link learns only then that a restore has replaced their store, or that it is a copy. */
+  #admitStoresAgain(): void {
+    const refused: string[] = []
+    for (const session of [...this.#sessions.values()]) {
+      if (!session.stores || !session.isInUse) continue
+      try {
+        this.#parts.admission.admit(session.key, session.stores)
+      } catch (error) {
+        refused.push(session.key)
+        if (session.isOpening) session.end(error)
+        else void session.closeUnattended(error as Error)
+      }
+    }
+    if (refused.length === 0) return
+    this.#parts.alert(
+      { scopes: refused },
+      `the sessions of ${named(refused)} end, because their store and the mesh are on different sides of a restore, or another server uses another copy of that store. What they have moved may be doubled or lost`,
+    )
+  }
+
+  #probeStore(): void {
+    for (const session of this.#sessions.values()) if (session.probeStore()) return
+  }
+
+  #endWithoutSaves(reason: Error): void {
+    this.#groups.endingAll(() => {
+      for (const session of [...this.#sessions.values()]) {
+        if (this.#played.delete(session)) this.#unsaved.add(session.key)
+        session.end(reason)
+      }
+    })
+  }
+
+  /** A game in another process reports only the sessions whose saves fail. */
+  #lags(): SaveLag[] {
+    const embedded = [...this.#sessions.values()].flatMap((session) =>
+      session.isOpening ? [] : [session.lag],
+    )
+    return [...embedded, ...this.#parts.games.failing()]
+  }
+
+  /** @internal The scopes that games in other processes have open, unless those games are known to have ended. */
+  playedRemotely(): string[] {
+    return this.#openRemotely().filter((key) => this.#parts.games.mayBePlayed(key))
+  }
+
+  #openRemotely(): string[] {
+    const { log } = this.#parts
+    return log.unreconciled().filter((key) => log.remoteMark(key)?.stage === 'open')
+  }
+
+  #ended(session: SessionDriver): void {
+    this.#sessions.delete(session.key)
+    if (!this.#played.delete(session)) return
+    // On a session that has ended, `close` only gives the outcome. A write may still have succeeded after it rejected.
+    session.close().catch(() => {
+      if (session.lag.problem === undefined) return
+      this.#unsaved.add(session.key)
+      if (this.#unsaved.size > MAX_SESSIONS) this.#unsaved.delete(this.#unsaved.values().next().value!)
+    })
+  }
+
+  #warnOfMemory(): void {
+    if (this.#parts.hasDisk || this.#hasWarnedOfMemory) return
+    this.#hasWarnedOfMemory = true
+    this.#parts.alert(
+      {},
+      'this node has no dataDir, so a restart forgets the moves that the saves of its sessions rely on',
+    )
+  }
+
+  async #closeWithin(timeoutMs: number, needsSecondPass: boolean): Promise<void> {
+    const { clock, scheduler } = this.#parts.host.environment
+    const untilMs = clock.monotonicMs() + timeoutMs
+    this.#parts.storeTurns.preferPlayers()
+    const isWorld = ({ scope }: SessionDriver) => Number('world' in scope)
+    for (const session of [...this.#sessions.values()].sort((one, other) => isWorld(one) - isWorld(other)))
+      if (session.isOpen) void session.closeUnattended(this.#stopping.signal.reason)
+    const isBusy = () =>
+      this.#sessions.size > 0 || (this.reconciler.left > 0 && !this.#lendingEnds.signal.aborted)
+    const drain = async () => {
+      while (isBusy() && clock.monotonicMs() < untilMs) await pause(scheduler, POLL_MS)
+    }
+    await drain()
+    if (needsSecondPass && !isBusy() && this.reconciler.advance() > 0) await drain()
+    this.#lendingEnds.abort(this.#stopping.signal.reason)
+    const keys = [...this.#sessions.keys()]
+    if (keys.length === 0) return
+    this.#parts.alert(
+      { count: keys.length },
+      `the node stops after ${timeoutMs} ms without the last save of ${named(keys)}, as if it had crashed`,
+    )
+  }
+
+  /** Every start of such a server has this wait, so it does not count towards the timeout of a login (invariant F14). */
+  async #outwaitReport(key: string, signal: AbortSignal | undefined): Promise<void> {
+    const { host, mayReportStand, requireAccepted } = this.#parts
+    if (this.#loginsAwaitingReport >= MAX_SESSIONS)
+      throw new OverloadedError(
+        `${MAX_SESSIONS} logins already wait for a majority of the Raft group; try again`,
+      )
+    this.#loginsAwaitingReport += 1
+    try {
+      while (mayReportStand()) {
+        requireNotAborted(signal, key)
+        host.requireWritable()
+        requireAccepted()
+        await pause(host.environment.scheduler, REPORT_POLL_MS, signal)
+      }
+    } finally {
+      this.#loginsAwaitingReport -= 1
+    }
+  }
+
+  /** Waits for the end of an earlier session of the scope on this server. */
+  async #openInTurn(key: string, options: CheckedSaveOptions): Promise<SaveSession> {
+    const { host, moveGate, serverId } = this.#parts
+    const { clock, scheduler } = host.environment
+    let untilMs = clock.monotonicMs() + options.timeoutMs
+    const lentUntilMs = clock.monotonicMs() + options.callbackTimeoutMs
+    for (;;) {
+      if (moveGate.isClosing) untilMs += await moveGate.whenOpen(options.signal)
+      requireNotAborted(options.signal, key)
+      host.requireWritable()
+      this.#parts.requireAccepted()
+      const earlier = this.#sessions.get(key)
+      if (!earlier && !this.#owner.isReconciling(key)) return this.#open(key, options, untilMs)
+      if (options.ifOffline && earlier?.isInUse) throw new SaveInUseError(key, serverId)
+      if (!options.isLent) earlier?.surrender(serverId)
+      // A write of a lent session gets as long as one of this login would, since the player has not asked for it.
+      if (earlier?.isLent && !options.ifOffline && clock.monotonicMs() < lentUntilMs)
+        untilMs = clock.monotonicMs() + options.timeoutMs
+      if (clock.monotonicMs() >= untilMs)
+        throw (
+          earlier?.stalledError ??
+          new OverloadedError(`an earlier session of ${key} on this server has not ended yet; try again`)
+        )
+      await pause(scheduler, POLL_MS, options.signal)
+    }
+  }
+
+  async #open(key: string, options: CheckedSaveOptions, untilMs: number): Promise<SaveSession> {
+    if (this.#sessions.size >= MAX_SESSIONS)
+      throw new OverloadedError(
+        `${MAX_SESSIONS} save sessions are open; close those of players who have left`,
+      )
+    const driver: SessionDriver = new SessionDriver(this.#parts, this.#channel, key, options, {
+      stopped: this.#stopped.signal,
+      ended: () => this.#ended(driver),
+      outage: this.#outage,
+      stalled: () => this.#owner.noteStalled(key),
+      storeLostSave: () => this.#groups.storeLostSave(),
+      saveFailed: () => this.#groups.saveFailed(driver),
+      sending: (mark) => this.#owner.noteSent(mark),
+      overwritten: (mark) => this.#abandon(mark),
+      takenOver: (mark) => {
+        this.#played.delete(driver)
+        this.#owner.noteCarried(mark)
+      },
+    })
+    this.#sessions.set(key, driver)
+    const kind = 'player' in driver.scope ? 'player' : 'world'
+    try {
+      await driver.open(untilMs)
+      this.failingLoads.succeeded(kind)
+    } catch (error) {
+      if (!options.isLent && !options.signal?.aborted) this.failingLoads.failed(kind, error)
+      // A session that got as far as being open is already writing its last save.
+      if (driver.isOpening) driver.end(error)
+      throw error
+    }
+    // The stored save now names this server. A clean close spares the next server from asking it.
+    if (options.signal?.aborted) await driver.close()
+    requireNotAborted(options.signal, key)
+    driver.inherited.loggedIn()
+    if ('player' in driver.scope && !options.ifOffline)
+      this.lastLogin = {
+        ...protectionsOfOptions(options),
+        earlierSaves: driver.stores?.at(-1)?.keepsEarlier,
+      }
+    this.#played.add(driver)
+    this.#unsaved.delete(key)
+    return new SaveSession(this.#parts, driver)
+  }
+
+  /** Undoes the operations of a session whose save another server has overwritten, since nobody will ask for that. */
+  #abandon(mark: SaveMark): void {
+    const { logger, serverId } = this.#parts
+    const answer = this.#owner.answer({ step: 'reconcile', mark, offset: 0 }, serverId)
+    const fields = { scope: mark.checkpoint.scope, ...('detail' in answer && { here: answer.detail }) }
+    logger.error(fields, 'two servers had one save open at once; items may be doubled or lost')
+  }
+}
+
+function named(keys: readonly string[]): string {
+  const more = keys.length > MAX_NAMED ? ` and ${keys.length - MAX_NAMED} more` : ''
+  return keys.slice(0, MAX_NAMED).join(', ') + more
+}

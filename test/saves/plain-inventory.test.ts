@@ -1,0 +1,180 @@
+import t from 'tap'
+import {
+  type ItemCounts,
+  type ItemMap,
+  memorySaves,
+  PLAYER_OPTIONS,
+  type PlainInventoryOptions,
+  plainInventory,
+} from '../../src/index.js'
+import { TestMesh, type TestNodeOptions } from '../../src/testing.js'
+
+async function game(nodeOptions: TestNodeOptions = {}) {
+  const mesh = new TestMesh()
+  const node = await mesh.start('lobby', nodeOptions)
+  const players = memorySaves()
+  const logIn = (items: ItemCounts | ItemMap, options?: PlainInventoryOptions) =>
+    mesh.passUntil(
+      node.saves.open(
+        { player: 'steve' },
+        { ...players.of('steve'), ...PLAYER_OPTIONS, ...plainInventory(items, options) },
+      ),
+    )
+  return { mesh, node, logIn, [Symbol.asyncDispose]: () => mesh.stop() }
+}
+
+t.test('a record or a map is changed in place, and its first content is given only once', async (t) => {
+  for (const make of [
+    (counts: ItemCounts) => counts,
+    (counts: ItemCounts) => new Map(Object.entries(counts)),
+  ]) {
+    await using world = await game()
+    const shown = (items: ReturnType<typeof make>) =>
+      items instanceof Map ? Object.fromEntries(items) : items
+    const first = make({ 'minecraft:diamond': 64, 'minecraft:bread': 1 })
+    const vault = (await world.logIn(first)).storage('vault')
+    t.strictSame([vault.insert('diamond', 24).amount, vault.insert('bread', 5).amount], [24n, 1n])
+    t.strictSame(shown(first), { 'minecraft:diamond': 40 })
+    const second = make({ 'minecraft:diamond': 64, 'minecraft:bread': 1 })
+    await world.mesh.passUntil((await world.logIn(second)).storage('vault').take('diamond', 4))
+    t.strictSame(shown(second), { 'minecraft:diamond': 44 })
+  }
+})
+
+t.test("the game's own spellings work, in the node's namespace", async (t) => {
+  await using world = await game({ itemNamespace: 'rpg' })
+  const items = { sword: 2, 'rpg:sword': 1, 'minecraft:sword': 7, gem: 1, 'no item!{': 3 }
+  const vault = (await world.logIn(items)).storage('vault')
+  t.equal(vault.insert('sword', 9).amount, 3n)
+  world.node.storage('vault').deposit('gem', 2)
+  for (const item of ['gem', 'sword']) await world.mesh.passUntil(vault.take(item, 2))
+  t.strictSame(items, { 'minecraft:sword': 7, gem: 3, 'no item!{': 3, 'rpg:sword': 2 })
+})
+
+t.test(
+  "a copied container, and one that was used before the login, read the node's namespace too",
+  async (t) => {
+    await using world = await game({ itemNamespace: 'rpg' })
+    const items = { sword: 2 }
+    const plain = plainInventory(items)
+    plain.inventory.insert(world.node.item('bread'), 1)
+    const options = { ...memorySaves().of('ann'), ...plain, inventory: { ...plain.inventory } }
+    const session = await world.mesh.passUntil(world.node.saves.open({ player: 'ann' }, options))
+    t.equal(session.storage('vault').insert('sword', 2).amount, 2n)
+    t.strictSame(items, { 'rpg:bread': 1 })
+  },
+)
+
+t.test('spaceFor limits what arrives', async (t) => {
+  await using world = await game()
+  const items: ItemCounts = {}
+  const session = await world.logIn(items, { spaceFor: ({ text }) => 10 - (items[text] ?? 0) })
+  world.node.storage('vault').deposit('coal', 64)
+  const { amount, shortfall } = await world.mesh.passUntil(session.storage('vault').take('coal', 64))
+  t.strictSame([amount, shortfall?.reason], [10n, 'inventory-full'])
+})
+
+t.test('what is no record of counts is refused', async (t) => {
+  for (const items of [undefined, [], Object.freeze({ coal: 1 })])
+    t.throws(() => plainInventory(items as never), { code: 'INVALID_ARGUMENT' })
+  const items = { coal: 1 }
+  t.throws(() => plainInventory(items).apply({ bag: {}, xp: 3 } as never), { code: 'INVALID_ARGUMENT' })
+  t.strictSame(items, { coal: 1 })
+})
+
+t.test('a renamed item leaves the inventory under any of its ids', async (t) => {
+  await using world = await game()
+  const { mesh, node } = world
+  await mesh.passUntil(node.renames.create('chain', 'iron_chain'))
+  const items = { 'minecraft:chain': 20, 'minecraft:iron_chain': 3 }
+  const vault = (await world.logIn(items)).storage('vault')
+  t.equal(vault.insert('iron_chain', 5).amount, 5n)
+  t.strictSame(items, { 'minecraft:chain': 18 })
+  const pay = (...amounts: number[]) =>
+    mesh.passUntil(vault.trade(amounts.map((insert, at) => ({ item: at ? 'chain' : 'iron_chain', insert }))))
+  await t.rejects(pay(10, 9), { code: 'TRADE_REFUSED', message: /has 18 of 19 / })
+  await pay(10, 7)
+  t.strictSame([items, vault.quantity('iron_chain')], [{ 'minecraft:chain': 1 }, 22n])
+})
+
+t.test('a count that is no number is never saved, so the player can log in again', async (t) => {
+  await using world = await game()
+  const items: ItemCounts = { 'minecraft:gold': 5 }
+  const session = await world.logIn(items)
+  Object.assign(items, { 'minecraft:gold': '7' })
+  await t.rejects(world.mesh.passUntil(session.save()), { message: /"minecraft:gold" is of the type string/ })
+  await world.mesh.passUntil(session.close().catch(() => undefined))
+  const loaded = {}
+  await world.logIn(loaded)
+  t.strictSame(loaded, { 'minecraft:gold': 5 })
+})
+
+t.test('an insertion that the capacity cuts says so', async (t) => {
+  await using world = await game()
+  await world.mesh.passUntil(world.node.storages.create({ id: 'box', capacity: { items: 10 } }))
+  const box = (await world.logIn({ 'minecraft:diamond': 64, 'minecraft:bread': 2 })).storage('box')
+  const receipts = [box.insert('bread', 5), box.insert('diamond', 20), box.insert('diamond', 1)]
+  t.strictSame(
+    receipts.map(({ amount, shortfall }) => [amount, shortfall?.reason]),
+    [
+      [2n, undefined],
+      [8n, 'storage-full'],
+      [0n, 'storage-full'],
+    ],
+  )
+})
+
+t.test('a move that meets the limit of one move says so', async (t) => {
+  await using world = await game()
+  const { mesh, node } = world
+  const most = BigInt(Number.MAX_SAFE_INTEGER)
+  let coins = 0n
+  const add = (change: number) => {
+    coins += BigInt(change)
+    return Math.abs(change)
+  }
+  const opening = node.saves.open(
+    { player: 'ann' },
+    {
+      ...memorySaves().of('ann'),
+      snapshot: () => String(coins),
+      apply: () => undefined,
+      inventory: {
+        contents: () => [{ item: 'coin', amount: coins }],
+        insert: (_, amount) => add(amount),
+        extract: (_, amount) => add(-amount),
+      },
+    },
+  )
+  const bank = (await mesh.passUntil(opening)).storage('bank')
+  node.storage('bank').deposit('coin', 4n * most)
+  const receipts = []
+  for (const limit of [most + 1n, Number.POSITIVE_INFINITY, most])
+    receipts.push(await mesh.passUntil(bank.take('coin', limit)))
+  receipts.push(bank.insert('coin', 2n * most), bank.insert('coin', most))
+  t.strictSame(
+    receipts.map(({ amount, shortfall }) => [amount, shortfall?.reason]),
+    ['move-limit', 'move-limit', undefined, 'move-limit', undefined].map((reason) => [most, reason]),
+  )
+})
+
+t.test('a result of spaceFor that is no number is blamed on spaceFor, and nothing moves', async (t) => {
+  await using world = await game()
+  const { mesh, node } = world
+  const blame = { message: /^spaceFor\(\) returned NaN for minecraft:coin.*Infinity/ }
+  node.storage('stash').deposit('coin', 100)
+  let space = Number.NaN
+  const items = {}
+  const stash = (await world.logIn(items, { spaceFor: () => space })).storage('stash')
+  await t.rejects(mesh.passUntil(stash.take('coin', 100)), blame)
+  await t.rejects(mesh.passUntil(stash.trade([{ item: 'coin', take: 1 }])), blame)
+
+  const inventory = { contents: () => [], extract: () => 0, insert: () => space, spaceFor: () => space }
+  const own = { ...memorySaves().of('alex'), inventory, snapshot: () => ({}), apply: () => undefined }
+  const session = await mesh.passUntil(node.saves.open({ player: 'alex' }, own))
+  await t.rejects(mesh.passUntil(session.storage('stash').take('coin', 100)), blame)
+
+  space = Number.POSITIVE_INFINITY
+  await mesh.passUntil(stash.take('coin', 100))
+  t.strictSame(items, { 'minecraft:coin': 100 })
+})

@@ -1,0 +1,20 @@
+import t from 'tap'
+import { compare, type Sight, type Unheard } from '../../src/saves/core/store-seniority.js'
+
+/** The most senior server comes first. */
+function verdictOf(sights: Sight[], unheard: Partial<Unheard> = {}) {
+  const testimonies = sights.map((sight, sinceMs) => ({ server: `s${sinceMs}`, sinceMs, sight }))
+  return compare({ server: 'own', sinceMs: 9 }, testimonies, { silent: [], ...unheard }).kind
+}
+
+t.test('a server cannot vouch for a store while its senior cannot tell', async (t) => {
+  t.equal(verdictOf(['unknown', 'seen']), 'unchecked')
+  t.equal(verdictOf(['seen'], { silent: ['mute'] }), 'unchecked')
+  t.equal(verdictOf(['absent', 'seen', 'unknown', 'unseen']), 'agrees')
+  t.equal(verdictOf(['unknown', 'unseen']), 'differs')
+})
+
+t.test('an absent opponent counts until another senior agrees', async (t) => {
+  t.equal(verdictOf([], { opponent: 'away' }), 'unchecked')
+  t.equal(verdictOf(['seen'], { opponent: 'away' }), 'agrees')
+})

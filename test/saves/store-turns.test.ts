@@ -1,0 +1,16 @@
+import t from 'tap'
+import { createRealEnvironment } from '../../src/platform/real-environment.js'
+import { MAX_STORE_TURNS, StoreTurns } from '../../src/saves/store-turns.js'
+
+for (const isStopping of [false, true])
+  t.test(`a player ${isStopping ? 'overtakes chunks at a stop' : 'waits in turn during play'}`, async (t) => {
+    const turns = new StoreTurns(createRealEnvironment().scheduler)
+    if (isStopping) turns.preferPlayers()
+    const served: string[] = []
+    const take = (kind: string) =>
+      turns.take(async () => served.push(kind), new AbortController().signal, {
+        isLastOfWorld: kind === 'chunk',
+      })
+    await Promise.all([...Array.from({ length: 200 }, () => take('chunk')), take('player')])
+    t.equal(served.indexOf('player'), isStopping ? MAX_STORE_TURNS : 200)
+  })
