@@ -11,15 +11,15 @@ const GATE = [
   // Backends and stores of saves on the real databases.
   'backends/nats/nats-backend',
   'backends/redis/redis-backend',
-  'backends/sql/cuts',
-  'backends/sql/earlier-saves',
+  'save-stores/sql/cuts',
+  'save-stores/sql/earlier-saves',
   'backends/sql/mariadb',
   'backends/sql/postgres',
   'backends/sql/postgres-order',
-  'backends/sql/save-store',
-  'backends/sql/save-store-faults',
+  'save-stores/sql/save-store',
+  'save-stores/sql/save-store-faults',
   'backends/sql/sqlite',
-  'backends/sql/store-identity',
+  'save-stores/sql/store-identity',
   'node/config/backend-settings',
   // Real processes: the main commands, killed servers and the examples of the manual.
   'cli/advised-commands',
@@ -54,9 +54,9 @@ const GATE = [
   'game-api/http',
   'game-api/requests',
   'game-api/sessions',
-  'game-files/stores/cuts',
-  'game-files/stores/earlier/thinning',
-  'game-files/stores/save-stores',
+  'save-stores/cuts',
+  'save-stores/earlier/thinning',
+  'save-stores/save-stores',
   'saves/hold/hold',
   'items/keepers/preload-on-take',
   'saves/decisions',
@@ -135,7 +135,7 @@ const SERVERS = [
   'backends/sql/edits',
   'backends/sql/mariadb-restarts',
   'backends/sql/postgres-restarts',
-  'backends/sql/save-store-waits',
+  'save-stores/sql/save-store-waits',
   'backends/sql/shared-servers',
   'server/database/',
   // The other commands and processes, the jar, odd file systems and a browser.
@@ -297,7 +297,7 @@ export const OWN_PROCESS = [
 ]
 
 /** The files of these folders take long, so the slow suite divides them among this many processes. */
-export const PROCESSES = { node: 2, saves: 2, cli: 4, backends: 4 }
+export const PROCESSES = { node: 2, saves: 2, cli: 4, backends: 3, 'save-stores': 2 }
 
 /** The files of these folders take less time than starting a process, so they share the process of another folder. */
 export const SHARED_WITH = {
@@ -312,6 +312,7 @@ export const SHARED_WITH = {
 /** These folders take longest and start first, after OWN_PROCESS, so that no core is left idle at the end. */
 export const FIRST = [
   'backends',
+  'save-stores',
   'cli',
   'simulation',
   'process',

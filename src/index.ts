@@ -29,16 +29,16 @@
 
 // What a plugin needs: a node, sessions, their stores and inventories, and machines
 
-export { folderSaves } from './game-files/stores/folder-saves.js'
-export { mariadbSaves } from './game-files/stores/mariadb-saves.js'
-export { memorySaves } from './game-files/stores/memory-saves.js'
-export { postgresSaves } from './game-files/stores/postgres-saves.js'
-export type { ManagedSaveStores, SaveStores } from './game-files/stores/save-stores.js'
 export type { Container } from './items/containers/container.js'
 export type { Containers } from './node/api/containers.js'
 export type { MeshNodeOptions } from './node/config/config.js'
 export type { StopReport } from './node/lifecycle/shut-down.js'
 export { MeshNode } from './node/mesh-node.js'
+export { folderSaves } from './save-stores/folder-saves.js'
+export { mariadbSaves } from './save-stores/mariadb-saves.js'
+export { memorySaves } from './save-stores/memory-saves.js'
+export { postgresSaves } from './save-stores/postgres-saves.js'
+export type { ManagedSaveStores, SaveStores } from './save-stores/save-stores.js'
 export { plainInventory } from './saves/plain-inventory.js'
 export { PLAYER_OPTIONS, type SessionOptions } from './saves/save-options.js'
 export type { SaveSession } from './saves/save-session.js'
@@ -306,19 +306,8 @@ export {
   SyncAwareStorageRegistry,
   SyncAwareTransferRegistry,
 } from './game-files/registries/sync-aware-registry.js'
-export { saveFile } from './game-files/save-file.js'
 export type { PersistenceProvider, SavedState, StateCodec, StateVersion } from './game-files/saved-state.js'
 export { type StateFileOptions, stateFile } from './game-files/state-file.js'
-export type { SaveStoresOptions } from './game-files/stores/creation.js'
-export type { KeepEarlierOptions } from './game-files/stores/earlier/retention.js'
-export type { MariadbSavesPool } from './game-files/stores/mariadb-pool.js'
-export type { PostgresSavesPool } from './game-files/stores/postgres-pool.js'
-export type {
-  AnyStateStore,
-  ArchivingSaveStores,
-  SaveStoreOptions,
-  SwappingStore,
-} from './game-files/stores/save-stores.js'
 export {
   type MergedState,
   type StateConflict,
@@ -343,6 +332,17 @@ export type {
   RemainingItems,
 } from './items/checkpoints/reconciliation.js'
 export type { ScopeOption } from './items/checkpoints/scoped-writes.js'
+export type { SaveStoresOptions } from './save-stores/creation.js'
+export type { KeepEarlierOptions } from './save-stores/earlier/retention.js'
+export type { MariadbSavesPool } from './save-stores/mariadb-pool.js'
+export type { PostgresSavesPool } from './save-stores/postgres-pool.js'
+export { saveFile } from './save-stores/save-file.js'
+export type {
+  AnyStateStore,
+  ArchivingSaveStores,
+  SaveStoreOptions,
+  SwappingStore,
+} from './save-stores/save-stores.js'
 export type { SaveCorrection, SaveReconciliation } from './saves/core/save-correction.js'
 export type { SaveDebt, SaveEnvelope } from './saves/core/save-envelope.js'
 export type {

@@ -24,9 +24,6 @@ export interface Selection {
 /** Runs for every change of the product, since the invariants name only some of its files. */
 const GENERAL_WORKLOAD = 'mixed'
 
-/** The SQL stores are tested beside the SQL backends, whose database servers they share. */
-const SQL_STORES = { sources: 'src/game-files/stores/', tests: 'test/backends/sql/save-store' }
-
 export function select(changed: readonly string[], project: Project): Selection {
   const tests = new Set(changed.flatMap((file) => testsOf(file, project)))
   const workloads = new Set(changed.flatMap((file) => workloadsOf(file, project)))
@@ -46,10 +43,7 @@ function testsOf(file: string, { tests }: Project): string[] {
   const neighbours = firstFilled(folders, (folder) => all.filter((test) => test.startsWith(folder)))
   // Nearly every test imports the entry points and the shared helpers, which lie in no folder of their own.
   const importers = folders.length > 0 ? all.filter((test) => tests.get(test)?.includes(file)) : []
-  const ofStores = all.filter(
-    (test) => file.startsWith(SQL_STORES.sources) && test.startsWith(SQL_STORES.tests),
-  )
-  return [...neighbours, ...importers, ...ofStores]
+  return [...neighbours, ...importers]
 }
 
 /** Takes the invariants that name the file, or else those that name a file of the nearest folder. */

@@ -1,10 +1,10 @@
 import { ConfigError, InvalidArgumentError } from '../base/model/errors.js'
 import type { PreparedItem } from '../base/model/items/item-key.js'
 import { type OptionNames, requireKnownOptions } from '../base/model/options.js'
-import type { ArchivingSaveStores } from '../game-files/stores/save-stores.js'
 import type { Container } from '../items/containers/container.js'
 import type { Amount } from '../items/storage/amounts.js'
 import type { MeshNode } from '../node/mesh-node.js'
+import type { ArchivingSaveStores } from '../save-stores/save-stores.js'
 import { type ItemCounts, plainInventory } from '../saves/plain-inventory.js'
 import {
   checkSaveOptions,

@@ -1,5 +1,5 @@
 import { ConfigError } from '../base/model/errors.js'
-import { awaitCopiesAtStop } from '../game-files/stores/save-stores.js'
+import { awaitCopiesAtStop } from '../save-stores/save-stores.js'
 import type { GameOptions, GameStores } from './game-server.js'
 import type { SavePlace } from './places/save-place.js'
 

@@ -162,7 +162,7 @@ const EXPECTED: Readonly<Record<string, readonly RegExp[]>> = {
   // A scenario prints nothing when it is loaded. test/package plays it with the installed command.
   'scenario.ts': [],
   'shared-state.ts': [/^second hears STORAGE_SYNC_FULL vault$/m, /^motd: welcome$/m],
-  // test/backends/sql/save-store.test.ts runs it on the databases.
+  // test/save-stores/sql/save-store.test.ts runs it on the databases.
   'sql-store.ts': [],
   'storage-network.ts': [
     /^found: minecraft:iron_sword\{damage:5\} 2n$/m,

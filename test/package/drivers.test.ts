@@ -9,10 +9,10 @@ import { ROOT } from '../project.js'
 type Installed = Exclude<DriverName, 'better-sqlite3'>
 
 const OF_STORES = [
-  'test/backends/sql/cuts.test.ts',
-  'test/backends/sql/save-store.test.ts',
-  'test/backends/sql/save-store-faults.test.ts',
-  'test/backends/sql/save-store-waits.test.ts',
+  'test/save-stores/sql/cuts.test.ts',
+  'test/save-stores/sql/save-store.test.ts',
+  'test/save-stores/sql/save-store-faults.test.ts',
+  'test/save-stores/sql/save-store-waits.test.ts',
 ]
 const TESTS: Record<Installed, readonly string[]> = {
   '@nats-io/jetstream': ['test/backends/nats/nats-backend.test.ts'],

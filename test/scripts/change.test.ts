@@ -9,7 +9,7 @@ const tests = new Map([
   ['test/items/keepers/keepers.test.ts', ['src/index.ts']],
   ['test/node/locks.test.ts', ['src/state/table/cells.ts', 'test/items/saves/players.ts']],
   ['test/state/table/shrinking.test.ts', []],
-  ['test/backends/sql/save-store.test.ts', []],
+  ['test/save-stores/sql/save-store.test.ts', []],
 ])
 const project = {
   tests,
@@ -37,7 +37,7 @@ t.test('a change selects the slow tests of its folder, and those that import it'
   ])
   t.same(testsOf('test/items/saves/players.ts'), [...SAVES, 'test/node/locks.test.ts'])
   t.same(testsOf('test/node/locks.test.ts', 'test/items/saves/quick.test.ts'), ['test/node/locks.test.ts'])
-  t.same(testsOf('src/game-files/stores/borrower.ts'), ['test/backends/sql/save-store.test.ts'])
+  t.same(testsOf('src/save-stores/borrower.ts'), ['test/save-stores/sql/save-store.test.ts'])
   t.same(testsOf('src/index.ts', 'README.md', 'test/node/deleted.test.ts'), [])
 })
 

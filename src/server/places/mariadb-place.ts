@@ -8,8 +8,8 @@ import { ConfigError } from '../../base/model/errors.js'
 import type { Logger } from '../../base/model/logger.js'
 import type { Disk, Scheduler, Timer } from '../../base/ports/environment.js'
 import { readTextFile } from '../../base/util/text-file.js'
-import { borrowerOf, dedicate } from '../../game-files/stores/mariadb-pool.js'
-import { mariadbSaves } from '../../game-files/stores/mariadb-saves.js'
+import { borrowerOf, dedicate } from '../../save-stores/mariadb-pool.js'
+import { mariadbSaves } from '../../save-stores/mariadb-saves.js'
 import {
   DEFAULT_CONNECTIONS,
   IDLE_CONNECTION_MS,

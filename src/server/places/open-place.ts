@@ -1,6 +1,6 @@
 import { placeOfSaves } from '../../base/model/database-url/place.js'
 import { ConfigError } from '../../base/model/errors.js'
-import { folderSaves } from '../../game-files/stores/folder-saves.js'
+import { folderSaves } from '../../save-stores/folder-saves.js'
 import { mariadbPlace } from './mariadb-place.js'
 import { postgresPlace } from './postgres-place.js'
 import { FOLDERS, type PlaceOptions, type SavePlace } from './save-place.js'

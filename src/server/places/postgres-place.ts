@@ -1,11 +1,7 @@
 import { withDrivers } from '../../backends/load-drivers.js'
 import { urlForPg } from '../../base/model/database-url/postgres-url.js'
-import {
-  borrowerOf,
-  type PostgresSavesPool,
-  READ_ONLY_TRANSACTION,
-} from '../../game-files/stores/postgres-pool.js'
-import { postgresSaves } from '../../game-files/stores/postgres-saves.js'
+import { borrowerOf, type PostgresSavesPool, READ_ONLY_TRANSACTION } from '../../save-stores/postgres-pool.js'
+import { postgresSaves } from '../../save-stores/postgres-saves.js'
 import {
   DEFAULT_CONNECTIONS,
   IDLE_CONNECTION_MS,

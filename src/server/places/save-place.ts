@@ -1,7 +1,7 @@
 import type { Logger } from '../../base/model/logger.js'
 import type { Environment } from '../../base/ports/environment.js'
-import type { SaveStoresOptions } from '../../game-files/stores/creation.js'
-import type { ArchivingSaveStores } from '../../game-files/stores/save-stores.js'
+import type { SaveStoresOptions } from '../../save-stores/creation.js'
+import type { ArchivingSaveStores } from '../../save-stores/save-stores.js'
 import type { GameStores } from '../game-server.js'
 
 /** A database or folder, in which players and chunks get a store each. */

@@ -1,4 +1,4 @@
-import type { SerialisedSave } from '../../game-files/stores/save-slot.js'
+import type { SerialisedSave } from '../../save-stores/save-slot.js'
 import type { SaveEnvelope } from '../../saves/core/save-envelope.js'
 import type { GameOptions } from '../../server/game-server.js'
 import type { Run } from './run.js'

@@ -1,8 +1,8 @@
 import t from 'tap'
 import { pause } from '../../../src/base/util/deadline.js'
 import { SeededRandom } from '../../../src/base/util/seeded-random.js'
-import { DELETED } from '../../../src/game-files/stores/save-slot.js'
 import { coreOf } from '../../../src/node/internals.js'
+import { DELETED } from '../../../src/save-stores/save-slot.js'
 import { fillDisk } from '../../items/fill-disk.js'
 import { GEM, gems, world } from './world.js'
 

@@ -9,7 +9,7 @@ import { FaultyRelay } from '../../backends/sql/faulty-relay.js'
 import { SHARED_URL as MARIADB_URL, withoutMaria } from '../../backends/sql/mariadb-server.js'
 import { SHARED_URL, withoutPostgres } from '../../backends/sql/postgres-server.js'
 import { startMysql, withoutMysql } from '../../backends/sql/private-databases.js'
-import { cut, marksOf, withOldSaves } from '../../game-files/stores/cuts.js'
+import { cut, marksOf, withOldSaves } from '../../save-stores/cuts.js'
 import { query, site } from './servers.js'
 
 const idsOf = (prefix: string, length: number) => Array.from({ length }, (_, at) => `${prefix}-${at}`)

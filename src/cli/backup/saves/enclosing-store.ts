@@ -1,10 +1,10 @@
 import { DiskError } from '../../../base/model/errors.js'
 import type { Disk } from '../../../base/ports/environment.js'
-import { SAVE_FILE } from '../../../game-files/stores/file-slot.js'
-import { DIRECTORY_NAME } from '../../../game-files/stores/folder-saves.js'
-import { IDENTITY_FILE } from '../../../game-files/stores/identity/place.js'
 import { foldersAbove } from '../../../platform/folders-above.js'
 import { namesInDirectory } from '../../../platform/real-disk.js'
+import { SAVE_FILE } from '../../../save-stores/file-slot.js'
+import { DIRECTORY_NAME } from '../../../save-stores/folder-saves.js'
+import { IDENTITY_FILE } from '../../../save-stores/identity/place.js'
 
 /** Returns the store of saves that an absolute path lies in, also by way of a link. The path need not exist. */
 export async function enclosingStore(disk: Disk, path: string): Promise<string | undefined> {

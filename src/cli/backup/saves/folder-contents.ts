@@ -2,8 +2,8 @@ import { isAbsolute, posix, relative, sep } from 'node:path'
 import { isStoreIdentity } from '../../../base/model/store-identity.js'
 import type { Disk } from '../../../base/ports/environment.js'
 import { readTextFile } from '../../../base/util/text-file.js'
-import { IDENTITY_FILE } from '../../../game-files/stores/identity/place.js'
 import { digestOf, type HashedFile } from '../../../platform/tree-digest.js'
+import { IDENTITY_FILE } from '../../../save-stores/identity/place.js'
 import type { SaveContents } from './save-contents.js'
 
 const MAX_IDENTITY_BYTES = 64

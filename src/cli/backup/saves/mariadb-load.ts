@@ -1,6 +1,6 @@
 import { RefusedError } from '../../../base/model/program-errors.js'
-import { IDENTITY_SUFFIX } from '../../../game-files/stores/identity/place.js'
 import { piecesOfFile } from '../../../platform/file-listing.js'
+import { IDENTITY_SUFFIX } from '../../../save-stores/identity/place.js'
 import { plain } from '../../../terminal/visible.js'
 import { readDatabaseUrl } from './database-url.js'
 import { MariadbClient } from './mariadb-client.js'

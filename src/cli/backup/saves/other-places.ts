@@ -1,6 +1,6 @@
 import { join } from 'node:path'
-import { IDENTITY_FILE } from '../../../game-files/stores/identity/place.js'
 import { areCopies } from '../../../platform/file-copies.js'
+import { IDENTITY_FILE } from '../../../save-stores/identity/place.js'
 
 /** MariaDB may ignore the case of a name. A database of the same name on another host is not noticed. */
 export function isInOtherDatabase(place: string, database: string): boolean {

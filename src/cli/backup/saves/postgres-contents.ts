@@ -1,5 +1,5 @@
 import { isStoreIdentity } from '../../../base/model/store-identity.js'
-import { FIRST_ROW_OF_TOKENS, IDENTITY_SUFFIX } from '../../../game-files/stores/identity/place.js'
+import { FIRST_ROW_OF_TOKENS, IDENTITY_SUFFIX } from '../../../save-stores/identity/place.js'
 import type { PsqlSession } from './postgres-client.js'
 import type { SaveContents } from './save-contents.js'
 import { MARK_COLUMN } from './save-dump.js'

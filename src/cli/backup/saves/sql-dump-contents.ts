@@ -1,7 +1,7 @@
 import { isStoreIdentity } from '../../../base/model/store-identity.js'
 import { isToken } from '../../../base/model/store-token.js'
 import { contentHash } from '../../../base/util/content-hash.js'
-import { IDENTITY_SUFFIX } from '../../../game-files/stores/identity/place.js'
+import { IDENTITY_SUFFIX } from '../../../save-stores/identity/place.js'
 import type { SaveContents } from './save-contents.js'
 import { MARK_COLUMN } from './save-dump.js'
 import { SqlDumpLines } from './sql-dump-lines.js'

@@ -1,0 +1,166 @@
+import { InvalidArgumentError } from '../../base/model/errors.js'
+import type { Environment } from '../../base/ports/environment.js'
+import { pause } from '../../base/util/deadline.js'
+import { remember } from '../../base/util/remember.js'
+import { strictJson } from '../../base/util/strict-json.js'
+import { withTimeLimit } from '../../base/util/time-limit.js'
+import { wrapDamaged } from '../../saves/core/save-envelope.js'
+import { parseSaveMark } from '../../saves/core/save-mark.js'
+import type { EarlierSave, RawSave } from '../../saves/save-archive.js'
+import type { SaveMoment } from '../../saves/save-options.js'
+import { decodeCopy, encodeCopy, type Original } from './copy-format.js'
+import { CopyWriter, type Originals } from './copy-writer.js'
+import type { Retention } from './retention.js'
+import { type Shelf, ShelfDeniedError } from './shelf.js'
+
+/** As many as a server has sessions. Beyond that, the one that was copied least recently begins its interval anew. */
+const MAX_PLAYING = 65_536
+/** A logout waits so long for its copy, since the game may end its pool or its process next. */
+const LOGOUT_WAIT_MS = 1_000
+const EXPIRE_EVERY_MS = 3_600_000
+const EXPIRE_LIMIT_MS = 600_000
+const WARN_EVERY_MS = 60_000
+
+type Save = Pick<Original, 'json' | 'mark' | 'state'>
+
+/** Decides which saves are copied, and has them copied after they are stored. */
+export class EarlierSaves {
+  /** When the interval of each open session began. A logout removes its entry. */
+  private readonly playingSinceMs = new Map<string, number>()
+  private readonly writer: CopyWriter | undefined
+  private isAwaitedAtStop = false
+  private expiredAtMs = Number.NEGATIVE_INFINITY
+  private expiring: Promise<void> | undefined
+  private warnedAtMs = Number.NEGATIVE_INFINITY
+
+  constructor(
+    private readonly environment: Environment,
+    private readonly shelf: Shelf,
+    originals: Originals,
+    /** Undefined if this store makes no copies. It still reads and deletes those of other servers. */
+    private readonly retention: Retention | undefined,
+  ) {
+    this.writer = retention && new CopyWriter(environment.scheduler, shelf, originals, retention)
+  }
+
+  /** See `awaitCopiesAtStop`. */
+  awaitAtStop(): () => Promise<void> {
+    this.isAwaitedAtStop = true
+    return async () => {
+      // The pool is about to end, so no further sweep begins.
+      this.expiredAtMs = Number.POSITIVE_INFINITY
+      await Promise.all([this.writer?.settled, this.expiring])
+    }
+  }
+
+  /** A session has stored a save. It never rejects. */
+  async stored(id: string, save: Save, moment: SaveMoment): Promise<void> {
+    const { environment, retention } = this
+    if (!retention) return
+    const { copies = [], isLast, timeMs } = moment
+    const keeping = copies.map(async ({ reason, ...copy }) =>
+      // To version 0.6.0, which knows no other reasons, it is a copy during play like any other.
+      this.keep(id, { ...copy, json: strictJson(copy.state), reason: 'play', keptFor: reason }, retention),
+    )
+    if (this.isDue(id, moment, retention))
+      keeping.push(this.keep(id, { ...save, reason: isLast ? 'logout' : 'play', timeMs }, retention))
+    if (keeping.length === 0) return
+    const over = new AbortController()
+    const warn = (error: unknown) =>
+      this.warn(`The save of ${id} is stored, but no copy of it was kept`, error)
+    void Promise.all(keeping.map((kept) => kept.catch(warn))).finally(() => over.abort())
+    if (isLast && !this.isAwaitedAtStop) await pause(environment.scheduler, LOGOUT_WAIT_MS, over.signal)
+  }
+
+  /** The copy has the mark of the save that replaces it, since every copy needs one. */
+  async keepDamaged(
+    id: string,
+    damaged: RawSave,
+    { mark, timeMs }: Pick<Original, 'mark' | 'timeMs'>,
+  ): Promise<void> {
+    const state = wrapDamaged(damaged)
+    await this.keepBeforeRestore(
+      id,
+      { json: strictJson(state), mark, state, keptFor: 'the damaged save' },
+      timeMs,
+    )
+  }
+
+  async keepBeforeRestore(
+    id: string,
+    save: Save & Pick<Original, 'keptFor'>,
+    timeMs: number,
+  ): Promise<string> {
+    if (!this.retention)
+      throw new InvalidArgumentError('a restore needs a store with keepEarlier, so that it can be taken back')
+    return this.keep(id, { ...save, reason: 'restore', timeMs }, this.retention)
+  }
+
+  /** Yields the copies newest first, and reads each only then, since all of them together may not fit into memory. */
+  async *read(id: string, signal: AbortSignal): AsyncGenerator<EarlierSave> {
+    // The copy of a logout that has just resolved may still be on its way.
+    if (this.isAwaitedAtStop) await this.writer?.settled
+    const copies = (await this.shelf.list([id], signal)).get(id) ?? []
+    const listed = copies.toSorted((one, other) => other.timeMs - one.timeMs)
+    const ofOneTime: EarlierSave[] = []
+    for (const [index, copy] of listed.entries()) {
+      const json = await this.shelf.read(id, copy, signal)
+      try {
+        if (json !== undefined) ofOneTime.push(decodeCopy({ id: copy.id, timeMs: copy.timeMs, json }))
+      } catch (error) {
+        this.warn(`The earlier save ${copy.id} of ${id} is damaged`, error)
+      }
+      if (listed[index + 1]?.timeMs !== copy.timeMs) yield* ofOneTime.splice(0).sort(newestFirst)
+    }
+  }
+
+  /** A store without `keepEarlier` needs no right to the copies, so there a denial is only a warning. */
+  async remove(id: string, signal: AbortSignal): Promise<void> {
+    this.playingSinceMs.delete(id)
+    await this.shelf.clear(id, signal).catch((error: unknown) => {
+      if (this.retention || !(error instanceof ShelfDeniedError)) throw error
+      this.warn(`If keepEarlier has ever been used, the earlier saves of ${id} remain`, error)
+    })
+  }
+
+  private isDue(id: string, { isLast, timeMs }: SaveMoment, { everyMs }: Retention): boolean {
+    if (isLast) {
+      this.playingSinceMs.delete(id)
+      return true
+    }
+    const sinceMs = this.playingSinceMs.get(id)
+    const isDue = sinceMs !== undefined && Math.abs(timeMs - sinceMs) >= everyMs
+    if (isDue || sinceMs === undefined) remember(this.playingSinceMs, id, timeMs, MAX_PLAYING)
+    return isDue
+  }
+
+  /** Resolves to the id of the copy. */
+  private async keep(id: string, original: Original, retention: Retention): Promise<string> {
+    const copy = encodeCopy(original)
+    await this.writer!.keep({ ...copy, owner: id })
+    this.expireIfDue(copy.timeMs, retention)
+    return copy.id
+  }
+
+  private expireIfDue(nowMs: number, { forMs }: Retention): void {
+    if (nowMs - this.expiredAtMs < Math.min(EXPIRE_EVERY_MS, forMs)) return
+    this.expiredAtMs = nowMs
+    this.expiring = withTimeLimit(this.environment.scheduler, EXPIRE_LIMIT_MS, (signal) =>
+      this.shelf.expire(nowMs - forMs, signal),
+    ).catch((error: unknown) => this.warn('Earlier saves that have expired could not be removed', error))
+  }
+
+  private warn(what: string, error: unknown): void {
+    const nowMs = this.environment.clock.monotonicMs()
+    if (nowMs - this.warnedAtMs < WARN_EVERY_MS) return
+    this.warnedAtMs = nowMs
+    this.environment.warn?.(`${what} (${String(error)}). Such warnings come at most once a minute.`)
+  }
+}
+
+/** A game may ask for a copy and log out within one millisecond. The marks of one server still have an order then. */
+function newestFirst(one: EarlierSave, other: EarlierSave): number {
+  if (one.timeMs !== other.timeMs) return other.timeMs - one.timeMs
+  const [first, second] = [parseSaveMark(one.mark)!, parseSaveMark(other.mark)!]
+  return first.owner === second.owner ? second.checkpoint.madeMs - first.checkpoint.madeMs : 0
+}

@@ -1,0 +1,68 @@
+import { SaveCallbackError } from '../../base/model/errors.js'
+
+export interface ListedCopy {
+  readonly id: string
+  readonly timeMs: number
+}
+
+/** An earlier save as a store holds it. See `copy-format.ts`. */
+export interface Copy extends ListedCopy {
+  readonly json: string
+}
+
+/** A copy with the id of its save. */
+export interface OwnedCopy extends Copy {
+  readonly owner: string
+}
+
+export type CopyKey = Pick<OwnedCopy, 'id' | 'owner'>
+
+/** The database denies the place of the copies, and does not say whether that exists. */
+export class ShelfDeniedError extends SaveCallbackError {}
+
+/** The place where a kind of store keeps its earlier saves. Until the first `add`, that place may not exist. */
+export interface Shelf {
+  /** Whether a call for many copies takes hardly longer than one for a single copy. */
+  readonly sharesTrips?: true
+  /** Skips a copy if its save already has one with that id. */
+  add(copies: readonly OwnedCopy[], signal: AbortSignal): Promise<void>
+  /** By save, in any order, and without reading the copies. */
+  list(ids: readonly string[], signal: AbortSignal): Promise<ReadonlyMap<string, readonly ListedCopy[]>>
+  /** There is at least one. */
+  remove(copies: readonly CopyKey[], signal: AbortSignal): Promise<void>
+  /** Removes all copies of a save. */
+  clear(id: string, signal: AbortSignal): Promise<void>
+  /** Removes the copies of all saves from before that time. */
+  expire(beforeMs: number, signal: AbortSignal): Promise<void>
+  /** Returns the JSON of one copy, or undefined if it has been removed. */
+  read(id: string, copy: ListedCopy, signal: AbortSignal): Promise<string | undefined>
+}
+
+/** The most copies that one statement removes, which bounds the rows that it locks and the time for which it does. */
+export const EXPIRED_AT_ONCE = 500
+
+export function memoryShelf(): Shelf {
+  /** One entry for each save that has copies, until they are removed or expire. */
+  const copies = new Map<string, Copy[]>()
+  const set = (id: string, kept: Copy[]) => void (kept.length > 0 ? copies.set(id, kept) : copies.delete(id))
+  const of = (id: string) => copies.get(id) ?? []
+  return {
+    async add(added) {
+      for (const { owner, ...copy } of added)
+        if (!of(owner).some((each) => each.id === copy.id)) set(owner, [copy, ...of(owner)])
+    },
+    list: async (ids) => new Map(ids.map((id) => [id, of(id)])),
+    async remove(surplus) {
+      for (const { id, owner } of surplus) {
+        const kept = of(owner).filter((copy) => copy.id !== id)
+        set(owner, kept)
+      }
+    },
+    clear: async (id) => set(id, []),
+    async expire(beforeMs) {
+      const isKept = ({ timeMs }: Copy) => timeMs >= beforeMs
+      for (const [id, all] of copies) set(id, all.filter(isKept))
+    },
+    read: async (id, copy) => of(id).find((each) => each.id === copy.id)?.json,
+  }
+}

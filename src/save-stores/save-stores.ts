@@ -1,0 +1,267 @@
+import { ConflictError, InvalidArgumentError, SaveDamagedError } from '../base/model/errors.js'
+import { requireKnownOptions } from '../base/model/options.js'
+import type { Environment } from '../base/ports/environment.js'
+import { strictJson } from '../base/util/strict-json.js'
+import { createRealEnvironment } from '../platform/real-environment.js'
+import type { OpenedStore, ProbedStore, StoreTokens } from '../saves/core/store-uses.js'
+import { type JointSave, withJointSave } from '../saves/groups/joint-store.js'
+import type { SaveArchive } from '../saves/save-archive.js'
+import { collectingEarlier } from '../saves/save-archive.js'
+import type {
+  NewSave,
+  SaveCallContext,
+  SaveStore,
+  SaveWriteContext,
+  StoredSave,
+} from '../saves/save-options.js'
+import { carryingOver } from './carry-over.js'
+import { deleteSave } from './delete-save.js'
+import type { Originals } from './earlier/copy-writer.js'
+import { EarlierSaves } from './earlier/earlier-saves.js'
+import type { Retention } from './earlier/retention.js'
+import { memoryShelf, type Shelf } from './earlier/shelf.js'
+import { type FoundRecord, identify, probedStore, type StoreRecords } from './identity/store-records.js'
+import { DELETED, isMoved, type ListedSave, type ReadContext, type SaveSlot } from './save-slot.js'
+
+/** In UTF-8 these fit into the 767 bytes that every row format of InnoDB allows for a key. */
+const MAX_ID_LENGTH = 255
+/** PostgreSQL cannot store NUL, and UTF-8 turns all lone surrogates into one character, which would merge their ids. */
+const UNSTORABLE = /[\0\p{Surrogate}]/u
+
+/**
+ * The callbacks of a store that holds any state that JSON can. Calls use the first signature of each. TypeScript infers
+ * from the last, which mentions no state, so that the type of a session's state follows from its `snapshot`.
+ */
+export interface AnyStateStore<WriteArguments extends unknown[]> {
+  /** As `SaveStore.read`. */
+  readonly read: {
+    <State>(context?: SaveCallContext): Promise<StoredSave<State> | undefined>
+    (): Promise<unknown>
+  }
+  /** As `SaveStore.write`. */
+  readonly write: {
+    (save: NewSave<unknown>, ...rest: WriteArguments): Promise<void>
+    (save: never, ...rest: WriteArguments): Promise<void>
+  }
+}
+
+/** The store of one save. Its `write` throws a ConflictError unless the stored mark equals `replaces`. */
+export interface SwappingStore extends AnyStateStore<[context: SaveWriteContext & Partial<SaveCallContext>]> {
+  /** As `SaveStore.comparesAndSwaps`. */
+  readonly comparesAndSwaps: true
+}
+
+/** The options of `SaveStores.of()`. */
+export interface SaveStoreOptions {
+  /**
+   * Where the game used to keep this save, such as `saveFile(path)`. That save is loaded while the new store has none. The
+   * first write then labels it as moved, so that a server which still uses it refuses the login.
+   */
+  readonly from?: SaveStore<unknown> | undefined
+}
+
+/** Many saves in one table, in one folder or in memory. Make it once, when the game starts. */
+export interface SaveStores {
+  /**
+   * Returns the store of one save; spread it into the options of `Saves.open()`. An id has 1 to 255 characters, and is
+   * compared exactly.
+   * @throws InvalidArgumentError
+   */
+  of(id: string, options?: SaveStoreOptions): SwappingStore
+}
+
+/** The stores of the package, which can also list and delete their saves. */
+export interface ManagedSaveStores extends SaveStores {
+  /**
+   * Yields the id of every save once, in no particular order. A save that has moved to another store is left out, and one
+   * that is made or deleted meanwhile may be.
+   */
+  list(options?: Partial<SaveCallContext>): AsyncIterable<string>
+  /**
+   * Deletes a save with its debts, its earlier saves and its former copies, so that the next login is a first one. Pass the same `from` as
+   * to `of`. Resolves to false if there was nothing to delete.
+   * @throws SaveInUseError if the save was not closed; ConflictError if it carries the mark of a server that has yet to
+   * reconcile it; SaveDamagedError, InvalidArgumentError
+   */
+  delete(id: string, options?: SaveStoreOptions & Partial<SaveCallContext>): Promise<boolean>
+}
+
+/** The stores of the package, which also serve a support desk. */
+export interface ArchivingSaveStores extends ManagedSaveStores, Omit<SaveArchive, 'of'> {}
+
+/** All that a kind of store has to implement. */
+interface StoreKind extends Originals {
+  /** The default is the real one. */
+  readonly environment?: Environment
+  /** Where a cut finds the save. The login has carried it over from a former store by then. */
+  jointOf(id: string): Pick<JointSave, 'address' | 'store'>
+  readonly records: StoreRecords
+  readonly tokens?: StoreTokens
+  readonly shelf: Shelf | undefined
+  readonly retention: Retention | undefined
+  list(signal: AbortSignal, withStates: boolean): AsyncIterable<ListedSave> | Iterable<ListedSave>
+  /** Where to look for an earlier save if the game names no place. */
+  formerStoresOf?(id: string): SaveStore<unknown>[]
+}
+
+const PROBED = new WeakMap<ArchivingSaveStores, ProbedStore>()
+const EARLIER_SAVES = new WeakMap<ArchivingSaveStores, EarlierSaves>()
+
+const signalOf = (context?: Partial<SaveCallContext>) => context?.signal ?? new AbortController().signal
+
+/** Adds what all stores have in common to their slots: the checks of arguments, JSON, the carry-over and earlier saves. */
+export function saveStores(kind: StoreKind): ArchivingSaveStores {
+  const { formerStoresOf = () => [], list, records, retention, shelf = memoryShelf(), slotOf } = kind
+  const { environment = createRealEnvironment() } = kind
+  const earlier = new EarlierSaves(environment, shelf, kind, retention)
+  const probed = kind.tokens && probedStore(records, kind.tokens)
+  async function* present(call: string, options: Partial<SaveCallContext>, withStates: boolean) {
+    requireKnownOptions(call, options, { signal: true })
+    const signal = signalOf(options)
+    for await (const save of list(signal, withStates)) {
+      signal.throwIfAborted()
+      if (!isMoved(save)) yield save
+    }
+  }
+  const slotWith = (id: string, formerStores: readonly SaveStore<unknown>[]) =>
+    formerStores.length > 0 ? carryingOver(id, slotOf(id), formerStores) : slotOf(id)
+  const stores: ArchivingSaveStores = {
+    of(id, options = {}) {
+      checkId(id)
+      requireKnownOptions('of', options, { from: true })
+      const from = checkFrom('of', options)
+      const traits = { hasFormer: from !== undefined, keepsEarlier: retention !== undefined, probed }
+      const describe = async (signal: AbortSignal, found?: FoundRecord) => ({
+        ...(await identify(environment, records, signal, found)),
+        ...traits,
+      })
+      const store = storeOf(id, slotWith(id, from ? [from] : formerStoresOf(id)), earlier, describe)
+      const stored: JointSave['stored'] = (save, moment) => earlier.stored(id, save, moment)
+      return { ...store, write: withJointSave(store.write, { ...kind.jointOf(id), stored }) }
+    },
+    async *list(options = {}) {
+      for await (const { id } of present('list', options, false)) yield id
+    },
+    async *readAll(options = {}) {
+      for await (const listed of present('readAll', options, true))
+        yield { id: listed.id, ...(listed.isIdLost && { isIdLost: true }), save: unlessDamaged(listed) }
+    },
+    earlier: collectingEarlier((id, options = {}) => {
+      checkId(id)
+      requireKnownOptions('earlier', options, { signal: true })
+      return earlier.read(id, signalOf(options))
+    }),
+    async keepBeforeRestore(id, { mark, state, timeMs }) {
+      checkId(id)
+      return earlier.keepBeforeRestore(id, { json: strictJson(state), mark, state }, timeMs)
+    },
+    async readRaw(id) {
+      checkId(id)
+      const raw = await slotOf(id).readRaw(signalOf())
+      return isMoved(raw) ? undefined : raw
+    },
+    async replaceDamaged(id, damaged, { mark, state, timeMs }) {
+      checkId(id)
+      await earlier.keepDamaged(id, damaged, { mark, timeMs })
+      if (!(await slotOf(id).swap(damaged.mark, { json: strictJson(state), mark }, signalOf())))
+        throw new ConflictError(
+          `the save of ${id} has been replaced since it was read, so nothing was restored`,
+        )
+    },
+    async delete(id, options = {}) {
+      checkId(id)
+      requireKnownOptions('delete', options, { from: true, signal: true })
+      const from = checkFrom('delete', options)
+      const signal = signalOf(options)
+      const wasThere = await deleteSave(
+        slotWith(id, [...(from ? [from] : []), ...formerStoresOf(id)]),
+        signal,
+        () => earlier.remove(id, signal),
+      )
+      // A copy may have arrived meanwhile, or be left of a save that was removed by hand.
+      await earlier.remove(id, signal)
+      return wasThere
+    },
+  }
+  EARLIER_SAVES.set(stores, earlier)
+  if (probed) PROBED.set(stores, probed)
+  return stores
+}
+
+/** Stores that a game has wrapped show this only at their first login. */
+export function probedOf(stores: ArchivingSaveStores): ProbedStore | undefined {
+  return PROBED.get(stores)
+}
+
+/** Lets logouts go on without their copies. In return, the owner of the pool awaits the returned function before it ends that pool. */
+export function awaitCopiesAtStop(stores: ArchivingSaveStores): () => Promise<void> {
+  return EARLIER_SAVES.get(stores)!.awaitAtStop()
+}
+
+function unlessDamaged({ mark, state }: ListedSave): StoredSave<unknown> | undefined {
+  try {
+    return { state: state(), mark }
+  } catch (error) {
+    if (error instanceof SaveDamagedError) return undefined
+    throw error
+  }
+}
+
+function checkFrom(caller: string, { from }: SaveStoreOptions): SaveStore<unknown> | undefined {
+  if (from !== undefined && (typeof from?.read !== 'function' || typeof from.write !== 'function'))
+    throw new InvalidArgumentError(`${caller}: from must be the store of one save, such as saveFile(path)`)
+  return from
+}
+
+function storeOf(
+  id: string,
+  slot: SaveSlot,
+  earlier: EarlierSaves,
+  describe: (signal: AbortSignal, found?: FoundRecord) => Promise<OpenedStore>,
+): SwappingStore {
+  async function read(context?: Partial<ReadContext>) {
+    const signal = signalOf(context)
+    // A session always passes a context. A tool that passes none may well read from a replica.
+    const { identified, needsPrimary = context !== undefined } = context ?? {}
+    let found: FoundRecord | undefined
+    const foundIdentity = (record: FoundRecord) => {
+      found = record
+    }
+    const save = await slot.read({ signal, needsPrimary, identified, foundIdentity })
+    identified?.(await describe(signal, found))
+    return save
+  }
+  return {
+    comparesAndSwaps: true,
+    read: read as SwappingStore['read'],
+    async write({ mark, state }: NewSave<unknown>, context: SaveWriteContext & Partial<SaveCallContext>) {
+      const json: string | undefined = strictJson(state)
+      if (json === undefined || typeof mark !== 'string' || context?.replaces === undefined)
+        throw new InvalidArgumentError(
+          `the save of ${id}: write({ state, mark }, { replaces }) needs all three values`,
+        )
+      const signal = signalOf(context)
+      signal.throwIfAborted()
+      // This is how a store that has taken a save over from this one deletes the former copy.
+      const isDone = await (mark === DELETED.mark
+        ? slot.remove(context.replaces, signal)
+        : slot.swap(context.replaces, { json, mark }, signal))
+      if (!isDone)
+        throw new ConflictError(
+          `the save of ${id} has been replaced since it was read, so this write had no effect`,
+        )
+      // Only a deletion removes the copies. If a first save finds some, they may be all that is left of a lost save.
+      if (mark === DELETED.mark) await earlier.remove(id, signal)
+      if (context.moment) await earlier.stored(id, { json, mark, state }, context.moment)
+    },
+  }
+}
+
+function checkId(id: unknown): void {
+  if (typeof id !== 'string' || id === '' || id.length > MAX_ID_LENGTH)
+    throw new InvalidArgumentError(`the id of a save must be a string of 1 to ${MAX_ID_LENGTH} characters`)
+  if (UNSTORABLE.test(id))
+    throw new InvalidArgumentError(
+      `the id of a save must not contain NUL or half of a surrogate pair, as ${JSON.stringify(id)} does`,
+    )
+}
