@@ -23,9 +23,9 @@ const GATE = [
   'node/config/backend-settings',
   // Real processes: the main commands, killed servers and the examples of the manual.
   'cli/advised-commands',
-  'cli/backup',
-  'cli/backup-formats',
-  'cli/backup-saves',
+  'backup/backup',
+  'backup/backup-formats',
+  'backup/backup-saves',
   'cli/doctor',
   'cli/program',
   'docs/examples',
@@ -139,6 +139,7 @@ const SERVERS = [
   'backends/sql/shared-servers',
   'server/database/',
   // The other commands and processes, the jar, odd file systems and a browser.
+  'backup/',
   'chaos/page',
   'cli/',
   'docs/production',
@@ -297,7 +298,7 @@ export const OWN_PROCESS = [
 ]
 
 /** The files of these folders take long, so the slow suite divides them among this many processes. */
-export const PROCESSES = { node: 2, saves: 2, cli: 4, backends: 3, 'save-stores': 2 }
+export const PROCESSES = { node: 2, saves: 2, cli: 3, backup: 2, backends: 3, 'save-stores': 2 }
 
 /** The files of these folders take less time than starting a process, so they share the process of another folder. */
 export const SHARED_WITH = {
@@ -314,6 +315,7 @@ export const FIRST = [
   'backends',
   'save-stores',
   'cli',
+  'backup',
   'simulation',
   'process',
   'node',

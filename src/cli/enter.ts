@@ -1,12 +1,5 @@
 import { ConfigError, JoinRefusedError } from '../base/model/errors.js'
 import { pause } from '../base/util/deadline.js'
-import { SECRET_NAME } from '../mesh/trust/key-files.js'
-import { type RedeemedOptions, type RedeemOptions, redeemInvite } from '../node/api/redeem-invite.js'
-import { decodeToken, encodeToken, type TokenContent } from '../node/api/token.js'
-import { MESH_SETTINGS } from '../node/config/mesh-settings.js'
-import { snakeCase } from '../node/config/option-table.js'
-import type { CommandContext } from '../terminal/context.js'
-import type { CommonOptions } from './commands/common.js'
 import {
   configPath,
   DEFAULT_LEDGER,
@@ -15,8 +8,15 @@ import {
   loadConfig,
   nodeOptions,
   saveConfig,
-} from './config-file.js'
-import { homeOf } from './data-directory.js'
+} from '../data-directory/config-file.js'
+import { homeOf } from '../data-directory/data-directory.js'
+import { SECRET_NAME } from '../mesh/trust/key-files.js'
+import { type RedeemedOptions, type RedeemOptions, redeemInvite } from '../node/api/redeem-invite.js'
+import { decodeToken, encodeToken, type TokenContent } from '../node/api/token.js'
+import { MESH_SETTINGS } from '../node/config/mesh-settings.js'
+import { snakeCase } from '../node/config/option-table.js'
+import type { CommandContext } from '../terminal/context.js'
+import type { CommonOptions } from './commands/common.js'
 import { UsageError } from './errors.js'
 import { configOfFlags, flagsAgainst } from './option-flags.js'
 import { enterSwarm, type SwarmFlags, swarmFlagsAgainst } from './swarm-flags.js'

@@ -1,11 +1,11 @@
 import { type Command, Option } from 'commander'
+import { parseBackend } from '../data-directory/backend-flag.js'
+import type { FileConfig } from '../data-directory/config-file.js'
 import { NODE_OPTIONS } from '../node/config/node-options.js'
 import type { Table } from '../node/config/option-table.js'
 import { snakeCase } from '../node/config/option-table.js'
 import { parseHostAndPort } from './address.js'
-import { parseBackend } from './backend-flag.js'
 import { appended } from './commands/common.js'
-import type { FileConfig } from './config-file.js'
 
 const TABLE: Table = NODE_OPTIONS
 

@@ -1,5 +1,7 @@
+import { offlineOptions } from '../backup/offline-node.js'
 import { NoQuorumError } from '../base/model/errors.js'
 import { Deadline } from '../base/util/deadline.js'
+import { type FileConfig, nodeOptions } from '../data-directory/config-file.js'
 import { ForeignJournalError } from '../durable/commit/foreign-journal.js'
 import { OFF_MARKER } from '../durable/ledger/off-marker.js'
 import { segmentNumbers } from '../durable/ledger/segments.js'
@@ -9,8 +11,6 @@ import { MeshNode } from '../node/mesh-node.js'
 import type { RaftView } from '../node/status/status.js'
 import type { CommandContext } from '../terminal/context.js'
 import { createLogger } from '../terminal/logs.js'
-import { offlineOptions } from './backup/offline-node.js'
-import { type FileConfig, nodeOptions } from './config-file.js'
 import { founded } from './founding.js'
 
 /** A recovered server leads after an election timeout or two. */

@@ -1,9 +1,9 @@
 import { ConfigError } from '../base/model/errors.js'
+import { checkConfig, FILE_OPTIONS, type FileConfig } from '../data-directory/config-file.js'
+import { requireConfig } from '../data-directory/data-directory.js'
 import { idleVariables, readVariables, variableOf } from '../node/config/variables.js'
 import type { CommandContext } from '../terminal/context.js'
 import { parseHostAndPort } from './address.js'
-import { checkConfig, FILE_OPTIONS, type FileConfig } from './config-file.js'
-import { requireConfig } from './data-directory.js'
 
 /** The configuration with which a server runs: config.json, overridden by variables and then by flags. */
 export interface Settings {

@@ -1,10 +1,10 @@
 import type { Command } from 'commander'
+import type { FileConfig } from '../data-directory/config-file.js'
 import type { TokenContent } from '../node/api/token.js'
 import { loadHyperdht } from '../platform/hyperswarm/load-hyperdht.js'
 import { checkDhtAddresses } from '../platform/hyperswarm/probe-dht.js'
 import type { CommandContext } from '../terminal/context.js'
 import { appendedHostPort } from './commands/common.js'
-import type { FileConfig } from './config-file.js'
 import { UsageError } from './errors.js'
 
 const TOPIC_BYTES = 24

@@ -1,6 +1,6 @@
 import t from 'tap'
 import { serveAdmin } from '../../src/admin.js'
-import { parseConfig } from '../../src/cli/config-file.js'
+import { parseConfig } from '../../src/data-directory/config-file.js'
 import { until } from '../until.js'
 import { servedAlone } from './served.js'
 

@@ -56,18 +56,31 @@ const ARROWS: Readonly<Record<string, readonly string[]>> = {
     'terminal',
     'server',
   ],
+  'data-directory': ['base', 'node', 'admin', 'terminal'],
+  backup: [
+    'base',
+    'durable',
+    'mesh',
+    'platform',
+    'save-stores',
+    'node',
+    'admin',
+    'terminal',
+    'data-directory',
+  ],
   cli: [
     'base',
     'durable',
     'mesh',
     'history',
     'platform',
-    'save-stores',
     'node',
     'admin',
     'game-api',
     'terminal',
     'chaos',
+    'data-directory',
+    'backup',
   ],
   simulation: [
     'base',
@@ -111,7 +124,7 @@ const BUILT_INS: Readonly<
     why: 'functions of their arguments',
   },
   'node:path': {
-    where: /^(cli|chaos|game-api|game-files|save-stores)\//,
+    where: /^(backup|cli|chaos|data-directory|game-api|game-files|save-stores)\//,
     names: /./,
     why: 'functions of their arguments',
   },
@@ -165,7 +178,7 @@ const BUILT_INS: Readonly<
 }
 
 const PACKAGES: Readonly<Record<string, RegExp>> = {
-  valibot: /^(node|admin|cli|game-api)\//,
+  valibot: /^(node|admin|backup|cli|data-directory|game-api)\//,
   'cbor-x': /^base\/codec\//,
   // v5 hashes; v7 gets its time and its random bytes.
   uuid: /^(consensus\/registry\/sync-events|base\/util\/uuid)\.ts$/,
@@ -179,10 +192,10 @@ const PACKAGES: Readonly<Record<string, RegExp>> = {
   'better-sqlite3': /^backends\/sql\/sqlite\//,
   '@nats-io/jetstream': /^backends\/nats\//,
   '@nats-io/transport-node': /^backends\/nats\//,
-  '@valibot/to-json-schema': /^(admin\/|cli\/|game-api\/openapi\.ts$)/,
+  '@valibot/to-json-schema': /^(admin\/|data-directory\/|game-api\/openapi\.ts$)/,
   'prom-client': /^admin\/http\//,
   'fastest-levenshtein': /^base\/util\/similar/,
-  'jsonc-parser': /^cli\//,
+  'jsonc-parser': /^data-directory\//,
   'csv-parse/sync': /^cli\/inventory\//,
   'csv-stringify/sync': /^cli\/inventory\//,
   '@bomb.sh/tab/commander': /^cli\//,
@@ -348,7 +361,7 @@ t.test('the library imports no package that only the command line needs', async 
   for (const name of packages) t.notOk(name in optionalDependencies, name)
   t.notOk(closure.has('backends/redis/redis-backend.ts'))
   for (const path of closure)
-    t.notOk(/^(admin|chaos|cli|simulation|terminal|testing|virtual)\//.test(path), path)
+    t.notOk(/^(admin|backup|chaos|cli|data-directory|simulation|terminal|testing|virtual)\//.test(path), path)
 })
 
 t.test('pure paths import no port, no driver and no package with effects', async (t) => {

@@ -1,6 +1,6 @@
 import t from 'tap'
+import { recoverMesh } from '../../src/backup/restore.js'
 import type { SyncSubscriber } from '../../src/base/model/subscriber.js'
-import { recoverMesh } from '../../src/cli/backup/restore.js'
 import { loggedState } from '../../src/consensus/group/committed-state.js'
 import { GROUP_RESTORED_KEY, STANDING_PREFIX } from '../../src/consensus/kv/group-keys.js'
 import { answerDoctor } from '../../src/node/health/mesh-health.js'

@@ -1,6 +1,6 @@
 import t from 'tap'
-import type { Manifest } from '../../src/cli/backup/manifest.js'
-import { recoverMesh } from '../../src/cli/backup/restore.js'
+import type { Manifest } from '../../src/backup/manifest.js'
+import { recoverMesh } from '../../src/backup/restore.js'
 import {
   type MeshNode,
   memorySaves,

@@ -118,7 +118,7 @@ t.test('commands find an embedded server that listens on a named pipe', async (t
   // Outside Windows, the name of the pipe is that of a socket in the working directory.
   const program = `
     import { createServer } from 'node:net'
-    import { findDataDir } from ${moduleAt('cli/data-directory')}
+    import { findDataDir } from ${moduleAt('data-directory/data-directory')}
     import { listenOnControlSocket } from ${moduleAt('platform/control-socket')}
     import { createRealDisk } from ${moduleAt('platform/real-disk')}
     Object.defineProperty(process, 'platform', { value: 'win32' })

@@ -13,7 +13,10 @@ export async function surfaceOf({ folder, library }: Build): Promise<Set<string>
     folder,
     'cli/program.js',
   )
-  const { CONFIG_KEYS } = await importFrom<{ CONFIG_KEYS: object }>(folder, 'cli/config-file.js')
+  const configFile = ['data-directory/config-file.js', 'cli/config-file.js'].find((path) =>
+    existsSync(join(folder, 'dist/src', path)),
+  )
+  const { CONFIG_KEYS } = await importFrom<{ CONFIG_KEYS: object }>(folder, configFile!)
   return new Set([
     ...libraryNames(folder),
     ...errorCodes(library),

@@ -1,6 +1,6 @@
 import t from 'tap'
+import { checkKnownStores } from '../../src/backup/known-stores.js'
 import { newStoreIdentity, restoredStoreIdentity } from '../../src/base/model/store-identity.js'
-import { checkKnownStores } from '../../src/cli/backup/known-stores.js'
 import {
   type CheckpointScope,
   type MeshNode,

@@ -1,10 +1,10 @@
+import { placesOf, type SavesOfBackup } from '../../backup/manifest.js'
+import type { Restored, RestoreOptions } from '../../backup/restore.js'
+import { setSearchPath } from '../../backup/saves/postgres-search-path.js'
+import { folderOfPlace, MARIADB_FILE, PG_RESTORE_FLAGS, POSTGRES_FILE } from '../../backup/saves/save-dump.js'
 import { shellWord } from '../../base/util/shell-word.js'
+import { CONFIG_NAME } from '../../data-directory/config-file.js'
 import { plain } from '../../terminal/visible.js'
-import { CONFIG_NAME } from '../config-file.js'
-import { placesOf, type SavesOfBackup } from './manifest.js'
-import type { Restored, RestoreOptions } from './restore.js'
-import { setSearchPath } from './saves/postgres-search-path.js'
-import { folderOfPlace, MARIADB_FILE, PG_RESTORE_FLAGS, POSTGRES_FILE } from './saves/save-dump.js'
 
 const END_FORMER_MESH =
   'stop all former servers and the supervisors that would restart them, and empty their data directories, but none that you have restored'

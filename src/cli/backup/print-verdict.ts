@@ -1,7 +1,7 @@
+import type { Manifest, SavesOfBackup } from '../../backup/manifest.js'
 import type { CommandContext } from '../../terminal/context.js'
 import { plain } from '../../terminal/visible.js'
 import { ExitCode } from '../exit-codes.js'
-import type { Manifest, SavesOfBackup } from './manifest.js'
 
 export function exitCodeOf({ saves }: Manifest): number {
   return saves?.consistent === false ? ExitCode.failed : ExitCode.ok

@@ -1,18 +1,18 @@
 import { ControlClient } from '../../admin/client.js'
 import { MAX_ROWS_A_REQUEST } from '../../admin/routes/inventory.js'
 import { type Routes, routes } from '../../admin/routes.js'
+import { type Manifest, readIntactBackup } from '../../backup/manifest.js'
+import { withBackupNode } from '../../backup/offline-node.js'
 import { NotFoundError } from '../../base/model/errors.js'
 import { RefusedError } from '../../base/model/program-errors.js'
+import { findDataDir } from '../../data-directory/data-directory.js'
 import { RESTORE_BY } from '../../durable/ledger/entry.js'
+import { confirm } from '../../terminal/confirm.js'
 import type { CommandContext } from '../../terminal/context.js'
 import { printJson, printTable } from '../../terminal/output.js'
 import { plain } from '../../terminal/visible.js'
 import type { TimedOptions } from '../commands/common.js'
-import { confirm } from '../confirm.js'
-import { findDataDir } from '../data-directory.js'
 import { ItemDisplay } from '../item-display.js'
-import { type Manifest, readIntactBackup } from './manifest.js'
-import { withBackupNode } from './offline-node.js'
 
 export interface RestoreStorageOptions extends TimedOptions {
   readonly world?: string

@@ -1,17 +1,17 @@
 import type { Command } from 'commander'
 import { DEFAULT_HOLD_MS, MAX_HOLD_MS, MIN_HOLD_MS } from '../../admin/routes/backup.js'
+import type { Manifest } from '../../backup/manifest.js'
+import type { Restored } from '../../backup/restore.js'
+import type { RestoreSeveralOptions } from '../../backup/restore-several.js'
+import type { SaveFlags } from '../../backup/saves/choose-dump.js'
+import { findDataDir } from '../../data-directory/data-directory.js'
 import { REHEARSAL_KEY_NAME } from '../../node/lifecycle/rehearsal.js'
 import type { CommandContext } from '../../terminal/context.js'
 import { printJson } from '../../terminal/output.js'
 import { plain } from '../../terminal/visible.js'
-import type { Manifest } from '../backup/manifest.js'
 import { nextSteps } from '../backup/next-steps.js'
 import { exitCodeOf, printVerdict } from '../backup/print-verdict.js'
-import type { Restored } from '../backup/restore.js'
-import type { RestoreSeveralOptions } from '../backup/restore-several.js'
 import type { RestoreStorageOptions } from '../backup/restore-storage.js'
-import type { SaveFlags } from '../backup/saves/choose-dump.js'
-import { findDataDir } from '../data-directory.js'
 import { UsageError } from '../errors.js'
 import {
   addClientOptions,
@@ -87,7 +87,7 @@ export function addBackup(
   addClientOptions(create)
     .addHelpText('after', CREATING)
     .action(async (target: string, options: CommonOptions & SaveFlags) => {
-      const { createBackup } = await import('../backup/create.js')
+      const { createBackup } = await import('../../backup/create.js')
       const manifest = await createBackup(
         context,
         await findDataDir(options.dataDir, context),
@@ -100,7 +100,7 @@ export function addBackup(
 
   const verify = backup.command('verify').description('Check a backup by replaying it').argument('<backup>')
   addJson(verify).action(async (path: string, options: CommonOptions) => {
-    const { verifyBackup } = await import('../backup/create.js')
+    const { verifyBackup } = await import('../../backup/create.js')
     const manifest = await verifyBackup(context, path)
     describe(context, options, `${path} can be restored`, manifest)
     setExitCode(exitCodeOf(manifest))
@@ -151,14 +151,14 @@ async function restoreServers(
   options: RestoreSeveralOptions & CommonOptions,
 ): Promise<void> {
   if (paths.length === 1 && options.server === undefined) {
-    const { restoreBackup } = await import('../backup/restore.js')
+    const { restoreBackup } = await import('../../backup/restore.js')
     const restored = await restoreBackup(context, paths[0]!, options)
     const isWhole = options.wholeMesh ?? options.rehearsal ?? false
     describeRestored(context, options, restored, isWhole, isWhole && !options.keep ? paths[0] : undefined)
     return
   }
   if (options.rehearsal) throw new UsageError('--rehearsal takes one backup, and no --server')
-  const { restoreSeveral } = await import('../backup/restore-several.js')
+  const { restoreSeveral } = await import('../../backup/restore-several.js')
   for await (const restored of restoreSeveral(context, paths, options))
     describeRestored(context, options, restored, restored.hasGroup)
 }

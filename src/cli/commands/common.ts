@@ -3,9 +3,9 @@ import { type CallName, ControlClient, type StreamName } from '../../admin/clien
 import type { ClientInput } from '../../admin/route.js'
 import { DEFAULT_TIMEOUT_MS, MAX_TIMEOUT_MS } from '../../admin/routes/fields.js'
 import { type Given, type Routes, routes } from '../../admin/routes.js'
+import { DATA_DIR_VARIABLE, findDataDir } from '../../data-directory/data-directory.js'
 import type { CommandContext } from '../../terminal/context.js'
 import { allPlain } from '../../terminal/visible.js'
-import { DATA_DIR_VARIABLE, findDataDir } from '../data-directory.js'
 import { UsageError } from '../errors.js'
 
 export interface CommonOptions {

@@ -1,5 +1,7 @@
 import type { Command } from 'commander'
 import type { JsonValue } from '../../base/model/json.js'
+import { CONFIG_NAME, FILE_OPTIONS, nodeOptions } from '../../data-directory/config-file.js'
+import { findDataDir } from '../../data-directory/data-directory.js'
 import { readSecrets } from '../../mesh/trust/key-files.js'
 import { checkOptions } from '../../node/config/config.js'
 import { rowsInFile } from '../../node/config/config-keys.js'
@@ -8,8 +10,6 @@ import { snakeCase } from '../../node/config/option-table.js'
 import type { CommandContext } from '../../terminal/context.js'
 import { printJson, printTable } from '../../terminal/output.js'
 import { plain } from '../../terminal/visible.js'
-import { CONFIG_NAME, FILE_OPTIONS, nodeOptions } from '../config-file.js'
-import { findDataDir } from '../data-directory.js'
 import { loadSettings } from '../settings.js'
 import { addClientOptions, type CommonOptions } from './common.js'
 
@@ -29,7 +29,7 @@ and exits with 78 if the server would refuse it.`,
     .command('schema')
     .description(`Print the JSON schema of ${CONFIG_NAME}`)
     .action(async () => {
-      const { configSchema } = await import('../config-schema.js')
+      const { configSchema } = await import('../../data-directory/config-schema.js')
       context.stdout.write(`${JSON.stringify(configSchema(), undefined, 2)}\n`)
     })
 }

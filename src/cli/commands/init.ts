@@ -1,10 +1,6 @@
 import type { Command } from 'commander'
 import { ConfigError } from '../../base/model/errors.js'
 import { shellWord } from '../../base/util/shell-word.js'
-import { doubtAboutSecret, readSecrets, SECRET_NAME, writeSecrets } from '../../mesh/trust/key-files.js'
-import { checkOptions } from '../../node/config/config.js'
-import type { CommandContext } from '../../terminal/context.js'
-import { printJson } from '../../terminal/output.js'
 import {
   CONFIG_KEYS,
   CONFIG_NAME,
@@ -14,8 +10,12 @@ import {
   loadConfig,
   nodeOptions,
   saveConfig,
-} from '../config-file.js'
-import { homeOf } from '../data-directory.js'
+} from '../../data-directory/config-file.js'
+import { homeOf } from '../../data-directory/data-directory.js'
+import { doubtAboutSecret, readSecrets, SECRET_NAME, writeSecrets } from '../../mesh/trust/key-files.js'
+import { checkOptions } from '../../node/config/config.js'
+import type { CommandContext } from '../../terminal/context.js'
+import { printJson } from '../../terminal/output.js'
 import { RefusedError } from '../errors.js'
 import { markFounding } from '../founding.js'
 import { addOptionFlags, configOfFlags } from '../option-flags.js'

@@ -1,8 +1,8 @@
 import { type Command, Option } from 'commander'
+import { confirm } from '../../terminal/confirm.js'
 import type { CommandContext } from '../../terminal/context.js'
 import { printJson, printTable } from '../../terminal/output.js'
 import { plain } from '../../terminal/visible.js'
-import { confirm } from '../confirm.js'
 import { addClientOptions, addTimeout, ask, type TimedOptions } from './common.js'
 
 interface DecisionOptions extends TimedOptions {

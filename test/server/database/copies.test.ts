@@ -16,7 +16,7 @@ import {
   withoutPgBouncer,
 } from '../../backends/sql/private-databases.js'
 import { PrivatePostgres, withoutPostgresServer } from '../../backends/sql/private-postgres.js'
-import { HOLD, variables } from '../../cli/backup-game.js'
+import { HOLD, variables } from '../../backup/backup-game.js'
 import { silo } from '../../cli/harness.js'
 import { until } from '../../until.js'
 import { DESCRIPTION, findingsOf, query, site } from './servers.js'

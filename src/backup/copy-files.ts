@@ -1,0 +1,86 @@
+import { FileNotFoundError } from '../base/model/errors.js'
+import type { Disk, ReadFile } from '../base/ports/environment.js'
+import { copyFile } from '../base/util/copy-files.js'
+import { classifyNames, segmentName, snapshotName } from '../durable/journal/file-names.js'
+import { FileWindow } from '../durable/journal/file-window.js'
+import { listFiles } from '../platform/file-listing.js'
+
+const ATTEMPTS = 5
+/** The files that belong to a running process or to one place, and are wrong in any copy. */
+const TRANSIENT = /^(lock|run-.*|control\..*|moved|dashboard\.token|.*\.tmp)$/
+
+type OnProgress = (bytes: number, total: number) => void
+
+/** A data directory as it was at one moment. */
+export interface FixedDirectory {
+  /** Returns the names of the files. @throws DiskError */
+  copyTo(to: string, onProgress: OnProgress): Promise<string[]>
+  close(): Promise<void>
+}
+
+/**
+ * Fixes the content of a data directory while its server may be running. A copy is then what a crash at this moment would
+ * have left. Two facts make that possible without the server's help: an open file stays readable after a compaction
+ * removes it, and the journal only ever grows at the end of its last segment.
+ * @throws DiskError
+ */
+export async function fixLiveDirectory(
+  disk: Disk,
+  from: string,
+  leftOut: readonly string[] = [],
+): Promise<FixedDirectory> {
+  const files = await openTogether(disk, from, leftOut)
+  const close = async () => {
+    for (const file of files.values()) await file.close()
+  }
+  const last = segmentName(classifyNames([...files.keys()]).segments.at(-1) ?? 0)
+  let end = 0
+  try {
+    // The server overwrites the zeros that it has reserved. Reading them later could put new writes behind a hole.
+    if (files.has(last)) end = await new FileWindow(files.get(last)!).endOfData(0)
+  } catch (error) {
+    await close()
+    throw error
+  }
+  const copyTo = async (to: string, onProgress: OnProgress) => {
+    const total = [...files.values()].reduce((sum, { size }) => sum + size, 0)
+    let copied = 0
+    for (const [name, file] of files)
+      await copyFile(disk, file, `${to}/${name}`, name === last ? end : file.size, (bytes) => {
+        copied += bytes
+        onProgress(copied, total)
+      })
+    await disk.syncDirectory(to)
+    return [...files.keys()]
+  }
+  return { copyTo, close }
+}
+
+/** Opens all files before any is read, and begins again if a compaction removed one in between. */
+async function openTogether(
+  disk: Disk,
+  directory: string,
+  leftOut: readonly string[],
+): Promise<Map<string, ReadFile>> {
+  for (let attempt = 1; ; attempt++) {
+    const files = new Map<string, ReadFile>()
+    try {
+      for (const name of lastingFiles(await listFiles(directory)))
+        if (!leftOut.includes(name)) files.set(name, await disk.openRead(`${directory}/${name}`))
+      return files
+    } catch (error) {
+      for (const file of files.values()) await file.close()
+      if (!(error instanceof FileNotFoundError) || attempt === ATTEMPTS) throw error
+    }
+  }
+}
+
+function lastingFiles(names: readonly string[]): string[] {
+  const { segments, snapshots } = classifyNames(names)
+  const newest = snapshots.at(-1) ?? 0
+  const replaced = new Set([
+    ...segments.filter((number) => number < newest).map(segmentName),
+    ...snapshots.slice(0, -1).map(snapshotName),
+  ])
+  return names.filter((name) => !TRANSIENT.test(name) && !replaced.has(name))
+}
