@@ -7,6 +7,6 @@ const root = fileURLToPath(new URL('..', import.meta.url))
 const dist = join(root, 'dist')
 const outputs = existsSync(dist) ? readdirSync(dist, { recursive: true }) : []
 const hasOrphan = outputs
-  .filter((name) => /^(src|scripts|test)[\\/].*\.(js|json)$/.test(name))
+  .filter((name) => /^(src|simulation|scripts|test)[\\/].*\.(js|json)$/.test(name))
   .some((name) => !existsSync(join(root, name.replace(/\.js$/, '.ts'))))
 if (hasOrphan) rmSync(dist, { recursive: true })

@@ -1,9 +1,9 @@
 /** The command line of the rights explorer; see docs/internals/explorer.md. */
 import { parseArgs } from 'node:util'
-import { EXCUSES } from '../src/simulation/rights/excuses.js'
-import { explore, kindOf, shrunk } from '../src/simulation/rights/explore.js'
-import { historyText, parseHistory } from '../src/simulation/rights/history.js'
-import { type Outcome, play } from '../src/simulation/rights/play.js'
+import { EXCUSES } from '../simulation/rights/excuses.js'
+import { explore, kindOf, shrunk } from '../simulation/rights/explore.js'
+import { historyText, parseHistory } from '../simulation/rights/history.js'
+import { type Outcome, play } from '../simulation/rights/play.js'
 
 const { values: flags } = parseArgs({
   options: {

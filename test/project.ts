@@ -1,4 +1,4 @@
-import { existsSync } from 'node:fs'
+import { existsSync, readdirSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 
@@ -12,4 +12,19 @@ function folderAbove(folder: string): string {
 /** The file of a program in the folder of a test, without its extension in `name`. */
 export function programIn(testUrl: string, name: string): string {
   return fileURLToPath(new URL(`${name}.js`, testUrl))
+}
+
+/** The files of the product and of its simulator, relative to the root. */
+export function sourceFiles(): string[] {
+  return ['src', 'simulation'].flatMap((folder) =>
+    readdirSync(join(ROOT, folder), { recursive: true, encoding: 'utf8' })
+      .filter((name) => name.endsWith('.ts') && !name.endsWith('.d.ts'))
+      .map((name) => `${folder}/${name.replaceAll('\\', '/')}`)
+      .sort(),
+  )
+}
+
+/** The path that begins with the file's layer. The simulator counts as the highest one. */
+export function layerPathOf(file: string): string {
+  return file.replace(/^src\//, '')
 }

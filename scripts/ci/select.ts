@@ -36,7 +36,7 @@ function testsOf(file: string, { tests }: Project): string[] {
   const all = [...tests.keys()]
   const mirrored = file
     .replace(/^src\//, 'test/')
-    .replace(/^scripts\//, 'test/scripts/')
+    .replace(/^(scripts|simulation)\//, 'test/$1/')
     .replace(/^docs\/examples\//, 'test/docs/')
   // The cores of a protocol are also tested through its driver, one folder further up.
   const folders = foldersOf(mirrored.replace('/core/', '/'))
@@ -48,12 +48,12 @@ function testsOf(file: string, { tests }: Project): string[] {
 
 /** Takes the invariants that name the file, or else those that name a file of the nearest folder. */
 function workloadsOf(file: string, { invariants, mutants, workloads }: Project): string[] {
-  if (!file.startsWith('src/')) return []
+  if (!/^(src|simulation)\//.test(file)) return []
   const rows = invariants.split('\n').filter((line) => line.startsWith('|'))
   const namesBeside = (place: string) =>
     rows
       .map((row) => [...row.matchAll(/(?<=^\| )[\w-]+|`([^`]+)`/g)].map(([id, name]) => name ?? id))
-      .filter((names) => names.some((name) => `src/${name}`.startsWith(place)))
+      .filter((names) => names.some((name) => name.startsWith(place.replace(/^src\//, ''))))
       .flat()
   const known = (names: readonly string[]) => [
     ...names.filter((name) => workloads.has(name)),
@@ -62,7 +62,7 @@ function workloadsOf(file: string, { invariants, mutants, workloads }: Project):
       .map(({ workload = GENERAL_WORKLOAD }) => workload),
   ]
   const guards = firstFilled([file, ...foldersOf(file)], (place) => known(namesBeside(place)))
-  const own = file.startsWith('src/simulation/') ? known([posix.basename(file, '.ts')]) : []
+  const own = file.startsWith('simulation/') ? known([posix.basename(file, '.ts')]) : []
   return [GENERAL_WORKLOAD, ...guards, ...own]
 }
 

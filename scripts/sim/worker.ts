@@ -1,5 +1,5 @@
-import { MUTANTS } from '../../src/simulation/mutants/all.js'
-import { outcomeOf, type Seed, type SeedOutcome, seedsToCatch } from '../../src/simulation/run/campaign.js'
+import { MUTANTS } from '../../simulation/mutants/all.js'
+import { outcomeOf, type Seed, type SeedOutcome, seedsToCatch } from '../../simulation/run/campaign.js'
 import { serveParent } from '../bench/child.js'
 
 /** A run and the time of the processor that it took. */

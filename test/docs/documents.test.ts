@@ -2,12 +2,12 @@ import { existsSync, readdirSync, readFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import t from 'tap'
 import ts from 'typescript'
+import { MUTANTS } from '../../simulation/mutants/all.js'
 import { CONFIG_KEYS, FILE_OPTIONS } from '../../src/data-directory/config-file.js'
 import { NODE_OPTIONS } from '../../src/node/config/node-options.js'
 import { describeOptions, snakeCase } from '../../src/node/config/option-table.js'
 import { SYNC_OPTIONS } from '../../src/node/provider/sync-config.js'
-import { MUTANTS } from '../../src/simulation/mutants/all.js'
-import { ROOT } from '../project.js'
+import { layerPathOf, ROOT, sourceFiles } from '../project.js'
 import { commandSections, exitCodeTable } from './command-line.js'
 import { FOLDER_PAGES } from './pages.js'
 import { holdTables, table } from './tables.js'
@@ -25,9 +25,7 @@ const DOCUMENTS = [
     .map((name) => `docs/${name.replaceAll('\\', '/')}`),
 ]
 
-const SOURCES = readdirSync(join(ROOT, 'src'), { recursive: true, encoding: 'utf8' })
-  .filter((name) => name.endsWith('.ts'))
-  .map((name) => name.replaceAll('\\', '/'))
+const SOURCES = sourceFiles()
 
 /** The text without code blocks and code spans. */
 function proseOf(text: string): string {
@@ -88,7 +86,7 @@ t.test('every row of a table has as many cells as its head', async (t) => {
 
 t.test('the pages that comments cite exist', async (t) => {
   for (const source of SOURCES) {
-    const text = read(`src/${source}`)
+    const text = read(source)
     for (const [, path] of text.matchAll(/\b(docs\/[\w/-]+\.(?:md|json))/g))
       t.ok(existsSync(join(ROOT, path!)), `${source}: ${path}`)
   }
@@ -156,7 +154,7 @@ t.test(
   async (t) => {
     const spoken = new Set<string>()
     for (const source of SOURCES) {
-      const text = read(`src/${source}`)
+      const text = read(source)
       for (const [id] of text.matchAll(/\b(?:[A-Z]|RAFT-)\d{1,2}\b/g)) spoken.add(id)
       if (!source.startsWith('simulation/')) continue
       const reported = [
@@ -174,14 +172,14 @@ t.test('what the invariants name exists', async (t) => {
   for (const [id, row] of INVARIANTS) {
     const text = row.join(' ')
     for (const [, path] of text.matchAll(/`([a-z-]+(?:\/[a-z-]+)*\/[a-z-]+\.ts)`/g))
-      t.ok(SOURCES.includes(path!), `${id}: ${path}`)
+      t.ok(SOURCES.map(layerPathOf).includes(path!), `${id}: ${path}`)
     for (const [path] of text.matchAll(/test\/[\w/-]+(?:\.test)?\.ts/g))
       t.ok(existsSync(join(ROOT, path)), `${id}: ${path}`)
     for (const [, list] of text.matchAll(/mutants? ((?:`[a-z-]+`(?:, )?)+)/g))
       for (const [, name] of list!.matchAll(/`([a-z-]+)`/g)) t.ok(mutants.has(name!), `${id}: ${name}`)
   }
   for (const document of DOCUMENTS)
-    for (const [path] of read(document).matchAll(/(?<=`)(?:src|test)\/[\w/-]+\.(?:ts|txt)(?=`)/g))
+    for (const [path] of read(document).matchAll(/(?<=`)(?:src|simulation|test)\/[\w/-]+\.(?:ts|txt)(?=`)/g))
       t.ok(existsSync(join(ROOT, path)), `${document}: ${path}`)
 })
 

@@ -39,7 +39,7 @@ t.test('importing the package loads few files, and nothing that a plain node doe
   t.same([...packages].sort(), ['cbor-x', 'fastest-levenshtein', 'uuid', 'valibot', 'ws'])
   const modules = [...loaded].flatMap(modulesIn)
   t.ok(modules.includes('node/mesh-node.js'))
-  const onUse = /^(chaos|game-api|simulation|terminal|testing|virtual|backends\/(nats|redis|sql))\//
+  const onUse = /^(chaos|game-api|terminal|testing|virtual|backends\/(nats|redis|sql))\//
   t.same(
     modules.filter((name) => onUse.test(name)),
     [],

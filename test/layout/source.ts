@@ -1,9 +1,9 @@
-import { readdirSync, readFileSync } from 'node:fs'
+import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import ts from 'typescript'
-import { ROOT } from '../project.js'
+import { layerPathOf, ROOT, sourceFiles } from '../project.js'
 
-/** One file of src: its path below src, its text and its syntax tree. */
+/** One source file: its path as `layerPathOf` gives it, its text and its syntax tree. */
 export interface Source {
   readonly path: string
   readonly text: string
@@ -11,11 +11,7 @@ export interface Source {
 }
 
 export function sources(): Source[] {
-  return readdirSync(join(ROOT, 'src'), { recursive: true, encoding: 'utf8' })
-    .filter((name) => name.endsWith('.ts') && !name.endsWith('.d.ts'))
-    .map((name) => name.replaceAll('\\', '/'))
-    .sort()
-    .map((path) => parse(path, readFileSync(join(ROOT, 'src', path), 'utf8')))
+  return sourceFiles().map((file) => parse(layerPathOf(file), readFileSync(join(ROOT, file), 'utf8')))
 }
 
 export function parse(path: string, text: string): Source {

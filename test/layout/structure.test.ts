@@ -2,7 +2,7 @@ import { readFileSync } from 'node:fs'
 import { join, posix } from 'node:path'
 import t from 'tap'
 import ts from 'typescript'
-import { ROOT } from '../project.js'
+import { layerPathOf, ROOT } from '../project.js'
 import { globalsOf, importsOf, parse, type Source, sources, textOf, visit } from './source.js'
 
 const SOURCES = sources()
@@ -279,6 +279,7 @@ function filesImported(source: Source, imports = importsOf(source)): string[] {
   return imports
     .filter(({ module }) => module.startsWith('.'))
     .map(({ module }) => posix.join(posix.dirname(source.path), module).replace(/\.js$/, '.ts'))
+    .map(layerPathOf)
     .filter((path) => !path.endsWith('.json'))
 }
 

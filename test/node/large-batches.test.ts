@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import t from 'tap'
+import { override } from '../../simulation/override.js'
 import type { MeshNode } from '../../src/node/mesh-node.js'
-import { override } from '../../src/simulation/override.js'
 import { MAX_BATCH_CHANGES } from '../../src/state/model/limits.js'
 import { TestMesh } from '../../src/testing/test-mesh.js'
 import { ProcessDisk } from '../../src/virtual/disk/process-disk.js'

@@ -1,7 +1,7 @@
 import t, { type Test } from 'tap'
+import type { Cluster } from '../../simulation/cluster/cluster.js'
 import { InsufficientRightsError, MeshNode, type MeshNodeOptions, type Storage } from '../../src/index.js'
 import { coreOf, cutLinks } from '../../src/node/internals.js'
-import type { Cluster } from '../../src/simulation/cluster/cluster.js'
 import { CellKind } from '../../src/state/model/cell.js'
 import { calmCluster } from '../simulation/calm-cluster.js'
 import { until } from '../until.js'

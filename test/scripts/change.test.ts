@@ -46,7 +46,7 @@ t.test('a change selects the workloads of the invariants that name it, or else i
   t.same(workloadsOf('src/items/saves/core/take-over.ts'), ['mixed', 'take-overs'])
   t.same(workloadsOf('src/items/saves/new.ts'), ['mixed', 'saves', 'take-overs'])
   t.same(workloadsOf('src/items/new/new.ts'), ['chests', 'mixed', 'saves', 'take-overs'])
-  t.same(workloadsOf('src/simulation/workloads/chests.ts'), ['chests', 'mixed'])
+  t.same(workloadsOf('simulation/workloads/chests.ts'), ['chests', 'mixed'])
   t.same(workloadsOf('src/cli/main.ts'), ['mixed'])
   t.same(workloadsOf('docs/guide/saves.md', 'test/items/saves/players.ts'), [])
 })

@@ -7,8 +7,8 @@ import { GATE, objectionToDemo } from '../../scripts/ci/gate.js'
 import { longRun, objectionToTraces } from '../../scripts/ci/long.js'
 import { readRequest } from '../../scripts/ci/request.js'
 import type { Part } from '../../scripts/ci/steps.js'
-import { KEEPER_VARIANTS } from '../../src/simulation/run/with-keepers.js'
-import { PACK_VARIANTS } from '../../src/simulation/run/with-packs.js'
+import { KEEPER_VARIANTS } from '../../simulation/run/with-keepers.js'
+import { PACK_VARIANTS } from '../../simulation/run/with-packs.js'
 import { ROOT } from '../project.js'
 
 const commandsOf = (parts: readonly Part[]) =>

@@ -1,11 +1,11 @@
 import '../without-async-hooks.js'
 
 import t from 'tap'
+import { Agreement } from '../../simulation/run/agreement.js'
+import type { Run } from '../../simulation/run/run.js'
 import { registerCore } from '../../src/node/internals.js'
 import type { MeshNode } from '../../src/node/mesh-node.js'
 import type { NodeCore } from '../../src/node/node-core.js'
-import { Agreement } from '../../src/simulation/run/agreement.js'
-import type { Run } from '../../src/simulation/run/run.js'
 
 type Vector = Record<string, number>
 

@@ -1,7 +1,7 @@
 import type { Test } from 'tap'
+import { Cluster, type ClusterListener } from '../../simulation/cluster/cluster.js'
 import type { MeshNodeOptions } from '../../src/node/config/config.js'
 import { MeshNode } from '../../src/node/mesh-node.js'
-import { Cluster, type ClusterListener } from '../../src/simulation/cluster/cluster.js'
 import { DEFAULT_DISK_PROFILE } from '../../src/virtual/disk/store.js'
 import { DEFAULT_PROFILE } from '../../src/virtual/network/conditions.js'
 

@@ -1,10 +1,10 @@
 import '../without-async-hooks.js'
 
 import t from 'tap'
-import { Coverage } from '../../src/simulation/coverage/coverage.js'
-import { EXPECTED } from '../../src/simulation/coverage/expected.js'
-import { drawRunOptions } from '../../src/simulation/run/options.js'
-import { simulate } from '../../src/simulation/run/simulate.js'
+import { Coverage } from '../../simulation/coverage/coverage.js'
+import { EXPECTED } from '../../simulation/coverage/expected.js'
+import { drawRunOptions } from '../../simulation/run/options.js'
+import { simulate } from '../../simulation/run/simulate.js'
 
 t.test('what must occur and has not is named', async (t) => {
   const coverage = new Coverage()

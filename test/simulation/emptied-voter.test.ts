@@ -1,11 +1,11 @@
 import '../without-async-hooks.js'
 
 import t, { type Test } from 'tap'
+import type { Cluster } from '../../simulation/cluster/cluster.js'
+import type { Server } from '../../simulation/cluster/server.js'
+import { strongOf } from '../../simulation/strong/access.js'
 import { ANCHOR_PREFIX } from '../../src/consensus/registry/keys.js'
 import type { MeshNode } from '../../src/node/mesh-node.js'
-import type { Cluster } from '../../src/simulation/cluster/cluster.js'
-import type { Server } from '../../src/simulation/cluster/server.js'
-import { strongOf } from '../../src/simulation/strong/access.js'
 import { calmCluster } from './calm-cluster.js'
 
 const NAMES = ['a', 'b', 'c']

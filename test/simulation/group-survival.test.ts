@@ -1,9 +1,9 @@
 import t from 'tap'
+import type { Run } from '../../simulation/run/run.js'
+import { GroupSurvival } from '../../simulation/strong/group-survival.js'
 import { registerCore } from '../../src/node/internals.js'
 import type { MeshNode } from '../../src/node/mesh-node.js'
 import type { NodeCore } from '../../src/node/node-core.js'
-import type { Run } from '../../src/simulation/run/run.js'
-import { GroupSurvival } from '../../src/simulation/strong/group-survival.js'
 
 /** A running node whose journal names that group; `voters`: it leads the group already. */
 function nodeIn(groupId: string, voters?: readonly string[]): MeshNode {

@@ -4,7 +4,7 @@ import {
   checkRegister,
   type HistoryEntry,
   type RegisterOperation,
-} from '../../src/simulation/checkers/linearizability.js'
+} from '../../simulation/checkers/linearizability.js'
 
 const read = (value?: string): RegisterOperation => ({ kind: 'read', value })
 const write = (value?: string): RegisterOperation => ({ kind: 'write', value })

@@ -1,6 +1,9 @@
 import '../without-async-hooks.js'
 
 import t from 'tap'
+import { Acquaintances } from '../../simulation/run/acquaintances.js'
+import { Holdings } from '../../simulation/run/holdings.js'
+import { sumsOf } from '../../simulation/withdrawals/provisionals.js'
 import { JOURNAL_START, type JournalPosition } from '../../src/base/model/brand.js'
 import { NotRunningError } from '../../src/base/model/errors.js'
 import { Committer } from '../../src/durable/commit/committer.js'
@@ -13,15 +16,12 @@ import { StartupCheck } from '../../src/mesh/membership/startup-check.js'
 import { registerCore } from '../../src/node/internals.js'
 import type { MeshNode } from '../../src/node/mesh-node.js'
 import type { NodeCore } from '../../src/node/node-core.js'
-import { Acquaintances } from '../../src/simulation/run/acquaintances.js'
-import { Holdings } from '../../src/simulation/run/holdings.js'
-import { sumsOf } from '../../src/simulation/withdrawals/provisionals.js'
 import { CellKind } from '../../src/state/model/cell.js'
 import { Partition } from '../../src/state/partition/partition.js'
 import { calmCluster } from './calm-cluster.js'
 
 // Each of these was a seed that failed; the smallest scenario that shows it is kept here.
-// The seeds themselves are in src/simulation/past-seeds.ts.
+// The seeds themselves are in simulation/past-seeds.ts.
 
 /** One item, and a journal whose `append` the test provides. `turns` holds the deferred tasks. */
 function committing(append: Journal['append']) {

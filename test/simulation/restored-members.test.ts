@@ -1,9 +1,9 @@
 import '../without-async-hooks.js'
 
 import t from 'tap'
-import { MUTANTS } from '../../src/simulation/mutants/all.js'
-import { drawRunOptions } from '../../src/simulation/run/options.js'
-import { simulate } from '../../src/simulation/run/simulate.js'
+import { MUTANTS } from '../../simulation/mutants/all.js'
+import { drawRunOptions } from '../../simulation/run/options.js'
+import { simulate } from '../../simulation/run/simulate.js'
 
 /** One in which the copy knows that there are three voters, and nobody knows that it is one. */
 const SEED = 5

@@ -1,9 +1,9 @@
 import fc from 'fast-check'
 import t from 'tap'
+import { drawFaultRates, drawFaults, NO_FAULTS } from '../../simulation/faults/draw-faults.js'
+import { describeFault, type Fault, faultToJson } from '../../simulation/faults/fault.js'
+import { shrink } from '../../simulation/shrink.js'
 import { SeededRandom } from '../../src/base/util/seeded-random.js'
-import { drawFaultRates, drawFaults, NO_FAULTS } from '../../src/simulation/faults/draw-faults.js'
-import { describeFault, type Fault, faultToJson } from '../../src/simulation/faults/fault.js'
-import { shrink } from '../../src/simulation/shrink.js'
 
 t.test('finds exactly the elements that are needed together, in their order', async (t) => {
   await fc.assert(

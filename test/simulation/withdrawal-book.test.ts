@@ -1,7 +1,7 @@
 import t from 'tap'
+import { Ledger } from '../../simulation/run/ledger.js'
+import { WithdrawalBook } from '../../simulation/run/withdrawal-book.js'
 import type { Withdrawal } from '../../src/items/withdrawals/withdrawal.js'
-import { Ledger } from '../../src/simulation/run/ledger.js'
-import { WithdrawalBook } from '../../src/simulation/run/withdrawal-book.js'
 
 const backed = { kind: 'backed', id: undefined } as Withdrawal
 const provisional = (id: string) => ({ kind: 'provisional', id }) as Withdrawal

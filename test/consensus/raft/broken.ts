@@ -1,5 +1,5 @@
-import { RAFT_DEFECTS, type RaftDefect } from '../../../src/simulation/mutants/raft-defects.js'
-import { override } from '../../../src/simulation/override.js'
+import { RAFT_DEFECTS, type RaftDefect } from '../../../simulation/mutants/raft-defects.js'
+import { override } from '../../../simulation/override.js'
 
 /** Runs `action` with one rule of the core broken on purpose, and mends it again. */
 export function withDefect<T>(defect: RaftDefect, action: () => T): T {

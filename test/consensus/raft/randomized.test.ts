@@ -1,6 +1,6 @@
 import t from 'tap'
+import type { RaftDefect } from '../../../simulation/mutants/raft-defects.js'
 import { InvariantViolation } from '../../../src/base/model/errors.js'
-import type { RaftDefect } from '../../../src/simulation/mutants/raft-defects.js'
 import { RUN_SEED } from '../../seeds.js'
 import { withDefect } from './broken.js'
 import { SafetyViolation } from './checkers.js'

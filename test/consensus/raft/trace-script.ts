@@ -1,5 +1,5 @@
+import type { RaftDefect } from '../../../simulation/mutants/raft-defects.js'
 import type { MembershipChange } from '../../../src/consensus/raft/configuration.js'
-import type { RaftDefect } from '../../../src/simulation/mutants/raft-defects.js'
 import { breakRule } from './broken.js'
 import { describeEntry, TraceGroup } from './trace-group.js'
 

@@ -1,8 +1,8 @@
 import t from 'tap'
-import { EXCUSES } from '../../../src/simulation/rights/excuses.js'
-import { explore, shrunk } from '../../../src/simulation/rights/explore.js'
-import { historyText, parseHistory, VOTERS } from '../../../src/simulation/rights/history.js'
-import { play } from '../../../src/simulation/rights/play.js'
+import { EXCUSES } from '../../../simulation/rights/excuses.js'
+import { explore, shrunk } from '../../../simulation/rights/explore.js'
+import { historyText, parseHistory, VOTERS } from '../../../simulation/rights/history.js'
+import { play } from '../../../simulation/rights/play.js'
 import { HISTORIES } from './histories.js'
 
 const replay = (steps: string, excuses = EXCUSES) => play(() => parseHistory(steps), { excuses })

@@ -1,4 +1,4 @@
-import type { Circumstance } from '../../../src/simulation/rights/circumstances.js'
+import type { Circumstance } from '../../../simulation/rights/circumstances.js'
 
 /** Histories that have doubled or locked items, each with the excuses that it still needs. */
 export const HISTORIES: Readonly<Record<string, { steps: string; needs: Circumstance[] }>> = {

@@ -1,16 +1,16 @@
 import t from 'tap'
+import { MUTANTS } from '../../../simulation/mutants/all.js'
+import { type Override, override } from '../../../simulation/override.js'
+import { EXCUSES } from '../../../simulation/rights/excuses.js'
+import { explore, kindOf } from '../../../simulation/rights/explore.js'
+import { play } from '../../../simulation/rights/play.js'
+import type { Run } from '../../../simulation/run/run.js'
 import { HeardRetirements } from '../../../src/consensus/group/core/heard-retirements.js'
 import { LateLoans } from '../../../src/mesh/membership/core/late-loans.js'
 import { Retiring } from '../../../src/mesh/membership/core/retiring.js'
 import { FormerWritesBarrier } from '../../../src/mesh/membership/former-writes-barrier.js'
 import { MeshView } from '../../../src/mesh/membership/mesh-view.js'
 import { Retirements } from '../../../src/mesh/membership/retirements.js'
-import { MUTANTS } from '../../../src/simulation/mutants/all.js'
-import { type Override, override } from '../../../src/simulation/override.js'
-import { EXCUSES } from '../../../src/simulation/rights/excuses.js'
-import { explore, kindOf } from '../../../src/simulation/rights/explore.js'
-import { play } from '../../../src/simulation/rights/play.js'
-import type { Run } from '../../../src/simulation/run/run.js'
 
 const MAX_HISTORIES = 10_000
 

@@ -1,0 +1,105 @@
+import { ScopeClosedError } from '../../src/base/model/errors.js'
+import { StoreWitness } from '../../src/saves/copies/store-witness.js'
+import { membersOf, Ties } from '../../src/saves/core/ties.js'
+import type { Failure } from '../../src/saves/core/write-state.js'
+import { CutWriter } from '../../src/saves/groups/cut-writer.js'
+import { GroupMember } from '../../src/saves/groups/group-member.js'
+import { MachineAllowance } from '../../src/saves/groups/machine-allowance.js'
+import { SaveGroups } from '../../src/saves/groups/save-groups.js'
+import { SessionDriver } from '../../src/saves/session-driver.js'
+import type { Mutant } from './mutant.js'
+
+interface Swapping {
+  swap(): Promise<Failure | undefined>
+}
+
+interface Severing {
+  readonly ties: Ties<GroupMember>
+  sever(origin: GroupMember): () => void
+}
+
+const common = { invariant: 'U13', workload: 'deals', withinSeeds: 12 } as const
+
+export const dealMutants: readonly Mutant[] = [
+  {
+    ...common,
+    invariant: 'U14',
+    name: 'an-equal-identity-passes-for-the-same-store',
+    apply: (run) =>
+      run.override(StoreWitness.prototype, 'ask', (ask) => {
+        return async function (this: StoreWitness, server, request) {
+          const answer = await ask.call(this, server, request)
+          return answer?.sight === 'unseen' ? { ...answer, sight: 'seen' } : answer
+        }
+      }),
+  },
+  {
+    ...common,
+    name: 'groups-that-share-a-session-stay-apart',
+    apply: (run) =>
+      run.override(Ties.prototype, 'tie', (tie) => {
+        return function (this: Ties<unknown>, named, nowMs) {
+          const first = named.map((member) => this.groupOf(member)).find(Boolean)
+          const joining = named.filter((member) => (this.groupOf(member) ?? first) === first)
+          tie.call(this, joining, nowMs)
+        }
+      }),
+  },
+  {
+    ...common,
+    name: 'a-cut-overtakes-an-earlier-one',
+    // Only a crowd that is far from its database has two cuts of one session under way.
+    withinSeeds: 60,
+    apply: (run) => run.override(Ties.prototype, 'maySend', () => () => true),
+  },
+  {
+    ...common,
+    name: 'a-cut-in-doubt-is-not-repeated',
+    apply: (run) =>
+      run.override(CutWriter.prototype as unknown as Swapping, 'swap', (swap) => {
+        return async function (this: Swapping) {
+          const failure = await swap.call(this)
+          return failure?.kind === 'conflict' ? failure : undefined
+        }
+      }),
+  },
+  {
+    ...common,
+    name: 'partners-outlive-a-member-of-their-group',
+    apply: (run) =>
+      run.override(SaveGroups.prototype as unknown as Severing, 'sever', (sever) => {
+        return function (this: Severing, ...given) {
+          const [origin] = given
+          const members = membersOf(this.ties.connectedWith(origin))
+          sever.apply(this, given)
+          for (const member of members) if (member !== origin) member.broken = undefined
+          return () => origin.session.end(origin.broken)
+        }
+      }),
+  },
+  {
+    ...common,
+    name: 'a-cut-has-the-clean-mark-of-a-logout',
+    apply: (run) =>
+      run.override(SessionDriver.prototype, 'mark', (mark) => {
+        return function (this: SessionDriver, snapshot) {
+          return mark.call(this, this.machine.logout?.snapshot ?? snapshot)
+        }
+      }),
+  },
+  {
+    ...common,
+    name: 'a-logout-does-not-wait-for-its-cut',
+    apply: (run) =>
+      run.override(
+        GroupMember.prototype,
+        'outlast',
+        () => () => Promise.reject(new ScopeClosedError('it was closed')),
+      ),
+  },
+  {
+    ...common,
+    name: 'a-hopper-banks-what-an-unstored-deal-has-brought',
+    apply: (run) => run.override(MachineAllowance.prototype, 'of', () => () => Number.POSITIVE_INFINITY),
+  },
+]

@@ -1,0 +1,66 @@
+import type { ReplicaId } from '../../src/base/model/identity.js'
+
+/** A set of moves, with one bit for each. */
+export type Moves = bigint
+
+/** A provisional withdrawal is an 'overdraw' when it is made, and a 'withdraw' too once it is confirmed. */
+export type MoveKind = 'deposit' | 'withdraw' | 'overdraw' | 'grant'
+
+interface Move {
+  readonly kind: MoveKind
+  readonly amount: number
+  readonly bit: Moves
+  readonly id: string | undefined
+}
+
+/** Counts the items of one history without reading any cell. A move that no disk holds any more is forgiven, as the manual says. */
+export class Books {
+  /** The most items that the servers together may still hand out. */
+  stock = 0
+  /** Whether a move is lost on which another server may have built. The total at rest then has no single right value. */
+  hasLostSeenMoves = false
+  /** The moves that have reached another server or a backup. */
+  seen: Moves = 0n
+  private lost: Moves = 0n
+  /** At most a few for each step. */
+  private readonly moves: Move[] = []
+  /** The moves that a replica's writes include up to a sequence number, with one entry for each flush. */
+  private readonly contents = new Map<string, Moves>()
+
+  /** A withdrawal that two incarnations confirm has one `id`, and counts once. */
+  add(kind: MoveKind, amount: number, id?: string): Moves {
+    const same = id && this.moves.find((move) => move.id === id && !(move.bit & this.lost))
+    if (same) return same.bit
+    const bit = 1n << BigInt(this.moves.length)
+    this.moves.push({ kind, amount, bit, id })
+    if (kind === 'deposit') this.stock += amount
+    if (kind === 'withdraw') this.stock -= amount
+    return bit
+  }
+
+  numbered(replica: ReplicaId, number: number, moves: Moves): void {
+    this.contents.set(`${replica} ${number}`, moves)
+  }
+
+  upTo(replica: ReplicaId, number: number): Moves {
+    return this.contents.get(`${replica} ${number}`) ?? 0n
+  }
+
+  sum(kind: MoveKind, among: Moves): number {
+    return this.moves.reduce(
+      (sum, move) => sum + (move.kind === kind && move.bit & among ? move.amount : 0),
+      0,
+    )
+  }
+
+  /** Forgives all other moves. A lost deposit or grant that was seen still counts, since its items may have been passed on. */
+  keepOnly(held: Moves): void {
+    const lost = ((1n << BigInt(this.moves.length)) - 1n) & ~held & ~this.lost
+    this.lost |= lost
+    this.hasLostSeenMoves ||= (lost & this.seen) !== 0n
+    this.stock +=
+      this.sum('withdraw', lost) +
+      this.sum('grant', lost & this.seen) -
+      this.sum('deposit', lost & ~this.seen)
+  }
+}

@@ -1,0 +1,115 @@
+import { type ReplicaId, serverOfReplica } from '../../src/base/model/identity.js'
+import { isUpTo } from '../../src/state/model/fold.js'
+import type { Server } from './server.js'
+
+/** Something unusual that has happened in a history. excuses.ts says which of them explain a failure. */
+export type Circumstance =
+  | 'retirement'
+  | 'restore'
+  | 'standing-report'
+  | 'claim-given-back'
+  | 'unnoticed-restore'
+  | 'unknown-holder'
+  | 'outdated-report'
+  | 'claim-and-retirement'
+
+/** What a server has been told during its run. */
+interface Told {
+  /** The members that its peers knew at their first reports. */
+  readonly members: Set<ReplicaId>
+  /** Each peer's latest version vector. */
+  readonly vectors: Map<string, ReadonlyMap<ReplicaId, number>>
+  retirementsAt: number
+  /** Whether any peer has reported a write of this replica. */
+  isKnown?: boolean
+}
+
+/**
+ * Watches a history from outside. It keeps its own record of what each server was told, so that a server which ignores what it
+ * could have known earns no excuse.
+ */
+export class Circumstances {
+  readonly found = new Set<Circumstance>()
+  /** The last replica of each retirement. */
+  private readonly fences: ReplicaId[] = []
+  /** One for each claim or fold of a server's own past. */
+  private readonly claims: { readonly by: ReplicaId; readonly former: ReplicaId }[] = []
+  private readonly told = new WeakMap<Server, Told>()
+
+  constructor(private readonly servers: () => readonly Server[]) {}
+
+  isFenced(replica: ReplicaId): boolean {
+    return this.fences.some((last) => isUpTo(replica, last))
+  }
+
+  reported(from: Server, to: Server, retirementsAt: number): void {
+    const told: Told = this.told.get(to) ?? { members: new Set(), vectors: new Map(), retirementsAt }
+    this.told.set(to, told)
+    if (!told.vectors.has(from.name))
+      for (const member of from.view.otherServers()) told.members.add(from.view.lastReplicaOf(member)!)
+    told.vectors.set(
+      from.name,
+      new Map(from.partition.replicas().map(({ known, replica }) => [replica, known])),
+    )
+    told.isKnown ||= from.partition.known(to.replica) > 0
+    told.retirementsAt = Math.max(told.retirementsAt, retirementsAt)
+  }
+
+  fenced(last: ReplicaId): void {
+    this.fences.push(last)
+    this.found.add('retirement')
+  }
+
+  /** A server has claimed the rights of `last`, or has begun to fold it. */
+  tookOver(at: Server, last: ReplicaId): void {
+    const isHeir = at.partitions.gone.has(last) || serverOfReplica(last) !== at.name
+    const { partition } = at
+    for (const holder of this.servers()) {
+      for (const { known, replica } of holder.partition.replicas()) {
+        if (!isUpTo(replica, isHeir ? last : at.replica)) continue
+        if (known <= partition.known(replica) || partition.folds.isReleased(replica)) continue
+        const reason = isHeir ? whyHeirLacks(at, holder, replica) : this.whyLacks(at, holder, replica)
+        if (reason) this.found.add(reason)
+      }
+    }
+    const told = this.told.get(at)
+    if (serverOfReplica(last) !== at.name) this.findContest(at, last)
+    else if (!isHeir && told?.isKnown && told.retirementsAt <= at.store.revision)
+      this.claims.push({ by: at.replica, former: last })
+  }
+
+  private whyLacks(at: Server, holder: Server, replica: ReplicaId): Circumstance | undefined {
+    const told = this.told.get(at)
+    if (!told) return undefined
+    const vector = told.vectors.get(holder.name)
+    if (vector)
+      return (vector.get(replica) ?? 0) <= at.partition.known(replica) ? 'outdated-report' : undefined
+    // A retired server of the same name says nothing about the holder.
+    const isNamed = [...told.members].some(
+      (member) => isUpTo(member, holder.replica) && !at.partitions.gone.has(member),
+    )
+    return isNamed || at.directory.isMember(holder.name) ? undefined : 'unknown-holder'
+  }
+
+  /** A claimant becomes the heir, unless it cannot report or the heir has been fixed before. */
+  private findContest(heir: Server, last: ReplicaId): void {
+    const server = serverOfReplica(last)
+    const before = heir.records.get(server)?.before ?? ''
+    const isExtended = this.fences.some((other) => other > before && other !== last && isUpTo(other, last))
+    const reporter = heir.records.reports.get(server)?.get(server)?.replica
+    for (const { by, former } of this.claims) {
+      if (!isUpTo(former, last) || by <= last) continue
+      const hasDisk = this.servers().some(({ replica }) => replica === by)
+      const isForgotten = reporter !== by && heir.partition.known(by) === 0
+      if (isExtended || !hasDisk || isForgotten) this.found.add('claim-and-retirement')
+    }
+  }
+}
+
+function whyHeirLacks(heir: Server, holder: Server, replica: ReplicaId): Circumstance | undefined {
+  const reports = heir.records.reports.get(serverOfReplica(replica))
+  const own = reports?.get(holder.name)
+  if (own) return own.replica === holder.replica ? undefined : 'outdated-report'
+  const isNamed = [...(reports?.values() ?? [])].some(({ knows }) => knows.includes(holder.name))
+  return isNamed ? undefined : 'unknown-holder'
+}

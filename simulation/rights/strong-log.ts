@@ -1,0 +1,94 @@
+import type {
+  StrongChange,
+  StrongStore,
+  StrongTransaction,
+  TransactionResult,
+} from '../../src/consensus/group/strong-store.js'
+import type { Operation } from '../../src/consensus/kv/commands.js'
+import { type KeyValue, KeyValueStore } from '../../src/consensus/kv/key-value-store.js'
+import { Leases } from '../../src/consensus/kv/leases.js'
+import { execute, firstFailing } from '../../src/consensus/kv/transaction.js'
+
+const NO_LEASES = new Leases()
+
+/** Stands in for Raft with one log that is never lost. Each transaction that succeeds is an entry and a revision. */
+export class StrongLog {
+  readonly entries: (readonly Operation[])[] = []
+  private readonly keys = new KeyValueStore()
+
+  commit({ comparisons = [], success }: StrongTransaction): TransactionResult {
+    const failedComparison = firstFailing(this.keys, comparisons)
+    const succeeded = failedComparison === -1
+    if (succeeded) execute(this.keys, NO_LEASES, success, this.entries.push(success))
+    return { succeeded, failedComparison, revision: this.entries.length, deleted: 0 }
+  }
+}
+
+/** One server's copy of the strong store. It lags behind the log, and its calls stay unanswered, until `catchUp`. */
+export class LogFollower implements StrongStore {
+  revision = 0
+  private readonly keys = new KeyValueStore()
+  private listener: ((change: StrongChange) => void) | undefined
+  /** The calls since the last `catchUp`. */
+  private readonly unanswered: (() => void)[] = []
+
+  constructor(
+    readonly replica: string,
+    private readonly log: StrongLog,
+    private readonly hasMajority: () => boolean,
+  ) {}
+
+  get isBehind(): boolean {
+    return this.revision < this.log.entries.length || this.unanswered.length > 0
+  }
+
+  catchUp(): void {
+    for (const answer of this.unanswered.splice(0)) answer()
+    this.applyUpTo(this.log.entries.length)
+  }
+
+  applyUpTo(revision: number): void {
+    for (const operations of this.log.entries.slice(this.revision, revision)) {
+      const events = execute(this.keys, NO_LEASES, operations, ++this.revision)
+      this.listener?.({ kind: 'events', events, revision: this.revision })
+    }
+  }
+
+  /** Sends a transaction that reaches the log only with the next `catchUp`. */
+  sendSlowly(transaction: StrongTransaction): void {
+    this.unanswered.push(() => this.log.commit(transaction))
+  }
+
+  transact(transaction: StrongTransaction): Promise<TransactionResult> {
+    const result = this.hasMajority() ? this.log.commit(transaction) : undefined
+    return new Promise((resolve) =>
+      this.unanswered.push(() => resolve(result ?? this.log.commit(transaction))),
+    )
+  }
+
+  barrier(): Promise<void> {
+    return new Promise((resolve) => this.unanswered.push(resolve))
+  }
+
+  get(key: string): KeyValue | undefined {
+    return this.keys.get(key)
+  }
+
+  list(prefix: string): KeyValue[] {
+    return this.keys.list({ prefix, limit: Number.POSITIVE_INFINITY })
+  }
+
+  /** The retirements are the only watcher, and all keys are theirs. */
+  watch(_prefix: string, listener: (change: StrongChange) => void): () => void {
+    this.listener = listener
+    return () => (this.listener = undefined)
+  }
+
+  readonly grantLease = refuseLease
+  readonly renewLease = refuseLease
+  readonly revokeLease = refuseLease
+}
+
+function refuseLease(): never {
+  throw new Error('the explorer has no leases')
+}

@@ -1,0 +1,65 @@
+import type { MeshNodeOptions } from '../../src/node/config/config.js'
+import { kindFor, splitOptions } from '../../src/server/settings.js'
+import { DEALERS_GAME } from './dealers.js'
+import { worldsAtStart } from './for-worlds.js'
+import { RESOLVERS } from './resolvers.js'
+import type { Run } from './run.js'
+import { judgingLogger } from './swallowed-errors.js'
+
+const SECRET = new Uint8Array(32).fill(7)
+const PORT = 7000
+/** These workloads check the ledgers by themselves. */
+const READ_LEDGERS: ReadonlySet<string> = new Set(['rollbacks', 'histories', 'containers'])
+
+/** What a server of the run is started with. */
+export function nodeOptions(run: Run, server: number, generation: number): MeshNodeOptions {
+  const { options } = run
+  return {
+    clusterId: 'simulated',
+    serverId: run.serverId(server, generation),
+    ...(run.invited.has(server) ? { secretFile: '/data/mesh.key' } : { secret: SECRET }),
+    ...connections(run, server),
+    worlds: worldsAtStart(run, server, generation),
+    durability: options.durability[server]!,
+    ...(options.durability[server] === 'memory' ? {} : { dataDir: '/data' }),
+    dormantStorages: options.dormancy !== undefined,
+    keeper: options.keepers?.includes(server) === true,
+    ...(options.nonVoters?.includes(server) && { role: 'member' }),
+    ...(options.batchingServers?.includes(server) && { batchContainers: true }),
+    ...(options.beats?.servers.includes(server) && { beats: true, preloadOnTake: true }),
+    ...(run.standingReports.has(server) && { standingReport: true }),
+    ...(options.disposables?.servers.includes(server) && {
+      disposable: true,
+      retireAfterMs: options.disposables.retireAfterMs,
+    }),
+    ...((options.ledgers[server] || options.hasDesk || READ_LEDGERS.has(options.workload)) && { ledger: {} }),
+    ...(['ageing', 'deals', 'older-releases'].includes(options.workload) && {
+      logger: judgingLogger(run, server),
+    }),
+    ...(options.workload === 'deals' && ofGameServer(options.keepers!.includes(server))),
+    ...options.node,
+    resolver: RESOLVERS[options.resolvers[server]!],
+  }
+}
+
+/** The options come from the code of `startServer`, so that a new default is simulated too. */
+function ofGameServer(isKeeper: boolean): Partial<MeshNodeOptions> {
+  const { rest } = splitOptions<
+    unknown,
+    unknown,
+    Pick<MeshNodeOptions, 'batchContainers' | 'beats' | 'preloadHalf' | 'preloadOnTake'>
+  >(DEALERS_GAME)
+  return { ...rest, ...kindFor({ found: isKeeper }) }
+}
+
+/** How it reaches the other servers. */
+function connections({ cluster, options, store }: Run, server: number): Partial<MeshNodeOptions> {
+  const { names, peers, store: shared } = options
+  const links = {
+    listen: { host: names[server]!, port: PORT },
+    peers: peers[server]!.map((peer) => `ws://${names[peer]}:${PORT}`),
+  }
+  if (!shared || !store) return links
+  const backend = store.backendOf(server, cluster.servers[server]!.machine.process!)
+  return { ...(shared.isLinked && links), backend, strongKeys: 'backend' }
+}

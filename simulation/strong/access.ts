@@ -1,0 +1,14 @@
+import type { StrongGroup } from '../../src/consensus/group/strong-group.js'
+import type { StrongStore } from '../../src/consensus/group/strong-store.js'
+import { coreOf } from '../../src/node/internals.js'
+import type { MeshNode } from '../../src/node/mesh-node.js'
+
+/** The strong store below a node's anchors, transfers and locks: only the simulator looks at it directly. */
+export function strongStoreOf(node: MeshNode): StrongStore {
+  return coreOf(node).registry.parts.store
+}
+
+/** The Raft group of its servers, which holds that store unless a backend does. */
+export function strongOf(node: MeshNode): StrongGroup {
+  return coreOf(node).strong
+}

@@ -1,0 +1,11 @@
+import { DEFAULT_NAMESPACE } from '../../src/base/model/items/item-id.js'
+import { RenamedIds } from '../../src/base/model/items/item-names.js'
+import type { MeshNode } from '../../src/node/mesh-node.js'
+
+/** Returns all keys under which a server counts an item, given any one of them. */
+export function namesOf({ renames }: MeshNode, item: string): readonly string[] {
+  const names = new RenamedIds()
+  names.replace(renames.list(), renames.mergesUpperCase ? DEFAULT_NAMESPACE : undefined)
+  const present = names.current(item)
+  return [present, ...names.former(present)]
+}

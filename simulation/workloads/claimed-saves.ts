@@ -1,0 +1,90 @@
+import type { SeededRandom } from '../../src/base/util/seeded-random.js'
+import type { Run } from '../run/run.js'
+import { STARTING_ITEMS, type Traveller, travellersOf } from '../run/travellers.js'
+import { ClaimingVisit } from './claiming-visit.js'
+import { GameLane } from './game-lane.js'
+import { RevisionStore } from './revision-store.js'
+import { ambush, awaitLastLogouts } from './saves.js'
+import type { Workload } from './workload.js'
+
+const STAY_MS = { least: 100, most: 2_500 } as const
+const AMBUSH_SHARE = 0.3
+const LOOK_MS = 200
+const MOST_STALL_MS = 5_000
+
+/** Take-overs through the game API, by games that crash apart from their nodes and keep players in a store with revisions. */
+export const claimedSaves: Workload = {
+  name: 'claimed-saves',
+  begin(run) {
+    const random = run.cluster.kernel.random.fork('workload-claimed-saves')
+    const lanes = run.cluster.servers.map((server) => new GameLane(run, server, random.fork(server.name)))
+    const count = random.integer(2, 4)
+    for (let number = 0; number < count; number++) {
+      const scope = { player: `traveller-${number}` }
+      const traveller = {
+        scope,
+        stored: undefined,
+        hasInventoryFromUs: 0,
+        takeOverAfterMs: undefined,
+        hasLeft: false,
+      }
+      travellersOf(run).push(traveller)
+      travel(run, traveller, lanes, random.fork(number))
+    }
+  },
+  finish: awaitLastLogouts,
+}
+
+function travel(run: Run, traveller: Traveller, lanes: readonly GameLane[], random: SeededRandom): void {
+  const untilUs = run.nowUs + run.options.safetyMs * 1_000
+  const store = new RevisionStore(run, random.fork('store'), { held: STARTING_ITEMS, carried: [] })
+  const visits: ClaimingVisit[] = []
+  const logIn = () =>
+    visits.push(
+      new ClaimingVisit(
+        run,
+        traveller.scope.player,
+        store,
+        random.pick(lanes),
+        random.fork(visits.length),
+        untilUs,
+      ),
+    )
+
+  const moveOn = (): void => {
+    if (run.nowUs >= untilUs) {
+      logIn()
+      comeToRest()
+      return
+    }
+    const visit = visits.at(-1)
+    if (visit?.phase === 'open' && random.chance(AMBUSH_SHARE)) ambush(run, visit.lane, random, untilUs)
+    const leaving = random.pick(['logout', 'logout', 'crash', 'restart', 'stall', 'unnoticed', 'unnoticed'])
+    if (leaving === 'restart') visit?.lane.restart()
+    if (leaving === 'stall') visit?.stall(random.integer(1, MOST_STALL_MS))
+    if (leaving === 'logout') visit?.logOut()
+    if (leaving === 'crash') visit?.crash()
+    run.cluster.after(random.integer(0, STAY_MS.least - 1), logIn)
+    run.cluster.after(random.integer(STAY_MS.least, STAY_MS.most), moveOn)
+  }
+
+  /** Logs in and out until the stored save is closed and carries no mark. */
+  const comeToRest = (): void => {
+    const last = visits.at(-1)!
+    const { carried, closed, held } = store.row
+    store.troubleShare = 0
+    // A game that closes on request plays on and keeps saving, so only a recall lets the last login in.
+    for (const visit of visits.slice(0, -1)) if (!visit.closesOnRequest || !visit.live) visit.crash()
+    if (last.phase === 'ended' && store.row === last.live && closed && carried.length === 0) {
+      for (const visit of visits) visit.crash()
+      traveller.stored = { state: held, mark: null }
+      traveller.hasLeft = true
+      for (const lane of lanes) lane.isClosed = travellersOf(run).every(({ hasLeft }) => hasLeft)
+      return
+    }
+    if (last.phase === 'ended') logIn()
+    else if (last.phase === 'open' && last.live!.carried.length === 0) last.logOut()
+    if (!run.over) run.cluster.after(LOOK_MS, comeToRest)
+  }
+  moveOn()
+}

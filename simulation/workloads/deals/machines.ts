@@ -1,0 +1,34 @@
+import type { LoadedChunk } from '../../../src/server/game-server.js'
+import { DEPOT, type DealerState, EXCHANGE } from '../../run/dealers.js'
+import type { Run } from '../../run/run.js'
+import { inTurn } from '../come-about.js'
+import { uuidOf } from '../containers.js'
+
+const MACHINES = [
+  { name: 'hopper', storage: DEPOT, direction: 'input', rate: 200 },
+  { name: 'dispenser', storage: EXCHANGE, direction: 'output', rate: 10 },
+] as const
+
+const placeOf = (world: string, machine: number) => ({ world, position: { x: machine, y: 64, z: 0 } })
+
+/** Creates the transfers of a hopper and a dispenser for each chunk, which has a world to itself. */
+export function buildMachines(run: Run, chunks: readonly string[]): void {
+  for (const [machine, { direction, rate, storage }] of MACHINES.entries()) {
+    const anchor = uuidOf(machine)
+    const transfers = chunks.map((chunk, index) => ({
+      id: uuidOf((index + 1) * MACHINES.length + machine),
+      ...placeOf(chunk, machine),
+      anchor,
+      direction,
+      rate,
+    }))
+    inTurn(run, [
+      (node) => node.anchors.create({ id: anchor, storage, ...placeOf('spawn', machine) }),
+      (node) => Promise.all(transfers.map((transfer) => node.containerTransfers.create(transfer))),
+    ])
+  }
+}
+
+export async function attachMachines(id: string, chunk: LoadedChunk<DealerState>): Promise<void> {
+  await Promise.all(MACHINES.map(({ name }, machine) => chunk.attach(name, placeOf(id, machine))))
+}

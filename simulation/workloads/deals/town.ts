@@ -1,0 +1,121 @@
+import type { SeededRandom } from '../../../src/base/util/seeded-random.js'
+import { GameServer } from '../../../src/server/game-server.js'
+import { storesIn } from '../../../src/server/open-stores.js'
+import { unstoredDeal } from '../../checkers/deals-whole.js'
+import { DEALERS_GAME, type DealerState } from '../../run/dealers.js'
+import type { Run } from '../../run/run.js'
+import { ambush } from '../saves.js'
+import { Database } from './database.js'
+import { Line } from './line.js'
+import { buildMachines } from './machines.js'
+import { type Plan, Zone } from './zone.js'
+
+/** Players meet more often if only the last servers have any. */
+const ZONES = 2
+const AWAY_MS = { least: 300, most: 5_000 } as const
+/** A server sends a cut or two within this time. */
+const STALL_MS = 300
+/** Few faults outlast the recommended waits, so half of the runs have these. */
+const HASTY = { takeOverAfterMs: 500, takeOverSilentAfterMs: 1_500 } as const
+
+/** Gives every process a `GameServer`, and decides where the players and chunks are. */
+export class Town implements Plan {
+  phase: Plan['phase'] = 'storm'
+  isBackingUp = false
+  readonly chunks: readonly string[]
+  readonly homes = new Map<string, number>()
+  readonly database: Database
+  /** The servers whose next processes name another database. */
+  readonly misdirected = new Map<number, Database>()
+  /** The latest game of each server. */
+  readonly games = new Map<number, GameServer<DealerState, DealerState>>()
+  readonly players: readonly string[]
+  readonly hosts: readonly number[]
+  /** The latest game of each host. */
+  private readonly zones = new Map<number, Zone>()
+  private readonly stormEndsUs: number
+
+  constructor(
+    private readonly run: Run,
+    private readonly random: SeededRandom,
+  ) {
+    this.database = new Database(run)
+    this.hosts = run.members.slice(-ZONES).map(({ number }) => number)
+    this.chunks = this.hosts.map((host) => `chunk-${host}`)
+    this.players = Array.from({ length: random.integer(4, 8) }, (_, number) => `player-${number}`)
+    this.stormEndsUs = run.nowUs + run.options.safetyMs * 1_000
+  }
+
+  begin(): void {
+    const { random, run } = this
+    const quality = {
+      oneWayMs: random.pick([2, 20, 75]),
+      failureShare: random.pick([0, 0.01, 0.05]),
+      faultyUntilUs: this.stormEndsUs,
+    }
+    const described = {
+      ...DEALERS_GAME,
+      player: { ...DEALERS_GAME.player, session: random.pick([{}, HASTY]) },
+    }
+    run.onRunning((server, node) => {
+      const draw = random.fork(`${server.number} ${server.generation}`)
+      const line = new Line(run, server, node, quality, draw.fork('line'))
+      // Each process decides anew, so that servers with and without the better defaults share their saves.
+      const defaults = draw.fork('defaults').chance(0.5) ? '0.8' : undefined
+      const database = this.misdirected.get(server.number) ?? this.database
+      const game = new GameServer(node, { ...described, defaults }, storesIn(database.over(line), described))
+      this.games.set(server.number, game)
+      if (!this.hosts.includes(server.number)) return
+      const zone = new Zone(run, this, game, line, draw)
+      this.zones.set(server.number, zone)
+      run.cluster.within(server, () => void zone.play())
+    })
+    buildMachines(run, this.chunks)
+    this.populate()
+    run.cluster.after(run.options.safetyMs, () => {
+      this.phase = 'rest'
+    })
+  }
+
+  populate(): void {
+    for (const [index, id] of [...this.chunks, ...this.players].entries())
+      this.homes.set(id, this.hosts[index % ZONES]!)
+  }
+
+  switchServer(player: string): void {
+    this.homes.set(player, this.random.pick(this.hosts.filter((host) => host !== this.homes.get(player))))
+  }
+
+  /** The database goes away for all, or one server fails with cuts on their way while some of its players move on. */
+  strike(random: SeededRandom): void {
+    const awayMs = random.integer(AWAY_MS.least, AWAY_MS.most)
+    if (random.chance(0.2)) {
+      for (const { line } of this.zones.values()) line.become('away', awayMs)
+      return
+    }
+    const line = this.zones.get(random.pick(this.hosts))?.line
+    if (!line?.isAlive) return
+    if (random.chance(0.5)) line.become('stalled', STALL_MS)
+    else line.become('away', awayMs)
+    this.run.cluster.after(STALL_MS, () => {
+      ambush(this.run, line, random, this.stormEndsUs)
+      for (const player of this.players)
+        if (this.homes.get(player) === line.server.number && random.chance(0.5)) this.switchServer(player)
+    })
+  }
+
+  /** In a settled town each save is loaded at its home alone, is reconciled, and has its deals stored and its hopper emptied. */
+  whyUnsettled(): string | undefined {
+    const absent = new Set(this.homes.keys())
+    for (const [host, { parties }] of this.zones)
+      for (const { id, session, state } of parties) {
+        absent.delete(id)
+        if (this.homes.get(id) !== host) return `${id} is still open on s${host}`
+        if (session.awaitedServers.length > 0) return `${id} awaits ${session.awaitedServers.join(', ')}`
+        if (Object.values(state.boxes.hopper ?? {}).some(Boolean)) return `the hopper of ${id} is not empty`
+        const unstored = unstoredDeal(this.run, id, state.deals)
+        if (unstored) return unstored
+      }
+    return absent.size > 0 ? `${[...absent].join(', ')} cannot be loaded` : undefined
+  }
+}

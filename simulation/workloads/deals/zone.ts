@@ -1,0 +1,138 @@
+import { SaveGroupEndedError, TogetherRefusedError } from '../../../src/base/model/errors.js'
+import type { SeededRandom } from '../../../src/base/util/seeded-random.js'
+import type { GameServer } from '../../../src/server/game-server.js'
+import { type DealerState, isPlayer } from '../../run/dealers.js'
+import { type Run, textOf } from '../../run/run.js'
+import { pauseOf } from '../attempt.js'
+import { hasCode } from '../counters.js'
+import { gameFailure } from '../travellers-inventory.js'
+import type { Line } from './line.js'
+import { attachMachines } from './machines.js'
+import { bank, confirm, DEAL_REFUSALS, deal, type Party } from './moves.js'
+
+const MOST_TICK_MS = 120
+const RELOAD_MS = 300
+/** The share of actions that another one follows in the same turn, so that groups merge and logouts meet them. */
+const BURST_SHARE = 0.35
+const SPOILT_MS = 500
+const UNSAVEABLE = {
+  toJSON(): never {
+    throw gameFailure('the pet cannot be serialised')
+  },
+}
+
+/** What the games of all servers go by. */
+export interface Plan {
+  /** Players act in a storm and in a calm, and only a storm has faults. */
+  readonly phase: 'storm' | 'rest' | 'calm'
+  readonly isBackingUp: boolean
+  readonly chunks: readonly string[]
+  /** The server that should have each save loaded. */
+  readonly homes: ReadonlyMap<string, number>
+  switchServer(player: string): void
+}
+
+/** The game in one process. It loads the saves that belong there, again whenever their sessions end, and lets the players act. */
+export class Zone {
+  private readonly loaded = new Map<string, Party>()
+  private readonly loading = new Set<string>()
+
+  constructor(
+    private readonly run: Run,
+    private readonly plan: Plan,
+    private readonly game: GameServer<DealerState, DealerState>,
+    readonly line: Line,
+    private readonly random: SeededRandom,
+  ) {}
+
+  get parties(): Party[] {
+    return this.line.isAlive ? [...this.loaded.values()].filter(({ session }) => !session.signal.aborted) : []
+  }
+
+  async play(): Promise<void> {
+    const { game, line, plan, random } = this
+    while (line.server.node === game.node) {
+      for (const [id, home] of plan.homes) if (home === line.server.number) this.keepLoaded(id)
+      for (const party of this.parties)
+        if (!plan.homes.has(party.id)) this.watch('unload', confirm(this.run, party, 'close'))
+      if (plan.phase !== 'rest')
+        do this.watch('play', this.act())
+        while (random.chance(BURST_SHARE))
+      await pauseOf(game.node, plan.phase === 'rest' ? RELOAD_MS : random.uniform() * MOST_TICK_MS)
+    }
+  }
+
+  private keepLoaded(id: string): void {
+    if (this.loading.has(id) || this.loaded.get(id)?.session.signal.aborted === false) return
+    this.loading.add(id)
+    const allowNext = () => this.run.cluster.after(RELOAD_MS, () => this.loading.delete(id))
+    this.watch(`load ${id}`, this.load(id).finally(allowNext))
+  }
+
+  private async load(id: string): Promise<void> {
+    const { game, plan, run } = this
+    const options = { onEnded: (reason: Error) => this.ended(id, reason) }
+    const chunk = plan.chunks.includes(id) ? await game.loadChunk(id, options) : undefined
+    const { session, state } = chunk ?? (await game.logIn(id, options))
+    this.loaded.set(id, { id, session, state })
+    if (session.awaitedServers.length > 0) run.coverage.count('deals', 'take-over')
+    if (chunk) await attachMachines(id, chunk)
+  }
+
+  private ended(id: string, reason: Error): void {
+    if (!(reason instanceof SaveGroupEndedError)) return
+    this.run.coverage.count('deals', 'ended with its group')
+    if (this.plan.phase === 'calm')
+      this.run.fail('U13', `${id} has ended in a calm: ${textOf(reason)}`, this.line.server.number)
+  }
+
+  private async act(): Promise<void> {
+    const { game, plan, random, run } = this
+    const parties = random.shuffle(this.parties)
+    const player = parties.find(({ state }) => isPlayer(state))
+    const others = parties.filter((party) => party !== player)
+    if (!player || others.length === 0) return
+    const kind = random.uniform()
+    if (kind < 0.55) {
+      deal(run, game, player, others.slice(0, random.pick([1, 1, 1, 2])), random)
+      run.coverage.count('deals', plan.phase === 'calm' ? 'deal in a calm' : 'deal in a storm')
+    } else if (kind < 0.87) await bank(player, random)
+    else if (kind < 0.93) await confirm(run, parties[0]!, 'save')
+    else if (kind < 0.96) await confirm(run, parties[0]!, 'close')
+    else if (kind < 0.99) {
+      plan.switchServer(player.id)
+      // Otherwise a proxy connects the player to the next server at once.
+      if (random.chance(0.5)) await confirm(run, player, 'close')
+    } else if (plan.phase === 'storm') await this.spoil(player)
+  }
+
+  /** For a while the state has a value that cannot be saved. */
+  private async spoil({ state }: Party): Promise<void> {
+    Object.assign(state, { pet: UNSAVEABLE })
+    await pauseOf(this.game.node, this.random.uniform() * SPOILT_MS)
+    Object.assign(state, { pet: null })
+  }
+
+  private watch(what: string, action: Promise<void>): void {
+    const { line, run } = this
+    run.ask(line.server, what, action, (error) => {
+      if (error instanceof TogetherRefusedError) run.coverage.count('deals', 'deal refused')
+      if (error !== undefined && !this.isExcused(error))
+        run.fail(
+          hasCode(error, DEAL_REFUSALS) ? 'U13' : 'O2',
+          `cannot ${what} in a ${this.plan.phase}: ${textOf(error)}`,
+          line.server.number,
+        )
+    })
+  }
+
+  private isExcused(error: unknown): boolean {
+    const { isBackingUp, phase } = this.plan
+    if (error instanceof TogetherRefusedError)
+      return phase === 'calm'
+        ? isBackingUp && error.reason === 'backup'
+        : error.retryable || error.reason === 'unsaveable'
+    if (error instanceof SaveGroupEndedError) return phase !== 'calm'
+    return hasCode(error, DEAL_REFUSALS)
+  }
+}

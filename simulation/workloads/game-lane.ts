@@ -1,0 +1,107 @@
+import type { SeededRandom } from '../../src/base/util/seeded-random.js'
+import { RequestRunner } from '../../src/game-api/request-runner.js'
+import { createServices } from '../../src/game-api/serve.js'
+import type { MeshNode } from '../../src/node/mesh-node.js'
+import type { Holder } from '../../src/saves/core/handover.js'
+import type { Server } from '../cluster/server.js'
+import type { Run } from '../run/run.js'
+import { attempt, pauseOf } from './attempt.js'
+import { hasCode } from './counters.js'
+import { REPEATED_AFTER } from './travelling-player.js'
+
+const MOST_PAUSE_MS = 40
+const LOST_SHARE = 0.1
+const ATTENDING_SHARE = 0.2
+
+/** A session as its game's background thread sees it. */
+export interface AttendedSession {
+  /** Undefined unless the session may still write its save. */
+  readonly mark: string | undefined
+  recall(): void
+  crash(): void
+}
+
+interface Call {
+  readonly operation: object
+  readonly receive: (result: never) => void
+}
+
+/** The calls of a game that outlives its node. They go out as numbered requests, each repeated until it is answered. */
+export class GameLane {
+  isClosed = false
+  /** Those of the present instance. */
+  readonly sessions: AttendedSession[] = []
+  private readonly waiting: Call[] = []
+  private unanswered: readonly Call[] = []
+  /** Undefined until the present instance has claimed its name. */
+  private sequence: number | undefined
+  private restarts = 0
+  private ended: string[] = []
+
+  constructor(
+    run: Run,
+    readonly server: Server<MeshNode>,
+    private readonly random: SeededRandom,
+  ) {
+    run.onRunning((running) => {
+      if (running === server) attempt(run, server, 'serve a game', (node) => this.serve(node))
+    })
+  }
+
+  get holder(): Holder {
+    return { client: 'game', instance: `instance-${this.restarts}` }
+  }
+
+  /** The game crashes with all its sessions, and starts again. */
+  restart(): void {
+    for (const session of this.sessions.splice(0)) session.crash()
+    this.restarts++
+    this.sequence = undefined
+    this.waiting.length = 0
+    this.unanswered = []
+  }
+
+  call<Result>(operation: object, receive: (result: Result) => void): void {
+    this.waiting.push({ operation, receive })
+  }
+
+  private async serve(node: MeshNode): Promise<void> {
+    const { random, server } = this
+    const runner = new RequestRunner(createServices(node))
+    const { generation } = server
+    const isRunning = () => server.generation === generation && server.node === node
+    const ignoreAway = (error: unknown): undefined => {
+      if (!hasCode(error, REPEATED_AFTER)) throw error
+    }
+    for (; isRunning() && !this.isClosed; await pauseOf(node, random.uniform() * MOST_PAUSE_MS)) {
+      const { holder, restarts } = this
+      const isHeard = () => isRunning() && restarts === this.restarts && !random.chance(LOST_SHARE)
+      const send = async (request: object): Promise<never[] | undefined> => {
+        const body = JSON.stringify(request)
+        const text = await runner.answer(Buffer.from(body), JSON.parse(body)).catch(ignoreAway)
+        return text !== undefined && isHeard() ? JSON.parse(text).results : undefined
+      }
+      if (this.sequence === undefined) {
+        const last = await runner.claim(holder.client, holder.instance).catch(ignoreAway)
+        if (last !== undefined && isHeard()) this.sequence = last + 1
+      } else if (random.chance(ATTENDING_SHARE)) {
+        const results = await send({ operations: [{ op: 'saves.attend', holder, ended: this.ended }] })
+        if (results) this.close(results[0]!)
+      } else {
+        if (this.unanswered.length === 0) this.unanswered = this.waiting.splice(0)
+        const { sequence, unanswered: calls } = this
+        const operations = calls.map(({ operation }) => operation)
+        const results = calls.length > 0 && (await send({ ...holder, sequence, operations }))
+        if (!results) continue
+        this.sequence = sequence + 1
+        this.unanswered = []
+        for (const [index, { receive }] of calls.entries()) receive(results[index]!)
+      }
+    }
+  }
+
+  private close({ recalled }: { readonly recalled: readonly string[] }): void {
+    this.ended = recalled.filter((mark) => !this.sessions.some((session) => session.mark === mark))
+    for (const session of this.sessions) if (recalled.includes(session.mark!)) session.recall()
+  }
+}

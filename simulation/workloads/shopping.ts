@@ -1,0 +1,108 @@
+import type { SeededRandom } from '../../src/base/util/seeded-random.js'
+import type { MeshNode } from '../../src/node/mesh-node.js'
+import type { SaveSession } from '../../src/saves/save-session.js'
+import { type Buyer, orderId, type Purse, SHOP, STARTING_ITEMS } from '../checkers/ids-follow-saves.js'
+import type { Server } from '../cluster/server.js'
+import type { Run } from '../run/run.js'
+import { attempt, pauseOf } from './attempt.js'
+
+const MOST_PAUSE_MS = 150
+const OPEN_TIMEOUT_MS = 3_000
+const SAVE_SHARE = 0.08
+
+/** One login of a buyer. It ends with a logout, with another login of the buyer, or with the server's process. */
+export class Shopping {
+  private readonly generation: number
+  private purse: Purse = { items: STARTING_ITEMS, next: 0 }
+  private isOpen = false
+  private isOver: boolean
+  private isLeaving = false
+  /** Whether the last save has been written. */
+  hasLeft = false
+
+  constructor(
+    private readonly run: Run,
+    private readonly buyer: Buyer,
+    readonly server: Server<MeshNode>,
+    private readonly random: SeededRandom,
+    /** The buyer logs out at this time at the latest, even from a session that no later login has fenced. */
+    private readonly untilUs: number,
+  ) {
+    this.generation = server.generation
+    this.isOver = server.node === undefined
+    attempt(run, server, `${buyer.name} shops`, (node) =>
+      this.stay(node).finally(() => {
+        this.isOver = true
+      }),
+    )
+  }
+
+  get isActive(): boolean {
+    return !this.isOver && this.server.generation === this.generation && this.server.node !== undefined
+  }
+
+  get isOpening(): boolean {
+    return this.isActive && !this.isOpen
+  }
+
+  leave(): void {
+    this.isLeaving = true
+  }
+
+  private async stay(node: MeshNode): Promise<void> {
+    const { buyer, random } = this
+    const session = await node.saves.open<Purse>(
+      { player: buyer.name },
+      {
+        read: () => buyer.stored,
+        apply: (state) => {
+          this.purse = state ?? this.purse
+        },
+        correct: (corrections) => {
+          for (const { amount } of corrections)
+            this.purse = { ...this.purse, items: this.purse.items + amount }
+        },
+        snapshot: () => this.purse,
+        write: (save, { replaces }) => {
+          if ((buyer.stored?.mark ?? null) !== replaces)
+            throw Object.assign(new Error('the save has changed'), { code: 'CONFLICT' })
+          buyer.stored = save
+        },
+        timeoutMs: OPEN_TIMEOUT_MS,
+      },
+    )
+    this.isOpen = true
+    const isHost = buyer.world === undefined || node.worlds.list().includes(buyer.world)
+    try {
+      while (!this.isLeaving && this.run.nowUs < this.untilUs && !session.signal.aborted) {
+        if (random.chance(SAVE_SHARE)) await session.save()
+        else if (isHost) this.order(node, session)
+        await pauseOf(node, random.uniform() * MOST_PAUSE_MS)
+      }
+    } finally {
+      await session.close()
+    }
+    this.hasLeft = true
+  }
+
+  /** An order is the same call whenever it is placed, so a server that still holds its id answers without complaint. */
+  private order(node: MeshNode, { scope }: SaveSession): void {
+    const { buyer, run } = this
+    const { items, next } = this.purse
+    const operationId = orderId(buyer, next)
+    const draw = run.cluster.kernel.random.fork(operationId)
+    const amount = BigInt(draw.integer(1, 9))
+    const shop = node.storage(SHOP, buyer.world === undefined ? {} : { world: buyer.world })
+    buyer.attempted = Math.max(buyer.attempted, next + 1)
+    // Others may have emptied the shop, and then the buyer fills it first.
+    const isWithdrawal = draw.chance(0.5)
+    if (isWithdrawal && shop.quantity(buyer.item) < amount) {
+      shop.deposit(buyer.item, amount, { scope })
+      this.purse = { items: items - amount, next }
+      return
+    }
+    if (isWithdrawal) shop.withdrawNow(buyer.item, amount, { scope, operationId })
+    else shop.deposit(buyer.item, amount, { scope, operationId })
+    this.purse = { items: isWithdrawal ? items + amount : items - amount, next: next + 1 }
+  }
+}
