@@ -96,3 +96,10 @@ t.test('sharing ends only if the database keeps rejecting the shared form alone'
   t.ok(await sharesAfter(['a', 'b', 'c'], true), 'a dropped constraint frees all of its rows')
   t.notOk(await sharesAfter(['a', 'b', 'c'], false))
 })
+
+t.test('small and large deals share their connections', async (t) => {
+  const { ask, calls } = queueOf(4)
+  await ask(deal, deal, { ...deal, bytes: 4e4 })
+  await ask(player)
+  t.equal(calls().at(-1), player)
+})

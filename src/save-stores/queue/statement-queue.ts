@@ -28,6 +28,7 @@ export class StatementQueue {
   private readonly named = new Map<string, Lane>()
   private readonly ofTables = new Map<string, Quota>()
   private readonly ofLargeCalls: Quota
+  private readonly ofSeveralTables: Quota
   private readonly awaitingLock = new Lane([new Quota(1)])
   private readonly retrying = new Lane([new Quota(1)], RETRY_GAP_MS)
   /** In the order in which they get the next free connection. */
@@ -44,6 +45,7 @@ export class StatementQueue {
     private readonly environment: Pick<Environment, 'clock' | 'scheduler'>,
     private readonly connections: number,
   ) {
+    this.ofSeveralTables = new Quota(Math.max(1, connections - 2))
     this.ofLargeCalls = new Quota(Math.max(1, connections - 1))
   }
 
@@ -90,7 +92,10 @@ export class StatementQueue {
     let lane = this.named.get(name)
     if (!lane) {
       // A lane that uses two quotas exhausts neither, or the lock of one table would hold up the calls of the other.
-      const own = new Quota(Math.max(1, this.connections - (isLarge || tables.length > 1 ? 2 : 1)))
+      const own =
+        tables.length > 1
+          ? this.ofSeveralTables
+          : new Quota(Math.max(1, this.connections - (isLarge ? 2 : 1)))
       const quotas = [own, ...tables.map((table) => this.quotaOf(table))]
       lane = new Lane(isLarge ? [...quotas, this.ofLargeCalls] : quotas)
       this.named.set(name, lane)
