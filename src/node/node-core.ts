@@ -296,8 +296,7 @@ export class NodeCore implements StorageHost, DurableStateOwner {
       isMember: (server) => this.directory.isMember(server),
       ownWritesLost: (replica, number, name) => this.writerIdentity.writesLost(replica, number, name),
       digestHeard: (server, digest, isReport) => {
-        if (this.presence.admission === 'loading' && skipsAdmission(digest, durableState.incarnation.replica))
-          this.presence.skipAdmission()
+        if (this.presence.admission === 'loading' && skipsAdmission(digest)) this.presence.skipAdmission()
         this.readiness.digestHeard()
         this.startupCheck.heardFrom(server, digest, isReport)
         this.writerIdentity.progressed()

@@ -3,7 +3,6 @@ import t, { type Test } from 'tap'
 import { serverOfReplica } from '../../src/base/model/identity.js'
 import { DEFAULT_TUNING } from '../../src/base/model/tuning.js'
 import type { MeshNode } from '../../src/index.js'
-import { skipsAdmission } from '../../src/mesh/membership/joining.js'
 import { planRetirement } from '../../src/mesh/membership/retire.js'
 import { adminAccess } from '../../src/node/access/admin.js'
 import { coreOf } from '../../src/node/internals.js'
@@ -289,13 +288,6 @@ t.test('a first load that broke off after the writes of a world strands the serv
   const mine = await startOnNewDisk({ peers: [] })
   await mesh.pass(10_000)
   t.strictSame([vaultOn(mine).quantity('diamond'), await take(mine)], [10n, 0n])
-})
-
-t.test('in a large mesh, only a server without a past counts as admitted before its load', async (t) => {
-  const rows = Array.from({ length: 40 }, (_, at) => ({ replica: `s${at}@1` }))
-  const skips = (own: string) =>
-    skipsAdmission({ partitions: [{ partition: '', rows }] } as never, own as never)
-  t.same(['new@1', 's7@1', 's7@2'].map(skips), [true, true, false])
 })
 
 for (const hasClaimed of [true, false])

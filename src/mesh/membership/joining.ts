@@ -1,9 +1,8 @@
-import { type ReplicaId, serverOfReplica } from '../../base/model/identity.js'
+import { serverOfReplica } from '../../base/model/identity.js'
 import type { Scheduler } from '../../base/ports/environment.js'
 import { TimerScope } from '../../base/util/timer-scope.js'
 import { SHARED_PARTITION } from '../../durable/commit/partitions.js'
 import type { WritePosition } from '../../durable/commit/write-group.js'
-import { isOfServer } from '../../state/model/fold.js'
 import type { Partition } from '../../state/partition/partition.js'
 import type { LevelRead } from '../gossip/core/level-reads.js'
 import type { DigestMessage } from '../gossip/core/messages.js'
@@ -17,14 +16,8 @@ export const ADMISSION_PATIENCE_MS = 5_000
 /** In a larger mesh a joiner counts from its first contact. */
 const MOST_SERVERS_FOR_ADMISSION = 32
 
-/**
- * Whether a peer's digest shows a mesh too large for admissions, each of which would ask half of its servers. A server with a
- * former replica goes on loading all the same, so that it knows after a crash whether it is stranded.
- */
-export function skipsAdmission({ partitions }: DigestMessage, own: ReplicaId): boolean {
-  const isFormer = ({ replica }: { readonly replica: ReplicaId }) =>
-    replica !== own && isOfServer(replica, own)
-  if (partitions.some(({ rows }) => rows.some(isFormer))) return false
+/** Whether a peer's digest shows a mesh too large for admissions, each of which would ask half of its servers. */
+export function skipsAdmission({ partitions }: DigestMessage): boolean {
   const rows = partitions.find(({ partition }) => partition === SHARED_PARTITION)?.rows ?? []
   return new Set(rows.map(({ replica }) => serverOfReplica(replica))).size > MOST_SERVERS_FOR_ADMISSION
 }

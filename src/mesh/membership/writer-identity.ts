@@ -129,6 +129,7 @@ export class WriterIdentity {
     const { durableState, duplicateCheck } = this.options
     if (this.nameClaim.hasRival)
       throw new ConflictError('another process has the name of this server, and is alive: stop it first')
+    durableState.requireWritable()
     this.leftToOthers = []
     this.options.formerWrites.isStranded = false
     return durableState.takeOver(

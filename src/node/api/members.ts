@@ -31,7 +31,7 @@ export class Members {
    * of the data directory, and `status().writtenElsewhere` lists its replicas. This server then takes over that
    * process's writes and remaining rights, and the call resolves once that is durable. If the other process does
    * come back, both may spend the same items. It also frees the former rights of a server whose first load was interrupted,
-   * and whose mesh is gone.
+   * and whose mesh is gone. That lasts only if the server runs without `peers`.
    * @throws ConflictError while such a process is alive; JournalFailedError, DiskFullError
    */
   async takeOver(): Promise<void> {
