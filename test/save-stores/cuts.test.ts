@@ -65,6 +65,26 @@ t.test(
   },
 )
 
+t.test('a cut is repeated if a sweep removes its ticket while that is being opened', async (t) => {
+  const root = t.testdir()
+  const ids = ['ann', 'bob']
+  const saves = await withOldSaves(ids.map((id) => folderSaves(join(root, 'players')).of(id)))
+  const real = createRealEnvironment()
+  let opened = 0
+  const disk = Object.assign(Object.create(real.disk) as Disk, {
+    openAppend: (path: string) =>
+      opened++ === 0 ? Promise.reject(new FileNotFoundError(path)) : real.disk.openAppend(path),
+  })
+  const swaps = ids.map((id) => ({
+    address: new FileSlot(real, join(root, 'players', directoryNameOf(id))),
+    expected: 'old',
+    mark: 'new',
+    json: '1',
+  }))
+  t.ok(await new FolderCuts({ ...real, disk }, root).swapAll(swaps, signal))
+  t.same(await marksOf(saves), ['new', 'new'])
+})
+
 type Listing = ReadonlyMap<string, { bytes: Uint8Array }>
 const SAVES = [join('/saves', 'chunks', 'a'), join('/saves', 'players', 'b')]
 const TICKETS = join('/saves', 'chunks', 'silo-mesh-cuts')

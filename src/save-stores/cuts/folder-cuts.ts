@@ -70,7 +70,8 @@ export class FolderCuts implements JointStore<FileSlot> {
     const list = JSON.stringify(slots.map(({ directory }) => relative(this.parent, directory)))
     let isCommitted = false
     try {
-      await createDurably(disk, ticket.open, Buffer.from(list))
+      // The sweep of a server that has just started can cancel the ticket while it is being opened.
+      if (!(await isFound(createDurably(disk, ticket.open, Buffer.from(list))))) return 'displaced'
       const matches = await allOver(swaps.map((swap) => swap.address.prepare(ticket, swap.expected, swap)))
       if (matches.includes(false)) return 'refused'
       isCommitted = await ticket.commit()
