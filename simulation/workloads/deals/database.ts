@@ -38,6 +38,11 @@ export class Database {
     return copy
   }
 
+  /** Loads the saves of a copy back. */
+  restoreFrom(copy: Database): void {
+    for (const [id, row] of copy.rows) this.rows.set(id, row)
+  }
+
   /** The database as one process sees it. */
   over(line: Line): SavePlace {
     const store = this.jointStore(line)

@@ -9,11 +9,12 @@ const COMPARED_MS = 3_000
 
 /**
  * One server of an empty town restarts on a copy of the database, and then on the original again. Exactly one side may admit players
- * in between (U14). A wrong clock may favour either.
+ * in between (U14). A wrong clock may favour either. If the copy has played, it has the latest saves, so the operator brings them back.
  */
 export async function strayOntoCopy(run: Run, town: Town): Promise<void> {
   const [loyal, stray] = town.hosts as [number, number]
-  town.misdirected.set(stray, town.database.copy())
+  const copy = town.database.copy()
+  town.misdirected.set(stray, copy)
   await restart(run, town, stray)
   const onCopy = await admits(run, town, stray, 'visitor')
   const onOriginal = await admits(run, town, loyal, town.players[0]!)
@@ -21,14 +22,15 @@ export async function strayOntoCopy(run: Run, town: Town): Promise<void> {
   if (onCopy === onOriginal)
     run.fail('U14', `a database and its copy both ${onCopy ? 'admit' : 'refuse'} players`, stray)
   town.misdirected.clear()
-  await restart(run, town, stray)
+  await restart(run, town, stray, onCopy ? () => town.database.restoreFrom(copy) : undefined)
 }
 
-async function restart(run: Run, town: Town, number: number): Promise<void> {
+async function restart(run: Run, town: Town, number: number, whileDown?: () => void): Promise<void> {
   const { cluster } = run
   const former = town.games.get(number)
   cluster.after(0, () => {
     cluster.servers[number]!.kill()
+    whileDown?.()
     cluster.after(1, () => cluster.servers[number]!.start())
   })
   await untilItComesAbout(run, 'U14', 'a server has not restarted', STARTED_WITHIN_MS, () =>
