@@ -18,7 +18,7 @@ import type { EntryRow } from '../../../../src/state/model/rows.js'
 import { Partition } from '../../../../src/state/partition/partition.js'
 import { Network, Server } from './network.js'
 
-const RUNS = Number(process.env.HISTORIES ?? 200)
+const RUNS = Number(process.env.HISTORIES ?? 600)
 /** Enough for what is broken on purpose. */
 const FEW_RUNS = 40
 
