@@ -76,10 +76,9 @@ t.test('the simulator stays on its side of the door', async (t) => {
     readdirSync(directory, { withFileTypes: true, recursive: true })
       .filter((entry) => entry.isFile() && entry.name.endsWith('.ts'))
       .map((entry) => join(entry.parentPath, entry.name))
-  const source = join(ROOT, 'src')
   const forbidden =
     /\b(setImmediate|setTimeout|setInterval|Date\.now|new Date|Math\.random|performance\.now)\b/
-  for (const file of files(join(source, 'simulation'))) {
+  for (const file of files(join(ROOT, 'simulation'))) {
     if (file.endsWith('kernel/macrotask.ts')) continue
     const code = readFileSync(file, 'utf8').replace(/\/\*[\s\S]*?\*\/|\/\/.*$/gm, '')
     t.notMatch(code, forbidden, `${file} touches no real time and no real chance`)
