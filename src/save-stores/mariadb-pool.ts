@@ -223,12 +223,16 @@ async function execute<Result>(
       { sql, ...PLAIN_ROWS },
       values.map((value) => Buffer.from(value)),
     )
-    // With autocommit, no lock outlasts the statement, even if this process freezes.
-    const status = connection.connection?.serverStatus ?? 0
-    if (status & STATUS_IN_TRANSACTION || !(status & STATUS_AUTOCOMMIT)) await connection.commit()
+    if (mayBeInTransaction(connection)) await connection.commit()
     return result as Result
   } catch (error) {
-    await connection.rollback().catch(() => undefined)
+    if (mayBeInTransaction(connection)) await connection.rollback().catch(() => undefined)
     throw error
   }
+}
+
+/** With autocommit, a statement ends its own transaction, so no lock outlasts it even if this process freezes. */
+function mayBeInTransaction({ connection }: Connection): boolean {
+  const status = connection?.serverStatus ?? 0
+  return (status & STATUS_IN_TRANSACTION) !== 0 || (status & STATUS_AUTOCOMMIT) === 0
 }

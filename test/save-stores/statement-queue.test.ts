@@ -103,3 +103,25 @@ t.test('small and large deals share their connections', async (t) => {
   await ask(player)
   t.equal(calls().at(-1), player)
 })
+
+t.test('a bad call costs the others of its batch at most three more attempts', async (t) => {
+  const queue = new StatementQueue(createRealEnvironment(), 4)
+  const attempts = new Array<number>(32).fill(0)
+  const statement: Statement<number, boolean> = {
+    tablesOf: () => ['players'],
+    rowsOf: (id) => [String(id)],
+    async many(ids) {
+      for (const id of ids) attempts[id]! += 1
+      return ids.includes(7) ? { spoiltBy: { result: false } } : ids.map(() => ({ result: true }))
+    },
+    one: () => Promise.reject(new Error('no call is made alone')),
+  }
+  const results = await Promise.all(
+    attempts.map((_, id) => queue.run(statement, id, new AbortController().signal)),
+  )
+  t.strictSame(
+    results,
+    attempts.map((_, id) => id !== 7),
+  )
+  t.equal(Math.max(...attempts), 4)
+})

@@ -22,6 +22,8 @@ const UNSHARED_MS = 60_000
 /** That has to happen so often in a row, because a cause may also have gone between the two attempts. */
 const DOUBTS_BEFORE_UNSHARED = 3
 const MAX_SUSPECTS = 1_024
+/** Quarters find a bad call with as many statements as halves do, but more of those run at the same time. */
+const PARTS_OF_SPOILT = 4
 
 export class StatementQueue {
   /** One for the small and one for the large calls of each table, and of each set of tables that a cut has spanned. */
@@ -176,8 +178,8 @@ export class StatementQueue {
     if (Array.isArray(answer)) for (const [at, pending] of batch.entries()) this.settle(pending, answer[at]!)
     else if (batch.length === 1) this.settle(batch[0]!, answer.spoiltBy)
     else {
-      const halves = [Symbol(), Symbol()]
-      for (const [at, pending] of batch.entries()) requeue(pending, lane, halves[at % 2]!)
+      const parts = Array.from({ length: PARTS_OF_SPOILT }, () => Symbol())
+      for (const [at, pending] of batch.entries()) requeue(pending, lane, parts[at % PARTS_OF_SPOILT]!)
     }
   }
 

@@ -100,6 +100,18 @@ async function check(t: Test, server: string, tripsOfLogin: number) {
   })
 
   if (server !== SHARED_URL)
+    await t.test('a refused statement needs no round trip for a rollback', async (t) => {
+      const { relay, url, write } = await storesOn(t, server)
+      await write('ann', null, 'old')
+      await query(url, "alter table players add check (mark <> 'bad')")
+      const trips = await tripsOf(
+        relay,
+        async () => () => t.rejects(write('ann', 'old', 'bad'), /constraint/i),
+      )
+      t.equal(trips, 2, 'one for the shared form, and one for the plain one')
+    })
+
+  if (server !== SHARED_URL)
     await t.test('saves and cuts are stored under sql_safe_updates, which the game keeps', async (t) => {
       const pool = createPool({ uri: await site(t).database(server), connectionLimit: 1 })
       t.teardown(() => pool.end())
