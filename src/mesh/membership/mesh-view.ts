@@ -346,7 +346,10 @@ export class MeshView {
       one ? [one.publicKey] : [],
     )
     if (keys.length === 0) throw new NotFoundError(`no server named ${serverId} is known`)
-    if (this.isAlive(serverId)) throw new ConflictError(`${serverId} is alive: its name cannot be given up`)
+    if (this.isAlive(serverId))
+      throw new ConflictError(
+        `${serverId} is alive: its name cannot be given up. If it has just been killed, repeat this in a few seconds`,
+      )
     const all = Buffer.concat([...keys, this.releasedKey(serverId) ?? new Uint8Array()])
     return Uint8Array.from(all.subarray(0, MAX_RELEASED_KEYS * KEY_BYTES))
   }

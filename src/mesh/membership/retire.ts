@@ -93,7 +93,7 @@ function requireGone(server: string, self: string, view: MeshView): void {
     throw new RetirementRefusedError(
       server,
       'alive',
-      'it is still running. Let it leave (`silo-mesh leave` there), or stop it first and wait until it counts as dead',
+      'it is still running, or was a few seconds ago. Let it leave (`silo-mesh leave` there), or stop it and repeat this once `silo-mesh members` shows it as dead',
     )
   if (view.lastReplicaOf(server) === undefined && !view.hasDeparted(server)) throw unknown(server)
 }
