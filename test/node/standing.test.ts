@@ -97,6 +97,20 @@ t.test('two servers that have lost their directories do not vouch for each other
   await t.rejects(login(both[1]!, 'steve'), REFUSED)
 })
 
+t.test('a new server does not carry a refused one into the mesh', async (t) => {
+  await using world = await withLostDirectory()
+  const { lobby, mesh, mine, start } = world
+  mesh.heal()
+  await until(() => mine.status().standing === 'refused', { mesh })
+  const farm = await start('farm', { peers: [mine.address, lobby.address] })
+  const standings = () => [mine, farm].map((node) => node.status().standing)
+  await mesh.pass(60_000)
+  t.strictSame(standings(), ['refused', 'ready'])
+  lobby.members.releaseName('mine')
+  await mesh.pass(60_000)
+  t.strictSame(standings(), ['ready', 'ready'])
+})
+
 t.test('a second process of its name does not stop a server that has no peers', async (t) => {
   const common = {
     clusterId: 'c',

@@ -12,6 +12,9 @@ export const OWNER_HAS_DISK = ' and a data directory'
 /** Begins the refusal of a name by a server that could not ask the strong store. */
 export const UNCONFIRMED = 'as far as is known without a majority, '
 
+/** In a hello, it says that the server has never loaded its mesh, and so cannot know whose a name is. */
+export const FIRST_LOAD_FEATURE = 'first-load'
+
 export interface AdmissionOptions {
   readonly ownServerId: string
   readonly ownInstanceId: string
@@ -21,6 +24,7 @@ export interface AdmissionOptions {
   /** See `LinkManagerOptions`. */
   readonly refreshNames: () => Promise<boolean>
   readonly areNamesStale: () => boolean
+  readonly isOwnNameRefused: () => boolean
   readonly hasDisk: (serverId: string) => boolean
   /** The server that writes as this replica was retired. */
   readonly isRetired: (replica: ReplicaId) => boolean
@@ -121,6 +125,9 @@ export class Admission {
     }
     if (this.stopping) return { reason: 'stopping', detail: 'the server is stopping' }
     if (this.hasGivenWay) return { reason: 'stopping', detail: 'another process has the name' }
+    // Such a peer would pass this server's member cell on, and the mesh would then take its key for the name's.
+    if (hello.features.includes(FIRST_LOAD_FEATURE) && this.options.isOwnNameRefused())
+      return { reason: 'stopping', detail: 'the mesh refuses its name' }
     if (this.cut.has(hello.serverId)) return { reason: 'cut', detail: 'cut by an operator' }
     if (links.size >= maxLinks && !links.has(hello.serverId)) {
       return { reason: 'too-many-links', detail: `there are ${links.size} links already` }

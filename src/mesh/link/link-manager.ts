@@ -117,6 +117,7 @@ export class LinkManager {
       nameOwner: (serverId) => options.nameOwner?.(serverId),
       refreshNames: async () => options.refreshNames?.() ?? true,
       areNamesStale: () => options.areNamesStale?.() ?? false,
+      isOwnNameRefused: () => options.isOwnNameRefused?.() ?? false,
       hasDisk: (serverId) => options.hasDisk?.(serverId) ?? false,
       isRetired: (replica) => options.isRetired?.(replica) ?? false,
       refusalByLineage: (hello, channel) => this.lineage?.refusal(hello, this.sentFeatures.get(channel)!),

@@ -3,7 +3,12 @@ import type { Channel } from '../../../src/base/ports/environment.js'
 import { Admission, type AdmissionOptions, UNCONFIRMED } from '../../../src/mesh/link/admission.js'
 import type { Hello } from '../../../src/mesh/link/hello.js'
 
-const HELLO = { serverId: 'arena', replicaId: 'arena@2', instanceId: 'b'.repeat(32) } as Hello
+const HELLO = {
+  serverId: 'arena',
+  replicaId: 'arena@2',
+  instanceId: 'b'.repeat(32),
+  features: [] as readonly string[],
+} as Hello
 const CHANNEL = { remotePublicKey: Uint8Array.of(2), initiator: false } as Channel
 const FORMER_KEY = Uint8Array.of(1)
 
@@ -18,6 +23,7 @@ function admission(options: Partial<AdmissionOptions>): Admission {
     nameOwner: () => undefined,
     refreshNames: async () => true,
     areNamesStale: () => false,
+    isOwnNameRefused: () => false,
     hasDisk: () => true,
     isRetired: () => false,
     refusalByLineage: () => undefined,
