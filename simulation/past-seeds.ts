@@ -6,7 +6,7 @@
 export const PAST_SEEDS: readonly (readonly [seed: number, workload: string, what: string])[] = [
   // The mesh was called healed while its one link was dead and nobody could know: that takes half a minute.
   [135578580759246, 'strong', 'two servers, and the link between them falls silent'],
-  // The node forgot to report the compensation to the application. test/node/withdrawals.test.ts has a small version of
+  // The node forgot to report the compensation to the application. test/node/rights/withdrawals.test.ts has a small version of
   // this.
   [90013529475728, 'mixed', 'a compensation while the disk is full'],
   // The demand behind reserves was counted again at each check, and expired according to its size.
