@@ -445,7 +445,7 @@ export class ConflictError extends SiloMeshError {
   readonly retryable = false
 }
 
-/** An invariant does not hold, which is a bug in silo-mesh. See docs/internals/invariants.md. */
+/** An invariant does not hold, which is a bug in silo-mesh. See docs/internals/invariants.md in a clone. */
 export class InvariantViolation extends SiloMeshError {
   readonly code = 'INVARIANT_VIOLATED'
   readonly retryable = false
