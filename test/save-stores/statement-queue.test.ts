@@ -5,7 +5,7 @@ import type { Statement } from '../../src/save-stores/queue/statement.js'
 import { StatementQueue } from '../../src/save-stores/queue/statement-queue.js'
 
 interface Call {
-  readonly tables: string[]
+  readonly tables: readonly string[]
   readonly bytes?: number
 }
 
@@ -61,10 +61,12 @@ t.test('a deal gets its turn between two busy tables on two connections', async 
   t.same(calls(), [player, chunk, player, chunk, deal])
 })
 
-t.test('calls that wait for the table of chunks never exhaust a quota of the players', async (t) => {
+t.test('calls that one cause holds up never exhaust a quota of the others', async (t) => {
   for (const [connections, waiting, unrelated] of [
     [4, deal, player],
     [4, { ...chunk, bytes: 4e4 }, { ...player, bytes: 4e4 }],
+    [4, { ...deal, bytes: 4e4 }, deal],
+    [4, deal, { tables: ['guilds', 'players'] }],
     [2, chunk, player],
   ] as const) {
     const { ask, calls } = queueOf(connections)

@@ -1,3 +1,4 @@
+import type { Quota } from './quotas.js'
 import type { Statement } from './statement.js'
 
 const MAX_ROWS = 32
@@ -18,13 +19,6 @@ export interface Pending {
   wasRejected: boolean
   resolve(result: unknown): void
   reject(error: unknown): void
-}
-
-/** Limits the connections of all statements that one cause could hold up together. */
-export class Quota {
-  used = 0
-
-  constructor(readonly connections: number) {}
 }
 
 /**

@@ -4,13 +4,13 @@
  *
  * - A statement that one call has spoilt is divided until that call is found. A call itself is never divided, so a cut stays whole.
  * - One connection waits in the database for a locked row. Further locked calls hold none, and are tried again now and then.
- * - Large saves share statements only with each other, and leave a connection to the small ones.
- * - The statements of one table leave a connection to the others, since that table may be locked.
+ * - Large saves share statements only with each other. Neither they nor the calls of one table take all connections (quotas.ts).
  */
 import type { Environment, Timer } from '../../base/ports/environment.js'
 import { onAbort } from '../../base/util/abort.js'
 import { remember } from '../../base/util/remember.js'
-import { Lane, type Pending, Quota } from './lane.js'
+import { Lane, type Pending } from './lane.js'
+import { Quota, Quotas } from './quotas.js'
 import type { Outcome, Statement } from './statement.js'
 
 const LARGE_BYTES = 32 * 1024
@@ -28,9 +28,7 @@ const PARTS_OF_SPOILT = 4
 export class StatementQueue {
   /** One for the small and one for the large calls of each table, and of each set of tables that a cut has spanned. */
   private readonly named = new Map<string, Lane>()
-  private readonly ofTables = new Map<string, Quota>()
-  private readonly ofLargeCalls: Quota
-  private readonly ofSeveralTables: Quota
+  private readonly quotas: Quotas
   private readonly awaitingLock = new Lane([new Quota(1)])
   private readonly retrying = new Lane([new Quota(1)], RETRY_GAP_MS)
   /** In the order in which they get the next free connection. */
@@ -47,8 +45,7 @@ export class StatementQueue {
     private readonly environment: Pick<Environment, 'clock' | 'scheduler'>,
     private readonly connections: number,
   ) {
-    this.ofSeveralTables = new Quota(Math.max(1, connections - 2))
-    this.ofLargeCalls = new Quota(Math.max(1, connections - 1))
+    this.quotas = new Quotas(connections)
   }
 
   /** Rejects as soon as the signal fires. A write that has left may still land then, as may any write that is given up. */
@@ -93,24 +90,11 @@ export class StatementQueue {
     const name = `${isLarge} ${tables}`
     let lane = this.named.get(name)
     if (!lane) {
-      // A lane that uses two quotas exhausts neither, or the lock of one table would hold up the calls of the other.
-      const own =
-        tables.length > 1
-          ? this.ofSeveralTables
-          : new Quota(Math.max(1, this.connections - (isLarge ? 2 : 1)))
-      const quotas = [own, ...tables.map((table) => this.quotaOf(table))]
-      lane = new Lane(isLarge ? [...quotas, this.ofLargeCalls] : quotas)
+      lane = new Lane(this.quotas.forLane(tables, isLarge))
       this.named.set(name, lane)
       this.lanes.add(lane)
     }
     return lane
-  }
-
-  /** With a quota of one, two busy tables would never be free at once for a cut that spans them. */
-  private quotaOf(table: string): Quota {
-    const quota = this.ofTables.get(table) ?? new Quota(Math.max(2, this.connections - 1))
-    this.ofTables.set(table, quota)
-    return quota
   }
 
   private dispatchSoon(): void {
