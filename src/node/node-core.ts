@@ -466,7 +466,7 @@ export class NodeCore implements StorageHost, DurableStateOwner {
       retirements: () => this.retirements,
       // A server that stops no longer follows the retirements.
       areNamesStale: () => Boolean(this.stopping) || !this.groups.knowsRetirements || mayYetJoinGroup(),
-      isOwnNameRefused: () => this.readiness.standing === 'refused',
+      refusedBy: () => this.readiness.refusedBy,
       isInFirstLoad: () => this.start.hasNeverLoaded && this.startupCheck.stage !== 'loaded',
       hasReplacedStores: () => this.saves.stores.restored.length > 0,
       knowsOfGroup: () => this.groups.hasHeardOfGroup,

@@ -15,6 +15,10 @@ export const UNCONFIRMED = 'as far as is known without a majority, '
 /** In a hello, it says that the server has never loaded its mesh, and so cannot know whose a name is. */
 export const FIRST_LOAD_FEATURE = 'first-load'
 
+/** The detail with which a refused server turns such a server away. */
+export const REFUSED_ITSELF =
+  'the mesh refuses the name of that peer, so nobody can join through it: give this server another peer, or release that name'
+
 export interface AdmissionOptions {
   readonly ownServerId: string
   readonly ownInstanceId: string
@@ -24,7 +28,7 @@ export interface AdmissionOptions {
   /** See `LinkManagerOptions`. */
   readonly refreshNames: () => Promise<boolean>
   readonly areNamesStale: () => boolean
-  readonly isOwnNameRefused: () => boolean
+  readonly refusedBy: () => string | undefined
   readonly hasDisk: (serverId: string) => boolean
   /** The server that writes as this replica was retired. */
   readonly isRetired: (replica: ReplicaId) => boolean
@@ -96,6 +100,15 @@ export class Admission {
     return owner !== undefined && !sameBytes(owner, remotePublicKey)
   }
 
+  /**
+   * A peer in its first load would pass this server's member cell on, and the mesh would then take the key in it for the name's. If
+   * that peer is the refuser, it has begun anew, and no server may be left that could release the name.
+   */
+  private wouldBypassRefusal({ features, serverId }: Hello): boolean {
+    const refuser = this.options.refusedBy()
+    return refuser !== undefined && refuser !== serverId && features.includes(FIRST_LOAD_FEATURE)
+  }
+
   private refusalByFacts(hello: Hello, channel: Channel): Refusal | undefined {
     const { ownServerId, ownInstanceId, links, maxLinks } = this.options
     if (hello.instanceId === ownInstanceId) return { reason: 'self', detail: 'this is the same process' }
@@ -125,9 +138,7 @@ export class Admission {
     }
     if (this.stopping) return { reason: 'stopping', detail: 'the server is stopping' }
     if (this.hasGivenWay) return { reason: 'stopping', detail: 'another process has the name' }
-    // Such a peer would pass this server's member cell on, and the mesh would then take its key for the name's.
-    if (hello.features.includes(FIRST_LOAD_FEATURE) && this.options.isOwnNameRefused())
-      return { reason: 'stopping', detail: 'the mesh refuses its name' }
+    if (this.wouldBypassRefusal(hello)) return { reason: 'stopping', detail: REFUSED_ITSELF }
     if (this.cut.has(hello.serverId)) return { reason: 'cut', detail: 'cut by an operator' }
     if (links.size >= maxLinks && !links.has(hello.serverId)) {
       return { reason: 'too-many-links', detail: `there are ${links.size} links already` }

@@ -52,8 +52,8 @@ export interface LinkManagerOptions {
   readonly refreshNames?: () => Promise<boolean>
   /** Whether `nameOwner` is known to lag, so that a refusal of a name would mislead. The peer then simply dials again. */
   readonly areNamesStale?: () => boolean
-  /** Whether a member has refused this server's name. It then links only with servers that can check the name too. */
-  readonly isOwnNameRefused?: () => boolean
+  /** The member that has refused this server's name, if any. This server then links only with those that can check the name too. */
+  readonly refusedBy?: () => string | undefined
   /** Whether the server of that name is known to have a data directory. */
   readonly hasDisk?: (serverId: string) => boolean
   /** Whether the server that writes as this replica was retired, as far as known. */

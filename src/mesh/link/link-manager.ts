@@ -15,7 +15,7 @@ import { SWARM_SCHEME } from '../../base/model/swarm-address.js'
 import { CLOSE_LINKS_MS } from '../../base/model/timings.js'
 import type { Channel, ChannelHandler, Listener } from '../../base/ports/environment.js'
 import { armLimit, pause } from '../../base/util/deadline.js'
-import { Admission } from './admission.js'
+import { Admission, REFUSED_ITSELF } from './admission.js'
 import { checkAdvertised } from './advertised-address.js'
 import { BACKEND_SCHEMES, serverAtBackend } from './backend-address.js'
 import { Dialler, type DialNeed, type DialOutcome } from './dialler.js'
@@ -117,7 +117,7 @@ export class LinkManager {
       nameOwner: (serverId) => options.nameOwner?.(serverId),
       refreshNames: async () => options.refreshNames?.() ?? true,
       areNamesStale: () => options.areNamesStale?.() ?? false,
-      isOwnNameRefused: () => options.isOwnNameRefused?.() ?? false,
+      refusedBy: () => options.refusedBy?.(),
       hasDisk: (serverId) => options.hasDisk?.(serverId) ?? false,
       isRetired: (replica) => options.isRetired?.(replica) ?? false,
       refusalByLineage: (hello, channel) => this.lineage?.refusal(hello, this.sentFeatures.get(channel)!),
@@ -361,7 +361,8 @@ export class LinkManager {
       this.admission.isFromBeforeRestore = true
       for (const link of [...this.open.values()]) link.close('the server was retired')
     }
-    if (isExpected(reason)) logger.debug(fields, 'link refused')
+    const isShutOut = by === 'remote' && detail === REFUSED_ITSELF && this.open.size === 0
+    if (isExpected(reason) && !isShutOut) logger.debug(fields, 'link refused')
     else logger.warn(fields, 'link refused')
     this.events.push(() => owner.refused(serverId === '' ? peer : serverId, reason, detail, by))
     return { kind: 'refused', reason, serverId }

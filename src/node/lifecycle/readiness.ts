@@ -101,6 +101,11 @@ export class Readiness extends Milestone<undefined> {
     this.refusedSinceMs = undefined
   }
 
+  /** The member that has last refused this server's name, while that refusal stands. */
+  get refusedBy(): string | undefined {
+    return this.isRefusedByMember ? this.refuser : undefined
+  }
+
   get standing(): ServerStanding {
     const { isLeaving, isLinked } = this.ports
     return standingOf({

@@ -23,7 +23,7 @@ function admission(options: Partial<AdmissionOptions>): Admission {
     nameOwner: () => undefined,
     refreshNames: async () => true,
     areNamesStale: () => false,
-    isOwnNameRefused: () => false,
+    refusedBy: () => undefined,
     hasDisk: () => true,
     isRetired: () => false,
     refusalByLineage: () => undefined,

@@ -23,7 +23,7 @@ async function withLostDirectory() {
   const warnings: string[] = []
   const logger = { ...silentLogger, warn: (_: unknown, message: string) => void warnings.push(message) }
   const mine = await world.start('mine', { dataDir: '/empty', logger })
-  return { ...world, mine, warnings }
+  return { ...world, logger, mine, warnings }
 }
 
 t.test('a server is alone, loading, ready, and in the end has left', async (t) => {
@@ -109,6 +109,29 @@ t.test('a new server does not carry a refused one into the mesh', async (t) => {
   lobby.members.releaseName('mine')
   await mesh.pass(60_000)
   t.strictSame(standings(), ['ready', 'ready'])
+})
+
+t.test('a new server whose only peer is refused says why it cannot join', async (t) => {
+  await using world = await withLostDirectory()
+  const { logger, mesh, mine, start, warnings } = world
+  mesh.heal()
+  await until(() => mine.status().standing === 'refused', { mesh })
+  const warn = (fields: object) => void warnings.push(JSON.stringify(fields))
+  await start('farm', { peers: [mine.address], logger: { ...logger, warn } })
+  await mesh.pass(1_000)
+  t.match(warnings.join(), /give this server another peer/)
+})
+
+t.test('a refusal ends when the last member begins anew', async (t) => {
+  await using world = await withLostDirectory()
+  const { hub, lobby, mesh, mine, start } = world
+  await mesh.passUntil(hub.stop())
+  mesh.heal()
+  await until(() => mine.status().standing === 'refused', { mesh })
+  await mesh.passUntil(lobby.stop())
+  await start('lobby', { dataDir: '/empty', peers: [mine.address] })
+  await mesh.pass(90_000)
+  t.equal(mine.status().standing, 'ready')
 })
 
 t.test('a second process of its name does not stop a server that has no peers', async (t) => {
