@@ -16,12 +16,12 @@ export interface SwarmFlags {
 
 type SwarmConfig = NonNullable<FileConfig['swarm']>
 
-export function addSwarmFlags(command: Command, meaning: string): Command {
+export function addSwarmFlags(command: Command, meaning: string, defaultDht = 'the public ones'): Command {
   return command
     .option('--swarm', meaning)
     .option(
       '--dht <host:port>',
-      'with --swarm: a DHT node to begin with, from the command `dht` (repeatable; default: the public ones)',
+      `with --swarm: a DHT node to begin with, from the command \`dht\` (repeatable; default: ${defaultDht})`,
       appendedHostPort,
     )
 }

@@ -69,7 +69,11 @@ export function addJoin(
     when: 'with a token: ',
     otherwise: { listen: 'a free port on loopback, and none with a backend or --swarm' },
   })
-  addSwarmFlags(command, 'with a token: find the servers over the DHT of the token, and need no address')
+  addSwarmFlags(
+    command,
+    'with a token: find the servers over the DHT of the token, and need no address',
+    'those of the token',
+  )
   addRunOptions(command)
   addJson(addDataDir(command, 'default: ./data/<server>, or the only one in ./data')).addHelpText(
     'after',

@@ -96,7 +96,7 @@ export class NamedSubscribers {
   of(name: string, filter: EventFilter): { subscriber: NamedSubscriber; outdated: NamedSubscriber[] } {
     if (typeof name !== 'string' || name.length > MAX_SUBSCRIBER_NAME_LENGTH || !NAME.test(name))
       throw new InvalidArgumentError(
-        `events.listen: name: 1 to ${MAX_SUBSCRIBER_NAME_LENGTH} characters without control characters`,
+        `events.listen: name: 1 to ${MAX_SUBSCRIBER_NAME_LENGTH} characters without control characters, in a subscriber such as { name, onEvent }`,
       )
     const known = this.byName.get(name)
     if (known?.delivery.isAttached)

@@ -77,7 +77,10 @@ t.test('while the backend is away strong writes fail, and reads go on', async (t
   backend.isAway = true
   await mesh.pass(3_000)
   t.ok(one.anchors.peek(id))
-  await t.rejects(mesh.passUntil(one.anchors.create(at(2))), NoQuorumError)
+  await t.rejects(mesh.passUntil(one.anchors.create(at(2))), {
+    code: 'NO_QUORUM',
+    message: /the backend .* was not reached/,
+  })
   backend.heal()
   await mesh.passUntil(one.anchors.create(at(2)))
 })

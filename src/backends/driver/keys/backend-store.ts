@@ -1,4 +1,4 @@
-import { FrameError, StoreWentBackError } from '../../../base/model/errors.js'
+import { FrameError, NoQuorumError, StoreWentBackError } from '../../../base/model/errors.js'
 import type { Logger } from '../../../base/model/logger.js'
 import { type LogPage, MAX_COMMANDS_APPENDED } from '../../../base/ports/backend.js'
 import type { Environment, Timer } from '../../../base/ports/environment.js'
@@ -191,7 +191,9 @@ export class BackendStore extends LoggedStore implements LogDriver, LogTarget {
   }
 
   refusal(): Error | undefined {
-    if (this.upSinceMs === undefined || this.isOpen) return undefined
+    if (this.upSinceMs === undefined)
+      return new NoQuorumError('the backend with the strong keys was not reached in time; nothing was done')
+    if (this.isOpen) return undefined
     return new StoreWentBackError(
       'the backend was unreachable, restarted or replaced: strong operations wait until the servers have restored the keys that they know; nothing was done',
     )
