@@ -4,7 +4,7 @@
  *
  * - A statement that one call has spoilt is divided until that call is found. A call itself is never divided, so a cut stays whole.
  * - One connection waits in the database for a locked row. Further locked calls hold none, and are tried again now and then.
- * - Large saves share statements only with each other. Neither they nor the calls of one table take all connections (quotas.ts).
+ * - Large saves share statements only with each other. quotas.ts limits their connections, and those of each table.
  */
 import type { Environment, Timer } from '../../base/ports/environment.js'
 import { onAbort } from '../../base/util/abort.js'
