@@ -135,7 +135,10 @@ for (let seed = FIRST_SEED; seed <= LAST_SEED; seed++) {
       }
       for (const name of startOrder) t.match(await restore(name, wordsFor(name)), { exitCode: 0 })
       const servers = new Map<Name, Served>()
-      for (const name of startOrder) servers.set(name, await start(name))
+      const lost = NAMES.filter((name) => !startOrder.includes(name))
+      // Without --whole-mesh, a restored server inherits only after this period, which is an hour by default.
+      const grace = way === 'recover' && lost.length > 0 ? { formerGraceMs: 5_000 } : {}
+      for (const name of startOrder) servers.set(name, await start(name, grace))
       if (way === 'recover') {
         t.not(
           (await servers.get(chosen)!.run(['doctor'])).exitCode,
@@ -143,9 +146,8 @@ for (let seed = FIRST_SEED; seed <= LAST_SEED; seed++) {
           'a mesh without a group is not healthy',
         )
         await servers.get(chosen)!.node.stop()
-        const recovered = await start(chosen, { recoverRaft: 'accept-data-loss' })
+        const recovered = await start(chosen, { ...grace, recoverRaft: 'accept-data-loss' })
         servers.set(chosen, recovered)
-        const lost = NAMES.filter((name) => !startOrder.includes(name))
         if (lost.length > 0)
           await until(async () => (await recovered.run(['members', 'retire', ...lost])).exitCode, { is: 0 })
       }
