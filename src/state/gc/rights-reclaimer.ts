@@ -8,6 +8,7 @@ import type { CellRow, EntryRow } from '../model/rows.js'
 import { packedRows, rowsWithGrants } from '../partition/dormant/scans.js'
 import type { Partition } from '../partition/partition.js'
 import type { ReplicaState } from '../partition/replica-state.js'
+import { isUnmetFormer } from '../partition/retired-grants.js'
 
 /** Rows of a replica that are read at once. */
 const ROWS_AT_ONCE = 256
@@ -144,10 +145,8 @@ export class RightsReclaimer {
 
   /** Registers a former replica that received rights but left no write, and so is known only from the grant. */
   private meet(receiver: ReplicaId): void {
-    const { folds, own, ownReplica, states } = this.partition
-    if (!isUpTo(receiver, ownReplica.replica) || states.get(receiver)) return
-    if (!own.canGrant(receiver) || folds.isRetired(receiver)) return
-    states.of(receiver)
+    if (!isUnmetFormer(this.partition, receiver)) return
+    this.partition.states.of(receiver)
     // Force another scan, which claims the new replica's rights.
     this.seen = -1
   }

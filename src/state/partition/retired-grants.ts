@@ -1,5 +1,6 @@
 import type { ReplicaId } from '../../base/model/identity.js'
 import type { CounterValue } from '../model/cell.js'
+import { isUpTo } from '../model/fold.js'
 import type { EntryRow } from '../model/rows.js'
 import { rowsWithGrants } from './dormant/scans.js'
 import type { FoldIndex } from './fold-index.js'
@@ -10,6 +11,8 @@ import type { Partition } from './partition.js'
  * the successor finds no cell that names the retired server, but a grant that it had not seen may arrive later and
  * would strand those rights. Every write of a local cell removes such grants; this class finds the cells that need a
  * write.
+ *
+ * The same pass finds the former replicas of this server that only an inherited grant names, so that their rights are claimed.
  */
 export class RetiredGrants {
   private pass: IterableIterator<EntryRow | undefined> | undefined
@@ -41,16 +44,25 @@ export class RetiredGrants {
 
   /** Yields the entries to rewrite, and undefined to account for work that found nothing. */
   private *entries(): IterableIterator<EntryRow | undefined> {
-    const { folds, table } = this.partition
+    const { folds, states, table } = this.partition
     const isRetired = (receiver: ReplicaId) => folds.isRetired(receiver)
+    const isUnmet = (receiver: ReplicaId) => isUnmetFormer(this.partition, receiver)
     // A flush that was numbered before the retirement ended may be on its way to the table.
     const [oldest] = this.partition.generationsUnderWay()
     while (oldest?.length && this.partition.generationsUnderWay()[0] === oldest) yield undefined
-    for (const row of rowsWithGrants(this.partition, { receiver: isRetired })) {
+    for (const row of rowsWithGrants(this.partition, { receiver: (one) => isRetired(one) || isUnmet(one) })) {
+      const receivers = row === undefined ? [] : table.counters.receivers(row)
+      for (const receiver of receivers) if (isUnmet(receiver)) states.of(receiver)
       const isOwn = row !== undefined && table.replicaOf(row) === this.partition.ownReplica.index
-      yield isOwn && table.counters.receivers(row).some(isRetired) ? table.entryOf(row) : undefined
+      yield isOwn && receivers.some(isRetired) ? table.entryOf(row) : undefined
     }
   }
+}
+
+/** Whether a grant's receiver is a former replica of this server that has left no write, and is not registered yet. */
+export function isUnmetFormer({ folds, own, ownReplica, states }: Partition, receiver: ReplicaId): boolean {
+  if (states.get(receiver) || !isUpTo(receiver, ownReplica.replica)) return false
+  return own.canGrant(receiver) && !folds.isRetired(receiver)
 }
 
 /**
