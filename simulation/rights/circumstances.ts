@@ -12,6 +12,7 @@ export type Circumstance =
   | 'unknown-holder'
   | 'outdated-report'
   | 'claim-and-retirement'
+  | 'lost-takeover'
 
 /** What a server has been told during its run. */
 interface Told {
@@ -34,6 +35,8 @@ export class Circumstances {
   private readonly fences: ReplicaId[] = []
   /** One for each claim or fold of a server's own past. */
   private readonly claims: { readonly by: ReplicaId; readonly former: ReplicaId }[] = []
+  /** For each retirement's last replica, the writes of its latest heir that all members held when it released the fold. */
+  private readonly takeovers = new Map<ReplicaId, { readonly heir: ReplicaId; readonly number: number }>()
   private readonly told = new WeakMap<Server, Told>()
 
   constructor(private readonly servers: () => readonly Server[]) {}
@@ -63,19 +66,48 @@ export class Circumstances {
   /** A server has claimed the rights of `last`, or has begun to fold it. */
   tookOver(at: Server, last: ReplicaId): void {
     const isHeir = at.partitions.gone.has(last) || serverOfReplica(last) !== at.name
+    this.findOverlooked(at, isHeir ? last : at.replica, isHeir)
+    const told = this.told.get(at)
+    if (serverOfReplica(last) !== at.name) this.findContest(at, last)
+    else if (!isHeir && told?.isKnown && told.retirementsAt <= at.store.revision)
+      this.claims.push({ by: at.replica, former: last })
+  }
+
+  /** A server has confirmed or compensated a provisional withdrawal that `maker` has made. */
+  decided(at: Server, maker: ReplicaId): void {
+    const isFormer = maker !== at.replica && isUpTo(maker, at.replica)
+    if (isFormer && !at.partitions.gone.has(maker)) this.findOverlooked(at, at.replica, false)
+  }
+
+  released({ acknowledgements, partition, partitions, replica, view }: Server, last: ReplicaId): void {
+    if (!partitions.gone.has(last)) return
+    const running = view.otherServers().filter((name) => !view.standingReportOf(name))
+    const held = running.map((name) => acknowledgements.get(name, partition.name, replica))
+    this.takeovers.set(last, { heir: replica, number: Math.min(partition.ownReplica.known, ...held) })
+  }
+
+  /** Call it when a disk is lost or replaced, and when a server learns of the end of a retirement. */
+  findLostTakeovers(): void {
+    const servers = this.servers()
+    for (const [last, { heir, number }] of this.takeovers) {
+      const isOver = servers.some(({ partitions }) => partitions.gone.isRetired(last))
+      const isHeld = servers.some(
+        ({ partition }) => partition.known(heir) >= number || partition.folds.isReleased(heir),
+      )
+      if (isOver && !isHeld) this.found.add('lost-takeover')
+    }
+  }
+
+  private findOverlooked(at: Server, last: ReplicaId, isHeir: boolean): void {
     const { partition } = at
     for (const holder of this.servers()) {
       for (const { known, replica } of holder.partition.replicas()) {
-        if (!isUpTo(replica, isHeir ? last : at.replica)) continue
+        if (!isUpTo(replica, last)) continue
         if (known <= partition.known(replica) || partition.folds.isReleased(replica)) continue
         const reason = isHeir ? whyHeirLacks(at, holder, replica) : this.whyLacks(at, holder, replica)
         if (reason) this.found.add(reason)
       }
     }
-    const told = this.told.get(at)
-    if (serverOfReplica(last) !== at.name) this.findContest(at, last)
-    else if (!isHeir && told?.isKnown && told.retirementsAt <= at.store.revision)
-      this.claims.push({ by: at.replica, former: last })
   }
 
   private whyLacks(at: Server, holder: Server, replica: ReplicaId): Circumstance | undefined {

@@ -13,6 +13,7 @@ export const EXCUSES: Excuses = {
   'unknown-holder': TOO_MANY,
   'outdated-report': TOO_MANY,
   'claim-and-retirement': [...TOO_MANY, 'stuck'],
+  'lost-takeover': TOO_MANY,
 }
 
 export function excuseFor(

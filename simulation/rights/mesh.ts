@@ -42,7 +42,7 @@ export class Mesh implements Surroundings {
     this.remove(serverOfReplica(replica))
     const server = new Server(this, { ...disk, starts })
     this.running.set(server.name, server)
-    this.books.keepOnly(this.held)
+    this.countLosses()
     if (server.mayStand)
       server.store.sendSlowly({ success: writeStanding(server.name, encodeStanding({ replica, starts })) })
   }
@@ -54,7 +54,7 @@ export class Mesh implements Surroundings {
 
   destroy(name: string): void {
     this.remove(name)
-    this.books.keepOnly(this.held)
+    this.countLosses()
   }
 
   backUp({ journal, name }: Server): void {
@@ -83,10 +83,23 @@ export class Mesh implements Surroundings {
     this.circumstances.tookOver(at, last)
   }
 
+  foldReleased(at: Server, last: ReplicaId): void {
+    this.circumstances.released(at, last)
+  }
+
+  decided(at: Server, maker: ReplicaId): void {
+    this.circumstances.decided(at, maker)
+  }
+
   toString(): string {
     return [...this.running.values()]
       .map(({ quantity, replica, rights }) => `${replica} has ${rights} of ${quantity}`)
       .join(', ')
+  }
+
+  private countLosses(): void {
+    this.books.keepOnly(this.held)
+    this.circumstances.findLostTakeovers()
   }
 
   private remove(name: string): void {

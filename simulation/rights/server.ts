@@ -48,6 +48,8 @@ export interface Surroundings {
   readonly log: StrongLog
   verified(at: Server): void
   foldBegun(at: Server, last: ReplicaId): void
+  foldReleased(at: Server, last: ReplicaId): void
+  decided(at: Server, maker: ReplicaId): void
 }
 
 /** One run of a server. It connects the product's own parts as node/assembly does, and leaves every decision about rights to them. */
@@ -267,7 +269,10 @@ export class Server {
       mayForget: () => true,
       standingReportOf: (server) => view.standingReportOf(server),
       reads: { begin: (read) => reads.set(read, undefined), cancel: (read) => reads.delete(read) },
-      probe: { foldBegun: ({ last }) => this.around.foldBegun(this, last) },
+      probe: {
+        foldBegun: ({ last }) => this.around.foldBegun(this, last),
+        foldReleased: ({ last }) => this.around.foldReleased(this, last),
+      },
       ...common,
     }).start()
   }
@@ -281,7 +286,8 @@ export class Server {
     }
     const settlement = new Settlement(partition, undefined, conditions, {
       granted: (_to, _place, _wanted, amount) => this.moved('grant', amount),
-      decided: ({ amount, id }, state) => {
+      decided: ({ amount, id, replica }, state) => {
+        this.around.decided(this, replica)
         if (state === 'confirmed') this.moved('withdraw', amount, id)
       },
     })

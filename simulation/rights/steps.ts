@@ -47,7 +47,7 @@ function stepOfOne(mesh: Mesh, at: Server, { amount = 1, kind, replica }: Step):
       if (isVerified) journal.number()
       return journal.sync()
     case 'apply':
-      return apply(at)
+      return apply(mesh, at)
     case 'tick':
       return tick(mesh, at)
     case 'collect':
@@ -84,7 +84,7 @@ function stepOfOne(mesh: Mesh, at: Server, { amount = 1, kind, replica }: Step):
     case 'propose':
     case 'retire':
       if (replica === undefined || !propose(mesh, at, replica)) return false
-      if (kind === 'retire') apply(at)
+      if (kind === 'retire') apply(mesh, at)
       return true
     default:
       return false
@@ -199,9 +199,10 @@ function tell(mesh: Mesh, from: Server, to: Server): void {
     if (read.from === name && !answer) to.reads.set(read, journal.durable)
 }
 
-function apply(at: Server): boolean {
+function apply(mesh: Mesh, at: Server): boolean {
   if (!at.store.isBehind || !at.hasMajority) return false
   at.store.catchUp()
+  mesh.circumstances.findLostTakeovers()
   at.journal.records.push({ revision: at.store.revision })
   at.mayStand = false
   at.startup.progressed()
@@ -282,7 +283,7 @@ function propose(mesh: Mesh, at: Server, last: ReplicaId): boolean {
   const name = serverOfReplica(last)
   if (!at.hasMajority || view.lastReplicaOf(name) !== last || at.reach.includes(name)) return false
   if (at.partitions.gone.has(last) || mesh.withDisks.some(({ replica }) => replica === last)) return false
-  apply(at)
+  apply(mesh, at)
   const plan = planRetirement({ serverId, store, view }, [name])
   if (plan) store.sendSlowly({ comparisons: plan.comparisons, success: plan.operations })
   mesh.circumstances.fenced(last)

@@ -101,6 +101,31 @@ export const HISTORIES: Readonly<Record<string, { steps: string; needs: Circumst
       start a; link a b; link a c; send b a; wait a; commit a; send a b a@2; send a c a@2; commit b; tell b a;
       commit c; tell c a; tick a; seal a`,
   },
+  'a withdrawal whose confirmation only an unknown server holds': {
+    needs: ['unknown-holder'],
+    steps: `deposit a 2; grant a b 1; commit a; send a c; wipe a; start a; link a c; send c a a@1; kill a;
+      start d; link d a; tick a; overdraw a 1; backup b; restore b; age a; tick a; commit a; commit a;
+      tick a; commit a; link a c; tick a; commit a; send a c a@2; wipe b; start b; link b a;
+      deposit a 1; settle a; commit b; commit a; send a d; wipe a; start a; link a b; link a c;
+      send c a c@1; send c a b@1; send c a a@2; send b a b@3; wait a; settle a; collect a`,
+  },
+  'a takeover whose every copy is lost': {
+    needs: ['lost-takeover'],
+    steps: `deposit b 2; grant b a 2; commit b; send b a; withdraw a 2; commit a; send a b a@1; commit b;
+      start d; link d a; send a d; wipe a; propose c a@1; apply c; report c; apply b; report b;
+      apply b; report b; apply b; tick b; commit b; backup c; tick b; commit b; send b c; commit c;
+      tell c b; tick b; commit b; send b c; commit c; tell c b; tick b; tell c b; tick b; restore c;
+      wipe b`,
+  },
+  'a borrower that only the heir of its lender names': {
+    needs: [],
+    steps: `start d; link d a; wipe a; start a; link a c; commit d; deposit a 1; link a d; send d a;
+      grant a d 1; commit a; send a d; wipe a; start a; link a b; commit a; send a b a@3; link c d;
+      send d c a@2; wipe a; wipe d; commit c; send c b a@2; propose b a@3; apply b; commit b;
+      report b; apply c; report c; apply b; report b; apply b; tick b; commit b; tick b; commit b;
+      send b c; commit c; tell c b; tick b; commit b; send b c; tell b c; commit c; tell c b;
+      report b; tick b; collect b; tell c b`,
+  },
   'a crash during the first load': {
     needs: [],
     steps: `deposit a 2; round; grant a c 1; commit a; send a c; wipe a; start a; link a b; send b a a@1;
