@@ -35,7 +35,7 @@ export class Circumstances {
   private readonly fences: ReplicaId[] = []
   /** One for each claim or fold of a server's own past. */
   private readonly claims: { readonly by: ReplicaId; readonly former: ReplicaId }[] = []
-  /** For each retirement's last replica, the writes of its latest heir that all members held when it released the fold. */
+  /** For each retirement's last replica, the write with which its latest heir has completed the fold. */
   private readonly takeovers = new Map<ReplicaId, { readonly heir: ReplicaId; readonly number: number }>()
   private readonly told = new WeakMap<Server, Told>()
 
@@ -79,11 +79,8 @@ export class Circumstances {
     if (isFormer && !at.partitions.gone.has(maker)) this.findOverlooked(at, at.replica, false)
   }
 
-  released({ acknowledgements, partition, partitions, replica, view }: Server, last: ReplicaId): void {
-    if (!partitions.gone.has(last)) return
-    const running = view.otherServers().filter((name) => !view.standingReportOf(name))
-    const held = running.map((name) => acknowledgements.get(name, partition.name, replica))
-    this.takeovers.set(last, { heir: replica, number: Math.min(partition.ownReplica.known, ...held) })
+  released({ partitions, replica }: Server, last: ReplicaId, doneAt: number): void {
+    if (partitions.gone.has(last)) this.takeovers.set(last, { heir: replica, number: doneAt })
   }
 
   /** Call it when a disk is lost or replaced, and when a server learns of the end of a retirement. */

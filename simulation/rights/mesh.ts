@@ -83,8 +83,8 @@ export class Mesh implements Surroundings {
     this.circumstances.tookOver(at, last)
   }
 
-  foldReleased(at: Server, last: ReplicaId): void {
-    this.circumstances.released(at, last)
+  foldReleased(at: Server, last: ReplicaId, doneAt: number): void {
+    this.circumstances.released(at, last, doneAt)
   }
 
   decided(at: Server, maker: ReplicaId): void {

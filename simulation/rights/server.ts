@@ -48,7 +48,7 @@ export interface Surroundings {
   readonly log: StrongLog
   verified(at: Server): void
   foldBegun(at: Server, last: ReplicaId): void
-  foldReleased(at: Server, last: ReplicaId): void
+  foldReleased(at: Server, last: ReplicaId, doneAt: number): void
   decided(at: Server, maker: ReplicaId): void
 }
 
@@ -271,7 +271,7 @@ export class Server {
       reads: { begin: (read) => reads.set(read, undefined), cancel: (read) => reads.delete(read) },
       probe: {
         foldBegun: ({ last }) => this.around.foldBegun(this, last),
-        foldReleased: ({ last }) => this.around.foldReleased(this, last),
+        foldReleased: ({ doneAt, last }) => this.around.foldReleased(this, last, doneAt),
       },
       ...common,
     }).start()

@@ -223,11 +223,12 @@ function tick(mesh: Mesh, at: Server): boolean {
   }
   const grantedTo = (replica: ReplicaId) =>
     entry === undefined ? 0 : partition.own.grantedTotal(entry, replica)
-  const before = partition.states
-    .ofServer(at.name)
-    .map(({ replica }) => ({ replica, total: grantedTo(replica) }))
+  const ownReplicas = () => partition.states.ofServer(at.name).map(({ replica }) => replica)
+  const before = new Map(ownReplicas().map((replica) => [replica, grantedTo(replica)]))
   at.timers.folds.fire(0, GRACE_MS)
-  for (const { replica, total } of before) {
+  // One turn can both find a replica in a grant and claim it.
+  for (const replica of new Set([...before.keys(), ...ownReplicas()])) {
+    const total = before.get(replica) ?? 0
     if (grantedTo(replica) < total) mesh.circumstances.tookOver(at, replica)
     if (grantedTo(replica) > total) mesh.circumstances.found.add('claim-given-back')
   }

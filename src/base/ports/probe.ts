@@ -78,8 +78,8 @@ export interface ProbeEvents {
 
   /** This server began to take over the cells of its former replicas up to `last`. */
   foldBegun: { readonly partition: string; readonly last: string }
-  /** Every known server holds the fold: the former replicas are dropped. */
-  foldReleased: { readonly partition: string; readonly last: string }
+  /** Every known server holds the fold, which ends with the write `doneAt`: the former replicas are dropped. */
+  foldReleased: { readonly partition: string; readonly last: string; readonly doneAt: number }
   /** The mark of a checkpoint or a save was appended to the journal at `position`, and is not durable yet. */
   markBegun: { readonly mark: string; readonly position: number }
   /** The journal was replaced by a snapshot of that size and what follows it. */

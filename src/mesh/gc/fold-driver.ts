@@ -69,6 +69,8 @@ interface Work {
   readonly rights: RightsReclaimer
   readonly fold: FoldWriter
   readonly retiredGrants: RetiredGrants
+  /** Whether `retiredGrants` has looked at the cells before all had arrived. */
+  hasScannedEarly?: boolean
   /** The replica of this server that every known server has acknowledged. Those that join later learn of it as they load. */
   announced?: ReplicaId
 }
@@ -167,11 +169,11 @@ export class FoldDriver {
 
   private moveOn(partition: Partition, hasFormers: boolean, last: ReplicaId | undefined): void {
     const { flush, formerWrites, meshTime, probe } = this.options
-    const { fold, retiredGrants, rights } = this.workOf(partition)
+    const { fold, rights } = this.workOf(partition)
     // Takeovers begun by this server's former replicas are known only once all of their writes have arrived.
     const mayTakeOver = () => fold.formers().length === 0 && formerWrites.areKnown(partition)
     this.retirementFolds.begin(partition, fold, mayTakeOver)
-    if (retiredGrants.isDue && formerWrites.areKnown(partition)) retiredGrants.step(CELLS_PER_TURN)
+    this.scanRetiredGrants(partition)
     if (!hasFormers && partition.folds.isEmpty) {
       partition.foldWork.clear()
       if (!partition.own.isEmpty) flush(partition)
@@ -184,11 +186,25 @@ export class FoldDriver {
     }
     fold.step(CELLS_PER_TURN, meshTime.nowMs())
     if (!fold.isReleased() && fold.doneAt() !== undefined && this.lacking(partition, fold).length === 0) {
+      const doneAt = fold.doneAt()!
       fold.release()
-      probe?.foldReleased?.({ partition: partition.name, last: fold.last! })
+      probe?.foldReleased?.({ partition: partition.name, last: fold.last!, doneAt })
     }
     this.retirementFolds.end(partition, fold)
     if (!partition.own.isEmpty) flush(partition)
+  }
+
+  /** The scan does not wait for the load, which a silent peer can hold up, and is repeated after it instead. */
+  private scanRetiredGrants(partition: Partition): void {
+    const { formerWrites } = this.options
+    const work = this.workOf(partition)
+    if (work.hasScannedEarly && formerWrites.hasCaughtUp(partition)) {
+      work.hasScannedEarly = false
+      work.retiredGrants.repeat()
+    }
+    if (!work.retiredGrants.isDue || !formerWrites.areKnown(partition)) return
+    work.hasScannedEarly ||= !formerWrites.hasCaughtUp(partition)
+    work.retiredGrants.step(CELLS_PER_TURN)
   }
 
   /** Whether this server may take the rights of its former replicas (invariant F4). */

@@ -103,8 +103,9 @@ export class RetirementFolds {
     const { probe, standingReportOf, succession, unheard } = this.options
     for (const last of fold.others()) {
       if (fold.isReleased(last) || !this.stoppedWithout(partition, fold.doneAt(last))) continue
+      const doneAt = fold.doneAt(last)!
       fold.release(last)
-      probe?.foldReleased?.({ partition: partition.name, last })
+      probe?.foldReleased?.({ partition: partition.name, last, doneAt })
     }
     const ending = new Map<ReplicaId, readonly Holding[]>()
     for (const { last } of succession.due(partition)) {

@@ -26,6 +26,11 @@ export class RetiredGrants {
     return folds.gone.retired.size > 0 && (this.pass !== undefined || this.seen !== folds.retirementsEnded)
   }
 
+  /** Makes another pass due, after the one that may be running. */
+  repeat(): void {
+    this.seen = -1
+  }
+
   /** Looks at up to `limit` cells. */
   step(limit: number): void {
     if (!this.pass) {

@@ -126,6 +126,14 @@ export const HISTORIES: Readonly<Record<string, { steps: string; needs: Circumst
       send b c; commit c; tell c b; tick b; commit b; send b c; tell b c; commit c; tell c b;
       report b; tick b; collect b; tell c b`,
   },
+  'the same borrower, who learns of that retirement before its load': {
+    needs: [],
+    steps: `start d; link d a; wipe a; start a; link a c; commit d; deposit a 1; link a d; send d a;
+      grant a d 1; commit a; send a d; wipe a; start a; link a b; commit a; send a b a@3; link c d;
+      send d c a@2; wipe a; wipe d; commit c; send c b a@2; retire b a@3; round; round; round; round;
+      round; round; calm; calm; calm; start d; link d b; link d c; apply d; wait d; tick d; commit d;
+      apply d; wait d; tick d`,
+  },
   'a crash during the first load': {
     needs: [],
     steps: `deposit a 2; round; grant a c 1; commit a; send a c; wipe a; start a; link a b; send b a a@1;
