@@ -21,6 +21,8 @@ export class Books {
   hasLostSeenMoves = false
   /** The moves that have reached another server or a backup. */
   seen: Moves = 0n
+  /** The rights that servers have given back after claiming too many, which may leave them in debt. */
+  returnedClaims = 0
   private lost: Moves = 0n
   /** At most a few for each step. */
   private readonly moves: Move[] = []

@@ -47,8 +47,10 @@ function checkCells(
   if (row < 0) return
   const written = table.counters.grants(row).reduce((all, [, amount]) => all + Math.max(0, Number(amount)), 0)
   if (written === 0) return
-  // A server also grants rights to a former replica, to cover the provisional withdrawals of that one.
-  const made = books.sum('grant', books.upTo(replica, ownReplica.known)) + books.sum('overdraw', books.seen)
+  // A server also covers the whole debt of a former replica that has provisional withdrawals.
+  const overdrawn = books.sum('overdraw', books.seen)
+  const covered = overdrawn > 0 ? overdrawn + books.returnedClaims : 0
+  const made = books.sum('grant', books.upTo(replica, ownReplica.known)) + covered
   if (written > made) fail('minted', `${replica} has written grants of ${written}, and made ${made}`)
 }
 

@@ -13,6 +13,7 @@ export type Circumstance =
   | 'outdated-report'
   | 'claim-and-retirement'
   | 'lost-takeover'
+  | 'only-newcomers'
 
 /** What a server has been told during its run. */
 interface Told {
@@ -23,6 +24,12 @@ interface Told {
   retirementsAt: number
   /** Whether any peer has reported a write of this replica. */
   isKnown?: boolean
+}
+
+/** A claim or a fold of the replicas up to `last`, with the other servers that its maker has heard of. */
+interface Circle {
+  readonly last: ReplicaId
+  readonly names: readonly string[]
 }
 
 /**
@@ -37,6 +44,8 @@ export class Circumstances {
   private readonly claims: { readonly by: ReplicaId; readonly former: ReplicaId }[] = []
   /** For each retirement's last replica, the write with which its latest heir has completed the fold. */
   private readonly takeovers = new Map<ReplicaId, { readonly heir: ReplicaId; readonly number: number }>()
+  /** One for each claim or fold. */
+  private readonly circles = { ofClaimants: [] as Circle[], ofHeirs: [] as Circle[] }
   private readonly told = new WeakMap<Server, Told>()
 
   constructor(private readonly servers: () => readonly Server[]) {}
@@ -67,6 +76,7 @@ export class Circumstances {
   tookOver(at: Server, last: ReplicaId): void {
     const isHeir = at.partitions.gone.has(last) || serverOfReplica(last) !== at.name
     this.findOverlooked(at, isHeir ? last : at.replica, isHeir)
+    this.findSeparateCircles(at, last, isHeir)
     const told = this.told.get(at)
     if (serverOfReplica(last) !== at.name) this.findContest(at, last)
     else if (!isHeir && told?.isKnown && told.retirementsAt <= at.store.revision)
@@ -93,6 +103,23 @@ export class Circumstances {
       )
       if (isOver && !isHeld) this.found.add('lost-takeover')
     }
+  }
+
+  /** Nobody can tell a claimant of a retirement if neither it nor its peers know any server that takes part in that. */
+  private findSeparateCircles(at: Server, last: ReplicaId, isHeir: boolean): void {
+    const { ofClaimants, ofHeirs } = this.circles
+    const told = this.told.get(at)
+    if (isHeir) {
+      const reporters = at.records.reports.get(serverOfReplica(last))?.keys() ?? []
+      ofHeirs.push({ last, names: [at.name, ...reporters] })
+    } else if (told && told.retirementsAt <= at.store.revision) {
+      const heardOf = [...told.members].map(serverOfReplica).filter((name) => name !== at.name)
+      ofClaimants.push({ last, names: [...heardOf, ...told.vectors.keys(), ...at.view.otherServers()] })
+    }
+    for (const claim of ofClaimants)
+      for (const fold of ofHeirs)
+        if (isUpTo(claim.last, fold.last) && !claim.names.some((name) => fold.names.includes(name)))
+          this.found.add('only-newcomers')
   }
 
   private findOverlooked(at: Server, last: ReplicaId, isHeir: boolean): void {

@@ -230,7 +230,9 @@ function tick(mesh: Mesh, at: Server): boolean {
   for (const replica of new Set([...before.keys(), ...ownReplicas()])) {
     const total = before.get(replica) ?? 0
     if (grantedTo(replica) < total) mesh.circumstances.tookOver(at, replica)
-    if (grantedTo(replica) > total) mesh.circumstances.found.add('claim-given-back')
+    if (grantedTo(replica) <= total) continue
+    mesh.circumstances.found.add('claim-given-back')
+    mesh.books.returnedClaims += Number(grantedTo(replica)) - Number(total)
   }
   return true
 }

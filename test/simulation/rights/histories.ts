@@ -134,6 +134,22 @@ export const HISTORIES: Readonly<Record<string, { steps: string; needs: Circumst
       round; round; calm; calm; calm; start d; link d b; link d c; apply d; wait d; tick d; commit d;
       apply d; wait d; tick d`,
   },
+  'a debt from a returned claim, which the next incarnation covers': {
+    needs: ['unknown-holder'],
+    steps: `deposit a 2; grant a b 1; commit a; send a c; wipe a; start a; link a c; link a b; commit a;
+      send a c; commit c; send c a a@1; tell c a; send a b; commit b; send b a b@1; send b a c@1;
+      tell b a; wait a; tick a; withdraw a 1; commit a; start d; link d a; send a d; commit d; wipe a;
+      start a; link a b; link a c; send b a b@1; send b a a@1; send b a c@1; send b a a@2; wait a;
+      commit a; send a b a@3; send a c a@3; commit b; tell b a; commit c; tell c a; tick a; link a d;
+      send d a; grant a d 1; tick a; tell c a; overdraw a 1; commit a; send a d; wipe a; tick d`,
+  },
+  'a retired name that comes back through a half-loaded newcomer': {
+    needs: ['only-newcomers'],
+    steps: `deposit a 2; commit a; send a b; wipe a; start a; link a b; commit a; send a b; commit b;
+      send b a a@1; start d; link d a; send a d; wipe a; retire b a@2; apply c; report c; report b;
+      apply b; report b; apply b; tick b; commit b; start a; link a d; send d a a@2; send d a a@1;
+      wait a; tick a`,
+  },
   'a crash during the first load': {
     needs: [],
     steps: `deposit a 2; round; grant a c 1; commit a; send a c; wipe a; start a; link a b; send b a a@1;
