@@ -1,3 +1,4 @@
+import { isUpTo } from '../../src/state/model/fold.js'
 import type { Mesh } from './mesh.js'
 import type { Server } from './server.js'
 
@@ -49,7 +50,9 @@ function checkCells(
   if (written === 0) return
   // A server also covers the whole debt of a former replica that has provisional withdrawals.
   const overdrawn = books.sum('overdraw', books.seen)
-  const covered = overdrawn > 0 ? overdrawn + books.returnedClaims : 0
+  const isPast = (receiver: string) => isUpTo(receiver, replica) || folds.gone.has(receiver)
+  const covers = overdrawn > 0 && table.counters.receivers(row).some(isPast)
+  const covered = covers ? overdrawn + books.returnedClaims : 0
   const made = books.sum('grant', books.upTo(replica, ownReplica.known)) + covered
   if (written > made) fail('minted', `${replica} has written grants of ${written}, and made ${made}`)
 }

@@ -28,6 +28,7 @@ interface Told {
 
 /** A claim or a fold of the replicas up to `last`, with the other servers that its maker has heard of. */
 interface Circle {
+  readonly by: ReplicaId
   readonly last: ReplicaId
   readonly names: readonly string[]
 }
@@ -105,21 +106,23 @@ export class Circumstances {
     }
   }
 
-  /** Nobody can tell a claimant of a retirement if neither it nor its peers know any server that takes part in that. */
+  /** Nobody can tell a claimant of a retirement if neither it nor its peers have the member cell of any server that takes part in that. */
   private findSeparateCircles(at: Server, last: ReplicaId, isHeir: boolean): void {
     const { ofClaimants, ofHeirs } = this.circles
     const told = this.told.get(at)
     if (isHeir) {
       const reporters = at.records.reports.get(serverOfReplica(last))?.keys() ?? []
-      ofHeirs.push({ last, names: [at.name, ...reporters] })
+      ofHeirs.push({ by: at.replica, last, names: [at.name, ...reporters] })
     } else if (told && told.retirementsAt <= at.store.revision) {
       const heardOf = [...told.members].map(serverOfReplica).filter((name) => name !== at.name)
-      ofClaimants.push({ last, names: [...heardOf, ...told.vectors.keys(), ...at.view.otherServers()] })
+      ofClaimants.push({
+        by: at.replica,
+        last,
+        names: [...heardOf, ...told.vectors.keys(), ...at.view.otherServers()],
+      })
     }
     for (const claim of ofClaimants)
-      for (const fold of ofHeirs)
-        if (isUpTo(claim.last, fold.last) && !claim.names.some((name) => fold.names.includes(name)))
-          this.found.add('only-newcomers')
+      for (const fold of ofHeirs) if (areApart(claim, fold)) this.found.add('only-newcomers')
   }
 
   private findOverlooked(at: Server, last: ReplicaId, isHeir: boolean): void {
@@ -160,6 +163,12 @@ export class Circumstances {
       if (isExtended || !hasDisk || isForgotten) this.found.add('claim-and-retirement')
     }
   }
+}
+
+/** A claimant that is retired together with its past is no rival of the heir. */
+function areApart(claim: Circle, fold: Circle): boolean {
+  const areRivals = isUpTo(claim.last, fold.last) && !isUpTo(claim.by, fold.last)
+  return areRivals && !claim.names.some((name) => fold.names.includes(name))
 }
 
 function whyHeirLacks(heir: Server, holder: Server, replica: ReplicaId): Circumstance | undefined {

@@ -198,12 +198,14 @@ export class FoldDriver {
   private scanRetiredGrants(partition: Partition): void {
     const { formerWrites } = this.options
     const work = this.workOf(partition)
-    if (work.hasScannedEarly && formerWrites.hasCaughtUp(partition)) {
+    // A server whose first load has broken off may know no member, and so seem to have caught up.
+    const hasLoaded = () => formerWrites.hasReports(partition) && formerWrites.hasCaughtUp(partition)
+    if (work.hasScannedEarly && hasLoaded()) {
       work.hasScannedEarly = false
       work.retiredGrants.repeat()
     }
     if (!work.retiredGrants.isDue || !formerWrites.areKnown(partition)) return
-    work.hasScannedEarly ||= !formerWrites.hasCaughtUp(partition)
+    work.hasScannedEarly ||= !hasLoaded()
     work.retiredGrants.step(CELLS_PER_TURN)
   }
 

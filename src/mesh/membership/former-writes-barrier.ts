@@ -225,8 +225,13 @@ export class FormerWritesBarrier {
 
   /** Whether this server holds everything in the partition that the others held at their first report. */
   hasCaughtUp(partition: Partition): boolean {
-    const isHeard = (this.heard.get(partition.name)?.size ?? 0) > 0
-    return (isHeard || this.missing(partition).length === 0) && this.areOthersHere(partition)
+    return (
+      (this.hasReports(partition) || this.missing(partition).length === 0) && this.areOthersHere(partition)
+    )
+  }
+
+  hasReports({ name }: Partition): boolean {
+    return (this.heard.get(name)?.size ?? 0) > 0
   }
 
   /** Whether every write in the others' first reports has been merged. Removes the rows that are satisfied. */

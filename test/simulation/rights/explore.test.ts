@@ -44,6 +44,16 @@ t.test('no member can tell whether an unknown server holds writes of a lost disk
   t.strictSame(spent.journals, unspent.journals)
 })
 
+t.test('a grant that no step has made is noticed, also beside the debt of another server', async (t) => {
+  const { failure } = await play(function* ({ running }) {
+    yield* parseHistory('deposit c 2; calm; overdraw a 1; commit a; send a b')
+    const { entry, partition } = running.get('c')!
+    partition.own.grant(entry!, 'b@1', 1)
+    yield* parseHistory('commit c')
+  })
+  t.equal(failure?.check, 'minted')
+})
+
 t.test('a finding is shrunk to a text that replays it', async (t) => {
   const found = await replay(
     HISTORIES['a claim that is given back while a retirement is on its way']!.steps,

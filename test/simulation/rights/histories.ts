@@ -1,5 +1,11 @@
 import type { Circumstance } from '../../../simulation/rights/circumstances.js'
 
+/** An heir ends up with a grant to d@1, of which no write is left. */
+const INHERITED_LOAN = `start d; link d a; wipe a; start a; link a c; commit d; deposit a 1; link a d; send d a;
+  grant a d 1; commit a; send a d; wipe a; start a; link a b; commit a; send a b a@3;
+  link c d; send d c a@2; wipe a; wipe d; commit c; send c b a@2; retire b a@3; round;
+  round; round; round; round; round; calm; calm; calm`
+
 /** Histories that have doubled or locked items, each with the excuses that it still needs. */
 export const HISTORIES: Readonly<Record<string, { steps: string; needs: Circumstance[] }>> = {
   'a claim before the member list is loaded': {
@@ -128,11 +134,11 @@ export const HISTORIES: Readonly<Record<string, { steps: string; needs: Circumst
   },
   'the same borrower, who learns of that retirement before its load': {
     needs: [],
-    steps: `start d; link d a; wipe a; start a; link a c; commit d; deposit a 1; link a d; send d a;
-      grant a d 1; commit a; send a d; wipe a; start a; link a b; commit a; send a b a@3; link c d;
-      send d c a@2; wipe a; wipe d; commit c; send c b a@2; retire b a@3; round; round; round; round;
-      round; round; calm; calm; calm; start d; link d b; link d c; apply d; wait d; tick d; commit d;
-      apply d; wait d; tick d`,
+    steps: `${INHERITED_LOAN}; start d; link d b; link d c; apply d; wait d; tick d; commit d; apply d; tick d`,
+  },
+  'the same borrower, who also crashes before its load': {
+    needs: [],
+    steps: `${INHERITED_LOAN}; start d; link d b; link d c; wait d; apply d; commit d; crash d; tick d; commit d; tick d`,
   },
   'a debt from a returned claim, which the next incarnation covers': {
     needs: ['unknown-holder'],
