@@ -117,7 +117,10 @@ t.test('strangers on the port', async (t) => {
   })
 
   t.test('one address cannot connect without limit', async (t) => {
-    const { port } = await listening(t)
+    // On a slow machine, the allowance would refill as fast as the requests arrive.
+    const nowMs = performance.now()
+    t.intercept(performance, 'now', { value: () => nowMs })
+    const { port } = await listening(t, 60_000)
     const results = await Promise.all(
       Array.from({ length: 200 }, async () => {
         const response = await fetch(`http://127.0.0.1:${port}/`).catch(() => undefined)
