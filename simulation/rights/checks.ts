@@ -66,7 +66,12 @@ export function checkAtRest(mesh: Mesh, fail: Fail): void {
   if (all.some((server) => server.quantity !== quantity)) fail('unequal', 'the quantities differ')
   if (spendableIn(mesh) < quantity) fail('locked', `some of ${quantity} cannot be spent`)
   if (books.hasLostSeenMoves) return
-  if (all.some(({ entry, settlement }) => entry !== undefined && settlement.index.hasUndecided(entry)))
+  // Items that were handed out twice have failed as 'doubled'. Their debt rightly holds up compensations (W4).
+  const maySettle = books.stock >= 0
+  if (
+    maySettle &&
+    all.some(({ entry, settlement }) => entry !== undefined && settlement.index.hasUndecided(entry))
+  )
     fail('undecided', 'a provisional withdrawal is never settled')
   const count = books.sum('deposit', held) - books.sum('withdraw', held)
   if (quantity !== count) fail('wrong-total', `the quantity is ${quantity}, and the moves add up to ${count}`)

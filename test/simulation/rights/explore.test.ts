@@ -54,6 +54,20 @@ t.test('a grant that no step has made is noticed, also beside the debt of anothe
   t.equal(failure?.check, 'minted')
 })
 
+t.test('a withdrawal that waits behind a doubled item is settled once deposits cover both', async (t) => {
+  const steps = `deposit b 2; grant b a 2; commit b; send b a; start d; link d a; withdraw a 1; commit a;
+    send a d; wipe a; start a; link a b; link a c; send b a b@1; send b a a@1; send b a c@1;
+    wait a; commit a; send a b a@2; send a c a@2; commit b; tell b a; commit c; tell c a;
+    tick a; seal a; withdraw a 2; commit a; send a b a@2; overdraw b 1`
+  const after = async (ending: string) => {
+    const { failure, mesh } = await replay(`${steps}; ${ending}`)
+    const { entry, settlement } = mesh.running.get('b')!
+    return [failure, mesh.books.stock, settlement.index.hasUndecided(entry!)]
+  }
+  t.strictSame(await after('calm'), [undefined, -1, true])
+  t.strictSame(await after('calm; deposit c 2'), [undefined, 0, false])
+})
+
 t.test('a finding is shrunk to a text that replays it', async (t) => {
   const found = await replay(
     HISTORIES['a claim that is given back while a retirement is on its way']!.steps,
