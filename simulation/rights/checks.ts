@@ -50,8 +50,10 @@ function checkCells(
   if (written === 0) return
   // A server also covers the whole debt of a former replica that has provisional withdrawals.
   const overdrawn = books.sum('overdraw', books.seen)
-  const isPast = (receiver: string) => isUpTo(receiver, replica) || folds.gone.has(receiver)
-  const covers = overdrawn > 0 && table.counters.receivers(row).some(isPast)
+  // After a retirement, such a grant may name the heir instead.
+  const mayBeRedirected = folds.gone.fenced.size + folds.gone.retired.size > 0
+  const namesFormer = table.counters.receivers(row).some((receiver) => isUpTo(receiver, replica))
+  const covers = overdrawn > 0 && (namesFormer || mayBeRedirected)
   const covered = covers ? overdrawn + books.returnedClaims : 0
   const made = books.sum('grant', books.upTo(replica, ownReplica.known)) + covered
   if (written > made) fail('minted', `${replica} has written grants of ${written}, and made ${made}`)

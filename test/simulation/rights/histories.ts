@@ -156,6 +156,16 @@ export const HISTORIES: Readonly<Record<string, { steps: string; needs: Circumst
       apply b; report b; apply b; tick b; commit b; start a; link a d; send d a a@2; send d a a@1;
       wait a; tick a`,
   },
+  'a cover that is redirected to an heir': {
+    needs: [],
+    steps: `deposit a 2; commit a; send a b; wipe a; start a; link a b; commit a; send a b; commit b;
+      wipe a; retire b a@2; start a; report b; apply c; report c; apply b; report b; apply b; tick b;
+      commit b; tick b; commit b; wipe a; start a; backup b; rewind b; link b a; wait b; commit b;
+      send b a; rewind b; link b a; link b c; wait b; link a c; overdraw a 1; commit a; send a c;
+      wipe a; propose c a@4; start a; link a b; link a c; send c a c@1; send c a a@1; send c a b@1;
+      send c a a@2; send c a a@4; tell c a; commit b; send b c b@2; tell b c; send b a b@2; wait a;
+      apply a; report a; settle a`,
+  },
   'a crash during the first load': {
     needs: [],
     steps: `deposit a 2; round; grant a c 1; commit a; send a c; wipe a; start a; link a b; send b a a@1;
