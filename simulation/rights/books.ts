@@ -23,6 +23,8 @@ export class Books {
   seen: Moves = 0n
   /** The rights that servers have given back after claiming too many, which may leave them in debt. */
   returnedClaims = 0
+  /** The rights that servers have claimed from one former replica and granted to another in the same turn. */
+  paidFromClaims = 0
   private lost: Moves = 0n
   /** At most a few for each step. */
   private readonly moves: Move[] = []

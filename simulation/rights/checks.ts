@@ -48,13 +48,13 @@ function checkCells(
   if (row < 0) return
   const written = table.counters.grants(row).reduce((all, [, amount]) => all + Math.max(0, Number(amount)), 0)
   if (written === 0) return
-  // A server also covers the whole debt of a former replica that has provisional withdrawals.
+  // A server also covers the debt of a former replica: all of it if that has provisional withdrawals, and otherwise out of a claim.
   const overdrawn = books.sum('overdraw', books.seen)
+  const debts = overdrawn > 0 ? overdrawn + books.returnedClaims : books.paidFromClaims
   // After a retirement, such a grant may name the heir instead.
   const mayBeRedirected = folds.gone.fenced.size + folds.gone.retired.size > 0
   const namesFormer = table.counters.receivers(row).some((receiver) => isUpTo(receiver, replica))
-  const covers = overdrawn > 0 && (namesFormer || mayBeRedirected)
-  const covered = covers ? overdrawn + books.returnedClaims : 0
+  const covered = namesFormer || mayBeRedirected ? debts : 0
   const made = books.sum('grant', books.upTo(replica, ownReplica.known)) + covered
   if (written > made) fail('minted', `${replica} has written grants of ${written}, and made ${made}`)
 }

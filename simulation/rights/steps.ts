@@ -226,14 +226,22 @@ function tick(mesh: Mesh, at: Server): boolean {
   const ownReplicas = () => partition.states.ofServer(at.name).map(({ replica }) => replica)
   const before = new Map(ownReplicas().map((replica) => [replica, grantedTo(replica)]))
   at.timers.folds.fire(0, GRACE_MS)
+  let claimed = 0
+  let paid = 0
   // One turn can both find a replica in a grant and claim it.
   for (const replica of new Set([...before.keys(), ...ownReplicas()])) {
-    const total = before.get(replica) ?? 0
-    if (grantedTo(replica) < total) mesh.circumstances.tookOver(at, replica)
-    if (grantedTo(replica) <= total) continue
-    mesh.circumstances.found.add('claim-given-back')
-    mesh.books.returnedClaims += Number(grantedTo(replica)) - Number(total)
+    const earlier = Number(before.get(replica) ?? 0)
+    const total = Number(grantedTo(replica))
+    if (total < earlier) {
+      mesh.circumstances.tookOver(at, replica)
+      claimed += earlier - total
+    } else if (total > earlier) {
+      mesh.circumstances.found.add('claim-given-back')
+      mesh.books.returnedClaims += total - earlier
+      paid += Math.max(0, total) - Math.max(0, earlier)
+    }
   }
+  mesh.books.paidFromClaims += Math.min(paid, claimed)
   return true
 }
 

@@ -3,7 +3,7 @@ import { CellKind } from '../model/cell.js'
 import { isUpTo } from '../model/fold.js'
 import { MAX_CLAIM } from '../model/limits.js'
 import { addQuantities, subtractQuantities } from '../model/quantity.js'
-import { lesser, type Quantity } from '../model/rights.js'
+import { lesser, notNegative, type Quantity } from '../model/rights.js'
 import type { CellRow, EntryRow } from '../model/rows.js'
 import { packedRows, rowsWithGrants } from '../partition/dormant/scans.js'
 import type { Partition } from '../partition/partition.js'
@@ -14,6 +14,15 @@ import { isUnmetFormer } from '../partition/retired-grants.js'
 const ROWS_AT_ONCE = 256
 /** This many grants in one cell count as one unit of work. */
 const GRANTS_AT_ONCE = 16
+
+/** What is due from one former replica for one item. */
+interface Claim {
+  readonly replica: ReplicaId
+  /** The rights to take. A negative amount gives back an earlier claim. */
+  readonly amount: Quantity
+  /** What the replica still owes after that. */
+  readonly debt: Quantity
+}
 
 /**
  * Returns this server's known former replicas, except those that another process may still write or another server
@@ -151,16 +160,34 @@ export class RightsReclaimer {
     this.seen = -1
   }
 
+  /**
+   * What is claimed from one former replica first pays the debts of the others, as it will in their fold. The two can be the same
+   * rights: a lender redirects a spent loan to the replica that has folded the borrower, and that fold may then be lost.
+   */
   private claim(entry: EntryRow, formers: readonly ReplicaState[]): void {
     const { own } = this.partition
     const rights = this.partition.rightsOf(entry)
+    const claims: Claim[] = []
+    let gain: Quantity = 0
     for (const { replica } of formers) {
       const free = addQuantities(rights.get(replica) ?? 0, this.underWay(entry, replica))
       if (free === 0 || !own.canGrant(replica)) continue
       const claimed = -own.grantedTotal(entry, replica)
-      const amount = free > 0 ? lesser(free, subtractQuantities(MAX_CLAIM, claimed)) : -lesser(-free, claimed)
-      if (free > 0 ? amount > 0 : amount < 0) own.claim(entry, replica, amount)
+      const amount =
+        free > 0
+          ? lesser(free, notNegative(subtractQuantities(MAX_CLAIM, claimed)))
+          : -lesser(-free, notNegative(claimed))
+      claims.push({ replica, amount, debt: notNegative(subtractQuantities(amount, free)) })
+      gain = addQuantities(gain, amount)
     }
+    // The payments come first, because a crash may fall between these writes.
+    for (const { amount, debt, replica } of claims) {
+      const paid = lesser(debt, notNegative(gain))
+      gain = subtractQuantities(gain, paid)
+      const change = subtractQuantities(amount, paid)
+      if (change < 0) own.claim(entry, replica, change)
+    }
+    for (const { amount, replica } of claims) if (amount > 0) own.claim(entry, replica, amount)
   }
 
   private underWay(entry: EntryRow, former: ReplicaId): Quantity {

@@ -135,7 +135,7 @@ export class OwnWrites {
 
   /**
    * Claims rights left on a former replica of this server, which must no longer write. A negative amount gives back
-   * an excess claim. The cell records a claim as a grant of the opposite sign.
+   * an excess claim, or pays that replica's debt out of another claim. The cell records a claim as a grant of the opposite sign.
    */
   claim(entry: EntryRow, former: ReplicaId, amount: Quantity): void {
     this.leaveFullSpan(entry, MAX_GRANTING_BYTES)

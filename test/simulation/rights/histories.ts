@@ -166,6 +166,13 @@ export const HISTORIES: Readonly<Record<string, { steps: string; needs: Circumst
       send c a a@2; send c a a@4; tell c a; commit b; send b c b@2; tell b c; send b a b@2; wait a;
       apply a; report a; settle a`,
   },
+  'a loan that is redirected to a fold, of which every copy is then lost': {
+    needs: [],
+    steps: `deposit a 2; grant a b 1; commit a; send a b; grant b a 1; commit b; backup b; wipe a; start a;
+      link a b; link a c; send b a; wait a; commit a; send a b; send a c; commit c; tell c a; commit b;
+      tell b a; tick a; commit a; send a c; age a; tick a; commit a; tick a; commit a; send a b; tick b;
+      commit b; send b a b@1; send a c b@1; restore b; wipe a`,
+  },
   'a crash during the first load': {
     needs: [],
     steps: `deposit a 2; round; grant a c 1; commit a; send a c; wipe a; start a; link a b; send b a a@1;

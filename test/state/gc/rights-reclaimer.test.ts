@@ -91,6 +91,34 @@ t.test('what a former replica had spent is given back, as a debt if need be', as
   t.equal(present.held('a@2'), -2, 'its own debt, which it borrows for')
 })
 
+t.test('a spent loan is not claimed from the replica whose fold of the borrower is lost', async (t) => {
+  const lender = new Replica('b@1').write((own, entry) => own.deposit(entry, 5))
+  lender.write((own, entry) => own.grant(entry, 'a@1', 5))
+  const first = new Replica('a@1').hear(lender).write((own, entry) => own.withdraw(entry, 3))
+  const second = new Replica('a@2').write((own, entry) => own.deposit(entry, 1))
+  const early = new Replica('a@3').hear(lender, first, second).claim()
+  const late = new Replica('a@3').hear(first, second)
+  lender.hear(first, second.hear(lender, first).fold('a@1')).write((own, entry) => own.touch(entry))
+  const held = (at: Replica) => ['a@1', 'a@2', 'a@3'].map((replica) => at.held(replica))
+  t.same(held(late.hear(lender)), [-3, 6, 0])
+  t.same(held(late.claim().claim()), [0, 0, 3])
+  t.same(held(early.hear(lender).claim().claim()), [0, 0, 3], 'also after an earlier claim')
+  t.same(held(late.hear(second).claim()), [0, 0, 3], 'and if the fold turns up after all')
+})
+
+t.test(
+  'the debt of a former replica is paid out of claims alone, and comes back if it was none',
+  async (t) => {
+    const lender = new Replica('b@1').write((own, entry) => own.deposit(entry, 5))
+    lender.write((own, entry) => own.grant(entry, 'a@1', 5))
+    const first = new Replica('a@1').hear(lender).write((own, entry) => own.withdraw(entry, 5))
+    const second = new Replica('a@2').write((own, entry) => own.deposit(entry, 2))
+    const present = new Replica('a@3').write((own, entry) => own.deposit(entry, 10))
+    t.equal(present.hear(first, second).claim().claim().held('a@3'), 10)
+    t.equal(present.hear(lender).claim().held('a@3'), 12)
+  },
+)
+
 t.test('rights beyond the integers that a claim can name wait for the fold', async (t) => {
   const former = new Replica('a@1').write((own, entry) => own.deposit(entry, 2n ** 60n))
   const present = new Replica('a@2').hear(former).claim().claim()
