@@ -35,8 +35,8 @@ export function checkStep(mesh: Mesh, changed: Server | undefined, fail: Fail): 
 }
 
 function checkCells(
-  { books }: Mesh,
-  { entry, partition, quantity, replica, rights }: Server,
+  { books, circumstances }: Mesh,
+  { entry, name, partition, quantity, replica, rights }: Server,
   fail: Fail,
 ): void {
   if (entry === undefined) return
@@ -52,7 +52,7 @@ function checkCells(
   const overdrawn = books.sum('overdraw', books.seen)
   const debts = overdrawn > 0 ? overdrawn + books.returnedClaims : books.paidFromClaims
   // After a retirement, such a grant may name the heir instead.
-  const mayBeRedirected = folds.gone.fenced.size + folds.gone.retired.size > 0
+  const mayBeRedirected = circumstances.tookPartInRetirement(name)
   const namesFormer = table.counters.receivers(row).some((receiver) => isUpTo(receiver, replica))
   const covered = namesFormer || mayBeRedirected ? debts : 0
   const made = books.sum('grant', books.upTo(replica, ownReplica.known)) + covered

@@ -1,5 +1,6 @@
 import { type ReplicaId, serverOfReplica } from '../../src/base/model/identity.js'
 import { isUpTo } from '../../src/state/model/fold.js'
+import { Redirects } from './redirects.js'
 import type { Server } from './server.js'
 
 /** Something unusual that has happened in a history. excuses.ts says which of them explain a failure. */
@@ -13,6 +14,7 @@ export type Circumstance =
   | 'outdated-report'
   | 'claim-and-retirement'
   | 'lost-takeover'
+  | 'lost-fold'
   | 'only-newcomers'
 
 /** What a server has been told during its run. */
@@ -39,6 +41,7 @@ interface Circle {
  */
 export class Circumstances {
   readonly found = new Set<Circumstance>()
+  readonly redirects = new Redirects()
   /** The last replica of each retirement. */
   private readonly fences: ReplicaId[] = []
   /** One for each claim or fold of a server's own past. */
@@ -53,6 +56,12 @@ export class Circumstances {
 
   isFenced(replica: ReplicaId): boolean {
     return this.fences.some((last) => isUpTo(replica, last))
+  }
+
+  /** Whether a replica of this name has been retired, or has inherited from one that has. */
+  tookPartInRetirement(name: string): boolean {
+    const heirs = this.circles.ofHeirs.map(({ by }) => by)
+    return [...this.fences, ...heirs].some((replica) => serverOfReplica(replica) === name)
   }
 
   reported(from: Server, to: Server, retirementsAt: number): void {
@@ -104,6 +113,11 @@ export class Circumstances {
       )
       if (isOver && !isHeld) this.found.add('lost-takeover')
     }
+  }
+
+  /** Call it when a disk is lost or replaced. */
+  findLostFolds(): void {
+    if (this.redirects.haveOutlivedAFold(this.servers())) this.found.add('lost-fold')
   }
 
   /** Nobody can tell a claimant of a retirement if neither it nor its peers have the member cell of any server that takes part in that. */

@@ -14,6 +14,7 @@ export const EXCUSES: Excuses = {
   'outdated-report': TOO_MANY,
   'claim-and-retirement': [...TOO_MANY, 'stuck'],
   'lost-takeover': TOO_MANY,
+  'lost-fold': TOO_MANY,
   // The result is that of any other claim which a retirement overlooks.
   'only-newcomers': [...TOO_MANY, 'stuck'],
 }

@@ -100,6 +100,7 @@ export class Mesh implements Surroundings {
   private countLosses(): void {
     this.books.keepOnly(this.held)
     this.circumstances.findLostTakeovers()
+    this.circumstances.findLostFolds()
   }
 
   private remove(name: string): void {

@@ -42,9 +42,9 @@ function stepOfOne(mesh: Mesh, at: Server, { amount = 1, kind, replica }: Step):
       partition.own.seal()
       return true
     case 'number':
-      return isVerified && journal.number()
+      return isVerified && numberWrites(mesh, at)
     case 'commit':
-      if (isVerified) journal.number()
+      if (isVerified) numberWrites(mesh, at)
       return journal.sync()
     case 'apply':
       return apply(mesh, at)
@@ -107,6 +107,11 @@ function stepOfTwo(mesh: Mesh, at: Server, to: Server, { amount = 1, kind, repli
     default:
       return false
   }
+}
+
+function numberWrites({ circumstances }: Mesh, at: Server): boolean {
+  circumstances.redirects.note(at)
+  return at.journal.number()
 }
 
 function deposit(at: Server, amount: number): boolean {
@@ -261,7 +266,7 @@ function stop(mesh: Mesh, at: Server): boolean {
   const { disk, journal, name, partition, replica, view } = at
   if (name !== OCCASIONAL || at.mayStand || !at.hasMajority) return false
   do journal.sync()
-  while (journal.number())
+  while (numberWrites(mesh, at))
   const report = reportAtStop(replica, view.otherServers(), [partition])
   mesh.log.commit({ success: writeStanding(name, encodeStanding({ replica, starts: disk.starts, report })) })
   mesh.circumstances.found.add('standing-report')

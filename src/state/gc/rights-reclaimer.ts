@@ -166,28 +166,43 @@ export class RightsReclaimer {
    */
   private claim(entry: EntryRow, formers: readonly ReplicaState[]): void {
     const { own } = this.partition
-    const rights = this.partition.rightsOf(entry)
-    const claims: Claim[] = []
-    let gain: Quantity = 0
-    for (const { replica } of formers) {
-      const free = addQuantities(rights.get(replica) ?? 0, this.underWay(entry, replica))
-      if (free === 0 || !own.canGrant(replica)) continue
-      const claimed = -own.grantedTotal(entry, replica)
-      const amount =
-        free > 0
-          ? lesser(free, notNegative(subtractQuantities(MAX_CLAIM, claimed)))
-          : -lesser(-free, notNegative(claimed))
-      claims.push({ replica, amount, debt: notNegative(subtractQuantities(amount, free)) })
-      gain = addQuantities(gain, amount)
-    }
+    const claims = this.dueFrom(entry, formers)
+    let gain = claims.reduce<Quantity>((sum, { amount }) => addQuantities(sum, amount), 0)
+    let unclaimed: Quantity = 0
     // The payments come first, because a crash may fall between these writes.
     for (const { amount, debt, replica } of claims) {
       const paid = lesser(debt, notNegative(gain))
       gain = subtractQuantities(gain, paid)
       const change = subtractQuantities(amount, paid)
-      if (change < 0) own.claim(entry, replica, change)
+      // A replica whose fold has begun takes no grant, so the rights for its debt stay where they are.
+      if (!own.canGrant(replica)) unclaimed = addQuantities(unclaimed, paid)
+      else if (change < 0) own.claim(entry, replica, change)
     }
-    for (const { amount, replica } of claims) if (amount > 0) own.claim(entry, replica, amount)
+    for (const { amount, replica } of claims) {
+      const left = lesser(unclaimed, notNegative(amount))
+      unclaimed = subtractQuantities(unclaimed, left)
+      if (amount > left) own.claim(entry, replica, subtractQuantities(amount, left))
+    }
+  }
+
+  private dueFrom(entry: EntryRow, formers: readonly ReplicaState[]): Claim[] {
+    const rights = this.partition.rightsOf(entry)
+    const claims: Claim[] = []
+    for (const { replica } of formers) {
+      const free = addQuantities(rights.get(replica) ?? 0, this.underWay(entry, replica))
+      if (free === 0) continue
+      const amount = this.claimable(entry, replica, free)
+      claims.push({ replica, amount, debt: notNegative(subtractQuantities(amount, free)) })
+    }
+    return claims
+  }
+
+  private claimable(entry: EntryRow, former: ReplicaId, free: Quantity): Quantity {
+    const { own } = this.partition
+    if (!own.canGrant(former)) return 0
+    const claimed = -own.grantedTotal(entry, former)
+    if (free < 0) return -lesser(-free, notNegative(claimed))
+    return lesser(free, notNegative(subtractQuantities(MAX_CLAIM, claimed)))
   }
 
   private underWay(entry: EntryRow, former: ReplicaId): Quantity {

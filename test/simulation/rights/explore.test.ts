@@ -44,8 +44,24 @@ t.test('no member can tell whether an unknown server holds writes of a lost disk
   t.strictSame(spent.journals, unspent.journals)
 })
 
-t.test('a grant that no step has made is noticed, also beside the debt of another server', async (t) => {
+t.test('a fold counts as lost only if no disk has it, and a redirected grant has outlived it', async (t) => {
+  const { steps } = HISTORIES['a redirected loan, whose receiver is restored to before its fold']!
+  const isLost = async (history: string) => (await replay(history)).circumstances.includes('lost-fold')
+  t.ok(await isLost(steps))
+  t.notOk(await isLost(steps.replace('restore b', 'crash b')))
+  t.notOk(await isLost(steps.replace('send b c b@1;', '')))
+})
+
+t.test('a spent loan is spent again if the disks of both parties were its only copies', async (t) => {
+  const { failure, mesh } = await replay(`deposit b 2; calm; backup b; grant b a 2; commit b; send b a;
+    withdraw a 2; commit a; send a c a@1; commit c; restore b; wipe a; start a; link b c; link a b;
+    link a c; round; round; round; withdraw b 2`)
+  t.strictSame([failure, mesh.running.get('c')!.quantity], [undefined, -2])
+})
+
+t.test('a grant that no step has made is noticed, also beside a debt and a retirement', async (t) => {
   const { failure } = await play(function* ({ running }) {
+    yield* parseHistory('start d; calm; calm; wipe d; retire a d@1; calm; calm; calm')
     yield* parseHistory('deposit c 2; calm; overdraw a 1; commit a; send a b')
     const { entry, partition } = running.get('c')!
     partition.own.grant(entry!, 'b@1', 1)

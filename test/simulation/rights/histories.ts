@@ -6,6 +6,10 @@ const INHERITED_LOAN = `start d; link d a; wipe a; start a; link a c; commit d; 
   link c d; send d c a@2; wipe a; wipe d; commit c; send c b a@2; retire b a@3; round;
   round; round; round; round; round; calm; calm; calm`
 
+const SPENT_LOAN = 'deposit b 2; grant b a 2; calm; withdraw a 2; calm; wipe a; start a; calm; calm; backup b'
+/** Only c keeps the lender's redirected grant, and only a keeps the cell that includes the borrower's. */
+const REDIRECT = 'tick a; commit a; send a b; tick b; commit b; send b c b@1; commit c; restore b'
+
 /** Histories that have doubled or locked items, each with the excuses that it still needs. */
 export const HISTORIES: Readonly<Record<string, { steps: string; needs: Circumstance[] }>> = {
   'a claim before the member list is loaded': {
@@ -172,6 +176,26 @@ export const HISTORIES: Readonly<Record<string, { steps: string; needs: Circumst
       link a b; link a c; send b a; wait a; commit a; send a b; send a c; commit c; tell c a; commit b;
       tell b a; tick a; commit a; send a c; age a; tick a; commit a; tick a; commit a; send a b; tick b;
       commit b; send b a b@1; send a c b@1; restore b; wipe a`,
+  },
+  'a redirected loan, where only the beginning of the fold survives': {
+    needs: [],
+    steps: `${SPENT_LOAN}; age a; tick a; commit a; send a c; ${REDIRECT}; wipe a`,
+  },
+  'a redirected loan, whose receiver is restored to before its fold': {
+    needs: ['lost-fold'],
+    steps: `${SPENT_LOAN}; backup a; age a; tick a; commit a; ${REDIRECT}; rewind a`,
+  },
+  'a redirected loan that hides the debt of a provisional withdrawal': {
+    needs: ['lost-fold'],
+    steps: `${SPENT_LOAN}; deposit c 2; commit c; send c a; withdraw c 2; commit c; overdraw a 2; commit a;
+      send a c; age a; tick a; commit a; ${REDIRECT}; wipe a`,
+  },
+  'a loan that is redirected to an heir, whose fold is lost': {
+    needs: ['lost-fold'],
+    steps: `start d; calm; calm; deposit c 2; grant c a 2; calm; withdraw a 2; calm; backup c; wipe a;
+      retire b a@1; report b; apply c; report c; apply d; report d; apply b; report b; apply b; apply c;
+      apply d; tick b; commit b; tick b; commit b; send b c; tick c; commit c; send c d c@1; commit d;
+      restore c; wipe b`,
   },
   'a crash during the first load': {
     needs: [],

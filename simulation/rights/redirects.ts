@@ -1,0 +1,49 @@
+import type { ReplicaId } from '../../src/base/model/identity.js'
+import type { Server } from './server.js'
+
+interface Redirect {
+  readonly lender: ReplicaId
+  readonly borrower: ReplicaId
+  /** The lender's counter cells above this sequence number name the borrower's successor instead. */
+  readonly above: number
+}
+
+/** Follows the grants that their lenders readdress because another replica has folded the borrower. */
+export class Redirects {
+  /** At most a few for each step. */
+  private readonly all: Redirect[] = []
+
+  /** Call it before a server numbers its writes. */
+  note({ entry, partition, replica: lender }: Server): void {
+    const { folds, own, ownReplica, table } = partition
+    if (entry === undefined || folds.isEmpty || own.isEmpty) return
+    for (const row of table.cellsOf(entry)) {
+      if (!folds.isOwnOrFormer(row) || !folds.counts(row)) continue
+      for (const borrower of table.counters.receivers(row)) {
+        const holder = folds.holderOf(entry, borrower)
+        if (holder !== borrower && holder !== lender)
+          this.all.push({ lender, borrower, above: ownReplica.known })
+      }
+    }
+  }
+
+  /** Whether one of these servers has a redirected grant, while none has the fold that it follows. */
+  haveOutlivedAFold(servers: readonly Server[]): boolean {
+    return this.all.some(
+      (redirect) =>
+        servers.some((server) => hasRedirect(server, redirect)) &&
+        !servers.some((server) => hasFold(server, redirect)),
+    )
+  }
+}
+
+function hasRedirect({ entry, partition }: Server, { above, lender }: Redirect): boolean {
+  const state = partition.replica(lender)
+  if (entry === undefined || !state) return false
+  const row = partition.table.findCell(entry, state.index)
+  return row >= 0 && partition.table.numberOf(row) > above
+}
+
+function hasFold({ entry, partition: { folds } }: Server, { borrower }: Redirect): boolean {
+  return folds.isReleased(borrower) || (entry !== undefined && folds.holderOf(entry, borrower) !== borrower)
+}
