@@ -116,8 +116,8 @@ export class Circumstances {
   }
 
   /** Call it when a disk is lost or replaced. */
-  findLostFolds(): void {
-    if (this.redirects.haveOutlivedAFold(this.servers())) this.found.add('lost-fold')
+  findLostFolds(hasOverdraws: boolean): void {
+    if (this.redirects.haveOutlivedAFold(this.servers(), hasOverdraws)) this.found.add('lost-fold')
   }
 
   /** Nobody can tell a claimant of a retirement if neither it nor its peers have the member cell of any server that takes part in that. */

@@ -100,7 +100,7 @@ export class Mesh implements Surroundings {
   private countLosses(): void {
     this.books.keepOnly(this.held)
     this.circumstances.findLostTakeovers()
-    this.circumstances.findLostFolds()
+    this.circumstances.findLostFolds(this.books.sum('overdraw', this.books.seen) > 0)
   }
 
   private remove(name: string): void {

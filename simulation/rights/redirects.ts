@@ -1,10 +1,12 @@
 import type { ReplicaId } from '../../src/base/model/identity.js'
+import { isOfServer } from '../../src/state/model/fold.js'
 import type { Server } from './server.js'
 
 interface Redirect {
   readonly lender: ReplicaId
   readonly borrower: ReplicaId
-  /** The lender's counter cells above this sequence number name the borrower's successor instead. */
+  readonly holder: ReplicaId
+  /** The lender's counter cells above this sequence number name the holder instead of the borrower. */
   readonly above: number
 }
 
@@ -22,26 +24,33 @@ export class Redirects {
       for (const borrower of table.counters.receivers(row)) {
         const holder = folds.holderOf(entry, borrower)
         if (holder !== borrower && holder !== lender)
-          this.all.push({ lender, borrower, above: ownReplica.known })
+          this.all.push({ lender, borrower, holder, above: ownReplica.known })
       }
     }
   }
 
   /** Whether one of these servers has a redirected grant, while none has the fold that it follows. */
-  haveOutlivedAFold(servers: readonly Server[]): boolean {
+  haveOutlivedAFold(servers: readonly Server[], hasOverdraws: boolean): boolean {
     return this.all.some(
       (redirect) =>
+        (hasOverdraws || !isLeftToAClaim(redirect, servers)) &&
         servers.some((server) => hasRedirect(server, redirect)) &&
         !servers.some((server) => hasFold(server, redirect)),
     )
   }
 }
 
-function hasRedirect({ entry, partition }: Server, { above, lender }: Redirect): boolean {
+/** A later incarnation then claims from both replicas, and must net the loan against the debt. */
+function isLeftToAClaim({ borrower, holder }: Redirect, servers: readonly Server[]): boolean {
+  return isOfServer(holder, borrower) && !servers.some(({ replica }) => replica === holder)
+}
+
+function hasRedirect({ entry, partition }: Server, { above, borrower, lender }: Redirect): boolean {
   const state = partition.replica(lender)
   if (entry === undefined || !state) return false
-  const row = partition.table.findCell(entry, state.index)
-  return row >= 0 && partition.table.numberOf(row) > above
+  const { table } = partition
+  const row = table.findCell(entry, state.index)
+  return row >= 0 && table.numberOf(row) > above && !table.counters.receivers(row).includes(borrower)
 }
 
 function hasFold({ entry, partition: { folds } }: Server, { borrower }: Redirect): boolean {

@@ -168,21 +168,15 @@ export class RightsReclaimer {
     const { own } = this.partition
     const claims = this.dueFrom(entry, formers)
     let gain = claims.reduce<Quantity>((sum, { amount }) => addQuantities(sum, amount), 0)
-    let unclaimed: Quantity = 0
     // The payments come first, because a crash may fall between these writes.
     for (const { amount, debt, replica } of claims) {
       const paid = lesser(debt, notNegative(gain))
       gain = subtractQuantities(gain, paid)
       const change = subtractQuantities(amount, paid)
-      // A replica whose fold has begun takes no grant, so the rights for its debt stay where they are.
-      if (!own.canGrant(replica)) unclaimed = addQuantities(unclaimed, paid)
-      else if (change < 0) own.claim(entry, replica, change)
+      // A replica whose fold has begun is paid too, since that fold may never end. If it does, the payment cancels out.
+      if (change < 0) own.claim(entry, replica, change)
     }
-    for (const { amount, replica } of claims) {
-      const left = lesser(unclaimed, notNegative(amount))
-      unclaimed = subtractQuantities(unclaimed, left)
-      if (amount > left) own.claim(entry, replica, subtractQuantities(amount, left))
-    }
+    for (const { amount, replica } of claims) if (amount > 0) own.claim(entry, replica, amount)
   }
 
   private dueFrom(entry: EntryRow, formers: readonly ReplicaState[]): Claim[] {

@@ -50,6 +50,16 @@ t.test('a fold counts as lost only if no disk has it, and a redirected grant has
   t.ok(await isLost(steps))
   t.notOk(await isLost(steps.replace('restore b', 'crash b')))
   t.notOk(await isLost(steps.replace('send b c b@1;', '')))
+  t.notOk(await isLost(steps.replace('rewind a', 'wipe a')), 'a claim must cope with that')
+})
+
+t.test('the debt of a half-folded replica counts once against further withdrawals', async (t) => {
+  const spread = 'commit a; send a b; send a c; commit b; commit c; tell b a; tell c a'
+  const { failure, mesh } =
+    await replay(`deposit b 2; calm; overdraw a 2; ${spread}; wipe a; start a; link a b;
+    link a c; send b a; send c a; wait a; deposit a 2; ${spread}; tick a; ${spread}; age a; tick a; ${spread};
+    wipe a; start a; calm; calm; calm; overdraw c 2`)
+  t.strictSame([failure, mesh.running.get('c')!.quantity], [undefined, 0])
 })
 
 t.test('a spent loan is spent again if the disks of both parties were its only copies', async (t) => {

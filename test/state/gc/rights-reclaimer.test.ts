@@ -119,6 +119,16 @@ t.test(
   },
 )
 
+t.test('a payment to a replica whose fold has begun cancels out in that fold', async (t) => {
+  const first = new Replica('a@1').write((own, entry) => own.withdraw(entry, 2))
+  const second = new Replica('a@2').write((own, entry) => own.deposit(entry, 5))
+  const present = new Replica('a@3').hear(first, second)
+  new FoldWriter(present.partition).begin('a@1')
+  present.flush().rights.step(100)
+  t.equal(present.held('a@3'), 3)
+  t.same([present.fold('a@1').claim().held('a@3'), present.held('a@2')], [3, 0])
+})
+
 t.test('rights beyond the integers that a claim can name wait for the fold', async (t) => {
   const former = new Replica('a@1').write((own, entry) => own.deposit(entry, 2n ** 60n))
   const present = new Replica('a@2').hear(former).claim().claim()
