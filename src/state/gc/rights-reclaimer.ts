@@ -192,9 +192,12 @@ export class RightsReclaimer {
   }
 
   private claimable(entry: EntryRow, former: ReplicaId, free: Quantity): Quantity {
-    const { own } = this.partition
-    if (!own.canGrant(former)) return 0
-    const claimed = -own.grantedTotal(entry, former)
+    const { folds, own, ownReplica } = this.partition
+    if (folds.isSuccessor(ownReplica.replica, former)) return 0
+    const granted = own.grantedTotal(entry, former)
+    // Its rights are left to the fold that another former replica has begun, except for a payment that it did not need.
+    if (folds.isFolded(former)) return notNegative(lesser(free, granted))
+    const claimed = -granted
     if (free < 0) return -lesser(-free, notNegative(claimed))
     return lesser(free, notNegative(subtractQuantities(MAX_CLAIM, claimed)))
   }

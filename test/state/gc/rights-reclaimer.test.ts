@@ -129,6 +129,24 @@ t.test('a payment to a replica whose fold has begun cancels out in that fold', a
   t.same([present.fold('a@1').claim().held('a@3'), present.held('a@2')], [3, 0])
 })
 
+t.test('a needless payment to a half-folded replica comes back', async (t) => {
+  const lender = new Replica('b@1').write((own, entry) => own.deposit(entry, 2))
+  lender.write((own, entry) => own.grant(entry, 'a@1', 2))
+  const first = new Replica('a@1').hear(lender).write((own, entry) => own.withdraw(entry, 2))
+  const second = new Replica('a@2').hear(first).write((own, entry) => own.deposit(entry, 4))
+  new FoldWriter(second.partition).begin('a@1')
+  const present = new Replica('a@3').hear(first, second.flush()).claim()
+  t.equal(present.held('a@3'), 2)
+  t.equal(present.hear(lender).claim().held('a@3'), 4)
+
+  const racing = new Replica('a@3').hear(first, second)
+  racing.rights.step(100)
+  const payment = racing.partition.prepareFlush(10_000)!
+  racing.hear(second.fold('a@1')).rights.step(100)
+  racing.partition.completeFlush(payment)
+  t.equal(racing.flush().claim().held('a@3'), 2, 'also if the rest of the fold overtakes it')
+})
+
 t.test('rights beyond the integers that a claim can name wait for the fold', async (t) => {
   const former = new Replica('a@1').write((own, entry) => own.deposit(entry, 2n ** 60n))
   const present = new Replica('a@2').hear(former).claim().claim()
