@@ -82,7 +82,7 @@ export class Circumstances {
     this.found.add('retirement')
   }
 
-  /** A server has claimed the rights of `last`, or has begun to fold it. */
+  /** A server has claimed the rights of `last`, has settled a withdrawal of it, or has begun to fold it. */
   tookOver(at: Server, last: ReplicaId): void {
     const isHeir = at.partitions.gone.has(last) || serverOfReplica(last) !== at.name
     this.findOverlooked(at, isHeir ? last : at.replica, isHeir)
@@ -96,7 +96,7 @@ export class Circumstances {
   /** A server has confirmed or compensated a provisional withdrawal that `maker` has made. */
   decided(at: Server, maker: ReplicaId): void {
     const isFormer = maker !== at.replica && isUpTo(maker, at.replica)
-    if (isFormer && !at.partitions.gone.has(maker)) this.findOverlooked(at, at.replica, false)
+    if (isFormer && !at.partitions.gone.has(maker)) this.tookOver(at, maker)
   }
 
   released({ partitions, replica }: Server, last: ReplicaId, doneAt: number): void {

@@ -281,7 +281,7 @@ export class Server {
     const { links, partition, view } = this
     const conditions = {
       ...ALL_CERTAIN,
-      ...memberConditions(view, partition),
+      ...memberConditions(view, partition, this.acknowledgements),
       isCertain: () => this.isVerified,
     }
     const settlement = new Settlement(partition, undefined, conditions, {

@@ -20,7 +20,6 @@ import type { Clock, Scheduler } from '../../base/ports/environment.js'
 import type { Probe } from '../../base/ports/probe.js'
 import { TimerScope } from '../../base/util/timer-scope.js'
 import { uuidV7Ms } from '../../base/util/uuid.js'
-import { SHARED_PARTITION } from '../../durable/commit/partitions.js'
 import { FoldWriter, latest } from '../../state/gc/fold-writer.js'
 import { RightsReclaimer } from '../../state/gc/rights-reclaimer.js'
 import { isUpTo } from '../../state/model/fold.js'
@@ -71,8 +70,6 @@ interface Work {
   readonly retiredGrants: RetiredGrants
   /** Whether `retiredGrants` has looked at the cells before all had arrived. */
   hasScannedEarly?: boolean
-  /** The replica of this server that every known server has acknowledged. Those that join later learn of it as they load. */
-  announced?: ReplicaId
 }
 
 /**
@@ -129,13 +126,14 @@ export class FoldDriver {
    * Lists the servers whose reports or acknowledgements are missing, and that therefore keep former replicas alive.
    */
   waitingFor(): string[] {
+    const { acknowledgements, formerWrites } = this.options
     const servers = new Set<string>()
     for (const partition of this.options.partitions.values()) {
       const fold = this.workOf(partition).fold
       if (fold.formers().length === 0) continue
       const missing = fold.doneAt() === undefined
       const lacking = missing
-        ? [...this.options.formerWrites.missing(partition), ...this.unaware(partition)]
+        ? [...formerWrites.missing(partition), ...formerWrites.unaware(partition, acknowledgements())]
         : this.lacking(partition, fold)
       for (const server of lacking) servers.add(server)
     }
@@ -209,19 +207,8 @@ export class FoldDriver {
     work.retiredGrants.step(CELLS_PER_TURN)
   }
 
-  /** Whether this server may take the rights of its former replicas (invariant F4). */
   private mayClaim(partition: Partition): boolean {
-    if (!this.options.formerWrites.areKnown(partition) || this.unaware(partition).length > 0) return false
-    this.workOf(partition).announced = partition.ownReplica.replica
-    return true
-  }
-
-  private unaware(partition: Partition): string[] {
-    const { replica } = partition.ownReplica
-    if (this.workOf(partition).announced === replica) return []
-    return this.options.formerWrites.unaware(partition, (server) =>
-      this.holds(server, SHARED_PARTITION, { replica, number: 1 }),
-    )
+    return this.options.formerWrites.maySucceed(partition, this.options.acknowledgements())
   }
 
   /**

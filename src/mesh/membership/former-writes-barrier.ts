@@ -1,6 +1,7 @@
 import { incarnationOfReplica, type ReplicaId, serverOfReplica } from '../../base/model/identity.js'
 import type { Partition } from '../../state/partition/partition.js'
 import { isComplete, type ReplicaState } from '../../state/partition/replica-state.js'
+import type { Acknowledgements } from '../gossip/core/acknowledgements.js'
 import type { DigestMessage } from '../gossip/core/messages.js'
 import type { Holding } from './core/retirement.js'
 import { rowsIn } from './core/retiring.js'
@@ -36,6 +37,8 @@ export class FormerWritesBarrier {
   private readonly knownAtFirst = new Map<string, Map<string, Map<ReplicaId, number>>>()
   /** The partitions for which somebody has found the barrier closed since the last `takeAwaited`. That call empties it. */
   private readonly wanted = new Set<string>()
+  /** The replica of this server that every known host has acknowledged. Those that join later learn of it as they load. */
+  private readonly announced = new WeakMap<Partition, ReplicaId>()
   private isGraceOver = false
   /** See `StartKind.isStranded`. An operator may end it by saying that no other server is left. */
   isStranded = false
@@ -209,10 +212,21 @@ export class FormerWritesBarrier {
    * The known servers that may still take a former replica for this server's latest. A retirement among such servers would give the
    * former rights to an heir, and neither fence this replica nor wait for its report.
    */
-  unaware(partition: Partition, holdsMemberCell: (server: string) => boolean): string[] {
+  unaware(partition: Partition, acknowledgements: Acknowledgements): string[] {
+    const { replica } = partition.ownReplica
+    if (this.announced.get(partition) === replica) return []
+    const { name } = this.shared ?? partition
+    const holdsMemberCell = (server: string) => acknowledgements.get(server, name, replica) > 0
     return this.knownServers(partition.name).filter(
       (server) => server !== this.self && !holdsMemberCell(server) && !this.standingReportOf(server),
     )
+  }
+
+  /** Whether this server may take the rights of its former replicas, and settle their withdrawals (invariants F4, W6). */
+  maySucceed(partition: Partition, acknowledgements: Acknowledgements): boolean {
+    if (!this.areKnown(partition) || this.unaware(partition, acknowledgements).length > 0) return false
+    this.announced.set(partition, partition.ownReplica.replica)
+    return true
   }
 
   private hasFormers({ ownReplica, states }: Partition): boolean {

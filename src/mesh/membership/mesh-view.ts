@@ -251,6 +251,7 @@ export class MeshView {
       self: this.self,
       members,
       voters: voters ?? [],
+      lastReplicaOf: (server) => this.lastReplicaOf(server),
       worldsOf: (last) => this.directory.worldsUpTo(last).map(partitionOfWorld),
       hasLeft: (server) => this.hasDeparted(server) || this.isObserver(server),
     }

@@ -416,7 +416,7 @@ export class Retirements implements Succession {
         if (step.lostIn?.includes(SHARED_PARTITION) === false && this.dueForMs(entry) < WORLD_FETCH_MS) return
         logger.warn(
           { server },
-          'the member that reported the last writes of a retired server is gone; collecting reports again',
+          'the member that reported the last writes of a retired server is gone, or a report is outdated; collecting reports again',
         )
         void this.writes.send(server, step.do, this.steps.reportAgain(server, mesh))
     }

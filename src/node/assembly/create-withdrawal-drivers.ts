@@ -46,7 +46,7 @@ function driverOptions(parts: NodeParts, presence: Presence): WithdrawalDriversO
     recorder,
     conditions: (partition: Partition) => ({
       isCertain: () => !durableState.committer.numberingHeld,
-      ...memberConditions(view, partition),
+      ...memberConditions(view, partition, acknowledgements),
       knowsNames: parts.knowsRenames,
       isHeldByAll: (number) => {
         const { name, ownReplica } = partition

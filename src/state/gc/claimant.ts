@@ -3,11 +3,12 @@ import { CellKind } from '../model/cell.js'
 import { foldedBy, isOfServer, isUpTo } from '../model/fold.js'
 import { despiteDamage } from '../packed/damage.js'
 import type { Partition } from '../partition/partition.js'
+import { hasOutcome } from '../partition/provisional.js'
 import type { ReplicaState } from '../partition/replica-state.js'
 
 /**
- * Finds a later replica of the same server that has begun to take the rights of `last` or its predecessors, by a claim or a fold.
- * It wakes no storage, and guesses that a damaged one has a claim.
+ * Finds a later replica of the same server that has begun to take over `last` or its predecessors, by a claim, a fold or
+ * the settlement of a withdrawal. It wakes no storage, and guesses that a damaged one has a claim.
  */
 export function claimantOf(partition: Partition, last: ReplicaId): ReplicaId | undefined {
   return partition.states
@@ -24,7 +25,29 @@ function hasClaimed(partition: Partition, state: ReplicaState, last: ReplicaId):
   if (isOwn && receiversUnderWay(partition).some(receiver)) return true
   if (table.counters.awakeRowsNaming(receiver).some((row) => table.replicaOf(row) === state.index))
     return true
+  if (hasSettled(partition, state, receiver)) return true
   return despiteDamage(() => hasDormantClaim(partition, state, receiver)) ?? true
+}
+
+/** A withdrawal that was covered is settled without a grant. Only counters fall dormant, so this sees them all. */
+function hasSettled(
+  partition: Partition,
+  state: ReplicaState,
+  isMaker: (replica: ReplicaId) => boolean,
+): boolean {
+  const { own, ownReplica, table } = partition
+  for (const { entries, kind } of table.awakeNamespaces()) {
+    if (kind !== CellKind.provisional) continue
+    for (const entry of entries.values()) {
+      const made = table.cellsOf(entry).filter((row) => isMaker(partition.replicaAt(table.replicaOf(row))))
+      if (made.length === 0 || made.some((row) => hasOutcome(table.objectValue(row)))) continue
+      const row = table.findCell(entry, state.index)
+      const pending = state === ownReplica ? own.pendingObject(entry) : undefined
+      const later = pending ?? (row < 0 ? undefined : table.objectValue(row))
+      if (later && hasOutcome(later)) return true
+    }
+  }
+  return false
 }
 
 /** The summary of a storage does not say whose cell names a replica, so it only chooses the blocks to read. */

@@ -122,6 +122,12 @@ export function provisionalToValue(
   return replica === writer ? value : [...value, replica]
 }
 
+/** Whether a cell's value says that its withdrawal is decided. A state that this version does not know counts as such. */
+export function hasOutcome([, state]: ObjectValue): boolean {
+  const known = STATES.find((_, index) => index === state)
+  return known === undefined || !isUndecided(known)
+}
+
 /**
  * Returns a local write of a withdrawal as it will be numbered. A withdrawal that has no numbered cell yet passes to
  * the replica that numbers it, as its debt does. Its value may still name the replica that this server wrote as before

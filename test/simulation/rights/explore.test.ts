@@ -5,6 +5,9 @@ import { historyText, parseHistory, VOTERS } from '../../../simulation/rights/hi
 import { play } from '../../../simulation/rights/play.js'
 import { HISTORIES } from './histories.js'
 
+/** All voters acknowledge the writes of a. */
+const SPREAD = 'commit a; send a b; send a c; commit b; commit c; tell b a; tell c a'
+
 const replay = (steps: string, excuses = EXCUSES) => play(() => parseHistory(steps), { excuses })
 
 t.test('the histories that once failed need only their known excuses', async (t) => {
@@ -54,12 +57,32 @@ t.test('a fold counts as lost only if no disk has it, and a redirected grant has
 })
 
 t.test('the debt of a half-folded replica counts once against further withdrawals', async (t) => {
-  const spread = 'commit a; send a b; send a c; commit b; commit c; tell b a; tell c a'
   const { failure, mesh } =
-    await replay(`deposit b 2; calm; overdraw a 2; ${spread}; wipe a; start a; link a b;
-    link a c; send b a; send c a; wait a; deposit a 2; ${spread}; tick a; ${spread}; age a; tick a; ${spread};
+    await replay(`deposit b 2; calm; overdraw a 2; ${SPREAD}; wipe a; start a; link a b;
+    link a c; send b a; send c a; wait a; deposit a 2; ${SPREAD}; tick a; ${SPREAD}; age a; tick a; ${SPREAD};
     wipe a; start a; calm; calm; calm; overdraw c 2`)
   t.strictSame([failure, mesh.running.get('c')!.quantity], [undefined, 0])
+})
+
+t.test('a replica that has only confirmed a withdrawal of its predecessor becomes the heir', async (t) => {
+  const heirAfter = async (steps: string) => {
+    const history =
+      parseHistory(`deposit b 2; calm; overdraw a 2; ${SPREAD}; grant b a 2; commit b; send b c; wipe a;
+      propose b a@1; start a; link a b; link a c; send b a; send c a; wait a; ${SPREAD}; ${steps}; apply b; report b;
+      apply c; report c; apply a; report a; apply a; report a; apply a`)
+    const { mesh } = await play(() => history, { heals: false })
+    return mesh.running.get('a')!.records.get('a')!.shares[0]?.successor
+  }
+  t.equal(await heirAfter('commit a'), 'b')
+  t.equal(await heirAfter('settle a'), 'a')
+  t.equal(await heirAfter(`settle a; ${SPREAD}`), 'a')
+})
+
+t.test('a retirement does not wait for a later replica that every member has forgotten', async (t) => {
+  const history = parseHistory(`deposit a 2; calm; wipe a; retire b a@1; start a; link a b; wait a; commit a;
+    send a b a@2; apply b; report b; apply b; wipe a; crash b; calm; calm; calm; calm; calm; calm`)
+  const { records, spendable } = (await play(() => history, { heals: false })).mesh.running.get('b')!
+  t.strictSame([records.get('a')?.phase, spendable], ['over', 2])
 })
 
 t.test('a spent loan is spent again if the disks of both parties were its only copies', async (t) => {

@@ -117,7 +117,8 @@ export const HISTORIES: Readonly<Record<string, { steps: string; needs: Circumst
       start d; link d a; tick a; overdraw a 1; backup b; restore b; age a; tick a; commit a; commit a;
       tick a; commit a; link a c; tick a; commit a; send a c a@2; wipe b; start b; link b a;
       deposit a 1; settle a; commit b; commit a; send a d; wipe a; start a; link a b; link a c;
-      send c a c@1; send c a b@1; send c a a@2; send b a b@3; wait a; settle a; collect a`,
+      send c a c@1; send c a b@1; send c a a@2; send b a b@3; wait a; commit a; send a b a@3;
+      send a c a@3; commit b; commit c; tell b a; tell c a; settle a; collect a`,
   },
   'a takeover whose every copy is lost': {
     needs: ['lost-takeover'],
@@ -196,6 +197,36 @@ export const HISTORIES: Readonly<Record<string, { steps: string; needs: Circumst
       retire b a@1; report b; apply c; report c; apply d; report d; apply b; report b; apply b; apply c;
       apply d; tick b; commit b; tick b; commit b; send b c; tick c; commit c; send c d c@1; commit d;
       restore c; wipe b`,
+  },
+  'a takeover whose proposer has not met the claimant': {
+    needs: [],
+    steps: `start d; link d a; send a d; deposit d 1; grant d a 1; wipe a; propose b a@1; start a;
+      link a b; link a c; send b a b@1; send b a a@1; send b a c@1; wait d; commit d; wait a;
+      commit a; send a b a@2; send a c a@2; commit b; tell b a; commit c; tell c a; tick a;
+      link a d; send d a; tick a; apply b; report b; apply c; report c; apply d; report d; apply d;
+      report d; send a d a@2; link d b; link d c; apply d; tick d; commit d; tick d; commit d`,
+  },
+  'a settlement by a replica that a retirement knows nothing of': {
+    needs: [],
+    steps: `deposit a 2; grant a b 1; commit a; send a c; overdraw c 1; commit c; send c b; wipe a;
+      start a; link a c; send c a a@1; overdraw a 1; commit a; send a c a@2; send c b a@2; wipe a;
+      start a; link a c; link a b; commit a; send a c; commit c; send a b; wipe a; propose c a@3;
+      start a; link a b; link a c; commit b; send b a b@1; send b a a@1; send b a c@1;
+      send b a a@2; send b a a@3; tell b a; wait a; settle a; collect a; commit a; start d;
+      link d a; send a d; apply c; report c; tick c; settle c; commit d; apply b; report b; tick a;
+      tick a; apply b; report b; tick b; settle b; commit b; apply b; report b; tick b; settle b;
+      commit b; tick b; settle b; collect b; commit b; send b c; tell b c; settle c; collect c;
+      tick b; settle b; tick a; start e; link e a; link e b; link e c; link e d; wait e; apply e;
+      send d e a@4; send e b a@4`,
+  },
+  'the same takeover, after the first report to name the claimant has lapsed': {
+    needs: [],
+    steps: `start d; link d a; send a d; deposit d 1; grant d a 1; wipe a; propose b a@1; start a;
+      link a b; link a c; send b a b@1; send b a a@1; send b a c@1; wait d; commit d; wait a;
+      commit a; send a b a@2; send a c a@2; commit b; tell b a; commit c; tell c a; tick a;
+      link a d; send d a; tick a; apply b; report b; apply c; report c; wipe b; retire c b@1;
+      apply d; report d; apply d; report d; send a d a@2; link d b; link d c; apply d; tick d;
+      commit d; tick d; commit d`,
   },
   'a crash during the first load': {
     needs: [],

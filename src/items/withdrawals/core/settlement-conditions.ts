@@ -11,7 +11,7 @@ export interface SettlementConditions {
    * settled.
    */
   isCertain(): boolean
-  /** Whether this server holds every write of its former incarnations that any server knows of. */
+  /** Whether this server holds every write of its former incarnations that any server knows of, and no heir can settle their withdrawals unawares. */
   knowsFormer(): boolean
   /**
    * Whether the replica's server now writes as another incarnation, which strands the replica's remaining rights.

@@ -43,6 +43,8 @@ export interface SeenMesh {
   readonly voters?: readonly string[]
   /** Whether the server was a member and has left the mesh permanently. */
   hasLeft(server: string): boolean
+  /** The latest replica of a server whose member cell is here. */
+  lastReplicaOf?(server: string): ReplicaId | undefined
   /** The partitions of the worlds that a retired server has hosted. */
   worldsOf?(last: ReplicaId): readonly string[]
   hostsHere?(partition: string): boolean
@@ -57,8 +59,8 @@ export type RetirementStep =
   /** Fix the final sequence numbers and the successors. `passesStopped` means that this relies on standing reports. */
   | { readonly do: 'take-over'; readonly shares: readonly Share[]; readonly passesStopped: boolean }
   /**
-   * No remaining member has reported the last writes that members may merge, so all of them must report again. After a takeover,
-   * `lostIn` names the partitions of those writes.
+   * No remaining member has reported the last writes that members may merge, or a report names a replica that its member has
+   * forgotten, so all of them must report again. After a takeover, `lostIn` names the partitions of those writes.
    */
   | { readonly do: 'report-again'; readonly lostIn?: readonly string[] }
 
@@ -131,7 +133,21 @@ export class Retiring {
       awaited.add(member)
       for (const other of standing?.knows ?? []) awaited.add(other)
     }
-    return [...awaited].filter((one) => !mesh.hasLeft(one) && !this.hasReported(server, one, mesh)).sort()
+    const unreported = [...awaited].filter(
+      (one) => !mesh.hasLeft(one) && !this.hasReported(server, one, mesh),
+    )
+    if (this.hasReturnedUnseen(server, mesh)) unreported.push(server)
+    return unreported.sort()
+  }
+
+  /**
+   * Whether a member knows a later replica of the retired name, whose member cell has yet to arrive here. That replica may have
+   * claimed the rights. No report names a server that has left, so the name cannot mean the retired replica.
+   */
+  private hasReturnedUnseen(server: string, mesh: SeenMesh): boolean {
+    const { last } = this.entries.get(server)!
+    if (!mesh.hasLeft(server) || (mesh.lastReplicaOf?.(server) ?? last) > last) return false
+    return this.present(server, mesh).some(([, { knows }]) => knows.includes(server))
   }
 
   private named(server: string): Set<string> {
@@ -146,10 +162,11 @@ export class Retiring {
    */
   toName(server: string, mesh: SeenMesh): string[] {
     const named = this.named(server)
-    const unnamed = [...mesh.members.keys()].filter((member) => !named.has(member))
+    // A later replica of the retired name is awaited only while a present report names it, so each report does.
+    const unnamed = [...mesh.members.keys()].filter((member) => member === server || !named.has(member))
     // Other reports rely on the names in the one that this replaces.
     const before = this.holdings.get(server)?.get(mesh.self)?.knows ?? []
-    return [...before, ...unnamed]
+    return [...new Set([...before, ...unnamed])]
       .filter((member) => !mesh.hasLeft(member))
       .sort((left, right) => Number(isAlive(left, mesh)) - Number(isAlive(right, mesh)))
   }
@@ -208,6 +225,9 @@ export class Retiring {
     if (entry?.phase !== 'fenced' || mesh.hasLeft(mesh.self)) return undefined
     if (!this.hasReported(server, mesh.self, mesh))
       return { do: this.mayDiscard(server, mesh.self, mesh) ? 'report' : 'report-again' }
+    // This server has lost the member cell on which its report rests, and perhaps nobody else has it.
+    const { knows } = this.holdings.get(server)!.get(mesh.self)!
+    if (knows.includes(server) && this.hasReturnedUnseen(server, mesh)) return { do: 'report-again' }
     // A server that is loading may know no other member, and would take its own empty report for all of them.
     const mayPropose = (member: string) => isAlive(member, mesh) && !mesh.members.get(member)?.isLoading
     if (!mayPropose(mesh.self)) return undefined
