@@ -190,5 +190,7 @@ function whyHeirLacks(heir: Server, holder: Server, replica: ReplicaId): Circums
   const own = reports?.get(holder.name)
   if (own) return own.replica === holder.replica ? undefined : 'outdated-report'
   const isNamed = [...(reports?.values() ?? [])].some(({ knows }) => knows.includes(holder.name))
-  return isNamed ? undefined : 'unknown-holder'
+  // Reports have only names. That of another retired server says nothing about a later one which the heir has not met.
+  const meansRetired = holder.name !== serverOfReplica(replica) && heir.view.hasDeparted(holder.name)
+  return isNamed && !meansRetired ? undefined : 'unknown-holder'
 }

@@ -228,6 +228,15 @@ export const HISTORIES: Readonly<Record<string, { steps: string; needs: Circumst
       apply d; report d; apply d; report d; send a d a@2; link d b; link d c; apply d; tick d;
       commit d; tick d; commit d`,
   },
+  'an unknown holder that bears the name of a retired server': {
+    needs: ['unknown-holder'],
+    steps: `deposit a 2; start d; link d a; commit a; send a d; wipe a; start a; link a d; link a b;
+      link a c; commit a; send a d; commit d; send d a d@1; send d a a@1; send d a b@1;
+      send d a c@1; tell d a; send a b; commit b; tell b a; send a c; commit c; tell c a; wait a;
+      tick a; withdraw a 1; commit a; wipe d; start d; link d a; send a d; wipe a; retire b a@2;
+      report b; apply c; report c; retire c d@1; apply b; report b; apply b; tick b; commit b;
+      tick b; commit b`,
+  },
   'a crash during the first load': {
     needs: [],
     steps: `deposit a 2; round; grant a c 1; commit a; send a c; wipe a; start a; link a b; send b a a@1;
