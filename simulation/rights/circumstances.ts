@@ -19,8 +19,8 @@ export type Circumstance =
 
 /** What a server has been told during its run. */
 interface Told {
-  /** The members that its peers knew at their first reports. */
-  readonly members: Set<ReplicaId>
+  /** The members that each peer knew at its first report, less those that it has since lost with its disk. */
+  readonly members: Map<string, { readonly by: ReplicaId; readonly known: readonly ReplicaId[] }>
   /** Each peer's latest version vector. */
   readonly vectors: Map<string, ReadonlyMap<ReplicaId, number>>
   retirementsAt: number
@@ -65,10 +65,15 @@ export class Circumstances {
   }
 
   reported(from: Server, to: Server, retirementsAt: number): void {
-    const told: Told = this.told.get(to) ?? { members: new Set(), vectors: new Map(), retirementsAt }
+    const told: Told = this.told.get(to) ?? { members: new Map(), vectors: new Map(), retirementsAt }
     this.told.set(to, told)
-    if (!told.vectors.has(from.name))
-      for (const member of from.view.otherServers()) told.members.add(from.view.lastReplicaOf(member)!)
+    const before = told.members.get(from.name)
+    if (before?.by !== from.replica) {
+      const known = before
+        ? before.known.filter((member) => from.directory.isMember(serverOfReplica(member)))
+        : from.view.otherServers().map((member) => from.view.lastReplicaOf(member)!)
+      told.members.set(from.name, { by: from.replica, known })
+    }
     told.vectors.set(
       from.name,
       new Map(from.partition.replicas().map(({ known, replica }) => [replica, known])),
@@ -128,7 +133,9 @@ export class Circumstances {
       const reporters = at.records.reports.get(serverOfReplica(last))?.keys() ?? []
       ofHeirs.push({ by: at.replica, last, names: [at.name, ...reporters] })
     } else if (told && told.retirementsAt <= at.store.revision) {
-      const heardOf = [...told.members].map(serverOfReplica).filter((name) => name !== at.name)
+      const heardOf = membersIn(told)
+        .map(serverOfReplica)
+        .filter((name) => name !== at.name)
       ofClaimants.push({
         by: at.replica,
         last,
@@ -158,7 +165,7 @@ export class Circumstances {
     if (vector)
       return (vector.get(replica) ?? 0) <= at.partition.known(replica) ? 'outdated-report' : undefined
     // A retired server of the same name says nothing about the holder.
-    const isNamed = [...told.members].some(
+    const isNamed = membersIn(told).some(
       (member) => isUpTo(member, holder.replica) && !at.partitions.gone.has(member),
     )
     return isNamed || at.directory.isMember(holder.name) ? undefined : 'unknown-holder'
@@ -177,6 +184,10 @@ export class Circumstances {
       if (isExtended || !hasDisk || isForgotten) this.found.add('claim-and-retirement')
     }
   }
+}
+
+function membersIn({ members }: Told): ReplicaId[] {
+  return [...members.values()].flatMap(({ known }) => known)
 }
 
 /** A claimant that is retired together with its past is no rival of the heir. */

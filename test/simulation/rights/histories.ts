@@ -237,6 +237,13 @@ export const HISTORIES: Readonly<Record<string, { steps: string; needs: Circumst
       report b; apply c; report c; retire c d@1; apply b; report b; apply b; tick b; commit b;
       tick b; commit b`,
   },
+  'a replacement whose only peer loses its disk before the member list is loaded': {
+    needs: ['unknown-holder'],
+    steps: `wipe a; start a; wipe a; start a; wipe a; start a; wipe a; start a; link a c; deposit a 2;
+      commit a; start d; link d a; send a d; withdraw a 2; commit a; send a c; send c b a@5;
+      wipe a; start a; link a c; wipe c; start c; link c a; link c d; send d c a@5; wait a;
+      send c a a@5; tick a`,
+  },
   'a crash during the first load': {
     needs: [],
     steps: `deposit a 2; round; grant a c 1; commit a; send a c; wipe a; start a; link a b; send b a a@1;
