@@ -21,6 +21,8 @@ export class Books {
   hasLostSeenMoves = false
   /** The moves that have reached another server or a backup. */
   seen: Moves = 0n
+  /** The rights that servers have claimed from their former replicas. */
+  claims = 0
   /** The rights that servers have given back after claiming too many, which may leave them in debt. */
   returnedClaims = 0
   /** The rights that servers have claimed from one former replica and granted to another in the same turn. */

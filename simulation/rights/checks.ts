@@ -50,7 +50,9 @@ function checkCells(
   if (written === 0) return
   // A server also covers the debt of a former replica: all of it if that has provisional withdrawals, and otherwise out of a claim.
   const overdrawn = books.sum('overdraw', books.seen)
-  const debts = overdrawn > 0 ? overdrawn + books.returnedClaims : books.paidFromClaims
+  // A claim that was spent becomes a debt when it is given back, or when another heir voids it.
+  const lostClaims = books.returnedClaims + (circumstances.hasRivalHeir ? books.claims : 0)
+  const debts = overdrawn > 0 ? overdrawn + lostClaims : books.paidFromClaims
   // After a retirement, such a grant may name the heir instead.
   const mayBeRedirected = circumstances.tookPartInRetirement(name)
   const namesFormer = table.counters.receivers(row).some((receiver) => isUpTo(receiver, replica))

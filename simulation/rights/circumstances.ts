@@ -54,6 +54,11 @@ export class Circumstances {
 
   constructor(private readonly servers: () => readonly Server[]) {}
 
+  /** Whether another server has inherited a replica that was claimed. */
+  get hasRivalHeir(): boolean {
+    return this.found.has('claim-and-retirement') || this.found.has('only-newcomers')
+  }
+
   isFenced(replica: ReplicaId): boolean {
     return this.fences.some((last) => isUpTo(replica, last))
   }

@@ -244,6 +244,19 @@ export const HISTORIES: Readonly<Record<string, { steps: string; needs: Circumst
       wipe a; start a; link a c; wipe c; start c; link c a; link c d; send d c a@5; wait a;
       send c a a@5; tick a`,
   },
+  'a debt from a voided claim, which the next incarnation covers': {
+    needs: ['claim-and-retirement'],
+    steps: `deposit b 2; grant b a 2; commit b; wipe a; propose b a@1; start a; link a b; link a c;
+      send b a b@1; send b a a@1; send b a c@1; wait a; commit a; send a b a@2; send a c a@2;
+      commit b; tell b a; commit c; tell c a; deposit a 1; seal a; tick a; apply b; apply a;
+      report a; commit a; send a b a@2; wipe a; propose b a@2; start a; link a b; link a c;
+      send b a b@1; send b a a@1; send b a c@1; send b a a@2; wait a; apply a; commit a;
+      send a b a@3; send a c a@3; commit b; tell b a; commit c; tell c b; tell c a; report a;
+      collect a; tick a; apply b; report b; apply a; report a; apply c; report c; tell c a;
+      apply a; report a; tick a; apply b; report b; tick b; wipe c; start d; link d b; commit b;
+      tick a; withdraw a 1; commit a; tick b; commit b; send b a b@1; tell b d; overdraw a 1;
+      commit a; send a b; wipe a`,
+  },
   'a crash during the first load': {
     needs: [],
     steps: `deposit a 2; round; grant a c 1; commit a; send a c; wipe a; start a; link a b; send b a a@1;
