@@ -257,6 +257,13 @@ export const HISTORIES: Readonly<Record<string, { steps: string; needs: Circumst
       tick a; withdraw a 1; commit a; tick b; commit b; send b a b@1; tell b d; overdraw a 1;
       commit a; send a b; wipe a`,
   },
+  'a loan to a retired server that its restored lender has forgotten': {
+    needs: ['unnoticed-restore'],
+    steps: `deposit a 2; grant a b 1; commit a; send a b; wipe a; start a; wipe a; start a; wipe a;
+      start a; link a b; commit a; send a b a@4; backup b; grant b a 1; commit b; send b c;
+      rewind b; start e; link e b; link e c; apply e; tell e b; wait b; wipe a; retire c a@4;
+      apply b; commit b`,
+  },
   'a crash during the first load': {
     needs: [],
     steps: `deposit a 2; round; grant a c 1; commit a; send a c; wipe a; start a; link a b; send b a a@1;
