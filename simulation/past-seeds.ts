@@ -167,4 +167,5 @@ export const PAST_SEEDS: readonly (readonly [seed: number, workload: string, wha
   [67166939231699, 'mixed', 'a replica with an event is folded before two running servers have met the mesh'],
   [132459384438784, 'mixed+packs+beats', 'a fold unites two claims whose sum is no safe integer'],
   [31844305905307, 'backups', 'the copied server reads from one whose link is silent but still open'],
+  [122729692925059, 'mixed', 'a backup reads unsynced writes, and the server then loses power'],
 ]

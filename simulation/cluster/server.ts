@@ -1,4 +1,5 @@
 import type { Environment } from '../../src/base/ports/environment.js'
+import { classifyNames, segmentName } from '../../src/durable/journal/file-names.js'
 import type { DiskImage } from '../../src/virtual/disk/store.js'
 import { EventKind } from '../../src/virtual/kernel/event.js'
 import type { Machine } from '../../src/virtual/machine.js'
@@ -104,6 +105,16 @@ export class Server<N extends HostedNode> {
   replaceDisk(image: DiskImage): void {
     this.kill()
     this.machine.disk.restore(new Map([...image, ...this.keptElsewhere]))
+  }
+
+  /** Copies the disk and syncs the end of the journal, as `silo-mesh backup create` does. */
+  backUp(): DiskImage {
+    const { disk } = this.machine
+    const image = disk.image()
+    const names = [...image.keys()].map((path) => path.replace(/^\/data\//, ''))
+    const last = classifyNames(names).segments.at(-1)
+    if (last !== undefined) disk.get(`/data/${segmentName(last)}`).sync()
+    return image
   }
 
   #started(generation: number, node: N): void {

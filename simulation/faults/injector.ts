@@ -294,7 +294,7 @@ export class FaultInjector {
 
   #restore(number: number, restoreAfterMs: number, forMs: number): void {
     const takenUs = this.target.kernel.nowUs
-    const image = this.#server(number).machine.disk.image()
+    const image = this.#server(number).backUp()
     this.#later(restoreAfterMs, () => this.#replaceDisk(number, image, takenUs, forMs))
   }
 

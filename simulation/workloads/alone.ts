@@ -68,7 +68,7 @@ function restoreLater(run: Run, server: Server<MeshNode>, draw: SeededRandom, al
   const { cluster } = run
   cluster.after(draw.integer(1_000, aloneMs), () => {
     const takenUs = run.nowUs
-    const backup = server.machine.disk.image()
+    const backup = server.backUp()
     cluster.after(aloneMs + draw.integer(0, 4_000), () => {
       server.replaceDisk(backup)
       cluster.diskReplaced(server.number, takenUs)

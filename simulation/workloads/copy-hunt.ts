@@ -49,7 +49,7 @@ interface Cast {
 function restore(run: Run, { original, copy, draw }: Omit<Cast, 'story'>): void {
   const { cluster } = run
   const takenUs = run.nowUs
-  const backup = original.machine.disk.image()
+  const backup = original.backUp()
   cluster.after(BACKUP_AGE_MS, () => {
     copy.replaceDisk(original.machine.disk.image())
     original.kill()

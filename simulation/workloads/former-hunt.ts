@@ -42,7 +42,7 @@ function* hunt(run: Run, draw: SeededRandom): Generator<number, void> {
   const healBorrowing = cutBetween(run, [donor], [taker])
   write(taker, 'withdraw')
   yield 200
-  const backup = { image: taker.machine.disk.image(), takenUs: run.nowUs }
+  const backup = { image: taker.backUp(), takenUs: run.nowUs }
   // Later writes reach the others, which can then tell the restored server that it has lost some.
   yield 500
   const healTaker = cutBetween(run, [taker], others)

@@ -4,6 +4,7 @@ import { copyFile } from '../base/util/copy-files.js'
 import { classifyNames, segmentName, snapshotName } from '../durable/journal/file-names.js'
 import { FileWindow } from '../durable/journal/file-window.js'
 import { listFiles } from '../platform/file-listing.js'
+import { syncFile } from '../platform/real-disk.js'
 
 const ATTEMPTS = 5
 /** The files that belong to a running process or to one place, and are wrong in any copy. */
@@ -15,6 +16,12 @@ type OnProgress = (bytes: number, total: number) => void
 export interface FixedDirectory {
   /** Returns the names of the files. @throws DiskError */
   copyTo(to: string, onProgress: OnProgress): Promise<string[]>
+  /**
+   * Syncs the end of the server's own journal, which the copy may have read from the page cache. After a power cut, the server
+   * would otherwise give the sequence numbers of those writes to others, and a restore would bring the first ones back (I2).
+   * @throws DiskError
+   */
+  syncOriginal(): Promise<void>
   close(): Promise<void>
 }
 
@@ -53,7 +60,12 @@ export async function fixLiveDirectory(
     await disk.syncDirectory(to)
     return [...files.keys()]
   }
-  return { copyTo, close }
+  const syncOriginal = () =>
+    syncFile(`${from}/${last}`).catch((error: unknown) => {
+      // A compaction removes a segment only once its writes are durable.
+      if (!(error instanceof FileNotFoundError)) throw error
+    })
+  return { copyTo, syncOriginal, close }
 }
 
 /** Opens all files before any is read, and begins again if a compaction removed one in between. */

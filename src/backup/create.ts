@@ -60,6 +60,12 @@ export async function createBackup(
     const progress = new ProgressBar(context, 'copying', 1)
     const names = await fixed!.copyTo(target, (bytes, total) => progress.update(bytes / total))
     progress.end()
+    // A disk that is failing must not prevent its own backup.
+    await fixed!.syncOriginal().catch(({ message }: Error) => {
+      context.stderr.write(
+        `The server's journal could not be synced (${message}). If the server loses power or its journal fails now, replace this backup after its restart.\n`,
+      )
+    })
     const contents = await withBackupNode(environment, target, identity, async (node) => contentsOf(node))
     const files: Manifest['files'] = []
     for (const name of names) files.push({ name, sha256: await hashFile(`${target}/${name}`) })

@@ -17,8 +17,8 @@ export function createRealDisk(): Disk {
   return new RealDisk()
 }
 
-/** The error codes of a file system that cannot sync a directory. */
-const NO_DIRECTORY_SYNC: ReadonlySet<string> = new Set(['EINVAL', 'ENOTSUP', 'EOPNOTSUPP', 'ENOSYS'])
+/** The error codes of a file system that cannot sync a directory or a file. */
+const NO_SYNC: ReadonlySet<string> = new Set(['EINVAL', 'ENOTSUP', 'EOPNOTSUPP', 'ENOSYS'])
 
 let hasWarned = false
 
@@ -84,7 +84,7 @@ class RealDisk implements Disk {
         await syncHandle(handle)
       } catch (error) {
         // Network and shared mounts have no sync of a directory. There is no other way to make a name durable.
-        if (!NO_DIRECTORY_SYNC.has((error as NodeJS.ErrnoException).code ?? '')) throw error
+        if (!NO_SYNC.has((error as NodeJS.ErrnoException).code ?? '')) throw error
         warnOnce(path, error as Error)
       } finally {
         await handle.close()
@@ -181,4 +181,16 @@ async function attempt<T>(operation: string, path: string, work: () => Promise<T
 /** Gives a file a second name, unless that name is taken. @throws DiskError */
 export function linkFile(existing: string, name: string): Promise<void> {
   return attempt('link', name, () => fs.promises.link(existing, name))
+}
+
+/** Makes durable what any process has written to a file. It does nothing on a read-only file system. @throws DiskError */
+export async function syncFile(path: string): Promise<void> {
+  try {
+    // Windows syncs a file only through a handle that may write.
+    const handle = await fs.promises.open(path, process.platform === 'win32' ? 'r+' : 'r')
+    await syncHandle(handle).finally(() => handle.close())
+  } catch (error) {
+    const { code = '' } = error as NodeJS.ErrnoException
+    if (code !== 'EROFS' && !NO_SYNC.has(code)) throw toDiskError('sync', path, error)
+  }
 }

@@ -19,7 +19,7 @@ export class Disks {
   }
 
   takeBackup(server: Host): DiskImage {
-    const image = server.machine.disk.image()
+    const image = server.backUp()
     this.backups.set(server, { image, atUs: this.run.nowUs })
     return image
   }
