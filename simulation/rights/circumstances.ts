@@ -1,7 +1,9 @@
 import { type ReplicaId, serverOfReplica } from '../../src/base/model/identity.js'
 import { isUpTo } from '../../src/state/model/fold.js'
+import { Proposals } from './proposals.js'
 import { Redirects } from './redirects.js'
 import type { Server } from './server.js'
+import type { StrongLog } from './strong-log.js'
 
 /** Something unusual that has happened in a history. excuses.ts says which of them explain a failure. */
 export type Circumstance =
@@ -42,6 +44,7 @@ interface Circle {
 export class Circumstances {
   readonly found = new Set<Circumstance>()
   readonly redirects = new Redirects()
+  readonly proposals: Proposals
   /** The last replica of each retirement. */
   private readonly fences: ReplicaId[] = []
   /** One for each claim or fold of a server's own past. */
@@ -52,7 +55,12 @@ export class Circumstances {
   private readonly circles = { ofClaimants: [] as Circle[], ofHeirs: [] as Circle[] }
   private readonly told = new WeakMap<Server, Told>()
 
-  constructor(private readonly servers: () => readonly Server[]) {}
+  constructor(
+    private readonly servers: () => readonly Server[],
+    log: StrongLog,
+  ) {
+    this.proposals = new Proposals(log)
+  }
 
   /** Whether another server has inherited a replica that was claimed. */
   get hasRivalHeir(): boolean {
@@ -157,7 +165,7 @@ export class Circumstances {
       for (const { known, replica } of holder.partition.replicas()) {
         if (!isUpTo(replica, last)) continue
         if (known <= partition.known(replica) || partition.folds.isReleased(replica)) continue
-        const reason = isHeir ? whyHeirLacks(at, holder, replica) : this.whyLacks(at, holder, replica)
+        const reason = isHeir ? this.whyHeirLacks(at, holder, replica) : this.whyLacks(at, holder, replica)
         if (reason) this.found.add(reason)
       }
     }
@@ -174,6 +182,18 @@ export class Circumstances {
       (member) => isUpTo(member, holder.replica) && !at.partitions.gone.has(member),
     )
     return isNamed || at.directory.isMember(holder.name) ? undefined : 'unknown-holder'
+  }
+
+  private whyHeirLacks(heir: Server, holder: Server, replica: ReplicaId): Circumstance | undefined {
+    const server = serverOfReplica(replica)
+    const reports = heir.records.reports.get(server)
+    const own = reports?.get(holder.name)
+    if (own) return own.replica === holder.replica ? undefined : 'outdated-report'
+    const isNamed = [...(reports?.values() ?? [])].some(({ knows }) => knows.includes(holder.name))
+    // Reports have only names. That of another retired server says nothing about a later one which the proposer had not met.
+    const meansRetired =
+      holder.name !== server && this.proposals.appliedBy(heir, server)?.departed.includes(holder.name)
+    return isNamed && !meansRetired ? undefined : 'unknown-holder'
   }
 
   /** A claimant becomes the heir, unless it cannot report or the heir has been fixed before. */
@@ -199,14 +219,4 @@ function membersIn({ members }: Told): ReplicaId[] {
 function areApart(claim: Circle, fold: Circle): boolean {
   const areRivals = isUpTo(claim.last, fold.last) && !isUpTo(claim.by, fold.last)
   return areRivals && !claim.names.some((name) => fold.names.includes(name))
-}
-
-function whyHeirLacks(heir: Server, holder: Server, replica: ReplicaId): Circumstance | undefined {
-  const reports = heir.records.reports.get(serverOfReplica(replica))
-  const own = reports?.get(holder.name)
-  if (own) return own.replica === holder.replica ? undefined : 'outdated-report'
-  const isNamed = [...(reports?.values() ?? [])].some(({ knows }) => knows.includes(holder.name))
-  // Reports have only names. That of another retired server says nothing about a later one which the heir has not met.
-  const meansRetired = holder.name !== serverOfReplica(replica) && heir.view.hasDeparted(holder.name)
-  return isNamed && !meansRetired ? undefined : 'unknown-holder'
 }

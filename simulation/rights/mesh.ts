@@ -1,4 +1,5 @@
 import { type ReplicaId, replicaId, serverOfReplica } from '../../src/base/model/identity.js'
+import type { Operation } from '../../src/consensus/kv/commands.js'
 import { encodeStanding } from '../../src/mesh/membership/core/retirement.js'
 import { writeStanding } from '../../src/mesh/membership/retirement-records.js'
 import { Books, type Moves } from './books.js'
@@ -16,7 +17,7 @@ export class Mesh implements Surroundings {
   readonly stopped = new Map<string, Server>()
   readonly backups = new Map<string, Disk>()
   readonly incarnations = new Map<string, number>()
-  readonly circumstances = new Circumstances(() => this.withDisks)
+  readonly circumstances = new Circumstances(() => this.withDisks, this.log)
   withdrawalIds = 0
 
   get withDisks(): Server[] {
@@ -77,6 +78,10 @@ export class Mesh implements Surroundings {
   verified(at: Server): void {
     if (this.withDisks.some((other) => other.hasLostWritesOf(at)))
       this.circumstances.found.add('unnoticed-restore')
+  }
+
+  proposed(at: Server, operations: readonly Operation[]): void {
+    this.circumstances.proposals.note(at, operations)
   }
 
   foldBegun(at: Server, last: ReplicaId): void {

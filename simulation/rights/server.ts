@@ -1,6 +1,7 @@
 import { type ReplicaId, serverOfReplica } from '../../src/base/model/identity.js'
 import { silentLogger as logger } from '../../src/base/model/logger.js'
 import { HeardRetirements } from '../../src/consensus/group/core/heard-retirements.js'
+import type { Operation } from '../../src/consensus/kv/commands.js'
 import { Partitions } from '../../src/durable/commit/partitions.js'
 import { Settlement } from '../../src/items/withdrawals/core/settlement.js'
 import { ALL_CERTAIN } from '../../src/items/withdrawals/core/settlement-conditions.js'
@@ -47,6 +48,7 @@ export interface Surroundings {
   readonly books: Books
   readonly log: StrongLog
   verified(at: Server): void
+  proposed(at: Server, operations: readonly Operation[]): void
   foldBegun(at: Server, last: ReplicaId): void
   foldReleased(at: Server, last: ReplicaId, doneAt: number): void
   decided(at: Server, maker: ReplicaId): void
@@ -99,7 +101,12 @@ export class Server {
     this.name = serverOfReplica(disk.replica)
     this.mayStand = this.name === OCCASIONAL
     this.journal = new Journal(disk, this.partition, around.books)
-    this.store = new LogFollower(this.replica, around.log, () => this.hasMajority)
+    this.store = new LogFollower(
+      this.replica,
+      around.log,
+      () => this.hasMajority,
+      (operations) => around.proposed(this, operations),
+    )
     this.store.applyUpTo(this.journal.revision)
     this.records = new RetirementRecords(this.store, logger)
     this.directory = new MemberDirectory(this.partition, logger)

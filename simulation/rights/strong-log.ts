@@ -36,6 +36,7 @@ export class LogFollower implements StrongStore {
     readonly replica: string,
     private readonly log: StrongLog,
     private readonly hasMajority: () => boolean,
+    private readonly onSent: (operations: readonly Operation[]) => void,
   ) {}
 
   get isBehind(): boolean {
@@ -60,6 +61,7 @@ export class LogFollower implements StrongStore {
   }
 
   transact(transaction: StrongTransaction): Promise<TransactionResult> {
+    this.onSent(transaction.success)
     const result = this.hasMajority() ? this.log.commit(transaction) : undefined
     return new Promise((resolve) =>
       this.unanswered.push(() => resolve(result ?? this.log.commit(transaction))),

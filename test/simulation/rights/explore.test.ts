@@ -47,6 +47,18 @@ t.test('no member can tell whether an unknown server holds writes of a lost disk
   t.strictSame(spent.journals, unspent.journals)
 })
 
+t.test('a holder under a reused name is unknown only if the takeover was proposed without it', async (t) => {
+  const { steps } = HISTORIES['an unknown holder that bears the name of a retired server']!
+  const ifMetBefore = async (step: string) => {
+    const { excused, failure } = await replay(
+      steps.replace(step, `link d b; wait d; commit d; send d b d@2; ${step}`),
+    )
+    return [failure?.message, [...excused]]
+  }
+  t.strictSame(await ifMetBefore('tick b'), [undefined, ['unknown-holder']])
+  t.strictSame(await ifMetBefore('report b; apply b; tick b'), [undefined, []])
+})
+
 t.test('a fold counts as lost only if no disk has it, and a redirected grant has outlived it', async (t) => {
   const { steps } = HISTORIES['a redirected loan, whose receiver is restored to before its fold']!
   const isLost = async (history: string) => (await replay(history)).circumstances.includes('lost-fold')
