@@ -2,9 +2,11 @@ import t from 'tap'
 import { EXCUSES } from '../../../simulation/rights/excuses.js'
 import { explore, shrunk } from '../../../simulation/rights/explore.js'
 import { historyText, parseHistory, VOTERS } from '../../../simulation/rights/history.js'
+import type { Mesh } from '../../../simulation/rights/mesh.js'
 import { play } from '../../../simulation/rights/play.js'
 import { HISTORIES } from './histories.js'
 
+const YEAR_MS = 365 * 86_400_000
 /** All voters acknowledge the writes of a. */
 const SPREAD = 'commit a; send a b; send a c; commit b; commit c; tell b a; tell c a'
 
@@ -77,15 +79,24 @@ t.test('the debt of a half-folded replica counts once against further withdrawal
 })
 
 t.test('a replica that has only confirmed a withdrawal of its predecessor becomes the heir', async (t) => {
-  const heirAfter = async (steps: string) => {
-    const history =
-      parseHistory(`deposit b 2; calm; overdraw a 2; ${SPREAD}; grant b a 2; commit b; send b c; wipe a;
-      propose b a@1; start a; link a b; link a c; send b a; send c a; wait a; ${SPREAD}; ${steps}; apply b; report b;
-      apply c; report c; apply a; report a; apply a; report a; apply a`)
-    const { mesh } = await play(() => history, { heals: false })
+  const heirAfter = async (steps: string, renews = false) => {
+    const history = function* ({ running }: Mesh) {
+      yield* parseHistory(`deposit b 2; calm; overdraw a 2; ${SPREAD}; grant b a 2; commit b; send b c; wipe a;
+        propose b a@1; start a; link a b; link a c; send b a; send c a; wait a; ${SPREAD}`)
+      if (renews) {
+        const { partition, settlement } = running.get('a')!
+        const { entry, object } = settlement.index.renewals(YEAR_MS)[0]!
+        partition.own.setObject(entry, object!)
+      }
+      yield* parseHistory(
+        `${steps}; apply b; report b; apply c; report c; apply a; report a; apply a; report a; apply a`,
+      )
+    }
+    const { mesh } = await play(history, { heals: false })
     return mesh.running.get('a')!.records.get('a')!.shares[0]?.successor
   }
   t.equal(await heirAfter('commit a'), 'b')
+  t.equal(await heirAfter(SPREAD, true), 'b', 'a renewal of its cell settles nothing')
   t.equal(await heirAfter('settle a'), 'a')
   t.equal(await heirAfter(`settle a; ${SPREAD}`), 'a')
 })
