@@ -21,8 +21,8 @@ export class Books {
   hasLostSeenMoves = false
   /** The moves that have reached another server or a backup. */
   seen: Moves = 0n
-  /** The rights that servers have claimed from their former replicas. */
-  claims = 0
+  /** The rights that servers have claimed from their former replicas, with at most one entry for each step. */
+  readonly claims: { readonly by: ReplicaId; readonly amount: number }[] = []
   /** The rights that servers have given back after claiming too many, which may leave them in debt. */
   returnedClaims = 0
   /** The rights that servers have claimed from one former replica and granted to another in the same turn. */
@@ -32,6 +32,11 @@ export class Books {
   private readonly moves: Move[] = []
   /** The moves that a replica's writes include up to a sequence number, with one entry for each flush. */
   private readonly contents = new Map<string, Moves>()
+
+  /** The rights of grants that no disk holds any more, and which their borrowers may have spent. */
+  get lostLoans(): number {
+    return this.sum('grant', this.lost & this.seen)
+  }
 
   /** A withdrawal that two incarnations confirm has one `id`, and counts once. */
   add(kind: MoveKind, amount: number, id?: string): Moves {

@@ -35,11 +35,12 @@ export function checkStep(mesh: Mesh, changed: Server | undefined, fail: Fail): 
 }
 
 function checkCells(
-  { books, circumstances }: Mesh,
+  mesh: Mesh,
   { entry, name, partition, quantity, replica, rights }: Server,
   fail: Fail,
 ): void {
   if (entry === undefined) return
+  const { books, circumstances } = mesh
   const { folds, ownReplica, table } = partition
   const { own, sum } = folds.books(entry)
   if (own !== rights || sum !== quantity)
@@ -48,17 +49,25 @@ function checkCells(
   if (row < 0) return
   const written = table.counters.grants(row).reduce((all, [, amount]) => all + Math.max(0, Number(amount)), 0)
   if (written === 0) return
-  // A server also covers the debt of a former replica: all of it if that has provisional withdrawals, and otherwise out of a claim.
-  const overdrawn = books.sum('overdraw', books.seen)
-  // A claim that was spent becomes a debt when it is given back, or when another heir voids it.
-  const lostClaims = books.returnedClaims + (circumstances.hasRivalHeir ? books.claims : 0)
-  const debts = overdrawn > 0 ? overdrawn + lostClaims : books.paidFromClaims
-  // After a retirement, such a grant may name the heir instead.
+  // A server also grants rights to a former replica that is in debt. After a retirement, such a grant may name the heir instead.
   const mayBeRedirected = circumstances.tookPartInRetirement(name)
   const namesFormer = table.counters.receivers(row).some((receiver) => isUpTo(receiver, replica))
-  const covered = namesFormer || mayBeRedirected ? debts : 0
+  const covered = namesFormer || mayBeRedirected ? coverableDebt(mesh, name) : 0
   const made = books.sum('grant', books.upTo(replica, ownReplica.known)) + covered
   if (written > made) fail('minted', `${replica} has written grants of ${written}, and made ${made}`)
+}
+
+/**
+ * The most that a server may have paid to its former replicas. A replica is in debt if it has spent rights that it never had, or
+ * has since lost. All of that is covered if there are provisional withdrawals to settle, and otherwise only what a claim pays for.
+ */
+function coverableDebt({ books, circumstances }: Mesh, name: string): number {
+  const overdrawn = books.sum('overdraw', books.seen)
+  if (overdrawn === 0) return books.paidFromClaims
+  const voidedClaims = books.claims
+    .filter(({ by }) => circumstances.hasRivalHeir && circumstances.mayAnswerFor(name, by))
+    .reduce((sum, { amount }) => sum + amount, 0)
+  return overdrawn + books.lostLoans + books.returnedClaims + voidedClaims
 }
 
 /** Checks a mesh that has healed. */

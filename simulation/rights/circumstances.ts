@@ -12,6 +12,7 @@ export type Circumstance =
   | 'standing-report'
   | 'claim-given-back'
   | 'unnoticed-restore'
+  | 'diverged-copies'
   | 'unknown-holder'
   | 'outdated-report'
   | 'claim-and-retirement'
@@ -77,6 +78,11 @@ export class Circumstances {
     return [...this.fences, ...heirs].some((replica) => serverOfReplica(replica) === name)
   }
 
+  /** Whether the server of this name may have come to owe what that replica owed. */
+  mayAnswerFor(name: string, replica: ReplicaId): boolean {
+    return serverOfReplica(replica) === name || (this.isFenced(replica) && this.tookPartInRetirement(name))
+  }
+
   reported(from: Server, to: Server, retirementsAt: number): void {
     const told: Told = this.told.get(to) ?? { members: new Map(), vectors: new Map(), retirementsAt }
     this.told.set(to, told)
@@ -136,6 +142,18 @@ export class Circumstances {
   /** Call it when a disk is lost or replaced. */
   findLostFolds(hasOverdraws: boolean): void {
     if (this.redirects.haveOutlivedAFold(this.servers(), hasOverdraws)) this.found.add('lost-fold')
+  }
+
+  /** Call it once the mesh has healed. */
+  findDivergedCopies(): void {
+    if (!this.found.has('unnoticed-restore')) return
+    const copies = this.servers().flatMap(({ partition }) => partition.replicas())
+    const haveDiverged = copies.some(({ checksum, known, replica }) =>
+      copies.some(
+        (other) => other.replica === replica && other.known === known && other.checksum !== checksum,
+      ),
+    )
+    if (haveDiverged) this.found.add('diverged-copies')
   }
 
   /** Nobody can tell a claimant of a retirement if neither it nor its peers have the member cell of any server that takes part in that. */

@@ -8,9 +8,10 @@ const TOO_MANY: readonly Check[] = ['doubled', 'wrong-total']
 
 /** The known holes. Each is a case in docs/reference/limits.md, and a row in docs/internals/explorer.md. */
 export const EXCUSES: Excuses = {
-  // Two different writes then have one sequence number, which no merge can repair. A grant that its lender has forgotten
-  // is never redirected, and keeps the borrower's retirement open.
-  'unnoticed-restore': [...TOO_MANY, 'unequal', 'locked', 'undecided', 'minted', 'stuck'],
+  // Two different writes then have one sequence number, which no merge can repair.
+  'unnoticed-restore': [...TOO_MANY, 'unequal', 'locked', 'undecided', 'minted'],
+  // A grant that its lender has forgotten is never redirected, and keeps the borrower's retirement open.
+  'diverged-copies': ['stuck'],
   'unknown-holder': TOO_MANY,
   'outdated-report': TOO_MANY,
   'claim-and-retirement': [...TOO_MANY, 'stuck'],

@@ -81,6 +81,7 @@ export async function play(
     await run(source(mesh), true)
     if (heals) {
       await run(healing(mesh), false)
+      mesh.circumstances.findDivergedCopies()
       checkAtRest(mesh, fail)
     }
   } catch (error) {

@@ -18,12 +18,12 @@ export class Proposals {
 
   constructor(private readonly log: StrongLog) {}
 
-  note({ records, view }: Server, operations: readonly Operation[]): void {
+  note(at: Server, operations: readonly Operation[]): void {
     for (const operation of operations) {
       if (operation.kind !== 'put' || !operation.key.startsWith(RETIREMENT_PREFIX)) continue
       const server = operation.key.slice(RETIREMENT_PREFIX.length)
-      if (records.get(server)?.phase === 'fenced' && decodeRetirement(operation.value).phase === 'taken')
-        this.byEntry.set(operations, { server, departed: NAMES.filter((name) => view.hasDeparted(name)) })
+      if (at.records.get(server)?.phase === 'fenced' && decodeRetirement(operation.value).phase === 'taken')
+        this.byEntry.set(operations, { server, departed: NAMES.filter((name) => knowsOnlyRetired(at, name)) })
     }
   }
 
@@ -34,4 +34,10 @@ export class Proposals {
       .map((entry) => this.byEntry.get(entry))
       .findLast((proposal) => proposal?.server === server)
   }
+}
+
+/** This does not ask the server's view of the members, or a defect there would excuse itself. */
+function knowsOnlyRetired({ directory, records }: Server, name: string): boolean {
+  const retirement = records.get(name)
+  return retirement !== undefined && (directory.get(name)?.replica ?? '') <= retirement.last
 }

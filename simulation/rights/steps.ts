@@ -246,7 +246,7 @@ function tick(mesh: Mesh, at: Server): boolean {
       paid += Math.max(0, total) - Math.max(0, earlier)
     }
   }
-  mesh.books.claims += claimed
+  if (claimed > 0) mesh.books.claims.push({ by: at.replica, amount: claimed })
   mesh.books.paidFromClaims += Math.min(paid, claimed)
   return true
 }

@@ -1,9 +1,12 @@
 import t from 'tap'
+import { override } from '../../../simulation/override.js'
 import { EXCUSES } from '../../../simulation/rights/excuses.js'
 import { explore, shrunk } from '../../../simulation/rights/explore.js'
 import { historyText, parseHistory, VOTERS } from '../../../simulation/rights/history.js'
 import type { Mesh } from '../../../simulation/rights/mesh.js'
 import { play } from '../../../simulation/rights/play.js'
+import { Retiring } from '../../../src/mesh/membership/core/retiring.js'
+import { MeshView } from '../../../src/mesh/membership/mesh-view.js'
 import { HISTORIES } from './histories.js'
 
 const YEAR_MS = 365 * 86_400_000
@@ -59,6 +62,29 @@ t.test('a holder under a reused name is unknown only if the takeover was propose
   }
   t.strictSame(await ifMetBefore('tick b'), [undefined, ['unknown-holder']])
   t.strictSame(await ifMetBefore('report b; apply b; tick b'), [undefined, []])
+  t.teardown(
+    override(
+      MeshView.prototype,
+      'hasDeparted',
+      (original) =>
+        function (name) {
+          return original.call(this, name) || (name === 'd' && this.lastReplicaOf(name) === 'd@2')
+        },
+    ),
+  )
+  t.strictSame(
+    await ifMetBefore('report b; apply b; tick b'),
+    ['2 can be spent, and 1 exist', []],
+    'a view that ignores the holder is no excuse',
+  )
+})
+
+t.test('a restore that leaves the copies equal excuses no endless retirement', async (t) => {
+  t.teardown(override(Retiring.prototype, 'mayEnd', () => () => false))
+  const { circumstances, failure } =
+    await replay(`deposit a 2; calm; backup b; deposit b 1; commit b; send b c;
+    rewind b; link b a; wait b; calm; calm; calm; wipe a; retire c a@1`)
+  t.strictSame([circumstances.includes('unnoticed-restore'), failure?.check], [true, 'stuck'])
 })
 
 t.test('a fold counts as lost only if no disk has it, and a redirected grant has outlived it', async (t) => {

@@ -244,6 +244,11 @@ export const HISTORIES: Readonly<Record<string, { steps: string; needs: Circumst
       wipe a; start a; link a c; wipe c; start c; link c a; link c d; send d c a@5; wait a;
       send c a a@5; tick a`,
   },
+  'a debt from a lost loan, which the next incarnation covers': {
+    needs: [],
+    steps: `deposit c 5; calm; deposit b 2; grant b a 2; commit b; send b a; withdraw a 2; overdraw a 1;
+      commit a; send a c a@1; commit c; wipe b; start b; wipe a`,
+  },
   'a debt from a voided claim, which the next incarnation covers': {
     needs: ['claim-and-retirement'],
     steps: `deposit b 2; grant b a 2; commit b; wipe a; propose b a@1; start a; link a b; link a c;
@@ -258,7 +263,7 @@ export const HISTORIES: Readonly<Record<string, { steps: string; needs: Circumst
       commit a; send a b; wipe a`,
   },
   'a loan to a retired server that its restored lender has forgotten': {
-    needs: ['unnoticed-restore'],
+    needs: ['diverged-copies', 'unnoticed-restore'],
     steps: `deposit a 2; grant a b 1; commit a; send a b; wipe a; start a; wipe a; start a; wipe a;
       start a; link a b; commit a; send a b a@4; backup b; grant b a 1; commit b; send b c;
       rewind b; start e; link e b; link e c; apply e; tell e b; wait b; wipe a; retire c a@4;
