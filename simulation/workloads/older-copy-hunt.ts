@@ -43,7 +43,7 @@ class OlderCopyHunt extends Hunt {
     const [behind, follower] = draw.shuffle(others) as [Server<MeshNode>, Server<MeshNode>]
     const [older, knowing] = draw.chance(0.5) ? [follower, leader] : [leader, follower]
     const takenUs = this.run.nowUs
-    const copy = older.machine.disk.image()
+    const copy = older.backUp()
     this.cutOff(behind)
     this.after(draw.integer(MIN_BEHIND_MS, MAX_BEHIND_MS), () => {
       const { cluster } = this.run

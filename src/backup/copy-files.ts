@@ -1,12 +1,15 @@
-import { FileNotFoundError } from '../base/model/errors.js'
+import { DiskError, FileNotFoundError } from '../base/model/errors.js'
 import type { Disk, ReadFile } from '../base/ports/environment.js'
 import { copyFile } from '../base/util/copy-files.js'
+import { sameBytes } from '../base/util/same-bytes.js'
 import { classifyNames, segmentName, snapshotName } from '../durable/journal/file-names.js'
 import { FileWindow } from '../durable/journal/file-window.js'
 import { listFiles } from '../platform/file-listing.js'
 import { syncFile } from '../platform/real-disk.js'
 
 const ATTEMPTS = 5
+/** A journal takes back only its last append, so the end of a segment shows whether it has. */
+const COMPARED_BYTES = 64 * 1024
 /** The files that belong to a running process or to one place, and are wrong in any copy. */
 const TRANSIENT = /^(lock|run-.*|control\..*|moved|dashboard\.token|.*\.tmp)$/
 
@@ -16,12 +19,8 @@ type OnProgress = (bytes: number, total: number) => void
 export interface FixedDirectory {
   /** Returns the names of the files. @throws DiskError */
   copyTo(to: string, onProgress: OnProgress): Promise<string[]>
-  /**
-   * Syncs the end of the server's own journal, which the copy may have read from the page cache. After a power cut, the server
-   * would otherwise give the sequence numbers of those writes to others, and a restore would bring the first ones back (I2).
-   * @throws DiskError
-   */
-  syncOriginal(): Promise<void>
+  /** Syncs the original's journal, and checks that it still has the last writes of the copy in `to`. @throws DiskError */
+  secureOriginal(to: string): Promise<void>
   close(): Promise<void>
 }
 
@@ -40,7 +39,8 @@ export async function fixLiveDirectory(
   const close = async () => {
     for (const file of files.values()) await file.close()
   }
-  const last = segmentName(classifyNames([...files.keys()]).segments.at(-1) ?? 0)
+  const lastNumber = classifyNames([...files.keys()]).segments.at(-1) ?? 0
+  const last = segmentName(lastNumber)
   let end = 0
   try {
     // The server overwrites the zeros that it has reserved. Reading them later could put new writes behind a hole.
@@ -60,12 +60,26 @@ export async function fixLiveDirectory(
     await disk.syncDirectory(to)
     return [...files.keys()]
   }
-  const syncOriginal = () =>
-    syncFile(`${from}/${last}`).catch((error: unknown) => {
-      // A compaction removes a segment only once its writes are durable.
-      if (!(error instanceof FileNotFoundError)) throw error
-    })
-  return { copyTo, syncOriginal, close }
+  const secureOriginal = async (to: string) => {
+    const original = files.get(last)
+    if (!original) return
+    await syncSegment(from, lastNumber)
+    const offset = Math.max(0, end - COMPARED_BYTES)
+    const copy = await disk.openRead(`${to}/${last}`)
+    const copied = await copy.read(offset, end - offset).finally(() => copy.close())
+    if (!sameBytes(copied, await original.read(offset, end - offset)))
+      throw new DiskError(`the end of ${from}/${last} has changed since it was copied`)
+  }
+  return { copyTo, secureOriginal, close }
+}
+
+async function syncSegment(directory: string, number: number): Promise<void> {
+  try {
+    await syncFile(`${directory}/${segmentName(number)}`)
+  } catch (error) {
+    // A compaction may have removed the segment, which was durable before the next one began.
+    if (!classifyNames(await listFiles(directory)).segments.some((other) => other > number)) throw error
+  }
 }
 
 /** Opens all files before any is read, and begins again if a compaction removed one in between. */

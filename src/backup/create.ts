@@ -19,6 +19,7 @@ import { VERSION } from '../version.js'
 import { type FixedDirectory, fixLiveDirectory } from './copy-files.js'
 import { dumpSaves } from './dump-saves.js'
 import { HoldingServer } from './hold-mesh.js'
+import { secureLastWrites } from './last-writes.js'
 import { formatFor, type Manifest, readIntactBackup, type SavesOfBackup, writeManifest } from './manifest.js'
 import { type Identity, withBackupNode } from './offline-node.js'
 import { OF_THE_NODE } from './rehearsal.js'
@@ -60,12 +61,7 @@ export async function createBackup(
     const progress = new ProgressBar(context, 'copying', 1)
     const names = await fixed!.copyTo(target, (bytes, total) => progress.update(bytes / total))
     progress.end()
-    // A disk that is failing must not prevent its own backup.
-    await fixed!.syncOriginal().catch(({ message }: Error) => {
-      context.stderr.write(
-        `The server's journal could not be synced (${message}). If the server loses power or its journal fails now, replace this backup after its restart.\n`,
-      )
-    })
+    await secureLastWrites(context, dataDir, fixed!, target)
     const contents = await withBackupNode(environment, target, identity, async (node) => contentsOf(node))
     const files: Manifest['files'] = []
     for (const name of names) files.push({ name, sha256: await hashFile(`${target}/${name}`) })

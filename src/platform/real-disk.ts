@@ -183,7 +183,7 @@ export function linkFile(existing: string, name: string): Promise<void> {
   return attempt('link', name, () => fs.promises.link(existing, name))
 }
 
-/** Makes durable what any process has written to a file. It does nothing on a read-only file system. @throws DiskError */
+/** Makes durable what any process has written to a file, unless the file system is read-only or has no sync. @throws DiskError */
 export async function syncFile(path: string): Promise<void> {
   try {
     // Windows syncs a file only through a handle that may write.
