@@ -120,7 +120,7 @@ export function inventoryHandlers(node: MeshNode): Handlers<typeof inventoryRout
       return { labels }
     },
     flush: async () => {
-      // A server that refuses writes has none waiting that could still become durable.
+      // The flush of a server that refuses writes may fail or never end, and must not prevent its backup.
       if (access.isWritable()) await node.flush()
       return { flushed: true }
     },
