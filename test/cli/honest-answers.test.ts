@@ -55,7 +55,10 @@ t.test('a leave whose peer falls silent is an error, and can be repeated', async
 })
 
 t.test('help begins with the daily commands, and a mistyped option gets a suggestion', async (t) => {
-  t.match((await silo(['--help'])).stdout, /\n\nEvery day:\n {2}status .*\nServers:.*\nOther commands:/s)
+  t.match(
+    (await silo(['--help'])).stdout,
+    /\nWhere to begin:\n {2}demo .*\n\nEvery day:\n {2}status .*\nThe support desk:\n {2}saves .*\nServers:.*\nOther commands:/s,
+  )
   t.throws(() => readOptions(LEDGER_OPTIONS, { maxByte: 1 }), /maxByte: .*did you mean maxBytes\?/)
 })
 

@@ -12,9 +12,9 @@ const wholeKinds = (node: MeshNode) => {
   return [...vault.items()].filter(({ item, quantity }) => vault.takeable(item) === quantity).length
 }
 
-async function network(t: Test, { kinds = KINDS, preloadOnTake = true } = {}) {
+async function network(t: Test, { kinds = KINDS, preloadHalf = false, preloadOnTake = true } = {}) {
   const mesh = virtualMesh(t)
-  const options = { beats: true, preloadOnTake }
+  const options = { beats: true, preloadHalf, preloadOnTake }
   const lobby = await mesh.start('lobby', { ...options, keeper: true })
   const mine = await mesh.start('mine', options)
   const farm = await mesh.start('farm', options)
@@ -98,3 +98,25 @@ t.test('a take that finds the keeper away leaves the preload to a later one', as
   await mesh.pass(15_000)
   t.same([await steve.take(0), wholeKinds(mine)], [1n, KINDS])
 })
+
+t.test(
+  'with preloadHalf, a server that is lost locks half of the other kinds, and no unique item',
+  async (t) => {
+    const SWORD = 'game:sword'
+    const takenElsewhere = async (preloadHalf: boolean) => {
+      const { mesh, lobby, mine, farm, logIn } = await network(t, { preloadHalf })
+      lobby.storage('vault').deposit(SWORD, 1)
+      await mesh.pass(5_000)
+      await (await logIn(mine, 'steve')).take(0)
+      for (const server of ['lobby', 'farm']) mesh.cut('mine', server)
+      await mesh.pass(15_000)
+      const vault = (await logIn(farm, 'alex')).session.storage('vault')
+      const taken = []
+      for (const item of [kind(0), kind(1), SWORD])
+        taken.push((await mesh.passUntil(vault.take(item, 64))).amount)
+      return taken
+    }
+    t.strictSame(await takenElsewhere(false), [0n, 0n, 0n])
+    t.strictSame(await takenElsewhere(true), [0n, 32n, 1n])
+  },
+)
