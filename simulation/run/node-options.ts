@@ -26,7 +26,11 @@ export function nodeOptions(run: Run, server: number, generation: number): MeshN
     keeper: options.keepers?.includes(server) === true,
     ...(options.nonVoters?.includes(server) && { role: 'member' }),
     ...(options.batchingServers?.includes(server) && { batchContainers: true }),
-    ...(options.beats?.servers.includes(server) && { beats: true, preloadOnTake: true }),
+    ...(options.beats?.servers.includes(server) && {
+      beats: true,
+      preloadOnTake: true,
+      preloadHalf: server % 2 === 1,
+    }),
     ...(run.standingReports.has(server) && { standingReport: true }),
     ...(options.disposables?.servers.includes(server) && {
       disposable: true,

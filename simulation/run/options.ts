@@ -109,7 +109,7 @@ export interface RunOptions {
   readonly mostOperations?: number
   /** Servers that keep a ledger of what is done on them. */
   readonly ledgers: readonly boolean[]
-  /** The servers that run with `beats` and `preloadOnTake`, and their `Tuning.busyMoves`. */
+  /** The servers that run with `beats` and `preloadOnTake`, and their `Tuning.busyMoves`. Those with odd numbers also have `preloadHalf`. */
   readonly beats?: { readonly servers: readonly number[]; readonly busyMoves: number }
   /** The servers that run with `batchContainers`. */
   readonly batchingServers?: readonly number[]
