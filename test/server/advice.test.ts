@@ -49,6 +49,8 @@ t.test('a copied project works again after the commands of its log, as they are 
 
   const { server: again } = await start(t, copy)
   await again.node.storages.create({ id: 'shop' }, { timeoutMs: 60_000 })
+  // The claim is background work, for which the server may not have had a turn since `reclaim`.
+  await until(() => again.node.storage('vault').takeable('gold') === 24n)
   t.equal((await (await again.logIn('ann')).session.storage('vault').take('gold', 64)).amount, 24n)
   await again.stop()
 })
