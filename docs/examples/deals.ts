@@ -8,7 +8,7 @@ type Counts = Record<string, number>
 type Containers = Record<string, Counts>
 
 await using server = await startServer({
-  defaults: '0.8',
+  defaults: '0.9',
   player: {
     create: (): { bag: Counts } => ({ bag: { 'game:coin': 100, 'game:sword': 1 } }),
     inventory: (hero) => hero.bag,

@@ -50,7 +50,7 @@ const SLOTS: SlotMapping<Slot> = {
 }
 
 const server = await startServer({
-  defaults: '0.8',
+  defaults: '0.9',
   player: {
     create: async (name) => new Player((await readOldAccount(name)) ?? newAccount()),
     revive: (saved) => new Player(saved),

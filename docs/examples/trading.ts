@@ -4,7 +4,7 @@ import { TestMesh } from 'silo-mesh/testing'
 
 await using mesh = new TestMesh()
 const server = await mesh.startServer('city', {
-  defaults: '0.8',
+  defaults: '0.9',
   itemScales: { 'shop:coins': 2 },
   player: { create: () => ({ 'shop:coins': 10_000 }), inventory: (items) => items }, // Coins are counted in cents.
 })

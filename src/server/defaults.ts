@@ -6,10 +6,10 @@
 import { ConfigError } from '../base/model/errors.js'
 
 /** The version whose better defaults a game has adopted, together with those of all earlier ones. */
-export type DefaultsVersion = '0.8'
+export type DefaultsVersion = '0.8' | '0.9'
 
 /** Oldest first. */
-const VERSIONS: readonly DefaultsVersion[] = ['0.8']
+const VERSIONS: readonly DefaultsVersion[] = ['0.8', '0.9']
 
 export const BETTER_DEFAULTS = {
   keepsCounts: {

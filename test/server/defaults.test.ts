@@ -20,7 +20,7 @@ function network(t: Test) {
   const until = <Value>(promise: Promise<Value>) => mesh.passUntil(promise, { timeoutMs: 120_000 })
   async function start(name: string, options: Partial<TestServerOptions<State, State>> = {}) {
     const server = await mesh.startServer(name, {
-      defaults: '0.8',
+      defaults: '0.9',
       player: GOLD,
       chunk: GOLD,
       logger,
@@ -56,7 +56,7 @@ t.test('the manual has a row for each better default, and a server without them 
   const { logged, start } = network(t)
   await start('hub')
   await start('zone', WITHOUT)
-  t.match(logged(/without defaults/), [/'0\.8', so an emptied count/])
+  t.match(logged(/without defaults/), [/'0\.9', so an emptied count/])
   await t.rejects(start('odd', { defaults: 0.8 as never }), { code: 'CONFIG_INVALID' })
 })
 

@@ -80,7 +80,7 @@ export function startGame(
   kits: Readonly<Record<string, Items>>,
 ): Promise<GameServer<PlayerState>> {
   return startServer<PlayerState>({
-    defaults: '0.8',
+    defaults: '0.9',
     role: 'voter',
     ...options,
     saves,
