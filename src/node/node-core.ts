@@ -535,6 +535,7 @@ export class NodeCore implements StorageHost, DurableStateOwner {
       state: this.state,
       consistency: this.consistency,
       advertisementChanged: () => this.gossip.sendHeartbeats(),
+      renamed: () => this.storages.renamed(),
       withdrawals: this.settlements,
       changed: (partition, entry) => this.changedHere(partition, entry),
       membersChanged: () => this.membersChanged(),

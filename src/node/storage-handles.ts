@@ -62,6 +62,12 @@ export class StorageHandles {
     return this.byPartition.get(partition)?.storages.getPinned(id)
   }
 
+  /** Tells the change streams that the names of items have changed. */
+  renamed(): void {
+    for (const { storages } of this.byPartition.values())
+      for (const storage of storages.pinnedValues()) storage.renamed()
+  }
+
   /** Ends the change streams of a partition that this server no longer hosts. */
   dropped(partition: Partition): void {
     const storages = this.byPartition.get(partition)?.storages
@@ -97,6 +103,7 @@ export class StorageHandles {
       settings,
       search,
       capacityOf: (storage) => core.registry.storages.capacityOf({ storage, world }),
+      returningTo: (storage) => core.transfers.returningTo({ storage, world }),
       checkpoints: core.durableState.checkpoints,
       awaitedWithScope: (call, scope) => core.saves.awaitedWithScope(call, scope),
       hasEnded: () => Boolean(core.stopping) || this.byPartition.get(partition)?.parts !== parts,

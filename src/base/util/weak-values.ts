@@ -51,6 +51,10 @@ export class WeakValues<Value extends object> {
     return this.pinned.get(key)
   }
 
+  pinnedValues(): Iterable<Value> {
+    return this.pinned.values()
+  }
+
   *values(): Iterable<Value> {
     yield* this.newest.values()
     for (const reference of this.references.values()) {

@@ -18,7 +18,7 @@ import type { AnchorPlaces } from './anchor-places.js'
 import { AnchorSearch, type NearestOptions, type WorldBox } from './anchor-search.js'
 import { change, readBarrier, type StrongReadOptions } from './attempts.js'
 import { checkEntityId, checkExpectedVersion, encodeEntity } from './entity.js'
-import { EntityCalls, STRONG_OPTIONS } from './entity-calls.js'
+import { EntityCalls, STRONG_OPTIONS, withChanges } from './entity-calls.js'
 import type { EntityChange, RegistryFeed } from './feed.js'
 import {
   ANCHOR_PREFIX,
@@ -158,7 +158,7 @@ export class Anchors {
       metadata: true,
     })
     return this.#calls.change('update', id, options, (before, { author, key }) => {
-      const content = checkAnchorContent({ ...before, ...changes })
+      const content = checkAnchorContent(withChanges(before, changes))
       const value = encodeEntity(author, anchorContentToWire(content))
       const moved =
         positionKey(before.world, before.position) !== positionKey(content.world, content.position)

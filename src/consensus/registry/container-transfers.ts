@@ -11,11 +11,12 @@ import {
   checkContainerContent,
   containerContentToWire,
   containerTransferOf,
+  hasFilter,
   hasStockLevel,
   removeContainerTransfer,
 } from './container-transfer.js'
 import { checkEntityId } from './entity.js'
-import { EntityCalls, STRONG_OPTIONS } from './entity-calls.js'
+import { EntityCalls, STRONG_OPTIONS, withChanges } from './entity-calls.js'
 import type { ItemPattern } from './item-patterns.js'
 import { containerAtKey, containerOfAnchorKey, lastSegment, linksKey } from './keys.js'
 import type { Metadata } from './metadata.js'
@@ -36,7 +37,7 @@ export interface ContainerPlace {
 export interface ContainerTransferChanges {
   /** 'input' moves items from the container into the storage, and 'output' from the storage into the container. */
   readonly direction?: 'input' | 'output'
-  /** Whether `items` lists what is moved, or what is not. The default is 'whitelist' when `items` is given. */
+  /** Whether `items` lists what is moved, or what is not. A first list is a whitelist by default, and a later one keeps the kind. */
   readonly filter?: 'whitelist' | 'blacklist'
   /** Item keys and patterns. By default everything is moved. */
   readonly items?: readonly ItemPattern[]
@@ -115,8 +116,9 @@ export class ContainerTransfers {
     const content = checkContainerContent(input, itemNamespace)
     const { anchor, position, world } = content
     const id = input.id === undefined ? uuidV7(environment) : checkEntityId(input.id, 'id')
-    const wire = containerContentToWire(content)
-    const isSame = (existing: ContainerTransfer) => sameWire(containerContentToWire(existing), wire)
+    const wire = containerContentToWire(content, input.filter !== undefined)
+    const isSame = (existing: ContainerTransfer) =>
+      sameWire(containerContentToWire(existing), containerContentToWire(content))
     return this.#calls.create(id, options, isSame, (author) => {
       const comparisons = [...CONTAINER_TRANSFERS.absent(id), requireAnchor(store, anchor)]
       const indexes = [
@@ -142,8 +144,11 @@ export class ContainerTransfers {
     requireKnownOptions('containerTransfers.update', changes, CHANGES)
     const { itemNamespace, store } = this.#parts
     return this.#calls.change('update', id, options, (before, { author }) => {
-      const content = checkContainerContent({ ...before, ...changes }, itemNamespace)
-      const wire = containerContentToWire(content)
+      const isFilterChosen = changes.filter !== undefined || hasFilter(CONTAINER_TRANSFERS.find(store, id)!)
+      const checked = checkContainerContent(withChanges(before, changes), itemNamespace)
+      const isFirstList = !isFilterChosen && checked.items.length > 0
+      const content = isFirstList ? { ...checked, filter: 'whitelist' as const } : checked
+      const wire = containerContentToWire(content, isFilterChosen)
       const written = CONTAINER_TRANSFERS.write(store, id, author, wire, hasStockLevel(content))
       return {
         operations: written.operations,

@@ -8,6 +8,15 @@ import { type Authorship, checkExpectedVersion, type Entity, requireVersion } fr
 /** The options that every strong call has. */
 export const STRONG_OPTIONS = { timeoutMs: true, signal: true } as const
 
+/** The fields of an entity after an update. A field that is undefined counts as absent, and so keeps its value. */
+export function withChanges<Stored extends Entity>(
+  before: Stored,
+  changes: object,
+): Record<keyof Stored, unknown> {
+  const given = Object.entries(changes).filter(([, value]) => value !== undefined)
+  return { ...before, ...Object.fromEntries(given) }
+}
+
 /** What sets one kind of entity apart from the others. */
 export interface EntityKind<Stored> {
   /** The kind's member of `MeshNode`, such as 'anchors', by which errors name a call. */

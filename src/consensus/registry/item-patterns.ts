@@ -126,3 +126,49 @@ export function matchesUnderAnyName(
   const current = names.current(itemKey)
   return selects(patterns, [current, ...names.former(current)])
 }
+
+/** The names of items on both sides of the end of a rename. */
+export interface EndingNames {
+  readonly before: ItemNames
+  readonly after: ItemNames
+  /** The ids that lose a former id. */
+  readonly targets: readonly string[]
+  /** The namespace in which upper-case ids cease to be merged, if any. */
+  readonly separatedNamespace: string | undefined
+}
+
+/** Returns a list that selects after the end of a rename what the given one selects before it. */
+export function patternsAfter(patterns: readonly ItemPattern[], ending: EndingNames): ItemPattern[] {
+  const rewritten = patterns.flatMap((pattern) =>
+    isExclusion(pattern)
+      ? selectionsAfter(pattern.slice(1), ending).map((selection) => EXCLUDES + selection)
+      : selectionsAfter(pattern, ending),
+  )
+  return [...new Set(rewritten)]
+}
+
+function selectionsAfter(selection: ItemPattern, ending: EndingNames): ItemPattern[] {
+  const { after, before, separatedNamespace, targets } = ending
+  if (!isPattern(selection)) {
+    const current = before.current(selection)
+    return [current === after.current(selection) ? selection : current]
+  }
+  const lost = targets.filter(
+    (id) => matchesUnderAnyName([selection], id, before) && !matchesUnderAnyName([selection], id, after),
+  )
+  // Only a pattern selects an id with any data, and a star before the namespace matches the fewest other ids.
+  const added = lost.map((id) => `*${id.replaceAll('"', '')}`)
+  return [
+    selection,
+    ...added,
+    ...(separatedNamespace === undefined ? [] : inLowerCase(selection, separatedNamespace)),
+  ]
+}
+
+/** Returns the pattern for the lower-case forms of the upper-case ids that this one matches in a namespace, if any. */
+function inLowerCase(pattern: ItemPattern, namespace: string): ItemPattern[] {
+  const [name, space = '*'] = pattern.split(':').reverse() as [string, string?]
+  const isInNamespace = space.includes('*') ? matchesIdPattern(space, namespace) : space === namespace
+  const isUpperCase = /[A-Z]/.test(name) && !/[a-z]/.test(name)
+  return isInNamespace && isUpperCase ? [`${namespace}:${name.toLowerCase()}`] : []
+}

@@ -120,9 +120,7 @@ export class StorageDefinitions {
   ): Promise<StorageDefinition> {
     requireKnownOptions('storages.update', changes, { metadata: true, capacity: true })
     const changesCapacity = changes.capacity !== undefined
-    // Without a capacity the call replaces the metadata, and absent metadata is empty.
-    const metadata =
-      changesCapacity && changes.metadata === undefined ? undefined : checkMetadata(changes.metadata)
+    const metadata = changes.metadata === undefined ? undefined : checkMetadata(changes.metadata)
     const given = checkCapacity(changes.capacity)
     return this.#calls.change('update', id, options, (before, { author, key }) => {
       const value = encodeEntity(author, contentToWire({ ...before, metadata: metadata ?? before.metadata }))

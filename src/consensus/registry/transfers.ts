@@ -7,7 +7,7 @@ import { putDeletion, removeTransfer } from './anchor-deletion.js'
 import type { RegistryParts, VersionOptions } from './anchors.js'
 import type { StrongReadOptions } from './attempts.js'
 import { checkEntityId } from './entity.js'
-import { EntityCalls } from './entity-calls.js'
+import { EntityCalls, withChanges } from './entity-calls.js'
 import type { EntityChange } from './feed.js'
 import type { ItemPattern } from './item-patterns.js'
 import { anchorKey, lastSegment, linksKey, ownerKey, transferAtKey, transfersAtPrefix } from './keys.js'
@@ -120,7 +120,7 @@ export class Transfers {
       metadata: true,
     })
     return this.#calls.change('update', id, options, (before, { author, key }) => {
-      const checked = checkTransferContent({ ...before, ...changes }, this.#parts.itemNamespace)
+      const checked = checkTransferContent(withChanges(before, changes), this.#parts.itemNamespace)
       // Checking stored patterns again would give a namespace to those that were stored without one.
       const content = changes.items === undefined ? { ...checked, items: before.items } : checked
       const hasStock = content.leaveInStorage !== undefined

@@ -33,7 +33,10 @@ export interface DrainedItem {
 export interface DrainResult {
   /** What was removed by backed withdrawals, and now belongs to the caller. */
   readonly removed: readonly DrainedItem[]
-  /** What is still in the storage: its rights were out of reach, or it arrived during the drain. */
+  /**
+   * What is still in the storage, because its rights were out of reach or it arrived during the drain. It includes what
+   * a deleted transfer has left in transit, which comes back unless its target takes it.
+   */
   readonly remaining: readonly ItemQuantity[]
   /** The receipt of the last withdrawal. Once that is durable, all of them are. */
   readonly receipt: Receipt
@@ -115,5 +118,14 @@ export async function drain(
   await whenDurable(parts, receipt).catch((error: Error) => {
     interruptedBy = error
   })
-  return { removed, remaining: [...view.items({})], receipt, interruptedBy }
+  return { removed, remaining: remainingIn(parts, view), receipt, interruptedBy }
+}
+
+function remainingIn({ id, returningTo }: StorageParts, view: ItemView): ItemQuantity[] {
+  const remaining = new Map([...view.items({})].map((stored) => [stored.item, stored]))
+  for (const [item, amount] of returningTo(id)) {
+    const { attainable = 0n, quantity = 0n } = remaining.get(item) ?? {}
+    remaining.set(item, jsonSafe({ item, quantity: quantity + amount, attainable }))
+  }
+  return [...remaining.values()]
 }

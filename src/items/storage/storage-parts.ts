@@ -27,6 +27,8 @@ export interface PartitionParts {
   readonly search: SearchIndex
   /** The present limits of a storage in the same partition. */
   readonly capacityOf: (storage: string) => StorageCapacity | undefined
+  /** The items in transit that may come back to a storage, by their current keys. */
+  readonly returningTo: (storage: string) => ReadonlyMap<string, bigint>
   /** Records the operations that carry a checkpoint scope. */
   readonly checkpoints: CheckpointLog
   /** An awaited call that writes with this scope begins. A save may fall between its write and its caller's next step. */

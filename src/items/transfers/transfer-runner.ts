@@ -1,6 +1,6 @@
 import type { ReplicaId } from '../../base/model/identity.js'
 import type { Logger } from '../../base/model/logger.js'
-import type { StoragePlace } from '../../base/model/storage-place.js'
+import { placeText, type StoragePlace } from '../../base/model/storage-place.js'
 import type { Environment, Timer } from '../../base/ports/environment.js'
 import { jsonSafe } from '../../base/util/json-safe.js'
 import { lastSegment } from '../../consensus/registry/keys.js'
@@ -10,7 +10,7 @@ import type { EncodedDelta } from '../../durable/commit/committer.js'
 import { CellKind } from '../../state/model/cell.js'
 import type { EntryRow } from '../../state/model/rows.js'
 import type { Partition } from '../../state/partition/partition.js'
-import { transitName } from '../../state/table/namespace.js'
+import { transitName, transitOf } from '../../state/table/namespace.js'
 import { Room } from '../storage/room.js'
 import type { WithdrawalDriver } from '../withdrawals/withdrawal-driver.js'
 import { AbandonedTransfers } from './abandoned-transfers.js'
@@ -149,6 +149,25 @@ export class TransferRunner {
    */
   start(): void {
     this.schedule()
+  }
+
+  /** The items in transit that are on their way back to a storage, or whose transfer from it is gone in this server's copy. */
+  returningTo(place: StoragePlace): Map<string, bigint> {
+    const { registry, shared } = this.options
+    const amounts = new Map<string, bigint>()
+    for (const { entries, name, totalKinds } of shared.table.inTransit) {
+      if (totalKinds === 0) continue
+      const { isReturning, origin, target } = transitOf(name)!
+      const home = isReturning ? target : origin?.source
+      if (home === undefined || placeText(home) !== placeText(place)) continue
+      if (origin && this.routes.stillLeads({ origin, target })) continue
+      for (const entry of entries.values()) {
+        const item = registry.names.current(shared.table.keyOf(entry))
+        const amount = BigInt(shared.table.total(entry))
+        if (amount > 0n) amounts.set(item, (amounts.get(item) ?? 0n) + amount)
+      }
+    }
+    return amounts
   }
 
   stop(): void {

@@ -4,6 +4,7 @@ import { idOfKey } from '../../base/model/items/item-names.js'
 import { requireKnownOptions } from '../../base/model/options.js'
 import { nextTurn } from '../../base/util/next-turn.js'
 import type { StrongOptions } from '../../consensus/group/strong-store.js'
+import { rewriteFilters } from '../../consensus/registry/renamed-filters.js'
 import type { ItemRename, RenameOptions } from '../../consensus/registry/renames.js'
 import type { Quantity } from '../../state/model/rights.js'
 import type { NodeCore } from '../node-core.js'
@@ -55,7 +56,7 @@ export class Renames {
 
   /**
    * Ends a rename, which makes the former id a separate item again. Anything that a server outside the mesh still
-   * holds under that id will reappear under it.
+   * holds under that id will reappear under it. Transfers whose filters rely on the former id get the new one first.
    * @throws ConflictError while items under the former id have yet to be moved, or while a member is unreachable;
    * NotFoundError
    */
@@ -65,6 +66,7 @@ export class Renames {
     const former = renames.inLowerCase(renames.idOf(from))
     await renames.require(former, options)
     await this.#requireMoved(`the rename of ${former}`, (id) => renames.inLowerCase(id) === former)
+    await rewriteFilters(this.#core.registry, former, options)
     await renames.remove(former, options)
   }
 
@@ -93,6 +95,7 @@ export class Renames {
     await parts.store.barrier(options)
     if (!renames.mergesUpperCase) return
     await this.#requireMoved('the merging of upper-case ids', (id) => renames.inLowerCase(id) !== id)
+    await rewriteFilters(this.#core.registry, null, options)
     await renames.setMergesUpperCase(false, options)
   }
 

@@ -55,6 +55,8 @@ export interface StructureOptions extends NodeParts {
   readonly consistency: Consistency
   /** Called when this server's advertisement of its strong group has changed. */
   readonly advertisementChanged: () => void
+  /** Called when the names of items have changed. */
+  readonly renamed: () => void
   readonly withdrawals: WithdrawalDrivers
   /** An own write has changed an entry. */
   readonly changed: (partition: Partition, entry: EntryRow) => void
@@ -118,7 +120,10 @@ export function createStructure(options: StructureOptions): Structure {
     itemNamespace: config.itemNamespace,
     names: options.names,
     // Advertise the rename before any items move to the new name, so that servers that lack it know to wait.
-    onRenamed: options.advertisementChanged,
+    onRenamed: () => {
+      options.advertisementChanged()
+      options.renamed()
+    },
     liveServers: () => view.liveServers(),
     hostsOf: (world) => view.hostsOf(world),
     writes: new WritesUnderLocks({

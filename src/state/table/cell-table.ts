@@ -22,7 +22,7 @@ import { itemKeyOf, markedAsPage, PageRows, pageKey, pageOf, withoutMark } from 
 import { entryHashFor, hashObject } from './hash.js'
 import { HashSlots, NO_SLOT } from './hash-slots.js'
 import { KeyColumn } from './key-column.js'
-import { CHANGED, isStorage, type Namespace } from './namespace.js'
+import { CHANGED, hasItems, isStorage, type Namespace } from './namespace.js'
 import { OperationLog, type StoredOperation } from './operation-log.js'
 import { GoneRows, RowBlock } from './row-block.js'
 import { RowHolders } from './row-holders.js'
@@ -60,6 +60,8 @@ export class CellTable implements EntryRows {
   /** Gives a dormant storage its rows, or returns undefined if no such storage sleeps. `Sleepers` sets it. */
   wake: (storage: string) => Namespace | undefined = () => undefined
   /** By their indexes. One that is named after a storage is removed when that storage falls asleep. */
+  /** The namespaces of items in transit, which never sleep. Each is removed when it is dropped. */
+  readonly inTransit = new Set<Namespace>()
   private readonly namespaces: (Namespace | undefined)[] = []
   private readonly freeNamespaces: number[] = []
   /** By ordinal, the index of an awake storage's namespace plus 1. */
@@ -167,6 +169,7 @@ export class CellTable implements EntryRows {
       packedSum: 0,
     }
     this.namespaces[index] = namespace
+    if (ordinal === NO_ORDINAL && hasItems(namespace)) this.inTransit.add(namespace)
     this.byKind[kind] ??= new Map()
     this.byKind[kind].set(name, namespace)
     if (ordinal !== NO_ORDINAL) this.awakeStorages.set(ordinal, index + 1)
@@ -186,6 +189,7 @@ export class CellTable implements EntryRows {
     namespace.ofOperations = undefined
     this.lastNamespace = undefined
     this.namespaces[index] = undefined
+    this.inTransit.delete(namespace)
     this.freeNamespaces.push(index)
     this.byKind[kind]!.delete(name)
     if (ordinal !== NO_ORDINAL) this.awakeStorages.set(ordinal, 0)
