@@ -65,7 +65,7 @@ export type { NodeEvents } from './node/node-events.js'
 
 // Storages: deposits, reads, batches and consistency levels
 
-export type { ConsistencyLevel, ReadLevel } from './base/model/consistency.js'
+export { ConsistencyLevel, type ReadLevel } from './base/model/consistency.js'
 export type { NewStorageCapacity, StorageCapacity } from './consensus/registry/capacity.js'
 export type { ReadOptions } from './items/levels/fresh-reads.js'
 export type { ReachOptions } from './items/levels/levels.js'
@@ -235,7 +235,7 @@ export {
   type ClockOrder,
   compareClocks,
   type SyncEvent,
-  type SyncEventType,
+  SyncEventType,
   type VectorClock,
 } from './base/model/event.js'
 export type { EventFilter, EventStreamOptions, SyncSubscriber } from './base/model/subscriber.js'
@@ -372,7 +372,7 @@ export type { SessionStorageOptions, WaitOptions } from './saves/session-storage
 export type { EventDraft, LevelOptions, SetStateOptions, SyncProvider } from './base/model/sync-provider.js'
 export { createSyncProvider } from './node/provider/create-sync-provider.js'
 export type { MeshSyncProvider } from './node/provider/mesh-sync-provider.js'
-export type { SyncBackendType, SyncConfig, SyncNodeOptions } from './node/provider/sync-config.js'
+export { SyncBackendType, type SyncConfig, type SyncNodeOptions } from './node/provider/sync-config.js'
 
 // Operating a mesh: status, members, invites, audits and the ledger
 

@@ -35,6 +35,8 @@ interface Cursor {
   readonly completeAtMs: number
   /** The version vector of the published events that the client has, which stays valid across restarts. */
   readonly published: readonly HandledEvents[]
+  /** When the node had last heard all running servers, in wall time. Their later events may expire without arriving. */
+  readonly allHeardAtMs: number
 }
 
 const cursorSchema = v.strictTuple([
@@ -42,6 +44,7 @@ const cursorSchema = v.strictTuple([
   v.pipe(v.number(), v.safeInteger()),
   v.number(),
   v.array(v.strictTuple([v.string(), v.string(), v.number()])),
+  v.optional(v.number()),
 ])
 
 export interface FeedQuery {
@@ -150,7 +153,9 @@ export class EventFeed {
         'CURSOR_TOO_OLD',
         `events are kept for ${config.retentionMs} ms and this cursor is older; poll without one, then read the state again`,
       )
-    const gap = from.window !== '' && asksForPassingEvents(filter) ? [parts.server.missed()] : []
+    const wasCutOff = environment.clock.wallMs() - from.allHeardAtMs > config.retentionMs
+    const gap =
+      from.window !== '' && (wasCutOff || asksForPassingEvents(filter)) ? [parts.server.missed()] : []
     const retained = new HandledUpTo(durableState.partitions.byName, from.published).others().filter(passes)
     const page = retained.slice(0, limit)
     const published = this.after(from, page)
@@ -169,7 +174,13 @@ export class EventFeed {
 
   private head(): Cursor {
     const completeAtMs = Math.floor(this.core.environment.clock.wallMs())
-    return { window: this.window, position: this.end, completeAtMs, published: this.published.rows() }
+    return {
+      window: this.window,
+      position: this.end,
+      completeAtMs,
+      published: this.published.rows(),
+      allHeardAtMs: this.core.events.absences.allHeardAtMs(),
+    }
   }
 
   private compensations(): FeedEvent[] {
@@ -252,16 +263,27 @@ function compensationEvent(withdrawal: WithdrawalCase): FeedEvent {
   }
 }
 
-function encodeCursor({ completeAtMs, position, published, window }: Cursor): string {
-  return Buffer.from(JSON.stringify([window, position, completeAtMs, published])).toString('base64url')
+function encodeCursor({ allHeardAtMs, completeAtMs, position, published, window }: Cursor): string {
+  return Buffer.from(JSON.stringify([window, position, completeAtMs, published, allHeardAtMs])).toString(
+    'base64url',
+  )
 }
 
 /** @throws InvalidArgumentError */
 function decodeCursor(text: string): Cursor {
   try {
     const parsed = JSON.parse(Buffer.from(text, 'base64url').toString())
-    const [window, position, completeAtMs, published] = check(cursorSchema, parsed)
-    return { window, position, completeAtMs, published: published as unknown as HandledEvents[] }
+    const [window, position, completeAtMs, published, allHeardAtMs = completeAtMs] = check(
+      cursorSchema,
+      parsed,
+    )
+    return {
+      window,
+      position,
+      completeAtMs,
+      published: published as unknown as HandledEvents[],
+      allHeardAtMs,
+    }
   } catch (error) {
     throw new InvalidArgumentError('cursor: pass on the cursor of the last answer, unchanged', {
       cause: error,

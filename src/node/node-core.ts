@@ -198,9 +198,10 @@ export class NodeCore implements StorageHost, DurableStateOwner {
     requireStillDisposable(config, this.directory)
     this.standingReport = new StandingReport(this, (hasCellChanged) => this.mayMerge(hasCellChanged))
     this.events = createEvents(
-      { config, environment, durableState, emitter: this.emitter, names },
+      { config, environment, durableState, directory: this.directory, emitter: this.emitter, names },
       this,
       this.standingReport.mayStand,
+      () => this.gossip.membership,
     )
 
     // Replication and membership.

@@ -12,18 +12,20 @@ export class ServerEvents {
     private readonly emitter: NodeEmitter,
     private readonly environment: Pick<Environment, 'clock' | 'random'>,
     private readonly serverId: string,
-    /** Called when a server that was considered dead returns, since its events may have expired in the meantime. */
-    private readonly onLongAbsence: (awayMs: number) => void = () => undefined,
+    /** Called when a server appears or disappears, before the event that says so. */
+    private readonly onPresence: (server: string, presence: 'here' | 'left' | 'dead') => void = () =>
+      undefined,
   ) {}
 
   /** Emits SERVER_JOIN or SERVER_LEAVE when a server appears or disappears. Other status changes emit nothing. */
-  statusChanged({ server, before, after, lastedMs }: StatusChange): void {
+  statusChanged({ server, before, after }: StatusChange): void {
     const wasHere = before === 'alive' || before === 'suspect'
     const isHere = after === 'alive' || after === 'suspect'
     if (wasHere === isHere) return
-    if (before === 'dead') this.onLongAbsence(lastedMs)
+    const reason = after === 'left' ? 'left' : 'dead'
+    this.onPresence(server, isHere ? 'here' : reason)
     if (isHere) this.emitter.emit('serverJoin', { serverId: server })
-    else this.emitter.emit('serverLeave', { serverId: server, reason: after === 'left' ? 'left' : 'dead' })
+    else this.emitter.emit('serverLeave', { serverId: server, reason })
     this.emit(isHere ? 'SERVER_JOIN' : 'SERVER_LEAVE', 'server', server)
   }
 

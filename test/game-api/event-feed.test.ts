@@ -111,3 +111,29 @@ t.test(
     t.same(await pollerOf(mesh, b, filter).poll(), [])
   },
 )
+
+t.test('a restart of the node does not hide that it was cut off for too long', async (t) => {
+  await using mesh = new TestMesh()
+  const options = { retentionMs: 60_000 }
+  await mesh.start('a', options)
+  const b = await mesh.start('b', options)
+  await mesh.pass(5_000)
+  const before = pollerOf(mesh, b, SALES)
+  await before.poll()
+  mesh.cut('a', 'b')
+  await mesh.pass(200_000)
+  t.same(await before.drain(), [])
+  mesh.crash('b')
+  mesh.heal()
+  const restarted = await mesh.start('b', options)
+  t.same(await pollerOf(mesh, restarted, SALES, before.cursor).drain(), ['STORAGE_SYNC_FULL'])
+})
+
+t.test('a cursor of 0.8.0 is accepted', async (t) => {
+  await using mesh = new TestMesh()
+  const a = await mesh.start('a')
+  await mesh.passUntil(sell(a, 'kept').durable)
+  const fields = ['a window', 0, coreOf(a).environment.clock.wallMs(), []]
+  const cursor = Buffer.from(JSON.stringify(fields)).toString('base64url')
+  t.same(await pollerOf(mesh, a, SALES, cursor).drain(), ['kept'])
+})

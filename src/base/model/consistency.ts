@@ -1,3 +1,5 @@
+import { enumOf } from './enum-of.js'
+
 /**
  * How far a write must have replicated, or how fresh a read must be (see docs/reference/consistency.md). For a
  * write:
@@ -9,6 +11,9 @@
 export type ConsistencyLevel = 'LOCAL' | 'EVENTUAL' | 'QUORUM' | 'STRONG'
 
 export const CONSISTENCY_LEVELS: readonly ConsistencyLevel[] = ['LOCAL', 'EVENTUAL', 'QUORUM', 'STRONG']
+
+/** The levels as values: `ConsistencyLevel.QUORUM` is `'QUORUM'`. */
+export const ConsistencyLevel: { readonly [Level in ConsistencyLevel]: Level } = enumOf(CONSISTENCY_LEVELS)
 
 /** The consistency levels for reads. EVENTUAL is left out because it would equal LOCAL. */
 export type ReadLevel = Exclude<ConsistencyLevel, 'EVENTUAL'>

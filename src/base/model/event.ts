@@ -1,3 +1,5 @@
+import { enumOf } from './enum-of.js'
+
 /** The types that this version knows by name. */
 const EVENT_TYPES = [
   'ANCHOR_CREATED',
@@ -20,6 +22,10 @@ const EVENT_TYPES = [
  * must be read again. A server that does not know a type stores and forwards the event but does not deliver it.
  */
 export type SyncEventType = (typeof EVENT_TYPES)[number] | `custom:${string}`
+
+/** The built-in types as values: `SyncEventType.SERVER_JOIN` is `'SERVER_JOIN'`. */
+export const SyncEventType: { readonly [Type in Exclude<SyncEventType, `custom:${string}`>]: Type } =
+  enumOf(EVENT_TYPES)
 
 /** Longest type of an event, in UTF-16 units. */
 export const MAX_EVENT_TYPE_LENGTH = 128

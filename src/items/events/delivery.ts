@@ -73,6 +73,14 @@ export class Delivery {
     )
   }
 
+  /** The earliest timestamp of the waiting events, or Infinity. */
+  get oldestMs(): number {
+    return this.waiting.reduce(
+      (oldest, { timestampMs }) => Math.min(oldest, timestampMs),
+      Number.POSITIVE_INFINITY,
+    )
+  }
+
   push(event: SyncEvent): void {
     const { kept, missed } = this.options
     if (kept && (this.isBehind || this.isFull)) {

@@ -14,6 +14,7 @@ import {
   MAX_SUBSCRIBER_NAME_LENGTH,
   type SubscriberRecord,
 } from '../../durable/subscribers/subscriber-log.js'
+import type { Absences } from './absences.js'
 import { Delivery, type DeliveryOptions } from './delivery.js'
 import { HandledUpTo } from './published-events.js'
 
@@ -32,6 +33,7 @@ const NAME = /^[^\p{Cc}\p{Surrogate}]+$/u
 export interface NamedSubscribersOptions extends Omit<DeliveryOptions, 'kept' | 'scheduler'> {
   readonly environment: Pick<Environment, 'clock' | 'scheduler'>
   readonly durableState: Pick<DurableState, 'append' | 'partitions' | 'runningTime' | 'subscribers'>
+  readonly absences: Pick<Absences, 'resume' | 'rows'>
   /** How long published events are kept. */
   readonly retentionMs: number
   /** Whether folds may have ended without this server. A successor of version 0.6.0 keeps no events of the folded replicas. */
@@ -62,13 +64,16 @@ export class NamedSubscribers {
   /** The subscribers whose position has yet to be journalled, until it is. */
   private readonly moved = new Set<NamedSubscriber>()
   private timer: Timer | undefined
+  private isClosed = false
 
   constructor(private readonly options: NamedSubscribersOptions) {}
 
   /** Restores the subscribers recorded in the journal and queues the events that they missed. */
   revive(): NamedSubscriber[] {
-    for (const record of this.options.durableState.subscribers.all()) {
-      if (this.isExpired(record)) this.journal(this.options.durableState.subscribers.delete(record.name))
+    const { runningTime, subscribers } = this.options.durableState
+    for (const stored of subscribers.all()) {
+      const record = stored.isListening ? { ...stored, usedMs: runningTime.nowMs() } : stored
+      if (this.isExpired(record)) this.journal(subscribers.delete(record.name))
       else this.reviveOne(record)
     }
     return [...this.byName.values()]
@@ -76,10 +81,17 @@ export class NamedSubscribers {
 
   private reviveOne(record: SubscriberRecord): void {
     const { clock } = this.options.environment
-    const { filter, handled, isComplete, name, usedMs } = record
-    const subscriber = this.create(name, filter, new HandledUpTo(this.partitions, handled), usedMs)
+    const { filter, handled, isComplete, name, unnumbered, usedMs } = record
+    const subscriber = this.create(
+      name,
+      filter,
+      new HandledUpTo(this.partitions, handled, unnumbered),
+      usedMs,
+    )
     const downMs = clock.wallMs() - record.wallMs
     const isLate = downMs < 0 || downMs > this.options.retentionMs
+    // A late subscriber learns of its gap now, and not again for each server that it meets.
+    this.options.absences.resume(record.absent, isLate ? clock.wallMs() : record.wallMs)
     if (isLate || this.options.mayHaveMissedFolds || (!isComplete && asksForPassingEvents(filter)))
       subscriber.delivery.push(this.options.missed())
     subscriber.delivery.catchUp()
@@ -120,6 +132,12 @@ export class NamedSubscribers {
     this.hasMoved(subscriber)
   }
 
+  /** Journals that a server has gone or returned, so that a restart knows how long it has been away. */
+  absencesChanged(): void {
+    if (this.isClosed) return
+    for (const subscriber of this.byName.values()) this.hasMoved(subscriber)
+  }
+
   /** Returns the subscribers to evict for a new name: the expired ones and, at the limit, the one absent longest. */
   private outdated(): NamedSubscriber[] {
     const away = [...this.byName.values()].filter(({ delivery }) => !delivery.isAttached)
@@ -144,6 +162,7 @@ export class NamedSubscribers {
     const isBusy = ({ delivery }: NamedSubscriber) => delivery.isAttached && !delivery.isIdle
     while ([...this.byName.values()].some(isBusy) && clock.monotonicMs() < untilMs) await pause(scheduler, 10)
     this.timer?.cancel()
+    this.isClosed = true
     for (const subscriber of this.byName.values()) {
       // A published event may be left only in the queue too, once it has expired.
       const { isKept } = subscriber.delivery
@@ -194,10 +213,21 @@ export class NamedSubscribers {
     isComplete: boolean,
     isMissing: boolean = delivery.isMissing,
   ): void {
-    const { durableState, environment } = this.options
+    const { absences, durableState, environment } = this.options
+    const neededFromMs = Math.min(environment.clock.wallMs(), delivery.oldestMs)
     // A time of 0 makes a restart signal the gap again, until the subscriber has received STORAGE_SYNC_FULL.
-    const wallMs = isMissing ? 0 : Math.max(0, Math.floor(environment.clock.wallMs()))
-    const record = { name, filter, usedMs, wallMs, isComplete, handled: handled.rows() }
+    const wallMs = isMissing ? 0 : Math.max(0, Math.floor(neededFromMs))
+    const record = {
+      name,
+      filter,
+      usedMs,
+      wallMs,
+      isComplete,
+      handled: handled.rows(),
+      isListening: delivery.isAttached,
+      unnumbered: handled.unnumberedRows(),
+      absent: absences.rows(),
+    }
     this.journal(durableState.subscribers.put(record))
   }
 

@@ -2,9 +2,16 @@ import { ifReadable } from '../../base/codec/readable.js'
 import type { SyncEvent } from '../../base/model/event.js'
 import type { ReplicaId } from '../../base/model/identity.js'
 import { partitionOfWorld, SHARED_PARTITION, worldOfPartition } from '../../durable/commit/partitions.js'
-import type { HandledEvents } from '../../durable/subscribers/subscriber-log.js'
+import type { HandledEvents, HandledUnnumbered } from '../../durable/subscribers/subscriber-log.js'
 import type { Partition } from '../../state/partition/partition.js'
-import { cellsOfEvent, eventIdsOf, eventInCell, pendingEvent, withoutEvents } from '../shared/event-cells.js'
+import {
+  cellsOfEvent,
+  eventIdsOf,
+  eventInCell,
+  pendingEvent,
+  pendingEventIds,
+  withoutEvents,
+} from '../shared/event-cells.js'
 import { eventFromValue } from '../shared/event-log.js'
 
 type Partitions = ReadonlyMap<string, Partition>
@@ -23,12 +30,14 @@ export class HandledUpTo {
    * For each partition, the last local event that was handled before it had a sequence number. It is removed once the
    * event has a number.
    */
-  private readonly unnumbered = new Map<string, string>()
+  private readonly unnumbered: Map<string, string>
 
   constructor(
     private readonly partitions: Partitions,
     rows: Iterable<HandledEvents>,
+    unnumbered: Iterable<HandledUnnumbered> = [],
   ) {
+    this.unnumbered = new Map(unnumbered)
     for (const [partition, replica, number] of rows) this.set(partition, replica, number)
   }
 
@@ -67,10 +76,7 @@ export class HandledUpTo {
 
   /** Returns the position in journal form, without the replicas that are gone and have no events left. */
   rows(): HandledEvents[] {
-    for (const [name, eventId] of [...this.unnumbered]) {
-      this.unnumbered.delete(name)
-      this.add({ eventId, world: worldOfPartition(name) })
-    }
+    this.takeNumbers()
     const rows: HandledEvents[] = []
     for (const [name, numbers] of this.numbers) {
       const partition = this.partitions.get(name)
@@ -81,12 +87,35 @@ export class HandledUpTo {
     return rows
   }
 
+  /** The part of the position that `rows` cannot express. */
+  unnumberedRows(): HandledUnnumbered[] {
+    return [...this.unnumbered]
+  }
+
+  /** Moves the handled events that have been numbered since into the version vectors. */
+  private takeNumbers(): void {
+    for (const [name, eventId] of [...this.unnumbered]) {
+      this.unnumbered.delete(name)
+      this.add({ eventId, world: worldOfPartition(name) })
+    }
+  }
+
+  private handledWithoutNumber(partition: Partition): Set<string> {
+    const last = this.unnumbered.get(partition.name)
+    if (last === undefined) return new Set()
+    const pending = pendingEventIds(partition)
+    return new Set(pending.slice(0, pending.indexOf(last) + 1))
+  }
+
   /** Published events that are still kept and were not handled, those of each replica in their order. */
   others(): SyncEvent[] {
+    this.takeNumbers()
     const found: { readonly event: SyncEvent; readonly number: number }[] = []
     for (const partition of this.partitions.values()) {
       const world = worldOfPartition(partition.name)
+      const handled = this.handledWithoutNumber(partition)
       for (const eventId of eventIdsOf(partition)) {
+        if (handled.has(eventId)) continue
         const [cell] = cellsOfEvent(partition, eventId)
         if (cell !== undefined && partition.isForgotten(cell)) continue
         const written = cell === undefined ? pendingEvent(partition, eventId) : eventInCell(partition, cell)

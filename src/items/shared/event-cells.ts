@@ -14,8 +14,16 @@ const KINDS = [CellKind.event, CellKind.foldedEvent]
  */
 const witnesses = new WeakMap<Partition, ReadonlyMap<ReplicaId, string>>()
 
+/** The events without a sequence number come first, in their order. */
 export function eventIdsOf(partition: Partition): Set<string> {
-  return new Set(KINDS.flatMap((kind) => [...idsOf(partition, kind)]))
+  return new Set([...pendingEventIds(partition), ...KINDS.flatMap((kind) => [...idsOf(partition, kind)])])
+}
+
+/** The local events that have no sequence number yet, in the order of their publication. */
+export function pendingEventIds({ own, table }: Partition): string[] {
+  return [...own.pendingEntries()]
+    .filter((entry) => table.namespaceOf(entry).kind === CellKind.event)
+    .map((entry) => table.keyOf(entry))
 }
 
 /** Returns the cells of an event, with those of its publisher first. */

@@ -22,7 +22,7 @@ export interface GameApiAccess
       >
     > {
   readonly durableState: Pick<NodeCore['durableState'], 'ledger' | 'partitions' | 'requests'>
-  readonly events: Pick<NodeCore['events'], 'server'>
+  readonly events: Pick<NodeCore['events'], 'absences' | 'server'>
   readonly readiness: Pick<NodeCore['readiness'], 'standing'>
   readonly registry: Pick<NodeCore['registry'], 'containerFeed' | 'names'>
   readonly settlements: Pick<NodeCore['settlements'], 'of'>

@@ -1,14 +1,18 @@
 import { asksForStorageEvents } from '../../base/model/subscriber.js'
+import { Absences } from '../../items/events/absences.js'
 import { NamedSubscribers } from '../../items/events/named-subscribers.js'
 import { StorageEvents } from '../../items/events/storage-events.js'
 import { Subscriptions } from '../../items/events/subscriptions.js'
 import { Publications } from '../../items/shared/publications.js'
 import type { StorageHost } from '../../items/storage/storage-host.js'
+import type { Membership } from '../../mesh/gossip/core/membership.js'
+import type { MemberDirectory } from '../../mesh/membership/members.js'
 import { ServerEvents } from '../server-events.js'
 import type { NodeParts } from './node-parts.js'
 
 /** The producers and consumers of a node's events. */
 export interface EventParts {
+  readonly absences: Absences
   readonly publications: Publications
   readonly server: ServerEvents
   readonly storage: StorageEvents
@@ -18,14 +22,34 @@ export interface EventParts {
 }
 
 export function createEvents(
-  parts: Pick<NodeParts, 'config' | 'durableState' | 'emitter' | 'environment' | 'names'>,
+  parts: Pick<NodeParts, 'config' | 'durableState' | 'emitter' | 'environment' | 'names'> & {
+    readonly directory: MemberDirectory
+  },
   host: StorageHost,
   mayHaveMissedFolds: boolean,
+  membership: () => Membership,
 ): EventParts {
-  const { config, durableState, emitter, environment, names } = parts
+  const { config, directory, durableState, emitter, environment, names } = parts
   const { logger, serverId } = config
-  const server = new ServerEvents(emitter, environment, serverId, (awayMs) => {
-    if (awayMs > config.retentionMs) subscriptions.missed(() => true)
+  const isMember = (other: string) => {
+    const record = directory.get(other)
+    return other !== serverId && record !== undefined && !record.departed
+  }
+  const absences = new Absences({
+    clock: environment.clock,
+    retentionMs: config.retentionMs,
+    members: [...directory.all()].map(([other]) => other).filter(isMember),
+    isMember,
+    runOf: (other) => ({
+      starts: membership().startsOf(other) ?? 0,
+      // This is an estimate, which assumes the same interval there. An edge sees the heartbeats of only a few servers.
+      uptimeMs: (membership().signOf(other)?.beat ?? 0) * config.heartbeatIntervalMs,
+    }),
+  })
+  const server = new ServerEvents(emitter, environment, serverId, (other, presence) => {
+    if (presence !== 'here') absences.left(other, presence === 'left')
+    else if (absences.returned(other)) subscriptions.missed(() => true)
+    named.absencesChanged()
   })
   const storage = new StorageEvents({
     environment,
@@ -35,7 +59,14 @@ export function createEvents(
     missed: () => subscriptions.missed(asksForStorageEvents),
   })
   const missed = () => server.missed()
-  const named = new NamedSubscribers({ ...config, environment, durableState, mayHaveMissedFolds, missed })
+  const named: NamedSubscribers = new NamedSubscribers({
+    ...config,
+    absences,
+    environment,
+    durableState,
+    mayHaveMissedFolds,
+    missed,
+  })
   const subscriptions: Subscriptions = new Subscriptions({
     scheduler: environment.scheduler,
     logger,
@@ -57,5 +88,5 @@ export function createEvents(
     storage.flush()
     return named.close()
   }
-  return { publications, server, stop, storage, subscriptions }
+  return { absences, publications, server, stop, storage, subscriptions }
 }

@@ -123,8 +123,9 @@ export class MeshSyncProvider implements SyncProvider {
     if (!Array.isArray(events) || events.length > maxBatchSize)
       throw new InvalidArgumentError(`publishBatch: a list of at most ${maxBatchSize} events`)
     const publications = node.events.publishAll(events)
-    // Writes are committed and replicated in order, so waiting for the last one covers them all.
-    await publications.at(-1)?.receipt.reached(level, patience)
+    // The writes of one world are committed and replicated in order, so the last one covers them all.
+    const lastOfWorld = new Map(publications.map(({ event, receipt }) => [event.world, receipt]))
+    await Promise.all([...lastOfWorld.values()].map((receipt) => receipt.reached(level, patience)))
     return publications.map(({ event }) => event)
   }
 

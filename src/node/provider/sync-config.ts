@@ -1,5 +1,6 @@
 import * as v from 'valibot'
 import { CONSISTENCY_LEVELS, type ConsistencyLevel } from '../../base/model/consistency.js'
+import { enumOf } from '../../base/model/enum-of.js'
 import { ConfigError, UnknownBackendError } from '../../base/model/errors.js'
 import type { ServerIdentity } from '../../base/model/identity.js'
 import { isBackend } from '../config/backend-settings.js'
@@ -11,6 +12,14 @@ import { DEFAULT_BATCH_SIZE, DEFAULT_LEVEL } from './mesh-sync-provider.js'
 
 /** What carries the data between the servers. */
 export type SyncBackendType = 'MEMORY' | 'MESH' | 'REDIS' | 'DATABASE'
+
+/** The backend types as values: `SyncBackendType.REDIS` is `'REDIS'`. */
+export const SyncBackendType: { readonly [Type in SyncBackendType]: Type } = enumOf([
+  'MEMORY',
+  'MESH',
+  'REDIS',
+  'DATABASE',
+])
 
 /** Options of `createSyncProvider()`. */
 export interface SyncConfig {

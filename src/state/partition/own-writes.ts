@@ -344,6 +344,11 @@ export class OwnWrites {
     return this.pendingObjects.get(entry)
   }
 
+  /** The entries that have a `pendingObject`, in the order of their first writes. */
+  pendingEntries(): Iterable<EntryRow> {
+    return this.pendingObjects.keys()
+  }
+
   /** Removes and returns the oldest generation, sealing it if necessary. The result is empty if there is none. */
   take(): Generation {
     if (this.sealed.length === 0) this.seal()

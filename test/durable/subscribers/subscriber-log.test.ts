@@ -21,7 +21,14 @@ function replayed(records: Iterable<Uint8Array>): SubscriberLog {
 
 t.test('the journal gives back what it got, however many servers there are', async (t) => {
   const log = new SubscriberLog()
-  const common = { usedMs: 5, wallMs: 1_700_000_000_000, isComplete: true }
+  const common = {
+    usedMs: 5,
+    wallMs: 1_700_000_000_000,
+    isComplete: true,
+    isListening: false,
+    unnumbered: [['nether', 'an id']] as const,
+    absent: [['mine', 1_600_000_000_000, 3]] as const,
+  }
   const handled = Array.from({ length: 5_000 }, (_, number): HandledEvents => ['', replica(number), number])
   const records = [
     { ...common, name: 'shop', filter: {}, handled: [] },
@@ -45,4 +52,10 @@ t.test('a damaged record is refused', async (t) => {
   t.notOk(log.replay(8, [8]))
   t.throws(() => log.replay(78, [78, 7]), FrameError)
   t.throws(() => log.replay(78, [78, 'shop', 1, 2, 3, 4, 5]), FrameError)
+})
+
+t.test('a record of 0.8.0 counts as listening', async (t) => {
+  const log = new SubscriberLog()
+  log.replay(78, [78, 'shop', [[], '', '', ''], 5, 6, 1, []])
+  t.match(log.all(), [{ name: 'shop', usedMs: 5, isListening: true, unnumbered: [], absent: [] }])
 })

@@ -43,6 +43,7 @@ function create(log = new SubscriberLog()) {
   const runningTime = new RunningTime(clock)
   const append = () => 1 as JournalPosition
   const named = new NamedSubscribers({
+    absences: { resume: () => undefined, rows: () => [] },
     mayHaveMissedFolds: false,
     logger,
     missed,

@@ -56,10 +56,11 @@ export class Heartbeats {
   /** With tiers, `only` limits the relayed signs to those of some servers. The next regular heartbeat has the others. */
   send(receivers: Iterable<Peer>, only?: ReadonlySet<string>): void {
     const { groupAdvertisement, membership, peers, silence, timeMs } = this.ports
+    // The count also rises without peers, since they later estimate from it how long this server has run.
+    const own = membership.beat()
     if (peers.size === 0) return
     const place = this.ports.place()
     const common = { group: groupAdvertisement(), timeMs: timeMs() }
-    const own = membership.beat()
     if (place.tier === 'flat') {
       // Omit silent links, so that other servers forward what those links fail to deliver.
       const linked = [...peers.keys()].filter((server) => !silence.isSilent(server))
