@@ -137,6 +137,7 @@ const SERVERS = [
   'backends/sql/edits',
   'backends/sql/mariadb-restarts',
   'backends/sql/postgres-restarts',
+  'save-stores/sql/large-saves',
   'save-stores/sql/save-store-waits',
   'backends/sql/shared-servers',
   'server/database/',

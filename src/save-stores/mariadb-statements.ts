@@ -54,12 +54,16 @@ export function updateOf(tables: readonly TablePart[], { isRepeatable, waits }: 
   return { sql, values: [...values, String(all.length)] }
 }
 
-/** It fails if any of the rows exists. An INSERT takes no hint, so a subquery that reads nothing carries it. */
+/**
+ * It fails if any of the rows exists. An INSERT takes no hint, so a subquery that reads nothing carries it. That subquery also
+ * gives the states the type of their column: MySQL passes the rows through a temporary table, in which it would silently cut
+ * a parameter to 65,535 bytes.
+ */
 export function insertionOf({ hint, name, rows }: TablePart): Written {
   const { column, values } = columns()
-  const sql = `INSERT INTO ${name} (id, mark, state) SELECT ${column(rows, 'id')}, ${column(rows, 'mark')}, ${column(rows, 'json')}
-    FROM ${numbersFor(rows.length)} WHERE due.number <= CAST(CONCAT(?) AS UNSIGNED)
-    AND NOT EXISTS (SELECT 1 FROM ${name} AS keyed ${hint} WHERE FALSE)`
+  const sql = `INSERT INTO ${name} (id, mark, state) SELECT ${column(rows, 'id')}, ${column(rows, 'mark')},
+    COALESCE(${column(rows, 'json')}, (SELECT state FROM ${name} AS keyed ${hint} WHERE FALSE))
+    FROM ${numbersFor(rows.length)} WHERE due.number <= CAST(CONCAT(?) AS UNSIGNED)`
   return { sql, values: [...values, String(rows.length)] }
 }
 
