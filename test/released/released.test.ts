@@ -2,9 +2,11 @@
 import t from 'tap'
 import { checkBackend, SERVICES } from './backends.js'
 import { checkBackupWithSaves } from './backups.js'
+import { checkDeals, checkSeal, checkUnfinishedCut } from './deals.js'
 import { checkDirectories } from './directories.js'
 import { checkPack, checkStack } from './dormant.js'
 import { checkBackupOfStores, checkGame } from './game.js'
+import { checkStateFile, checkTable } from './game-files.js'
 import { checkEarlierSaves, checkKeptLines } from './history.js'
 import { checkJava, checkJavaSave, checkStamp } from './java.js'
 import { checkBackup, checkOpenRetirement, checkReportLeft } from './lost-servers.js'
@@ -89,7 +91,22 @@ t.test('data', async (t) => {
     t.test(`a backup of 0.7.0 restores ${place.name} and a second store`, { skip: place.skip }, (t) =>
       checkBackupOfStores(t, place, releases['0.7.0'], current),
     )
+    t.test(`the deals of 0.8.0 in ${place.name} open whole`, { skip: place.skip }, (t) =>
+      checkDeals(t, place, releases['0.8.0'], current),
+    )
   }
+  for (const moment of ['before', 'after'] as const)
+    t.test(`a cut that 0.8.0 has left ${moment} its commit is all or nothing`, (t) =>
+      checkUnfinishedCut(t, moment, releases['0.8.0'], current),
+    )
+  t.test('a seal of 0.8.0 tells a copy from its original', (t) => checkSeal(t, releases['0.8.0'], current))
+  for (const kind of ['with', 'without'] as const)
+    t.test(`a table of 0.8.0 ${kind} a revision gets the changes that it has missed`, (t) =>
+      checkTable(t, kind, releases['0.8.0'], current),
+    )
+  t.test('a state file of 0.8.0 and its copy in the mesh open', (t) =>
+    checkStateFile(t, releases['0.8.0'], current),
+  )
   t.test('a save of 0.3.0 keeps its debts', (t) => checkDebts(t, releases['0.3.0'], current))
   t.test('a rollback of 0.3.0 stays recorded', (t) => checkRollback(t, releases['0.3.0'], current))
 })

@@ -18,6 +18,7 @@ const RELEASES = {
   '0.5.0': 'f31561ce',
   '0.6.0': 'ac11c8d5',
   '0.7.0': '0241cd7a',
+  '0.8.0': '0d578d10',
 } as const
 
 type Version = keyof typeof RELEASES

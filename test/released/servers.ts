@@ -13,10 +13,12 @@ export const LOOPBACK = { host: '127.0.0.1', port: 0 }
 
 /** The servers of one test, of any build. A name keeps its data directory, so starting it again is an upgrade. */
 export class Servers {
-  readonly directory = mkdtempSync(join(tmpdir(), 'silo-mesh-released-'))
   readonly #started: { stop(): Promise<unknown> }[] = []
 
-  constructor(t: Test) {
+  constructor(
+    t: Pick<Test, 'teardown'>,
+    readonly directory: string = mkdtempSync(join(tmpdir(), 'silo-mesh-released-')),
+  ) {
     t.teardown(async () => {
       await this.stop()
       rmSync(this.directory, { recursive: true, force: true })
@@ -31,7 +33,7 @@ export class Servers {
 
   /** Calls `startServer` of a build, which leaves the variables, signals and exit of this process alone. */
   async startGame<Player, Chunk>(
-    { folder }: Build,
+    { folder }: Pick<Build, 'folder'>,
     serverId: string,
     options: ServerOptions<Player, Chunk>,
   ): Promise<GameServer<Player, Chunk>> {
