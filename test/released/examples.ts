@@ -54,8 +54,12 @@ export async function checkExamples(t: Test, release: Build): Promise<void> {
 async function runInTurn(application: string, names: readonly string[]): Promise<string[]> {
   if (names.length === 1)
     return [await run(process.execPath, [`dist/examples/${names[0]!.replace(/ts$/, 'js')}`], application)]
+  // Each has its own working directory, because `startServer` keeps its data there.
+  for (const name of names) await mkdir(join(application, 'runs', name), { recursive: true })
   const steps = names.map(
-    (name) => `console.log('${SEPARATOR}'); await import('./dist/examples/${name.replace(/ts$/, 'js')}')`,
+    (name) => `process.chdir(${JSON.stringify(join(application, 'runs', name))})
+      console.log('${SEPARATOR}')
+      await import('./dist/examples/${name.replace(/ts$/, 'js')}')`,
   )
   await writeFile(join(application, 'main.js'), steps.join('\n'))
   return (await run(process.execPath, ['main.js'], application)).split(SEPARATOR).slice(1)
