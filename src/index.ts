@@ -300,19 +300,27 @@ export type { AddWorldOptions, DropWorldOptions, Worlds } from './node/api/world
 
 export type { CheckpointScope } from './durable/checkpoints/scope.js'
 export type { RegistryChange, RegistryDelegate } from './game-files/registries/registry-delegate.js'
+export type { ExistingTable, KeptRow, RegistryOptions } from './game-files/registries/registry-options.js'
 export {
   SyncAwareAnchorRegistry,
+  SyncAwareContainerTransferRegistry,
   type SyncAwareRegistry,
   SyncAwareStorageRegistry,
   SyncAwareTransferRegistry,
 } from './game-files/registries/sync-aware-registry.js'
-export type { PersistenceProvider, SavedState, StateCodec, StateVersion } from './game-files/saved-state.js'
+export type {
+  MergedState,
+  PersistenceProvider,
+  SavedState,
+  StateCodec,
+  StateConflict,
+  StateConflictContext,
+  StateResolver,
+  StateVersion,
+} from './game-files/saved-state.js'
 export { type StateFileOptions, stateFile } from './game-files/state-file.js'
 export {
-  type MergedState,
-  type StateConflict,
-  type StateConflictContext,
-  type StateResolver,
+  type StateSaveOptions,
   SyncAwarePersistence,
   type SyncAwarePersistenceOptions,
 } from './game-files/sync-aware-persistence.js'

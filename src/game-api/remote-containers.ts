@@ -64,7 +64,7 @@ export class RemoteContainers {
   visit(resolved: ResolvedTransfer, { container, options }: Visit): RunState | 'disabled' {
     if (!resolved.transfer.enabled) return 'disabled'
     // The game visits a transfer in this state again soon.
-    if (this.core.moveGate.isClosed) return 'moving'
+    if (this.core.moveGate.isClosed || this.core.freshness.isAwaited) return 'moving'
     const nowMs = this.core.environment.clock.monotonicMs()
     const nowUs = Math.floor(nowMs * 1_000)
     const { x, y, z } = resolved.transfer.position

@@ -6,7 +6,9 @@ import { InvalidArgumentError } from '../base/model/errors.js'
 import { MAX_SERVER_ID_LENGTH } from '../base/model/identity.js'
 import type { LevelOptions, SyncProvider } from '../base/model/sync-provider.js'
 import { contentHash } from '../base/util/content-hash.js'
-import { MAX_VERSION_ENTRIES, type StateVersion } from './saved-state.js'
+import type { StateVersion } from './saved-state.js'
+import type { StateCopy } from './state-merge.js'
+import { MAX_VERSION_ENTRIES, RUN_MARK } from './state-versions.js'
 import { WriterIndex } from './writer-index.js'
 
 /** Largest state that a cluster holds, in bytes. Every server has it in memory, once for each server that saves it. */
@@ -19,40 +21,43 @@ const FORMAT_VERSION = 1
 /** Reads are retried, because a copy's parts and its description disagree while it is being replaced. */
 const READ_ATTEMPTS = 3
 
-/** What one server has saved last. */
-export interface ClusterCopy {
-  readonly writer: string
-  readonly version: StateVersion
-  readonly bytes: Uint8Array
+/** The slots that a server has besides the one with its name. Two runs that know nothing of each other rarely draw the same. */
+const SPARE_SLOTS = 256
+const SPARE_SUFFIX = /~[0-9a-f]{2}$/
+
+export interface ClusterCopy extends StateCopy {
+  /** The server's id, or one of its spare slots. Versions before 0.9.0 take each slot for a server. */
+  readonly slot: string
+}
+
+/** The names of a server's spare slots, which must be no longer than a server id. */
+export function spareSlotsOf(serverId: string): string[] {
+  const fits = serverId.length + 3 <= MAX_SERVER_ID_LENGTH
+  const stem = fits ? serverId : `${serverId.slice(0, 52)}-${contentHash(serverId).slice(0, 8)}`
+  return Array.from({ length: SPARE_SLOTS }, (_, number) => `${stem}~${number.toString(16).padStart(2, '0')}`)
 }
 
 export interface ClusterCopiesOptions {
   readonly provider: Pick<SyncProvider, 'getState' | 'setState'>
-  readonly serverId: string
   /** Names the state in the cluster. */
   readonly key: string
   readonly timeToLiveMs: number
 }
 
 /**
- * The copies of one state in the shared values of a cluster. Each server writes a copy of its own, so two servers that
+ * The copies of one state in the shared values of a cluster. Each server writes to slots of its own, so two servers that
  * save at once lose nothing:
  *
- *     persistence/<key>                        the servers that have a copy
- *     persistence-writers/<key>/…              the same servers, in a set that loses no concurrent addition
- *     persistence/<key>/<server>               version, length and hash of its copy
- *     persistence/<key>/<server>/<half>/<n>    its parts; two saves in a row use different halves
+ *     persistence/<key>                        the slots that have a copy
+ *     persistence-writers/<key>/…              the same slots, in a set that loses no concurrent addition
+ *     persistence/<key>/<slot>                 version, length and hash of its copy
+ *     persistence/<key>/<slot>/<half>/<n>      its parts; two saves in a row use different halves
  *
  * A server's writes arrive in their order: who sees the description has the parts. All of them expire.
  */
 export class ClusterCopies {
   private readonly root: string
   private readonly index: WriterIndex
-  /**
-   * How many parts each half may hold. It starts at the maximum, because an earlier run may have left any number.
-   */
-  private readonly written = [MAX_PARTS, MAX_PARTS]
-  private half = 0
 
   constructor(private readonly options: ClusterCopiesOptions) {
     this.root = `persistence/${options.key}`
@@ -75,53 +80,49 @@ export class ClusterCopies {
     return copies
   }
 
-  /** Replaces the copy of this server. @throws InvalidArgumentError, and as `SyncProvider.setState` */
-  async write(version: StateVersion, bytes: Uint8Array): Promise<void> {
+  /** Replaces the copy in a slot of this server. @throws InvalidArgumentError, and as `SyncProvider.setState` */
+  async write(slot: string, version: StateVersion, bytes: Uint8Array): Promise<void> {
     if (bytes.length > MAX_CLUSTER_STATE_BYTES) {
       throw new InvalidArgumentError(
         `a state of ${bytes.length} bytes: a cluster holds at most ${MAX_CLUSTER_STATE_BYTES}`,
       )
     }
-    const { serverId } = this.options
     const writers = await this.writers()
-    this.half = 1 - this.half
+    // The present copy must stay readable until the new one is complete, also across a crash.
+    const half = 1 - ((await this.describe(slot))?.half ?? 0)
     const parts = Math.ceil(bytes.length / PART_BYTES)
     const writes: Promise<void>[] = []
     for (let part = 0; part < parts; part++) {
       const value = bytes.subarray(part * PART_BYTES, (part + 1) * PART_BYTES)
-      writes.push(this.set(this.partKey(serverId, this.half, part), value))
+      writes.push(this.set(this.partKey(slot, half, part), value))
     }
     const description = [
       FORMAT_VERSION,
-      this.half,
+      half,
       bytes.length,
       contentHash(bytes),
       Object.entries(version).map(([server, save]) => [server, save]),
     ]
-    writes.push(this.set(`${this.root}/${serverId}`, encodeMessage(description)))
-    if (!writers.includes(serverId)) {
+    writes.push(this.set(`${this.root}/${slot}`, encodeMessage(description)))
+    if (!writers.includes(slot)) {
       const others = (await this.withCopy(writers)).slice(-(MAX_STATE_WRITERS - 1))
-      writes.push(this.set(this.root, encodeMessage([FORMAT_VERSION, [...others, serverId]])))
+      writes.push(this.set(this.root, encodeMessage([FORMAT_VERSION, [...others, slot]])))
     }
-    writes.push(this.index.add(serverId, this.options.timeToLiveMs), this.removeParts(this.half, parts))
+    writes.push(this.index.add(slot, this.options.timeToLiveMs), this.removeParts(slot, half, parts))
     await Promise.all(writes)
   }
 
-  /** Removes this server's copy, once another server has saved a later state. */
-  async remove(): Promise<void> {
-    const key = `${this.root}/${this.options.serverId}`
-    if ((await this.options.provider.getState(key)) === undefined) return
-    await this.set(key, undefined)
-    await Promise.all([this.removeParts(0, 0), this.removeParts(1, 0)])
+  async remove(slot: string): Promise<void> {
+    await this.set(`${this.root}/${slot}`, undefined)
+    await Promise.all([this.removeParts(slot, 0, 0), this.removeParts(slot, 1, 0)])
   }
 
-  private async removeParts(half: number, first: number): Promise<void> {
-    const { provider, serverId } = this.options
-    const end = this.written[half]!
-    this.written[half] = first
-    for (let part = first; part < end; part++) {
-      const key = this.partKey(serverId, half, part)
-      if ((await provider.getState(key)) !== undefined) await this.set(key, undefined)
+  /** Parts are numbered without gaps. Any that a crash has left behind a gap expire. */
+  private async removeParts(slot: string, half: number, first: number): Promise<void> {
+    for (let part = first; part < MAX_PARTS; part++) {
+      const key = this.partKey(slot, half, part)
+      if ((await this.options.provider.getState(key)) === undefined) return
+      await this.set(key, undefined)
     }
   }
 
@@ -145,27 +146,34 @@ export class ClusterCopies {
     }, [])
   }
 
-  private async readCopy(writer: string): Promise<ClusterCopy | undefined> {
+  private async describe(slot: string): Promise<ReturnType<typeof readDescription>> {
+    const value = await this.options.provider.getState(`${this.root}/${slot}`)
+    return value && readable(() => readDescription(value), undefined)
+  }
+
+  private async readCopy(slot: string): Promise<ClusterCopy | undefined> {
     const { provider } = this.options
     for (let attempt = 0; attempt < READ_ATTEMPTS; attempt++) {
-      const value = await provider.getState(`${this.root}/${writer}`)
-      const description = value && readable(() => readDescription(value), undefined)
+      const description = await this.describe(slot)
       if (description === undefined) return undefined
       const { half, length, hash, version } = description
       const parts: Uint8Array[] = []
       for (let part = 0; part * PART_BYTES < length; part++) {
-        const bytes = await provider.getState(this.partKey(writer, half, part))
+        const bytes = await provider.getState(this.partKey(slot, half, part))
         if (bytes === undefined) break
         parts.push(bytes)
       }
-      const bytes = Uint8Array.from(Buffer.concat(parts))
-      if (bytes.length === length && contentHash(bytes) === hash) return { writer, version, bytes }
+      const bytes = new Uint8Array(Buffer.concat(parts))
+      if (bytes.length !== length || contentHash(bytes) !== hash) continue
+      // Versions before 0.9.0 publish an unversioned file with an empty version, which every other one would supersede.
+      const known = Object.keys(version).length > 0 ? version : { [RUN_MARK + hash.slice(0, 12)]: 1 }
+      return { slot, writer: slot.replace(SPARE_SUFFIX, ''), version: known, bytes }
     }
     return undefined
   }
 
-  private partKey(writer: string, half: number, part: number): string {
-    return `${this.root}/${writer}/${half}/${part}`
+  private partKey(slot: string, half: number, part: number): string {
+    return `${this.root}/${slot}/${half}/${part}`
   }
 
   private set(key: string, value: Uint8Array | undefined): Promise<void> {

@@ -1,7 +1,8 @@
 import type { VectorClock } from '../base/model/event.js'
 
 /**
- * Which saves a state includes: server id → number of that server's last save. `compareClocks` compares two of them.
+ * Which saves a state includes: the number of the last one of each writer, which is one run of a server. It names up to 512 runs,
+ * and then takes about 10 KB as JSON.
  */
 export type StateVersion = VectorClock
 
@@ -18,7 +19,8 @@ export interface SavedState<State> {
 /** A host's own way to load and save. */
 export interface PersistenceProvider<State> {
   /**
-   * Returns what was saved last; undefined when nothing was. What it throws is reported, and counts as nothing saved.
+   * Returns what was saved last; undefined when nothing was. Throw DamagedStateError to have the cluster's copy replace yours.
+   * An error with the code ENOENT counts as nothing saved. After any other, your copy is not written until it has been read.
    */
   load(): Promise<SavedState<State> | undefined>
   /** Saves the state atomically. */
@@ -33,32 +35,44 @@ export interface StateCodec<State> {
   decode(bytes: Uint8Array): State
 }
 
-/** Most servers that a version names; beyond that it omits those with the fewest saves. */
-export const MAX_VERSION_ENTRIES = 1_024
-
-/** Returns the least version that includes both. */
-export function joinVersions(first: StateVersion, second: StateVersion): StateVersion {
-  const joined: Record<string, number> = Object.assign(Object.create(null), first)
-  for (const [server, save] of Object.entries(second)) joined[server] = Math.max(joined[server] ?? 0, save)
-  return bounded(joined)
+/** Merges two states that were changed concurrently. */
+export interface StateResolver<State> {
+  /** Returns a state with the changes of both. All servers should come to the same one, whichever is `local`. */
+  resolve(local: State, remote: State, context: StateConflictContext): State
+  /** Whether a person must decide. Then `local` stays, and the conflict is reported. Default: never. */
+  requiresManualResolution?(local: State, remote: State): boolean
 }
 
-/** The version of the next save of a server on top of another one. */
-export function nextVersion(version: StateVersion, server: string): StateVersion {
-  return bounded(
-    Object.assign(Object.create(null), version, { [server]: (version[server] ?? 0) + 1 }),
-    server,
-  )
+/** Describes a conflict between two concurrently changed states. */
+export interface StateConflictContext {
+  /** Name of the state in the cluster. */
+  readonly key: string
+  /** Server id of the server that saved `remote`. */
+  readonly writer: string
 }
 
 /**
- * Truncates a version to its size limit. Dropping an entry can at worst cause a false conflict, but the saving
- * server's entry must stay, or its new save would look like the previous one.
+ * Another server's state that needs manual resolution. The next save of a changed state resolves the conflict in favour of
+ * that state. If the resolver has thrown, or the state is unchanged, only a save with `resolvesConflicts` does.
  */
-function bounded(version: StateVersion, saving?: string): StateVersion {
-  const entries = Object.entries(version)
-  if (entries.length <= MAX_VERSION_ENTRIES) return version
-  const rank = ([server, save]: [string, number]) => (server === saving ? Number.POSITIVE_INFINITY : save)
-  entries.sort((first, second) => rank(second) - rank(first))
-  return Object.fromEntries(entries.slice(0, MAX_VERSION_ENTRIES))
+export interface StateConflict<State> {
+  /** Server id of the server that saved it. */
+  readonly writer: string
+  /** What that server saved. */
+  readonly remote: State
+}
+
+/** The state to use from now on, with any problems and conflicts found while merging. */
+export interface MergedState<State> {
+  /** The state to go on with; undefined when nobody has saved one. */
+  readonly state: State | undefined
+  /** Where the state came from. 'merged' means that the resolver combined concurrent changes. */
+  readonly source: 'none' | 'local' | 'cluster' | 'merged'
+  /**
+   * What went wrong and was worked around: DamagedStateError, ForeignStateError or OutdatedStateError for the host's own
+   * copy, whatever `load`, `save`, the codec or the resolver threw, and why the cluster did not answer.
+   */
+  readonly problems: readonly unknown[]
+  /** States that a person must look at. */
+  readonly conflicts: readonly StateConflict<State>[]
 }

@@ -1,57 +1,24 @@
-import { InvalidArgumentError, OutdatedStateError, OverloadedError } from '../base/model/errors.js'
+import { isDeepStrictEqual } from 'node:util'
+import { InvalidArgumentError, OverloadedError } from '../base/model/errors.js'
 import { compareClocks } from '../base/model/event.js'
 import { requireKnownOptions } from '../base/model/options.js'
 import type { SyncProvider } from '../base/model/sync-provider.js'
+import type { Environment } from '../base/ports/environment.js'
+import { strongStoreAccess } from '../node/access/strong-store.js'
+import { MeshSyncProvider } from '../node/provider/mesh-sync-provider.js'
+import { realRandom } from '../platform/real-environment.js'
 import { ClusterCopies, type ClusterCopy } from './cluster-copies.js'
-import {
-  joinVersions,
-  nextVersion,
-  type PersistenceProvider,
-  type StateCodec,
-  type StateVersion,
+import { OwnCopy } from './own-copy.js'
+import type {
+  MergedState,
+  PersistenceProvider,
+  SavedState,
+  StateCodec,
+  StateResolver,
+  StateVersion,
 } from './saved-state.js'
-
-/** Merges two states that were changed concurrently. */
-export interface StateResolver<State> {
-  /** Returns a state with the changes of both. All servers should come to the same one, whichever is `local`. */
-  resolve(local: State, remote: State, context: StateConflictContext): State
-  /** Whether a person must decide. Then `local` stays, and the conflict is reported. Default: never. */
-  requiresManualResolution?(local: State, remote: State): boolean
-}
-
-/** Describes a conflict between two concurrently changed states. */
-export interface StateConflictContext {
-  /** Name of the state in the cluster. */
-  readonly key: string
-  /** Server id of the server that saved `remote`. */
-  readonly writer: string
-}
-
-/**
- * Another server's state that needs manual resolution. The next save resolves the conflict in favour of what is
- * saved.
- */
-export interface StateConflict<State> {
-  /** Server id of the server that saved it. */
-  readonly writer: string
-  /** What that server saved. */
-  readonly remote: State
-}
-
-/** The state to use from now on, with any problems and conflicts found while merging. */
-export interface MergedState<State> {
-  /** The state to go on with; undefined when nobody has saved one. */
-  readonly state: State | undefined
-  /** Where the state came from. 'merged' means that the resolver combined concurrent changes. */
-  readonly source: 'none' | 'local' | 'cluster' | 'merged'
-  /**
-   * What went wrong and was worked around: DamagedStateError, ForeignStateError or OutdatedStateError for the host's own
-   * copy, whatever `load`, `save`, the codec or the resolver threw, and why the cluster did not answer.
-   */
-  readonly problems: readonly unknown[]
-  /** States that a person must look at. */
-  readonly conflicts: readonly StateConflict<State>[]
-}
+import { type Content, haveSameBytes, latestOf, type StateCopy, StateMerge } from './state-merge.js'
+import { boundVersion, includesVersion, joinVersions, VersionCounter } from './state-versions.js'
 
 /** Options of `SyncAwarePersistence`. */
 export interface SyncAwarePersistenceOptions<State> {
@@ -73,15 +40,35 @@ export interface SyncAwarePersistenceOptions<State> {
   readonly timeToLiveMs?: number
 }
 
+/** Options of `SyncAwarePersistence.save()`. */
+export interface StateSaveOptions {
+  /** Decides all conflicts that have been reported in favour of this state, even if it is unchanged. Default false. */
+  readonly resolvesConflicts?: boolean
+}
+
 const DEFAULT_TIMEOUT_MS = 5_000
 const DEFAULT_TIME_TO_LIVE_MS = 30 * 24 * 60 * 60 * 1000
 const MAX_KEY_LENGTH = 200
 /** Calls of `load` and `save` that may wait for earlier ones. */
 const MAX_WAITING = 64
+const RUN_ID_BYTES = 6
+/** The codes of errors of the host's `load` after which its copy holds nothing that a write could destroy. */
+const NOTHING_TO_KEEP: ReadonlySet<unknown> = new Set(['SAVED_STATE_DAMAGED', 'FILE_NOT_FOUND', 'ENOENT'])
 
-interface Held<State> {
-  readonly state: State
+interface Held<State> extends Content<State> {
   readonly version: StateVersion
+}
+
+/** The state from which the game derives its next save. It lags behind the held state while calls overlap. */
+interface Basis {
+  readonly bytes: Uint8Array | undefined
+  readonly version: StateVersion
+  /** Whether it has changes beyond its version, which have been saved only as part of a merge. */
+  readonly isChanged: boolean
+  /** What the held state has beyond it. These are concurrent with each other, so there is at most one for each writer. */
+  readonly unseen: readonly StateCopy[]
+  /** The conflicts that the game has been shown. */
+  readonly unresolved: StateMerge<unknown>['unresolved']
 }
 
 /**
@@ -91,10 +78,20 @@ interface Held<State> {
  */
 export class SyncAwarePersistence<State> {
   readonly #options: SyncAwarePersistenceOptions<State>
-  readonly #copies: ClusterCopies
+  readonly #cluster: ClusterCopies
+  readonly #own: OwnCopy
+  readonly #versions: VersionCounter
   #held: Held<State> | undefined
-  /** The joined versions of the copies reported as conflicts, which the next save supersedes. */
-  #reported: StateVersion = {}
+  #basis: Basis = {
+    bytes: undefined,
+    version: {},
+    isChanged: false,
+    unseen: [],
+    unresolved: { manual: {}, failed: {} },
+  }
+  #hasReadFile = false
+  /** The state of the latest `save` whose turn has not come. */
+  #queued: { readonly state: State } | undefined
   #last: Promise<unknown> = Promise.resolve()
   #waiting = 0
 
@@ -113,7 +110,10 @@ export class SyncAwarePersistence<State> {
     if (typeof key !== 'string' || key.length === 0 || key.length > MAX_KEY_LENGTH)
       throw new InvalidArgumentError(`key: 1 to ${MAX_KEY_LENGTH} characters expected`)
     this.#options = options
-    this.#copies = new ClusterCopies({ provider, serverId, key, timeToLiveMs })
+    const random = () => randomOf(provider)
+    this.#cluster = new ClusterCopies({ provider, key, timeToLiveMs })
+    this.#own = new OwnCopy(this.#cluster, serverId, () => random().uniform())
+    this.#versions = new VersionCounter(() => Buffer.from(random().bytes(RUN_ID_BYTES)).toString('base64url'))
   }
 
   /**
@@ -123,87 +123,161 @@ export class SyncAwarePersistence<State> {
    */
   load(): Promise<MergedState<State>> {
     return this.#inTurn(async () => {
-      const problems: unknown[] = []
-      const { local, timeoutMs = DEFAULT_TIMEOUT_MS } = this.#options
-      const saved = await noting(problems, () => local.load())
-      this.#held = saved && { state: saved.state, version: saved.version ?? {} }
-      await noting(problems, () => this.#copies.catchUp({ timeoutMs }))
-      return this.#merge(problems, saved === undefined ? 'none' : 'local')
+      const { local, serverId, timeoutMs = DEFAULT_TIMEOUT_MS } = this.#options
+      const merge = new StateMerge(this.#options)
+      const { problems } = merge
+      const file = await noting(problems, () => this.#readFile(problems))
+      const hasQuorum = await noting(problems, () => this.#cluster.catchUp({ timeoutMs }).then(() => true))
+      const copies = await noting(problems, () => this.#cluster.read())
+      // A server that has lost everything may know no peer, and is then a quorum by itself.
+      if (hasQuorum && copies && (copies.length > 0 || versionOf(file))) this.#own.knowsEarlierRuns = true
+
+      const known = [...(copies ?? []), ...copyOf(this.#held, serverId)]
+      if (file) beginWithFile(merge, file, known)
+      merge.takeAll(known)
+      if (file) merge.reportOutdated()
+      const held = this.#conclude(merge, known)
+      this.#held = held
+      if (held && this.#hasReadFile && !isSame(held.version, versionOf(file)))
+        await noting(problems, () => local.save({ state: held.state, version: held.version }))
+      if (held && copies) await noting(problems, () => this.#publishIfMissing(held, copies))
+      // A save that is waiting was made without any of this.
+      const news = copyOf(held, serverId).filter(
+        ({ version }) => !includesVersion(this.#basis.version, version),
+      )
+      return this.#answer(merge, { ...this.#basis, unseen: news })
     })
   }
 
   /**
-   * Saves a state derived from the last one that `load` or `save` returned, first to the host's copy and then to the
-   * cluster. If another server has saved in the meantime, the result contains both sets of changes; continue from
-   * that result.
-   * @throws what the host's `save` throws, in which case the cluster is unchanged; OverloadedError
+   * Saves a state derived from the last one that `load` or `save` returned, or that a `save` under way was given. It goes first
+   * to the host's copy and then to the cluster. If another server has saved in the meantime, the result contains both sets of
+   * changes; continue from that result. A state with unchanged bytes is no change, and only fetches the others' changes.
+   * @throws what the host's `save` throws, or its `load` if the host's copy has yet to be read, in which cases the cluster is
+   * unchanged; OverloadedError
    */
-  save(state: State): Promise<MergedState<State>> {
-    return this.#inTurn(async () => {
-      const { local, serverId } = this.#options
-      const before = joinVersions(this.#held?.version ?? {}, this.#reported)
-      const held = { state, version: nextVersion(before, serverId) }
-      await local.save(held)
-      this.#held = held
-      this.#reported = {}
-      return this.#merge([], 'local')
+  save(state: State, options: StateSaveOptions = {}): Promise<MergedState<State>> {
+    const queued = { state }
+    if (this.#waiting < MAX_WAITING) this.#queued = queued
+    return this.#inTurn(() => {
+      if (this.#queued === queued) this.#queued = undefined
+      return this.#save(state, options?.resolvesConflicts === true)
     })
   }
 
-  /** Merges the copies of all servers into the held state, and saves the result where it differs. */
-  async #merge(problems: unknown[], source: MergedState<State>['source']): Promise<MergedState<State>> {
-    const { local, codec, serverId } = this.#options
-    const before = this.#held
-    const conflicts: StateConflict<State>[] = []
-    const copies = (await noting(problems, () => this.#copies.read())) ?? []
-    let from = source
-    for (const copy of copies) from = await this.#take(copy, from, { problems, conflicts })
-    const held = this.#held
-    if (held !== undefined && held !== before) await noting(problems, () => local.save(held))
-    const holders = copies.filter(({ version }) => isSame(version, held?.version))
-    if (held !== undefined && holders.length === 0)
-      await noting(problems, async () => this.#copies.write(held.version, codec.encode(held.state)))
-    // Another server holds the latest copy, so this server's is redundant.
-    else if (conflicts.length === 0 && !holders.some(({ writer }) => writer === serverId))
-      await noting(problems, () => this.#copies.remove())
-    return { state: held?.state, source: from, problems, conflicts }
+  async #save(state: State, resolvesConflicts: boolean): Promise<MergedState<State>> {
+    const merge = new StateMerge(this.#options)
+    if (!this.#hasReadFile) await this.#readFileLate(merge)
+    const copies = await noting(merge.problems, () => this.#cluster.read())
+    const basis = this.#basis
+    const before = this.#held?.version ?? {}
+    const news = [
+      ...basis.unseen,
+      ...(copies ?? []).filter(({ version }) => !includesVersion(before, version)),
+    ]
+
+    const given = merge.encode(state)
+    const { failed, manual } = basis.unresolved
+    const decided = resolvesConflicts ? joinVersions(manual, failed) : manual
+    const isChanged = !haveSameBytes(given, basis) || (resolvesConflicts && Object.keys(decided).length > 0)
+    // A copy with the bytes of the basis changes nothing, whatever its version. Servers before 0.9.0 write those at every autosave.
+    const version = news
+      .filter((copy) => haveSameBytes(copy, basis))
+      .map((copy) => copy.version)
+      .reduce(joinVersions, isChanged ? joinVersions(basis.version, decided) : basis.version)
+    merge.begin(given, version, isChanged || basis.isChanged)
+    merge.takeAll(news)
+    // With all that the game had not seen, the result supersedes the earlier merges of this server.
+    const hasAll = basis.unseen.every((copy) => includesVersion(merge.version, copy.version))
+    if (hasAll && !includesVersion(merge.version, before)) {
+      merge.version = joinVersions(merge.version, before)
+      merge.isChanged = true
+    }
+
+    const held = this.#conclude(merge, copies ?? [])!
+    await this.#options.local.save({ state: held.state, version: held.version })
+    this.#held = held
+    const { bytes } = held
+    // An unchanged state is written too, which renews its time to live.
+    if (bytes && copies) await noting(merge.problems, () => this.#own.write(held.version, bytes, copies))
+    const unseen = latestOf(merge.absorbed)
+    const position =
+      unseen.length > 0
+        ? { version, isChanged: isChanged || basis.isChanged }
+        : { version: held.version, isChanged: false }
+    return this.#answer(merge, { ...basis, ...position, bytes: given.bytes, unseen })
   }
 
-  async #take(
-    { writer, version, bytes }: ClusterCopy,
-    source: MergedState<State>['source'],
-    report: { readonly problems: unknown[]; readonly conflicts: StateConflict<State>[] },
-  ): Promise<MergedState<State>['source']> {
-    const { codec, key, resolver, serverId } = this.#options
+  /** @throws what the host's `load` throws, unless that shows that its copy is missing or damaged */
+  async #readFile(problems: unknown[]): Promise<SavedState<State> | undefined> {
+    this.#hasReadFile = false
+    let file: SavedState<State> | undefined
+    try {
+      file = await this.#options.local.load()
+    } catch (error) {
+      if (!NOTHING_TO_KEEP.has((error as { readonly code?: unknown } | undefined)?.code)) throw error
+      problems.push(error)
+    }
+    this.#hasReadFile = true
+    return file
+  }
+
+  /**
+   * Reads the host's copy before the first write over it. The game's state was not derived from it, so it is merged like another
+   * server's. It goes to the cluster first, where it survives a conflict that the resolver leaves open.
+   */
+  async #readFileLate(merge: StateMerge<State>): Promise<void> {
+    const file = await this.#readFile(merge.problems)
+    if (!file) return
+    this.#hasReadFile = false
+    const { codec, serverId: writer } = this.#options
+    const bytes = new Uint8Array(codec.encode(file.state))
+    const version = versionOf(file) ?? this.#versions.next({})
+    await noting(merge.problems, async () => this.#own.write(version, bytes, await this.#cluster.read()))
+    this.#basis = { ...this.#basis, unseen: [...this.#basis.unseen, { writer, version, bytes }] }
+    this.#hasReadFile = true
+  }
+
+  #conclude(
+    { content, isChanged, version }: StateMerge<State>,
+    copies: readonly StateCopy[],
+  ): Held<State> | undefined {
+    const inUse = copies.map((copy) => copy.version)
+    return (
+      content && {
+        ...content,
+        version: boundVersion(isChanged ? this.#versions.next(version) : version, inUse),
+      }
+    )
+  }
+
+  async #publishIfMissing({ bytes, version }: Held<State>, copies: readonly ClusterCopy[]): Promise<void> {
+    const earlier = copies.filter((copy) => !includesVersion(copy.version, version))
+    if (earlier.length < copies.length) await this.#own.removeRedundant(version, earlier)
+    else if (bytes) await this.#own.write(version, bytes, copies)
+  }
+
+  /**
+   * A game continues from each result. While a later save waits, the merged state would take that save's change away from
+   * the game, so the result is the waiting state, and the last call brings the changes of other servers.
+   */
+  #answer(
+    { conflicts, problems, source, unresolved }: StateMerge<State>,
+    meanwhile: Basis,
+  ): MergedState<State> {
+    if (this.#queued) {
+      this.#basis = meanwhile
+      return { state: this.#queued.state, source: 'local', problems, conflicts }
+    }
     const held = this.#held
-    const order = held === undefined ? 'before' : compareClocks(held.version, version)
-    if (order === 'after' || order === 'equal') return source
-    const remote = await noting(report.problems, () => ({ state: codec.decode(bytes) }))
-    if (remote === undefined) return source
-    if (held === undefined || order === 'before') {
-      if (source === 'local')
-        report.problems.push(new OutdatedStateError(`${key}: ${writer} has saved a later state`))
-      this.#held = { state: remote.state, version }
-      return source === 'merged' ? source : 'cluster'
+    this.#basis = {
+      bytes: held?.bytes,
+      version: held?.version ?? {},
+      isChanged: false,
+      unseen: [],
+      unresolved,
     }
-    const joined = joinVersions(held.version, version)
-    // Identical bytes need no resolution. Both servers made the same change or the same merge.
-    const own = await noting(report.problems, () => codec.encode(held.state))
-    if (own !== undefined && Buffer.compare(own, bytes) === 0) {
-      this.#held = { state: held.state, version: joined }
-      return source
-    }
-    const merged = await noting(report.problems, () => {
-      if (resolver.requiresManualResolution?.(held.state, remote.state)) return undefined
-      return { state: resolver.resolve(held.state, remote.state, { key, writer }) }
-    })
-    if (merged === undefined) {
-      report.conflicts.push({ writer, remote: remote.state })
-      this.#reported = joinVersions(this.#reported, version)
-      return source
-    }
-    this.#held = { state: merged.state, version: nextVersion(joined, serverId) }
-    return 'merged'
+    return { state: held?.state, source, problems, conflicts }
   }
 
   #inTurn<Result>(work: () => Promise<Result>): Promise<Result> {
@@ -217,6 +291,42 @@ export class SyncAwarePersistence<State> {
     )
     return result
   }
+}
+
+/** A file counts as a change of its own if it has no version, or other contents than the copies of its version, as after an edit by hand. */
+function beginWithFile<State>(
+  merge: StateMerge<State>,
+  file: SavedState<State>,
+  copies: readonly StateCopy[],
+): void {
+  const content = merge.encode(file.state)
+  const version = versionOf(file)
+  if (version === undefined) {
+    const equal = copies.find((copy) => haveSameBytes(copy, content))
+    merge.begin(content, equal?.version ?? {}, equal === undefined)
+    return
+  }
+  const twin = copies.find((copy) => isSame(copy.version, version))
+  const published = twin && !haveSameBytes(twin, content) ? merge.decode(twin) : undefined
+  // The host's own format may order the same data differently.
+  const differs =
+    published && !haveSameBytes(published, content) && !isDeepStrictEqual(published.state, file.state)
+  merge.begin(content, version, differs === true)
+}
+
+/** Versions before 0.9.0, and `stateFile`, store an empty version for an unknown one. */
+function versionOf(file: SavedState<unknown> | undefined): StateVersion | undefined {
+  return Object.keys(file?.version ?? {}).length > 0 ? file?.version : undefined
+}
+
+function copyOf(held: Held<unknown> | undefined, writer: string): StateCopy[] {
+  return held?.bytes ? [{ writer, version: held.version, bytes: held.bytes }] : []
+}
+
+/** A node's own source keeps a run in virtual time repeatable. */
+function randomOf(provider: unknown): Environment['random'] {
+  const hasNode = provider instanceof MeshSyncProvider && provider.connected
+  return hasNode ? strongStoreAccess(provider.node).environment.random : realRandom
 }
 
 function isSame(first: StateVersion, second: StateVersion | undefined): boolean {

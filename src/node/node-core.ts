@@ -112,6 +112,8 @@ export class NodeCore implements StorageHost, DurableStateOwner {
   readonly events: EventParts
   readonly home: StoreMigrator
   readonly strong: StrongGroup
+  readonly freshness: Structure['freshness']
+  readonly storePast: Structure['storePast']
   readonly groups: GroupGuard
   readonly registry: Registry
   readonly transfers: TransferRunner
@@ -257,6 +259,8 @@ export class NodeCore implements StorageHost, DurableStateOwner {
     const structure = this.buildStructure(parts)
     this.home = structure.home
     this.strong = structure.strong
+    this.freshness = structure.freshness
+    this.storePast = structure.storePast
     this.groups = structure.groups
     this.registry = structure.registry
     this.transfers = structure.transfers

@@ -19,7 +19,7 @@ const LENIENT_FROM_MS = 50
 export function createRealEnvironment(): Environment {
   return {
     clock: createRealClock(),
-    random: { bytes: randomArray, uniform: () => Math.random() },
+    random: { ...realRandom },
     scheduler: realScheduler,
     network: createRealNetwork(),
     // Loaded on demand, because the package is optional.
@@ -35,6 +35,8 @@ export function createRealEnvironment(): Environment {
     },
   }
 }
+
+export const realRandom: Environment['random'] = { bytes: randomArray, uniform: () => Math.random() }
 
 /** Each save needs a few random bytes, and one call of the generator costs about the same for a hundred saves. Secrets are longer, and bypass the pool. */
 const POOLED = { mostBytes: 8, poolBytes: 1_024 } as const

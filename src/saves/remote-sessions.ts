@@ -208,7 +208,7 @@ export class RemoteSessions {
     this.parts.requireAccepted()
     if (this.neighbours.isEmbedded(key))
       throw new ConflictError(`${key} has a session in the process of the node; close that first`)
-    if (this.parts.moveGate.isClosing || this.parts.mayReportStand()) return undefined
+    if (this.parts.moveGate.isClosing || this.parts.awaitsStrongStore()) return undefined
     this.parts.admission.admit(key, [REMOTE_STORE])
     const { outdated } = this.parts
     const isOutdated = mark !== undefined && mark.kind !== 'manual' && outdated.has(mark)

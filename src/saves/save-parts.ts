@@ -73,6 +73,8 @@ export interface SaveParts extends CheckpointParts {
   readonly requireAccepted: () => void
   /** Whether a standing report may still tell the mesh that this server has no saves, so that logins have to wait. */
   readonly mayReportStand: () => boolean
+  /** Whether loads wait for the Raft group: while a report may stand, and briefly after every restart. */
+  readonly awaitsStrongStore: () => boolean
   /** Whether that server, or every earlier one of its name, was retired or has left. Without a majority, it goes by what this server knows. */
   readonly hasRetiredPast: (server: string, limit: Limit) => Promise<boolean>
   readonly standingOf: (server: string) => Standing

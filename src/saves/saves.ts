@@ -38,8 +38,8 @@ import { settleSave } from './settle.js'
 export const MAX_SESSIONS = 65_536
 /** The interval at which `open` and `stop` poll for the end of sessions. */
 const POLL_MS = 10
-/** The interval at which a login looks whether the server's standing report is deleted. */
-const REPORT_POLL_MS = 50
+/** The interval at which a login looks whether this start has reached a majority. */
+const MAJORITY_POLL_MS = 50
 /** The most scopes that a warning names. */
 const MAX_NAMED = 10
 
@@ -105,7 +105,7 @@ export class Saves {
   /** Undefined unless the server is disposable. */
   readonly #outage: SaveOutage | undefined
   #closingForStop: Promise<void> | undefined
-  #loginsAwaitingReport = 0
+  #loginsAwaitingMajority = 0
   #hasWarnedOfRun = false
   #hasWarnedOfMemory = false
 
@@ -135,7 +135,8 @@ export class Saves {
    * Loads a player or world on this server. It reads the stored save and, unless that was closed cleanly, has the server
    * that wrote it end its session and undo the operations since. It then calls `apply`, corrects the inventory by what
    * could not be undone, and writes a first save that names this server. An earlier session of the scope, on this server
-   * or another, is closed. With `standingReport`, a login first waits until this start has reached a majority of the voters.
+   * or another, is closed. After a restart, a login first waits up to five seconds for a majority of the voters, and with
+   * `standingReport` for as long as that takes.
    *
    * If the promise rejects, the game must not let anybody play with the state, even if `apply` has been called.
    * @throws SaveOwnerUnavailableError, SaveInUseError, SaveCallbackError, SaveWriteStalledError: try again later.
@@ -160,7 +161,7 @@ export class Saves {
     const stopping = checked.isLent ? this.#lendingEnds : this.#stopping
     const { signal, release } = eitherSignal(stopping.signal, checked.signal)
     try {
-      if (this.#parts.mayReportStand()) await this.#outwaitReport(key, signal)
+      if (this.#parts.awaitsStrongStore()) await this.#awaitStrongStore(key, signal)
       return await this.#openInTurn(key, { ...checked, signal })
     } catch (error) {
       const isStopped = error instanceof AbortedError && !checked.signal?.aborted && signal.aborted
@@ -556,23 +557,23 @@ export class Saves {
     )
   }
 
-  /** Every start of such a server has this wait, so it does not count towards the timeout of a login (invariant F14). */
-  async #outwaitReport(key: string, signal: AbortSignal | undefined): Promise<void> {
-    const { host, mayReportStand, requireAccepted } = this.#parts
-    if (this.#loginsAwaitingReport >= MAX_SESSIONS)
+  /** Every restart has this wait, so it does not count towards the timeout of a login (invariant F14). */
+  async #awaitStrongStore(key: string, signal: AbortSignal | undefined): Promise<void> {
+    const { awaitsStrongStore, host, requireAccepted } = this.#parts
+    if (this.#loginsAwaitingMajority >= MAX_SESSIONS)
       throw new OverloadedError(
         `${MAX_SESSIONS} logins already wait for a majority of the Raft group; try again`,
       )
-    this.#loginsAwaitingReport += 1
+    this.#loginsAwaitingMajority += 1
     try {
-      while (mayReportStand()) {
+      while (awaitsStrongStore()) {
         requireNotAborted(signal, key)
         host.requireWritable()
         requireAccepted()
-        await pause(host.environment.scheduler, REPORT_POLL_MS, signal)
+        await pause(host.environment.scheduler, MAJORITY_POLL_MS, signal)
       }
     } finally {
-      this.#loginsAwaitingReport -= 1
+      this.#loginsAwaitingMajority -= 1
     }
   }
 

@@ -48,6 +48,7 @@ export type TypeChecked = [
   typeof import('../../docs/examples/saves.js'),
   typeof import('../../docs/examples/scenario.js'),
   typeof import('../../docs/examples/shared-state.js'),
+  typeof import('../../docs/examples/storage-mod.js'),
   typeof import('../../docs/examples/storage-network.js'),
   typeof import('../../docs/examples/strong.js'),
   typeof import('../../docs/examples/support.js'),
@@ -164,6 +165,7 @@ const EXPECTED: Readonly<Record<string, readonly RegExp[]>> = {
   'shared-state.ts': [/^second hears STORAGE_SYNC_FULL vault$/m, /^motd: welcome$/m],
   // test/save-stores/sql/save-store.test.ts runs it on the databases.
   'sql-store.ts': [],
+  'storage-mod.ts': [],
   'storage-network.ts': [
     /^found: minecraft:iron_sword\{damage:5\} 2n$/m,
     /^page: cobblestone, stick, iron_ingot$/m,
@@ -255,8 +257,8 @@ async function runHere(file: string): Promise<string> {
 
 /** The first one that users see, others that write to ./data, and one that is a test of its own. */
 const ALONE = ['quickstart.ts', 'deals.ts', 'existing-game.ts', 'testing.ts']
-/** These need a database. */
-const RUN_ELSEWHERE = ['carry-over.ts', 'game.ts', 'provider-redis.ts']
+/** These need a database or processes of their own. */
+const RUN_ELSEWHERE = ['carry-over.ts', 'game.ts', 'provider-redis.ts', 'storage-mod.ts']
 
 t.test('the examples do what they say', async (t) => {
   const names = readdirSync(EXAMPLES).sort()

@@ -1,14 +1,15 @@
 import fc from 'fast-check'
 import t from 'tap'
-import { OutdatedStateError } from '../../src/base/model/errors.js'
+import { DamagedStateError, OutdatedStateError } from '../../src/base/model/errors.js'
 import type { SyncProvider } from '../../src/base/model/sync-provider.js'
-import {
-  MAX_VERSION_ENTRIES,
-  type PersistenceProvider,
-  type SavedState,
-  type StateCodec,
+import type {
+  PersistenceProvider,
+  SavedState,
+  StateCodec,
+  StateResolver,
 } from '../../src/game-files/saved-state.js'
-import { type StateResolver, SyncAwarePersistence } from '../../src/game-files/sync-aware-persistence.js'
+import { MAX_RUNS, MAX_VERSION_ENTRIES } from '../../src/game-files/state-versions.js'
+import { SyncAwarePersistence } from '../../src/game-files/sync-aware-persistence.js'
 import { Registers } from './registers.js'
 
 type Names = readonly string[]
@@ -57,7 +58,7 @@ t.test('a state goes from one server to another, and heals a file', async (t) =>
   const { state, source, problems } = await a.open().load()
   t.same([state, source], [['x', 'y'], 'cluster'])
   t.ok(problems[0] instanceof OutdatedStateError, 'the file was older')
-  const failure = new Error('cannot be read')
+  const failure = new DamagedStateError('its checksum does not fit')
   a.local.failure = failure
   t.match(await a.open().load(), { state: ['x', 'y'], source: 'cluster', problems: [failure] })
   t.equal(a.local.failure, undefined, 'written again')
@@ -154,8 +155,7 @@ t.test('a thousand servers that come and go leave nothing behind, and lose nothi
     await persistence.save(state)
     // Nobody saves the earlier copies again.
     for (const key of values.keys())
-      if (key.startsWith('persistence/names/') && !key.startsWith(`persistence/names/${serverId}/`))
-        if (key !== `persistence/names/${serverId}`) values.delete(key)
+      if (key.startsWith('persistence/names/') && key.split(/[/~]/)[2] !== serverId) values.delete(key)
     size = values.size
   }
   t.equal(size, 7)
@@ -227,4 +227,161 @@ t.test('two first saves at once are both found, by a server without a file too',
   const third = server(registers, 'c').persistence
   registers.deliverAll()
   t.match(await third.load(), { state: ['a', 'b'], source: 'merged' })
+})
+
+/** Two servers that have both loaded `first`. */
+async function sharing(first: Names, resolver = union) {
+  const registers = new Registers()
+  const [a, b] = [server(registers, 'a', resolver), server(registers, 'b', resolver)]
+  await a.persistence.save(first)
+  registers.deliverAll()
+  for (const each of [a, b]) await each.persistence.load()
+  return { a, b, registers }
+}
+
+t.test('files without a version are concurrent, also with an empty one', async (t) => {
+  for (const version of [undefined, {}]) {
+    const { registers } = await sharing(['x'])
+    const late = server(registers, 'c')
+    late.local.saved = { state: ['own'], version }
+    registers.deliverAll()
+    t.match(await late.persistence.load(), { state: ['own', 'x'], source: 'merged' })
+    t.same(late.local.saved.state, ['own', 'x'])
+  }
+})
+
+t.test('an unchanged save undoes no deletion, and fetches it', async (t) => {
+  const { a, b, registers } = await sharing(['rude', 'x'])
+  await b.persistence.save(['rude', 'x'])
+  registers.deliverAll()
+  t.same((await a.persistence.save(['x'])).state, ['x'])
+  registers.deliverAll()
+  t.match(await b.persistence.save(['rude', 'x']), { state: ['x'], source: 'cluster', problems: [] })
+})
+
+t.test('an unchanged save decides a conflict only if it says so', async (t) => {
+  const { a, b, registers } = await sharing([], { ...union, requiresManualResolution: () => true })
+  await b.persistence.save(['y'])
+  registers.deliverAll()
+  for (let save = 0; save < 2; save++) t.match((await a.persistence.save(['x'])).conflicts, [{ writer: 'b' }])
+  t.same((await a.persistence.save(['x'], { resolvesConflicts: true })).conflicts, [])
+  registers.deliverAll()
+  t.match(await b.persistence.load(), { state: ['x'], conflicts: [] })
+})
+
+t.test('a save after the resolver has thrown does not erase the other side', async (t) => {
+  let isBroken = true
+  const resolve: typeof union.resolve = (...given) => {
+    if (isBroken) throw new Error('cannot merge')
+    return union.resolve(...given)
+  }
+  const { a, b, registers } = await sharing([], { resolve })
+  await b.persistence.save(['y'])
+  registers.deliverAll()
+  await a.persistence.save(['x'])
+  isBroken = false
+  t.same((await a.persistence.save(['x', 'z'])).state, ['x', 'y', 'z'])
+})
+
+t.test(
+  'overlapping saves keep every change and deletion of a game that continues from each result',
+  async (t) => {
+    const { a, b, registers } = await sharing([])
+    await b.persistence.save(['other'])
+    registers.deliverAll()
+    let names: Names = []
+    const save = async (next: Names) => {
+      names = next
+      names = (await a.persistence.save(next)).state!
+    }
+    const first = save(['brief', 'one'])
+    const second = save(['one', 'two'])
+    await first
+    await Promise.all([second, save([...names, 'three'])])
+    registers.deliverAll()
+    for (const found of [names, (await b.persistence.load()).state])
+      t.same(found, ['one', 'other', 'three', 'two'])
+  },
+)
+
+t.test('a file that was not read is not written', async (t) => {
+  const { a, registers } = await sharing(['x'])
+  const file = { state: ['only here', 'x'], version: undefined }
+  const failure = new Error('EBUSY')
+  Object.assign(a.local, { saved: file, failure })
+  const again = a.open()
+  t.match(await again.load(), { state: ['x'], problems: [failure] })
+  await t.rejects(again.save(['x', 'y']), failure)
+  t.equal(a.local.saved, file)
+  a.local.failure = undefined
+  t.same((await again.save(['x', 'y'])).state, ['only here', 'x', 'y'])
+
+  const hasty = server(registers, 'c')
+  hasty.local.saved = { state: ['old'], version: undefined }
+  t.same((await hasty.persistence.save(['new'])).state, ['new', 'old'], 'a save without a load reads it too')
+  const fresh = server(registers, 'd')
+  fresh.local.failure = Object.assign(new Error('no such file'), { code: 'ENOENT' })
+  t.same((await fresh.persistence.save(['new'])).state, ['new'], 'a missing file has nothing to lose')
+})
+
+t.test('a server on a new or restored disk loses no save of its earlier runs', async (t) => {
+  for (const disk of ['new', 'new, and knows no peer', 'restored']) {
+    const { a, registers } = await sharing(['x'])
+    const local = new File()
+    if (disk === 'restored') local.saved = a.local.saved
+    await a.persistence.save(['x', 'y'])
+    registers.isSplit = disk !== 'new, and knows no peer'
+    const provider = registers.provider('a on another disk')
+    const again = new SyncAwarePersistence({
+      provider,
+      serverId: 'a',
+      key: 'names',
+      local,
+      codec,
+      resolver: union,
+    })
+    await again.save([...((await again.load()).state ?? []), 'z'])
+    registers.deliverAll()
+    t.same((await again.load()).state, ['x', 'y', 'z'], disk)
+  }
+})
+
+t.test('a file that was edited by hand counts as a change', async (t) => {
+  const { a, b, registers } = await sharing(['x'])
+  a.local.saved = { ...a.local.saved!, state: ['edited'] }
+  await a.open().load()
+  registers.deliverAll()
+  t.same((await b.persistence.load()).state, ['edited'])
+})
+
+t.test('a thousand restarts leave a bounded version and few copies, and no false conflict', async (t) => {
+  const values = new Map<string, Uint8Array>()
+  let isSplit = false
+  const provider: Pick<SyncProvider, 'getState' | 'setState'> = {
+    getState: async (key, options) =>
+      options && isSplit ? Promise.reject(new Error('no quorum')) : values.get(key),
+    setState: async (key, value) => void (value ? values.set(key, value) : values.delete(key)),
+  }
+  const files = { a: new File(), b: new File(), gone: new File() }
+  const open = (serverId: keyof typeof files) =>
+    new SyncAwarePersistence({
+      provider,
+      serverId,
+      key: 'names',
+      local: files[serverId],
+      codec,
+      resolver: union,
+    })
+  const copies = () => [...values.keys()].filter((key) => /^persistence\/names\/[^/]+$/.test(key)).length
+  await open('gone').save(['first'])
+  for (let run = 1; run <= 1_000; run++) {
+    isSplit = run > 980 && run < 1_000
+    const persistence = open('a')
+    await persistence.load()
+    await persistence.save([`run ${run}`])
+    if (run % 200 === 0) t.same((await open('b').load()).state, [`run ${run}`])
+    if (run === 999) t.equal(copies(), 11, 'runs without a quorum keep eight earlier spare copies')
+  }
+  t.equal(Object.keys(files.a.saved!.version!).length, MAX_RUNS)
+  t.equal(copies(), 2)
 })

@@ -261,7 +261,9 @@ export class RaftDisk {
       for (const piece of piecesOf(kept, true)) records.push(pieceToRecord(piece))
       this.setImage(kept, true)
     }
-    records.push(...this.persist({ term: hardState.term, vote: undefined, commit: base.index }, entries))
+    // What was committed stays so, or watchers would hear the whole log again.
+    const commit = Math.max(base.index, Math.min(hardState.commit, index))
+    records.push(...this.persist({ term: hardState.term, vote: undefined, commit }, entries))
     return records
   }
 

@@ -8,7 +8,7 @@ import { requestToTuple } from '../kv/command-codec.js'
 import { withoutSession } from '../kv/commands.js'
 import { LeaseExpiry } from '../kv/lease-expiry.js'
 import { STATE_MACHINE_LIMITS } from '../kv/limits.js'
-import { StateMachine } from '../kv/state-machine.js'
+import type { StateMachine } from '../kv/state-machine.js'
 import type { RejectionReason } from '../raft/admission.js'
 import type { MembershipChange } from '../raft/configuration.js'
 import type { FollowerPosition } from '../raft/following.js'
@@ -40,6 +40,8 @@ export interface RaftDriverOptions extends RaftTimings {
   readonly logger: Logger
   readonly node: NodeId
   readonly disk: RaftDisk
+  /** The state after the disk's committed entries. Readers already have it, so the driver continues from there. */
+  readonly machine: StateMachine
   readonly maxVoters: number
   /** This server keeps nothing on disk. */
   readonly keepsNothing: boolean
@@ -88,6 +90,8 @@ export class RaftDriver {
   /** The number of configuration entries applied since the last snapshot. */
   private reconfigurations = 0
   private compacting = false
+  /** Whether the core has yet to reach `appliedIndex`, and so could not compact up to there. */
+  private isReplaying = false
   private stopped = false
 
   constructor(private readonly options: RaftDriverOptions) {
@@ -98,8 +102,8 @@ export class RaftDriver {
     this.retainedEntries = retainedEntries
     this.reports = environment.probe && new RaftReports(environment.probe, disk)
     const restored = disk.restored(node)
-    this.machine = disk.image ? restoreImage(disk.image) : new StateMachine()
-    this.appliedIndex = restored.snapshot.index
+    this.machine = options.machine
+    this.appliedIndex = Math.max(restored.snapshot.index, restored.hardState.commit)
     this.stamps = new StaleDiskGuard(environment.machineMemory, node)
     if (!restored.isConfirmed) this.stamps.forget()
     this.raft = new RaftNode({
@@ -154,6 +158,12 @@ export class RaftDriver {
   stop(): void {
     this.stopped = true
     this.tickTimer?.cancel()
+  }
+
+  /** Stops for a clean shutdown, after which the next start reads everything that was applied here. */
+  close(): void {
+    this.guard(() => this.writeCommit())
+    this.stop()
   }
 
   private fail(error: unknown): void {
@@ -302,8 +312,11 @@ export class RaftDriver {
   }
 
   private apply(entry: Entry): void {
-    this.appliedIndex = entry.index
     if (entry.kind === 'configuration') this.reconfigurations += 1
+    // A restarted core hands out the committed entries again, and the state machine has those.
+    this.isReplaying = entry.index < this.appliedIndex
+    if (entry.index <= this.appliedIndex) return
+    this.appliedIndex = entry.index
     const applied = applyEntry(this.machine, entry)
     if (!applied) return
     this.reports?.applied(entry, applied.result)
@@ -317,6 +330,7 @@ export class RaftDriver {
     if (image) {
       this.machine = restoreImage(image)
       this.appliedIndex = image.metadata.index
+      this.isReplaying = false
       this.reports?.installed(this.appliedIndex)
       owner.restored()
     }
@@ -342,7 +356,7 @@ export class RaftDriver {
   private considerCompaction(): void {
     const { logger } = this.options
     const hasManyJoins = this.reconfigurations >= RECONFIGURATIONS_A_SNAPSHOT
-    if (this.compacting || (this.raft.logBytes < this.dueBytes && !hasManyJoins)) return
+    if (this.compacting || this.isReplaying || (this.raft.logBytes < this.dueBytes && !hasManyJoins)) return
     this.compacting = true
     this.reconfigurations = 0
     this.compact(hasManyJoins ? RECONFIGURATIONS_A_SNAPSHOT : this.retainedEntries).then(
@@ -385,7 +399,7 @@ export class RaftDriver {
     })
   }
 
-  /** Journals the commit index, so that local reads after a restart lag by at most one tick. */
+  /** Journals the commit index, so that local reads after a crash lag by at most one tick. */
   private writeCommit(): void {
     if (!this.commitUnwritten) return
     this.commitUnwritten = false

@@ -344,5 +344,9 @@ export function unexpected(result: Result): Error {
   const reason = result.status === 'refused' ? result.reason : result.status
   return reason === 'sequence-stale'
     ? new OutcomeUnknownError('the group no longer knows the outcome')
-    : new ConflictError(`refused by the state machine: ${reason}`)
+    : new ConflictError(`refused by the state machine: ${reason}`, { cause: reason })
+}
+
+export function isStoreFull(error: unknown): boolean {
+  return error instanceof ConflictError && error.cause === 'store-full'
 }

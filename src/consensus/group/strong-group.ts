@@ -94,6 +94,7 @@ export class StrongGroup extends LoggedStore implements RaftOwner {
   private stopped = false
   /** Why this member has stopped though the server runs on. */
   private stoppedBy: string | undefined
+  /** The disk's committed state while no member runs. Whatever changes the disk's log must clear it. */
   private idle: StateMachine | undefined
 
   constructor(private readonly options: StrongGroupOptions) {
@@ -202,7 +203,7 @@ export class StrongGroup extends LoggedStore implements RaftOwner {
     this.stopped = true
     this.membershipTimer?.cancel()
     this.feed.reset()
-    this.driver?.stop()
+    this.driver?.close()
     this.client.stop()
   }
 
@@ -324,6 +325,7 @@ export class StrongGroup extends LoggedStore implements RaftOwner {
   /** (Re)starts the member from what the disk holds. */
   private run(): RaftDriver {
     this.driver?.stop()
+    const machine = this.idle ?? committedState(this.options.disk)
     this.idle = undefined
     this.feed.reset()
     const { append, disk, electionMs, environment, heartbeatMs, logger, whenDurable } = this.options
@@ -334,6 +336,7 @@ export class StrongGroup extends LoggedStore implements RaftOwner {
       logger,
       node: this.node,
       disk,
+      machine,
       maxVoters,
       keepsNothing,
       append,
@@ -362,6 +365,7 @@ export class StrongGroup extends LoggedStore implements RaftOwner {
   private enter(group: GroupRecord): void {
     const { append, disk } = this.options
     const record = disk.enterGroup(group)
+    this.idle = undefined
     append([disk.past.record(), record])
   }
 
@@ -383,6 +387,7 @@ export class StrongGroup extends LoggedStore implements RaftOwner {
     disk.past.groupEnded(groupId, log.revision, true)
     const next = { groupId: this.newGroupId(), epoch: epoch + 1, node: this.node }
     const records = disk.recover(next, log)
+    this.idle = undefined
     append([disk.past.record(), ...records])
   }
 

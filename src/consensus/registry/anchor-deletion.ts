@@ -22,7 +22,7 @@ import { type Transfer, transferOf } from './transfer.js'
 import { CONTAINER_TRANSFERS, TRANSFERS } from './transfer-records.js'
 import { NO_VALUE, put, remove } from './values.js'
 
-/** Transfers removed per step of a cascading deletion. This many always fit into one transaction. */
+/** Transfers removed per step of a cascading deletion. This many always fit into one transaction, with their tombstones. */
 export const CASCADE_BATCH = 20
 /** The most blocking transfers that an error message names. */
 const MAX_NAMED = 10

@@ -16,7 +16,7 @@ import {
 import { prepareDeletion } from './anchor-deletion.js'
 import type { AnchorPlaces } from './anchor-places.js'
 import { AnchorSearch, type NearestOptions, type WorldBox } from './anchor-search.js'
-import { change, readBarrier, type StrongReadOptions } from './attempts.js'
+import { readBarrier, type StrongReadOptions } from './attempts.js'
 import { checkEntityId, checkExpectedVersion, encodeEntity } from './entity.js'
 import { EntityCalls, STRONG_OPTIONS, withChanges } from './entity-calls.js'
 import type { EntityChange, RegistryFeed } from './feed.js'
@@ -31,6 +31,7 @@ import {
 } from './keys.js'
 import type { Metadata } from './metadata.js'
 import { checkPageOptions, type Page, type PageOptions, readPage } from './pages.js'
+import type { Tombstones } from './tombstones.js'
 import { NO_VALUE, put, putText, remove, sameWire, text } from './values.js'
 
 /** An anchor to create. */
@@ -91,6 +92,9 @@ export interface RegistryParts {
   readonly itemNamespace: string | undefined
   readonly feed: RegistryFeed
   readonly places: AnchorPlaces
+  readonly tombstones: Tombstones
+  /** Whether creating an entity fails if one with its id has been deleted, as it must for the rows of an old table. */
+  readonly refusesDeleted?: boolean
 }
 
 /**
@@ -190,7 +194,7 @@ export class Anchors {
     checkExpectedVersion(options.expectedVersion)
     let finished = false
     while (!finished) {
-      await change(this.#parts, `delete of anchor ${id}`, options, () => {
+      await this.#parts.tombstones.commit(`delete of anchor ${id}`, options, () => {
         const anchor = this.#calls.require(id, options)
         const deletion = prepareDeletion(this.#parts, anchor, options.cascade ?? false)
         finished = deletion.last

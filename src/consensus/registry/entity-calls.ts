@@ -50,7 +50,7 @@ export class EntityCalls<Stored extends Entity> {
     isSame: (existing: Stored) => boolean,
     plan: (author: Authorship) => Required<Write<Stored>>,
   ): Promise<Stored> {
-    const { api, find, noun } = this.kind
+    const { api, find, keyOf, noun } = this.kind
     requireKnownOptions(`${api}.create`, options, STRONG_OPTIONS)
     const author = this.author()
     let existing: Stored | undefined
@@ -59,8 +59,9 @@ export class EntityCalls<Stored extends Entity> {
       existing = find(id)
       if (existing && isSame(existing)) return undefined
       if (existing) throw new ConflictError(`${noun} ${id} exists with other content`)
+      const neverDeleted = this.parts.refusesDeleted ? [this.parts.tombstones.requireNone(keyOf(id))] : []
       write = plan(author)
-      return write
+      return { ...write, comparisons: [...write.comparisons, ...neverDeleted] }
     })
     return committed ? write.result(committed.revision) : existing!
   }
@@ -77,14 +78,18 @@ export class EntityCalls<Stored extends Entity> {
     requireKnownOptions(`${api}.${call}`, options, { ...STRONG_OPTIONS, expectedVersion: true })
     checkExpectedVersion(options.expectedVersion)
     let write!: Write<Result>
-    const committed = await change(this.parts, `${call} of ${noun} ${id}`, options, () => {
+    const what = `${call} of ${noun} ${id}`
+    const prepare = (): Plan => {
       const before = this.require(id, options)
       const key = keyOf(id)
       const { createdBy, createdAtMs } = before
       write = plan(before, { key, author: { ...this.author(), createdBy, createdAtMs } })
       const unchanged = { key, target: 'mod-revision', operator: '=', operand: before.version } as const
       return { comparisons: [unchanged, ...(write.comparisons ?? [])], operations: write.operations }
-    })
+    }
+    const committed = await (call === 'delete'
+      ? this.parts.tombstones.commit(what, options, prepare)
+      : change(this.parts, what, options, prepare))
     return write.result?.(committed!.revision) as Result
   }
 

@@ -19,6 +19,8 @@ import { keySegment, type Position, placeKey } from '../../base/model/world-posi
  *     container/of/<anchor>/<id>                 the container transfers of an anchor
  *     storage/<storage>                          a storage that somebody has defined
  *     storage-capacity/<storage>                 the limits of a defined storage
+ *     deleted/<type>/<id>                        a deleted entity: see tombstones.ts
+ *     adopted/<type>/<table>/…                   a game's table: see game-files/registries/table-adoption.ts
  *     item-names                                 put with each change of a renamed item; has no value
  *     item-name/<former id>                      a renamed item: its present id, who renamed it, and when
  *     item-ended-name/<time>                     a rename that has ended, for the ledger lines before that time
@@ -38,6 +40,8 @@ export const STORAGE_PREFIX = 'storage/'
 export const CAPACITY_PREFIX = 'storage-capacity/'
 export const CONTAINER_PREFIX = 'container/'
 export const CONTAINER_TRANSFER_PREFIX = `${CONTAINER_PREFIX}transfer/`
+export const TOMBSTONE_PREFIX = 'deleted/'
+export const ADOPTION_PREFIX = 'adopted/'
 export const RENAMES_KEY = 'item-names'
 export const UPPER_CASE_KEY = 'item-upper-case'
 export const RENAME_PREFIX = 'item-name/'

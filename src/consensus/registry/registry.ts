@@ -18,6 +18,7 @@ import { RENAMES_KEY } from './keys.js'
 import { RenameStore, readRenames, readUpperCaseNamespace } from './renames.js'
 import { StorageDefinitions } from './storages.js'
 import { syncEventsOf } from './sync-events.js'
+import { Tombstones } from './tombstones.js'
 import { TransferHosts } from './transfer-hosts.js'
 import { TransferOwnership } from './transfer-ownership.js'
 import { Transfers } from './transfers.js'
@@ -86,7 +87,8 @@ export function createRegistry(options: RegistryOptions): Registry {
   const places = new AnchorPlaces(store)
   const feed = new RegistryFeed({ store, logger })
   const containerFeed = new RegistryFeed({ store, logger }, CONTAINERS)
-  const parts = { store, environment, serverId, itemNamespace, feed, places }
+  const tombstones = new Tombstones({ store, environment, logger })
+  const parts = { store, environment, serverId, itemNamespace, feed, places, tombstones }
   const hosts = new TransferHosts(store, feed, options.hostsOf)
   const ownership = new TransferOwnership({
     store,

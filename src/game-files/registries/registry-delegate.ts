@@ -4,17 +4,17 @@
  */
 export interface RegistryDelegate<Entity> {
   /**
-   * Stores a new entity or a new version of one. `revision` never decreases between calls. After a crash the same
-   * call may be repeated, unless `revision()` shows that it was stored.
+   * Stores a new entity, or replaces the row with its id, which may have stood at another position. `revision` never
+   * decreases within one mesh. After a crash the same call may be repeated, unless `revision()` shows that it was stored.
    */
   register(entity: Entity, revision: number): Promise<void> | void
   /** Removes an entity; nothing happens when it is not there. */
   unregister(id: string, revision: number): Promise<void> | void
-  /** Returns the ids of all stored entities. It is called once, at start-up. */
+  /** Returns the ids of all stored entities. It is called at start-up, and when the provider has connected again. */
   ids(): Promise<Iterable<string>> | Iterable<string>
   /**
-   * For a delegate that stores the revision together with the data: the highest one it has stored. Then `register` comes
-   * exactly once for each version. Default: all entities are registered again at each start.
+   * For a delegate that stores the revision together with the data: the last one it has stored. Then `register` comes
+   * once for each version, and again only if the mesh may have gone back. Default: all entities are registered again at each start.
    */
   revision?(): Promise<number | undefined> | number | undefined
 }

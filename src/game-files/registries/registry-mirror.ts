@@ -1,70 +1,92 @@
-import { FrameError, NotRunningError } from '../../base/model/errors.js'
-import type { Logger } from '../../base/model/logger.js'
-import type { Scheduler } from '../../base/ports/environment.js'
+import { FrameError, NotRunningError, SiloMeshError } from '../../base/model/errors.js'
+import { onAbort } from '../../base/util/abort.js'
 import { pause } from '../../base/util/deadline.js'
-import type { StrongChange, StrongStore } from '../../consensus/group/strong-store.js'
+import type { StoreFreshness } from '../../consensus/group/store-freshness.js'
+import type { StrongChange } from '../../consensus/group/strong-store.js'
 import type { KeyEvent, KeyValue } from '../../consensus/kv/key-value-store.js'
-import type { RegistryChange, RegistryDelegate } from './registry-delegate.js'
+import type { Entity } from '../../consensus/registry/entity.js'
+import { type EntityType, readEntity, TRANSFER } from '../../consensus/registry/entity-types.js'
+import { ANCHOR_PREFIX, lastSegment } from '../../consensus/registry/keys.js'
+import { HostTable, type HostTableParts } from './host-table.js'
+import { MeshEntities, type MeshEntitiesParts } from './mesh-entities.js'
+import type { KeptRow } from './registry-options.js'
+import type { TableAdoption, TableRow } from './table-adoption.js'
 
 /**
  * The most changes queued for a slow delegate. Beyond this the queue is dropped, and the delegate gets a fresh diff.
  */
 export const MAX_DELEGATE_BACKLOG = 10_000
-const FIRST_RETRY_MS = 100
-const MAX_RETRY_MS = 10_000
+/** How long one attempt waits for a majority, once the node's own wait after its start is over. */
+const BARRIER_MS = 2_000
+const RETRY_MS = 100
 
-export interface RegistryMirrorOptions<Entity> {
-  readonly store: StrongStore
-  /** The prefix of the entities' keys. Each transaction puts at most one of them. */
-  readonly prefix: string
-  /** @throws FrameError when a later version wrote it */
-  readonly decode: (entry: KeyValue) => Entity
-  readonly delegate: RegistryDelegate<Entity>
-  readonly scheduler: Scheduler
-  readonly logger: Logger
-  /** Called once the delegate has applied a change. It must not throw. */
-  readonly onChange: (change: RegistryChange<Entity>) => void
+export interface RegistryMirrorParts<Stored extends Entity>
+  extends HostTableParts<Stored>,
+    MeshEntitiesParts {
+  readonly type: EntityType<Stored>
+  readonly freshness: Pick<StoreFreshness, 'isCurrent' | 'restOfPatienceMs'>
+  readonly adoption: TableAdoption | undefined
+  readonly discardUnknown: boolean
+  /** Gets the rows that a comparison keeps and no earlier one has reported. It must not throw. */
+  readonly onKept: (rows: readonly KeptRow[]) => void
 }
 
 /**
- * Mirrors the entities under one prefix of the strong store into a host's registry: first the difference between the
- * two, then each change in order. Missed changes are covered by the next diff.
+ * Mirrors the entities of one type into a game's table: first the difference between the two, then each change in order. Missed
+ * changes are covered by the next comparison.
+ *
+ * A row is removed only by a copy of the store that is current, and only on evidence that its entity was deleted or has left the
+ * chosen worlds. Its absence is no such evidence, since the mesh may be new or restored (invariant RAFT-24).
  */
-export class RegistryMirror<Entity extends { readonly id: string; readonly version: number }> {
-  /**
-   * The delegate's entities with their versions. The version is 0 for those that it had at start-up. Each is removed when
-   * its entity is deleted.
-   */
-  private readonly held = new Map<string, number>()
-  /** The id of each key, which a deletion needs and then removes. */
-  private readonly idOf = new Map<string, string>()
-  private pending: KeyEvent[] = []
-  private isBehind = true
-  /** Nothing is left to do. */
-  private isIdle = false
-  /** The revision up to which the last diff covered all changes. */
-  private comparedAt = 0
-  private revision = 0
-  private wake: (() => void) | undefined
-  private unwatch: (() => void) | undefined
+export class RegistryMirror<Stored extends Entity> {
   private readonly ended = new AbortController()
+  private readonly table: HostTable<Stored>
+  private pending: KeyEvent[] = []
+  /** Changes have been missed, so only a comparison can continue. */
+  private isBehind = true
+  /** Something other than a change of these entities may have altered what belongs in the table. */
+  private wantsComparison = false
+  /** Nothing is left to do, or nothing that can be done without a majority. */
+  private isIdle = false
+  private resets = 0
+  /** The table has every change up to this revision. */
+  private mirroredRevision = 0
+  /** The history of the store from which the table's known versions stem. Undefined until the table has had a listing. */
+  private historyId: string | undefined
+  /** The ids that the last comparison has kept. */
+  private reported = new Set<string>()
+  private wake: (() => void) | undefined
   private running: Promise<void> | undefined
-  /** The callers that wait for the delegate, each until it has answered. */
+  /** The callers that wait for the delegate, each until it has answered or the caller gives up. */
   private readonly waiting = new Set<{ isDone(): boolean; settle(error?: Error): void }>()
 
-  constructor(private readonly options: RegistryMirrorOptions<Entity>) {}
+  constructor(private readonly parts: RegistryMirrorParts<Stored>) {
+    this.table = new HostTable(parts, this.ended.signal)
+  }
 
-  start(): void {
-    this.unwatch = this.options.store.watch(this.options.prefix, (change) => this.changed(change))
-    this.running = this.run()
+  /** Begins once `after` has resolved, which keeps the calls of two mirrors of one delegate apart. */
+  start(after?: Promise<unknown>): void {
+    const { adoption, logger, store, type, worlds } = this.parts
+    const { signal } = this.ended
+    onAbort(
+      signal,
+      store.watch(type.prefix, (change) => this.changed(change)),
+    )
+    if (adoption || worlds)
+      onAbort(
+        signal,
+        store.watch(ANCHOR_PREFIX, (change) => this.anchorsChanged(change)),
+      )
+    this.running = this.run(after).catch((error: Error) => {
+      if (signal.aborted) return
+      logger.error({ error }, 'a registry has stopped following the mesh')
+      this.end(error)
+    })
   }
 
   /** Ends after the call that is under way. */
   async stop(): Promise<void> {
-    this.unwatch?.()
-    this.ended.abort()
-    this.wake?.()
-    for (const waiter of [...this.waiting]) waiter.settle(new NotRunningError('the registry was closed'))
+    this.end(new NotRunningError('the registry was closed, or its node has stopped'))
     await this.running
   }
 
@@ -73,143 +95,307 @@ export class RegistryMirror<Entity extends { readonly id: string; readonly versi
     return this.until(() => this.isIdle)
   }
 
-  /** Resolves when the delegate has this version of an entity, or a later one, or has seen it go. */
-  registered(id: string, version: number): Promise<void> {
-    return this.until(() => this.revision >= version || (this.held.get(id) ?? 0) >= version)
+  /** Resolves when the table's existing rows are in the mesh or refused. */
+  adopted(): Promise<void> {
+    return this.until(() => this.parts.adoption?.isRecorded ?? true)
   }
 
-  unregistered(id: string): Promise<void> {
-    return this.until(() => !this.held.has(id))
+  /** Call when the game has created an entity. Resolves when the delegate has this version or whatever has followed it. */
+  registered({ id, version }: Entity, signal?: AbortSignal): Promise<void> {
+    const { table } = this
+    this.release(id)
+    return this.until(() => table.versions.get(id) === version || this.hasReached(id, version), signal)
   }
 
-  private until(isDone: () => boolean): Promise<void> {
-    if (this.ended.signal.aborted) return Promise.reject(new NotRunningError('the registry was closed'))
+  /** Call when the game has deleted an entity. Resolves when the delegate has seen it go. */
+  unregistered(id: string, signal?: AbortSignal): Promise<void> {
+    const { revision } = this.parts.store
+    this.release(id)
+    const isQueued = () => (this.pending[0]?.revision ?? Number.POSITIVE_INFINITY) <= revision
+    const isGone = () => this.hasReached(id, 1) && !this.table.versions.has(id) && !isQueued()
+    return this.until(() => isGone() || this.hasReached(id, revision), signal)
+  }
+
+  private hasReached(id: string, revision: number): boolean {
+    return this.mirroredRevision >= revision && !this.parts.adoption?.isRefused(id)
+  }
+
+  /** The game's own call decides about a row that was refused. */
+  private release(id: string): void {
+    const { adoption } = this.parts
+    if (!adoption?.isRefused(id)) return
+    adoption.release(id)
+    this.compareSoon()
+  }
+
+  private until(isDone: () => boolean, signal?: AbortSignal): Promise<void> {
+    const over = [this.ended.signal, signal].find((each) => each?.aborted)
+    if (over) return Promise.reject(over.reason)
     if (isDone()) return Promise.resolve()
     return new Promise((resolve, reject) => {
       const waiter = {
         isDone,
         settle: (error?: Error) => {
           this.waiting.delete(waiter)
+          unlisten()
           if (error) reject(error)
           else resolve()
         },
       }
+      const unlisten = onAbort(signal, () => waiter.settle(signal!.reason))
       this.waiting.add(waiter)
     })
-  }
-
-  private changed(change: StrongChange): void {
-    if (change.kind === 'reset' || this.pending.length + change.events.length > MAX_DELEGATE_BACKLOG) {
-      this.isBehind = true
-      this.pending = []
-    } else if (!this.isBehind) this.pending.push(...change.events)
-    this.wake?.()
-  }
-
-  private async run(): Promise<void> {
-    const { delegate } = this.options
-    for (const id of (await this.insist(() => delegate.ids())) ?? []) this.held.set(id, 0)
-    this.revision = (await this.insist(() => delegate.revision?.())) ?? 0
-    while (!this.ended.signal.aborted) {
-      if (this.isBehind) await this.compare()
-      for (let event = this.pending.shift(); event !== undefined; event = this.pending.shift()) {
-        if (event.revision <= this.comparedAt) continue
-        if (event.kind === 'put') await this.put(event.current)
-        else {
-          const id = this.idOf.get(event.key)
-          // An entity that the same transaction has put under another key has only moved.
-          if (id !== undefined && this.held.get(id) !== event.revision) await this.remove(id, event.revision)
-          this.idOf.delete(event.key)
-        }
-        if (this.isBehind || this.ended.signal.aborted) break
-      }
-      if (this.isBehind || this.ended.signal.aborted) continue
-      this.isIdle = true
-      this.settleWaiters()
-      await new Promise<void>((resolve) => {
-        this.wake = resolve
-      })
-      this.isIdle = false
-    }
-  }
-
-  /** Deletions first, since new entities may have taken their place. */
-  private async compare(): Promise<void> {
-    const { store, prefix } = this.options
-    // Take the revision and the listing in the same turn, so that every later change lands in `pending`.
-    this.isBehind = false
-    this.comparedAt = store.revision
-    const entries = store.list(prefix)
-    const known = this.revision
-    const present = new Set<string>()
-    this.idOf.clear()
-    for (const entry of entries) {
-      const entity = this.read(entry)
-      if (entity === undefined) continue
-      present.add(entity.id)
-      this.idOf.set(entry.key, entity.id)
-    }
-    for (const id of [...this.held.keys()]) if (!present.has(id)) await this.remove(id, known)
-    entries.sort((first, second) => first.modRevision - second.modRevision)
-    for (const entry of entries) {
-      if (this.isBehind || this.ended.signal.aborted) return
-      if (entry.modRevision > known) await this.put(entry)
-    }
-  }
-
-  private async put(entry: KeyValue): Promise<void> {
-    const entity = this.read(entry)
-    if (entity === undefined) return
-    const { delegate, onChange } = this.options
-    const { id, version } = entity
-    await this.insist(() => delegate.register(entity, version))
-    if (this.ended.signal.aborted) return
-    this.idOf.set(entry.key, id)
-    this.held.set(id, version)
-    this.reached(version)
-    onChange({ kind: 'registered', entity, revision: version })
-  }
-
-  private async remove(id: string, revision: number): Promise<void> {
-    if (!this.held.has(id)) return
-    const { delegate, onChange } = this.options
-    await this.insist(() => delegate.unregister(id, revision))
-    if (this.ended.signal.aborted) return
-    this.held.delete(id)
-    this.reached(revision)
-    onChange({ kind: 'unregistered', id, revision })
-  }
-
-  private reached(revision: number): void {
-    this.revision = Math.max(this.revision, revision)
-    this.settleWaiters()
   }
 
   private settleWaiters(): void {
     for (const waiter of [...this.waiting]) if (waiter.isDone()) waiter.settle()
   }
 
-  private read(entry: KeyValue): Entity | undefined {
-    try {
-      return this.options.decode(entry)
-    } catch (error) {
-      if (!(error instanceof FrameError)) throw error
-      this.options.logger.warn({ key: entry.key, error }, 'an entity cannot be read by this version')
-      return undefined
+  private end(reason: Error): void {
+    this.ended.abort(reason)
+    this.wake?.()
+    for (const waiter of [...this.waiting]) waiter.settle(reason)
+  }
+
+  private changed(change: StrongChange): void {
+    if (change.kind === 'reset') this.resets += 1
+    if (change.kind === 'reset' || this.pending.length + change.events.length > MAX_DELEGATE_BACKLOG) {
+      this.isBehind = true
+      this.pending = []
+      this.mirroredRevision = 0
+    } else if (!this.isBehind) this.pending.push(...change.events)
+    this.resume()
+  }
+
+  /** A refused transfer may have waited for an anchor, and a transfer follows its anchor into another world. */
+  private anchorsChanged(change: StrongChange): void {
+    const { adoption, store, type, worlds } = this.parts
+    const worldOf = (entry: KeyValue) => readEntity(store, entry)?.world
+    for (const event of change.kind === 'events' ? change.events : []) {
+      if (event.kind !== 'put') continue
+      const { current, previous } = event
+      const matters = previous
+        ? worlds && type.name === TRANSFER.name && worldOf(previous) !== worldOf(current)
+        : adoption?.awaitedAnchors.has(lastSegment(current.key))
+      if (matters) this.compareSoon()
     }
   }
 
-  /** Calls the host until it succeeds; undefined when the mirror has ended. */
-  private async insist<Result>(call: () => Promise<Result> | Result): Promise<Result | undefined> {
-    const { scheduler, logger } = this.options
-    for (let delayMs = FIRST_RETRY_MS; ; delayMs = Math.min(2 * delayMs, MAX_RETRY_MS)) {
-      if (this.ended.signal.aborted) return undefined
-      try {
-        return await call()
-      } catch (error) {
-        logger.warn({ error, retry_ms: delayMs }, 'the registry of the host failed, and is called again')
-        await pause(scheduler, delayMs, this.ended.signal)
+  private compareSoon(): void {
+    this.wantsComparison = true
+    this.resume()
+  }
+
+  private resume(): void {
+    this.isIdle = false
+    this.wake?.()
+  }
+
+  private async run(after: Promise<unknown> | undefined): Promise<void> {
+    if (after) await after
+    await this.table.open()
+    while (!this.ended.signal.aborted) {
+      const event = this.pending.shift()
+      if (event) await this.apply(event)
+      else if (this.isBehind || this.wantsComparison) await this.catchUp()
+      else {
+        this.rest()
+        await new Promise<void>((resolve) => {
+          this.wake = resolve
+        })
       }
+      this.settleWaiters()
+    }
+  }
+
+  private rest(): void {
+    this.isIdle = true
+    this.settleWaiters()
+  }
+
+  private async apply(event: KeyEvent): Promise<void> {
+    const { table } = this
+    const { revision } = event
+    if (revision <= this.mirroredRevision) return
+    const entity = this.read(event.kind === 'put' ? event.current : event.previous)
+    if (entity === undefined || this.parts.adoption?.isRefused(entity.id)) {
+      // The game may have dropped a refused row, or made the entity equal to it.
+      this.wantsComparison ||= entity !== undefined
+    } else if (event.kind === 'put' && new MeshEntities(this.parts).isChosen(entity))
+      await table.register(entity)
+    // An entity that the same transaction has put under another key has only moved.
+    else if ((table.versions.get(entity.id) ?? revision) !== revision)
+      await table.unregister(entity.id, revision)
+    if (!this.isBehind && this.pending[0]?.revision !== revision) this.mirroredRevision = revision
+  }
+
+  /** Makes one attempt at a comparison. Without a majority, the table gets what cannot harm it, and the next attempt follows. */
+  private async catchUp(): Promise<void> {
+    const { adoption, freshness, logger, scheduler, store } = this.parts
+    const { signal } = this.ended
+    this.wantsComparison = false
+    let rows: readonly TableRow[] = []
+    if (this.needsMajority()) {
+      try {
+        await store.barrier({ timeoutMs: Math.max(BARRIER_MS, freshness.restOfPatienceMs), signal })
+        this.isIdle = false
+        const { resets } = this
+        if (adoption) rows = await this.table.insist(() => adoption.readRows())
+        if (resets === this.resets) await this.adopt(rows)
+        if (resets !== this.resets) return
+      } catch (error) {
+        if (signal.aborted || !(error instanceof SiloMeshError)) throw error
+        if (!this.isIdle)
+          logger.info({ error }, 'a registry adopts and removes no row until it reaches the strong store')
+        this.wantsComparison = true
+        if (this.historyId === undefined) await this.fillFromOwnCopy()
+        if (this.pending.length === 0) this.rest()
+        await pause(scheduler, RETRY_MS, signal)
+        return
+      }
+    }
+    await this.compare(new Map(rows.map((row) => [row.id, row])))
+  }
+
+  /** A copy that was current once may have fallen behind since, and the table may come from a server that has seen more. */
+  private needsMajority(): boolean {
+    const { adoption, freshness, store, type } = this.parts
+    if (!freshness.isCurrent || adoption?.hasWork || this.table.revision > store.revision) return true
+    const entities = new MeshEntities(this.parts)
+    return [...this.table.ids].some((id) => {
+      const entry = type.find(store, String(id))
+      const entity = entry && this.parts.worlds && readEntity(store, entry)
+      return entry === undefined || (entity !== undefined && !entities.isChosen(entity))
+    })
+  }
+
+  private async adopt(rows: readonly TableRow[]): Promise<void> {
+    const { adoption } = this.parts
+    if (!adoption?.hasWork) return
+    // The table's revision does not cover the rows that were refused, so they count as outdated once they are no longer.
+    const refused = [...this.table.ids].filter((id) => adoption.isRefused(id))
+    await adoption.run(rows, new MeshEntities(this.parts), this.ended.signal)
+    const present = new Set(rows.map(({ id }) => id))
+    for (const id of refused) {
+      if (!present.has(id)) this.table.ids.delete(id)
+      else if (!adoption.isRefused(id)) this.table.versions.set(id, 0)
+    }
+  }
+
+  /** A table that is ahead of the copy, or still has rows to adopt, could only lose by this. */
+  private async fillFromOwnCopy(): Promise<void> {
+    const { adoption, past, store } = this.parts
+    if (this.table.revision > store.revision || adoption?.isRecorded === false) return
+    this.historyId = past.history().id
+    for (const entity of this.outdated(this.listChosen(new MeshEntities(this.parts))))
+      await this.table.register(entity)
+  }
+
+  private async compare(rows: ReadonlyMap<string, TableRow>): Promise<void> {
+    const { past, store } = this.parts
+    const { table } = this
+    // Everything is decided in this turn, so that each later change lands in `pending`.
+    const { revision } = store
+    const history = past.history()
+    this.isIdle = false
+    this.isBehind = false
+    this.pending = []
+    this.mirroredRevision = 0
+    const entities = new MeshEntities(this.parts)
+    const chosen = this.listChosen(entities)
+    const hasGoneBack = table.revision > revision
+    // Across two histories, a row's version proves only that it is unchanged, and not that the mesh has deleted it.
+    if (hasGoneBack || history.id !== this.historyId)
+      for (const id of table.versions.keys()) if (!entities.has(id)) table.versions.delete(id)
+    if (hasGoneBack) table.revision = table.storedRevision = 0
+    this.historyId = history.id
+
+    const strays = [...table.ids].filter((id) => !chosen.has(id))
+    const verdicts = strays.map((id) => this.judge(id, rows.get(id), entities))
+    const outdated = this.outdated(chosen)
+    const toRegister = new Set(outdated)
+    for (const entity of chosen.values())
+      if (!toRegister.has(entity)) table.versions.set(entity.id, entity.version)
+    table.storedRevision = 0
+    this.report(strays.filter((_, at) => verdicts[at] === 'unknown'))
+
+    // Deletions come first, since new entities may have taken their places.
+    for (const id of strays.filter((_, at) => verdicts[at] === 'remove')) {
+      if (this.isBehind) return
+      await table.unregister(id)
+    }
+    for (const entity of outdated) {
+      if (this.isBehind) return
+      // The last call lifts the table's revision into this history, so that the next start can trust it.
+      await table.register(entity, entity === outdated.at(-1) ? history.firstRevision : 0)
+    }
+    if (!this.isBehind) this.mirroredRevision = revision
+  }
+
+  /** Decides about a row that has no entity in the chosen worlds. */
+  private judge(
+    id: string,
+    row: TableRow | undefined,
+    entities: MeshEntities,
+  ): 'remove' | 'leave' | 'unknown' {
+    const { adoption, discardUnknown, store, type, worlds } = this.parts
+    const entry = type.find(store, String(id))
+    if (adoption?.isRefused(id) || (entry && !readEntity(store, entry))) return 'leave'
+    if (this.table.versions.has(id)) return 'remove'
+    const lastWorlds = entry ? undefined : entities.deletedFrom(id)
+    if (entry === undefined && lastWorlds === undefined) {
+      if (row && !entities.isChosen(row)) return 'leave'
+      return discardUnknown && (worlds === undefined || row) ? 'remove' : 'unknown'
+    }
+    // The entity is deleted or stands in another world, so what counts is where the table has it.
+    const places = row?.world === undefined ? [lastWorlds, entities.earlierWorlds(id)] : [[row.world]]
+    return places.some((place) => place && entities.areChosen(place)) ? 'remove' : 'leave'
+  }
+
+  /** The entities that belong in the table, by id. */
+  private listChosen(entities: MeshEntities): Map<string, Stored> {
+    const { adoption, store, type } = this.parts
+    const hasRefused = adoption?.hasWork
+    const chosen = store
+      .list(type.prefix)
+      .flatMap((entry) => this.read(entry) ?? [])
+      .filter((entity) => entities.isChosen(entity) && !(hasRefused && adoption.isRefused(entity.id)))
+    return new Map(chosen.map((entity) => [entity.id, entity]))
+  }
+
+  /** Those of the entities that the table lacks in their present versions, oldest first. */
+  private outdated(chosen: ReadonlyMap<string, Stored>): Stored[] {
+    const { ids, storedRevision, versions } = this.table
+    const trusted = storedRevision >= this.parts.past.history().firstRevision ? storedRevision : 0
+    const isHeld = ({ id, version }: Stored) =>
+      versions.has(id) ? versions.get(id) === version : ids.has(id) && version <= trusted
+    return [...chosen.values()]
+      .filter((entity) => !isHeld(entity))
+      .sort((first, second) => first.version - second.version)
+  }
+
+  private report(unknown: readonly string[]): void {
+    const kept: KeptRow[] = [
+      ...[...(this.parts.adoption?.refused ?? [])].map(([id, error]) => ({
+        id,
+        reason: 'refused' as const,
+        error,
+      })),
+      ...unknown.map((id) => ({ id, reason: 'unknown' as const })),
+    ]
+    const news = kept.filter(({ id }) => !this.reported.has(id))
+    this.reported = new Set(kept.map(({ id }) => id))
+    if (news.length > 0) this.parts.onKept(news)
+  }
+
+  private read(entry: KeyValue): Stored | undefined {
+    const { logger, store, type } = this.parts
+    try {
+      return type.decode(store, entry)
+    } catch (error) {
+      if (!(error instanceof FrameError)) throw error
+      logger.warn({ key: entry.key, error }, 'an entity cannot be read by this version')
+      return undefined
     }
   }
 }

@@ -1,69 +1,86 @@
-import { AbortedError, InvalidArgumentError } from '../../base/model/errors.js'
+import { AbortedError, InvalidArgumentError, OutcomeUnknownError } from '../../base/model/errors.js'
 import { requireKnownOptions } from '../../base/model/options.js'
 import type { SyncProvider } from '../../base/model/sync-provider.js'
-import { onAbort } from '../../base/util/abort.js'
-import type { StrongOptions } from '../../consensus/group/strong-store.js'
-import type { KeyValue } from '../../consensus/kv/key-value-store.js'
-import { type Anchor, anchorOf } from '../../consensus/registry/anchor.js'
-import type { AnchorDeletionOptions, NewAnchor, VersionOptions } from '../../consensus/registry/anchors.js'
-import { ANCHOR_PREFIX, STORAGE_PREFIX } from '../../consensus/registry/keys.js'
+import { armLimit } from '../../base/util/deadline.js'
+import { DEFAULT_STRONG_TIMEOUT_MS, type StrongOptions } from '../../consensus/group/strong-store.js'
+import type { Anchor } from '../../consensus/registry/anchor.js'
+import {
+  type AnchorDeletionOptions,
+  Anchors,
+  type NewAnchor,
+  type VersionOptions,
+} from '../../consensus/registry/anchors.js'
+import type { ContainerTransfer } from '../../consensus/registry/container-transfer.js'
+import {
+  ContainerTransfers,
+  type NewContainerTransfer,
+} from '../../consensus/registry/container-transfers.js'
+import type { Entity as StoredEntity } from '../../consensus/registry/entity.js'
+import { ANCHOR, CONTAINER_TRANSFER, STORAGE, TRANSFER } from '../../consensus/registry/entity-types.js'
 import {
   type NewStorageDefinition,
-  readDefinition,
   type StorageDefinition,
+  StorageDefinitions,
 } from '../../consensus/registry/storages.js'
-import { type Transfer, transferOf } from '../../consensus/registry/transfer.js'
-import { TRANSFERS } from '../../consensus/registry/transfer-records.js'
-import type { NewTransfer } from '../../consensus/registry/transfers.js'
+import type { Transfer } from '../../consensus/registry/transfer.js'
+import { type NewTransfer, Transfers } from '../../consensus/registry/transfers.js'
 import { WatchStream } from '../../consensus/registry/watch-stream.js'
-import { strongStoreAccess } from '../../node/access/strong-store.js'
+import { registryAccess } from '../../node/access/registry.js'
 import { MeshNode } from '../../node/mesh-node.js'
 import { MeshSyncProvider } from '../../node/provider/mesh-sync-provider.js'
+import { type MirroredTable, openMirror } from './open-mirror.js'
 import type { RegistryChange, RegistryDelegate } from './registry-delegate.js'
-import { RegistryMirror } from './registry-mirror.js'
-
-interface Source<Entity> {
-  readonly prefix: string
-  readonly decode: (entry: KeyValue) => Entity
-}
+import type { RegistryMirror } from './registry-mirror.js'
+import { checkRegistryOptions, type RegistryOptions } from './registry-options.js'
 
 /**
- * A host's own registry, kept in step with the mesh on every server. Changes go through the strong store. So all servers have them in one
- * order, and no two servers can register the same thing.
+ * By delegate, the registry that has followed its provider to a new node. A game may instead wrap its table anew after each
+ * `connect`, and the new registry then takes the place of that one.
+ */
+const reconnected = new WeakMap<object, { readonly type: unknown; close(): Promise<void> }>()
+
+/**
+ * A host's own registry, kept in step with the mesh on every server. Changes go through the strong store, so all servers have them in
+ * one order, and no two servers can register the same thing.
  */
 export abstract class SyncAwareRegistry<Entity extends { readonly id: string; readonly version: number }>
   implements AsyncDisposable
 {
-  readonly #mirror: RegistryMirror<Entity>
+  readonly #table: MirroredTable<Entity & StoredEntity>
+  #node!: MeshNode
+  #mirror!: RegistryMirror<Entity & StoredEntity>
   /** Each is removed when its loop ends. */
   readonly #streams = new Set<WatchStream<RegistryChange<Entity>>>()
+  readonly #leaveProvider: (() => void) | undefined
+  readonly #onStopped = (): void => void this.#stopMirror()
 
   /** @internal */
-  constructor(node: MeshNode, delegate: RegistryDelegate<Entity>, source: Source<Entity>) {
-    const { environment, logger, store } = strongStoreAccess(node)
-    this.#mirror = new RegistryMirror({
-      ...source,
-      delegate,
-      store,
-      scheduler: environment.scheduler,
-      logger,
-      onChange: (change) => {
-        for (const stream of this.#streams) stream.push(change)
-      },
+  constructor(mesh: MeshNode | SyncProvider, table: MirroredTable<Entity & StoredEntity>) {
+    const { delegate, options, type } = table
+    const node = nodeOf(mesh)
+    checkRegistryOptions(options)
+    this.#table = table
+    const former = reconnected.get(delegate)
+    this.#follow(node, former?.type === type ? former.close() : undefined)
+    if (!(mesh instanceof MeshSyncProvider)) return
+    this.#leaveProvider = mesh.onConnected((next) => {
+      if (next === this.#node) return
+      reconnected.set(delegate, { type, close: () => this.close() })
+      this.#follow(next, this.#stopMirror())
     })
-    this.#mirror.start()
-    node.on('stopped', () => void this.close())
   }
 
   /**
-   * Resolves when the delegate has all that this server knows of at present. @throws NotRunningError after `close`
+   * Resolves when the delegate has all that this server knows of at present. After a start, it first waits a few seconds for a
+   * majority. Without one it resolves all the same, and rows are adopted and removed later.
+   * @throws NotRunningError after `close`, and while the node is stopped
    */
   caughtUp(): Promise<void> {
     return this.#mirror.caughtUp()
   }
 
   /**
-   * Iterates over the changes applied to the delegate from now on, until `signal` fires, `close` is called or the
+   * Iterates over the changes applied to the delegate from now on, until `signal` fires, the node stops, `close` is called or the
    * loop exits. The iteration throws OverloadedError if the reader falls too far behind.
    */
   changes(options: { readonly signal?: AbortSignal } = {}): AsyncIterableIterator<RegistryChange<Entity>> {
@@ -78,8 +95,8 @@ export abstract class SyncAwareRegistry<Entity extends { readonly id: string; re
 
   /** Stops mirroring once the delegate's current call returns. The mesh's data is unaffected. Idempotent. */
   async close(): Promise<void> {
-    await this.#mirror.stop()
-    for (const stream of [...this.#streams]) stream.end()
+    this.#leaveProvider?.()
+    await this.#stopMirror()
   }
 
   /** Closes the registry; for `await using`. */
@@ -87,107 +104,160 @@ export abstract class SyncAwareRegistry<Entity extends { readonly id: string; re
     return this.close()
   }
 
-  /** @internal Waits until the delegate has the entity that was just written. */
-  protected async taken<Result extends Entity>(
-    entity: Result,
-    signal: AbortSignal | undefined,
-  ): Promise<Result> {
-    await unlessAborted(this.#mirror.registered(entity.id, entity.version), signal)
-    return entity
+  /** @internal Creates an entity, and waits until the delegate has it. */
+  protected taken(
+    options: StrongOptions,
+    write: (node: MeshNode) => Promise<Entity & StoredEntity>,
+  ): Promise<Entity> {
+    const mirror = this.#mirror
+    return this.#change(options, write, (entity, signal) => mirror.registered(entity, signal))
   }
 
-  /** @internal */
-  protected gone(id: string, signal: AbortSignal | undefined): Promise<void> {
-    return unlessAborted(this.#mirror.unregistered(id), signal)
+  /** @internal Deletes an entity, and waits until the delegate has removed it. */
+  protected async gone(
+    id: string,
+    options: StrongOptions,
+    write: (node: MeshNode) => Promise<void>,
+  ): Promise<void> {
+    const mirror = this.#mirror
+    await this.#change(
+      options,
+      (node) => write(node).then(() => ({ id })),
+      (_, signal) => mirror.unregistered(id, signal),
+    )
+  }
+
+  /** The write and the wait for the delegate share the call's time limit. */
+  async #change<Result extends { readonly id: string }>(
+    options: StrongOptions,
+    write: (node: MeshNode) => Promise<Result>,
+    mirrored: (result: Result, signal: AbortSignal) => Promise<void>,
+  ): Promise<Result> {
+    const { clock, scheduler } = registryAccess(this.#node).environment
+    const startedMs = clock.monotonicMs()
+    const result = await write(this.#node)
+    const { signal, timeoutMs = DEFAULT_STRONG_TIMEOUT_MS } = options
+    const rest = { signal, timeoutMs: Math.max(0, startedMs + timeoutMs - clock.monotonicMs()) }
+    const patience = new AbortController()
+    const done = `the mesh has the change of ${this.#table.type.name} ${result.id}`
+    const disarm = armLimit(scheduler, rest, (why) =>
+      patience.abort(
+        why === 'aborted'
+          ? new AbortedError(`${done}, but the signal fired before the game's table had it`)
+          : new OutcomeUnknownError(
+              `${done}, but the game's table has not taken it within ${timeoutMs} ms. The registry keeps trying, and logs what the table throws`,
+            ),
+      ),
+    )
+    await mirrored(result, patience.signal).finally(disarm)
+    return result
+  }
+
+  #follow(node: MeshNode, after: Promise<void> | undefined): void {
+    this.#node = node
+    this.#mirror = openMirror(node, this.#table, (change) => {
+      for (const stream of this.#streams) stream.push(change)
+    })
+    this.#mirror.start(after)
+    node.on('stopped', this.#onStopped)
+  }
+
+  async #stopMirror(): Promise<void> {
+    const streams = [...this.#streams]
+    this.#node.off('stopped', this.#onStopped)
+    await this.#mirror.stop()
+    for (const stream of streams) stream.end()
   }
 }
 
 /** Keeps a host's registry of anchors in step with the mesh. Errors are those of `node.anchors`. */
 export class SyncAwareAnchorRegistry extends SyncAwareRegistry<Anchor> {
-  readonly #node: MeshNode
-
-  /** Starts mirroring into the delegate. */
-  constructor(mesh: MeshNode | SyncProvider, delegate: RegistryDelegate<Anchor>) {
-    const node = nodeOf(mesh)
-    super(node, delegate, { prefix: ANCHOR_PREFIX, decode: anchorOf })
-    this.#node = node
+  /** Starts mirroring into the delegate. @throws InvalidArgumentError */
+  constructor(
+    mesh: MeshNode | SyncProvider,
+    delegate: RegistryDelegate<Anchor>,
+    options: RegistryOptions<NewAnchor> = {},
+  ) {
+    super(mesh, { type: ANCHOR, Calls: Anchors, delegate, options })
   }
 
   /**
-   * Creates an anchor for all servers. Resolves when the delegate here has it; other servers follow. @throws as
-   * `node.anchors.create`. After AbortedError it may exist.
+   * Creates an anchor for all servers. Resolves when the delegate here has it; other servers follow.
+   * @throws as `node.anchors.create`, and OutcomeUnknownError if the delegate has not taken it in time. After AbortedError it may exist.
    */
-  async register(anchor: NewAnchor, options: StrongOptions = {}): Promise<Anchor> {
-    return this.taken(await this.#node.anchors.create(anchor, options), options.signal)
+  register(anchor: NewAnchor, options: StrongOptions = {}): Promise<Anchor> {
+    return this.taken(options, (node) => node.anchors.create(anchor, options))
   }
 
   /** Deletes an anchor for all servers. Resolves when the delegate here has removed it. @throws as `node.anchors.delete` */
-  async unregister(id: string, options: AnchorDeletionOptions = {}): Promise<void> {
-    await this.#node.anchors.delete(id, options)
-    await this.gone(id, options.signal)
+  unregister(id: string, options: AnchorDeletionOptions = {}): Promise<void> {
+    return this.gone(id, options, (node) => node.anchors.delete(id, options))
   }
 }
 
 /** Keeps a host's registry of transfers in step with the mesh. Errors are those of `node.transfers`. */
 export class SyncAwareTransferRegistry extends SyncAwareRegistry<Transfer> {
-  readonly #node: MeshNode
-
-  /** Starts mirroring into the delegate. */
-  constructor(mesh: MeshNode | SyncProvider, delegate: RegistryDelegate<Transfer>) {
-    const node = nodeOf(mesh)
-    super(node, delegate, { prefix: TRANSFERS.stem, decode: transferOf })
-    this.#node = node
+  /** Starts mirroring into the delegate. @throws InvalidArgumentError */
+  constructor(
+    mesh: MeshNode | SyncProvider,
+    delegate: RegistryDelegate<Transfer>,
+    options: RegistryOptions<NewTransfer> = {},
+  ) {
+    super(mesh, { type: TRANSFER, Calls: Transfers, delegate, options })
   }
 
   /** Creates a transfer for all servers; otherwise as `SyncAwareAnchorRegistry.register`. */
-  async register(transfer: NewTransfer, options: StrongOptions = {}): Promise<Transfer> {
-    return this.taken(await this.#node.transfers.create(transfer, options), options.signal)
+  register(transfer: NewTransfer, options: StrongOptions = {}): Promise<Transfer> {
+    return this.taken(options, (node) => node.transfers.create(transfer, options))
   }
 
   /** Deletes a transfer for all servers. @throws as `node.transfers.delete` */
-  async unregister(id: string, options: VersionOptions = {}): Promise<void> {
-    await this.#node.transfers.delete(id, options)
-    await this.gone(id, options.signal)
+  unregister(id: string, options: VersionOptions = {}): Promise<void> {
+    return this.gone(id, options, (node) => node.transfers.delete(id, options))
+  }
+}
+
+/** Keeps a host's registry of container transfers, such as hoppers, in step with the mesh. Errors are those of `node.containerTransfers`. */
+export class SyncAwareContainerTransferRegistry extends SyncAwareRegistry<ContainerTransfer> {
+  /** Starts mirroring into the delegate. @throws InvalidArgumentError */
+  constructor(
+    mesh: MeshNode | SyncProvider,
+    delegate: RegistryDelegate<ContainerTransfer>,
+    options: RegistryOptions<NewContainerTransfer> = {},
+  ) {
+    super(mesh, { type: CONTAINER_TRANSFER, Calls: ContainerTransfers, delegate, options })
+  }
+
+  /** Creates a container transfer for all servers; otherwise as `SyncAwareAnchorRegistry.register`. */
+  register(transfer: NewContainerTransfer, options: StrongOptions = {}): Promise<ContainerTransfer> {
+    return this.taken(options, (node) => node.containerTransfers.create(transfer, options))
+  }
+
+  /** Deletes a container transfer for all servers. @throws as `node.containerTransfers.delete` */
+  unregister(id: string, options: VersionOptions = {}): Promise<void> {
+    return this.gone(id, options, (node) => node.containerTransfers.delete(id, options))
   }
 }
 
 /** Keeps a host's registry of storages in step with the mesh. Errors are those of `node.storages`. */
 export class SyncAwareStorageRegistry extends SyncAwareRegistry<StorageDefinition> {
-  readonly #node: MeshNode
-
-  /** Starts mirroring into the delegate. */
-  constructor(mesh: MeshNode | SyncProvider, delegate: RegistryDelegate<StorageDefinition>) {
-    const node = nodeOf(mesh)
-    super(node, delegate, {
-      prefix: STORAGE_PREFIX,
-      decode: (entry) => readDefinition(strongStoreAccess(node).store, entry),
-    })
-    this.#node = node
+  /** Starts mirroring into the delegate. @throws InvalidArgumentError */
+  constructor(
+    mesh: MeshNode | SyncProvider,
+    delegate: RegistryDelegate<StorageDefinition>,
+    options: RegistryOptions<NewStorageDefinition | StorageDefinition> = {},
+  ) {
+    super(mesh, { type: STORAGE, Calls: StorageDefinitions, delegate, options })
   }
 
   /** Defines a storage for all servers; otherwise as `SyncAwareAnchorRegistry.register`. */
-  async register(storage: NewStorageDefinition, options: StrongOptions = {}): Promise<StorageDefinition> {
-    return this.taken(await this.#node.storages.create(storage, options), options.signal)
+  register(storage: NewStorageDefinition, options: StrongOptions = {}): Promise<StorageDefinition> {
+    return this.taken(options, (node) => node.storages.create(storage, options))
   }
 
   /** Removes the definition of a storage for all servers. Its items stay. @throws as `node.storages.delete` */
-  async unregister(id: string, options: VersionOptions = {}): Promise<void> {
-    await this.#node.storages.delete(id, options)
-    await this.gone(id, options.signal)
-  }
-}
-
-async function unlessAborted(work: Promise<void>, signal: AbortSignal | undefined): Promise<void> {
-  let unlisten: () => void = () => undefined
-  const aborted = new Promise<never>((_, reject) => {
-    unlisten = onAbort(signal, () =>
-      reject(new AbortedError('the signal fired before the registry of the host had the change')),
-    )
-  })
-  try {
-    await Promise.race([work, aborted])
-  } finally {
-    unlisten()
+  unregister(id: string, options: VersionOptions = {}): Promise<void> {
+    return this.gone(id, options, (node) => node.storages.delete(id, options))
   }
 }
 

@@ -12,6 +12,7 @@ export interface GameApiAccess
         | 'config'
         | 'disposable'
         | 'environment'
+        | 'freshness'
         | 'moveGate'
         | 'off'
         | 'on'

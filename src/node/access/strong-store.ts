@@ -3,7 +3,7 @@ import { coreOf } from '../internals.js'
 import type { MeshNode } from '../mesh-node.js'
 import type { NodeCore } from '../node-core.js'
 
-/** The replicated key-value store, for what mirrors or counts in it. */
+/** The replicated key-value store, for what counts in it. */
 export interface StrongStoreAccess extends Pick<NodeCore, 'environment'> {
   readonly store: NodeCore['registry']['parts']['store']
   readonly logger: Logger

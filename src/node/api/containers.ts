@@ -58,6 +58,7 @@ export class Containers {
       host.registry.parts.store,
       host.commits,
       host.isBatched,
+      host.freshness,
     )
   }
 

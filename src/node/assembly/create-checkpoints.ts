@@ -1,7 +1,7 @@
 import { serverOfReplica } from '../../base/model/identity.js'
 import { prepareItem } from '../../base/model/items/item-key.js'
 import { idOfKey } from '../../base/model/items/item-names.js'
-import type { Limit } from '../../base/util/deadline.js'
+import { holdsWithin, type Limit } from '../../base/util/deadline.js'
 import { Pacer } from '../../base/util/pacer.js'
 import { RENAMES_KEY } from '../../consensus/registry/keys.js'
 import type { CheckpointParts } from '../../items/checkpoints/checkpoint-parts.js'
@@ -40,18 +40,17 @@ export function createCheckpoints(core: NodeCore): { checkpoints: Checkpoints; s
 }
 
 /** The first pass makes up for one that a crash has interrupted. */
-function watchRenames({ config, registry }: NodeCore, parts: CheckpointParts): void {
+function watchRenames({ config, freshness, registry }: NodeCore, parts: CheckpointParts): void {
   const follow = () =>
     followRenames(parts, registry.names).catch((error: unknown) =>
       config.logger.warn({ error }, 'the undo log could not follow a rename; the next start tries again'),
     )
   registry.parts.store.watch(RENAMES_KEY, follow)
-  follow()
+  freshness.listen(follow)
 }
 
 function checkpointParts(core: NodeCore): CheckpointParts {
   const { config, durableState, recorder, settings, settlements } = core
-  let knowsRenames = false
   return {
     serverId: config.serverId,
     settings,
@@ -65,12 +64,9 @@ function checkpointParts(core: NodeCore): CheckpointParts {
     operations: (partition) => core.operations(partition),
     isCertain: () => !durableState.committer.numberingHeld,
     learnRenames: async (timeoutMs) => {
-      if (knowsRenames) return
+      if (core.freshness.isCurrent) return
       // Without a quorum the undo goes by the renames known here, and reports what it could not take back.
-      knowsRenames = await core.registry.parts.store.barrier({ timeoutMs }).then(
-        () => true,
-        () => false,
-      )
+      await holdsWithin(core.environment, () => core.freshness.isCurrent || !core.isWritable, timeoutMs)
     },
     journal: durableState,
     whenDurable: (position) => durableState.whenDurable(position),
@@ -145,6 +141,7 @@ function saveParts(core: NodeCore, parts: CheckpointParts): SaveParts {
     heldByLasting: disposable && ((limit) => disposable.whenHeld(limit)),
     requireAccepted: () => core.readiness.requireAccepted(),
     mayReportStand: () => core.standingReport.mayStand,
+    awaitsStrongStore: () => core.standingReport.mayStand || core.freshness.isAwaited,
     hasRetiredPast: async (server, limit) =>
       (await hasEverDeparted(core, server, limit)) && !hasUnretiredPast(core, server),
     standingOf: (server) => {

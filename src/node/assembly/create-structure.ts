@@ -1,9 +1,11 @@
 import type { BackendDriver } from '../../backends/driver/backend-driver.js'
+import { STORE_KEY } from '../../backends/driver/core/epoch-record.js'
 import { ConfigError } from '../../base/model/errors.js'
 import { serverOfReplica } from '../../base/model/identity.js'
 import { committedState } from '../../consensus/group/committed-state.js'
 import { EndedGroups } from '../../consensus/group/ended-groups.js'
 import { GroupGuard } from '../../consensus/group/group-guard.js'
+import { StoreFreshness } from '../../consensus/group/store-freshness.js'
 import { type GroupEntry, StrongGroup } from '../../consensus/group/strong-group.js'
 import { FIRST_HOME, homeOfGroup, MESH_PLACE } from '../../consensus/home/core/home.js'
 import { BACKEND_GROUP } from '../../consensus/home/core/other-homes.js'
@@ -11,8 +13,10 @@ import { MeshStoreHost } from '../../consensus/home/mesh-store-host.js'
 import type { StoreHost } from '../../consensus/home/store-host.js'
 import { HOME_CELL, StoreMigrator } from '../../consensus/home/store-migrator.js'
 import { GROUP_ENDED_KEY } from '../../consensus/kv/group-keys.js'
+import { EPOCH_REVISIONS } from '../../consensus/kv/limits.js'
 import { describeEntry } from '../../consensus/registry/describe-entry.js'
 import { createRegistry, type Registry } from '../../consensus/registry/registry.js'
+import { type StoreHistory, StorePast } from '../../consensus/registry/store-past.js'
 import type { DurableState } from '../../durable/commit/durable-state.js'
 import { partitionOfWorld } from '../../durable/commit/partitions.js'
 import type { Consistency } from '../../items/levels/consistency.js'
@@ -69,6 +73,8 @@ export interface StructureOptions extends NodeParts {
 export interface Structure {
   readonly home: StoreMigrator
   readonly strong: StrongGroup
+  readonly freshness: StoreFreshness
+  readonly storePast: StorePast
   readonly groups: GroupGuard
   readonly registry: Registry
   readonly transfers: TransferRunner
@@ -113,6 +119,7 @@ export function createStructure(options: StructureOptions): Structure {
   const home = createHome(options, mesh)
   const { store } = home
   store.observes = config.observer
+  const freshness = createFreshness(options, home)
   const registry = createRegistry({
     store,
     environment,
@@ -135,7 +142,7 @@ export function createStructure(options: StructureOptions): Structure {
     onEvent: (event) => emitter.emit('event', event),
     logger,
   })
-  const transfers = createTransfers(options, registry)
+  const transfers = createTransfers(options, registry, freshness)
   const exports = new EndedGroups({
     disk: environment.disk,
     scheduler: environment.scheduler,
@@ -218,11 +225,15 @@ export function createStructure(options: StructureOptions): Structure {
   })
   // A backend's keys are readable immediately, whereas the Raft group's are readable only once this server has
   // joined.
-  if (backends.length > 0) registry.feed.start()
+  if (backends.length > 0) {
+    registry.feed.start()
+    freshness.start()
+  }
   retirements.follow()
   const start = () => {
     mesh.start(groups, groupStart(config, durableState))
     home.start()
+    freshness.start()
     // An observer runs no transfer.
     if (config.observer) registry.feed.start()
     else registry.start()
@@ -234,6 +245,11 @@ export function createStructure(options: StructureOptions): Structure {
   return {
     home,
     strong,
+    freshness,
+    storePast: new StorePast(
+      () => store.machine,
+      () => historyOf(home, durableState),
+    ),
     groups,
     registry,
     transfers,
@@ -263,8 +279,41 @@ function createHome(
   })
 }
 
+function createFreshness(
+  { config, durableState, environment, names }: StructureOptions,
+  { store }: StoreMigrator,
+): StoreFreshness {
+  const freshness = new StoreFreshness({
+    store,
+    environment,
+    logger: config.logger,
+    // A restarted member joins after the grace time. An election takes up to two timeouts, and one more is the margin.
+    patienceMs: config.rejoinGraceMs + 3 * config.raft.electionMs,
+    hasGroup: () => durableState.raftDisk.group.groupId !== '',
+  })
+  const tellNames = () => {
+    names.areCurrent = freshness.isCurrent
+  }
+  freshness.listen(tellNames)
+  tellNames()
+  return freshness
+}
+
+/** A Raft group begins each history in a new epoch of revisions. Those of a backend follow the clock, so it has a record instead. */
+function historyOf({ place, store }: StoreMigrator, { raftDisk }: DurableState): StoreHistory {
+  const firstRevision =
+    place === MESH_PLACE
+      ? store.revision - (store.revision % EPOCH_REVISIONS)
+      : (store.get(STORE_KEY)?.modRevision ?? 0)
+  return { id: `${raftDisk.group.groupId}/${firstRevision}`, firstRevision }
+}
+
 /** Creates the runner that moves items along transfers, including between worlds. */
-function createTransfers(options: StructureOptions, registry: Registry): TransferRunner {
+function createTransfers(
+  options: StructureOptions,
+  registry: Registry,
+  freshness: StoreFreshness,
+): TransferRunner {
   const { changed, config, durableState, environment, gossip, recorder, view } = options
   const { byName: partitions, shared } = durableState.partitions
   const groupOf = (partition: Partition) => durableState.groupOf(partition)
@@ -279,7 +328,7 @@ function createTransfers(options: StructureOptions, registry: Registry): Transfe
     // A transfer between worlds is atomic only in the journal of the server that runs it.
     run: config.runTransfers && !config.disposable,
     withdrawals: (partition) => options.withdrawals.of(partition),
-    canWrite: () => options.canWrite() && !options.isHeld(),
+    canWrite: () => options.canWrite() && !options.isHeld() && !freshness.isAwaited,
     canHandOver: () => durableState.journalStatus === 'ok' && !durableState.committer.numberingHeld,
     receiver: (world) => {
       const servers = new Set([...gossip.replicator.peers.keys(), ...view.liveServers()])

@@ -4,6 +4,7 @@ import { NUMBERING_MS } from '../../base/model/timings.js'
 import type { Coalesced } from '../../base/util/coalesced.js'
 import { pause } from '../../base/util/deadline.js'
 import type { GroupGuard } from '../../consensus/group/group-guard.js'
+import type { StoreFreshness } from '../../consensus/group/store-freshness.js'
 import type { StoreMigrator } from '../../consensus/home/store-migrator.js'
 import type { CheckpointScope } from '../../durable/checkpoints/scope.js'
 import type { LineSender } from '../../history/line-sender.js'
@@ -39,6 +40,7 @@ export interface ShutDownParts extends LeavingParts {
   readonly disposableServers: DisposableServers
   readonly emitter: NodeEmitter
   readonly events: EventParts
+  readonly freshness: StoreFreshness
   readonly garbageCollector: GarbageCollector
   readonly groups: GroupGuard
   readonly home: StoreMigrator
@@ -112,6 +114,7 @@ export async function shutDown(core: ShutDownParts, options: ShutDownOptions): P
     part.stop()
   for (const part of [
     core.trust.upkeep,
+    core.freshness,
     core.departedNames,
     core.disposableServers,
     core.writerIdentity,

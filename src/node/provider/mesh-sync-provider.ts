@@ -50,6 +50,8 @@ export class MeshSyncProvider implements SyncProvider {
   readonly #source: NodeSource
   readonly #defaults: ProviderDefaults
   #connection: Connection | undefined
+  /** One for each registry on this provider, removed when that is closed. */
+  readonly #onConnected = new Set<(node: MeshNode) => void>()
   /** Serialises `connect` and `disconnect`. */
   #last: Promise<unknown> = Promise.resolve()
 
@@ -94,8 +96,17 @@ export class MeshSyncProvider implements SyncProvider {
   connect(identity: ServerIdentity): Promise<void> {
     return this.#inTurn(async () => {
       requireSame(identity, this.#source.identity)
-      if (!this.connected) this.#connection = new Connection(await this.#source.open())
+      if (this.connected) return
+      const node = await this.#source.open()
+      this.#connection = new Connection(node)
+      for (const listener of [...this.#onConnected]) listener(node)
     })
+  }
+
+  /** @internal Calls the listener at each later `connect`, until the returned function is called. */
+  onConnected(listener: (node: MeshNode) => void): () => void {
+    this.#onConnected.add(listener)
+    return () => this.#onConnected.delete(listener)
   }
 
   disconnect(): Promise<void> {

@@ -2,8 +2,8 @@ import fc from 'fast-check'
 import t from 'tap'
 import { silentLogger } from '../../../src/base/model/logger.js'
 import { WorldPosition } from '../../../src/base/model/world-position.js'
-import { type Anchor, anchorOf } from '../../../src/consensus/registry/anchor.js'
-import { ANCHOR_PREFIX } from '../../../src/consensus/registry/keys.js'
+import type { Anchor } from '../../../src/consensus/registry/anchor.js'
+import { ANCHOR } from '../../../src/consensus/registry/entity-types.js'
 import type {
   RegistryChange,
   RegistryDelegate,
@@ -56,8 +56,14 @@ function mirrorOf(mesh: RegistryMesh, table: Table, changes: RegistryChange<Anch
   const server = mesh.servers[0]!
   const mirror = new RegistryMirror<Anchor>({
     store: server.store,
-    prefix: ANCHOR_PREFIX,
-    decode: anchorOf,
+    type: ANCHOR,
+    tombstones: server.parts.tombstones,
+    past: { entries: () => new Map(), history: () => ({ id: 'first', firstRevision: 0 }) },
+    freshness: { isCurrent: true, restOfPatienceMs: 0 },
+    adoption: undefined,
+    worlds: undefined,
+    discardUnknown: false,
+    onKept: (rows) => t.fail(`kept ${JSON.stringify(rows)}`),
     delegate: table,
     scheduler: mesh.world.environment().scheduler,
     logger: silentLogger,
@@ -80,7 +86,7 @@ t.test('a delegate gets the present anchors, each change, and what it missed whi
   t.same([...table.anchors.keys()], [first.id])
   table.failures = 3
   const second = await mesh.settle(anchors.create(at(2)))
-  await mesh.settle(mirror.registered(second.id, second.version))
+  await mesh.settle(mirror.registered(second))
   t.equal(table.anchors.size, 2, 'a delegate that failed was called again')
   await mesh.settle(anchors.delete(first.id))
   await mesh.settle(mirror.unregistered(first.id))

@@ -5,6 +5,8 @@ import { MAX_ITEM_KEY_LENGTH } from './item-key.js'
 export interface ItemNames {
   /** True if every item has only one name. */
   readonly isEmpty: boolean
+  /** False while some of these renames may have been ended. Items are then counted together, but none is converted. */
+  readonly mayConvert: boolean
   /** Changes whenever the names do. */
   readonly revision: number
   /** Returns the key under which the item is counted now. */
@@ -40,6 +42,12 @@ export class RenamedIds implements ItemNames {
   /** The namespace, with its colon, in which upper-case ids are merged. */
   private mergedPrefix: string | undefined
   revision = 0
+  /** Whether the copy of the strong store from which the renames were read is known to be current. */
+  areCurrent = true
+
+  get mayConvert(): boolean {
+    return this.areCurrent || this.isEmpty
+  }
 
   get isEmpty(): boolean {
     return this.targets.size === 0 && this.mergedPrefix === undefined

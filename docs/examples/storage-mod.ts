@@ -1,0 +1,114 @@
+import { warn } from 'node:console'
+import { existsSync, readFileSync } from 'node:fs'
+import { rename, writeFile } from 'node:fs/promises'
+import { join } from 'node:path'
+import {
+  type MeshNode,
+  type NewAnchor,
+  type RegistryDelegate,
+  type StateVersion,
+  SyncAwareAnchorRegistry,
+  SyncAwarePersistence,
+} from 'silo-mesh'
+
+/** The mod's two files, as it has always written them. Only `revision` and `version` are new. */
+interface AnchorFile {
+  anchors: Record<string, Omit<NewAnchor, 'id'>>
+  revision?: number
+}
+
+interface TitleFile {
+  titles: Titles
+  version?: StateVersion | undefined
+}
+
+/** A removed title stays as null, because a merge could not tell a missing entry from a new one. */
+type Titles = Record<string, { text: string | null; editedAt: number }>
+
+function readJson<Contents>(path: string): Contents | undefined {
+  // Trimming also removes the byte order mark that some editors add.
+  return existsSync(path) ? JSON.parse(readFileSync(path, 'utf8').trim()) : undefined
+}
+
+async function writeJson(path: string, contents: AnchorFile | TitleFile): Promise<void> {
+  await writeFile(`${path}.new`, JSON.stringify(contents), { flush: true })
+  await rename(`${path}.new`, path)
+}
+
+/** Shares the anchors of this server's world, including those from before the mesh. */
+export async function openAnchors(node: MeshNode, folder: string, world: string) {
+  const path = join(folder, 'anchors.json')
+  const file = readJson<AnchorFile>(path) ?? { anchors: {} }
+  const table: RegistryDelegate<NewAnchor & { id: string }> = {
+    ids: () => Object.keys(file.anchors),
+    revision: () => file.revision,
+    register({ id, ...anchor }, revision) {
+      file.anchors[id] = anchor
+      file.revision = revision
+      return writeJson(path, file)
+    },
+    unregister(id, revision) {
+      delete file.anchors[id]
+      file.revision = revision
+      return writeJson(path, file)
+    },
+  }
+  const anchors = new SyncAwareAnchorRegistry(node, table, {
+    adopt: {
+      table: node.identity.serverId,
+      rows: () => Object.entries(file.anchors).map(([id, anchor]) => ({ id, ...anchor })),
+    },
+    worlds: [world],
+    onKept: ({ id, reason, error }) => warn(`anchor ${id} is not shared: ${error?.message ?? reason}`),
+  })
+  await anchors.caughtUp()
+  return anchors
+}
+
+/** The later edit of each title wins. The text decides a tie, so that every server gets the same result. */
+function mergeTitles(local: Titles, remote: Titles): Titles {
+  const edits = [...Object.entries(local), ...Object.entries(remote)]
+  edits.sort(([, a], [, b]) => a.editedAt - b.editedAt || (String(a.text) < String(b.text) ? -1 : 1))
+  return Object.fromEntries(edits)
+}
+
+/** Shares the titles of storages, and merges those that each server had before. */
+export async function openTitles(node: MeshNode, folder: string) {
+  const path = join(folder, 'titles.json')
+  const persistence = new SyncAwarePersistence<Titles>({
+    provider: node.provider,
+    serverId: node.identity.serverId,
+    key: 'titles',
+    local: {
+      async load() {
+        const file = readJson<TitleFile>(path)
+        return file && { state: file.titles, version: file.version }
+      },
+      save: ({ state, version }) => writeJson(path, { titles: state, version }),
+    },
+    codec: {
+      // Sorting gives equal states equal bytes.
+      encode: (titles) => Buffer.from(JSON.stringify(Object.entries(titles).sort())),
+      decode: (bytes) => Object.fromEntries(JSON.parse(new TextDecoder().decode(bytes))),
+    },
+    resolver: { resolve: mergeTitles },
+  })
+  const loaded = await persistence.load()
+  for (const problem of loaded.problems) warn(`titles: ${problem}`)
+  let titles = loaded.state ?? {}
+
+  /** Call this from the game's autosave too, since it also fetches the edits of other servers. */
+  async function save(): Promise<void> {
+    const { state, problems } = await persistence.save(titles)
+    titles = state!
+    for (const problem of problems) warn(`titles: ${problem}`)
+  }
+
+  function set(storage: string, text: string | null): Promise<void> {
+    const editedAt = Math.max(Date.now(), (titles[storage]?.editedAt ?? 0) + 1)
+    titles = { ...titles, [storage]: { text, editedAt } }
+    return save()
+  }
+
+  return { get: (storage: string) => titles[storage]?.text ?? undefined, set, save }
+}

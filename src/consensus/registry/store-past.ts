@@ -1,0 +1,45 @@
+import type { KeyValue } from '../kv/key-value-store.js'
+import type { StateMachine } from '../kv/state-machine.js'
+import { ENTITY_TYPES, pathOfKey } from './entity-types.js'
+
+/**
+ * A stretch of the store's log in which no acknowledged write was lost. A restore, a recovery, a move and a backend that may
+ * have gone back each begin a new one.
+ */
+export interface StoreHistory {
+  readonly id: string
+  /** Revisions below this one may have been issued for writes that the store no longer has. */
+  readonly firstRevision: number
+}
+
+/**
+ * The entities that this server's own copy has had. Versions before 0.9.0 leave no tombstones, so this is the only evidence
+ * of their deletions. It also shows where an entity stood before it was moved.
+ */
+export class StorePast {
+  /** A server that catches up from a snapshot sees no deletion, so it needs the entries with which it started. */
+  private readonly atStart: { readonly historyId: string; readonly entries: readonly KeyValue[] }
+
+  constructor(
+    private readonly machine: () => StateMachine,
+    readonly history: () => StoreHistory,
+  ) {
+    const present = ENTITY_TYPES.flatMap(({ prefix }) =>
+      machine().list({ prefix, limit: Number.POSITIVE_INFINITY }),
+    )
+    this.atStart = { historyId: history().id, entries: [...this.deletedInLog(), ...present] }
+  }
+
+  /** Earlier versions of entities, by their paths. Any of them that the current store lacks has been deleted. */
+  entries(): Map<string, KeyValue> {
+    const { entries, historyId } = this.atStart
+    const earlier = [...this.deletedInLog(), ...(historyId === this.history().id ? entries : [])]
+    return new Map(earlier.map((entry) => [pathOfKey(entry.key)!, entry]))
+  }
+
+  private deletedInLog(): KeyValue[] {
+    const machine = this.machine()
+    const { events } = machine.eventsSince(machine.compactedRevision + 1, '', Number.POSITIVE_INFINITY)
+    return events.flatMap((event) => (event.kind === 'delete' && pathOfKey(event.key) ? event.previous : []))
+  }
+}

@@ -1,0 +1,93 @@
+import { ObserverError } from '../../base/model/errors.js'
+import { callHost } from '../../base/util/host-callback.js'
+import type { StrongOptions } from '../../consensus/group/strong-store.js'
+import type { RegistryParts } from '../../consensus/registry/anchors.js'
+import type { Entity } from '../../consensus/registry/entity.js'
+import { ANCHOR, type EntityType } from '../../consensus/registry/entity-types.js'
+import { registryAccess } from '../../node/access/registry.js'
+import type { MeshNode } from '../../node/mesh-node.js'
+import type { RegistryChange, RegistryDelegate } from './registry-delegate.js'
+import { RegistryMirror } from './registry-mirror.js'
+import type { KeptRow, RegistryOptions } from './registry-options.js'
+import { TableAdoption } from './table-adoption.js'
+
+/** The most rows that one warning names. */
+const MAX_NAMED = 5
+
+/** What a registry mirrors, and into which table. It outlasts the nodes of a provider. */
+export interface MirroredTable<Stored extends Entity> {
+  readonly type: EntityType<Stored>
+  /** The class of the node's calls for this type, such as `Anchors`. */
+  readonly Calls: new (
+    parts: RegistryParts,
+  ) => { create(row: never, options: StrongOptions): Promise<Stored> }
+  readonly delegate: RegistryDelegate<Stored>
+  readonly options: RegistryOptions<{ readonly id?: string }>
+}
+
+/** By node, the adoptions of anchors that are under way. Each is removed when it ends. */
+const anchorAdoptions = new WeakMap<MeshNode, Set<Promise<unknown>>>()
+
+/** Assembles the mirror of a table on one node. @throws ObserverError if an observer is to adopt rows */
+export function openMirror<Stored extends Entity>(
+  node: MeshNode,
+  { Calls, delegate, options, type }: MirroredTable<Stored>,
+  onChange: (change: RegistryChange<Stored>) => void,
+): RegistryMirror<Stored> {
+  const { alert, config, environment, freshness, parts, past } = registryAccess(node)
+  const { adopt: existing, discardUnknown = false, onKept } = options
+  if (existing && config.observer) throw new ObserverError()
+  const underWay = anchorAdoptions.get(node) ?? new Set()
+  anchorAdoptions.set(node, underWay)
+  const common = { store: parts.store, type, worlds: options.worlds && new Set(options.worlds) }
+  const calls = new Calls({ ...parts, refusesDeleted: true })
+  const adoption =
+    existing &&
+    new TableAdoption({
+      ...common,
+      existing,
+      serverId: config.serverId,
+      create: (row, limits) => calls.create(row as never, limits),
+      areAnchorsDue: () => type.name !== ANCHOR.name && underWay.size > 0,
+      scheduler: environment.scheduler,
+    })
+  const mirror = new RegistryMirror({
+    ...common,
+    adoption,
+    delegate,
+    discardUnknown,
+    freshness,
+    past,
+    tombstones: parts.tombstones,
+    scheduler: environment.scheduler,
+    logger: config.logger,
+    onChange,
+    onKept: (rows) => {
+      const onError = (error: unknown) => alert({ error }, `onKept() has failed: ${String(error)}`)
+      if (onKept) for (const row of rows) callHost(onKept, [row], onError)
+      else alert({ rows: rows.length }, describeKept(type, rows, existing?.table))
+    },
+  })
+  if (adoption && type.name === ANCHOR.name) {
+    const adopted = mirror.adopted()
+    const forget = () => underWay.delete(adopted)
+    underWay.add(adopted)
+    adopted.then(forget, forget)
+  }
+  return mirror
+}
+
+function describeKept(type: EntityType, rows: readonly KeptRow[], table: string | undefined): string {
+  const named = rows
+    .slice(0, MAX_NAMED)
+    .map(({ error, id }) => `${JSON.stringify(String(id))} (${error?.message ?? 'unknown to the mesh'})`)
+  const more = rows.length > MAX_NAMED ? ` and ${rows.length - MAX_NAMED} more` : ''
+  const ofUnknown =
+    table === undefined
+      ? 'Pass the option adopt to take them into the mesh, or discardUnknown to remove them'
+      : `The mesh has adopted a table named ${JSON.stringify(table)} before, so give each server's table its own name, or register or delete these rows`
+  const remedy = rows.some(({ reason }) => reason === 'unknown')
+    ? ofUnknown
+    : 'Correct or delete them; every start tries them again'
+  return `the ${type.name} registry keeps rows that this mesh does not have: ${named.join(', ')}${more}. ${remedy} (docs/guide/provider.md)`
+}

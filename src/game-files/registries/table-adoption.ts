@@ -1,0 +1,197 @@
+/**
+ * Takes the rows of a game's existing table into the mesh. The record of that lies in the strong store, and so belongs to one mesh,
+ * whatever happens to the game's file or the server's disk:
+ *
+ *     adopted/<type>/<table>/all              the table has been taken in
+ *     adopted/<type>/<table>/world/<world>    its rows in this world have
+ *     adopted/<type>/<table>/refused/<id>     this row has not, and is tried again until the table no longer has it
+ *
+ * The names in these keys are hashed, since a refused id may be any text. The record is written last, and creating an entity is
+ * idempotent, so an adoption that a crash has interrupted simply runs again.
+ */
+
+import { ConflictError, InvalidArgumentError, NotFoundError } from '../../base/model/errors.js'
+import type { Scheduler } from '../../base/ports/environment.js'
+import { contentHash } from '../../base/util/content-hash.js'
+import { pause } from '../../base/util/deadline.js'
+import type { StrongOptions, StrongStore } from '../../consensus/group/strong-store.js'
+import type { Operation } from '../../consensus/kv/commands.js'
+import { STATE_MACHINE_LIMITS } from '../../consensus/kv/limits.js'
+import type { Entity } from '../../consensus/registry/entity.js'
+import { anchorsOf, type EntityType, type Placed, STORAGE } from '../../consensus/registry/entity-types.js'
+import { ADOPTION_PREFIX } from '../../consensus/registry/keys.js'
+import { NO_VALUE, put, remove } from '../../consensus/registry/values.js'
+import type { MeshEntities } from './mesh-entities.js'
+import type { ExistingTable } from './registry-options.js'
+
+/** Creations that are under way at once. They share Raft's round trips, and leave room for the game's own calls. */
+const ROWS_AT_ONCE = 64
+const ANCHORS_POLL_MS = 100
+
+/** A table may store whole entities, and return them as its rows. */
+export type TableRow = Placed & Partial<Entity>
+
+export interface TableAdoptionParts {
+  readonly store: StrongStore
+  readonly serverId: string
+  readonly type: EntityType
+  readonly worlds: ReadonlySet<string> | undefined
+  readonly existing: ExistingTable<Partial<TableRow>>
+  /** Creates an entity, unless one with its id has been deleted. */
+  readonly create: (row: Placed, options: StrongOptions) => Promise<unknown>
+  /** Whether another registry of this node has yet to take in its anchors, which transfers need. */
+  readonly areAnchorsDue: () => boolean
+  readonly scheduler: Scheduler
+}
+
+export class TableAdoption {
+  /** The rows that the last run could not take in, by id. The registry neither overwrites nor removes them. */
+  refused = new Map<string, Error>()
+  /** The anchors of the rows that were refused for lack of one. Another server's table may bring them later. */
+  awaitedAnchors = new Set<string>()
+  /** Refused ids that the game has since registered or unregistered itself. The next run removes them. */
+  private readonly released = new Set<string>()
+  private readonly prefix: string
+
+  constructor(private readonly parts: TableAdoptionParts) {
+    this.prefix = `${ADOPTION_PREFIX}${parts.type.name}/${hashOf(parts.existing.table)}/`
+  }
+
+  /** Whether this server's copy says that the table has been taken in. */
+  get isRecorded(): boolean {
+    return this.has('all') || this.marks.every((mark) => this.has(mark))
+  }
+
+  get hasWork(): boolean {
+    return !this.isRecorded || this.parts.store.list(`${this.prefix}refused/`, { limit: 1 }).length > 0
+  }
+
+  isRefused(id: string): boolean {
+    return this.refused.has(id) || this.has(refusalOf(id))
+  }
+
+  /** Ends the protection of a refused row. */
+  release(id: string): void {
+    this.released.add(id)
+  }
+
+  async readRows(): Promise<TableRow[]> {
+    return [...(await this.parts.existing.rows())].map((row) => ({ ...row }))
+  }
+
+  /** Takes in the rows that are due. The store's copy must be current. @throws as a strong operation; run it again then */
+  async run(rows: readonly TableRow[], entities: MeshEntities, signal: AbortSignal): Promise<void> {
+    const released = new Set(this.released)
+    if (rows.some((row) => anchorsOf(row).length > 0)) await this.awaitAnchors(signal)
+    const due = rows.filter(
+      (row) => !released.has(row.id) && entities.isChosen(row) && this.isDue(row, entities),
+    )
+    const refused = new Map<string, Error>()
+    // An anchor that arrives during this run must cause another one.
+    this.awaitedAnchors = new Set(due.flatMap(anchorsOf))
+    for (let at = 0; at < due.length; at += ROWS_AT_ONCE) {
+      const some = due.slice(at, at + ROWS_AT_ONCE)
+      const errors = await Promise.all(some.map((row) => this.adopt(row, entities, signal)))
+      for (const [index, error] of errors.entries()) if (error) refused.set(some[index]!.id, error)
+    }
+    const elsewhere = rows.filter((row) => !entities.isChosen(row) && this.isRefused(row.id))
+    await this.record([...refused.keys(), ...elsewhere.map(({ id }) => id)], signal)
+    this.refused = refused
+    this.awaitedAnchors = new Set(
+      due.filter(({ id }) => refused.get(id) instanceof NotFoundError).flatMap(anchorsOf),
+    )
+    for (const id of released) this.released.delete(id)
+  }
+
+  /** The barrier ends the wait if the majority is lost, or the registry is closed. */
+  private async awaitAnchors(signal: AbortSignal): Promise<void> {
+    const { areAnchorsDue, scheduler, store } = this.parts
+    while (areAnchorsDue()) {
+      await pause(scheduler, ANCHORS_POLL_MS, signal)
+      await store.barrier({ signal })
+    }
+  }
+
+  private isDue(row: TableRow, entities: MeshEntities): boolean {
+    if (this.isRefused(row.id)) return true
+    if (this.has('all')) return false
+    const worlds = entities.worldsOf(row)
+    return !(worlds.length === 0 ? [NO_WORLD] : worlds).some((world) => this.has(markOf(world)))
+  }
+
+  /** Returns why the row is refused, or undefined if the mesh now decides about it. */
+  private async adopt(
+    row: TableRow,
+    entities: MeshEntities,
+    signal: AbortSignal,
+  ): Promise<Error | undefined> {
+    const {
+      createdBy: _by,
+      createdAtMs: _at,
+      updatedBy: _last,
+      updatedAtMs: _lastAt,
+      version: _version,
+      ...content
+    } = row
+    if (typeof row.id !== 'string') return new InvalidArgumentError('id: a text expected')
+    // A UUID that was deleted is this very entity. A storage's name, or an id that has clashed, may have been another's.
+    const isDeleted = () =>
+      this.parts.type !== STORAGE &&
+      !this.isRefused(row.id) &&
+      !entities.has(row.id) &&
+      entities.deletedFrom(row.id) !== undefined
+    try {
+      if (!isDeleted()) await this.parts.create(content, { signal })
+      return undefined
+    } catch (error) {
+      if (error instanceof InvalidArgumentError) return error
+      if (!(error instanceof ConflictError || error instanceof NotFoundError)) throw error
+      return isDeleted() || this.isEarlierVersion(row) ? undefined : error
+    }
+  }
+
+  /** Whether the mesh's entity stems from this row, or the row from the mesh. Their difference is then an update, and no clash. */
+  private isEarlierVersion(row: TableRow): boolean {
+    const { serverId, store, type } = this.parts
+    const entry = type.find(store, row.id)
+    if (entry === undefined || this.isRefused(row.id)) return false
+    const { createdAtMs, createdBy } = type.decode(store, entry)
+    if (row.createdBy === createdBy && row.createdAtMs === createdAtMs) return true
+    return createdBy === serverId && entry.modRevision !== entry.createRevision
+  }
+
+  private async record(refusedIds: readonly string[], signal: AbortSignal): Promise<void> {
+    const { store } = this.parts
+    const wanted = new Set([...refusedIds.map(refusalOf), ...this.marks].map((name) => this.prefix + name))
+    const operations: Operation[] = [
+      ...store.list(`${this.prefix}refused/`).flatMap(({ key }) => (wanted.has(key) ? [] : remove(key))),
+      ...[...wanted].flatMap((key) => (store.get(key) ? [] : put(key, NO_VALUE))),
+    ]
+    while (operations.length > 0)
+      await store.transact({ success: operations.splice(0, STATE_MACHINE_LIMITS.maxOperations) }, { signal })
+  }
+
+  private get marks(): string[] {
+    const { worlds } = this.parts
+    return worlds ? [NO_WORLD, ...worlds].map(markOf) : ['all']
+  }
+
+  private has(name: string): boolean {
+    return this.parts.store.get(this.prefix + name) !== undefined
+  }
+}
+
+/** Stands for the rows that belong to every world, such as shared storages. */
+const NO_WORLD = ''
+
+function markOf(world: string): string {
+  return `world/${hashOf(world)}`
+}
+
+function refusalOf(id: string): string {
+  return `refused/${hashOf(id)}`
+}
+
+function hashOf(name: string): string {
+  return contentHash(String(name)).slice(0, 32)
+}
