@@ -31,7 +31,6 @@ const GATE = [
   'docs/examples',
   'durable/journal/real-disk',
   'game-api/clients',
-  'process/storage-mod',
   'platform/hosts',
   'platform/runtimes',
   'process/killed',

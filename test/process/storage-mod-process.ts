@@ -1,10 +1,10 @@
 /** A game server with the manual's storage mod, whose links lead through the test's proxies. */
 
+import { syncBuiltinESMExports } from 'node:module'
+import net from 'node:net'
 import { join } from 'node:path'
 import { MeshNode, type NewAnchor } from 'silo-mesh'
 import { openAnchors, openTitles } from '../../docs/examples/storage-mod.js'
-import { routedEnvironment } from '../../src/chaos/servers/routed-environment.js'
-import { createRealEnvironment } from '../../src/platform/real-environment.js'
 import { serveParent } from '../../src/platform/serve-parent.js'
 
 export interface Arguments {
@@ -16,7 +16,18 @@ export interface Arguments {
   readonly routes: Record<string, string>
 }
 
+/** The bundled package cannot use an environment that is made of the unbundled classes, so its sockets are redirected. */
+function dialThrough(routes: Arguments['routes']) {
+  const { connect } = net
+  net.connect = ((options: net.TcpNetConnectOpts) => {
+    const proxy = routes[`ws://${options.host}:${options.port}`]
+    return connect(proxy ? { ...options, port: Number(new URL(proxy).port) } : options)
+  }) as typeof connect
+  syncBuiltinESMExports()
+}
+
 async function start({ folder, found, port, routes, serverId }: Arguments) {
+  dialThrough(routes)
   const node = await MeshNode.start({
     clusterId: 'mod',
     serverId,
@@ -26,7 +37,6 @@ async function start({ folder, found, port, routes, serverId }: Arguments) {
     listen: { host: '127.0.0.1', port },
     peers: Object.keys(routes),
     rejoinGraceMs: 500,
-    environment: routedEnvironment(createRealEnvironment(), routes) as never,
   })
   const [anchors, titles] = await Promise.all([openAnchors(node, folder, serverId), openTitles(node, folder)])
   return { anchors, node, titles }

@@ -160,9 +160,15 @@ export class RaftDriver {
     this.tickTimer?.cancel()
   }
 
-  /** Stops for a clean shutdown, after which the next start reads everything that was applied here. */
+  /** Stops for a clean shutdown, after which the next start reads exactly what watchers have been told. */
   close(): void {
-    this.guard(() => this.writeCommit())
+    const { disk, owner } = this.options
+    this.guard(() => {
+      // The core holds back a committed entry until this disk has it too.
+      for (const entry of disk.committedEntries()) if (entry.index > this.appliedIndex) this.apply(entry)
+      owner.progressed(this.appliedIndex)
+      this.writeCommit()
+    })
     this.stop()
   }
 

@@ -64,11 +64,11 @@ export class RegistryFeed {
   private readonly listeners = new Set<(change: StoredChange) => void>()
   /** Each is removed when its loop ends. */
   private readonly streams = new Set<{ end(): void }>()
-  private stopWatching: (() => void) | undefined
+  private isStarted = false
   private deletion: { origin: string; atMs: number; revision: number } | undefined
   /**
-   * A member replays its log up to this revision, and the replay is not reported as changes. That happens at start-up,
-   * and when a new incarnation begins with an empty store, whose entities have not been deleted.
+   * A member replays its log up to this revision, and the replay is not reported as changes. That happens
+   * when a new incarnation begins with an empty store, whose entities have not been deleted.
    */
   private startRevision = 0
   private reportedRevision = 0
@@ -81,10 +81,11 @@ export class RegistryFeed {
 
   /** Takes the present state as known, and reports changes from here on. Idempotent. */
   start(): void {
-    if (this.stopWatching) return
+    if (this.isStarted) return
+    this.isStarted = true
     const { store } = this.options
     this.startRevision = store.revision
-    this.stopWatching = store.watch(this.source.watched, (change) => this.changed(change))
+    store.watch(this.source.watched, (change) => this.changed(change))
     for (const [key, entry] of this.read()) this.known.set(key, entry)
   }
 
@@ -96,11 +97,10 @@ export class RegistryFeed {
     if (isBehind && !this.stopped) this.compareWithStore()
   }
 
+  /** Ends the streams. Listeners hear the store until that stops too, because the next start reports nothing again. */
   stop(): void {
     this.stopped = true
-    this.stopWatching?.()
     for (const stream of this.streams) stream.end()
-    this.known.clear()
   }
 
   /** Adds a listener, which must not throw, and returns a function that removes it. */
@@ -156,7 +156,7 @@ export class RegistryFeed {
 
   private changed(change: StrongChange): void {
     if (change.revision === 0) this.startRevision = Math.max(this.startRevision, this.reportedRevision)
-    if (this.stopped || change.revision < this.startRevision) return
+    if (change.revision < this.startRevision) return
     this.reportedRevision = change.revision
     if (change.kind === 'reset') this.compareWithStore()
     else for (const event of change.events) if (event.revision > this.startRevision) this.happened(event)

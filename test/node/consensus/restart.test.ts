@@ -97,3 +97,25 @@ t.test('without a majority, a rename converts nothing, and items leave as they c
     t.equal(await until(hub.renames.isStored('coal')), hasEnded)
   }
 })
+
+t.test('a named subscriber gets the anchors that are placed while its server stops', async (t) => {
+  const { hub, mesh, start, until, zone } = await network(t)
+  const heard: string[] = []
+  const subscriber = {
+    name: 'blocks',
+    types: ['ANCHOR_CREATED'] as const,
+    onEvent: ({ entityId }: { entityId: string }) => void heard.push(entityId),
+  }
+  zone.node.events.listen(subscriber)
+  // The stop then has a lease to give back, during which the log goes on.
+  await until(zone.node.provider.executeAtomic('door', () => undefined))
+  const placed: string[] = []
+  const place = async () => {
+    for (let y = 0; y < 50; y++) placed.push((await hub.anchors.create({ storage: 'vault', ...at(y) })).id)
+  }
+  await until(Promise.all([place(), zone.stop()]))
+  const { node } = await start('zone')
+  node.events.listen(subscriber)
+  await mesh.pass(10_000)
+  t.same(heard, placed)
+})
