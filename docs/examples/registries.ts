@@ -25,6 +25,7 @@ function tableOf(serverId: string) {
 
 const here = new SyncAwareAnchorRegistry(lobby, tableOf('lobby-1'))
 const there = new SyncAwareAnchorRegistry(mine, tableOf('mine-1'))
+await Promise.all([here.caughtUp(), there.caughtUp()])
 const changes = there.changes()
 const position = { x: 1, y: 64, z: 1 }
 const anchor = await here.register({ storage: 'vault', world: 'overworld', position })

@@ -357,6 +357,7 @@ t.test('a lone server loads its own save without waiting for rights', async (t) 
   await world.unsavedInsertion()
   for (const server of ['hub', 'game']) world.mesh.crash(server)
   const game = await world.mesh.start('game')
+  await world.mesh.pass(5_000) // Until then, every login waits for a majority.
   const bag = new Bag()
   const options = { ...world.optionsFor(bag), comparesAndSwaps: true, takeOverAfterMs: 2_000 }
   await world.mesh.passUntil(game.saves.open(STEVE, options), { timeoutMs: 3_000 })
