@@ -2,7 +2,7 @@ import { encodeMessage } from '../../base/codec/encode.js'
 import { ConflictError } from '../../base/model/errors.js'
 import type { Environment } from '../../base/ports/environment.js'
 import type { StrongStore } from '../group/strong-store.js'
-import type { Operation } from '../kv/commands.js'
+import type { Comparison, Operation } from '../kv/commands.js'
 import type { Anchor } from './anchor.js'
 import type { Plan } from './attempts.js'
 import { containerTransferOf, removeContainerTransfer } from './container-transfer.js'
@@ -57,14 +57,14 @@ export function prepareDeletion(parts: Parts, anchor: Anchor, cascade: boolean):
   }
   const last = transfers.length <= CASCADE_BATCH
   const operations = [putDeletion(parts)]
+  const unmoved: Comparison[] = []
   for (const [index, transfer] of transfers.slice(0, CASCADE_BATCH).entries()) {
-    if (index < betweenAnchors.length) {
-      const stored = TRANSFERS.find(store, transfer)!
-      operations.push(...removeTransfer(transferOf(stored), stored.key))
-    } else {
-      const stored = CONTAINER_TRANSFERS.find(store, transfer)!
-      operations.push(...removeContainerTransfer(containerTransferOf(stored), stored.key))
-    }
+    const isBetweenAnchors = index < betweenAnchors.length
+    const stored = (isBetweenAnchors ? TRANSFERS : CONTAINER_TRANSFERS).find(store, transfer)!
+    if (isBetweenAnchors) operations.push(...removeTransfer(transferOf(stored), stored.key))
+    else operations.push(...removeContainerTransfer(containerTransferOf(stored), stored.key))
+    // A first stock level moves the record to another key without touching the links key.
+    unmoved.push({ key: stored.key, target: 'exists', exists: true })
   }
   if (last) {
     operations.push(remove(anchorKey(id)), remove(positionKey(world, position)))
@@ -79,6 +79,7 @@ export function prepareDeletion(parts: Parts, anchor: Anchor, cascade: boolean):
         operator: '=',
         operand: store.get(linksKey(id))?.modRevision ?? 0,
       },
+      ...unmoved,
     ],
     operations: oncePerKey(operations),
     last,

@@ -161,3 +161,19 @@ t.test('updates through the game API follow the same rules', async (t) => {
   await mesh.passUntil(node.storages.create({ id: 'vault', metadata }))
   t.has(await call({ op: 'storages.update', id: 'vault' }), { entity: { metadata } })
 })
+
+t.test('an anchor takes along a transfer that gets its first stock level during the deletion', async (t) => {
+  for (const kind of ['transfers', 'containerTransfers'] as const) {
+    const { ends, hopper, mesh, node } = await twoAnchors(t)
+    const { id } = await (kind === 'transfers'
+      ? mesh.passUntil(node.transfers.create({ ...ends, items: ['ruby'] }))
+      : hopper({}))
+    await mesh.passUntil(
+      Promise.all([
+        node[kind].update(id, { leaveInStorage: 5 }),
+        node.anchors.delete(ends.to, { cascade: true }),
+      ]),
+    )
+    t.equal(await node[kind].get(id), undefined, kind)
+  }
+})
