@@ -1,4 +1,5 @@
 import { expectString, expectUint } from '../../base/codec/expect.js'
+import { ifReadable } from '../../base/codec/readable.js'
 import { decodeTuple } from '../../base/codec/safe-cbor.js'
 import { FrameError } from '../../base/model/errors.js'
 import { MAX_SERVER_ID_LENGTH } from '../../base/model/identity.js'
@@ -6,6 +7,7 @@ import type { Logger } from '../../base/model/logger.js'
 import type { StrongChange, StrongStore } from '../group/strong-store.js'
 import type { KeyEvent, KeyValue } from '../kv/key-value-store.js'
 import { type Anchor, anchorOf } from './anchor.js'
+import { decodeEntity } from './entity.js'
 import { ANCHOR_PREFIX, DELETION_KEY, ENTITY_PREFIX, lastSegment } from './keys.js'
 import { type Transfer, transferOf } from './transfer.js'
 import { CONTAINER_TRANSFERS, TRANSFERS } from './transfer-records.js'
@@ -66,12 +68,15 @@ export class RegistryFeed {
   private readonly streams = new Set<{ end(): void }>()
   private isStarted = false
   private deletion: { origin: string; atMs: number; revision: number } | undefined
-  /**
-   * A member replays its log up to this revision, and the replay is not reported as changes. That happens
-   * when a new incarnation begins with an empty store, whose entities have not been deleted.
-   */
+  /** `known` was read at this revision, so changes up to it are no news. */
   private startRevision = 0
-  private reportedRevision = 0
+  /**
+   * A new incarnation, and a member whose group has ended, begin with an empty store and fill it from the log. Their entities
+   * have not been deleted, so the feed is silent until the store has caught up.
+   */
+  private isRefilling = false
+  /** False on a new server, whose store has always been empty. */
+  private hasReadStore = false
   private stopped = false
 
   constructor(
@@ -85,16 +90,22 @@ export class RegistryFeed {
     this.isStarted = true
     const { store } = this.options
     this.startRevision = store.revision
+    this.hasReadStore = store.revision > 0
     store.watch(this.source.watched, (change) => this.changed(change))
     for (const [key, entry] of this.read()) this.known.set(key, entry)
   }
 
   /** Called when the strong group has ended. The next group has its own history, with possibly lower revisions. */
   groupEnded(): void {
-    const isBehind = this.options.store.revision < this.startRevision
     this.startRevision = 0
-    this.reportedRevision = 0
-    if (isBehind && !this.stopped) this.compareWithStore()
+  }
+
+  /** Called when the store is known to be current. If it was emptied, this reports what has really changed. */
+  caughtUp(): void {
+    if (!this.isRefilling) return
+    this.isRefilling = false
+    this.startRevision = this.options.store.revision
+    this.compareWithStore()
   }
 
   /** Ends the streams. Listeners hear the store until that stops too, because the next start reports nothing again. */
@@ -155,9 +166,9 @@ export class RegistryFeed {
   }
 
   private changed(change: StrongChange): void {
-    if (change.revision === 0) this.startRevision = Math.max(this.startRevision, this.reportedRevision)
-    if (change.revision < this.startRevision) return
-    this.reportedRevision = change.revision
+    if (change.revision === 0 && this.hasReadStore) this.isRefilling = true
+    this.hasReadStore ||= change.revision > 0
+    if (this.isRefilling || change.revision < this.startRevision) return
     if (change.kind === 'reset') this.compareWithStore()
     else for (const event of change.events) if (event.revision > this.startRevision) this.happened(event)
   }
@@ -194,7 +205,7 @@ export class RegistryFeed {
     const now = this.read()
     for (const [key, before] of [...this.known]) {
       const current = now.get(key)
-      if (current?.createRevision !== before.createRevision) this.replace(key, undefined, undefined)
+      if (current === undefined || !isSameLifetime(before, current)) this.replace(key, undefined, undefined)
     }
     const changed = [...now].filter(
       ([key, { modRevision }]) => this.known.get(key)?.modRevision !== modRevision,
@@ -230,6 +241,14 @@ export class RegistryFeed {
       return undefined
     }
   }
+}
+
+/** A record that has moved to the other prefix has a new create revision, so its time of creation has to tell. */
+function isSameLifetime(before: KeyValue, current: KeyValue): boolean {
+  if (before.key === current.key) return before.createRevision === current.createRevision
+  const createdAtMs = ({ key, modRevision, value }: KeyValue) =>
+    ifReadable(() => decodeEntity(lastSegment(key), modRevision, value).entity.createdAtMs)
+  return createdAtMs(before) === createdAtMs(current)
 }
 
 /** A transfer remains the same entity when its record moves to the other prefix. */

@@ -223,20 +223,22 @@ export function createStructure(options: StructureOptions): Structure {
     gone: durableState.partitions.gone,
     group: () => strong.status(),
   })
-  // A backend's keys are readable immediately, whereas the Raft group's are readable only once this server has
-  // joined.
-  if (backends.length > 0) {
-    registry.feed.start()
-    freshness.start()
+  // A game can read the journal's copy at once, so the feeds must report every change from that copy on.
+  for (const feed of [registry.feed, registry.containerFeed]) {
+    feed.start()
+    freshness.listen(() => {
+      if (freshness.isCurrent) feed.caughtUp()
+    })
   }
+  // A backend can be asked immediately, and the Raft group only once this server has joined.
+  if (backends.length > 0) freshness.start()
   retirements.follow()
   const start = () => {
     mesh.start(groups, groupStart(config, durableState))
     home.start()
     freshness.start()
     // An observer runs no transfer.
-    if (config.observer) registry.feed.start()
-    else registry.start()
+    if (!config.observer) registry.start()
     retirements.start()
     departedNames.start()
     disposableServers.start()

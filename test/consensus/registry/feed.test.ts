@@ -1,7 +1,9 @@
 import t from 'tap'
 import type { StrongChange, StrongStore } from '../../../src/consensus/group/strong-store.js'
+import { encodeEntity } from '../../../src/consensus/registry/entity.js'
 import { RegistryFeed } from '../../../src/consensus/registry/feed.js'
 import { ANCHOR_PREFIX } from '../../../src/consensus/registry/keys.js'
+import { TRANSFERS } from '../../../src/consensus/registry/transfer-records.js'
 
 t.test('a log that is replayed after a start reports no change; a new history does', async (t) => {
   let deliver = (_change: StrongChange) => {}
@@ -35,3 +37,42 @@ t.test('a log that is replayed after a start reports no change; a new history do
   create(1)
   t.same(reported, [6, 1])
 })
+
+t.test(
+  'after a reset, a transfer that has got a stock level is updated, unless it is a new one',
+  async (t) => {
+    const record = (prefix: string, revision: number, createdAtMs: number) => ({
+      key: `${prefix}ore`,
+      value: encodeEntity({ createdBy: 'a', createdAtMs, updatedBy: 'a', updatedAtMs: createdAtMs }, []),
+      createRevision: revision,
+      modRevision: revision,
+      version: 1,
+      lease: 0,
+    })
+    const [plain, withStock] = TRANSFERS.prefixes
+    for (const [createdAtMs, wanted] of [
+      [1_000, ['1 to 2']],
+      [2_000, ['1 to none', 'none to 2']],
+    ] as const) {
+      let entry = record(plain, 1, 1_000)
+      let deliver = (_change: StrongChange) => {}
+      const store: Pick<StrongStore, 'list' | 'revision' | 'watch'> = {
+        revision: 1,
+        list: (prefix) => (entry.key.startsWith(prefix) ? [entry] : []),
+        watch: (_prefix, listener) => {
+          deliver = listener
+          return () => undefined
+        },
+      }
+      const feed = new RegistryFeed({ store: store as StrongStore, logger: console })
+      const reported: string[] = []
+      feed.listen(({ current, previous }) =>
+        reported.push(`${previous?.modRevision ?? 'none'} to ${current?.modRevision ?? 'none'}`),
+      )
+      feed.start()
+      entry = record(withStock, 2, createdAtMs)
+      deliver({ kind: 'reset', revision: 2 })
+      t.same(reported, wanted)
+    }
+  },
+)
