@@ -258,6 +258,24 @@ export const EXPECTED = {
     storedLogWrong: 'must occur',
   } satisfies Record<CountedEvent, Expectation>,
 
+  /** The episodes of the workload `storage-mod`. */
+  mod: {
+    restart: 'must occur',
+    'restart of all': 'must occur',
+    crash: 'must occur',
+    split: 'must occur',
+    'new disk': 'must occur',
+    restore: 'must occur',
+    'old tables': 'must occur',
+    'raft recover': 'must occur',
+    'weeks of uptime': 'must occur',
+    reconnect: 'must occur',
+    autosave: 'must occur',
+    'first filter': 'must occur',
+    'deleted hopper': 'must occur',
+    'ended rename': 'must occur',
+  } satisfies Record<string, Expectation>,
+
   /** Ways that an event can go. */
   branch: {
     rightsRefused: 'must occur',
@@ -382,6 +400,18 @@ export const EXPECTED = {
     W20: 'must occur',
     W21: 'must occur',
     W22: 'must occur',
+    X1: 'must occur',
+    X2: 'must occur',
+    X3: 'must occur',
+    X4: 'must occur',
+    X5: 'must occur',
+    X6: 'must occur',
+    X7: 'must occur',
+    X8: 'must occur',
+    X9: 'must occur',
+    X10: 'must occur',
+    X11: 'must occur',
+    X12: 'must occur',
     'RAFT-10': 'must occur',
     'RAFT-11': 'must occur',
     'RAFT-12': 'must occur',

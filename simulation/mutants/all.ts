@@ -32,6 +32,7 @@ import { rollbackMutants } from './rollbacks.js'
 import { saveMutants } from './saves.js'
 import { snapshotMutants } from './snapshots.js'
 import { stoppedMemberMutants } from './stopped-members.js'
+import { storageModMutants } from './storage-mod.js'
 import { strongMutants } from './strong.js'
 import { surfaceMutants } from './surface.js'
 import { takeOverMutants } from './take-overs.js'
@@ -79,6 +80,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...takeOverMutants,
   ...backupMutants,
   ...dealMutants,
+  ...storageModMutants,
   ...worldMutants,
   ...trustMutants,
   ...backendMutants,

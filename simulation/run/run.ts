@@ -86,6 +86,8 @@ export class Run {
   readonly #restoredListeners: ((server: number, toUs: number) => void)[] = []
   /** Kernel events that the harness itself has scheduled for later. */
   plannedEvents = 0
+  /** No process runs before this time, so the checkers have nothing to observe. */
+  idleUntilUs = 0
 
   constructor(
     readonly options: RunOptions,
@@ -209,6 +211,13 @@ export class Run {
     this.#restoredListeners.push(listener)
   }
 
+  /** Lets days pass at no cost, by freezing all processes while their clocks go on. */
+  idle(ms: number): Promise<void> {
+    this.idleUntilUs = this.nowUs + ms * 1_000
+    for (const { machine } of this.cluster.servers) machine.process?.blockUntil(this.idleUntilUs)
+    return new Promise((resolve) => this.cluster.after(ms, resolve))
+  }
+
   observe(): void {
     this.#survival.observe()
     for (const checker of this.checkers) checker.observe?.()
@@ -294,7 +303,10 @@ export class Run {
       if (event.type === 'SERVER_JOIN' || event.type === 'SERVER_LEAVE') return
       this.checked('E2')
       // What a store lost and a server puts back later is created once more, as the version that it was.
-      const mayComeBack = losesStrongKeys(this.options) && /^(ANCHOR|TRANSFER)_/.test(event.type)
+      // So is an entity whose deletion a recovery has given up.
+      const mayComeBack =
+        (losesStrongKeys(this.options) || this.groupWrites.areSomeGivenUp) &&
+        /^(ANCHOR|TRANSFER)_/.test(event.type)
       if (events.has(event.eventId) && !mayComeBack)
         this.fail('E2', `event ${event.eventId} came twice`, server.number)
       events.add(event.eventId)

@@ -228,7 +228,7 @@ function whyNotSettled({ name, node }: Server<MeshNode>): string | undefined {
 async function observed(run: Run, ms: number, done: () => boolean): Promise<void> {
   const steps = Math.ceil(ms / OBSERVE_EVERY_MS)
   for (let step = 0; step < steps && !run.over; step++) {
-    await run.cluster.pass(OBSERVE_EVERY_MS)
+    await run.cluster.pass(Math.max(OBSERVE_EVERY_MS, Math.ceil((run.idleUntilUs - run.nowUs) / 1_000)))
     const isDone = withoutWaking(run, () => {
       if (!run.over) run.observe()
       return !run.over && done()

@@ -16,6 +16,7 @@ import { forIds } from './for-ids.js'
 import { forJoins, JOINS_SERVERS } from './for-joins.js'
 import { forMembership, MEMBERSHIP_SERVERS } from './for-membership.js'
 import { forRollbacks } from './for-rollbacks.js'
+import { forStorageMod, STORAGE_MOD_SERVERS } from './for-storage-mod.js'
 import { drawLedgers, forWithdrawals } from './for-withdrawals.js'
 import { forCrossings, forWorldHunt, forWorlds } from './for-worlds.js'
 import { HUNTS } from './hunts.js'
@@ -122,6 +123,10 @@ export const WORKLOAD_SHAPES: Readonly<Record<string, Shape>> = {
   retries: { adjust: withoutForgetting },
   rollbacks: { adjust: steps(withoutForgetting, strong, forRollbacks) },
   saves: ofSaves,
+  'storage-mod': {
+    servers: STORAGE_MOD_SERVERS,
+    adjust: steps(withoutForgetting, strong, using('storage-mod', forStorageMod)),
+  },
   strong: { adjust: strong },
   'take-overs': ofSaves,
   backups: ofSaves,

@@ -17,4 +17,6 @@ export class GroupWrites {
   readonly lostFiles: string[] = []
   /** Servers whose operator recovers the group at their next start. */
   readonly recoveries = new Set<number>()
+  /** Whether an operator has recovered the group on a server that lacked changes of anchors or transfers. */
+  areSomeGivenUp = false
 }

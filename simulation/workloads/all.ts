@@ -47,6 +47,7 @@ import { retries } from './retries.js'
 import { rollbacks } from './rollbacks.js'
 import { saves, takeOvers } from './saves.js'
 import { snapshotHunt } from './snapshot-hunt.js'
+import { storageMod } from './storage-mod/storage-mod.js'
 import { strong } from './strong.js'
 import { termHunt } from './term-hunt.js'
 import { transfers } from './transfers.js'
@@ -134,5 +135,6 @@ export const WORKLOADS: ReadonlyMap<string, Workload> = new Map(
     histories,
     backups,
     deals,
+    storageMod,
   ].map((workload) => [workload.name, workload]),
 )

@@ -96,6 +96,7 @@ const ARROWS: Readonly<Record<string, readonly string[]>> = {
     'backends',
     'save-stores',
     'node',
+    'game-files',
     'game-api',
     'server',
   ],
