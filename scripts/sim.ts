@@ -9,6 +9,7 @@
  *   npm run sim -- mixed:60 others:2           two seeds also of each workload that is not named
  *   npm run sim -- --past                      the seeds that once failed
  *   npm run sim -- --coverage                  with a table of what occurred; --require-coverage fails for what did not
+ *   npm run sim -- --require-calls             fails for a public method that is neither called nor listed as uncalled
  *   npm run sim -- --mutants [NAME ...]        the deliberately broken variants, by name or invariant: each must be caught
  *
  * Several processes share the seeds: `--jobs N`, by default one for each core. The diagrams of failing seeds go to
@@ -78,12 +79,16 @@ async function runMany(plan: readonly Part[]): Promise<void> {
   const startedMs = performance.now()
   const limitMs = values.seconds === undefined ? Infinity : wholeNumber('seconds', values.seconds) * 1000
   const outcomes: CostedOutcome[] = []
+  // The census loads the compiler, which other runs should not wait for.
+  const census = values['require-calls'] ? new (await import('./sim/call-census.js')).CallCensus() : undefined
   await distribute(seedsOf(plan, startedMs + limitMs), jobCount(), async (simulator, seed) => {
+    await census?.beforeRun(simulator)
     const outcome = await simulator.ask('seed', seed).catch((error) => {
       console.error(repeatOf(seed))
       throw error
     })
     outcomes.push(outcome)
+    await census?.afterRun(simulator)
     // At once, and to stderr: the explanation takes its time.
     if (outcome.violation !== undefined)
       console.error(
@@ -112,11 +117,12 @@ async function runMany(plan: readonly Part[]): Promise<void> {
   if (values.coverage) for (const line of coverage.table()) say(line)
   const missing = values['require-coverage'] ? coverage.missing() : []
   for (const name of missing) console.error(`never occurred: ${name}`)
+  const lacksCalls = census?.judge() === false
   const [only, ...others] = summaries
   const runs = others.length === 0 ? only : { runs: summaries }
   const seconds = Math.round((performance.now() - startedMs) / 100) / 10
   if (json) console.log(JSON.stringify({ ...runs, seconds, coverage, missing }))
-  process.exitCode = missing.length > 0 || outcomes.some(hasFailed) ? 1 : 0
+  process.exitCode = missing.length > 0 || lacksCalls || outcomes.some(hasFailed) ? 1 : 0
 }
 
 function repeatOf({ seed, workload }: Seed): string {
@@ -297,7 +303,7 @@ function wholeNumber(name: string, text: string): number {
 
 function usage(problem: string): never {
   console.error(
-    `${problem}\nusage: sim [--seeds N] [--random | --drawn-from TEXT] [--seconds N] [--seed S [--html FILE]] [--past] [--mutants [NAME ...]] [--workload NAME] [--coverage] [--require-coverage] [--jobs N] [--out DIR] [--json] [WORKLOAD:SEEDS ...]`,
+    `${problem}\nusage: sim [--seeds N] [--random | --drawn-from TEXT] [--seconds N] [--seed S [--html FILE]] [--past] [--mutants [NAME ...]] [--workload NAME] [--coverage] [--require-coverage] [--require-calls] [--jobs N] [--out DIR] [--json] [WORKLOAD:SEEDS ...]`,
   )
   process.exit(64)
 }
@@ -319,6 +325,7 @@ function parse() {
         mutants: { type: 'boolean' },
         workload: { type: 'string' },
         coverage: { type: 'boolean' },
+        'require-calls': { type: 'boolean' },
         'require-coverage': { type: 'boolean' },
       },
       allowPositionals: true,

@@ -36,7 +36,10 @@ export function longRun(seed: number): readonly Part[] {
       name: 'coverage',
       needs: ['fastNode'],
       steps: [
-        simulation('every fault, message and event occurs', `${COVERING.join(' ')} --require-coverage`),
+        simulation(
+          'every fault, message, event and public call occurs',
+          `${COVERING.join(' ')} --require-coverage --require-calls`,
+        ),
       ],
     },
     {

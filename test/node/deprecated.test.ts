@@ -28,6 +28,7 @@ t.test('the methods that moved into groups do what they did', async (t) => {
   t.same([a.acknowledgeCompensation('none'), a.resolveConflict('none', 'keep')], [false, false])
   t.same(a.transferRun('none'), { owner: undefined, progress: undefined })
   t.throws(() => a.releaseName('b'), { code: 'CONFLICT' })
+  t.throws(() => a.transferLeadership('nobody'), { code: 'CONFLICT', message: /leadership stays/ })
   t.equal((await a.auditMesh({ timeoutMs: 30_000 })).outcome, 'balanced')
   for (const { settled, complete } of a.status().partitions) t.equal(settled, complete)
   a.setCut(['b', 'c'])

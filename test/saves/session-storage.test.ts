@@ -51,6 +51,18 @@ t.test('on both sides of a split, only one player gets the last diamond', async 
   t.equal(taken[0].amount + taken[1].amount, 1n)
 })
 
+t.test('rights that a session has requested serve a take during a split', async (t) => {
+  await using world = await carrierOnTwoServers()
+  const { game, hub, login, mesh } = world
+  hub.storage('vault').deposit(EMERALD, 50)
+  await mesh.pass(1_000)
+  const { vault } = await login(game)
+  vault.requestRights('emerald', 50)
+  await mesh.pass(1_000)
+  mesh.cut('hub', 'game')
+  t.equal((await mesh.passUntil(vault.take('emerald', 50))).amount, 50n)
+})
+
 t.test('items stay in the storage when the inventory fills or the player leaves during a take', async (t) => {
   await using world = await carrierOnTwoServers()
   const { game, hub, login, mesh, row } = world
