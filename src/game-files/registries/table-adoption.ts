@@ -155,9 +155,11 @@ export class TableAdoption {
     const { serverId, store, type } = this.parts
     const entry = type.find(store, row.id)
     if (entry === undefined || this.isRefused(row.id)) return false
-    const { createdAtMs, createdBy } = type.decode(store, entry)
+    const { createdAtMs, createdBy, updatedAtMs } = type.decode(store, entry)
     if (row.createdBy === createdBy && row.createdAtMs === createdAtMs) return true
-    return createdBy === serverId && entry.modRevision !== entry.createRevision
+    // A first stock level moves the record to a new key, whose revisions show no update.
+    const isUpdated = entry.modRevision !== entry.createRevision || updatedAtMs !== createdAtMs
+    return createdBy === serverId && isUpdated
   }
 
   private async record(refusedIds: readonly string[], signal: AbortSignal): Promise<void> {

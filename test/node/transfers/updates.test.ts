@@ -1,5 +1,5 @@
 import t, { type Test } from 'tap'
-import type { ContainerTransferChanges } from '../../../src/index.js'
+import { type ContainerTransferChanges, SyncAwareTransferRegistry } from '../../../src/index.js'
 import { gameOf } from '../../game-api/virtual-game.js'
 import { until } from '../../until.js'
 import { meshAfter, virtualMesh } from '../virtual-mesh.js'
@@ -176,4 +176,24 @@ t.test('an anchor takes along a transfer that gets its first stock level during 
     )
     t.equal(await node[kind].get(id), undefined, kind)
   }
+})
+
+t.test('an interrupted adoption takes a first stock level for an update, and not for a clash', async (t) => {
+  const { ends, mesh, node } = await twoAnchors(t)
+  const content = { ...ends, items: ['ruby'] }
+  const { id } = await mesh.passUntil(node.transfers.create(content))
+  await mesh.pass(100)
+  await mesh.passUntil(node.transfers.update(id, { leaveInStorage: 5 }))
+  const told: unknown[] = []
+  const registry = new SyncAwareTransferRegistry(
+    node,
+    {
+      ids: () => [id],
+      register: ({ leaveInStorage }) => void told.push(leaveInStorage),
+      unregister: () => void told.push('removed'),
+    },
+    { adopt: { table: 'a', rows: () => [{ id, ...content }] }, onKept: ({ reason }) => told.push(reason) },
+  )
+  await mesh.passUntil(registry.caughtUp())
+  t.same(told, [5])
 })
