@@ -200,7 +200,15 @@ export class NodeCore implements StorageHost, DurableStateOwner {
     requireStillDisposable(config, this.directory)
     this.standingReport = new StandingReport(this, (hasCellChanged) => this.mayMerge(hasCellChanged))
     this.events = createEvents(
-      { config, environment, durableState, directory: this.directory, emitter: this.emitter, names },
+      {
+        hasDeparted: (server) => this.view.hasDeparted(server),
+        config,
+        environment,
+        durableState,
+        directory: this.directory,
+        emitter: this.emitter,
+        names,
+      },
       this,
       this.standingReport.mayStand,
       () => this.gossip.membership,
@@ -779,6 +787,7 @@ export class NodeCore implements StorageHost, DurableStateOwner {
     this.overlay.membersChanged()
     this.gossip.peerQueries.membersChanged()
     this.startupCheck.membersChanged()
+    this.events.membersChanged()
   }
 
   committed(partition: Partition, deltas: readonly EncodedDelta[]): void {

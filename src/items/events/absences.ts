@@ -23,7 +23,7 @@ interface Absence {
  * tell, since it forgets a server after a day and at every restart.
  */
 export class Absences {
-  /** A server is removed when it is heard again. Beyond `MAX_ABSENT_SERVERS`, the first to have gone is forgotten. */
+  /** A server is removed when it is heard again, or has left the mesh. Beyond `MAX_ABSENT_SERVERS`, the first to have gone is forgotten. */
   private readonly byServer = new Map<string, Absence>()
 
   constructor(private readonly options: AbsencesOptions) {
@@ -59,6 +59,16 @@ export class Absences {
     // A stopped server publishes nothing, unless it has run again out of this one's reach.
     const { starts, uptimeMs } = runOf(server)
     return absence.stoppedStarts === 0 || starts > absence.stoppedStarts + 1 || uptimeMs > retentionMs
+  }
+
+  /** Ends the absences of servers that have left the mesh, and returns whether their last events may have expired unheard. */
+  forgetDeparted(hasDeparted: (server: string) => boolean): boolean {
+    const { clock, retentionMs } = this.options
+    const ended = [...this.byServer].filter(([server]) => hasDeparted(server))
+    for (const [server] of ended) this.byServer.delete(server)
+    return ended.some(
+      ([, { sinceMs, stoppedStarts }]) => stoppedStarts === 0 && clock.monotonicMs() - sinceMs > retentionMs,
+    )
   }
 
   /** The absent members, for the journal. */

@@ -17,6 +17,7 @@ export interface EventParts {
   readonly server: ServerEvents
   readonly storage: StorageEvents
   readonly subscriptions: Subscriptions
+  membersChanged(): void
   /** Flushes the last events and journals the subscribers' positions. It must run before the journal closes. */
   stop(): Promise<void>
 }
@@ -24,6 +25,7 @@ export interface EventParts {
 export function createEvents(
   parts: Pick<NodeParts, 'config' | 'durableState' | 'emitter' | 'environment' | 'names'> & {
     readonly directory: MemberDirectory
+    readonly hasDeparted: (server: string) => boolean
   },
   host: StorageHost,
   mayHaveMissedFolds: boolean,
@@ -46,9 +48,13 @@ export function createEvents(
       uptimeMs: (membership().signOf(other)?.beat ?? 0) * config.heartbeatIntervalMs,
     }),
   })
+  const membersChanged = () => {
+    if (absences.forgetDeparted(parts.hasDeparted)) subscriptions.missed(() => true)
+  }
   const server = new ServerEvents(emitter, environment, serverId, (other, presence) => {
     if (presence !== 'here') absences.left(other, presence === 'left')
     else if (absences.returned(other)) subscriptions.missed(() => true)
+    if (presence !== 'here') membersChanged()
     named.absencesChanged()
   })
   const storage = new StorageEvents({
@@ -88,5 +94,5 @@ export function createEvents(
     storage.flush()
     return named.close()
   }
-  return { absences, publications, server, stop, storage, subscriptions }
+  return { absences, membersChanged, publications, server, stop, storage, subscriptions }
 }
