@@ -20,7 +20,8 @@ export interface SavedState<State> {
 export interface PersistenceProvider<State> {
   /**
    * Returns what was saved last; undefined when nothing was. Throw DamagedStateError to have the cluster's copy replace yours.
-   * An error with the code ENOENT counts as nothing saved. After any other, your copy is not written until it has been read.
+   * An error with the code ENOENT counts as nothing saved, and a SyntaxError as damage if the cluster has a copy from this server.
+   * After any other, your copy is not written until it has been read.
    */
   load(): Promise<SavedState<State> | undefined>
   /** Saves the state atomically. */

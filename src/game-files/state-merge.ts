@@ -59,17 +59,27 @@ export class StateMerge<State> {
 
   /** A resolver has no common ancestor, and may bring back what was deleted, so it sees only what is truly concurrent. */
   takeAll(copies: readonly StateCopy[]): void {
-    const latest = latestOf(copies)
-    const descendants = latest.filter(({ version }) => includesVersion(version, this.version))
-    for (const copy of new Set([...descendants, ...latest])) this.take(copy)
+    const latest = this.latestReadable(copies)
+    const descendants = [...latest.keys()].filter(({ version }) => includesVersion(version, this.version))
+    for (const copy of new Set([...descendants, ...latest.keys()])) this.take(copy, latest.get(copy)!)
   }
 
-  private take(copy: StateCopy): void {
+  /** A copy that the codec cannot read, such as one of a later build, hides none that it can. */
+  private latestReadable(copies: readonly StateCopy[]): Map<StateCopy, Content<State>> {
+    const news = copies.filter(({ version }) => !this.content || !includesVersion(this.version, version))
+    const readable = new Map<StateCopy, Content<State>>()
+    for (const copy of latestOf(news)) {
+      const content = this.decode(copy)
+      if (content === undefined) return this.latestReadable(news.filter((each) => each !== copy))
+      readable.set(copy, content)
+    }
+    return readable
+  }
+
+  private take(copy: StateCopy, remote: Content<State>): void {
     const { content } = this
     if (content && includesVersion(this.version, copy.version)) return
     const isLater = includesVersion(copy.version, this.version)
-    const remote = this.decode(copy)
-    if (remote === undefined) return
     if (content && haveSameBytes(content, remote)) {
       // Both servers have made the same change or the same merge.
       this.version = isLater ? copy.version : joinVersions(this.version, copy.version)

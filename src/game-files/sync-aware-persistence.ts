@@ -90,6 +90,8 @@ export class SyncAwarePersistence<State> {
     unresolved: { manual: {}, failed: {} },
   }
   #hasReadFile = false
+  /** Set while a file that was read late is neither merged nor in the cluster, with the error of its publication. */
+  #onlyInFile: { readonly version: StateVersion; readonly error: unknown } | undefined
   /** The state of the latest `save` whose turn has not come. */
   #queued: { readonly state: State } | undefined
   #last: Promise<unknown> = Promise.resolve()
@@ -140,7 +142,8 @@ export class SyncAwarePersistence<State> {
       this.#held = held
       if (held && this.#hasReadFile && !isSame(held.version, versionOf(file)))
         await noting(problems, () => local.save({ state: held.state, version: held.version }))
-      if (held && copies) await noting(problems, () => this.#publishIfMissing(held, copies))
+      if (held && copies && this.#hasReadFile)
+        await noting(problems, () => this.#publishIfMissing(held, copies))
       // A save that is waiting was made without any of this.
       const news = copyOf(held, serverId).filter(
         ({ version }) => !includesVersion(this.#basis.version, version),
@@ -187,6 +190,8 @@ export class SyncAwarePersistence<State> {
       .reduce(joinVersions, isChanged ? joinVersions(basis.version, decided) : basis.version)
     merge.begin(given, version, isChanged || basis.isChanged)
     merge.takeAll(news)
+    if (this.#onlyInFile && !includesVersion(merge.version, this.#onlyInFile.version))
+      throw this.#onlyInFile.error
     // With all that the game had not seen, the result supersedes the earlier merges of this server.
     const hasAll = basis.unseen.every((copy) => includesVersion(merge.version, copy.version))
     if (hasAll && !includesVersion(merge.version, before)) {
@@ -196,6 +201,7 @@ export class SyncAwarePersistence<State> {
 
     const held = this.#conclude(merge, copies ?? [])!
     await this.#options.local.save({ state: held.state, version: held.version })
+    this.#onlyInFile = undefined
     this.#held = held
     const { bytes } = held
     // An unchanged state is written too, which renews its time to live.
@@ -211,15 +217,23 @@ export class SyncAwarePersistence<State> {
   /** @throws what the host's `load` throws, unless that shows that its copy is missing or damaged */
   async #readFile(problems: unknown[]): Promise<SavedState<State> | undefined> {
     this.#hasReadFile = false
+    this.#onlyInFile = undefined
     let file: SavedState<State> | undefined
     try {
       file = await this.#options.local.load()
     } catch (error) {
-      if (!NOTHING_TO_KEEP.has((error as { readonly code?: unknown } | undefined)?.code)) throw error
+      if (!(await this.#mayReplaceAfter(error))) throw error
       problems.push(error)
     }
     this.#hasReadFile = true
     return file
+  }
+
+  /** A file that does not parse may be the only one with its data, unless the cluster has a copy from this very server. */
+  async #mayReplaceAfter(error: unknown): Promise<boolean> {
+    const { code, name } = (error ?? {}) as { readonly code?: unknown; readonly name?: unknown }
+    if (name !== 'SyntaxError') return NOTHING_TO_KEEP.has(code)
+    return (await this.#cluster.read()).some(({ writer }) => writer === this.#options.serverId)
   }
 
   /**
@@ -233,7 +247,12 @@ export class SyncAwarePersistence<State> {
     const { codec, serverId: writer } = this.#options
     const bytes = new Uint8Array(codec.encode(file.state))
     const version = versionOf(file) ?? this.#versions.next({})
-    await noting(merge.problems, async () => this.#own.write(version, bytes, await this.#cluster.read()))
+    try {
+      await this.#own.write(version, bytes, await this.#cluster.read())
+    } catch (error) {
+      merge.problems.push(error)
+      this.#onlyInFile = { version, error }
+    }
     this.#basis = { ...this.#basis, unseen: [...this.#basis.unseen, { writer, version, bytes }] }
     this.#hasReadFile = true
   }

@@ -548,7 +548,10 @@ export class NodeCore implements StorageHost, DurableStateOwner {
       state: this.state,
       consistency: this.consistency,
       advertisementChanged: () => this.gossip.sendHeartbeats(),
-      renamed: () => this.storages.renamed(),
+      renamed: () => {
+        this.storages.renamed()
+        this.reachable.ask()
+      },
       withdrawals: this.settlements,
       changed: (partition, entry) => this.changedHere(partition, entry),
       membersChanged: () => this.membersChanged(),
@@ -591,10 +594,11 @@ export class NodeCore implements StorageHost, DurableStateOwner {
       ...this.baseParts(),
       view: this.view,
       names,
-      knowsRenames: () => this.groups.knowsRenames,
+      knowsRenames: () => this.groups.knowsRenames && !names.areInDoubt,
       recorder: this.recorder,
       canWrite: () => this.isWritable,
-      isLoading: () => this.readiness.standing === 'loading',
+      isLoading: () =>
+        this.readiness.standing === 'loading' || (names.areInDoubt && this.freshness.isAwaited),
       // A founder's empty storages are the mesh's.
       hasNotLoaded: () =>
         this.start.hasNeverLoaded && !this.config.found && this.readiness.standing === 'alone',

@@ -385,3 +385,37 @@ t.test('a thousand restarts leave a bounded version and few copies, and no false
   t.equal(Object.keys(files.a.saved!.version!).length, MAX_RUNS)
   t.equal(copies(), 2)
 })
+
+t.test('a file that does not parse is replaced only if its server has saved before', async (t) => {
+  const { a, b } = await sharing(['x'])
+  for (const { local } of [a, b]) local.failure = new SyntaxError('Unexpected end of JSON input')
+  t.same((await a.open().save(['y'])).state, ['x', 'y'])
+  await t.rejects(b.open().save(['y']), SyntaxError)
+})
+
+t.test('a copy that the codec cannot read hides no earlier one', async (t) => {
+  const { b, registers } = await sharing(['x'])
+  await b.persistence.save(['later format'])
+  const provider = registers.provider('c')
+  registers.deliverAll()
+  const decode = (bytes: Uint8Array) => codec.decode(bytes.subarray(0, 5))
+  const options = { provider, serverId: 'c', key: 'names', local: new File(), resolver: union }
+  const loaded = await new SyncAwarePersistence({ ...options, codec: { ...codec, decode } }).load()
+  t.match(loaded, { state: ['x'], problems: [SyntaxError] })
+})
+
+t.test('a file that is read late stays if it can be neither merged nor published', async (t) => {
+  const away = () => Promise.reject(new Error('not connected'))
+  const local = Object.assign(new File(), { saved: { state: ['old'], version: undefined } })
+  const resolver = { ...union, requiresManualResolution: () => true }
+  const options = {
+    provider: { getState: away, setState: away },
+    serverId: 'a',
+    key: 'names',
+    local,
+    codec,
+    resolver,
+  }
+  await t.rejects(new SyncAwarePersistence(options).save(['new']), { message: 'not connected' })
+  t.same(local.saved.state, ['old'])
+})

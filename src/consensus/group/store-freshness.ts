@@ -23,8 +23,10 @@ export interface StoreFreshnessOptions {
  * `isCurrent`. Whatever has to work without a majority waits only while `isAwaited`.
  */
 export class StoreFreshness {
-  /** Whether a read barrier has passed since the copy was loaded or replaced. A later partition does not clear this. */
+  /** Whether a read barrier has passed since the copy was loaded or has last gone back. A later partition does not clear this. */
   isCurrent = false
+  /** It is at least 1, so that an emptied store always counts as having gone back. */
+  private confirmedRevision = 1
   private patienceEndMs: number
   private readonly hadCopy: boolean
   /** One for each part of the node that follows `isCurrent`. */
@@ -37,8 +39,8 @@ export class StoreFreshness {
     const { environment, patienceMs, store } = options
     this.patienceEndMs = environment.clock.monotonicMs() + patienceMs
     this.hadCopy = store.revision > 0
-    store.watch(GROUP_PREFIX, ({ kind }) => {
-      if (kind === 'reset') this.set(false)
+    store.watch(GROUP_PREFIX, ({ kind, revision }) => {
+      if (kind === 'reset' && revision < this.confirmedRevision) this.set(false)
       this.ask()
     })
   }
@@ -80,6 +82,7 @@ export class StoreFreshness {
     store.barrier().then(
       () => {
         this.isAsking = false
+        this.confirmedRevision = Math.max(1, store.revision)
         this.patienceEndMs = Number.NEGATIVE_INFINITY
         if (this.state === 'running') this.set(true)
       },

@@ -112,7 +112,7 @@ function countOf(amount: number | string): number {
 function spaceIn(stacks: ReturnType<typeof readStacks>, { core }: Services): (item: PreparedItem) => number {
   const space = new Map<string, number>()
   for (const { amount, item } of stacks) {
-    const key = core.registry.names.current(item.key)
+    const key = core.registry.names.confirmed.current(item.key)
     space.set(key, amount + (space.get(key) ?? 0))
   }
   return ({ key }) => space.get(key) ?? 0

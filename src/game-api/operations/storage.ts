@@ -231,7 +231,7 @@ export const storageOperations = {
     output: { item: itemOutput },
     run(input, { core, node }) {
       const { key, text } = node.item(readItem(input.item, node))
-      const present = core.registry.names.current(key)
+      const present = core.registry.names.confirmed.current(key)
       return { item: writeItem(present, node, present === key ? text : present) }
     },
   }),

@@ -54,6 +54,12 @@ export class MeshEntities {
     return this.parts.tombstones.find(type, String(id)) ?? this.earlierWorlds(id, type)
   }
 
+  /** Whether a deleted entity has never been seen in the world of this row. It then only shares its id, as after copying a server's folder. */
+  isNamesakeOfDeleted(row: Placed): boolean {
+    const worlds = [this.deletedFrom(row.id) ?? [], this.earlierWorlds(row.id) ?? []].flat()
+    return row.world !== undefined && !worlds.includes(row.world)
+  }
+
   /** The worlds in which this server's copy has had the entity before, if it knows. */
   earlierWorlds(id: string, type = this.parts.type): readonly string[] | undefined {
     this.earlier ??= this.parts.past.entries()

@@ -25,8 +25,11 @@ export interface MirroredTable<Stored extends Entity> {
   readonly options: RegistryOptions<{ readonly id?: string }>
 }
 
-/** By node, the adoptions of anchors that are under way. Each is removed when it ends. */
-const anchorAdoptions = new WeakMap<MeshNode, Set<Promise<unknown>>>()
+/** By node and name, the tables of anchors that are adopted, on which the node's transfers depend. */
+const anchorTables = new WeakMap<
+  MeshNode,
+  Map<string, { readonly adoption: TableAdoption; isOpen(): boolean }>
+>()
 
 /** Assembles the mirror of a table on one node. @throws ObserverError if an observer is to adopt rows */
 export function openMirror<Stored extends Entity>(
@@ -37,8 +40,8 @@ export function openMirror<Stored extends Entity>(
   const { alert, config, environment, freshness, parts, past } = registryAccess(node)
   const { adopt: existing, discardUnknown = false, onKept } = options
   if (existing && config.observer) throw new ObserverError()
-  const underWay = anchorAdoptions.get(node) ?? new Set()
-  anchorAdoptions.set(node, underWay)
+  if (!anchorTables.has(node)) anchorTables.set(node, new Map())
+  const ofAnchors = anchorTables.get(node)!
   const common = { store: parts.store, type, worlds: options.worlds && new Set(options.worlds) }
   const calls = new Calls({ ...parts, refusesDeleted: true })
   const adoption =
@@ -48,7 +51,10 @@ export function openMirror<Stored extends Entity>(
       existing,
       serverId: config.serverId,
       create: (row, limits) => calls.create(row as never, limits),
-      areAnchorsDue: () => type.name !== ANCHOR.name && underWay.size > 0,
+      areAnchorsDue: () =>
+        type.name !== ANCHOR.name &&
+        [...ofAnchors.values()].some((each) => each.isOpen() && !each.adoption.isRecorded),
+      isAnchorRefused: (id) => [...ofAnchors.values()].some((each) => each.adoption.isRefused(id)),
       scheduler: environment.scheduler,
     })
   const mirror = new RegistryMirror({
@@ -68,12 +74,8 @@ export function openMirror<Stored extends Entity>(
       else alert({ rows: rows.length }, describeKept(type, rows, existing?.table))
     },
   })
-  if (adoption && type.name === ANCHOR.name) {
-    const adopted = mirror.adopted()
-    const forget = () => underWay.delete(adopted)
-    underWay.add(adopted)
-    adopted.then(forget, forget)
-  }
+  if (adoption && type.name === ANCHOR.name)
+    ofAnchors.set(existing.table, { adoption, isOpen: () => mirror.isOpen })
   return mirror
 }
 

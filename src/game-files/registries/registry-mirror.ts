@@ -48,6 +48,7 @@ export class RegistryMirror<Stored extends Entity> {
   private wantsComparison = false
   /** Nothing is left to do, or nothing that can be done without a majority. */
   private isIdle = false
+  private isCatchingUp = false
   private resets = 0
   /** The table has every change up to this revision. */
   private mirroredRevision = 0
@@ -55,6 +56,8 @@ export class RegistryMirror<Stored extends Entity> {
   private historyId: string | undefined
   /** The ids that the last comparison has kept. */
   private reported = new Set<string>()
+  /** The refused rows that the game has unregistered, each until the delegate has removed it. */
+  private readonly discarded = new Set<string>()
   private wake: (() => void) | undefined
   private running: Promise<void> | undefined
   /** The callers that wait for the delegate, each until it has answered or the caller gives up. */
@@ -95,9 +98,19 @@ export class RegistryMirror<Stored extends Entity> {
     return this.until(() => this.isIdle)
   }
 
-  /** Resolves when the table's existing rows are in the mesh or refused. */
-  adopted(): Promise<void> {
-    return this.until(() => this.parts.adoption?.isRecorded ?? true)
+  get isOpen(): boolean {
+    return !this.ended.signal.aborted
+  }
+
+  isRefused(id: string): boolean {
+    return this.parts.adoption?.isRefused(id) === true
+  }
+
+  /** Removes a refused row from the table alone, since an entity with its id is somebody else's. */
+  discard(id: string, signal?: AbortSignal): Promise<void> {
+    this.discarded.add(id)
+    this.resume()
+    return this.until(() => !this.discarded.has(id), signal)
   }
 
   /** Call when the game has created an entity. Resolves when the delegate has this version or whatever has followed it. */
@@ -110,14 +123,14 @@ export class RegistryMirror<Stored extends Entity> {
   /** Call when the game has deleted an entity. Resolves when the delegate has seen it go. */
   unregistered(id: string, signal?: AbortSignal): Promise<void> {
     const { revision } = this.parts.store
-    this.release(id)
     const isQueued = () => (this.pending[0]?.revision ?? Number.POSITIVE_INFINITY) <= revision
     const isGone = () => this.hasReached(id, 1) && !this.table.versions.has(id) && !isQueued()
     return this.until(() => isGone() || this.hasReached(id, revision), signal)
   }
 
   private hasReached(id: string, revision: number): boolean {
-    return this.mirroredRevision >= revision && !this.parts.adoption?.isRefused(id)
+    const isComparing = this.wantsComparison || this.isCatchingUp
+    return this.mirroredRevision >= revision && !isComparing && !this.isRefused(id)
   }
 
   /** The game's own call decides about a row that was refused. */
@@ -197,8 +210,12 @@ export class RegistryMirror<Stored extends Entity> {
     while (!this.ended.signal.aborted) {
       const event = this.pending.shift()
       if (event) await this.apply(event)
-      else if (this.isBehind || this.wantsComparison) await this.catchUp()
-      else {
+      else if (this.discarded.size > 0) await this.removeDiscarded()
+      else if (this.isBehind || this.wantsComparison) {
+        this.isCatchingUp = true
+        await this.catchUp()
+        this.isCatchingUp = false
+      } else {
         this.rest()
         await new Promise<void>((resolve) => {
           this.wake = resolve
@@ -206,6 +223,23 @@ export class RegistryMirror<Stored extends Entity> {
       }
       this.settleWaiters()
     }
+  }
+
+  private async removeDiscarded(): Promise<void> {
+    for (const id of this.discarded) {
+      await this.table.unregister(id)
+      this.discarded.delete(id)
+      this.release(id)
+    }
+  }
+
+  /** Whether registering the entity would overwrite a refused row. */
+  private clashes(entity: Stored): boolean {
+    const { adoption } = this.parts
+    return (
+      this.isRefused(entity.id) ||
+      (!this.table.ids.has(entity.id) && adoption?.displacesRefused(entity) === true)
+    )
   }
 
   private rest(): void {
@@ -218,7 +252,7 @@ export class RegistryMirror<Stored extends Entity> {
     const { revision } = event
     if (revision <= this.mirroredRevision) return
     const entity = this.read(event.kind === 'put' ? event.current : event.previous)
-    if (entity === undefined || this.parts.adoption?.isRefused(entity.id)) {
+    if (entity === undefined || this.clashes(entity)) {
       // The game may have dropped a refused row, or made the entity equal to it.
       this.wantsComparison ||= entity !== undefined
     } else if (event.kind === 'put' && new MeshEntities(this.parts).isChosen(entity))
@@ -285,7 +319,7 @@ export class RegistryMirror<Stored extends Entity> {
   /** A table that is ahead of the copy, or still has rows to adopt, could only lose by this. */
   private async fillFromOwnCopy(): Promise<void> {
     const { adoption, past, store } = this.parts
-    if (this.table.revision > store.revision || adoption?.isRecorded === false) return
+    if (this.table.revision > store.revision || adoption?.hasWork) return
     this.historyId = past.history().id
     for (const entity of this.outdated(this.listChosen(new MeshEntities(this.parts))))
       await this.table.register(entity)
@@ -343,13 +377,14 @@ export class RegistryMirror<Stored extends Entity> {
     if (adoption?.isRefused(id) || (entry && !readEntity(store, entry))) return 'leave'
     if (this.table.versions.has(id)) return 'remove'
     const lastWorlds = entry ? undefined : entities.deletedFrom(id)
-    if (entry === undefined && lastWorlds === undefined) {
+    if (entry === undefined && (lastWorlds === undefined || (row && entities.isNamesakeOfDeleted(row)))) {
       if (row && !entities.isChosen(row)) return 'leave'
       return discardUnknown && (worlds === undefined || row) ? 'remove' : 'unknown'
     }
     // The entity is deleted or stands in another world, so what counts is where the table has it.
     const places = row?.world === undefined ? [lastWorlds, entities.earlierWorlds(id)] : [[row.world]]
-    return places.some((place) => place && entities.areChosen(place)) ? 'remove' : 'leave'
+    if (places.some((place) => place && entities.areChosen(place))) return 'remove'
+    return entry || row ? 'leave' : 'unknown'
   }
 
   /** The entities that belong in the table, by id. */
@@ -359,7 +394,7 @@ export class RegistryMirror<Stored extends Entity> {
     const chosen = store
       .list(type.prefix)
       .flatMap((entry) => this.read(entry) ?? [])
-      .filter((entity) => entities.isChosen(entity) && !(hasRefused && adoption.isRefused(entity.id)))
+      .filter((entity) => entities.isChosen(entity) && !(hasRefused && this.clashes(entity)))
     return new Map(chosen.map((entity) => [entity.id, entity]))
   }
 

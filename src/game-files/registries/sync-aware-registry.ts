@@ -120,10 +120,14 @@ export abstract class SyncAwareRegistry<Entity extends { readonly id: string; re
     write: (node: MeshNode) => Promise<void>,
   ): Promise<void> {
     const mirror = this.#mirror
+    const isRefused = mirror.isRefused(id)
     await this.#change(
       options,
-      (node) => write(node).then(() => ({ id })),
-      (_, signal) => mirror.unregistered(id, signal),
+      async (node) => {
+        if (!isRefused) await write(node)
+        return { id }
+      },
+      (_, signal) => (isRefused ? mirror.discard(id, signal) : mirror.unregistered(id, signal)),
     )
   }
 

@@ -17,8 +17,15 @@ import { pause } from '../../base/util/deadline.js'
 import type { StrongOptions, StrongStore } from '../../consensus/group/strong-store.js'
 import type { Operation } from '../../consensus/kv/commands.js'
 import { STATE_MACHINE_LIMITS } from '../../consensus/kv/limits.js'
+import type { ContainerTransfer } from '../../consensus/registry/container-transfer.js'
 import type { Entity } from '../../consensus/registry/entity.js'
-import { anchorsOf, type EntityType, type Placed, STORAGE } from '../../consensus/registry/entity-types.js'
+import {
+  ANCHOR,
+  anchorsOf,
+  type EntityType,
+  type Placed,
+  STORAGE,
+} from '../../consensus/registry/entity-types.js'
 import { ADOPTION_PREFIX } from '../../consensus/registry/keys.js'
 import { NO_VALUE, put, remove } from '../../consensus/registry/values.js'
 import type { MeshEntities } from './mesh-entities.js'
@@ -29,7 +36,7 @@ const ROWS_AT_ONCE = 64
 const ANCHORS_POLL_MS = 100
 
 /** A table may store whole entities, and return them as its rows. */
-export type TableRow = Placed & Partial<Entity>
+export type TableRow = Placed & Partial<Entity & Pick<ContainerTransfer, 'filter' | 'items' | 'position'>>
 
 export interface TableAdoptionParts {
   readonly store: StrongStore
@@ -41,6 +48,7 @@ export interface TableAdoptionParts {
   readonly create: (row: Placed, options: StrongOptions) => Promise<unknown>
   /** Whether another registry of this node has yet to take in its anchors, which transfers need. */
   readonly areAnchorsDue: () => boolean
+  readonly isAnchorRefused: (id: string) => boolean
   readonly scheduler: Scheduler
 }
 
@@ -49,6 +57,8 @@ export class TableAdoption {
   refused = new Map<string, Error>()
   /** The anchors of the rows that were refused for lack of one. Another server's table may bring them later. */
   awaitedAnchors = new Set<string>()
+  /** Where the refused anchors stand. */
+  private refusedPlaces = new Set<string>()
   /** Refused ids that the game has since registered or unregistered itself. The next run removes them. */
   private readonly released = new Set<string>()
   private readonly prefix: string
@@ -68,6 +78,11 @@ export class TableAdoption {
 
   isRefused(id: string): boolean {
     return this.refused.has(id) || this.has(refusalOf(id))
+  }
+
+  /** Whether an anchor stands where the table has a refused one. A table that is indexed by position could not hold both. */
+  displacesRefused(entity: TableRow): boolean {
+    return this.refusedPlaces.size > 0 && this.refusedPlaces.has(placeOf(entity))
   }
 
   /** Ends the protection of a refused row. */
@@ -97,6 +112,8 @@ export class TableAdoption {
     const elsewhere = rows.filter((row) => !entities.isChosen(row) && this.isRefused(row.id))
     await this.record([...refused.keys(), ...elsewhere.map(({ id }) => id)], signal)
     this.refused = refused
+    if (this.parts.type === ANCHOR)
+      this.refusedPlaces = new Set(due.filter(({ id }) => refused.has(id)).map(placeOf))
     this.awaitedAnchors = new Set(
       due.filter(({ id }) => refused.get(id) instanceof NotFoundError).flatMap(anchorsOf),
     )
@@ -139,9 +156,15 @@ export class TableAdoption {
       this.parts.type !== STORAGE &&
       !this.isRefused(row.id) &&
       !entities.has(row.id) &&
-      entities.deletedFrom(row.id) !== undefined
+      entities.deletedFrom(row.id) !== undefined &&
+      !entities.isNamesakeOfDeleted(row)
+    const foreign = anchorsOf(row).find(
+      (id) => this.parts.isAnchorRefused(id) && ANCHOR.find(this.parts.store, id),
+    )
+    if (foreign && !entities.has(row.id) && !isDeleted())
+      return new ConflictError(`its anchor ${foreign} was refused, and the mesh has another one of that id`)
     try {
-      if (!isDeleted()) await this.parts.create(content, { signal })
+      if (!isDeleted()) await this.parts.create(withoutEmptyFilter(content), { signal })
       return undefined
     } catch (error) {
       if (error instanceof InvalidArgumentError) return error
@@ -181,6 +204,17 @@ export class TableAdoption {
   private has(name: string): boolean {
     return this.parts.store.get(this.prefix + name) !== undefined
   }
+}
+
+/** A hopper without a filter is shown with an empty blacklist. Taking that for a choice would invert its first list. */
+function withoutEmptyFilter(row: TableRow): TableRow {
+  const { filter, items, ...rest } = row
+  return filter === 'blacklist' && items?.length === 0 ? rest : row
+}
+
+/** A refused row may have any fields. */
+function placeOf({ position, world }: TableRow): string {
+  return [world, position?.x, position?.y, position?.z].join()
 }
 
 /** Stands for the rows that belong to every world, such as shared storages. */

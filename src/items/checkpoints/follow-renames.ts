@@ -11,7 +11,7 @@ export async function followRenames(
   { host, journal, log, whenDurable }: CheckpointParts,
   names: ItemNames,
 ): Promise<void> {
-  if (names.isEmpty || !names.mayConvert) return
+  if (names.isEmpty) return
   for await (const some of inTurns(host.environment.scheduler, log.unsealed())) {
     const records = some.flatMap((operation) => log.rename(operation, names) ?? [])
     if (records.length > 0) await whenDurable(journal.append(records))

@@ -19,7 +19,11 @@ export function* outputCandidates(
 ): IterableIterator<string> {
   if (filter === 'whitelist') {
     const { areAll, keys } = namedItems(items)
-    for (const key of keys) yield names.current(inPresentNotation(key))
+    for (const key of keys) {
+      const current = names.current(inPresentNotation(key))
+      yield current
+      if (names.confirmed !== names) yield* names.former(current)
+    }
     if (areAll) return
   }
   for (const { item } of storage.items()) yield item

@@ -148,14 +148,18 @@ export function lacksRights(
  */
 export function batchContent(at: BatchPlace, writes: readonly BatchWrite[]): string {
   // Use the caller's item names, so that a retry still matches after an item has been renamed.
-  const changes = collect(at, writes, (_place, _storage, key) => key)
+  const changes = collect(at, writes, (_, key) => key)
   return `batch ${changes.map(describeChange).sort().join(', ')}`
 }
 
 const WRITE: OptionNames<BatchWrite> = { item: true, deposit: true, withdraw: true, storage: true }
 
 /** Combines the writes into one change per storage and item. */
-function collect(at: BatchPlace, writes: readonly BatchWrite[], keyOf = writtenKey): Change[] {
+function collect(
+  at: BatchPlace,
+  writes: readonly BatchWrite[],
+  presentKey = (storage: string, key: string) => at.entries.presentKey(storage, key),
+): Change[] {
   if (!Array.isArray(writes) || writes.length === 0)
     throw new InvalidArgumentError('batch: at least one write')
   const changes = new Map<string, Change>()
@@ -167,7 +171,7 @@ function collect(at: BatchPlace, writes: readonly BatchWrite[], keyOf = writtenK
     }
     const storage = other === undefined ? at.storage : checkStorageId(other)
     const entries = at.partition.table.findNamespace(CellKind.counter, storage)?.entries
-    const place = { storage, item: keyOf(at, storage, storedKey(entries, item, at.itemNamespace), write) }
+    const place = { storage, item: presentKey(storage, storedKey(entries, item, at.itemNamespace)) }
     bringDefinition(at.partition.definitions, place.item, item)
     const key = `${place.storage}\n${place.item}`
     const change = changes.get(key) ?? { ...place, deposited: 0, withdrawn: 0 }
@@ -183,12 +187,6 @@ function collect(at: BatchPlace, writes: readonly BatchWrite[], keyOf = writtenK
       )
   }
   return [...changes.values()]
-}
-
-function writtenKey(at: BatchPlace, storage: string, key: string, { item, withdraw }: BatchWrite): string {
-  return withdraw === undefined
-    ? at.entries.depositKey(storage, key)
-    : at.entries.withdrawalKey(storage, key, countOf(at, item, withdraw))
 }
 
 function describeChange({ storage, item, deposited, withdrawn }: Change): string {

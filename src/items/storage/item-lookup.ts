@@ -1,6 +1,5 @@
 import type { ItemKey } from '../../base/model/items/item-key.js'
 import { CellKind } from '../../state/model/cell.js'
-import type { Quantity } from '../../state/model/rights.js'
 import type { EntryRow } from '../../state/model/rows.js'
 import type { Namespace } from '../../state/table/namespace.js'
 import type { PartitionParts } from './storage-parts.js'
@@ -36,23 +35,22 @@ export class ItemLookup {
     return known ?? entries.find(namespace, this.presentKey(item))
   }
 
-  /** Returns the entry whose rights a withdrawal spends. It differs from that of `find` only while conversions wait. */
-  source(item: string | ItemKey, amount: Quantity): EntryRow | undefined {
-    const { entries } = this.parts.withdrawals
-    if (entries.names.mayConvert) return this.find(item)
-    const { namespace } = this
-    return namespace && entries.find(namespace, entries.withdrawalKey(this.storage, this.key(item), amount))
+  /** While renames are in doubt, their ids move separately. This returns the entries under all of them, and otherwise undefined. */
+  findUnderKnownNames(item: string | ItemKey): EntryRow[] | undefined {
+    const { knownNames, names } = this.parts.withdrawals.entries
+    if (names === knownNames) return undefined
+    const current = knownNames.current(this.key(item))
+    return [current, ...knownNames.former(current)].flatMap((key) => this.namespace?.entries.get(key) ?? [])
   }
 
-  /** Returns the entry for a deposit, creating it if necessary. @throws InvalidArgumentError, DefinitionMissingError */
+  /** Returns the item's entry, creating it if necessary. @throws InvalidArgumentError, DefinitionMissingError */
   enter(given: string | ItemKey): EntryRow {
     const { partition, settings } = this.parts
     const { definitions, table } = partition
     const item = readOnce(given, settings.itemNamespace)
-    const { entries } = this.parts.withdrawals
-    const known = entries.names.mayConvert ? this.find(item) : undefined
+    const known = this.find(item)
     if (known !== undefined && definitions.missing.size === 0) return known
-    const key = entries.depositKey(this.storage, this.key(item))
+    const key = this.presentKey(item)
     bringDefinition(definitions, key, item)
     return known ?? table.entry(table.namespace(CellKind.counter, this.storage), key)
   }

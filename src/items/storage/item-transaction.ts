@@ -83,7 +83,7 @@ export class ItemTransaction implements Disposable {
    * @throws InvalidArgumentError, also when the transaction has ended
    */
   extract(item: string | ItemKey, most: Amount, options: StepOptions = {}): bigint {
-    const { key, change, entry } = this.#find(item, options, most)
+    const { key, change, entry } = this.#find(item, options)
     const wanted = BigInt(countOf(this.#ports.place, item, most))
     const rights = entry === undefined ? 0n : BigInt(this.#ports.spendable(entry))
     const possible = rights + change.net
@@ -175,18 +175,13 @@ export class ItemTransaction implements Disposable {
     }
   }
 
-  #find(item: string | ItemKey, options: StepOptions, extracted?: Amount) {
+  #find(item: string | ItemKey, options: StepOptions) {
     this.#requireOpen()
     requireKnownOptions('transaction', options, { storage: true })
     const { entries, itemNamespace, partition, storage: own } = this.#ports.place
     const storage = options.storage === undefined ? own : checkStorageId(options.storage)
     const namespace = partition.table.findNamespace(CellKind.counter, storage)
-    const given = storedKey(namespace?.entries, item, itemNamespace)
-    const deposited = entries.depositKey(storage, given)
-    const name =
-      extracted === undefined || this.#changes.has(`${storage}\n${deposited}`)
-        ? deposited
-        : entries.withdrawalKey(storage, given, countOf(this.#ports.place, item, extracted))
+    const name = entries.presentKey(storage, storedKey(namespace?.entries, item, itemNamespace))
     const key = `${storage}\n${name}`
     const change = this.#changes.get(key) ?? { storage, item: name, net: 0n }
     return { key, change, entry: namespace && entries.find(namespace, name) }

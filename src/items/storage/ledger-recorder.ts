@@ -324,7 +324,7 @@ export function operationsOf(at: BatchPlace, writes: readonly BatchWrite[]): Ope
     return writes.map(({ item, deposit, withdraw, storage = at.storage }) => {
       const type = deposit === undefined ? 'withdraw' : 'deposit'
       const amount = countOf(at, item, (deposit ?? withdraw)!)
-      const key = at.entries.depositKey(storage, canonicalItemKey(item, at.itemNamespace))
+      const key = at.entries.presentKey(storage, canonicalItemKey(item, at.itemNamespace))
       return { type, storage, world: at.world, item: key, amount }
     })
   } catch {

@@ -34,7 +34,6 @@ export class Room {
   private kinds: number
   /** The uncommitted steps of one transaction, at most `MAX_BATCH_CHANGES`. */
   private readonly pending = new Map<string, bigint>()
-  private readonly presentKey: (item: string) => string
   private readonly stored: (item: string) => bigint
 
   constructor(
@@ -45,14 +44,13 @@ export class Room {
     const namespace = partition.table.findNamespace(CellKind.counter, storage)
     this.items = BigInt(namespace?.totalItems ?? 0)
     this.kinds = namespace?.totalKinds ?? 0
-    this.presentKey = (item) => entries.presentKey(storage, item)
     this.stored = (item) => {
       const entry = namespace && entries.find(namespace, item)
       return entry === undefined ? 0n : BigInt(entries.total(entry))
     }
   }
 
-  /** How many of `most` fit. */
+  /** How many of `most` fit. `item` is the key under which the storage counts the item now. */
   fits(item: string, most: bigint): bigint {
     if (!this.capacity) return most
     const { items, kinds, perKind } = this.capacity
@@ -67,8 +65,7 @@ export class Room {
   /** Counts a change that has not been written yet. */
   add(item: string, amount: bigint): void {
     const before = this.held(item)
-    const key = this.presentKey(item)
-    this.pending.set(key, (this.pending.get(key) ?? 0n) + amount)
+    this.pending.set(item, (this.pending.get(item) ?? 0n) + amount)
     const after = this.held(item)
     this.items += after - before
     this.kinds += Number(after > 0n) - Number(before > 0n)
@@ -95,8 +92,7 @@ export class Room {
 
   /** An overdrawn item counts as absent: its debt frees no space for others. */
   private held(item: string): bigint {
-    const key = this.presentKey(item)
-    return atLeastZero(this.stored(key) + (this.pending.get(key) ?? 0n))
+    return atLeastZero(this.stored(item) + (this.pending.get(item) ?? 0n))
   }
 }
 

@@ -197,7 +197,7 @@ export class WithdrawalDrivers {
 
   /** Describes a withdrawal under the item's current name, which the application needs to take it from a player. */
   private readonly describe = (withdrawal: ProvisionalWithdrawal): WithdrawalCase =>
-    describeCase({ ...withdrawal, item: this.options.names.current(withdrawal.item) })
+    describeCase({ ...withdrawal, item: this.options.names.confirmed.current(withdrawal.item) })
 
   private all(): WithdrawalDriver[] {
     return [...this.byPartition.values()]

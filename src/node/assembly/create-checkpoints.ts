@@ -42,7 +42,7 @@ export function createCheckpoints(core: NodeCore): { checkpoints: Checkpoints; s
 /** The first pass makes up for one that a crash has interrupted. */
 function watchRenames({ config, freshness, registry }: NodeCore, parts: CheckpointParts): void {
   const follow = () =>
-    followRenames(parts, registry.names).catch((error: unknown) =>
+    followRenames(parts, registry.names.confirmed).catch((error: unknown) =>
       config.logger.warn({ error }, 'the undo log could not follow a rename; the next start tries again'),
     )
   registry.parts.store.watch(RENAMES_KEY, follow)
@@ -97,14 +97,14 @@ function saveParts(core: NodeCore, parts: CheckpointParts): SaveParts {
     awaitsDisk: config.durability === 'sync',
     prepare,
     renamed: (item) => {
-      const key = registry.names.current(item.key)
+      const key = registry.names.confirmed.current(item.key)
       return key === item.key ? item : prepare(idOfKey(key) + item.text.slice(item.id.length))
     },
     unfinishedWithdrawals: (scope) =>
       settlements.unfinished().filter(({ caller }) => caller?.scopes.includes(scope)),
     acknowledge: (id) => settlements.acknowledge(id),
     describeItem: (key) => {
-      const item = registry.names.current(key)
+      const item = registry.names.confirmed.current(key)
       const hasText = definitions.textOf(item) !== undefined
       return { item, text: hasText ? prepare(item).text : item }
     },

@@ -282,7 +282,7 @@ function createHome(
 }
 
 function createFreshness(
-  { config, durableState, environment, names }: StructureOptions,
+  { config, durableState, environment, names, renamed }: StructureOptions,
   { store }: StoreMigrator,
 ): StoreFreshness {
   const freshness = new StoreFreshness({
@@ -293,11 +293,11 @@ function createFreshness(
     patienceMs: config.rejoinGraceMs + 3 * config.raft.electionMs,
     hasGroup: () => durableState.raftDisk.group.groupId !== '',
   })
-  const tellNames = () => {
-    names.areCurrent = freshness.isCurrent
-  }
-  freshness.listen(tellNames)
-  tellNames()
+  names.setCurrent(false)
+  freshness.listen(() => {
+    names.setCurrent(freshness.isCurrent)
+    if (!names.isEmpty) renamed()
+  })
   return freshness
 }
 

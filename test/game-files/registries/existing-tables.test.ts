@@ -286,3 +286,31 @@ t.test('a thousand deletions leave a bounded number of tombstones, the latest', 
   const left = parts.store.list('deleted/')
   t.same([left.length, left[0]!.key], [100, `deleted/anchor/${uuid(925)}`])
 })
+
+t.test("the rows of a copied folder touch nothing of the original's", async (t) => {
+  const { idsIn, start, until, wrap } = network(t)
+  const node = await start('a')
+  await until(Promise.all([anchor(1), anchor(2), anchor(3, 'copy')].map((each) => node.anchors.create(each))))
+  await until(node.anchors.delete(uuid(2)))
+  const table = tableOf(
+    anchor(1, 'copy'),
+    anchor(2, 'copy'),
+    { ...anchor(3, 'copy'), id: uuid(4) },
+    anchor(5, 'copy'),
+  )
+  const registry = await wrap(node, table, { ...table.as('b'), worlds: ['copy'] })
+  t.same([table.kept.map(({ id }) => id), table.calls], [[1, 2, 4].map(uuid), [`+${uuid(5)}`]])
+
+  const { position, world } = anchor(9, 'copy')
+  const unfiltered = { world, position, direction: 'output', filter: 'blacklist', items: [] }
+  const hoppers = tableOf(...[1, 5].map((x) => ({ id: uuid(20 + x), anchor: uuid(x), ...unfiltered })))
+  await until(new SyncAwareContainerTransferRegistry(node, hoppers, hoppers.as('b')).caughtUp())
+  t.match(hoppers.kept, [{ id: uuid(21), error: { message: /its anchor .* was refused/ } }])
+  t.match(await until(node.containerTransfers.update(uuid(25), { items: ['stone'] })), {
+    filter: 'whitelist',
+  })
+
+  for (const x of [1, 4]) await until(registry.unregister(uuid(x)))
+  await until(registry.caughtUp())
+  t.same([await idsIn(node), table.ids()], [[1, 3, 5].map(uuid), [2, 3, 5].map(uuid)])
+})

@@ -119,3 +119,17 @@ t.test('a named subscriber gets the anchors that are placed while its server sto
   await mesh.pass(10_000)
   t.same(heard, placed)
 })
+
+t.test('a take under a former id waits for the majority, and without one takes no other item', async (t) => {
+  for (const hasMajority of [true, false]) {
+    const { mesh, start, until, zone } = await network(t)
+    await until(zone.node.renames.create('coal', 'diamond'))
+    await until(zone.stop())
+    if (!hasMajority) mesh.cut('hub', 'zone')
+    const vault = (await start('zone')).node.storage('vault')
+    vault.deposit('diamond', 64)
+    vault.deposit('coal', 10)
+    t.equal(vault.quantity('coal'), 74n)
+    t.equal((await until(vault.take('coal', 64, { timeoutMs: 10_000 }))).amount, hasMajority ? 64n : 10n)
+  }
+})

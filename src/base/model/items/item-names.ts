@@ -5,8 +5,11 @@ import { MAX_ITEM_KEY_LENGTH } from './item-key.js'
 export interface ItemNames {
   /** True if every item has only one name. */
   readonly isEmpty: boolean
-  /** False while some of these renames may have been ended. Items are then counted together, but none is converted. */
-  readonly mayConvert: boolean
+  /**
+   * The names by which items may be converted. They are empty while some of these renames may have been ended, so that each item
+   * moves under the id that it has, as on a server that has yet to hear of a rename.
+   */
+  readonly confirmed: ItemNames
   /** Changes whenever the names do. */
   readonly revision: number
   /** Returns the key under which the item is counted now. */
@@ -42,11 +45,20 @@ export class RenamedIds implements ItemNames {
   /** The namespace, with its colon, in which upper-case ids are merged. */
   private mergedPrefix: string | undefined
   revision = 0
-  /** Whether the copy of the strong store from which the renames were read is known to be current. */
-  areCurrent = true
+  private areCurrent = true
 
-  get mayConvert(): boolean {
-    return this.areCurrent || this.isEmpty
+  get confirmed(): ItemNames {
+    return this.areInDoubt ? NO_RENAMES : this
+  }
+
+  get areInDoubt(): boolean {
+    return !this.areCurrent && !this.isEmpty
+  }
+
+  /** Says whether the copy of the strong store from which the renames are read is known to be current. */
+  setCurrent(areCurrent: boolean): void {
+    this.areCurrent = areCurrent
+    if (!this.isEmpty) this.revision += 1
   }
 
   get isEmpty(): boolean {
@@ -109,6 +121,8 @@ export class RenamedIds implements ItemNames {
     return this.inLowerCase(upper) === id ? [upper] : NONE
   }
 }
+
+const NO_RENAMES: ItemNames = new RenamedIds()
 
 /** Returns the id in a key, or '' if this version cannot parse the key. */
 export function idOfKey(key: string): string {

@@ -89,7 +89,6 @@ export class Debts {
    * under a former name are settled under that name, so the rights that they lack move the other way.
    */
   gather(entry: EntryRow): void {
-    if (!this.entries.names.mayConvert) return
     for (const former of this.entries.former(entry)) {
       const missing = this.missing(former)
       if (missing < 0) this.move(former, entry, -missing)

@@ -4,7 +4,6 @@ import type { ItemNames } from '../../../base/model/items/item-names.js'
 import { CellKind } from '../../../state/model/cell.js'
 import { addQuantities } from '../../../state/model/quantity.js'
 import type { Quantity } from '../../../state/model/rights.js'
-import { lesser } from '../../../state/model/rights.js'
 import type { EntryRow } from '../../../state/model/rows.js'
 import { packedRows } from '../../../state/partition/dormant/scans.js'
 import type { Partition } from '../../../state/partition/partition.js'
@@ -30,9 +29,14 @@ export class ItemEntries {
 
   constructor(
     private readonly partition: Partition,
-    /** Maps renamed items to their current names. */
-    readonly names: ItemNames,
+    /** Includes the renames that may have been ended. Only reads and filters may go by those. */
+    readonly knownNames: ItemNames,
   ) {}
+
+  /** Maps renamed items to their current names. */
+  get names(): ItemNames {
+    return this.knownNames.confirmed
+  }
 
   /** True if no item has a second name, so that each entry is a separate item. */
   get arePlain(): boolean {
@@ -44,25 +48,6 @@ export class ItemEntries {
     if (this.spellings.isEmpty) return this.names.current(key)
     const namespace = this.partition.table.findNamespace(CellKind.counter, storage)
     return this.presentIn(namespace?.entries, key)
-  }
-
-  /** The key under which a deposit is written. While conversions wait, the items keep the id that they came with. */
-  depositKey(storage: string, key: string): string {
-    const { names } = this
-    return names.mayConvert || names.current(key) === key ? this.presentKey(storage, key) : key
-  }
-
-  /** The key from which a withdrawal is made. Items that wait for their conversion can leave under the id that they came with. */
-  withdrawalKey(storage: string, key: string, amount: Quantity): string {
-    const present = this.presentKey(storage, key)
-    if (this.names.mayConvert || present === key) return present
-    const { own, table } = this.partition
-    const rightsUnder = (name: string) => {
-      const entry = table.findNamespace(CellKind.counter, storage)?.entries.get(name)
-      return entry === undefined ? 0 : own.rights(entry)
-    }
-    const unconverted = rightsUnder(key)
-    return unconverted > 0 && unconverted >= lesser(amount, rightsUnder(present)) ? key : present
   }
 
   /** Adds up the quantities of one storage under the current names of its items. */
