@@ -1,6 +1,4 @@
 import {
-  ConflictError,
-  DiskError,
   SaveCallbackError,
   SaveDamagedError,
   SaveWriteStalledError,
@@ -15,6 +13,7 @@ import type { FinishedHandover } from './core/handover.js'
 import { takeOverFactsOf } from './core/save-envelope.js'
 import type { SaveMark } from './core/save-mark.js'
 import type { SavePolicy } from './core/save-policy.js'
+import { failureOf } from './core/store-failures.js'
 import { judgeStored, type Replacement, type StoreVerdict } from './core/stored-save.js'
 import { expectedMark, isWrite, mayLand, step } from './core/write-machine.js'
 import {
@@ -303,10 +302,4 @@ export class SaveWriter {
     }
     this.session.stored(save)
   }
-}
-
-export function failureOf(error: unknown): Failure {
-  if (error instanceof SaveCallbackError) return { kind: 'outage', error }
-  if (error instanceof DiskError) return { kind: 'disk', error }
-  return { kind: error instanceof ConflictError ? 'conflict' : 'rejection', error }
 }

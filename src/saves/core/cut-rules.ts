@@ -1,6 +1,7 @@
 /** When sessions may be tied, and for how long their cut is tried. `ties.ts` explains the terms. */
 
 import type { TogetherRefusal } from '../../base/model/errors.js'
+import { isUnavailable } from './store-failures.js'
 import type { Failure } from './write-state.js'
 
 /** A session makes no further deal while one has been unstored for so long. That bounds what a crash takes back. */
@@ -59,11 +60,10 @@ export interface CutAttempts {
 
 export const NO_ATTEMPTS: CutAttempts = { rejectedSinceMs: undefined, mayBeStored: false }
 
-export function afterFailure(before: CutAttempts, kind: Failure['kind'], nowMs: number): CutAttempts {
-  const isRejected = kind === 'rejection' || kind === 'conflict'
+export function afterFailure(before: CutAttempts, failure: Failure, nowMs: number): CutAttempts {
   return {
-    rejectedSinceMs: isRejected ? (before.rejectedSinceMs ?? nowMs) : undefined,
-    mayBeStored: before.mayBeStored || kind !== 'conflict',
+    rejectedSinceMs: isUnavailable(failure) ? undefined : (before.rejectedSinceMs ?? nowMs),
+    mayBeStored: before.mayBeStored || failure.kind !== 'conflict',
   }
 }
 

@@ -20,6 +20,7 @@
 import { assertInvariant } from '../../base/model/errors.js'
 import { afterFailedAttempt, afterRequest, withNewAttempt } from './last-save-rules.js'
 import { parseSaveMark, twinOf } from './save-mark.js'
+import { isUnavailable } from './store-failures.js'
 import { judgeStored, type Replacement, type StoreVerdict } from './stored-save.js'
 import type {
   Failure,
@@ -260,8 +261,4 @@ function isStored({ saved }: WriteState<Marked>, { mark }: Marked): boolean {
 
 export function expectedMark({ loaded, saved, unproven }: WriteState<Marked>): string | null {
   return (unproven ?? saved ?? loaded)?.text ?? null
-}
-
-function isUnavailable({ kind }: Failure): boolean {
-  return kind === 'outage' || kind === 'disk'
 }

@@ -7,10 +7,10 @@ import {
 import { allOver } from '../../base/util/all-over.js'
 import { pause } from '../../base/util/deadline.js'
 import { afterFailure, isGivenUp, NO_ATTEMPTS } from '../core/cut-rules.js'
+import { failureOf } from '../core/store-failures.js'
 import type { Failure } from '../core/write-state.js'
 import { movesReplicated, type SaveParts } from '../save-parts.js'
 import { RETRY_MS } from '../save-schedule.js'
-import { failureOf } from '../save-writer.js'
 import type { Piece } from './group-member.js'
 
 /**
@@ -69,7 +69,7 @@ export class CutWriter {
       // What precedes or follows the swap says nothing about whether the store would take the cut.
       const failure = await this.attempt().catch((error: unknown): Failure => ({ kind: 'outage', error }))
       if (!failure || this.isCancelled) return
-      this.attempts = afterFailure(this.attempts, failure.kind, clock.monotonicMs())
+      this.attempts = afterFailure(this.attempts, failure, clock.monotonicMs())
       if (isGivenUp(this.attempts, clock.monotonicMs(), patienceMs)) throw failure.error
       failed(failure.error)
       await pause(scheduler, RETRY_MS, this.cancelled.signal)
@@ -121,7 +121,7 @@ export class CutWriter {
       if (cause instanceof SaveWriteStalledError) return { kind: 'stall', error: cause }
       if (cause instanceof SiloMeshError) return failureOf(cause)
       return {
-        kind: 'rejection',
+        ...failureOf(cause),
         error: new SaveCallbackError(`${what} could not be written: ${String(cause)}`, { cause }),
       }
     }

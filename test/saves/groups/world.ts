@@ -17,6 +17,8 @@ export const gems = ({ bag }: State) => bag[GEM] ?? 0
 class Line {
   isDown = false
   rejectsCuts = false
+  /** What the database answers to every write, while reads go on working. */
+  writeError: Error | undefined
   losesAnswersOfCuts = false
   roundTripMs = 0
   /** The number of rows in each cut that has arrived. */
@@ -49,6 +51,7 @@ export async function world(t: Test) {
       swapAll: (swaps, signal) =>
         over(async () => {
           if (line.rejectsCuts) throw new Error('a constraint is violated')
+          if (line.writeError) throw line.writeError
           line.cuts.push(swaps.length)
           const isStored = await memory.swapAll(swaps, signal)
           if (!line.losesAnswersOfCuts) return isStored
@@ -66,7 +69,9 @@ export async function world(t: Test) {
           const save = table.of(id)
           const write: typeof save.write = (written, context) => {
             line.singleWrites += 1
-            return over(() => save.write(written, context))
+            return over(() =>
+              line.writeError ? Promise.reject(line.writeError) : save.write(written, context),
+            )
           }
           return {
             ...save,

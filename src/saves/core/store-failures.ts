@@ -1,0 +1,49 @@
+/** What the error of a write says about the store. Single saves and cuts both go by this, so that they sit out the same troubles. */
+
+import { ConflictError, DiskError, SaveCallbackError } from '../../base/model/errors.js'
+import type { Failure } from './write-state.js'
+
+/**
+ * The SQLSTATEs of a database that takes no writes for now, although it may answer reads: a lost connection, a read-only
+ * transaction, a deadlock, a lack of resources, a lock that is not available, a timeout or a shutdown, and an I/O error.
+ */
+const UNAVAILABLE_STATES = /^(08|25006|40|53|55P03|57|58|70100)/
+
+/** MariaDB and MySQL report the same troubles under a general SQLSTATE. */
+const UNAVAILABLE_NUMBERS: ReadonlySet<unknown> = new Set([
+  1020, // ER_CHECKREAD
+  1021, // ER_DISK_FULL
+  1114, // ER_RECORD_FILE_FULL
+  1205, // ER_LOCK_WAIT_TIMEOUT
+  1290, // ER_OPTION_PREVENTS_STATEMENT, as under read_only
+  1836, // ER_READ_ONLY_MODE
+  3024, // ER_QUERY_TIMEOUT
+  3572, // ER_LOCK_NOWAIT
+])
+
+/** It has the SQLSTATE of a lost connection, but the same save would cause it again. */
+const ER_NET_PACKET_TOO_LARGE = 1153
+
+export function failureOf(error: unknown): Failure {
+  if (error instanceof SaveCallbackError || isOfUnavailableDatabase(error)) return { kind: 'outage', error }
+  if (error instanceof DiskError) return { kind: 'disk', error }
+  return { kind: error instanceof ConflictError ? 'conflict' : 'rejection', error }
+}
+
+/** Whether the failure says nothing about the save, so that no patience runs out over it. */
+export function isUnavailable({ kind }: Failure): boolean {
+  return kind === 'outage' || kind === 'disk' || kind === 'stall'
+}
+
+function isOfUnavailableDatabase(error: unknown): boolean {
+  const { number, state } = codesOf(error)
+  if (number === ER_NET_PACKET_TOO_LARGE) return false
+  return UNAVAILABLE_STATES.test(state) || UNAVAILABLE_NUMBERS.has(number)
+}
+
+/** Reads an error of `mysql2` or `pg`. The codes of any other error mean something else, and are left out. */
+function codesOf(error: unknown): { readonly state: string; readonly number?: unknown } {
+  const { code, errno, severity, sqlState } = (error ?? {}) as Record<string, unknown>
+  if (typeof sqlState === 'string') return { state: sqlState, number: errno }
+  return { state: typeof code === 'string' && severity !== undefined ? code : '' }
+}
