@@ -70,6 +70,7 @@ const GATE = [
   'saves/requested-copies',
   'saves/session',
   'saves/session-storage',
+  'saves/shares/',
   'saves/standby',
   'saves/store-cases',
   'saves/take-over',

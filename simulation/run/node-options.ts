@@ -51,7 +51,7 @@ function ofGameServer(isKeeper: boolean): Partial<MeshNodeOptions> {
   const { rest } = splitOptions<
     unknown,
     unknown,
-    Pick<MeshNodeOptions, 'batchContainers' | 'beats' | 'preloadHalf' | 'preloadOnTake'>
+    Pick<MeshNodeOptions, 'batchContainers' | 'beats' | 'preloadHalf' | 'preloadOnTake' | 'withholdUnsaved'>
   >(DEALERS_GAME)
   return { ...rest, ...kindFor({ found: isKeeper }) }
 }

@@ -12,6 +12,7 @@ export const lockedOutput = described(
         state: v.picklist(['away', 'slow', 'starting', 'stranded']),
       }),
     ),
+    unsaved: v.optional(described(quantity, 'How many are insertions whose saves are not stored yet.')),
     message: v.string(),
   }),
   'Items that this server cannot take for now, and the five servers that have the most of them.',
@@ -29,10 +30,16 @@ export const shortfallOutput = described(
   'Why fewer items were taken than the amount.',
 )
 
-export function writeLocked({ amount, holders, message }: LockedItems): v.InferOutput<typeof lockedOutput> {
+export function writeLocked({
+  amount,
+  holders,
+  message,
+  unsaved,
+}: LockedItems): v.InferOutput<typeof lockedOutput> {
   return {
     amount: String(amount),
     holders: holders.map((holder) => ({ ...holder, amount: String(holder.amount) })),
+    ...(unsaved !== undefined && { unsaved: String(unsaved) }),
     message,
   }
 }

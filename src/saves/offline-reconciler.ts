@@ -18,6 +18,7 @@ export type OpenOffline = LentOpen<{ close(): Promise<void> }>
 interface Sessions {
   readonly lent: LentOpens
   readonly isLoggingIn: boolean
+  readonly shareRelease: { loadFailed(scope: string, error: unknown): void }
   hasSession(key: string): boolean
 }
 
@@ -92,6 +93,11 @@ export class OfflineReconciler {
     }
   }
 
+  /** Reconciles one save outside any pass, unless it has a session by now. */
+  async reconcileOne(scope: string): Promise<void> {
+    if (this.open && !this.stopping.aborted && this.isStranded(scope)) await this.reconcile(this.open, scope)
+  }
+
   /** A session that is logging in or out looks after its save, and that of a game in another process is in that game's store. */
   private isStranded(scope: string): boolean {
     const { log } = this.parts
@@ -113,6 +119,7 @@ export class OfflineReconciler {
       await deadline.wait(openAndClose())
       return true
     } catch (error) {
+      this.sessions.shareRelease.loadFailed(scope, error)
       // The session that has the save reconciles it.
       if (error instanceof SaveInUseError || this.stopping.aborted) return true
       if (error instanceof NotFoundError) {

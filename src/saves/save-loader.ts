@@ -1,3 +1,4 @@
+import { flagOfScope } from '../base/model/advised-commands.js'
 import {
   AbortedError,
   SaveCallbackError,
@@ -8,6 +9,7 @@ import {
 } from '../base/model/errors.js'
 import { UNDO_BORROW_MS } from '../base/model/timings.js'
 import { pause } from '../base/util/deadline.js'
+import { isUndone } from '../durable/checkpoints/scoped-operation.js'
 import { awaitStartupCheck } from '../items/checkpoints/startup-wait.js'
 import {
   beginHandover,
@@ -187,7 +189,8 @@ export class SaveLoader {
   private async advance(before: PendingHandover, mayTakeOver: boolean): Promise<Handover> {
     const { accept, signal, takeOverSilentAfterMs } = this.options
     const { mark } = before
-    if (mark.owner === this.parts.serverId) await this.awaitPeers()
+    if (mark.owner === this.parts.serverId)
+      await (this.needsPeer(mark) ? this.requirePeer(mark) : this.awaitPeers())
     const askedMs = this.nowMs()
     // A slow store must not use up the time that the owner has to hand the save over.
     if (mayTakeOver && this.firstWaitMs === undefined)
@@ -315,6 +318,35 @@ export class SaveLoader {
     const sinceMs = this.nowMs()
     await this.game.confirmWanted()
     this.untilMs += this.nowMs() - sinceMs
+  }
+
+  /**
+   * A server that has heard no peer may spend none of its former rights (invariant W7), so it would seal the mark and leave the insertions
+   * in their storages. One that the session has taken back counts too, because the undo of that take returns it first.
+   */
+  private needsPeer({ checkpoint, kind }: SaveMark): boolean {
+    const { isCertain, log } = this.parts
+    if (!log.shares || kind !== 'embedded' || isCertain() || !log.hasMark(checkpoint)) return false
+    const { at } = log.require(checkpoint)
+    return log
+      .unsavedMoves(this.scope)
+      .some(
+        (move) => move.number >= at && !isUndone(move) && move.changes.some(({ deposited }) => deposited > 0),
+      )
+  }
+
+  /** @throws SaveOwnerUnavailableError */
+  private async requirePeer(mark: SaveMark): Promise<void> {
+    await awaitStartupCheck(this.parts, this.untilMs, this.options.signal)
+    this.requireWanted()
+    if (this.needsPeer(mark))
+      throw new SaveOwnerUnavailableError(
+        this.factsOf(mark),
+        'busy',
+        'it has restarted, and cannot undo the insertions that this save lacks until it has heard from a peer. Start another server of the mesh, ' +
+          `or run \`silo-mesh saves settle ${flagOfScope(this.scope)}\` here, which leaves those items in their storages and may double them`,
+      )
+    this.untilMs = this.nowMs() + UNDO_BORROW_MS + this.options.timeoutMs
   }
 
   /** A server whose peers stay away goes by its own journal in the end, and then still needs time for the undo. */

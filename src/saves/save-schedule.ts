@@ -9,6 +9,10 @@ import type { SaveParts } from './save-parts.js'
 
 /** The pause before a session tries its store again. */
 export const RETRY_MS = 500
+/** A chunk's machines insert all the time, so even callers that wait for those items have it saved only this often. */
+const CHUNK_HASTE_MS = 1_000
+/** Machines and pollers have a session saved once its latest snapshot is this old. The storage buffers their items meanwhile. */
+const MACHINE_HASTE_MS = 5_000
 
 /** How far the stored save lags behind one session. */
 export interface SaveLag {
@@ -41,6 +45,8 @@ export interface ScheduledSession {
   /** Whether the stored save is known to equal the live state. */
   isSaved(): boolean
   setOverdue(isOverdue: boolean): void
+  /** A save is stored, or the live state has returned to the stored one. */
+  recovered(): void
 }
 
 /** Makes the saves that the game has not asked for, and watches how long a move stays unsaved. */
@@ -58,6 +64,7 @@ export class SaveSchedule {
   /** The beat for which such a change waits, until it has come. */
   private nextBeat: Promise<void> | undefined
   private capturedMs = 0
+  private hastenedMs = Number.NEGATIVE_INFINITY
   /** The wait for the next autosave, while it lasts. */
   private autosaveWait: { readonly timer: Timer; readonly end: () => void } | undefined
   /** Why the latest save failed, until one is stored. */
@@ -126,6 +133,18 @@ export class SaveSchedule {
     if (!this.isSavingPromptly) void this.savePromptly()
   }
 
+  /** Somebody lacks the session's share. That caller keeps asking, so a request that comes too early needs no timer. */
+  hasten({ isChunk, isUrgent }: { readonly isChunk: boolean; readonly isUrgent: boolean }): void {
+    const nowMs = this.nowMs()
+    const isUnderWay =
+      this.unsavedSinceMs !== undefined && this.uncapturedSinceMs === undefined && !this.failure
+    if (isUnderWay || this.urgent !== 'none') return
+    if (isChunk && nowMs - this.hastenedMs < CHUNK_HASTE_MS) return
+    if (!isUrgent && nowMs - this.capturedMs < MACHINE_HASTE_MS) return
+    this.hastenedMs = nowMs
+    this.saveSoon()
+  }
+
   failed(error: unknown, isLast: boolean): void {
     const { onSaveFailed } = this.options
     const { scope, unsavedMs } = this.lag
@@ -173,6 +192,7 @@ export class SaveSchedule {
     this.cancelReport()
     this.failure = undefined
     this.hasAlerted = false
+    this.session.recovered()
   }
 
   /** A timer and not the clock makes a session overdue, so that the answer cannot change between a move's two sides. */

@@ -49,6 +49,8 @@ export interface WritingSession {
   readonly key: string
   /** An attempt to write the last save has failed. */
   fellBehind(problem: string): void
+  /** Whether the last save must not be repeated after this error, because it would lock a share for good. */
+  givesUpLast(error: unknown): boolean
   /** Another session has replaced the save. Returns the error with which the write fails. */
   replaced(replacement: Replacement, inDoubt: CapturedSave | undefined): Error
   /** The store is about to get this save, which may land from then on. @throws if it must not */
@@ -151,7 +153,8 @@ export class SaveWriter {
         this.outage = error instanceof SaveCallbackError ? error : undefined
         if (outcome.hasStalled) delayed(this.isStalled ? this.stalledError() : error)
         if (outcome.kind === 'hold') freePlace ??= heldLogouts.hold(characters())
-        if (outcome.kind === 'give-up' || (outcome.kind === 'hold' && !freePlace)) {
+        const lacksPlace = outcome.kind === 'hold' && !freePlace
+        if (outcome.kind === 'give-up' || lacksPlace || this.session.givesUpLast(error)) {
           this.hasLeftStall = this.isStalled
           this.handle({ kind: 'abandoned' })
           throw error

@@ -33,6 +33,7 @@ import type { SaveBacklog, SaveLag } from './save-schedule.js'
 import { SaveSession } from './save-session.js'
 import { type FixedSnapshot, SessionDriver } from './session-driver.js'
 import { settleSave } from './settle.js'
+import { notLentError, ShareRelease } from './share-release.js'
 
 /** The most sessions on one server, which is half the number of scopes that the undo log retains. */
 export const MAX_SESSIONS = 65_536
@@ -72,6 +73,8 @@ export class Saves {
   readonly lent: LentOpens
   /** @internal */
   readonly reconciler: OfflineReconciler
+  /** @internal */
+  readonly shareRelease: ShareRelease
   /** @internal The protections that the latest login of a player has had. */
   lastLogin: SessionProtections | undefined
   /** @internal The protections that a game has described to `silo-mesh/server`, which are known before any login. */
@@ -127,6 +130,7 @@ export class Saves {
       isEmbedded: (scope) => this.#sessions.has(scope),
     })
     this.reconciler = new OfflineReconciler(parts, this, this.#lendingEnds.signal)
+    this.shareRelease = new ShareRelease(parts, this.reconciler, (scope) => this.#sessions.get(scope))
     this.#outage = parts.heldByLasting && new SaveOutage(() => this.#probeStore())
     parts.admission.watch(() => this.#admitStoresAgain())
   }
@@ -141,7 +145,7 @@ export class Saves {
    * If the promise rejects, the game must not let anybody play with the state, even if `apply` has been called.
    * @throws SaveOwnerUnavailableError, SaveInUseError, SaveCallbackError, SaveWriteStalledError: try again later.
    * @throws SaveOwnerRetiredError, SaveUnverifiableError: the save can only be opened with `accept`.
-   * @throws SaveDamagedError, SaveStoreForeignError, SaveStoreReplacedError, InvalidArgumentError: nothing has changed.
+   * @throws SaveDamagedError, SaveStoreForeignError, SaveStoreReplacedError, InvalidArgumentError, ConfigError: nothing has changed.
    * @throws what a callback throws, ScopeClosedError if another server opened the save at the same time, AbortedError,
    * NotRunningError, DiskFullError, JournalFailedError, OverloadedError: the stored save stays valid.
    */
@@ -153,6 +157,7 @@ export class Saves {
         'open a session without take-over, whose save would need an operator once the server is gone',
         'Pass PLAYER_OPTIONS, or set takeOverAfterMs',
       )
+    if (this.#parts.log.shares && !this.reconciler.open) throw notLentError()
     if (checked.inventory) this.#warnOfMemory()
     if ('player' in scope) {
       this.hasOpenedPlayer = true
@@ -628,8 +633,12 @@ export class Saves {
     try {
       await driver.open(untilMs)
       this.failingLoads.succeeded(kind)
+      this.shareRelease.loaded(key)
     } catch (error) {
-      if (!options.isLent && !options.signal?.aborted) this.failingLoads.failed(kind, error)
+      if (!options.isLent && !options.signal?.aborted) {
+        this.failingLoads.failed(kind, error)
+        this.shareRelease.loadFailed(key, error)
+      }
       // A session that got as far as being open is already writing its last save.
       if (driver.isOpening) driver.end(error)
       throw error

@@ -197,6 +197,16 @@ export class SessionDriver
     return this.member?.isTied === true
   }
 
+  /** Whether it withholds the rights to unsaved insertions. */
+  get hasShare(): boolean {
+    return this.parts.log.shares?.has(this.key) === true
+  }
+
+  /** Whether its saves fail or are overdue. */
+  get isFailing(): boolean {
+    return this.isOpen ? this.schedule.isFailing || this.state === 'overdue' : this.isBehind
+  }
+
   get isInsideRun(): boolean {
     return !this.gate.isIdle
   }
@@ -279,6 +289,11 @@ export class SessionDriver
       this.schedule.saveSoon()
   }
 
+  /** Somebody lacks its share. A session that is logging out is saving already. */
+  hasten(isUrgent: boolean): void {
+    if (this.isOpen) this.schedule.hasten({ isChunk: 'world' in this.scope, isUrgent })
+  }
+
   setOverdue(isOverdue: boolean): void {
     if (this.state === (isOverdue ? 'open' : 'overdue')) this.step(isOverdue ? 'fell-behind' : 'saved')
     if (isOverdue) this.fellBehind(this.lag.problem ?? 'the store has not answered')
@@ -299,7 +314,6 @@ export class SessionDriver
     const { moment, outcomes } = save
     this.copies.stored(moment?.copies)
     this.isBehind = false
-    this.refused.stored()
     this.events.outage?.stored()
     this.snapshots.confirmed(save)
     this.schedule.stored(this.member?.movedMs)
@@ -356,13 +370,23 @@ export class SessionDriver
     this.fellBehind(`saving fails with ${String(error)}`)
     this.events.saveFailed()
     // A group ends by its own rules.
-    if (this.options.endsIfRefused && this.isOpen && !this.isTied) this.endIfRefused(error)
+    if (this.isOpen && !this.isTied) this.endIfRefused(error)
   }
 
   private endIfRefused(error: unknown): void {
-    const verdict = this.refused.judge(error, this.parts.host.environment.clock.monotonicMs())
+    const verdict = this.judgeRefusal(error)
+    // A game may keep such a session, but not while that locks items for everybody else.
+    if (!this.options.endsIfRefused && !this.hasShare) return
     if (verdict === 'repairable') this.schedule.saveSoon()
     else if (verdict === 'lasting') void this.closeUnattended(new SaveStateRefusedError(this.key, error))
+  }
+
+  givesUpLast(error: unknown): boolean {
+    return this.hasShare && this.judgeRefusal(error) === 'lasting'
+  }
+
+  private judgeRefusal(error: unknown): ReturnType<RefusedState['judge']> {
+    return this.refused.judge(error, this.parts.host.environment.clock.monotonicMs(), this.hasShare)
   }
 
   /** Resolves when a cut may follow the saves that the session has captured by itself. @throws as `save` */
@@ -608,6 +632,10 @@ export class SessionDriver
 
   isSaved(): boolean {
     return !this.isTied && !this.isInsideRun && !this.isSuspect && this.snapshots.isUnchanged()
+  }
+
+  recovered(): void {
+    this.refused.stored()
   }
 
   private enqueue<Result>(task: () => Promise<Result>): Promise<Result> {

@@ -1,10 +1,16 @@
 import { flagOfScope } from '../base/model/advised-commands.js'
-import { InvalidArgumentError, NotFoundError, SaveDamagedError } from '../base/model/errors.js'
+import {
+  InvalidArgumentError,
+  NotFoundError,
+  SaveDamagedError,
+  SaveInUseError,
+} from '../base/model/errors.js'
 import { eitherSignal } from '../base/util/abort.js'
+import { changeMarks } from '../durable/checkpoints/change-marks.js'
 import { correctionsOf } from './core/handover.js'
 import type { SaveCorrection } from './core/save-correction.js'
-import { type SaveDebt, unwrapState } from './core/save-envelope.js'
-import { isAcceptedBy, type SaveMark } from './core/save-mark.js'
+import { type SaveDebt, takeOverFactsOf, unwrapState } from './core/save-envelope.js'
+import { isAcceptedBy, markOfStored, type SaveMark } from './core/save-mark.js'
 import { isLoggingIn, type SessionEvent, type SessionState } from './core/session-machine.js'
 import type { GameCallbacks } from './game-callbacks.js'
 import type { HandoverChannel } from './handover-channel.js'
@@ -93,10 +99,29 @@ export class SessionLogin {
       }
     } catch (error) {
       this.session.requireNotEnded()
+      if (error instanceof SaveInUseError && parts.log.shares?.has(key)) await this.settleIfSuperseded(signal)
       throw error
     } finally {
       release()
     }
+  }
+
+  /**
+   * A crash can keep this server from learning that a logout was stored. The next server loads that clean save without asking, so the
+   * share would stay locked for as long as it is played there. Nobody will ask for an undo once a foreign save carries no mark of this server.
+   */
+  private async settleIfSuperseded(signal: AbortSignal): Promise<void> {
+    const { host, journal, log, serverId, storeTurns } = this.parts
+    const { game, key } = this.session
+    const stored = await storeTurns
+      .take(() => game.read(signal), signal)
+      .finally(() => this.session.requireNotEnded())
+    const mark = markOfStored(stored, key)
+    // A game in another process keeps its carried marks outside the state.
+    if (mark?.kind !== 'embedded' || !log.shares?.has(key)) return
+    if ([mark, ...takeOverFactsOf(stored?.state, key).carried].some(({ owner }) => owner === serverId)) return
+    host.requireWritable()
+    changeMarks(journal, [log.settling(key)])
   }
 
   /** Lets a login go before the sessions of a lent `open`, and returns how long that took. @throws SaveInUseError */

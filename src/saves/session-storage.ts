@@ -6,7 +6,7 @@ import { eitherSignal, onAbort } from '../base/util/abort.js'
 import type { GuardedContainer, Move } from '../items/containers/guarded-container.js'
 import type { Tally } from '../items/containers/tally.js'
 import { type Amount, countOf } from '../items/storage/amounts.js'
-import type { BatchWrite } from '../items/storage/batch.js'
+import type { WritesWanted } from '../items/storage/batches.js'
 import type { ItemFilter } from '../items/storage/item-filter.js'
 import type { ItemPage, ItemQuery } from '../items/storage/item-listing.js'
 import type { WatchOptions } from '../items/storage/page-watch.js'
@@ -150,7 +150,7 @@ export class SessionStorage {
     const writes = space === 0 ? [] : [{ item: wanted, withdraw: space }]
     const receipt = await this.#withRights(
       'take',
-      { writes, acceptsFewer: true },
+      { writes, acceptsFewer: true, scope: this.#operation.scope },
       options,
       (container, storage) => this.#takeHeld(container, storage, wanted, limit),
     )
@@ -168,7 +168,7 @@ export class SessionStorage {
 
   #takeHeld(container: GuardedContainer, storage: Storage, item: PreparedItem, limit: number): Receipt {
     const space = container.space(item, limit)
-    const backed = Math.min(space, Number(storage.takeable(item)))
+    const backed = Math.min(space, Number(storage.takeable(item, this.#operation)))
     const receipt = this.#exchange(
       container,
       { method: 'insert', item, most: backed },
@@ -183,7 +183,7 @@ export class SessionStorage {
     // A container that cannot predict its space shows that it is full by taking fewer than it was offered.
     const isFull = receipt.amount >= space || receipt.amount < backed
     return receipt.withShortfall(
-      isFull && storage.quantity(item) > 0n ? INVENTORY_FULL : storage.shortfall(item),
+      isFull && storage.quantity(item) > 0n ? INVENTORY_FULL : storage.shortfall(item, this.#operation),
     )
   }
 
@@ -203,7 +203,7 @@ export class SessionStorage {
     for (const { item } of steps) this.#inventory.named(item)
     while (this.#gate.isHeld) await this.#gate.outwaitHold(options.signal)
     this.#moving((container) => trade.requirePayment(container.count()))
-    const wanted = { writes: trade.withdrawals, acceptsFewer: false }
+    const wanted = { writes: trade.withdrawals, acceptsFewer: false, scope: this.#operation.scope }
     const receipt = await this.#withRights('trade', wanted, options, (container) =>
       trade.execute(container, this.#operation),
     )
@@ -293,7 +293,7 @@ export class SessionStorage {
    */
   async #withRights(
     call: string,
-    wanted: { readonly writes: readonly BatchWrite[]; readonly acceptsFewer: boolean },
+    wanted: WritesWanted,
     options: WaitOptions,
     move: (container: GuardedContainer, storage: Storage) => Receipt,
   ): Promise<Receipt | undefined> {

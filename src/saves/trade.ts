@@ -122,7 +122,7 @@ export class Trade {
     this.home.requireWritable(options)
     const before = container.count()
     const payment = this.requirePayment(before)
-    const transaction = this.plan()
+    const transaction = this.plan(options)
     let now = before
     const moved: PreparedItem[] = []
     const move = (method: Method, step: Step) => {
@@ -146,7 +146,7 @@ export class Trade {
 
   /** Makes only the storages' side, for a game in another process. @throws TradeRefusedError, and what a batch throws */
   commit(options: OperationOptions): Receipt {
-    return this.plan().commit(options)
+    return this.plan(options).commit(options)
   }
 
   private removedInAll(storage: string, { key }: PreparedItem): number {
@@ -155,12 +155,14 @@ export class Trade {
   }
 
   /** Extractions come first, because they make the space that an insertion may need. @throws TradeRefusedError */
-  private plan(): ItemTransaction {
-    const transaction = this.home.transaction()
+  private plan(options: OperationOptions): ItemTransaction {
+    const transaction = this.home.transactionFor(options)
     for (const { amount, item, storage } of this.removals) {
       const missing = BigInt(amount) - transaction.extract(item, amount, { storage })
       if (missing === 0n) continue
-      const { loading, locked, message } = this.parts.storage(storage, this.home.world).shortfall(item)
+      const { loading, locked, message } = this.parts
+        .storage(storage, this.home.world)
+        .shortfall(item, options)
       if (loading)
         throw new TradeRefusedError('rights-unreachable', item.key, `${message}; try again`, {
           loading,

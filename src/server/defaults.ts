@@ -30,6 +30,10 @@ export const BETTER_DEFAULTS = {
     since: '0.8',
     without: 'a crash locks the whole of every vault that a player was taking from',
   },
+  withholdsUnsaved: {
+    since: '0.9',
+    without: 'a player who makes a state unsaveable can double items through a storage',
+  },
 } as const satisfies Record<string, { readonly since: DefaultsVersion; readonly without: string }>
 
 export type BetterDefault = keyof typeof BETTER_DEFAULTS

@@ -76,9 +76,15 @@ export function splitOptions<Player, Chunk, Rest extends Omit<NodeSettings, 'log
     preloadOnTake: rest.preloadOnTake ?? true,
     preloadHalf: rest.preloadHalf ?? hasDefault(defaults, 'preloadsHalf'),
   }
+  const withholdUnsaved = rest.withholdUnsaved ?? hasDefault(defaults, 'withholdsUnsaved')
   return {
     game,
-    rest: { ...rest, ...forBusyServers, ...(ledger !== false && { ledger: ledger as LedgerConfigOptions }) },
+    rest: {
+      ...rest,
+      ...forBusyServers,
+      withholdUnsaved,
+      ...(ledger !== false && { ledger: ledger as LedgerConfigOptions }),
+    },
   }
 }
 

@@ -21,6 +21,8 @@ export interface LockedItems {
   readonly amount: bigint
   /** The five servers that have the most of them, largest first. */
   readonly holders: readonly ItemHolder[]
+  /** How many of them are insertions whose saves are not stored yet, if any are. `holders` leaves them out. */
+  readonly unsaved?: bigint
   /** The same in English, such as "40 are with server mine, which is away". */
   readonly message: string
 }
@@ -30,7 +32,7 @@ export interface Shortfall {
   /**
    * - 'storage-lacks': the storage has no more, as far as this server has seen.
    * - 'inventory-full': the inventory has no space for more.
-   * - 'rights-unreachable': the storage has more, and `locked` says where their rights are. Or this server is still
+   * - 'rights-unreachable': the storage has more, and `locked` says where their rights are, or that they are not saved yet. Or this server is still
    *   `loading`, and cannot tell yet.
    * - 'session-ended': the session ended while the call waited.
    * - 'move-limit': one move of a session carries at most 2^53 - 1 units. An `insert` says so too.

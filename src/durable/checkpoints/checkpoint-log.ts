@@ -11,6 +11,7 @@ import type { ItemNames } from '../../base/model/items/item-names.js'
 import { definitionHash } from '../../base/model/items/large-item.js'
 import { lostCheckpointsRemedy } from '../../base/model/remedies.js'
 import { MAX_BATCH_CHANGES } from '../../state/model/limits.js'
+import { subtractQuantities } from '../../state/model/quantity.js'
 import type { Quantity } from '../../state/model/rights.js'
 import { Definitions } from '../../state/partition/definitions.js'
 import type { JournalNote } from '../../state/partition/journal-notes.js'
@@ -36,6 +37,7 @@ import {
   type ScopedChange,
   type ScopedOperation,
 } from './scoped-operation.js'
+import { Shares } from './shares.js'
 import { SingleChange } from './single-change.js'
 import { UndoableDeposits } from './undoable-deposits.js'
 
@@ -74,6 +76,8 @@ interface Followed {
   oldestMs: number
   /** The keys of the large items whose texts these operations pin. */
   pinned: Set<string> | undefined
+  /** Whether a game in another process has made the newest mark, which loses its stage when that session ends. */
+  isRemote: boolean
 }
 
 interface Kept {
@@ -95,6 +99,8 @@ interface Kept {
  */
 export class CheckpointLog {
   readonly fence = new ScopeFence()
+  /** Undefined without the option `withholdUnsaved`. */
+  shares: Shares | undefined
   /** If set, it gets each operation of the journal by its number, even one that a save has made final. It is dropped after the replay. */
   replayed: Map<number, ReplayedOperation> | undefined
   /**
@@ -182,7 +188,10 @@ export class CheckpointLog {
    * write.
    */
   undo(operation: ScopedOperation, undone: Quantity): JournalNote {
+    const amount = subtractQuantities(undone, operation.undone)
     operation.undone = undone
+    for (const scope of operation.scopes)
+      if (operation.number >= this.unsavedFrom(scope)) this.shares?.undone(scope, operation, amount)
     return noteOf(this.find(operation) ?? { operation, journalled: undefined })
   }
 
@@ -249,6 +258,28 @@ export class CheckpointLog {
     this.deposits = new UndoableDeposits()
     for (const [scope, followed] of this.scopes) this.countDeposits(scope, followed)
     return this.deposits
+  }
+
+  /** Begins to keep `shares`. Call it after the replay, and before any rights can move. */
+  withholdUnsaved(names: ItemNames): void {
+    this.shares = new Shares(this, names)
+  }
+
+  /** The key of the scope whose share an operation may spend. The scope of a session is always the only one. */
+  spenderOf(scope: CheckpointScope | readonly CheckpointScope[] | undefined): string | undefined {
+    return this.shares && scope && scopeKeys(scope)[0]
+  }
+
+  /** The moves of a session in the node's process that no stored save, seal or operator has made final, oldest first. */
+  unsavedMoves(scope: string): ScopedOperation[] {
+    return this.scopes.get(scope)?.changes ? this.since(scope, { at: this.unsavedFrom(scope) }) : []
+  }
+
+  /** Manual marks and games in other processes have no such moves, because the node could not hasten their saves. */
+  private unsavedFrom(scope: string): number {
+    const { isRemote, marks } = this.scopes.get(scope) ?? {}
+    if (isRemote || marks?.at(-1)?.kind !== 'managed') return Number.POSITIVE_INFINITY
+    return Math.max(finalBelowOf(marks), marks.find(({ kind }) => kind === 'managed')!.at)
   }
 
   private countDeposits(scope: string, { marks, operations }: Followed): void {
@@ -487,13 +518,22 @@ export class CheckpointLog {
       .map(([scope, { marks }]) => ({ scope, marks: marks.filter(({ isOfThisRun }) => isOfThisRun) }))
   }
 
-  apply({ marks, scope }: ScopeMarks): void {
+  apply(change: ScopeMarks): void {
+    const { marks, scope } = change
+    const from = this.unsavedFrom(scope)
+    const addsMark = marks.length > (this.scopes.get(scope)?.marks.length ?? 0)
+    this.replaceMarks(change)
+    if (!addsMark || from !== this.unsavedFrom(scope)) this.shares?.recount(scope)
+  }
+
+  private replaceMarks({ marks, scope }: ScopeMarks): void {
     const followed = this.scopes.get(scope) ?? {
       marks,
       operations: new Map(),
       changes: 0,
       oldestMs: Number.POSITIVE_INFINITY,
       pinned: undefined,
+      isRemote: false,
     }
     const from = firstNumber(marks)
     const isSealed = marks.length === 1 && marks[0]!.kind === 'sealed'
@@ -502,6 +542,10 @@ export class CheckpointLog {
     const isPruned = isSealed || from !== firstNumber(followed.marks)
     if (isPruned)
       this.prune(followed, (operation) => operation.number >= from && !(isSealed && isSpent(operation)))
+    const newest = marks.at(-1)
+    followed.isRemote =
+      newest?.stage !== undefined ||
+      (followed.isRemote && followed.marks.some(({ text }) => text === newest?.text))
     followed.marks = marks
     if (isPruned || finalBelowOf(marks) > 0) this.countDeposits(scope, followed)
     this.scopes.delete(scope)
@@ -644,6 +688,7 @@ export class CheckpointLog {
       if (!followed || number < firstNumber(followed.marks)) continue
       this.retain(followed, kept)
       this.deposits?.add(scope, kept.operation)
+      if (this.shares && number >= this.unsavedFrom(scope)) this.shares.moved(scope, kept.operation)
       if (followed.changes > MAX_CHANGES_OF_SCOPE) this.giveUpOldest(scope)
       if (this.changes > MAX_SCOPED_CHANGES) this.giveUpOldest(this.largest())
     }

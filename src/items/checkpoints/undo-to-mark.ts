@@ -50,7 +50,7 @@ export async function undoToMark(
     const home = partition(operation.partition)
     return home && !log.isFinal(operation) ? [{ operation, partition: home }] : []
   })
-  await new Undo(parts).run(undoable, untilMs)
+  await new Undo(parts, scope).run(undoable, untilMs)
   // An earlier attempt may have left reversals that are not durable yet, so the wait covers every write so far.
   await Promise.all(openGroups().map((group) => group.durable.wait()))
   log.require(facts)

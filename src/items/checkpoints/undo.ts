@@ -40,7 +40,11 @@ export class Undo {
   /** The place of the last reversal. Consecutive operations nearly always share it. */
   private place: BatchPlace | undefined
 
-  constructor(private readonly parts: UndoParts) {}
+  /** The undo may spend the share of its scope, the `spender`. */
+  constructor(
+    private readonly parts: UndoParts,
+    private readonly spender: string,
+  ) {}
 
   /**
    * Resolves when nothing more can be undone or the time is up. Operations that remain have `undone` below their
@@ -117,7 +121,7 @@ export class Undo {
   private prepare(place: BatchPlace, writes: readonly BatchWrite[]) {
     try {
       return prepareBatch(place, writes, (entry) =>
-        this.parts.withdrawals(place.partition).escrow.spendable(entry),
+        this.parts.withdrawals(place.partition).escrow.spendable(entry, this.spender),
       )
     } catch (error) {
       if (error instanceof InsufficientRightsError || error instanceof DefinitionMissingError)
@@ -142,10 +146,15 @@ export class Undo {
   private async borrowOne({ amount, entry, partition }: Need, timeoutMs: number): Promise<boolean> {
     const driver = this.parts.withdrawals(partition)
     const wanted = lesser(amount, narrowQuantity(driver.attainable(entry)))
-    const isHeld = () => driver.escrow.spendable(driver.entries.current(entry)) >= wanted
+    const isHeld = () => driver.escrow.spendable(driver.entries.current(entry), this.spender) >= wanted
     if (isHeld()) return false
     // An undo usually follows a restart, when the links to the holders of the rights are not up yet.
-    const rights = { items: [{ entry, amount: wanted }], acceptsFewer: true, waitsForUnreachable: true }
+    const rights = {
+      items: [{ entry, amount: wanted }],
+      acceptsFewer: true,
+      waitsForUnreachable: true,
+      spender: this.spender,
+    }
     // Any rights that arrived before a failure stay here and serve a partial undo.
     return driver.acquisitions.acquire(rights, { timeoutMs }, isHeld).catch(() => false)
   }
@@ -171,7 +180,7 @@ export class Undo {
   private spendableOf({ operation, partition }: Undoable): Quantity {
     const { item, storage } = operation.changes[0]!
     const entry = this.entryOf(partition, storage, item)
-    return entry === undefined ? 0 : this.parts.withdrawals(partition).escrow.spendable(entry)
+    return entry === undefined ? 0 : this.parts.withdrawals(partition).escrow.spendable(entry, this.spender)
   }
 
   private entryOf(partition: Partition, storage: string, item: string): EntryRow | undefined {

@@ -18,7 +18,7 @@ import { holdsWithin } from '../../base/util/deadline.js'
 import { nextPoll } from '../../base/util/polls.js'
 import { SHARED_PARTITION } from '../../durable/commit/partitions.js'
 import { CellKind } from '../../state/model/cell.js'
-import { subtractQuantities } from '../../state/model/quantity.js'
+import { addQuantities, subtractQuantities } from '../../state/model/quantity.js'
 import { notNegative, type Quantity } from '../../state/model/rights.js'
 import type { EntryRow } from '../../state/model/rows.js'
 import type { Partition } from '../../state/partition/partition.js'
@@ -171,7 +171,7 @@ export class Keepers {
     if (taken === 0 || play.stage !== 'begun' || storage.entries.size > PRELOADED_KINDS) return
     if (this.preloadsOnTake === MAX_PRELOADS_ON_TAKE || !this.mayMoveRights(partition)) return
     const { escrow } = withdrawals(partition)
-    const held = escrow.spendable(entry)
+    const held = addQuantities(escrow.spendable(entry), escrow.withheld.from(entry))
     if (held >= taken || held >= escrow.withinReach(entry)) return
     const keeper = this.soleKeeperOf(partition, storage)
     if (!keeper) return
@@ -209,11 +209,16 @@ export class Keepers {
 
   private async borrow(
     partition: Partition,
-    items: readonly PreloadTarget[],
+    targets: readonly PreloadTarget[],
     signal: AbortSignal | undefined,
   ): Promise<void> {
     try {
-      const { acquisitions } = this.options.withdrawals(partition)
+      const { acquisitions, escrow } = this.options.withdrawals(partition)
+      // A target includes the rights that are here, whereas a claim is met only by those that no session withholds.
+      const items = targets.map(({ amount, entry }) => ({
+        entry,
+        amount: subtractQuantities(amount, escrow.withheld.from(entry)),
+      }))
       await acquisitions.acquire(
         { items, acceptsFewer: true },
         { timeoutMs: FETCH_MS, signal },

@@ -27,6 +27,14 @@ import { Receipt } from './receipt.js'
 import { Room } from './room.js'
 import type { PartitionParts } from './storage-parts.js'
 
+/** The writes whose rights a call borrows. */
+export interface WritesWanted {
+  readonly writes: readonly BatchWrite[]
+  readonly acceptsFewer: boolean
+  /** The scope that they will have, whose share they may spend. */
+  readonly scope?: OperationOptions['scope']
+}
+
 /** Executes or dry-runs the batches of one storage. */
 export class Batches implements TransactionPorts {
   constructor(
@@ -36,7 +44,13 @@ export class Batches implements TransactionPorts {
     private readonly scoped: ScopedWrites,
   ) {}
 
-  readonly spendable = (entry: EntryRow) => this.parts.withdrawals.escrow.spendable(entry)
+  readonly spendable = (entry: EntryRow, spender: string | undefined) =>
+    this.parts.withdrawals.escrow.spendable(entry, spender)
+
+  private spendableIn(scope: OperationOptions['scope']): (entry: EntryRow) => Quantity {
+    const spender = this.parts.checkpoints.spenderOf(scope)
+    return (entry) => this.spendable(entry, spender)
+  }
 
   write(writes: readonly BatchWrite[], { simulate = false, ...options }: BatchOptions): Receipt {
     checkOperationOptions('batch', options)
@@ -49,9 +63,22 @@ export class Batches implements TransactionPorts {
       if (!simulate) this.parts.recorder?.refused(operationsOf(this.place, writes), options, error)
       if (!(error instanceof InsufficientRightsError)) throw error
       if (!simulate) this.fetchRights(writes)
+      this.explainUnsaved(error, writes, options)
       if (this.parts.withdrawals.load.isLoading()) error.message += `. ${LOADING_REMEDY}`
       throw error
     }
+  }
+
+  private explainUnsaved(
+    error: InsufficientRightsError,
+    writes: readonly BatchWrite[],
+    { scope }: OperationOptions,
+  ): void {
+    const spender = this.parts.checkpoints.spenderOf(scope)
+    const short = rightsNeeded(this.place, writes).find(
+      ({ amount, entry }) => this.spendable(entry, spender) < amount,
+    )
+    if (short) this.parts.withdrawals.explainUnsaved(error, short.entry, spender)
   }
 
   /** Whether items leave the storages, instead of only moving among them. */
@@ -73,28 +100,32 @@ export class Batches implements TransactionPorts {
     if (known) return known
     // The caller may reuse its array and objects while this call waits.
     const copied = writes.map((write) => ({ ...write }))
-    return this.withRights({ writes: copied, acceptsFewer: false }, limit, () =>
+    return this.withRights({ writes: copied, acceptsFewer: false, scope: operation.scope }, limit, () =>
       this.write(copied, operation),
     )
   }
 
   /** Calls `write` in the very turn in which the rights that the writes need are here or out of reach. */
   withRights<Result>(
-    { acceptsFewer, writes }: { readonly writes: readonly BatchWrite[]; readonly acceptsFewer: boolean },
+    { acceptsFewer, scope, writes }: WritesWanted,
     limit: Limit,
     write: () => Result,
   ): Promise<Result> {
     const { acquisitions, load } = this.parts.withdrawals
-    const { moveGate } = this.parts
+    const { checkpoints, moveGate } = this.parts
     const borrow = (rest: Limit) => {
       const items = rightsNeeded(this.place, writes, acceptsFewer)
-      return acquisitions.acquire({ items, acceptsFewer }, rest, () => {
-        moveGate.requireOpen()
-        return write()
-      })
+      return acquisitions.acquire(
+        { items, acceptsFewer, spender: checkpoints.spenderOf(scope) },
+        rest,
+        () => {
+          moveGate.requireOpen()
+          return write()
+        },
+      )
     }
     return moveGate.whileOpen(limit.signal, () =>
-      load.before(limit, () => lacksRights(this.place, writes, this.spendable), borrow),
+      load.before(limit, () => lacksRights(this.place, writes, this.spendableIn(scope)), borrow),
     )
   }
 
@@ -144,10 +175,10 @@ export class Batches implements TransactionPorts {
     const known = this.idempotent.receipt(call, 0)
     if (known) return known
     if (simulate) {
-      checkBatch(this.place, writes, this.spendable)
+      checkBatch(this.place, writes, this.spendableIn(options.scope))
       return Receipt.ofNothing(host)
     }
-    const prepared = prepareBatch(this.place, writes, this.spendable)
+    const prepared = prepareBatch(this.place, writes, this.spendableIn(options.scope))
     const noted = this.scoped.noted(prepared, options)
     const batch = call ? [...noted, this.idempotent.record(call)] : noted
     // The deposits are noted first, because the batch's own withdrawals may spend them.

@@ -88,7 +88,8 @@ export async function drain(
       return entry !== undefined && amount > 0 ? [{ item, entry, amount }] : []
     })
     const timeoutMs = Math.max(0, untilMs - clock.monotonicMs())
-    return withdrawals.acquisitions.acquire({ items, acceptsFewer: true }, { ...limit, timeoutMs }, () => {
+    const wanted = { items, acceptsFewer: true, spender: parts.checkpoints.spenderOf(operation.scope) }
+    return withdrawals.acquisitions.acquire(wanted, { ...limit, timeoutMs }, () => {
       moveGate.requireOpen()
       for (const { item, amount } of items) {
         const text = view.textOf(item)

@@ -21,7 +21,7 @@ export interface ItemQuery extends ItemFilter, PageOptions, Partial<ReadOptions>
 
 /** An item on a page, with what a chest window needs to draw it. */
 export interface ListedItem extends ItemQuantity {
-  /** How many this server can take right now, without borrowing rights. */
+  /** How many this server can take without borrowing rights. The take of an unsaved insertion may still wait for its save. */
   readonly available: bigint
   /** The part of the quantity that even borrowing would not bring now, as when a server is away. Absent if there is none. */
   readonly locked?: LockedItems

@@ -40,7 +40,7 @@ interface Change {
 export interface TransactionPorts {
   readonly place: BatchPlace
   /** Rights that may be spent now. */
-  readonly spendable: (entry: EntryRow) => Quantity
+  readonly spendable: (entry: EntryRow, spender: string | undefined) => Quantity
   /** A step wanted `amount` rights and found fewer. */
   lacks(entry: EntryRow, amount: Quantity): void
   roomIn(storage: string): Room
@@ -58,6 +58,8 @@ export interface TransactionPorts {
  */
 export class ItemTransaction implements Disposable {
   readonly #ports: TransactionPorts
+  /** The key of the scope whose share it may extract. */
+  readonly #spender: string | undefined
   /**
    * The net changes by storage and item. Changes that cancel out are removed. A transaction has at most
    * `MAX_BATCH_CHANGES`.
@@ -68,7 +70,8 @@ export class ItemTransaction implements Disposable {
   #isOpen = true
 
   /** @internal */
-  constructor(ports: TransactionPorts) {
+  constructor(ports: TransactionPorts, spender?: string) {
+    this.#spender = spender
     this.#ports = ports
   }
 
@@ -85,7 +88,7 @@ export class ItemTransaction implements Disposable {
   extract(item: string | ItemKey, most: Amount, options: StepOptions = {}): bigint {
     const { key, change, entry } = this.#find(item, options)
     const wanted = BigInt(countOf(this.#ports.place, item, most))
-    const rights = entry === undefined ? 0n : BigInt(this.#ports.spendable(entry))
+    const rights = entry === undefined ? 0n : BigInt(this.#ports.spendable(entry, this.#spender))
     const possible = rights + change.net
     const taken = possible < wanted ? possible : wanted
     if (taken < wanted && entry !== undefined) this.#ports.lacks(entry, narrowQuantity(wanted - change.net))

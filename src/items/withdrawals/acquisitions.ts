@@ -1,6 +1,7 @@
 import { AbortedError, OverloadedError } from '../../base/model/errors.js'
 import type { Scheduler, Timer } from '../../base/ports/environment.js'
 import { armLimit, type Limit } from '../../base/util/deadline.js'
+import { subtractQuantities } from '../../state/model/quantity.js'
 import type { Quantity } from '../../state/model/rights.js'
 import type { EntryRow } from '../../state/model/rows.js'
 import { MAX_CLAIMS } from './core/claims.js'
@@ -13,6 +14,8 @@ export interface RightsWanted {
   readonly acceptsFewer: boolean
   /** The call waits for its whole timeout even if the missing rights are out of reach, since their holder may return. */
   readonly waitsForUnreachable?: boolean
+  /** The key of the scope whose share the call may spend. */
+  readonly spender?: string | undefined
 }
 
 /** How long a call goes on waiting for a holder that has gone out of reach, as it does while a frozen hub is replaced. */
@@ -20,6 +23,8 @@ const REROUTE_MS = 3_000
 
 interface Acquisition {
   readonly wanted: RightsWanted
+  /** The quantity of each item when the call began. */
+  readonly seen: readonly Quantity[]
   /** How many of the missing rights were out of reach when the call began. */
   readonly unreachable: bigint
   /** Set once more rights have gone out of reach. */
@@ -30,6 +35,8 @@ interface Acquisition {
 
 export interface AcquisitionPorts {
   readonly scheduler: Scheduler
+  /** The time by which the core goes. */
+  readonly nowMs: () => number
   /** The present core, which is replaced when the server takes a new incarnation. */
   readonly settlement: () => Settlement
   /** Claims were added or released, so the core has work to do. */
@@ -54,6 +61,7 @@ export class Acquisitions {
     return new Promise((resolve, reject) => {
       const aborted = () => new AbortedError('the signal fired while rights were borrowed; nothing was taken')
       if (limit.signal?.aborted) throw aborted()
+      this.hastenSaves(wanted)
       if (limit.timeoutMs === 0 || this.isOver(wanted)) return resolve(write())
       const { claimsChanged, scheduler } = this.ports
       const settlement = this.ports.settlement()
@@ -77,7 +85,10 @@ export class Acquisitions {
         }
       }
       const disarm = armLimit(scheduler, limit, (why) => end(why === 'aborted' ? aborted() : undefined))
-      this.waiting.set(owner, { wanted, end, unreachable: this.unreachable(wanted) })
+      const seen = wanted.items.map(({ entry }) =>
+        settlement.entries.total(settlement.entries.current(entry)),
+      )
+      this.waiting.set(owner, { wanted, seen, end, unreachable: this.unreachable(wanted) })
       for (const { amount, entry } of wanted.items)
         settlement.claim(entry, owner, { amount, acceptsFewer: wanted.acceptsFewer })
       claimsChanged()
@@ -87,7 +98,7 @@ export class Acquisitions {
   /** The core has looked at an item that this owner claims. */
   review(owner: number): void {
     const acquisition = this.waiting.get(owner)
-    if (!acquisition || !this.isOver(acquisition.wanted)) return
+    if (!acquisition || !this.isOver(acquisition.wanted, acquisition.seen)) return
     const hasLostReach = this.unreachable(acquisition.wanted) > acquisition.unreachable
     if (!hasLostReach || acquisition.rerouting?.isOver) acquisition.end()
     else
@@ -104,27 +115,50 @@ export class Acquisitions {
     for (const { end } of [...this.waiting.values()]) end(error)
   }
 
-  private unreachable({ items }: RightsWanted): bigint {
+  /** Even a call that does not wait has those saves tried, so that its caller's next attempt can succeed. */
+  private hastenSaves({ items, spender }: RightsWanted): void {
+    const settlement = this.ports.settlement()
+    for (const { amount, entry } of items)
+      if (settlement.withheld.from(entry, spender) > 0)
+        settlement.withheld.hasten(
+          entry,
+          subtractQuantities(amount, settlement.spendable(entry, spender)),
+          true,
+        )
+  }
+
+  private unreachable({ items, spender }: RightsWanted): bigint {
     const settlement = this.ports.settlement()
     return items.reduce((sum, { amount, entry: claimed }) => {
       const entry = settlement.entries.current(claimed)
-      if (settlement.spendable(entry) >= amount) return sum
+      if (settlement.spendable(entry, spender) >= amount) return sum
       const beyond = BigInt(settlement.entries.total(entry)) - BigInt(settlement.withinReach(entry))
       return beyond > 0n ? sum + beyond : sum
     }, 0n)
   }
 
   /** Whether further waiting cannot improve the outcome. */
-  private isOver({ acceptsFewer, items, waitsForUnreachable }: RightsWanted): boolean {
+  private isOver(
+    { acceptsFewer, items, spender, waitsForUnreachable }: RightsWanted,
+    seen?: readonly Quantity[],
+  ): boolean {
     const settlement = this.ports.settlement()
     let isComplete = true
-    for (const { amount, entry: claimed } of items) {
+    for (const [index, { amount, entry: claimed }] of items.entries()) {
       const entry = settlement.entries.current(claimed)
-      const held = settlement.spendable(entry)
+      const held = settlement.spendable(entry, spender)
       if (held >= amount) continue
-      if (waitsForUnreachable) return false
       if (acceptsFewer && !isComplete) continue
-      const withinReach = settlement.withinReach(entry)
+      const { amount: unsaved, failing } = settlement.unsaved(entry, spender, this.ports.nowMs())
+      if (waitsForUnreachable)
+        return (
+          !acceptsFewer &&
+          failing > 0 &&
+          subtractQuantities(settlement.entries.total(entry), failing) < amount
+        )
+      // Beside a hopper the newest items are always unsaved, so a take waits only for as many as it has first seen.
+      if (acceptsFewer && unsaved > 0 && seen && held >= subtractQuantities(seen[index]!, failing)) continue
+      const withinReach = subtractQuantities(settlement.withinReach(entry), failing)
       if (!acceptsFewer && withinReach < amount) return true
       if (withinReach > 0 && held < withinReach) isComplete = false
     }

@@ -53,18 +53,22 @@ export function asksFromTuple(tuple: WireTuple): BorrowAsk[] {
   }))
 }
 
-/** [type, partition, donor, [[storage, item, total granted, is urgent, target, is claim], …]]. */
+/**
+ * [type, partition, donor, [[storage, item, total granted, is urgent, target, is claim, unsaved, failing], …]]. Only a claim that unsaved
+ * insertions have cut short gets the last two fields. Versions before 0.9.0 skip them, and so wait for a failing save.
+ */
 export function answersToTuple(
   partition: string,
   from: ReplicaId,
   answers: readonly BorrowAnswer[],
 ): WireTuple {
-  const list = answers.map(({ storage, item, total, purpose, target }) => [
+  const list = answers.map(({ storage, item, total, purpose, target, unsaved }) => [
     storage,
     item,
     bigintToWire(BigInt(total)),
     purpose !== 'reserve',
     ...(target === undefined ? [] : [bigintToWire(BigInt(target)), ...claimField(purpose)]),
+    ...(unsaved ? [bigintToWire(BigInt(unsaved.amount)), bigintToWire(BigInt(unsaved.failing))] : []),
   ])
   return [MessageType.borrowAnswer, partition, from, list]
 }
@@ -76,6 +80,7 @@ export function answersFromTuple(tuple: WireTuple): BorrowAnswer[] {
     total: quantityOf(fields),
     purpose: purposeOf(fields),
     ...(fields.length > 4 && { target: quantityOf(fields, 4) }),
+    ...(fields.length > 7 && { unsaved: { amount: quantityOf(fields, 6), failing: quantityOf(fields, 7) } }),
   }))
 }
 

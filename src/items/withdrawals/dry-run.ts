@@ -1,6 +1,6 @@
 import { InsufficientQuantityError, InsufficientRightsError } from '../../base/model/errors.js'
 import { CellKind } from '../../state/model/cell.js'
-import { addQuantities } from '../../state/model/quantity.js'
+import { addQuantities, subtractQuantities } from '../../state/model/quantity.js'
 import { notNegative, type Quantity } from '../../state/model/rights.js'
 import type { EntryRow } from '../../state/model/rows.js'
 import type { Partition } from '../../state/partition/partition.js'
@@ -19,15 +19,20 @@ export function dryRun(
   { storage, item }: ItemPlace,
   amount: Quantity,
   mode: 'optimistic' | 'backed',
+  spender?: string,
 ): 'backed' | 'provisional' {
   const namespace = partition.table.findNamespace(CellKind.counter, storage)
   const entry = namespace && settlement.entries.find(namespace, item)
   if (entry === undefined)
     throw new InsufficientQuantityError({ item, requested: BigInt(amount), visible: 0n })
-  if (settlement.spendable(entry) >= amount) return 'backed'
+  if (settlement.spendable(entry, spender) >= amount) return 'backed'
   if (settlement.attainable(entry) < amount) throw tooFew(partition, settlement, entry, item, amount)
   if (mode === 'optimistic') return 'provisional'
-  let withinReach = settlement.spendable(entry)
+  const unsaved = settlement.withheld.unsaved(entry, spender)
+  let withinReach = addQuantities(
+    settlement.spendable(entry, spender),
+    subtractQuantities(unsaved.amount, unsaved.failing),
+  )
   for (const [replica, held] of settlement.entries.rightsOf(entry))
     if (held > 0 && settlement.reachable.has(replica)) withinReach = addQuantities(withinReach, held)
   if (withinReach >= amount) return 'backed'

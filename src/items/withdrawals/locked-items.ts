@@ -39,12 +39,14 @@ export function obstacleTo(
 
 /**
  * Attributes `amount` locked items to the holders of `rights`. Provisional withdrawals can make the rights exceed the
- * quantity, so the holders that are out of reach are counted first, and the others only for what is left.
+ * quantity, so the holders that are out of reach are counted first, and the others only for what is left. The `unsaved` part
+ * of the amount is no server's fault.
  */
 export function lockedItems(
   amount: bigint,
   rights: ReadonlyMap<ReplicaId, Quantity>,
   reach: Reach,
+  unsaved = 0n,
 ): LockedItems {
   const shares = [...rights].map(([replica, held]) => ({
     replica,
@@ -52,7 +54,7 @@ export function lockedItems(
     state: obstacleTo(replica, reach) ?? 'slow',
   }))
   const byServerAndState = new Map<string, ItemHolder>()
-  let left = amount
+  let left = amount - unsaved
   for (const state of ['away', 'stranded', 'starting', 'slow'] as const) {
     for (const { held, replica } of shares.filter((share) => share.state === state)) {
       const part = BigInt(lesser(held, left))
@@ -68,15 +70,28 @@ export function lockedItems(
   const holders = [...byServerAndState.values()]
     .sort((one, other) => Number(other.amount - one.amount))
     .slice(0, MAX_HOLDERS)
-  return jsonSafe({ amount, holders, message: describe(amount, holders) })
+  return jsonSafe({
+    amount,
+    holders,
+    ...(unsaved > 0n && { unsaved }),
+    message: describe(amount, holders, unsaved),
+  })
 }
 
-function describe(total: bigint, holders: readonly ItemHolder[]): string {
-  const are = (amount: bigint) => `${amount} ${amount === 1n ? 'is' : 'are'}`
+export function describeUnsaved(amount: bigint): string {
+  return `${are(amount)} not saved yet`
+}
+
+function are(amount: bigint): string {
+  return `${amount} ${amount === 1n ? 'is' : 'are'}`
+}
+
+function describe(total: bigint, holders: readonly ItemHolder[], unsaved: bigint): string {
   const parts = holders.map(
     ({ amount, serverId, state }) => `${are(amount)} with server ${serverId}, ${CLAUSES[state]}`,
   )
-  const rest = holders.reduce((left, { amount }) => left - amount, total)
+  const rest = holders.reduce((left, { amount }) => left - amount, total - unsaved)
+  if (unsaved > 0n) parts.push(describeUnsaved(unsaved))
   if (rest > 0n) parts.push(`${are(rest)} with other servers`)
   return parts.join('; ')
 }

@@ -20,7 +20,7 @@ import { jsonSafe } from '../../base/util/json-safe.js'
 import { nextPoll } from '../../base/util/polls.js'
 import type { RunningTime } from '../../durable/commit/running-time.js'
 import { Milestone, type WriteGroup } from '../../durable/commit/write-group.js'
-import { subtractQuantities } from '../../state/model/quantity.js'
+import { addQuantities, subtractQuantities } from '../../state/model/quantity.js'
 import { lesser, notNegative, type Quantity } from '../../state/model/rights.js'
 import type { EntryRow } from '../../state/model/rows.js'
 import type { JournalNote } from '../../state/partition/journal-notes.js'
@@ -49,7 +49,7 @@ import type { Reachable, SettlementConditions } from './core/settlement-conditio
 import type { AlsoWrite } from './core/withdraw-request.js'
 import { dryRun, notBacked, tooFew } from './dry-run.js'
 import { LoadWait } from './load-wait.js'
-import { lockedItems, obstacleTo, type Reach } from './locked-items.js'
+import { describeUnsaved, lockedItems, obstacleTo, type Reach } from './locked-items.js'
 import { ReachWatch } from './reach-watch.js'
 import { reportSettlement } from './report-settlement.js'
 
@@ -77,6 +77,7 @@ type Escrow = Pick<
   | 'took'
   | 'tryWithdraw'
   | 'unacknowledged'
+  | 'withheld'
   | 'withinReach'
 >
 
@@ -106,6 +107,7 @@ export class WithdrawalDriver {
     this.reachWatch = new ReachWatch(options.partition, () => this.reach)
     this.acquisitions = new Acquisitions({
       scheduler: options.environment.scheduler,
+      nowMs: () => this.nowMs(),
       settlement: () => this.settlement,
       claimsChanged: () => this.runSoon(),
     })
@@ -173,6 +175,12 @@ export class WithdrawalDriver {
     if (!this.options.beats || this.settlement.isAwaited) this.runSoon()
   }
 
+  /** A save has freed rights that somebody has lacked. */
+  freed(place: ItemPlace): void {
+    this.settlement.freed(place)
+    this.runSoon()
+  }
+
   /** A synchronous call was refused rights. Fetches them, and a reserve, so that the caller's next polls succeed. */
   polled(entry: EntryRow, wanted: Poll): void {
     if (this.settlement.poll(entry, wanted, POLLS_AHEAD, this.nowMs())) this.runSoon()
@@ -184,8 +192,17 @@ export class WithdrawalDriver {
   }
 
   /** How many items a backed withdrawal can take now without undercutting a provisional one that is already visible. */
-  takeable(entry: EntryRow): Quantity {
-    return notNegative(lesser(this.settlement.spendable(entry), this.entries.total(entry)))
+  takeable(entry: EntryRow, spender?: string): Quantity {
+    return notNegative(lesser(this.settlement.spendable(entry, spender), this.entries.total(entry)))
+  }
+
+  /** How many items need no borrowing. A listing is the same for every reader, so this includes the shares of all sessions. */
+  atHand(entry: EntryRow): Quantity {
+    const takeable = this.takeable(entry)
+    if (!this.options.conditions.isCertain()) return takeable
+    return notNegative(
+      lesser(addQuantities(takeable, this.settlement.withheld.from(entry)), this.entries.total(entry)),
+    )
   }
 
   /** The items that borrowing would not bring, if there are any. */
@@ -216,8 +233,11 @@ export class WithdrawalDriver {
   }
 
   /** Explains why a call that has finished borrowing gets no more than is takeable. */
-  shortfall(entry: EntryRow | undefined): Shortfall {
-    const locked = entry === undefined ? undefined : this.lockedBeyond(entry, this.takeable(entry))
+  shortfall(entry: EntryRow | undefined, spender?: string): Shortfall {
+    const locked =
+      entry === undefined
+        ? undefined
+        : this.lockedBeyond(entry, this.takeable(entry, spender), this.unsaved(entry, spender))
     const unloaded = this.load.isLoading() ? STILL_LOADING : this.options.hasNotLoaded() && NOT_LOADED
     if (unloaded) return locked ? jsonSafe({ ...unloaded, locked }) : unloaded
     return locked
@@ -225,9 +245,21 @@ export class WithdrawalDriver {
       : STORAGE_LACKS
   }
 
-  private lockedBeyond(entry: EntryRow, obtainable: Quantity): LockedItems | undefined {
+  /** Adds to the error of a withdrawal that some of its items are not saved yet, if that is so. */
+  explainUnsaved(error: InsufficientRightsError, entry: EntryRow, spender: string | undefined): void {
+    const unsaved = this.unsaved(entry, spender)
+    if (unsaved > 0n) error.message += `. ${describeUnsaved(unsaved)}`
+  }
+
+  private unsaved(entry: EntryRow, spender: string | undefined): bigint {
+    return BigInt(this.settlement.unsaved(entry, spender, this.nowMs()).amount)
+  }
+
+  private lockedBeyond(entry: EntryRow, obtainable: Quantity, unsaved = 0n): LockedItems | undefined {
     const amount = BigInt(this.entries.total(entry)) - BigInt(obtainable)
-    return amount > 0n ? lockedItems(amount, this.entries.rightsOf(entry), this.reach) : undefined
+    return amount > 0n
+      ? lockedItems(amount, this.entries.rightsOf(entry), this.reach, BigInt(lesser(unsaved, amount)))
+      : undefined
   }
 
   private get reach(): Reach {
@@ -289,9 +321,11 @@ export class WithdrawalDriver {
   }
 
   /** Explains why a backed withdrawal did not get its rights. */
-  notBacked(entry: EntryRow, amount: Quantity): InsufficientRightsError {
+  notBacked(entry: EntryRow, amount: Quantity, spender?: string): InsufficientRightsError {
     const { partition } = this.options
-    return notBacked(partition, this.settlement, entry, partition.table.keyOf(entry), amount)
+    const error = notBacked(partition, this.settlement, entry, partition.table.keyOf(entry), amount)
+    this.explainUnsaved(error, entry, spender)
+    return error
   }
 
   /** Explains that a withdrawal has waited in vain for the load, by the error that its mode has for such a lack. */
@@ -310,8 +344,13 @@ export class WithdrawalDriver {
   }
 
   /** Predicts a withdrawal's kind without making it. @throws InsufficientQuantityError, InsufficientRightsError */
-  dryRun(place: ItemPlace, amount: Quantity, mode: 'optimistic' | 'backed'): MadeWithdrawal['kind'] {
-    return dryRun(this.options.partition, this.settlement, place, amount, mode)
+  dryRun(
+    place: ItemPlace,
+    amount: Quantity,
+    mode: 'optimistic' | 'backed',
+    spender?: string,
+  ): MadeWithdrawal['kind'] {
+    return dryRun(this.options.partition, this.settlement, place, amount, mode, spender)
   }
 
   /** Returns the quantity minus the rights stranded on superseded replicas. */

@@ -4,6 +4,7 @@ import { serverOfReplica } from '../../base/model/identity.js'
 import type { ItemNames } from '../../base/model/items/item-names.js'
 import type { Environment } from '../../base/ports/environment.js'
 import type { CheckpointLog } from '../../durable/checkpoints/checkpoint-log.js'
+import type { SharePlace } from '../../durable/checkpoints/core/share-view.js'
 import { SHARED_PARTITION, worldOfPartition } from '../../durable/commit/partitions.js'
 import type { RunningTime } from '../../durable/commit/running-time.js'
 import type { EntryRow } from '../../state/model/rows.js'
@@ -64,6 +65,8 @@ export class WithdrawalDrivers {
   constructor(private readonly options: WithdrawalDriversOptions) {
     for (const partition of options.partitions.values())
       this.byPartition.set(partition, this.create(partition))
+    const { shares } = options.checkpoints
+    if (shares) shares.onFreed = (place) => this.freed(place)
   }
 
   /** Returns the partition's driver. A partition that is no longer hosted gets one that is never started. */
@@ -122,6 +125,11 @@ export class WithdrawalDrivers {
 
   changed(partition: Partition, entry: EntryRow): void {
     this.byPartition.get(partition)?.changed(entry)
+  }
+
+  private freed(place: SharePlace): void {
+    const partition = this.options.partitions.get(place.partition)
+    if (partition && this.isRunning && this.options.canWrite()) this.byPartition.get(partition)?.freed(place)
   }
 
   changeIncarnation(): void {

@@ -8,6 +8,7 @@ import { alertOf } from '../alert.js'
 import { coreOf } from '../internals.js'
 import type { MeshNode } from '../mesh-node.js'
 import type { NodeCore } from '../node-core.js'
+import { isLogConfirmed, lendSaves } from './lend-saves.js'
 
 const LOOK_EVERY_MS = 1_000
 const PROBE_EVERY_MS = 5_000
@@ -47,7 +48,7 @@ export function serverAccess(node: MeshNode): ServerAccess {
     guardStore: (holds, store) => core.saves.admission.comparison.guard(holds, store),
     lend(open, described) {
       core.saves.described = described
-      core.saves.reconciler.open = open
+      lendSaves(core, open)
       if (described.reconcileAtStart) void reconcileOnceConfirmed(core)
     },
   }
@@ -89,20 +90,9 @@ async function awaitDatabase(
   }
 }
 
-/** A retired or restored server has an undo log that the mesh no longer goes by, and only its peers can tell it so. */
 async function reconcileOnceConfirmed(core: NodeCore): Promise<void> {
-  const { durableState, environment, groups, readiness, registry } = core
-  const isConfirmed = async () => {
-    if (!readiness.reached || durableState.committer.numberingHeld) return false
-    // Without a majority, the peer that has answered may not have heard of a retirement.
-    const hasMajority = () =>
-      registry.parts.store.barrier().then(
-        () => true,
-        () => false,
-      )
-    return (!groups.hasHeardOfGroup || (await hasMajority())) && core.isWritable
-  }
   if (core.saves.unreconciled().length === 0) return
-  while (!core.stopping && !(await isConfirmed())) await pause(environment.scheduler, LOOK_EVERY_MS)
+  while (!core.stopping && !(await isLogConfirmed(core)))
+    await pause(core.environment.scheduler, LOOK_EVERY_MS)
   await core.saves.reconciler.reconcileGently()
 }

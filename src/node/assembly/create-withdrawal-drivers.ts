@@ -13,6 +13,7 @@ import type { NodeParts } from './node-parts.js'
 
 /** Creates the withdrawal drivers and connects them to the node's state and its view of the mesh. */
 export function createWithdrawalDrivers(parts: NodeParts, presence: Presence): WithdrawalDrivers {
+  if (parts.config.withholdUnsaved) parts.durableState.checkpoints.withholdUnsaved(parts.names)
   return new WithdrawalDrivers(driverOptions(parts, presence))
 }
 
@@ -45,6 +46,7 @@ function driverOptions(parts: NodeParts, presence: Presence): WithdrawalDriversO
     logger: config.logger,
     recorder,
     conditions: (partition: Partition) => ({
+      shares: durableState.checkpoints.shares,
       isCertain: () => !durableState.committer.numberingHeld,
       ...memberConditions(view, partition, acknowledgements),
       knowsNames: parts.knowsRenames,

@@ -220,6 +220,11 @@ export interface MeshNodeOptions {
    */
   readonly preloadHalf?: boolean
   /**
+   * Keeps the rights to a session's insertions from everybody else until its save is stored, so that an undo always finds them. The game
+   * must lend its saves, as `startServer` does. Default false; `defaults: '0.9'` of `silo-mesh/server` turns it on.
+   */
+  readonly withholdUnsaved?: boolean
+  /**
    * Keeps a ledger of the operations on this server (`node.ledger`). It is in the data directory; without
    * one, the last 10,000 lines are in memory. Default: no ledger.
    */

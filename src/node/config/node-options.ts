@@ -492,6 +492,12 @@ export const NODE_OPTIONS = {
     meaning:
       "whether preloadOnTake borrows at most half of a kind that nobody has asked for; defaults: '0.8' of silo-mesh/server turns it on",
   },
+  withholdUnsaved: {
+    schema: v.boolean(),
+    default: false,
+    meaning:
+      "whether only its own session can take an insertion until that is saved; defaults: '0.9' of silo-mesh/server turns it on",
+  },
   ledger: {
     fields: LEDGER_OPTIONS,
     inFile: true,

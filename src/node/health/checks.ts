@@ -1,3 +1,4 @@
+import { flagOfScope } from '../../base/model/advised-commands.js'
 import { describeSpan } from '../../base/util/span.js'
 import { REMEDY_OF_UNREACHED_DATABASE } from '../../saves/core/store-refusals.js'
 import { describeSkew, type SettingSkew } from '../config/mesh-settings.js'
@@ -329,12 +330,27 @@ export const CHECKS = {
       )
   },
 
-  *saves({ chunksBesideRestored, failingLoads = [], refusedStores = [], saves, unreachedDatabase }) {
+  *saves({
+    chunksBesideRestored,
+    failingLoads = [],
+    lockedShares = [],
+    refusedStores = [],
+    saves,
+    unreachedDatabase,
+  }) {
     if (unreachedDatabase?.problem) yield failure(unreachedDatabase.problem, REMEDY_OF_UNREACHED_DATABASE)
     // A later outage is no failure, or `/readyz` would take every server out at once.
     else
       for (const problem of failingLoads)
         yield warning(problem, 'Repair what the error names, which is usually the store of the saves.')
+    if (lockedShares.length > 0) {
+      const { cause, scope } = lockedShares[0]!
+      const others = lockedShares.length > 1 ? `, one of ${lockedShares.length} such saves` : ''
+      yield warning(
+        `nobody can take the unsaved insertions of ${scope}${others}, because that save cannot be loaded: ${cause}`,
+        `Repair what the error names. Otherwise \`silo-mesh saves settle ${flagOfScope(scope)}\` frees the items, which may double them.`,
+      )
+    }
     if (chunksBesideRestored)
       yield warning(
         `this server keeps chunks in ${chunksBesideRestored}, where they begin empty, and no server has opened a store of chunks that the restore has brought back`,

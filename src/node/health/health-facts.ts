@@ -3,6 +3,7 @@ import type { LastingRefusal } from '../../mesh/link/refusal-log.js'
 import type { DiskSpace } from '../../platform/disk-space.js'
 import type { StoreRefusal } from '../../saves/core/store-refusals.js'
 import type { SaveBacklog } from '../../saves/save-schedule.js'
+import type { LockedShare } from '../../saves/share-release.js'
 import type { SettingSkew } from '../config/mesh-settings.js'
 import type { UnfinishedJournal } from '../lifecycle/former-journals.js'
 import type { WorldFile } from '../lifecycle/lost-worlds.js'
@@ -70,6 +71,7 @@ export interface HealthFacts {
   readonly refusedStores?: readonly StoreRefusal[]
   /** See `Saves.unreachedDatabase`. */
   readonly unreachedDatabase?: { readonly problem?: string } | undefined
+  readonly lockedShares?: readonly LockedShare[]
   readonly failingLoads?: readonly string[]
   /** What the node and its backends have said about their settings. */
   readonly warnings: readonly string[]

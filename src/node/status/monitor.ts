@@ -99,6 +99,7 @@ export class Monitor {
       saves: core.saves.backlog(),
       chunksBesideRestored: core.saves.stores.chunksBesideRestored?.place,
       unreachedDatabase: core.saves.unreachedDatabase,
+      lockedShares: core.saves.shareRelease.locked,
       failingLoads: core.saves.failingLoads.problems,
       refusedStores: core.saves.admission.refusals,
       duplicates: core.duplicates.list().filter(({ state }) => state === 'unresolved').length,

@@ -1,6 +1,6 @@
 /** What the error of a write says about the store. Single saves and cuts both go by this, so that they sit out the same troubles. */
 
-import { ConflictError, DiskError, SaveCallbackError } from '../../base/model/errors.js'
+import { ConflictError, DiskError, InvalidArgumentError, SaveCallbackError } from '../../base/model/errors.js'
 import type { Failure } from './write-state.js'
 
 /**
@@ -21,6 +21,9 @@ const UNAVAILABLE_NUMBERS: ReadonlySet<unknown> = new Set([
   3572, // ER_LOCK_NOWAIT
 ])
 
+/** Bad data, a violated constraint and an exceeded limit, as when a `jsonb` column meets a NUL. */
+const CONTENT_STATES = /^(22|23|54)/
+
 /** It has the SQLSTATE of a lost connection, but the same save would cause it again. */
 const ER_NET_PACKET_TOO_LARGE = 1153
 
@@ -33,6 +36,14 @@ export function failureOf(error: unknown): Failure {
 /** Whether the failure says nothing about the save, so that no patience runs out over it. */
 export function isUnavailable({ kind }: Failure): boolean {
   return kind === 'outage' || kind === 'disk' || kind === 'stall'
+}
+
+/** Whether the store has refused what the save contains. The error of a cut has that of the database as its cause. */
+export function isRefusedContent(error: unknown): boolean {
+  const { number, state } = codesOf(error instanceof SaveCallbackError ? error.cause : error)
+  return (
+    error instanceof InvalidArgumentError || CONTENT_STATES.test(state) || number === ER_NET_PACKET_TOO_LARGE
+  )
 }
 
 function isOfUnavailableDatabase(error: unknown): boolean {

@@ -7,7 +7,7 @@ import {
 import { allOver } from '../../base/util/all-over.js'
 import { pause } from '../../base/util/deadline.js'
 import { afterFailure, isGivenUp, NO_ATTEMPTS } from '../core/cut-rules.js'
-import { failureOf } from '../core/store-failures.js'
+import { failureOf, isRefusedContent } from '../core/store-failures.js'
 import type { Failure } from '../core/write-state.js'
 import { movesReplicated, type SaveParts } from '../save-parts.js'
 import { RETRY_MS } from '../save-schedule.js'
@@ -63,17 +63,23 @@ export class CutWriter {
   /** Resolves when the cut is stored or cancelled. `failed` hears of each attempt before that. @throws why it is given up */
   async write(failed: (error: unknown) => void): Promise<void> {
     const { clock, scheduler } = this.parts.host.environment
-    const patienceMs = Math.max(...this.pieces.map(({ member }) => member.session.policy.patienceMs))
     await this.turn
     while (!this.isCancelled) {
       // What precedes or follows the swap says nothing about whether the store would take the cut.
       const failure = await this.attempt().catch((error: unknown): Failure => ({ kind: 'outage', error }))
       if (!failure || this.isCancelled) return
       this.attempts = afterFailure(this.attempts, failure, clock.monotonicMs())
-      if (isGivenUp(this.attempts, clock.monotonicMs(), patienceMs)) throw failure.error
+      if (isGivenUp(this.attempts, clock.monotonicMs(), this.patienceWith(failure))) throw failure.error
       failed(failure.error)
       await pause(scheduler, RETRY_MS, this.cancelled.signal)
     }
+  }
+
+  private patienceWith({ error }: Failure): number {
+    const members = this.pieces.map(({ member }) => member)
+    const patienceMs = Math.max(...members.map(({ session }) => session.policy.patienceMs))
+    if (!isRefusedContent(error)) return patienceMs
+    return Math.min(patienceMs, ...members.map(({ contentPatienceMs }) => contentPatienceMs))
   }
 
   private async attempt(): Promise<Failure | undefined> {

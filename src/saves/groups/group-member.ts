@@ -157,6 +157,11 @@ export class GroupMember {
     return this.session.machine.logout?.kind !== 'failed' && nowMs - this.unsaveableSinceMs < REPAIR_MS
   }
 
+  /** How long its cut is repeated while the store refuses what that contains. */
+  get contentPatienceMs(): number {
+    return this.session.hasShare ? REPAIR_MS : Number.POSITIVE_INFINITY
+  }
+
   cut(piece: Piece): void {
     this.unsaveableSinceMs = undefined
     this.pieces = [...this.pieces, piece]

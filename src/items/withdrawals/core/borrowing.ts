@@ -1,12 +1,14 @@
 import type { ReplicaId } from '../../../base/model/identity.js'
 import { BORROW_TIMEOUT_MS } from '../../../base/model/timings.js'
 import { addQuantities, subtractQuantities } from '../../../state/model/quantity.js'
-import { lesser, type Quantity } from '../../../state/model/rights.js'
+import { lesser, notNegative, type Quantity } from '../../../state/model/rights.js'
 import type { EntryRow } from '../../../state/model/rows.js'
 import type { Partition } from '../../../state/partition/partition.js'
+import { DEFERRED_MS } from './deferred-asks.js'
 import type { BorrowAnswer, BorrowAsk, EffectQueue, ItemPlace } from './effects.js'
 import { grantedInAll, shownHere } from './granted-in-all.js'
 import type { Reachable } from './settlement-conditions.js'
+import { NOTHING_UNSAVED, type Unsaved } from './withheld-rights.js'
 
 /**
  * How long to back off from a donor that granted less than it was asked for. Reserves use the long pause: they are
@@ -30,6 +32,8 @@ export class Borrowing {
   private readonly asked = new Map<ReplicaId, OpenAsk>()
   /** The replicas that are not asked again for a while, each removed when that time is over. */
   private readonly pausedUntilMs = new Map<ReplicaId, number>()
+  /** What each donor has said that it withholds, removed by its next answer or after `DEFERRED_MS`. */
+  private readonly withheld = new Map<ReplicaId, Unsaved & { readonly untilMs: number }>()
 
   constructor(
     private readonly partition: Partition,
@@ -39,7 +43,19 @@ export class Borrowing {
   ) {}
 
   get isIdle(): boolean {
-    return this.asked.size === 0 && this.pausedUntilMs.size === 0
+    return this.asked.size === 0 && this.pausedUntilMs.size === 0 && this.withheld.size === 0
+  }
+
+  /** What the reachable donors have lately withheld, as far as they still have those rights. */
+  unsaved(reachable: Reachable, nowMs: number): Unsaved {
+    let { amount, failing } = NOTHING_UNSAVED
+    for (const [donor, said] of this.withheld) {
+      if (said.untilMs <= nowMs || !reachable.has(donor)) continue
+      const held = notNegative(this.partition.rightsOf(this.entry).get(donor) ?? 0)
+      amount = addQuantities(amount, lesser(said.amount, held))
+      failing = addQuantities(failing, lesser(said.failing, held))
+    }
+    return { amount, failing }
   }
 
   /** Asks the richest reachable holders for `need`, minus what outstanding requests may still deliver. */
@@ -72,7 +88,9 @@ export class Borrowing {
   }
 
   /** Handles a donor's answer. If its cumulative grant falls short of the target, other donors may be asked now. */
-  answered(donor: ReplicaId, { target, total }: BorrowAnswer, nowMs: number): void {
+  answered(donor: ReplicaId, { target, total, unsaved }: BorrowAnswer, nowMs: number): void {
+    if (unsaved) this.withheld.set(donor, { ...unsaved, untilMs: nowMs + DEFERRED_MS })
+    else this.withheld.delete(donor)
     const ask = this.asked.get(donor)
     if (!ask || total >= ask.target) return
     // A grant can overtake its answer, which then arrives during the next request and must not count as a refusal.
@@ -90,6 +108,9 @@ export class Borrowing {
     }
     for (const [donor, untilMs] of this.pausedUntilMs) {
       if (untilMs <= nowMs) this.pausedUntilMs.delete(donor)
+    }
+    for (const [donor, { untilMs }] of this.withheld) {
+      if (untilMs <= nowMs) this.withheld.delete(donor)
     }
   }
 

@@ -9,6 +9,7 @@ import type { ItemEntries } from './item-entries.js'
 import { attainable, byId, visibleOverdraw } from './overdraw.js'
 import type { ProvisionalIndex } from './provisional-index.js'
 import type { SettlementConditions } from './settlement-conditions.js'
+import type { WithheldRights } from './withheld-rights.js'
 
 /**
  * Computes what this server owes for an item, both as its current replica and for its former incarnations, whose
@@ -21,12 +22,13 @@ export class Debts {
     private readonly entries: ItemEntries,
     private readonly index: ProvisionalIndex,
     private readonly conditions: SettlementConditions,
+    private readonly withheld: WithheldRights,
   ) {}
 
-  /** Returns the rights that may be spent: only fresh deposits while local writes may be missing (invariant W7). */
-  spendable(entry: EntryRow): Quantity {
+  /** Returns the rights that may be spent: none of another session's share, and only fresh deposits while local writes may be missing (invariant W7). */
+  spendable(entry: EntryRow, spender?: string): Quantity {
     const { own } = this.partition
-    const rights = own.rights(entry)
+    const rights = subtractQuantities(own.rights(entry), this.withheld.from(entry, spender))
     return this.conditions.isCertain() ? rights : lesser(rights, own.fresh.of(entry))
   }
 

@@ -1,6 +1,7 @@
 import type { ReplicaId } from '../../../base/model/identity.js'
 import type { Quantity } from '../../../state/model/rights.js'
 import type { ProvisionalState, ProvisionalWithdrawal } from '../../../state/partition/provisional.js'
+import type { Unsaved } from './withheld-rights.js'
 
 /** Where rights are kept: an item in a storage. */
 export interface ItemPlace {
@@ -33,6 +34,8 @@ export interface BorrowAnswer extends ItemPlace {
   readonly total: Quantity
   /** The target of the request being answered. Older versions omit it. */
   readonly target?: Quantity
+  /** What the donor has withheld from a claim that it could not meet. */
+  readonly unsaved?: Unsaved
 }
 
 /**

@@ -1,10 +1,13 @@
 import type { ReplicaId } from '../../../base/model/identity.js'
+import type { ShareView } from '../../../durable/checkpoints/core/share-view.js'
 
 /**
  * The facts about servers that settlement needs in addition to the cells. They are queried on every use, and a
  * change takes effect by the next tick.
  */
 export interface SettlementConditions {
+  /** Undefined without the option `withholdUnsaved`. */
+  readonly shares?: ShareView | undefined
   /**
    * Whether this server is sure to have all of its own replica's writes. After a restart it may be running on an
    * older copy of its state, in which rights that look unspent were spent and withdrawals that look open were

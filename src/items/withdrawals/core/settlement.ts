@@ -32,11 +32,13 @@ import type { RowHolder } from '../../../state/table/row-holders.js'
 import { ActiveItems } from './active-items.js'
 import { type Claim, Claims, type Poll, rightsWithinReach } from './claims.js'
 import { Debts } from './debts.js'
+import { DeferredAsks } from './deferred-asks.js'
 import {
   type BorrowAnswer,
   type BorrowAsk,
   type Effect,
   EffectQueue,
+  type ItemPlace,
   type SettlementReports,
 } from './effects.js'
 import { grantedInAll } from './granted-in-all.js'
@@ -50,6 +52,7 @@ import { type ConflictResolver, lowerIdResolver, requiresPerson } from './resolv
 import type { Reachable } from './settlement-conditions.js'
 import { ALL_CERTAIN, type SettlementConditions } from './settlement-conditions.js'
 import type { AlsoWrite, WithdrawOutcome, WithdrawRequest } from './withdraw-request.js'
+import { type Unsaved, WithheldRights } from './withheld-rights.js'
 
 export type { WithdrawOutcome, WithdrawRequest } from './withdraw-request.js'
 
@@ -97,6 +100,8 @@ export class Settlement implements RowHolder {
   /** The replicas that can be asked for rights. `setReachable` replaces it. */
   reachable: Reachable = new Set()
   readonly claims = new Claims()
+  readonly withheld: WithheldRights
+  private readonly deferred = new DeferredAsks()
 
   constructor(
     private readonly partition: Partition,
@@ -108,7 +113,8 @@ export class Settlement implements RowHolder {
     this.effects = new EffectQueue(reports)
     this.index = new ProvisionalIndex(partition)
     this.items = new ActiveItems(partition)
-    this.debts = new Debts(partition, entries, this.index, conditions)
+    this.withheld = new WithheldRights(partition, entries, conditions.shares)
+    this.debts = new Debts(partition, entries, this.index, conditions, this.withheld)
     for (const item of this.index.items()) this.dirty.add(item)
     partition.table.holders.add(this)
   }
@@ -140,17 +146,17 @@ export class Settlement implements RowHolder {
   }
 
   /** Takes `amount` when the own rights cover it; otherwise nothing happens. Costs no more than a deposit. */
-  tryWithdraw(entry: EntryRow, amount: Quantity, alsoWrite?: AlsoWrite): boolean {
-    if (!this.hasRights(entry, amount)) return false
+  tryWithdraw(entry: EntryRow, amount: Quantity, alsoWrite?: AlsoWrite, spender?: string): boolean {
+    if (!this.hasRights(entry, amount, spender)) return false
     if (alsoWrite) this.partition.own.batch([{ entry, withdrawn: amount }, alsoWrite()])
     else this.partition.own.withdraw(entry, amount)
     this.took(entry, amount)
     return true
   }
 
-  private hasRights(entry: EntryRow, amount: Quantity): boolean {
+  private hasRights(entry: EntryRow, amount: Quantity, spender: string | undefined): boolean {
     // Rights are gathered from the item's former names only if those at hand are too few.
-    return this.debts.spendable(entry) >= amount || this.spendable(entry) >= amount
+    return this.debts.spendable(entry, spender) >= amount || this.spendable(entry, spender) >= amount
   }
 
   /**
@@ -165,7 +171,7 @@ export class Settlement implements RowHolder {
   withdraw(request: WithdrawRequest, nowMs: number): WithdrawOutcome {
     const { amount, id, storage, item, alsoWrite } = request
     const entry = this.index.itemEntry(request)
-    if (this.tryWithdraw(entry, amount, alsoWrite)) return { type: 'backed' }
+    if (this.tryWithdraw(entry, amount, alsoWrite, request.caller?.scopes[0])) return { type: 'backed' }
     const attainable = this.debts.attainable(entry)
     if (attainable < amount) return { type: 'insufficient-quantity', attainable }
     this.items.of(entry, nowMs).demand.add(amount, nowMs)
@@ -187,10 +193,28 @@ export class Settlement implements RowHolder {
     return { type: 'provisional', withdrawal }
   }
 
-  /** Rights of this server that a withdrawal may use now; negative is a debt. */
-  spendable(entry: EntryRow): Quantity {
+  /** Rights of this server that a withdrawal may use now; negative is a debt. They include the share of the scope `spender`. */
+  spendable(entry: EntryRow, spender?: string): Quantity {
     if (this.conditions.isCertain()) this.debts.gather(entry)
-    return this.debts.spendable(entry)
+    return this.debts.spendable(entry, spender)
+  }
+
+  /** What is withheld from the spender, here and on the servers that have been asked a moment ago. */
+  unsaved(entry: EntryRow, spender: string | undefined, nowMs: number): Unsaved {
+    const here = this.withheld.unsaved(entry, spender)
+    const state = this.items.get(entry)
+    if (!state?.isInProgress) return here
+    const { amount, failing } = state.borrowing('claim').unsaved(this.reachable, nowMs)
+    return { amount: addQuantities(here.amount, amount), failing: addQuantities(here.failing, failing) }
+  }
+
+  /** A save has freed rights, which changes no cell. The work is deferred to `run`. */
+  freed(place: ItemPlace): void {
+    this.deferred.freed(place)
+    const entry = this.partition.table
+      .awakeNamespace(CellKind.counter, place.storage)
+      ?.entries.get(place.item)
+    if (entry !== undefined && this.claims.has(entry)) this.dirty.add(entry)
   }
 
   /** The spendable rights that may also go to another server, which fresh deposits may not. */
@@ -231,7 +255,7 @@ export class Settlement implements RowHolder {
 
   /** Whether `run` or `takeEffects` would find anything. */
   get hasWork(): boolean {
-    return this.dirty.size > 0 || !this.effects.isEmpty
+    return this.dirty.size > 0 || this.deferred.areDue || !this.effects.isEmpty
   }
 
   /** Whether any caller waits for rights or for an outcome. If not, the work can be left to the next tick. */
@@ -242,6 +266,8 @@ export class Settlement implements RowHolder {
 
   /** Settles what changes have made possible, at most `limit` items. Returns whether there is more. */
   run(nowMs: number, limit: number): boolean {
+    if (this.deferred.areDue)
+      for (const { ask, from } of this.deferred.takeDue(nowMs)) this.answer(from, ask, nowMs)
     for (const entry of this.dirty) {
       if (limit-- <= 0) return true
       this.dirty.delete(entry)
@@ -253,6 +279,7 @@ export class Settlement implements RowHolder {
   /** Expires claims, retries requests and refills reserves. A slow sweep does not delay the refill after a withdrawal. */
   tick(nowMs: number, sweepsSlowly = false): void {
     if (this.conditions.isCertain()) this.renew(nowMs)
+    this.deferred.expire(nowMs)
     for (const entry of this.index.items()) this.dirty.add(entry)
     for (const entry of this.claims.expire(nowMs)) this.items.of(entry, nowMs).demand.leftUnused(nowMs)
     for (const entry of this.claims.entries()) this.dirty.add(entry)
@@ -266,14 +293,18 @@ export class Settlement implements RowHolder {
 
   /** Another server asks for rights. Answers with the total granted to it, whether that has grown or not. */
   borrowAsked(from: ReplicaId, ask: BorrowAsk, nowMs: number): void {
+    if (this.answer(from, ask, nowMs) === 'awaits-save') this.deferred.add(from, ask, nowMs)
+  }
+
+  private answer(from: ReplicaId, ask: BorrowAsk, nowMs: number): 'done' | 'awaits-save' {
     const { own, ownReplica } = this.partition
     const entry = despiteDamage(() => this.index.itemEntry(ask))
-    if (entry === undefined) return
+    if (entry === undefined) return 'done'
     const { known = Number.POSITIVE_INFINITY } = ask
     const total = () => grantedInAll(this.partition, entry, ownReplica, from, known)
     const wanted = subtractQuantities(ask.target, total())
     const reserve = this.items.get(entry)?.demand.reserve(nowMs) ?? 0
-    const rights = this.grantable(entry)
+    const rights = this.grantableFor(ask, entry)
     const claimed = addQuantities(
       this.claimedAgainst(from, ask, entry),
       this.queuedAhead(from, ask, entry, nowMs),
@@ -289,7 +320,23 @@ export class Settlement implements RowHolder {
     if (poller && amount < wanted) this.enqueue(poller, entry, subtractQuantities(wanted, amount), nowMs)
     if (wanted > 0) this.reports.granted?.(from, ask, wanted, mayGrant ? amount : 0)
     const { item, purpose, storage, target } = ask
-    this.effects.answer(from, { storage, item, purpose, target, total: total() })
+    const lacking = subtractQuantities(wanted, amount)
+    const awaitsSave = lacking > 0 && purpose !== 'debt' && this.withheld.from(entry) > 0
+    const note = awaitsSave && purpose === 'claim' && { unsaved: this.withheld.unsaved(entry) }
+    this.effects.answer(from, { storage, item, purpose, target, total: total(), ...note })
+    if (!awaitsSave) return 'done'
+    // A reserve gets only half of what is free, and needs no save while the other half would do.
+    const beyondFree = purpose === 'reserve' ? subtractQuantities(wanted, rights) : lacking
+    this.withheld.hasten(entry, beyondFree, ask.isAwaited === true)
+    return 'awaits-save'
+  }
+
+  /** A provisional withdrawal has its items already, so its debt gets the shares too, rather than wait for their saves (invariant W9). */
+  private grantableFor({ purpose }: BorrowAsk, entry: EntryRow): Quantity {
+    const free = this.grantable(entry)
+    return purpose === 'debt' && this.conditions.isCertain()
+      ? addQuantities(free, this.withheld.from(entry))
+      : free
   }
 
   /**
@@ -359,6 +406,7 @@ export class Settlement implements RowHolder {
    */
   wanted(entry: EntryRow, amount: Quantity, nowMs: number): void {
     this.items.of(entry, nowMs).demand.keep(amount, nowMs)
+    this.withheld.hasten(entry, amount, false)
   }
 
   /** How many items this server has recently taken or asked for. */
@@ -489,7 +537,9 @@ export class Settlement implements RowHolder {
    */
   private evaluate(changed: EntryRow, nowMs: number): void {
     if (!this.conditions.isCertain()) {
-      if (this.debts.spendable(changed) > 0) this.wakeCalls([changed])
+      const withheld = this.claims.has(changed) ? this.withheld.from(changed) : 0
+      if (withheld > 0) this.withheld.hasten(changed, withheld, this.claims.owners([changed]).length > 0)
+      if (withheld > 0 || this.debts.spendable(changed) > 0) this.wakeCalls([changed])
       return
     }
     const entry = this.entries.current(changed)
@@ -608,7 +658,10 @@ export class Settlement implements RowHolder {
     const lacking = subtractQuantities(isAwaited ? calls : all, held)
     const polled = this.claims.polled(entry)
     const claimant = isAwaited ? { isAwaited } : { ...(polled?.isTentative && { isTentative: true }) }
-    if (lacking > 0) state.borrowing('claim').ask(lacking, this.reachable, nowMs, this.effects, claimant)
+    if (lacking > 0) {
+      state.borrowing('claim').ask(lacking, this.reachable, nowMs, this.effects, claimant)
+      this.withheld.hasten(entry, lacking, isAwaited)
+    }
     if (polled && held >= all && all > calls) polled.wasMet = true
     this.refill(entry, state, nowMs)
     this.wakeCalls(entries)
@@ -619,7 +672,8 @@ export class Settlement implements RowHolder {
   }
 
   private refill(entry: EntryRow, state: ItemState, nowMs: number): void {
-    const held = { rights: this.partition.own.rights(entry), cushion: this.cushion(entry, state) }
+    const rights = subtractQuantities(this.partition.own.rights(entry), this.withheld.unsaved(entry).failing)
+    const held = { rights, cushion: this.cushion(entry, state) }
     fillReserve(held, state, this.reachable, nowMs, this.effects)
   }
 

@@ -1,0 +1,35 @@
+import type { Quantity } from '../../../state/model/rights.js'
+
+/** An item in a storage. */
+export interface SharePlace {
+  readonly partition: string
+  readonly storage: string
+  readonly item: string
+}
+
+/** The shares of all sessions in one item. */
+export interface ItemShares extends SharePlace {
+  sum: Quantity
+  /** By the key of the session's scope, oldest first. */
+  readonly byScope: Map<string, Quantity>
+  /** Whether somebody has lacked these rights, and should hear when some are freed. */
+  isWanted: boolean
+}
+
+/** The saves that free shares. */
+export interface ShareSaves {
+  /** Somebody lacks the scope's share, and repeats this call for as long as that lasts. `isUrgent` if a caller or a machine is blocked. */
+  hasten(scope: string, isUrgent: boolean): void
+  /** Whether the save is known to fail, so that nobody should wait for it. */
+  isFailing(scope: string): boolean
+}
+
+/** What withdrawals see of the shares that `../shares.ts` counts. */
+export interface ShareView {
+  /** Undefined while the node is being assembled. */
+  readonly saves: ShareSaves | undefined
+  /** Most storages have no share, and this spares their withdrawals any further work. */
+  concern(storage: string): boolean
+  /** Finds an item under any of its names. */
+  of(place: SharePlace): ItemShares | undefined
+}

@@ -1,0 +1,87 @@
+import type { ItemShares, ShareView } from '../../../durable/checkpoints/core/share-view.js'
+import { addQuantities, subtractQuantities } from '../../../state/model/quantity.js'
+import { lesser, notNegative, type Quantity } from '../../../state/model/rights.js'
+import type { EntryRow } from '../../../state/model/rows.js'
+import type { Partition } from '../../../state/partition/partition.js'
+import type { ItemEntries } from './item-entries.js'
+
+/** Rights that a server withholds until the saves of its sessions are stored. */
+export interface Unsaved {
+  readonly amount: Quantity
+  /** The part whose saves are known to fail. */
+  readonly failing: Quantity
+}
+
+export const NOTHING_UNSAVED: Unsaved = { amount: 0, failing: 0 }
+const NO_SHARES: readonly ItemShares[] = []
+
+/** Applies the shares of this server's sessions to the rights in one partition. A `spender` is the key of the scope that wants to withdraw. */
+export class WithheldRights {
+  constructor(
+    private readonly partition: Partition,
+    private readonly entries: ItemEntries,
+    private readonly shares: ShareView | undefined,
+  ) {}
+
+  /**
+   * How many of this server's rights the spender must leave alone. After a provisional withdrawal the shares can exceed the rights. A
+   * spender's own share then comes first, or two undos would keep the remaining items from each other.
+   */
+  from(entry: EntryRow, spender?: string): Quantity {
+    const found = this.sharesOf(entry)
+    if (found.length === 0) return 0
+    let all: Quantity = 0
+    let own: Quantity = 0
+    for (const { byScope, sum } of found) {
+      all = addQuantities(all, sum)
+      if (spender !== undefined) own = addQuantities(own, byScope.get(spender) ?? 0)
+    }
+    return notNegative(subtractQuantities(lesser(all, this.partition.own.rights(entry)), own))
+  }
+
+  unsaved(entry: EntryRow, spender?: string): Unsaved {
+    const amount = this.from(entry, spender)
+    if (amount <= 0) return NOTHING_UNSAVED
+    let failing: Quantity = 0
+    for (const { byScope } of this.sharesOf(entry))
+      for (const [scope, share] of byScope)
+        if (scope !== spender && this.shares?.saves?.isFailing(scope)) failing = addQuantities(failing, share)
+    return { amount, failing: lesser(failing, amount) }
+  }
+
+  /** Asks for the saves that would free `lacking` rights, oldest first. */
+  hasten(entry: EntryRow, lacking: Quantity, isUrgent: boolean): void {
+    const saves = this.shares?.saves
+    if (!saves) return
+    let left = lacking
+    for (const shares of this.sharesOf(entry)) {
+      shares.isWanted = true
+      for (const [scope, share] of shares.byScope) {
+        if (left <= 0) break
+        saves.hasten(scope, isUrgent)
+        if (!saves.isFailing(scope)) left = subtractQuantities(left, share)
+      }
+    }
+  }
+
+  /** A machine has found the storage full. If most of the item is unsaved, only its saves let anybody make room. */
+  relieve(entry: EntryRow): void {
+    const withheld = this.from(entry)
+    if (addQuantities(withheld, withheld) > this.entries.total(entry)) this.hasten(entry, withheld, true)
+  }
+
+  /** There are several only while the storage also has the item in the notation of an earlier version. */
+  private sharesOf(entry: EntryRow): readonly ItemShares[] {
+    const { entries, shares } = this
+    if (!shares) return NO_SHARES
+    const { name: partition, table } = this.partition
+    const storage = table.namespaceOf(entry).name
+    if (!shares.concern(storage)) return NO_SHARES
+    const found: ItemShares[] = []
+    for (const each of [entry, ...entries.former(entry)]) {
+      const ofItem = shares.of({ partition, storage, item: table.keyOf(each) })
+      if (ofItem && !found.includes(ofItem)) found.push(ofItem)
+    }
+    return found
+  }
+}

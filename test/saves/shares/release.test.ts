@@ -1,0 +1,129 @@
+import t from 'tap'
+import { InvalidArgumentError } from '../../../src/index.js'
+import { bankNew, COIN, cheat, findingsOf, guild, guildOf, logOf, network } from './guild.js'
+
+const REFUSALS = {
+  'its snapshot': undefined,
+  'a store of the package': new InvalidArgumentError('the save is too large'),
+  'the database': Object.assign(new Error('unsupported escape'), { code: '22P05', severity: 'ERROR' }),
+}
+
+for (const [by, error] of Object.entries(REFUSALS))
+  for (const logsOut of [false, true])
+    t.test(
+      `a cheat whose state ${by} refuses cannot keep coins locked by ${logsOut ? 'leaving' : 'staying'}`,
+      async (t) => {
+        const { database, far, mesh, mule, take, zone } = await guild(t)
+        zone.node.storage('guild').deposit(COIN, 50)
+        if (error) database.writeErrors.set('mule', error)
+        else mule.state.yaw = Number.NaN
+        await take(mule, 50)
+        guildOf(mule).insert(COIN, 50)
+        if (logsOut) mule.session.close().catch(() => undefined)
+        await mesh.pass(9_000)
+        t.equal(mule.session.signal.aborted, logsOut)
+        await mesh.pass(2_500)
+        if (!logsOut) t.match(mule.session.signal.reason, { code: 'SAVE_STATE_REFUSED' })
+        t.notOk(zone.node.saves.hasSession('player:mule'))
+        database.writeErrors.clear()
+        t.equal((await take(far, 100)).amount, 50n)
+      },
+    )
+
+t.test('without a share, onSaveFailed still keeps a session open', async (t) => {
+  const { mesh, mule } = await guild(t)
+  mule.state.yaw = Number.NaN
+  await mesh.pass(30_000)
+  t.notOk(mule.session.signal.aborted)
+  mule.state.yaw = 0
+  await mesh.pass(6_000)
+  cheat(mule, 1)
+  await mesh.pass(9_000)
+  t.notOk(mule.session.signal.aborted, 'a later failure gets its own ten seconds')
+})
+
+t.test('shares survive a crash and a take-over, and are undone without a debt', async (t) => {
+  const { banked, far, logIn, mesh, mule, near, start, take, town } = await guild(t)
+  for (const party of [mule, near]) cheat(party, 10)
+  await mesh.pass(500)
+  mesh.crash('zone')
+  const moved = await logIn(town, 'mule')
+  await start('zone', { reconcileAtStart: false })
+  t.equal((await take(far, 20)).amount, 0n)
+  await mesh.pass(3_000)
+  t.equal(banked(), 0n)
+  t.same([moved.session.debts, (await logIn(town, 'near')).session.debts], [[], []])
+})
+
+t.test('a stop keeps a share, whereas it hands other rights to the keeper', async (t) => {
+  const { far, logIn, mesh, mule, start, take, until, zone } = await guild(t)
+  zone.node.storage('guild').deposit(COIN, 3)
+  cheat(mule, 10)
+  await until(zone.stop())
+  await mesh.pass(1_000)
+  t.equal((await take(far, 20)).amount, 3n)
+  t.same((await logIn(await start('zone'), 'mule')).session.debts, [])
+})
+
+t.test('a logout whose answer a crash has lost locks nothing while the player plays elsewhere', async (t) => {
+  const { database, far, logIn, mesh, mule, start, take, town } = await guild(t)
+  database.unanswered.add('mule')
+  bankNew(mule, 10)
+  mule.session.close().catch(() => undefined)
+  await mesh.pass(1_000)
+  mesh.crash('zone')
+  database.unanswered.clear()
+  const moved = await logIn(town, 'mule')
+  t.same(moved.session.awaitedServers, [])
+  await start('zone')
+  t.equal((await take(far, 10)).amount, 10n)
+  t.same([moved.session.signal.aborted, moved.session.debts], [false, []])
+})
+
+t.test('doctor names a share whose save cannot be loaded, and settling frees it', async (t) => {
+  const { database, far, mesh, mule, take, until, zone } = await guild(t)
+  cheat(mule, 10)
+  await mesh.pass(11_000)
+  database.writeErrors.set('mule', new Error('the row is broken'))
+  t.equal((await take(far, 10)).shortfall?.locked?.unsaved, 10n)
+  t.match(findingsOf(zone), [
+    { message: /insertions of player:mule.*row is broken/, remedy: /saves settle --player mule/ },
+  ])
+  await until(zone.node.saves.settle({ player: 'mule' }))
+  await mesh.pass(200)
+  t.equal((await take(far, 10)).amount, 10n)
+  t.same(findingsOf(zone), [])
+})
+
+t.test('a server that restarts alone waits for a peer only with saves that lack insertions', async (t) => {
+  const { launch, logIn, mesh, mule, near, start, take, until, zone } = await guild(t)
+  const [undecided, settled] = [await logIn(zone, 'undecided'), await logIn(zone, 'settled')]
+  bankNew(near, 5)
+  for (const party of [mule, undecided, settled]) cheat(party, 10)
+  await take(undecided, 10)
+  await mesh.pass(500)
+  for (const name of ['zone', 'town']) mesh.crash(name)
+  const alone = await launch('zone')
+  for (const id of ['mule', 'undecided'])
+    t.match(await logIn(alone, id).catch((error) => error), {
+      code: 'SAVE_OWNER_UNAVAILABLE',
+      message: new RegExp(`Start another server.*saves settle --player ${id}`),
+    })
+  t.same((await logIn(alone, 'near')).session.debts, [])
+  await until(alone.node.saves.settle({ player: 'settled' }))
+  t.match((await logIn(alone, 'settled')).session.debts, [{ amount: -10n }])
+  await start('town')
+  for (const id of ['mule', 'undecided']) t.same((await logIn(alone, id)).session.debts, [])
+  t.equal(alone.node.storage('guild').quantity(COIN), 15n)
+})
+
+t.test('a server without peers never waits', async (t) => {
+  const { launch, logIn, mesh, start } = network(t)
+  cheat(await logIn(await start('only'), 'mule'), 10)
+  await mesh.pass(500)
+  mesh.crash('only')
+  const only = await launch('only', { reconcileAtStart: false })
+  t.ok(logOf(only).shares?.has('player:mule'))
+  t.same((await mesh.passUntil(only.logIn('mule'), { timeoutMs: 1_000 })).session.debts, [])
+  t.equal(only.node.storage('guild').quantity(COIN), 0n)
+})
