@@ -189,7 +189,8 @@ export interface SessionOptions<State> extends SaveStore<State> {
    */
   readonly onReconciled?: ((reconciliation: SaveReconciliation) => unknown) | undefined
   /**
-   * Is called when a save fails after the login, at most twice a second. With it, the game itself decides when to give up.
+   * Is called when a save fails after the login, at most twice a second. With it, the game itself decides when to give up,
+   * unless a refused state holds up a deal or withheld insertions for ten seconds.
    * The session stays open, and is saved again once the store is back or
    * the game has repaired its state. A last snapshot that fails is taken once more when this callback has returned.
    */
@@ -214,6 +215,8 @@ export interface SessionOptions<State> extends SaveStore<State> {
   readonly isDescribed?: boolean | undefined
   /** @internal Ends the session with SaveStateRefusedError once its own state has been refused for `REPAIR_MS`. */
   readonly endsIfRefused?: boolean | undefined
+  /** @internal Its group waits only `SHORT_REPAIR_MS` if its state is refused. */
+  readonly endsGroupSoon?: boolean | undefined
   /** @internal Rejects with SaveInUseError if the game of another server has the save. Unlike `ifOffline`, it ends a lent session, and allows take-over. */
   readonly refusesPlayed?: boolean | undefined
   /** @internal Loads the save of a retired server as it is, like a session with take-over. */
@@ -299,6 +302,7 @@ const NAMES: OptionNames<CheckedSaveOptions> = {
   isLent: true,
   isDescribed: true,
   endsIfRefused: true,
+  endsGroupSoon: true,
   refusesPlayed: true,
   acceptsRetired: true,
   refusesForeignFormer: true,

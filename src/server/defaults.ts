@@ -34,6 +34,7 @@ export const BETTER_DEFAULTS = {
     since: '0.9',
     without: 'a player who makes a state unsaveable can double items through a storage',
   },
+  endsGroupsSoon: { since: '0.9', without: 'one state that cannot be saved closes a chest for ten seconds' },
 } as const satisfies Record<string, { readonly since: DefaultsVersion; readonly without: string }>
 
 export type BetterDefault = keyof typeof BETTER_DEFAULTS

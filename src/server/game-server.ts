@@ -298,6 +298,7 @@ export class GameServer<Player = unknown, Chunk = unknown> implements AsyncDispo
       ...tuningOf(what, description),
       isDescribed: true,
       endsIfRefused: hasDefault(defaults, 'endsRefusedStates') && !more.onSaveFailed,
+      endsGroupSoon: hasDefault(defaults, 'endsGroupsSoon') && !more.onSaveFailed,
       refusesPlayed: what === 'chunk' && hasDefault(defaults, 'refusesLoadedChunks'),
       refusesForeignFormer: hasDefault(defaults, 'refusesForeignFormer'),
       acceptsRetired: what === 'chunk' && hasDefault(defaults, 'loadsRetiredChunks'),

@@ -8,6 +8,8 @@ import type { Failure } from './write-state.js'
 export const MAX_UNSTORED_MS = 2_000
 /** The time that a game has to repair a state which cannot be saved, before its session or its group ends. */
 export const REPAIR_MS = 10_000
+/** A group waits only this long for a game that does not listen for failures, because all its members refuse deals meanwhile. */
+export const SHORT_REPAIR_MS = 2_000
 /** The snapshots of a cut are taken in one turn of the game's thread. */
 export const MAX_MEMBERS = 1_000
 /** With the ids, the marks and what a deal adds, this fits into the 16 MiB of MariaDB's default packet. */

@@ -7,7 +7,7 @@ import {
 import type { PreparedItem } from '../../base/model/items/item-key.js'
 import { strictJson } from '../../base/util/strict-json.js'
 import type { ScopedOperation } from '../../durable/checkpoints/scoped-operation.js'
-import { REPAIR_MS } from '../core/cut-rules.js'
+import { REPAIR_MS, SHORT_REPAIR_MS } from '../core/cut-rules.js'
 import { isOver } from '../core/session-machine.js'
 import type { Ties } from '../core/ties.js'
 import type { SaveParts } from '../save-parts.js'
@@ -154,11 +154,15 @@ export class GroupMember {
   /** Its snapshot has failed. Returns whether the game still has time to repair the state, which a failed logout has had already. */
   awaitsRepair(nowMs: number): boolean {
     this.unsaveableSinceMs ??= nowMs
-    return this.session.machine.logout?.kind !== 'failed' && nowMs - this.unsaveableSinceMs < REPAIR_MS
+    const { isInsideRun, machine, options } = this.session
+    // A long `run` needs no repair, and may well end by itself.
+    const repairMs = options.endsGroupSoon && !isInsideRun ? SHORT_REPAIR_MS : REPAIR_MS
+    return machine.logout?.kind !== 'failed' && nowMs - this.unsaveableSinceMs < repairMs
   }
 
-  /** How long its cut is repeated while the store refuses what that contains. */
+  /** How long its cut is repeated while the store refuses what that contains. No repair of a state can change a cut. */
   get contentPatienceMs(): number {
+    if (this.session.options.endsGroupSoon) return SHORT_REPAIR_MS
     return this.session.hasShare ? REPAIR_MS : Number.POSITIVE_INFINITY
   }
 
