@@ -37,6 +37,7 @@ import { rightsHandedOver } from './rights-handed-over.js'
 import { rowsRepaired } from './rows-repaired.js'
 import { savesConserved } from './saves-conserved.js'
 import { settledWithdrawals } from './settled-withdrawals.js'
+import { sharesKept } from './shares-kept.js'
 import { soundCompensations } from './sound-compensations.js'
 import { soundMembers } from './sound-members.js'
 import { storedCells } from './stored-cells.js'
@@ -99,6 +100,7 @@ export const ALL_CHECKERS: readonly CreateChecker[] = [
   checkpointsReconciled,
   savesConserved,
   dealsWhole,
+  sharesKept,
   marksDurable,
   worldsApart,
   anchorsFound,

@@ -30,6 +30,7 @@ import { retirementMutants } from './retirements.js'
 import { retryMutants } from './retries.js'
 import { rollbackMutants } from './rollbacks.js'
 import { saveMutants } from './saves.js'
+import { shareMutants } from './shares.js'
 import { snapshotMutants } from './snapshots.js'
 import { stoppedMemberMutants } from './stopped-members.js'
 import { storageModMutants } from './storage-mod.js'
@@ -80,6 +81,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...takeOverMutants,
   ...backupMutants,
   ...dealMutants,
+  ...shareMutants,
   ...storageModMutants,
   ...worldMutants,
   ...trustMutants,

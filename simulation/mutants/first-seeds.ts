@@ -28,6 +28,7 @@ export const FIRST_SEEDS: Readonly<Record<string, number>> = {
   'a-request-that-comes-again-grants-again': 3,
   'a-restart-begins-the-running-time-anew': 4,
   'a-restart-forgets-the-newest-instance': 12,
+  'a-restart-forgets-the-shares': 15,
   'a-restored-server-waits-for-a-stopped-member': 4,
   'a-retirement-waits-for-a-stopped-member': 4,
   'a-retried-command-happens-again': 51,

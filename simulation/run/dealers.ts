@@ -46,6 +46,11 @@ export function dealersOf(run: Run): Dealers {
   return dealers.get(run)!
 }
 
+/** Whether some players cheat, against servers that all have the defaults of 0.9. */
+export function hasCheats({ options }: Run): boolean {
+  return options.workload === 'cheats'
+}
+
 export function newPlayer(): DealerState {
   return { boxes: { bag: { ...KIT }, hand: {} }, deals: {} }
 }

@@ -1,6 +1,6 @@
 import type { MeshNodeOptions } from '../../src/node/config/config.js'
 import { kindFor, splitOptions } from '../../src/server/settings.js'
-import { DEALERS_GAME } from './dealers.js'
+import { DEALERS_GAME, hasCheats } from './dealers.js'
 import { worldsAtStart } from './for-worlds.js'
 import { RESOLVERS } from './resolvers.js'
 import type { Run } from './run.js'
@@ -37,23 +37,23 @@ export function nodeOptions(run: Run, server: number, generation: number): MeshN
       retireAfterMs: options.disposables.retireAfterMs,
     }),
     ...((options.ledgers[server] || options.hasDesk || READ_LEDGERS.has(options.workload)) && { ledger: {} }),
-    ...(['ageing', 'deals', 'older-releases'].includes(options.workload) && {
+    ...(['ageing', 'cheats', 'deals', 'older-releases'].includes(options.workload) && {
       logger: judgingLogger(run, server),
     }),
-    ...(options.workload === 'deals' && ofGameServer(options.keepers!.includes(server))),
+    ...(['cheats', 'deals'].includes(options.workload) && ofGameServer(run, server)),
     ...options.node,
     resolver: RESOLVERS[options.resolvers[server]!],
   }
 }
 
 /** The options come from the code of `startServer`, so that a new default is simulated too. */
-function ofGameServer(isKeeper: boolean): Partial<MeshNodeOptions> {
+function ofGameServer(run: Run, server: number): Partial<MeshNodeOptions> {
   const { rest } = splitOptions<
     unknown,
     unknown,
     Pick<MeshNodeOptions, 'batchContainers' | 'beats' | 'preloadHalf' | 'preloadOnTake' | 'withholdUnsaved'>
-  >(DEALERS_GAME)
-  return { ...rest, ...kindFor({ found: isKeeper }) }
+  >({ ...DEALERS_GAME, defaults: hasCheats(run) ? '0.9' : undefined })
+  return { ...rest, ...kindFor({ found: run.options.keepers!.includes(server) }) }
 }
 
 /** How it reaches the other servers. */

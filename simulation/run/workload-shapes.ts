@@ -57,6 +57,7 @@ const ofMembership: Shape = {
 const withSplits = (rates: FaultRates) => ({ ...rates, partition: Math.max(rates.partition, 4) })
 const withCrashes = (rates: FaultRates) => ({ ...withSplits(rates), crash: Math.max(rates.crash, 4) })
 const ofSaves: Shape = { weather: withCrashes, adjust: forSaves }
+const ofDeals: Shape = { servers: DEALS_SERVERS, adjust: steps(forSaves, strong, using('deals', forDeals)) }
 const ofIds: Shape = { weather: withCrashes, adjust: steps(withoutForgetting, forIds) }
 const ofRenames = steps(withdrawing, (options) => ({ ...options, ledgers: [] }), strong)
 const withLedgers = using('ledgers', (options, random) => ({
@@ -77,9 +78,10 @@ export const WORKLOAD_SHAPES: Readonly<Record<string, Shape>> = {
   alone: { adjust: using('alone', forAlone) },
   'altered-cells': { adjust: using('altered-cells', forAlteredCells) },
   backends: { adjust: steps(withoutForgetting, using('backends', forBackends)) },
+  cheats: { ...ofDeals, weather: withCrashes },
   chests: { adjust: steps(withoutForgetting, strong) },
   'claimed-saves': ofSaves,
-  deals: { servers: DEALS_SERVERS, adjust: steps(forSaves, strong, using('deals', forDeals)) },
+  deals: ofDeals,
   disposables: { servers: 3, adjust: steps(strong, using('disposables', forDisposables)) },
   containers: { weather: withCrashes, adjust: steps(withoutForgetting, strong, withBatchedContainers) },
   'copy-hunt': { adjust: using('copies', forCopyHunt) },

@@ -10,7 +10,7 @@ import { containers } from './containers.js'
 import { copyHunt } from './copy-hunt.js'
 import { counters, flood } from './counters.js'
 import { crossings } from './crossings.js'
-import { deals } from './deals/deals.js'
+import { cheats, deals } from './deals/deals.js'
 import { disposables } from './disposables/disposables.js'
 import { events } from './events.js'
 import { expiry } from './expiry.js'
@@ -135,6 +135,7 @@ export const WORKLOADS: ReadonlyMap<string, Workload> = new Map(
     histories,
     backups,
     deals,
+    cheats,
     storageMod,
   ].map((workload) => [workload.name, workload]),
 )

@@ -55,6 +55,8 @@ export interface NodeInspection {
   namesOf(item: string): readonly string[]
   /** The operations that may yet be undone, each once for every scope that retains it. */
   undoableOperations(): ScopedOperation[]
+  /** Whether settling has made one of them final after all. */
+  isFinal(operation: ScopedOperation): boolean
   /**
    * For each partition with unnumbered writes from an earlier run, the servers that must be heard before numbering.
    */
@@ -124,6 +126,7 @@ function inspectionOf(core: NodeCore): NodeInspection {
       return [current, ...core.itemNames.former(current)]
     },
     undoableOperations: () => durableState.checkpoints.unsealed(),
+    isFinal: (operation) => durableState.checkpoints.isFinal(operation),
     unnumberedGenerations: (partition) => committer.unnumberedGenerations(partition),
     awaitedForFormer: (partition, state) => gossip.formerSums.awaited(partition, state),
     awaitedForNumbering() {

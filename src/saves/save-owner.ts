@@ -12,7 +12,7 @@ import { changeMarks } from '../durable/checkpoints/change-marks.js'
 import { MAX_SCOPES } from '../durable/checkpoints/checkpoint-log.js'
 import type { MarkFacts } from '../durable/checkpoints/mark.js'
 import type { Mark } from '../durable/checkpoints/scope-marks.js'
-import { isUndone } from '../durable/checkpoints/scoped-operation.js'
+import { isUndone, type ScopedOperation } from '../durable/checkpoints/scoped-operation.js'
 import { Decisions } from '../items/checkpoints/decisions.js'
 import { releaseIds, undoToMark } from '../items/checkpoints/undo-to-mark.js'
 import { isUndecided } from '../state/partition/provisional.js'
@@ -286,6 +286,7 @@ export class SaveOwner {
         new Decisions('undo'),
         untilMs,
       )
+      this.reportInsertions(scope, operations)
       // A correction restores the items, but names no operation, so the game may repeat these too.
       await releaseIds(
         this.parts,
@@ -304,6 +305,14 @@ export class SaveOwner {
     // The asker's save will drop this mark, so the undo must not vanish with a disposable server.
     await this.parts.heldByLasting?.({ timeoutMs: UNDO_BORROW_MS })
     this.settled.set(sealed, undone)
+  }
+
+  private reportInsertions(scope: string, operations: readonly ScopedOperation[]): void {
+    const { probe } = this.parts.host.environment
+    if (!probe?.insertionReconciled) return
+    for (const operation of operations)
+      if (!operation.isCompensation && operation.changes.some(({ deposited }) => deposited > 0))
+        probe.insertionReconciled({ scope, isUndone: isUndone(operation) })
   }
 
   private page(scope: string, mark: Mark, offset: number, asker: string): HandoverAnswer {

@@ -1,11 +1,13 @@
 import type { SeededRandom } from '../../../src/base/util/seeded-random.js'
 import { whyNotAtRest } from '../../checkers/deals-whole.js'
+import { hasCheats } from '../../run/dealers.js'
 import type { Run } from '../../run/run.js'
 import { attempt, pauseOf } from '../attempt.js'
 import { BACKUP_REFUSALS } from '../backups.js'
 import { untilItComesAbout } from '../come-about.js'
 import { scatter, type Workload } from '../workload.js'
 import { backUp } from './backup.js'
+import { attemptHeist, restartAlone } from './heist.js'
 import { strayOntoCopy } from './stray-server.js'
 import { Town } from './town.js'
 
@@ -48,6 +50,12 @@ export const deals: Workload = {
   },
 }
 
+/**
+ * The same under the defaults of 0.9, with players who make their states unsaveable and pass their items on through storages (U15). A
+ * staged attempt of that kind and a restart without peers take the place of the stray server.
+ */
+export const cheats: Workload = { ...deals, name: 'cheats' }
+
 async function afterStorm(run: Run, town: Town, random: SeededRandom): Promise<void> {
   const settle = () =>
     untilItComesAbout(run, 'U13', 'the games have not settled', SETTLED_WITHIN_MS, () => town.whyUnsettled())
@@ -61,7 +69,7 @@ async function afterStorm(run: Run, town: Town, random: SeededRandom): Promise<v
   await playCalm(run, town, random)
   await settle()
   await closeAll()
-  await strayOntoCopy(run, town)
+  for (const scene of hasCheats(run) ? [attemptHeist, restartAlone] : [strayOntoCopy]) await scene(run, town)
   town.populate()
   await settle()
   await closeAll()

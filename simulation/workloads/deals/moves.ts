@@ -3,16 +3,23 @@ import type { GameServer, LoggedIn } from '../../../src/server/game-server.js'
 import { unstoredDeal } from '../../checkers/deals-whole.js'
 import { type Counts, DEPOT, type DealerState, dealersOf, EXCHANGE, GOODS, ORE } from '../../run/dealers.js'
 import type { Run } from '../../run/run.js'
+import { gameFailure } from '../travellers-inventory.js'
 import { SESSION_REFUSALS } from '../visit.js'
 
 /** The errors that a game with deals has to expect while faults are injected. */
 export const DEAL_REFUSALS: ReadonlySet<string> = new Set([
   ...SESSION_REFUSALS,
   'SAVE_GROUP_ENDED',
+  'SAVE_STATE_REFUSED',
   'TOGETHER_REFUSED',
 ])
 const MOST_MOVED = 8
 const TAKE_TIMEOUT_MS = 1_000
+const UNSAVEABLE = {
+  toJSON(): never {
+    throw gameFailure('the pet cannot be serialised')
+  },
+}
 
 /** A player or chunk that is loaded. */
 export interface Party extends LoggedIn<DealerState> {
@@ -47,7 +54,34 @@ export function deal(
   })
 }
 
-/** Players do not wait for their deals to be stored, so a crash may leave debts. */
+export function setSaveable(state: DealerState, isSaveable: boolean): void {
+  Object.assign(state, { pet: isSaveable ? null : UNSAVEABLE })
+}
+
+export function isSaveable(state: DealerState): boolean {
+  return !('pet' in state) || state.pet === null
+}
+
+/** A cheat banks all goods, and friends on this server reach for them at once. Dispensers and other servers do so anyway. */
+export async function passToFriends(
+  cheat: Party,
+  friends: readonly Party[],
+  random: SeededRandom,
+): Promise<void> {
+  const [storage, other] = random.shuffle([DEPOT, EXCHANGE]) as [string, string]
+  for (const by of Object.keys(cheat.state.boxes))
+    for (const item of GOODS) cheat.session.storage(storage, { by }).insert(item, Number.POSITIVE_INFINITY)
+  const grab = ({ session, state }: Party) => {
+    const handle = session.storage(storage, { by: random.pick(Object.keys(state.boxes)) })
+    const [item, limit] = [random.pick(GOODS), { timeoutMs: TAKE_TIMEOUT_MS }]
+    return random.chance(0.5)
+      ? handle.take(item, Number.POSITIVE_INFINITY, limit)
+      : handle.trade([{ item, insert: random.integer(1, MOST_MOVED), from: storage, storage: other }], limit)
+  }
+  await Promise.all(friends.map(grab))
+}
+
+/** Players do not wait for their deals to be stored, so a crash may leave debts unless insertions are withheld. */
 export async function bank({ session, state }: Party, random: SeededRandom): Promise<void> {
   const storage = session.storage(random.pick([DEPOT, EXCHANGE]), {
     by: random.pick(Object.keys(state.boxes)),

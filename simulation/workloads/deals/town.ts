@@ -2,12 +2,13 @@ import type { SeededRandom } from '../../../src/base/util/seeded-random.js'
 import { GameServer } from '../../../src/server/game-server.js'
 import { storesIn } from '../../../src/server/open-stores.js'
 import { unstoredDeal } from '../../checkers/deals-whole.js'
-import { DEALERS_GAME, type DealerState } from '../../run/dealers.js'
+import { DEALERS_GAME, type DealerState, hasCheats } from '../../run/dealers.js'
 import type { Run } from '../../run/run.js'
 import { ambush } from '../saves.js'
 import { Database } from './database.js'
 import { Line } from './line.js'
 import { buildMachines } from './machines.js'
+import { isSaveable } from './moves.js'
 import { type Plan, Zone } from './zone.js'
 
 /** Players meet more often if only the last servers have any. */
@@ -61,7 +62,8 @@ export class Town implements Plan {
       const draw = random.fork(`${server.number} ${server.generation}`)
       const line = new Line(run, server, node, quality, draw.fork('line'))
       // Each process decides anew, so that servers with and without the better defaults share their saves.
-      const defaults = draw.fork('defaults').chance(0.5) ? '0.8' : undefined
+      const drawn = draw.fork('defaults').chance(0.5) ? '0.8' : undefined
+      const defaults = hasCheats(run) ? '0.9' : drawn
       const database = this.misdirected.get(server.number) ?? this.database
       const game = new GameServer(node, { ...described, defaults }, storesIn(database.over(line), described))
       this.games.set(server.number, game)
@@ -113,6 +115,7 @@ export class Town implements Plan {
         if (this.homes.get(id) !== host) return `${id} is still open on s${host}`
         if (session.awaitedServers.length > 0) return `${id} awaits ${session.awaitedServers.join(', ')}`
         if (Object.values(state.boxes.hopper ?? {}).some(Boolean)) return `the hopper of ${id} is not empty`
+        if (hasCheats(this.run) && !isSaveable(state)) return `${id} is still cheating`
         const unstored = unstoredDeal(this.run, id, state.deals)
         if (unstored) return unstored
       }

@@ -1,25 +1,23 @@
 import { SaveGroupEndedError, TogetherRefusedError } from '../../../src/base/model/errors.js'
 import type { SeededRandom } from '../../../src/base/util/seeded-random.js'
 import type { GameServer } from '../../../src/server/game-server.js'
-import { type DealerState, isPlayer } from '../../run/dealers.js'
+import { type DealerState, hasCheats, isPlayer } from '../../run/dealers.js'
 import { type Run, textOf } from '../../run/run.js'
 import { pauseOf } from '../attempt.js'
 import { hasCode } from '../counters.js'
-import { gameFailure } from '../travellers-inventory.js'
 import type { Line } from './line.js'
 import { attachMachines } from './machines.js'
-import { bank, confirm, DEAL_REFUSALS, deal, type Party } from './moves.js'
+import { bank, confirm, DEAL_REFUSALS, deal, type Party, passToFriends, setSaveable } from './moves.js'
 
 const MOST_TICK_MS = 120
 const RELOAD_MS = 300
 /** The share of actions that another one follows in the same turn, so that groups merge and logouts meet them. */
 const BURST_SHARE = 0.35
 const SPOILT_MS = 500
-const UNSAVEABLE = {
-  toJSON(): never {
-    throw gameFailure('the pet cannot be serialised')
-  },
-}
+/** The share of a storm's actions that are cheats, in a run that has any. */
+const CHEAT_SHARE = 0.015
+/** Some cheats outlast the ten seconds for a repair. */
+const CHEATS_MS = [300, 1_000, 3_000, 12_000] as const
 
 /** What the games of all servers go by. */
 export interface Plan {
@@ -71,7 +69,8 @@ export class Zone {
 
   private async load(id: string): Promise<void> {
     const { game, plan, run } = this
-    const options = { onEnded: (reason: Error) => this.ended(id, reason) }
+    const onSaveFailed = hasCheats(run) && this.random.chance(0.3) ? () => {} : undefined
+    const options = { onEnded: (reason: Error) => this.ended(id, reason), onSaveFailed }
     const chunk = plan.chunks.includes(id) ? await game.loadChunk(id, options) : undefined
     const { session, state } = chunk ?? (await game.logIn(id, options))
     this.loaded.set(id, { id, session, state })
@@ -92,6 +91,8 @@ export class Zone {
     const player = parties.find(({ state }) => isPlayer(state))
     const others = parties.filter((party) => party !== player)
     if (!player || others.length === 0) return
+    if (hasCheats(run) && plan.phase === 'storm' && random.chance(CHEAT_SHARE))
+      return this.cheat(player, others)
     const kind = random.uniform()
     if (kind < 0.55) {
       deal(run, game, player, others.slice(0, random.pick([1, 1, 1, 2])), random)
@@ -106,11 +107,22 @@ export class Zone {
     } else if (plan.phase === 'storm') await this.spoil(player)
   }
 
+  /** A player makes the state unsaveable, perhaps just after a deal, banks everything, and has the last good save loaded again. */
+  private async cheat(player: Party, others: readonly Party[]): Promise<void> {
+    const { game, plan, random, run } = this
+    if (random.chance(0.5)) deal(run, game, player, others.slice(0, 1), random)
+    setSaveable(player.state, false)
+    this.watch('pass items on', passToFriends(player, others.slice(-2), random))
+    const untilUs = run.nowUs + random.pick(CHEATS_MS) * 1_000
+    while (run.nowUs < untilUs && plan.phase === 'storm') await pauseOf(game.node, MOST_TICK_MS)
+    await player.session.close()
+  }
+
   /** For a while the state has a value that cannot be saved. */
   private async spoil({ state }: Party): Promise<void> {
-    Object.assign(state, { pet: UNSAVEABLE })
+    setSaveable(state, false)
     await pauseOf(this.game.node, this.random.uniform() * SPOILT_MS)
-    Object.assign(state, { pet: null })
+    setSaveable(state, true)
   }
 
   private watch(what: string, action: Promise<void>): void {

@@ -67,6 +67,8 @@ export interface ProbeEvents {
   cellsRepaired: { readonly partition: string; readonly replica: string }
   /** A started server no longer waits for its peers to report what they know of its writes. */
   startupGraceOver: { readonly graceMs: number }
+  /** A save that lacks an insertion is being reconciled. What is not undone of it becomes a correction. */
+  insertionReconciled: { readonly scope: string; readonly isUndone: boolean }
 
   /**
    * This server published a replica's running time, usually its own, which expires that replica's old cells

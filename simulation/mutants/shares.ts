@@ -1,0 +1,82 @@
+import { CheckpointLog } from '../../src/durable/checkpoints/checkpoint-log.js'
+import { Shares } from '../../src/durable/checkpoints/shares.js'
+import { Settlement } from '../../src/items/withdrawals/core/settlement.js'
+import { WithheldRights } from '../../src/items/withdrawals/core/withheld-rights.js'
+import { OfflineReconciler } from '../../src/saves/offline-reconciler.js'
+import { RefusedState } from '../../src/saves/refused-state.js'
+import { SaveLoader } from '../../src/saves/save-loader.js'
+import { SaveSchedule } from '../../src/saves/save-schedule.js'
+import { ShareRelease } from '../../src/saves/share-release.js'
+import { addQuantities } from '../../src/state/model/quantity.js'
+import type { Mutant } from './mutant.js'
+
+const common = { invariant: 'U15', workload: 'cheats', withinSeeds: 12 } as const
+
+export const shareMutants: readonly Mutant[] = [
+  {
+    ...common,
+    name: 'a-session-spends-the-shares-of-others',
+    apply: (run) =>
+      run.override(WithheldRights.prototype, 'from', (from) => {
+        return function (this: WithheldRights, entry, spender) {
+          return spender === undefined ? from.call(this, entry) : 0
+        }
+      }),
+  },
+  {
+    ...common,
+    name: 'a-share-is-lent',
+    apply: (run) =>
+      run.override(Settlement.prototype, 'grantable', (grantable) => {
+        return function (this: Settlement, entry) {
+          return addQuantities(grantable.call(this, entry), this.withheld.from(entry))
+        }
+      }),
+  },
+  {
+    ...common,
+    name: 'a-stored-save-frees-later-insertions',
+    apply: (run) => run.override(CheckpointLog.prototype, 'unsavedMoves', () => () => []),
+  },
+  {
+    ...common,
+    name: 'a-restart-forgets-the-shares',
+    withinSeeds: 40,
+    apply: (run) =>
+      run.override(Shares.prototype, 'recount', (recount) => {
+        return function (this: Shares, scope) {
+          if (this.saves) recount.call(this, scope)
+        }
+      }),
+  },
+  {
+    ...common,
+    name: 'a-lone-restart-seals-a-save-with-a-share',
+    apply: (run) =>
+      run.override(
+        SaveLoader.prototype as unknown as { needsPeer(): boolean },
+        'needsPeer',
+        () => () => false,
+      ),
+  },
+  {
+    ...common,
+    name: 'a-take-hastens-no-save',
+    apply: (run) => run.override(SaveSchedule.prototype, 'hasten', () => () => {}),
+  },
+  {
+    ...common,
+    name: 'a-take-waits-for-a-failing-save',
+    apply: (run) => run.override(ShareRelease.prototype, 'isFailing', () => () => false),
+  },
+  {
+    ...common,
+    name: 'a-cheat-keeps-a-share-by-staying',
+    apply: (run) => run.override(RefusedState.prototype, 'judge', () => () => 'not-its-fault' as const),
+  },
+  {
+    ...common,
+    name: 'an-abandoned-share-stays-locked',
+    apply: (run) => run.override(OfflineReconciler.prototype, 'reconcileOne', () => async () => {}),
+  },
+]
