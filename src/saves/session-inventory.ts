@@ -8,6 +8,7 @@ import { type ContainerAudit, GuardedContainer, type Method } from '../items/con
 import { ContainerCounter, forOneMove, type Tally } from '../items/containers/tally.js'
 import type { Amount } from '../items/storage/amounts.js'
 import { isUndecided } from '../state/partition/provisional.js'
+import { withOneLookup } from './container-lookup.js'
 import { otherStatesOf } from './core/item-identity.js'
 import type { SaveDebt } from './core/save-envelope.js'
 import { hasNamespace, shareItemNames } from './item-names.js'
@@ -105,7 +106,10 @@ export class SessionInventory {
 
   /** A single container has the name undefined. */
   count(): Map<string | undefined, Tally> {
-    return new Map(this.names().map((by) => [by, this.require(by).count()]))
+    return withOneLookup(
+      this.containers,
+      () => new Map(this.names().map((by) => [by, this.require(by).count()])),
+    )
   }
 
   private names(): (string | undefined)[] {
@@ -192,7 +196,7 @@ export class SessionInventory {
         if (debt.amount * sign > 0n) this.unlessFailing(() => this.settleOne(debt, debt.by, identity))
     }
     const inOthers = (identity?: string) => {
-      for (const by of others)
+      for (const by of this.payersAmong(others, due()))
         for (const debt of due().filter(this.mayPay(by)))
           this.unlessFailing(() => this.settleOne(debt, by, identity))
     }
@@ -205,6 +209,15 @@ export class SessionInventory {
       inOthers(identityComponent)
     }
     this.isMoving = false
+  }
+
+  private payersAmong(
+    names: readonly (string | undefined)[],
+    debts: readonly SaveDebt[],
+  ): readonly (string | undefined)[] {
+    if (names.length <= 1) return names
+    const search = () => names.filter((by) => debts.some(this.mayPay(by)))
+    return this.unlessFailing(() => withOneLookup(this.containers, search)) ?? []
   }
 
   /** Tells by at most one count of a container whether it has, in any state, the item that another container owes. */

@@ -4,6 +4,7 @@ import { InvalidArgumentError } from '../base/model/errors.js'
 import type { Container } from '../items/containers/container.js'
 import type { Amount } from '../items/storage/amounts.js'
 import type { SavedStack } from '../node/players/lent-saves.js'
+import { type CostlyLookup, withOneLookup } from '../saves/container-lookup.js'
 import { IF_FIELD_IS_NEW } from '../saves/core/game-terms.js'
 import { forwardingItemNames } from '../saves/item-names.js'
 import { type ItemCounts, plainInventory } from '../saves/plain-inventory.js'
@@ -27,7 +28,7 @@ export function inventoryOf<State>(
           lookUp('inventory()', () => description.inventory!(stateOf()!)),
           name,
         )
-      : requireItems(named()[name], name)
+      : requireItems(containers.named()[name], name)
   const containerOf = (name: string | undefined) =>
     liveContainer(
       () => itemsOf(name),
@@ -39,15 +40,18 @@ export function inventoryOf<State>(
         }).inventory
       },
     )
-  return description.inventories ? new LiveContainers(named, containerOf) : containerOf(undefined)
+  const containers: LiveContainers = new LiveContainers(named, containerOf)
+  return description.inventories ? containers : containerOf(undefined)
 }
 
 /** Lists the items of a saved state as its session would count them. */
 export function stacksOf<State>(description: SaveDescription<State>, state: State): SavedStack[] {
   const inventory = inventoryOf(description, () => state, { keepsCounts: true })
   const containers = inventory instanceof LiveContainers ? [...inventory] : [[undefined, inventory] as const]
-  return containers.flatMap(([by, container]) =>
-    [...(container as AnyContainer).contents()].map(({ amount, item }) => ({ item, amount, by })),
+  return withOneLookup(inventory, () =>
+    containers.flatMap(([by, container]) =>
+      [...(container as AnyContainer).contents()].map(({ amount, item }) => ({ item, amount, by })),
+    ),
   )
 }
 
@@ -113,12 +117,29 @@ function liveContainer(find: () => Items, ofCounts: (counts: ItemCounts) => AnyC
 }
 
 /** Follows the names in a state whenever a session looks at it. Each name keeps its container for as long as it is there. */
-class LiveContainers extends Map<string, AnyContainer> {
+class LiveContainers extends Map<string, AnyContainer> implements CostlyLookup {
+  /** The game's answer, during `withOneLookup`. */
+  private pinned: Readonly<Record<string, Items>> | undefined
+
   constructor(
-    private readonly named: () => Readonly<Record<string, Items>>,
+    private readonly askGame: () => Readonly<Record<string, Items>>,
     private readonly containerOf: (name: string) => AnyContainer,
   ) {
     super()
+  }
+
+  named(): Readonly<Record<string, Items>> {
+    return this.pinned ?? this.askGame()
+  }
+
+  withOneLookup<Result>(read: () => Result): Result {
+    const outer = this.pinned
+    this.pinned = this.named()
+    try {
+      return read()
+    } finally {
+      this.pinned = outer
+    }
   }
 
   override get(name: string): AnyContainer | undefined {
