@@ -31,7 +31,7 @@ export function HistoryLines({ filter }: { readonly filter: Query }): JSX.Elemen
   const pages = usePages()
   const polled = usePoll<Given<'ledger_mesh'>>(
     'ledger/mesh',
-    { ...filter, ...ASKED, before: pages.after },
+    { ...filter, ...ASKED, deals: true, before: pages.after },
     3_000,
   )
   const ofLine = (cell: (line: Line) => ComponentChildren) => (entry: Entry) =>
@@ -52,7 +52,7 @@ export function HistoryLines({ filter }: { readonly filter: Query }): JSX.Elemen
               ['What', describeEntry],
               ['Amount', ofLine((line) => <Amount of={line} value={line.amount} />), 'number'],
               ['Item', ofLine((line) => <ItemName of={line} />)],
-              ['Storage', ofLine((line) => line.outcome !== 'restored' && <StorageLink {...line} />)],
+              ['Storage', ofLine((line) => line.storage !== '' && <StorageLink {...line} />)],
             ]}
           />
           {next !== null && <p class="dim">Older lines follow on the next page.</p>}
@@ -142,6 +142,10 @@ function warningsOf(shortfalls: readonly Shortfall[] = []): (string | false)[] {
 export function describeEntry(entry: Entry): JSX.Element | string {
   if (entry.type === 'gap') return <span class="warning">lines are missing ({entry.reason})</span>
   const { code, kind, outcome, type, undoes } = entry
+  if (entry.partners) {
+    const deal = `${type === 'deposit' ? 'got' : 'gave'} in a deal with ${entry.partners.join(', ')}`
+    return <Name text={outcome === 'undone' ? `undone: ${deal}` : deal} />
+  }
   const undo = undoes && `undoes an operation${undoes.by === null ? '' : ` of ${undoes.by}`}`
   const scopes = entry.scopes?.filter((scope) => scope !== entry.by && scope !== undoes?.by) ?? []
   const parts =

@@ -69,7 +69,7 @@ function PlayerPage({ player }: { readonly player: string }): JSX.Element {
         </section>
       )}
       {page && <EarlierSaves saves={page.earlier} />}
-      {page && <LatestMoves player={player} moves={page.moves} />}
+      {page && <LatestMoves player={player} moves={movesAndDeals(page)} />}
     </>
   )
 }
@@ -124,6 +124,10 @@ function Changes({ changes }: { readonly changes: Earlier['changes_after'] }): J
   )
 }
 
+function movesAndDeals({ deals = [], moves }: Page): Page['moves'] {
+  return [...moves, ...deals].sort((left, right) => right.time_ms - left.time_ms)
+}
+
 function LatestMoves({ moves, player }: { readonly player: string } & Pick<Page, 'moves'>): JSX.Element {
   return (
     <section class="wide">
@@ -143,7 +147,7 @@ function LatestMoves({ moves, player }: { readonly player: string } & Pick<Page,
           ['What', (move) => describeEntry({ ...move, scopes: null })],
           ['Amount', (move) => <Amount of={move} value={move.amount} />, 'number'],
           ['Item', (move) => <ItemName of={move} />],
-          ['Storage', (move) => move.outcome !== 'restored' && <StorageLink {...move} />],
+          ['Storage', (move) => move.storage !== '' && <StorageLink {...move} />],
           ['Who', ({ by }) => by !== null && <Name text={by} />],
         ]}
       />

@@ -429,6 +429,7 @@ export type { BackupHold } from './saves/hold/server-hold.js'
 // The support desk: players, rankings and restores
 
 export type { PlayerMoveOptions, Players, RestoreOptions, RestorePlanOptions } from './node/api/players.js'
+export type { NetDeal } from './node/players/deals-since.js'
 export type { HolderOptions, HolderRanking, RankedHolder } from './node/players/holders.js'
 export type { LentChunks, LentSaves, SavedStack } from './node/players/lent-saves.js'
 export type { PlayerMove } from './node/players/move-items.js'

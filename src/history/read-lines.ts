@@ -10,12 +10,17 @@ import { searchAll } from './search-all.js'
 /** An entry with the id of the run that wrote it, unless a version before 0.6.0 did. */
 export type ReadEntry = MeshLedgerEntry & { readonly run: string | undefined }
 
-/** Reads all matching entries of all ledgers and copies, oldest first, and says what is missing. @throws AbortedError, DiskError */
+/**
+ * Reads the matching entries of all ledgers and copies, oldest first, and says what is missing. It asks for no older page once it
+ * has `enough` entries.
+ * @throws AbortedError, DiskError
+ */
 export async function readLines(
   core: HistoryParts,
   filter: LedgerFilter,
   limit: Limit,
-): Promise<{ entries: ReadEntry[]; shortfalls: LedgerShortfall[] }> {
+  enough = Number.POSITIVE_INFINITY,
+): Promise<{ entries: ReadEntry[]; shortfalls: LedgerShortfall[]; hasOlder: boolean }> {
   const search = { ...filter, limit: MAX_LINES_ASKED }
   const entries: ReadEntry[] = []
   const shortfalls = new Map<string, LedgerShortfall>()
@@ -28,6 +33,6 @@ export async function readLines(
     // The next page continues an answer that was cut for its size.
     for (const shortfall of describe(page.servers).shortfalls)
       if (shortfall.cause !== 'truncated' || !before) shortfalls.set(shortfall.message, shortfall)
-  } while (before)
-  return { entries, shortfalls: [...shortfalls.values()] }
+  } while (before && entries.length < enough)
+  return { entries, shortfalls: [...shortfalls.values()], hasOlder: before !== undefined }
 }

@@ -11,6 +11,7 @@ import { remember } from '../base/util/remember.js'
 import { changeMarks } from '../durable/checkpoints/change-marks.js'
 import { MAX_SCOPES } from '../durable/checkpoints/checkpoint-log.js'
 import type { MarkFacts } from '../durable/checkpoints/mark.js'
+import { scopeOfKey } from '../durable/checkpoints/scope.js'
 import type { Mark } from '../durable/checkpoints/scope-marks.js'
 import { isUndone, type ScopedOperation } from '../durable/checkpoints/scoped-operation.js'
 import { Decisions } from '../items/checkpoints/decisions.js'
@@ -146,6 +147,7 @@ export class SaveOwner {
     this.running.add(scope)
     try {
       const borrowUntilMs = Math.min(untilMs, host.environment.clock.monotonicMs() + UNDO_BORROW_MS)
+      await this.undoDeals(mark)
       await undoToMark(this.parts, mark, new Decisions('undo'), borrowUntilMs, log.require(mark).at)
     } catch (error) {
       if (!(error instanceof SiloMeshError)) throw error
@@ -276,6 +278,7 @@ export class SaveOwner {
       this.parts
     const { scope } = checkpoint
     if (mark.kind !== 'sealed') {
+      await this.undoDeals(checkpoint)
       // The game can no longer take these items back itself. Acknowledging enters them in the log as corrections.
       for (const { id } of unfinishedWithdrawals(scope)) acknowledge(id)
       // A server that has waited for its peers in vain has nobody to borrow from.
@@ -313,6 +316,14 @@ export class SaveOwner {
     for (const operation of operations)
       if (!operation.isCompensation && operation.changes.some(({ deposited }) => deposited > 0))
         probe.insertionReconciled({ scope, isUndone: isUndone(operation) })
+  }
+
+  /** It must precede `undoToMark`, which drops the later marks. Without one, no save was on its way, and no deal has a line. */
+  private async undoDeals(stored: MarkFacts): Promise<void> {
+    const { log, recorder } = this.parts
+    const newestMs = log.newestMark(stored.scope)?.madeMs ?? 0
+    if ('player' in scopeOfKey(stored.scope) && newestMs > stored.madeMs)
+      await recorder?.deals.undoBetween(stored, newestMs)
   }
 
   private page(scope: string, mark: Mark, offset: number, asker: string): HandoverAnswer {

@@ -9,6 +9,8 @@ import { IF_FIELD_IS_NEW, termsOf } from './core/game-terms.js'
 import { type SaveDebt, type SaveEnvelope, wrapState } from './core/save-envelope.js'
 import { makeSaveMark } from './core/save-mark.js'
 import type { SavePolicy } from './core/save-policy.js'
+import { isOver, type SessionState } from './core/session-machine.js'
+import { PlayerDeals } from './groups/player-deals.js'
 import type { InheritedMarks } from './inherited-marks.js'
 import { type Holdings, reportOutflow } from './outflow.js'
 import type { CheckedSaveOptions, RequestedCopy, SaveMoment } from './save-options.js'
@@ -48,6 +50,7 @@ export interface CapturedSession {
   readonly key: string
   readonly scope: CheckpointScope
   readonly policy: SavePolicy
+  readonly state: SessionState
   readonly inherited: InheritedMarks
   readonly inventory: SessionInventory | undefined
 }
@@ -74,6 +77,7 @@ export class SessionSnapshots {
   private savedJson: string | undefined
   /** The game's state and the content of its inventory at the previous capture. */
   private previous: { readonly state: string; readonly stock: SavedStock } | undefined
+  private deals: PlayerDeals | undefined
 
   constructor(
     private readonly parts: SaveParts,
@@ -82,6 +86,19 @@ export class SessionSnapshots {
   ) {
     this.notes =
       'player' in session.scope ? new SupportNotes(parts, session.id, options.identityComponent) : undefined
+  }
+
+  /** Returns what counts the session's deals for the ledger. Only a player with an inventory has that. */
+  countDeals(): PlayerDeals | undefined {
+    const { notes, parts, session } = this
+    if (!notes || !parts.recorder || !session.inventory) return undefined
+    this.deals ??= new PlayerDeals(parts, parts.recorder.deals, {
+      key: session.key,
+      inventory: session.inventory,
+      hasEnded: () => isOver(session.state),
+      miscounted: () => notes.missedDeal(),
+    })
+    return this.deals
   }
 
   /** A last snapshot also fences the scope. @throws what the game's `snapshot` throws; InvalidArgumentError */
@@ -188,6 +205,7 @@ export class SessionSnapshots {
   }
 
   private marked(state: unknown, json: string | undefined, isClean: boolean): Capture {
+    const writeDeals = this.deals?.beforeMark()
     const { durable, facts } = beginMark(this.parts, this.session.key, 'managed')
     const owner = this.parts.serverId
     const mark = makeSaveMark({
@@ -197,7 +215,7 @@ export class SessionSnapshots {
       isClean,
       checkpoint: facts,
     })
-    return { state, json, mark, durable, outcomes: this.session.inherited.unsaved }
+    return { state, json, mark, durable: () => durable(writeDeals), outcomes: this.session.inherited.unsaved }
   }
 
   private envelope(state: unknown, debts: readonly SaveDebt[]): SaveEnvelope<unknown> {

@@ -2,9 +2,10 @@ import { SaveOwnerRetiredError, SaveUnverifiableError } from '../../../src/base/
 import { allOver } from '../../../src/base/util/all-over.js'
 import type { SeededRandom } from '../../../src/base/util/seeded-random.js'
 import type { MeshNode } from '../../../src/node/mesh-node.js'
-import type { SaveStores } from '../../../src/save-stores/save-stores.js'
+import type { ArchivingSaveStores, SaveStores } from '../../../src/save-stores/save-stores.js'
 import { PLAYER_OPTIONS } from '../../../src/saves/save-options.js'
-import { inventoryOf } from '../../../src/server/live-inventory.js'
+import { inventoryOf, stacksOf } from '../../../src/server/live-inventory.js'
+import { requireNothingToRestore } from '../../checkers/deals-recorded.js'
 import { whyNotAtRest } from '../../checkers/deals-whole.js'
 import { DEALERS_GAME, type DealerState, newPlayer } from '../../run/dealers.js'
 import type { Run } from '../../run/run.js'
@@ -50,11 +51,24 @@ export class Traders {
   async meetInCalm(): Promise<void> {
     const { operator, run } = this
     await operator.demand('U13', async () => (await this.meet(operator.steady))?.message ?? whyNotAtRest(run))
+    if (!run.options.hasDesk) return
+    await operator.insist('G6', operator.steady, "a trader's claim of a loss", (node) => {
+      const store = this.storesOn(operator.steady, node)
+      const itemsOf = (state: DealerState) => stacksOf(DEALERS_GAME.player, state)
+      return requireNothingToRestore(run, node, { store, itemsOf }, this.random.pick(TRADERS))
+    })
+  }
+
+  private storesOn(server: Host, node: MeshNode): ArchivingSaveStores {
+    const { database, random, run } = this
+    return database
+      .over(new Line(run, server, node, LINE, random))
+      .open('players', run.options.hasDesk ? { keepEarlier: {} } : {})
   }
 
   private async trade(server: Host, node: MeshNode): Promise<void> {
     const { random, run } = this
-    const stores = this.database.over(new Line(run, server, node, LINE, random)).open('players', {})
+    const stores = this.storesOn(server, node)
     const parties: Party[] = []
     try {
       await allOver(TRADERS.map(async (id) => void parties.push(await this.logIn(node, stores, id))))

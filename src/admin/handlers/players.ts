@@ -11,10 +11,16 @@ import { toWire } from '../wire.js'
 type Choice = HandlerInput<typeof playerRoutes.player_restore_plan>
 
 export function playerHandlers({ node, saves }: ServedNode): Handlers<typeof playerRoutes> {
-  const optionsOf = ({ at_ms: atMs, pattern, save, timeout_ms: timeoutMs }: Choice) => {
+  const optionsOf = ({
+    at_ms: atMs,
+    pattern,
+    reverse_deals: reverseDeals,
+    save,
+    timeout_ms: timeoutMs,
+  }: Choice) => {
     if ((save === undefined) === (atMs === undefined))
       throw new InvalidArgumentError('exactly one of save and at_ms expected')
-    return { to: (save ?? atMs)!, pattern, saves, timeoutMs }
+    return { to: (save ?? atMs)!, pattern, reverseDeals, saves, timeoutMs }
   }
   const move =
     (direction: 'take' | 'give') =>
@@ -72,6 +78,7 @@ export function playerHandlers({ node, saves }: ServedNode): Handlers<typeof pla
 /** The game's state stays in its process, since it may hold more than an operator should see. */
 function describePlan({
   changes,
+  deals,
   moves,
   save: { id, keptFor, reason, timeMs },
   unpaid,
@@ -84,6 +91,7 @@ function describePlan({
     changes: changes.map(labelled),
     withheld: withheld.map(labelled),
     moves: moves.map(labelled),
+    deals: deals.map(labelled),
     unpaid: unpaid.map(labelled),
   })
 }

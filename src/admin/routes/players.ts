@@ -22,6 +22,7 @@ const choice = {
   save: optionalText,
   at_ms: optionalNumber,
   pattern: optionalText,
+  reverse_deals: flag,
   timeout_ms: timeoutMs,
 }
 const holders = v.array(
@@ -46,6 +47,10 @@ const plan = {
   ),
   unsearched: v.optional(texts),
   moves: v.array(v.object({ ...itemAmount, storage: v.string(), world: nullableText })),
+  // Version 0.8.0 sends none of these three.
+  deals: v.optional(v.array(v.object({ ...itemAmount, partners: texts }))),
+  keeps_deals: v.optional(v.boolean()),
+  deals_uncovered: v.optional(texts),
   unpaid: amounts,
   uncovered: texts,
   skipped: texts,
@@ -83,7 +88,7 @@ export const playerRoutes = {
   ),
   player: call(
     'GET /v1/player',
-    "Get a player's status, stored inventory, debts, earlier saves and latest moves",
+    "Get a player's status, stored inventory, debts, earlier saves, and latest moves and deals",
     { player: v.string(), timeout_ms: timeoutMs },
     v.object({
       status: v.picklist(['offline', 'online', 'unreconciled', 'unconfirmed', 'damaged']),
@@ -100,6 +105,7 @@ export const playerRoutes = {
         }),
       ),
       moves: v.array(v.object({ ...ledgerLine, server_id: v.string() })),
+      deals: v.optional(v.array(v.object({ ...ledgerLine, server_id: v.string() }))),
       notes: texts,
     }),
   ),

@@ -203,6 +203,7 @@ export const ledgerLine = {
   undoes: v.nullish(v.object({ by: nullableText, time_ms: v.number() })),
   scopes: v.nullish(v.array(v.string())),
   marks: v.nullish(v.array(v.string())),
+  partners: v.nullish(v.array(v.string())),
 }
 
 const period = v.object({ since_ms: v.number(), until_ms: v.nullish(v.number()) })
@@ -344,13 +345,13 @@ export const reportRoutes = {
   ledger: stream(
     'GET /v1/ledger',
     'List the operations on this server; with follow, keep streaming new ones',
-    { ...ledgerFilter, follow: flag },
+    { ...ledgerFilter, follow: flag, deals: flag },
     v.variant('type', [v.object(ledgerGap), v.object(ledgerLine)]),
   ),
   ledger_mesh: call(
     'GET /v1/ledger/mesh',
     'Search the ledgers of all servers, and merge the newest operations by time',
-    { ...ledgerFilter, before: optionalText, timeout_ms: timeoutMs },
+    { ...ledgerFilter, before: optionalText, deals: flag, timeout_ms: timeoutMs },
     v.object({
       entries: v.array(
         v.variant('type', [

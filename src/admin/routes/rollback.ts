@@ -34,6 +34,11 @@ const planLines = [
     /** The first of the items that it destroys, and their number. They are no lines of their own, which an earlier client would misread. */
     destroyed: v.optional(v.array(v.object({ item: v.string(), amount: quantity }))),
     destroyed_kinds: v.optional(v.number()),
+    /** Who has received the withdrawn items in deals. */
+    receivers: v.optional(
+      v.array(v.object({ item: v.string(), amount: quantity, from: v.string(), to: v.array(v.string()) })),
+    ),
+    has_more_receivers: v.optional(v.boolean()),
   }),
   v.object({
     type: v.literal('row'),

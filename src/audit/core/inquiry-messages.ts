@@ -103,14 +103,15 @@ export function inquiryToTuple(id: number, inquiry: Inquiry): WireTuple {
   // Earlier versions refuse a further group, and their lines have no player besides the actor.
   const isByPlayer = groupBy?.includes('player') === true
   const known = groupBy && new Set(groupBy.map((group) => GROUPS.indexOf(group === 'player' ? 'by' : group)))
-  const { definitions, pattern, ranges, withSpans } = inquiry
+  const { deals, definitions, pattern, ranges, withSpans } = inquiry
   const later = [
     scope,
     isByPlayer,
     SPANS_ASKED.indexOf(withSpans),
     ranges ? rangesToWire(ranges) : null,
     definitions ? [...definitions] : null,
-    ...(pattern === undefined ? [] : [pattern]),
+    ...(pattern === undefined && !deals ? [] : [pattern ?? null]),
+    ...(deals ? [true] : []),
   ]
   const scoped = later.some(Boolean) ? later : []
   const added = [timeToWire(untilMs), withUndos, before, known ? [...known] : null, ...scoped]
@@ -155,6 +156,7 @@ export function inquiryFromTuple(tuple: WireTuple): { id: number; inquiry: Inqui
     groupBy: groupBy?.map((group) => (group === 'by' && isByPlayer === true ? 'player' : group)),
     scope: nameOf(scope),
     pattern: nameOf(tuple[18] ?? null),
+    ...(tuple[19] === true && { deals: true }),
     withSpans: SPANS_ASKED[expectUint(spans, 'inquiry.spans')],
     ranges: ranges === null ? undefined : rangesFromWire(ranges),
     definitions:

@@ -26,6 +26,7 @@ interface LedgerCommandOptions extends TimedOptions, LedgerFilterOptions {
   readonly pattern?: string
   readonly limit: number
   readonly follow?: boolean
+  readonly deals?: boolean
   readonly all?: boolean
   readonly before?: string
   readonly sum?: readonly string[]
@@ -33,6 +34,7 @@ interface LedgerCommandOptions extends TimedOptions, LedgerFilterOptions {
 
 type Query = ReturnType<typeof ledgerFilterOf> & {
   readonly pattern: string | undefined
+  readonly deals?: boolean
   readonly limit: number
 }
 
@@ -58,6 +60,7 @@ export function addLedger(
       '--pattern <pattern>',
       "only items with this part of their data, also inside boxes, like '*{serial:17}'",
     )
+    .addOption(new Option('--deals', 'also show what players have given and got in deals').conflicts('sum'))
     .addOption(
       new Option(
         '--sum <groups>',
@@ -88,8 +91,8 @@ With --all or --sum, whatever an answer leaves out is named on stderr,
 and the exit code is 75 if a server did not answer.`,
   )
   command.action(async (options: LedgerCommandOptions) => {
-    const { all, before, limit, pattern, sum } = options
-    const query = { ...ledgerFilterOf(context, options), pattern, limit }
+    const { all, before, deals, limit, pattern, sum } = options
+    const query = { ...ledgerFilterOf(context, options), pattern, limit, ...(deals && { deals }) }
     if (sum) setExitCode(await showSums(context, options, query, sum))
     else if (all || before !== undefined)
       setExitCode(await showAllLedgers(context, options, { ...query, before }))

@@ -11,6 +11,7 @@ const SAVE_ID = /^[0-9a-f]{12}$/
 const RESTORING = `
 The player gets the items of the earlier save, together with every move through a storage since. What was lost outside
 storages returns, and what was gained outside them goes. The rest of the save stays. The player must be offline.
+With defaults: '0.9', what deals have given away and brought stays too, unless you pass --reverse-deals.
 A unique item that somebody still has is left out, and the plan says who has it.
 Saves that the Java client stores are not covered.`
 
@@ -46,6 +47,7 @@ export function addPlayerCommands(saves: Command, context: CommandContext): void
     .option('--pattern <pattern>', "return only the matching items, such as '*_sword', and take nothing away")
     .option('--dry-run', 'only show the plan')
     .option('--accept-doubling', 'go ahead although the plan says that items will probably be doubled')
+    .option('--reverse-deals', "also reverse the player's side of deals, although the partners keep theirs")
     .option(
       '--accept-item <item>',
       'also restore this item, which the plan leaves out; may be repeated',

@@ -28,15 +28,12 @@ export async function printEntry(
 }
 
 function describeLine(line: Exclude<Entry, Gap>, display: ItemDisplay): string {
-  const { type, item, amount, by, outcome, code, kind, undoes, withdrawal_id, operation_id } = line
-  const what =
-    outcome === 'restored'
-      ? [type === 'deposit' ? 'created' : 'removed', '(inventory)']
-      : [type, placeName(line)]
-  const columns = [...what, display.item(item), display.amount(item, amount), by ?? '-']
+  const { item, amount, by, outcome, code, kind, undoes, withdrawal_id, operation_id } = line
+  const columns = [...actionOf(line), display.item(item), display.amount(item, amount), by ?? '-']
   const scopes = line.scopes?.filter((scope) => scope !== by && scope !== undoes?.by) ?? []
   const details = [
     scopes.length > 0 && `for ${scopes.join(', ')}`,
+    line.partners ? `with ${line.partners.join(', ')}` : false,
     line.operator ? `moved by ${line.operator}` : false,
     kind === 'provisional' && 'provisional',
     code !== null && code,
@@ -46,6 +43,13 @@ function describeLine(line: Exclude<Entry, Gap>, display: ItemDisplay): string {
   ].filter((detail) => detail !== false)
   const padded = columns.map((text, position) => text.padEnd(WIDTHS[position]!))
   return [...padded, outcome, ...details].join('  ')
+}
+
+function actionOf(line: Exclude<Entry, Gap>): [action: string, place: string] {
+  const isGain = line.type === 'deposit'
+  if (line.partners) return [isGain ? 'got' : 'gave', '(deal)']
+  if (line.outcome === 'restored') return [isGain ? 'created' : 'removed', '(inventory)']
+  return [line.type, placeName(line)]
 }
 
 function describeGap(gap: Gap): string {

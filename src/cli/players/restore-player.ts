@@ -16,6 +16,7 @@ export interface RestoreCommandOptions extends PlayerOptions {
   readonly dryRun?: boolean
   readonly pattern?: string
   readonly acceptDoubling?: boolean
+  readonly reverseDeals?: boolean
   readonly acceptItem?: readonly string[]
   readonly by?: string
   readonly yes?: boolean
@@ -27,7 +28,12 @@ type Withheld = NonNullable<Plan['withheld']>[number]
 export async function restorePlayer(context: CommandContext, options: RestoreCommandOptions): Promise<void> {
   const { stderr, stdout } = context
   const { acceptDoubling = false, json, pattern, player, timeoutMs } = options
-  const common = { player, timeout_ms: timeoutMs, ...(pattern !== undefined && { pattern }) }
+  const common = {
+    player,
+    timeout_ms: timeoutMs,
+    ...(pattern !== undefined && { pattern }),
+    ...(options.reverseDeals && { reverse_deals: true }),
+  }
   const waitMs = timeoutMs + READING_MS
   const cautious = await ask(
     context,
@@ -134,6 +140,20 @@ function printPlan(
       ['moved since, which stays', 'for the player', 'storage'],
       moves.map((move) => [...cellsOf(move), placeName(move)]),
     )
+  const { deals = [], deals_uncovered: dealsUncovered = [], keeps_deals: keepsDeals } = plan
+  if (deals.length > 0)
+    printTable(
+      stdout,
+      [
+        keepsDeals
+          ? 'dealt since, which stays without --reverse-deals'
+          : 'dealt since, which stays only for the partners',
+        'for the player',
+        'with',
+      ],
+      deals.map((deal) => [...cellsOf(deal), deal.partners.join('\n')]),
+    )
+  const kept = keepsDeals ? 'storages or deals' : 'storages'
   const warnings = [
     ...(plan.replaces_damaged
       ? [
@@ -145,15 +165,16 @@ function printPlan(
         `${nameOf(each)} may be ${each.amount.startsWith('-') ? 'lost' : 'doubled'}, because ${each.reason}`,
     ),
     ...warningOfUnsearched(plan),
-    ...uncovered.map((reason) => `${reason}, so what has moved through storages may be doubled or lost`),
+    ...uncovered.map((reason) => `${reason}, so what has moved through ${kept} may be doubled or lost`),
+    ...(keepsDeals ? [] : dealsUncovered),
     ...unpaid.map(
       (each) =>
-        `${display.amount(each.item, each.amount)} ${nameOf(each)} went into storages, which the earlier inventory cannot pay for. If they were crafted or worn, what they were made of is doubled`,
+        `${display.amount(each.item, each.amount)} ${nameOf(each)} went into ${kept}, which the earlier inventory cannot pay for. If they were crafted or worn, what they were made of is doubled`,
     ),
     ...skipped.map((item) => `${item} stays as it is, because its amount or its data is not known`),
   ]
   if (changes.some(({ amount }) => !amount.startsWith('-')))
-    warnings.push('whatever the player has dropped or handed over outside storages may then exist twice')
+    warnings.push(`whatever the player has dropped or handed over outside ${kept} may then exist twice`)
   const returning = new Set(changes.flatMap(({ amount, item }) => (amount.startsWith('-') ? [] : [item])))
   if (moves.some(({ amount, item }) => !amount.startsWith('-') && returning.has(item)))
     warnings.push(

@@ -61,6 +61,8 @@ export async function showPlayer(context: CommandContext, options: PlayerOptions
     )
   stdout.write(page.moves.length > 0 ? 'latest moves:\n' : 'no moves in the ledgers\n')
   for (const move of page.moves) await printEntry(context, display, move, `${move.server_id}  `)
+  if (page.deals?.length) stdout.write('latest deals:\n')
+  for (const deal of page.deals ?? []) await printEntry(context, display, deal, `${deal.server_id}  `)
   for (const note of page.notes) stderr.write(`${note}\n`)
 }
 

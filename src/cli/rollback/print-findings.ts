@@ -185,10 +185,24 @@ function printShortfalls(sink: TextSink, plan: Plan, display: ItemDisplay, title
     OBSTACLES[row.obstacle!],
     takersOf(row, display),
   ])
+  printReceivers(sink, plan, display)
   for (const world of plan.other_worlds)
     sink.write(
       `World ${world} needs a server that hosts it. Run there: silo-mesh rollback --resume ${plan.id}\n`,
     )
+}
+
+function printReceivers(sink: TextSink, plan: Plan, display: ItemDisplay): void {
+  const { receivers = [] } = plan
+  if (receivers.length > 0) sink.write('Passed on in deals, which a rollback does not reverse:\n')
+  printRows(sink, ['item', 'amount', 'from', 'received by'], receivers, ({ amount, from, item, to }) => [
+    display.item(item),
+    display.amount(item, amount),
+    from,
+    to.join('\n'),
+  ])
+  if (plan.has_more_receivers)
+    sink.write('Not all deals were followed. See: silo-mesh ledger --all --deals --item <item>\n')
 }
 
 function takersOf({ item, obstacle, takers }: Row, display: ItemDisplay): string {

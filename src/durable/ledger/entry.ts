@@ -47,8 +47,20 @@ export interface LedgerLine {
    * - 'refused': nothing happened; see `code`.
    * - 'restored': a restore has created these items in the inventory of the player in `scopes`, or with the type 'withdraw' has
    *   removed them there. No storage has changed, and `storage` is empty.
+   * - 'dealt': deals with `partners` have brought these items to the player in `scopes`, or with the type 'withdraw' have taken them
+   *   away. `storage` is empty here too. Only a search with `deals` gives this outcome and the next.
+   * - 'undone': no save has stored those deals. The line repeats theirs, with the time of the reconciliation.
    */
-  readonly outcome: 'durable' | 'confirmed' | 'compensated' | 'kept' | 'parked' | 'refused' | 'restored'
+  readonly outcome:
+    | 'durable'
+    | 'confirmed'
+    | 'compensated'
+    | 'kept'
+    | 'parked'
+    | 'refused'
+    | 'restored'
+    | 'dealt'
+    | 'undone'
   /** Code of the error with which it was refused. */
   readonly code: string | undefined
   /** On the lines of an undo: the actor and the time of the operation that a save has forgotten. */
@@ -63,6 +75,8 @@ export interface LedgerLine {
    * save does not contain the operation. Settlements have none.
    */
   readonly marks?: readonly string[]
+  /** On the line of a deal, the scopes of up to 16 other players and chunks that took part. */
+  readonly partners?: readonly string[]
 }
 
 /** Marks a place where ledger lines are missing. */
@@ -99,7 +113,7 @@ export type Move = Pick<LedgerLine, 'amount' | 'timeMs'>
 interface Stored {
   /** On a sum, its moves in the order of their times. The sum has the time of the first. See `summed-lines.ts`. */
   readonly moves?: readonly Move[] | undefined
-  /** The packed data of a large item that was withdrawn. */
+  /** The packed data of a large item that was withdrawn or dealt. */
   readonly definition?: string | undefined
   /** Set in a keeper's copy, and for a rollback. */
   readonly origin?: Origin | undefined
@@ -161,6 +175,8 @@ export interface LedgerFilter {
   readonly loose?: boolean | undefined
   /** Whether `by` also finds the undos of that actor's operations. A loose search always does. */
   readonly withUndos?: boolean | undefined
+  /** Whether the lines of deals match too. */
+  readonly deals?: boolean | undefined
   /** Among a keeper's copies, only the entries in these ranges. */
   readonly ranges?: RunRanges | undefined
   /** Only lines that hold the definition of a large item with one of these hashes. */
@@ -168,7 +184,10 @@ export interface LedgerFilter {
 }
 
 /** The fields of a line that a filter looks at. */
-type SearchedLine = Pick<LedgerLine, 'type' | 'timeMs' | 'item' | 'storage' | 'by' | 'undoes' | 'scopes'>
+type SearchedLine = Pick<
+  LedgerLine,
+  'type' | 'timeMs' | 'item' | 'storage' | 'by' | 'undoes' | 'scopes' | 'partners'
+>
 
 /** A gap belongs to every time range in which it may hide a line. */
 export function earliestMsOf(entry: SearchedLine | LedgerGap): number {
@@ -186,6 +205,7 @@ export function passes(entry: (SearchedLine | LedgerGap) & Stored, filter: Ledge
   if (untilMs !== undefined && earliestMsOf(entry) >= untilMs) return false
   if (filter.ranges && entry.origin && !isWithin(entry.origin, filter.ranges)) return false
   if (entry.type === 'gap') return filter.definitions === undefined
+  if (entry.partners && !wantsDeals(filter)) return false
   if (filter.definitions && !(entry.definition && filter.definitions.includes(definitionHash(entry.item)!)))
     return false
   if (filter.matchesItem?.(entry.item, entry.definition) === false) return false
@@ -198,6 +218,11 @@ export function passes(entry: (SearchedLine | LedgerGap) & Stored, filter: Ledge
   if (item !== undefined && entry.item !== item) return false
   if (storage !== undefined && entry.storage !== storage) return false
   return by === undefined || entry.by === by || (withUndos === true && entry.undoes?.by === by)
+}
+
+/** The text of a large item may survive only in the line of a deal. */
+export function wantsDeals({ deals, definitions }: LedgerFilter): boolean {
+  return deals === true || definitions !== undefined
 }
 
 export const SEARCHED_FIELDS = ['item', 'storage', 'by'] as const

@@ -15,6 +15,12 @@ export function packDefinition(definition: Uint8Array): string {
   return deflateRawSync(definition).toString('base64')
 }
 
+/** The inverse of `unpackItem`. Undefined unless the item is large. */
+export function packItem(key: string, text: string): string | undefined {
+  if (definitionHash(key) === undefined) return undefined
+  return packDefinition(Buffer.from(text.slice(key.length - LARGE_KEY_ENDING)))
+}
+
 /** The whole text of a large item. Undefined unless the packed definition is the one that the key names. */
 export function unpackItem(key: string, packed: string): string | undefined {
   let definition: Buffer

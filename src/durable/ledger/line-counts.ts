@@ -6,8 +6,8 @@ type Kind = Pick<LedgerLine, 'type' | 'outcome'>
 export class LineCounts {
   /** Every possible kind starts at 0, because a rate cannot be computed from a counter that appears late. */
   private readonly counts = {
-    deposit: { durable: 0, refused: 0, restored: 0 },
-    withdraw: { durable: 0, refused: 0, restored: 0 },
+    deposit: { durable: 0, refused: 0, restored: 0, dealt: 0, undone: 0 },
+    withdraw: { durable: 0, refused: 0, restored: 0, dealt: 0, undone: 0 },
     settlement: { confirmed: 0, compensated: 0, kept: 0, parked: 0 },
   } as Record<Kind['type'], Partial<Record<Kind['outcome'], number>>>
   total = 0

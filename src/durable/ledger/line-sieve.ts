@@ -13,7 +13,7 @@ export type LineSieve = (line: Uint8Array) => boolean
  * escape or a character outside ASCII may spell the name otherwise, so it is always decoded.
  */
 export function sieveFor({ by, scope, storage }: LedgerFilter): LineSieve | undefined {
-  const name = folded(storage ?? scope ?? by ?? '')
+  const name = folded(storage || scope || by || '')
   if (!PRINTABLE_ASCII.test(name)) return undefined
   const wanted = new RegExp(`${name.replace(/\W/g, '\\$&')}|[\\\\\\x80-\\xff]`, 'i')
   return (line) => {

@@ -21,10 +21,16 @@ const TYPES = new Set(['deposit', 'withdraw', 'settlement'])
 const OUTCOMES = new Set(['durable', 'confirmed', 'compensated', 'kept', 'parked', 'refused'])
 const REASONS = new Set(['crash', 'overload', 'disk', 'damage', 'journal', 'removed', 'off', 'restore'])
 /**
- * The record of a restore is written as a refusal with this code. Version 0.6.0 would skip a line of a new kind without counting its
- * position, and its keepers would not copy it.
+ * The records of restores and deals are written as refusals with these codes. An earlier version would skip a line of a new kind
+ * without counting its position, and its keepers would not copy it. They also drop unknown fields, so a deal's partners follow its
+ * one mark in `marks`. The number in a code is the version of that layout.
  */
-const RESTORE_RECORD = 'RESTORE_RECORD'
+const RECORD_CODES = new Map<StoredLine['outcome'], string>([
+  ['restored', 'RESTORE_RECORD'],
+  ['dealt', 'DEAL_RECORD_1'],
+  ['undone', 'DEAL_UNDONE_1'],
+])
+const RECORD_OUTCOMES = new Map([...RECORD_CODES].map(([outcome, code]) => [code, outcome]))
 const LINE_FEED = 0x0a
 const COMMA = 0x2c
 const SPAN_START = '{"type":"span"'
@@ -223,7 +229,7 @@ export function entryBytes(entry: StoredEntry): number {
     return (entry.unsure ?? []).reduce((sum, { scope = '' }) => sum + 3 * scope.length + 48, 192)
   const { amount, storage, world, item, by, operationId, withdrawalId } = entry
   const texts = [storage, world, item, by, entry.operator, operationId, withdrawalId, entry.undoes?.by]
-  const length = lengthOf(texts) + lengthOf(entry.scopes) + lengthOf(entry.marks)
+  const length = lengthOf(texts) + lengthOf(entry.scopes) + lengthOf(entry.marks) + lengthOf(entry.partners)
   const attached = (entry.definition?.length ?? 0) + 12 * (entry.moves?.length ?? 0)
   return 3 * length + attached + (amount > Number.MAX_SAFE_INTEGER ? 384 : 192)
 }
@@ -233,8 +239,8 @@ function lengthOf(texts: readonly (string | undefined)[] | undefined): number {
 }
 
 function writeLine(writer: LineWriter, line: StoredLine): void {
-  const isRecord = line.outcome === 'restored'
-  writer.field('outcome', isRecord ? 'refused' : line.outcome)
+  const recordCode = RECORD_CODES.get(line.outcome)
+  writer.field('outcome', recordCode ? 'refused' : line.outcome)
   writer.field('storage', line.storage)
   writer.field('world', line.world)
   writer.field('item', line.item)
@@ -245,10 +251,10 @@ function writeLine(writer: LineWriter, line: StoredLine): void {
   writer.field('withdrawal_id', line.withdrawalId)
   writer.field('kind', line.kind)
   writer.field('group', line.group)
-  writer.field('code', isRecord ? RESTORE_RECORD : line.code)
+  writer.field('code', recordCode ?? line.code)
   writer.field('undoes', line.undoes && { by: line.undoes.by, time_ms: line.undoes.timeMs })
   writer.field('scopes', line.scopes)
-  writer.field('marks', line.marks)
+  writer.field('marks', line.partners ? [...line.marks!, ...line.partners] : line.marks)
   writer.field('moves', line.moves && movesToRows(line.moves))
   writer.field('definition', line.definition)
 }
@@ -288,11 +294,12 @@ function lineFrom(timeMs: number, fields: Fields): StoredLine {
   const undoes = fields.undoes as Fields | undefined
   const { code, definition, marks, operator, scopes } = fields as Partial<StoredLine>
   const rows = fields.moves as MovesRow[] | undefined
-  const isRecord = code === RESTORE_RECORD
+  const recorded = code === undefined ? undefined : RECORD_OUTCOMES.get(code)
+  const isDeal = recorded === 'dealt' || recorded === 'undone'
   return {
     type: fields.type!,
     timeMs,
-    outcome: isRecord ? 'restored' : fields.outcome!,
+    outcome: recorded ?? fields.outcome!,
     storage: fields.storage!,
     world: fields.world,
     item: fields.item!,
@@ -302,11 +309,11 @@ function lineFrom(timeMs: number, fields: Fields): StoredLine {
     withdrawalId: fields.withdrawal_id,
     kind: fields.kind,
     group: fields.group!,
-    code: isRecord ? undefined : code,
+    code: recorded ? undefined : code,
     ...(operator && { operator }),
     ...(undoes && { undoes: { by: undoes.by, timeMs: undoes.time_ms! } }),
     ...(scopes && { scopes }),
-    ...(marks && { marks }),
+    ...(marks && (isDeal ? { marks: marks.slice(0, 1), partners: marks.slice(1) } : { marks })),
     ...(rows && { moves: movesFromRows(rows, timeMs) }),
     ...(definition && { definition }),
   }

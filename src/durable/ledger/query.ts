@@ -28,6 +28,8 @@ export interface LedgerOptions {
    * actor `steve` also matches `player:Steve`, as an actor or as a scope. Default false.
    */
   readonly loose?: boolean
+  /** Also gives the lines of deals, which have the outcomes 'dealt' and 'undone'. Default false. */
+  readonly deals?: boolean
   /** Only entries from this wall time on, in milliseconds since the Unix epoch. */
   readonly sinceMs?: number
   /** Only entries before this wall time. */
@@ -60,6 +62,8 @@ export function checkQuery(options: LedgerOptions, vocabulary: ItemVocabulary = 
     throw new InvalidArgumentError(`ledger: a limit of 1 to ${MAX_LIMIT}`)
   if (typeof follow !== 'boolean') throw new InvalidArgumentError('ledger: follow is true or false')
   if (typeof loose !== 'boolean') throw new InvalidArgumentError('ledger: loose is true or false')
+  const { deals = false } = options
+  if (typeof deals !== 'boolean') throw new InvalidArgumentError('ledger: deals is true or false')
   const query = {
     item: item === undefined ? undefined : canonicalItemKey(item, vocabulary.namespace),
     pattern: options.pattern,
@@ -69,6 +73,7 @@ export function checkQuery(options: LedgerOptions, vocabulary: ItemVocabulary = 
     sinceMs,
     untilMs,
     loose,
+    deals,
     limit,
     follow,
     signal,

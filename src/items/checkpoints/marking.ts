@@ -7,8 +7,11 @@ import type { CheckpointParts } from './checkpoint-parts.js'
 /** A mark that has been appended to the journal. */
 export interface NewMark {
   readonly facts: MarkFacts
-  /** Resolves when the mark and all earlier writes are durable, and so are their ledger lines (invariant G8). */
-  durable(): Promise<void>
+  /**
+   * Resolves when the mark and all earlier writes are durable, and so are their ledger lines (invariant G8). `addLines` is called
+   * between the two, so that further lines share the ledger's sync.
+   */
+  durable(addLines?: () => void): Promise<void>
 }
 
 /** A mark that follows all others of the scope on this server. It is not in the journal yet. */
@@ -38,8 +41,9 @@ export function beginMark(
   host.environment.probe?.markBegun?.({ mark: facts.text, position })
   return {
     facts,
-    durable: async () => {
+    durable: async (addLines) => {
       await Promise.all([whenDurable(position), ...earlier.map((group) => group.durable.wait())])
+      addLines?.()
       if (linesSynced) await linesSynced()
     },
   }

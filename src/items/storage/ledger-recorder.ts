@@ -18,6 +18,7 @@ import type { WithdrawalCase } from '../withdrawals/withdrawal.js'
 import { countOf } from './amounts.js'
 import type { BatchPlace, BatchWrite } from './batch.js'
 import { ContainerLines } from './container-lines.js'
+import { DealRecorder } from './deal-recorder.js'
 import { MoveSums, type SummedMove } from './move-sums.js'
 
 /** Attributes a write to an actor. Every write accepts this option. */
@@ -63,6 +64,7 @@ const SUMS_EVERY_MS = 1_000
 export class LedgerRecorder {
   /** The lines of attached containers that wait for a save. Undefined unless the node has `batchContainers`. */
   readonly containerLines: ContainerLines | undefined
+  readonly deals: DealRecorder
   /**
    * The lines that wait until the journal holds their operations. Beyond `MAX_LINES_UNDER_WAY`, a gap says how many are
    * missing.
@@ -92,6 +94,7 @@ export class LedgerRecorder {
     this.containerLines = batchContainers
       ? new ContainerLines({ ledger, checkpoints, names, environment, write })
       : undefined
+    this.deals = new DealRecorder(ledger, environment.clock, () => ++this.lastGroup)
     this.sums = new MoveSums(this.nowUs())
   }
 

@@ -22,7 +22,7 @@ export interface LedgerSearchOptions extends Omit<LedgerOptions, 'follow' | 'lim
 }
 
 /** Options of `node.ledger.sums()`. */
-export interface LedgerSumOptions extends Omit<LedgerSearchOptions, 'before' | 'limit'> {
+export interface LedgerSumOptions extends Omit<LedgerSearchOptions, 'before' | 'deals' | 'limit'> {
   /** What the sums are kept apart by. Different items always are. Default: by nothing else. */
   readonly groupBy?: readonly LedgerGroup[]
   /** How many sums to return, from 1 to 100,000. Default 100. */
@@ -66,7 +66,7 @@ export class LedgerView {
    * iteration
    */
   entries(options: LedgerOptions = {}): AsyncIterableIterator<LedgerEntry> {
-    requireKnownOptions('ledger.entries', options, { ...FILTERS, follow: true })
+    requireKnownOptions('ledger.entries', options, { ...FILTERS, follow: true, deals: true })
     const { durableState, recorder } = this.#core
     if (!durableState.ledger)
       throw new ConfigError('this node keeps no ledger: start it with the option ledger')
@@ -81,7 +81,7 @@ export class LedgerView {
    * @throws InvalidArgumentError, AbortedError, DiskError
    */
   async search(options: LedgerSearchOptions = {}): Promise<MeshLedger> {
-    requireKnownOptions('ledger.search', options, { ...FILTERS, timeoutMs: true, before: true })
+    requireKnownOptions('ledger.search', options, { ...FILTERS, timeoutMs: true, before: true, deals: true })
     const { limit = 100 } = options
     if (limit > MAX_LINES_ASKED)
       throw new InvalidArgumentError(

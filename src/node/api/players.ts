@@ -18,6 +18,7 @@ const PLAN_OPTIONS = {
   pattern: true,
   acceptItems: true,
   acceptDoubling: true,
+  reverseDeals: true,
   timeoutMs: true,
   signal: true,
 } as const
@@ -45,6 +46,11 @@ export interface RestorePlanOptions {
   readonly acceptItems?: readonly string[] | undefined
   /** The owner's consent to a plan with `needsConsent`, which may double items. It covers no unique item that exists already. */
   readonly acceptDoubling?: boolean | undefined
+  /**
+   * The owner's consent to reversing the player's side of all deals since, as after a theft or a drop that has burnt. The partners
+   * keep what they have got. Without `LentSaves.keepsDeals`, every restore does that.
+   */
+  readonly reverseDeals?: boolean | undefined
   /** How long to wait for the ledgers of the other servers, in milliseconds. The default is 5,000. */
   readonly timeoutMs?: number | undefined
   /** Aborts the call, unless the inventory has been changed by then. */
@@ -126,7 +132,8 @@ export class Players {
     if (needsConsent && options.acceptDoubling !== true) {
       const doubt = uncovered[0] ?? withheld.find(({ cause }) => cause === 'doubt')?.reason
       const reason =
-        doubt ?? `the earlier inventory cannot pay for the ${unpaid[0]!.item} that went into storages`
+        doubt ??
+        `the earlier inventory cannot pay for the ${unpaid[0]!.item} that went into storages${draft.plan.keepsDeals ? ' or deals' : ''}`
       throw new ConflictError(
         `this restore may double items, because ${reason}; nothing has changed. Consent with acceptDoubling, or --accept-doubling`,
       )
@@ -192,6 +199,7 @@ function requestOf(call: string, id: string, options: RestorePlanOptions): PlanR
     pattern,
     acceptItems,
     acceptDoubling: options.acceptDoubling === true,
+    reverseDeals: options.reverseDeals === true,
     saves: checkLentSaves(call, saves),
     timeoutMs,
     signal,

@@ -35,6 +35,8 @@ export interface LentSaves {
   itemsOf?(state: unknown): Iterable<SavedStack>
   /** The saves of chunks with machines, in which a restore looks for the unique items that it would bring back. */
   readonly chunks?: LentChunks | undefined
+  /** Whether a restore leaves in place what deals have given away and brought. `startServer` sets it with `defaults: '0.9'`. */
+  readonly keepsDeals?: boolean | undefined
 }
 
 /** The saves of a game's chunks. They are only read. */
@@ -47,7 +49,15 @@ export interface LentChunks {
 
 /** @throws InvalidArgumentError */
 export function checkLentSaves(call: string, saves: LentSaves): LentSaves {
-  requireKnownOptions(`${call}: saves`, saves, { open: true, store: true, itemsOf: true, chunks: true })
+  requireKnownOptions(`${call}: saves`, saves, {
+    open: true,
+    store: true,
+    itemsOf: true,
+    chunks: true,
+    keepsDeals: true,
+  })
+  if (saves.keepsDeals !== undefined && typeof saves.keepsDeals !== 'boolean')
+    throw new InvalidArgumentError(`${call}: saves.keepsDeals must be true or false`)
   for (const name of ['open', 'itemsOf'] as const)
     if (saves[name] !== undefined && typeof saves[name] !== 'function')
       throw new InvalidArgumentError(`${call}: saves.${name} must be a function`)

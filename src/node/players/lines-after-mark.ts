@@ -1,6 +1,7 @@
 import { InvalidArgumentError } from '../../base/model/errors.js'
 import type { Limit } from '../../base/util/deadline.js'
 import { parseMark } from '../../durable/checkpoints/mark.js'
+import { type DealLine, standingDeals } from '../../durable/ledger/core/deals.js'
 import { Reversals } from '../../durable/ledger/core/reversals.js'
 import { serverOfRun } from '../../durable/ledger/core/spans.js'
 import type { LedgerLine } from '../../durable/ledger/entry.js'
@@ -22,6 +23,8 @@ export interface LinesAfterMark {
    * sum of `effectOf` over them is what has moved through storages since.
    */
   readonly lines: readonly ServerLine[]
+  /** The deals that the save lacks, without those that were undone. */
+  readonly deals: readonly (ServerLine & DealLine)[]
   /** Why the lines may be incomplete. */
   readonly doubts: readonly LedgerDoubt[]
   /** The lines that only a guess about the clocks puts on one side of the save. */
@@ -66,7 +69,7 @@ export async function linesAfterMark(
   const firstMs = Math.min(...['', ...offsets.keys()].map((serverId) => timeOn(serverId).earliestMs))
   const { entries, shortfalls } = await readLines(
     core,
-    { scope, sinceMs: firstMs - SAVE_TIME_SLACK_MS },
+    { scope, deals: true, sinceMs: firstMs - SAVE_TIME_SLACK_MS },
     limit,
   )
 
@@ -95,13 +98,14 @@ export async function linesAfterMark(
       follows,
     ),
   )
+  const deals = standingDeals(all).filter(follows)
 
   const gaps = entries.filter((entry) => entry.type === 'gap')
   const sinceMsOn = (serverId: string) => timeOn(serverId).earliestMs
   const doubts = await doubtsAbout(core, { survey, shortfalls, gaps, openings, visits, sinceMsOn }, limit)
   for (const serverId of unmeasured.filter((each) => servers.includes(each) || each === saved.serverId))
     doubts.push({ serverId, message: `the clock of server ${serverId} could not be read in time` })
-  return { lines: lines.sort((left, right) => left.timeMs - right.timeMs), doubts, byClock }
+  return { lines: lines.sort((left, right) => left.timeMs - right.timeMs), deals, doubts, byClock }
 }
 
 /** The tag of the replica that has written the save. A save of 0.6.0 does not say it, so the runs of that name have to. */

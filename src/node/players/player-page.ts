@@ -1,19 +1,24 @@
 import type { Limit } from '../../base/util/deadline.js'
 import { jsonSafe } from '../../base/util/json-safe.js'
 import { nextTurn } from '../../base/util/next-turn.js'
+import { type DealLine, isDeal, OUTSIDE_STORAGES, standingDeals } from '../../durable/ledger/core/deals.js'
 import type { LedgerLine } from '../../durable/ledger/entry.js'
 import type { MeshLedgerEntry } from '../../history/mesh-ledger.js'
+import { type ReadEntry, readLines } from '../../history/read-lines.js'
 import { isKeptAsDamaged } from '../../saves/core/save-envelope.js'
 import { parseSaveMark } from '../../saves/core/save-mark.js'
 import { type EarlierSave, eachEarlier } from '../../saves/save-archive.js'
 import type { LedgerView } from '../api/ledger-view.js'
 import type { NodeCore } from '../node-core.js'
+import { type SavePoint, sumRuns } from './core/deal-runs.js'
 import { difference } from './core/restoration.js'
 import { type LentSaves, requireLent } from './lent-saves.js'
 import { allOf, type HeldItems, type ItemAmount, NO_BELONGINGS, SaveReader } from './save-reader.js'
 import { type PlayerStatus, readPlayer, serversAwaitedBy, UnlistedItemsError } from './stored-player.js'
 
 const LATEST_MOVES = 20
+/** The latest deals are summed from about so many lines. */
+const DEAL_LINES_READ = 2_000
 
 /** An earlier save as a player's page lists it. */
 export interface ListedEarlierSave extends Pick<EarlierSave, 'id' | 'keptFor' | 'reason' | 'timeMs'> {
@@ -36,6 +41,8 @@ export interface PlayerPage {
   /** Newest first, as are the moves. */
   readonly earlier: readonly ListedEarlierSave[]
   readonly moves: readonly Extract<MeshLedgerEntry, LedgerLine>[]
+  /** The latest deals, with each run of clicks summed. One that was undone appears only as that. */
+  readonly deals: readonly Extract<MeshLedgerEntry, LedgerLine>[]
   /** What the page lacks. */
   readonly notes: readonly string[]
 }
@@ -54,6 +61,7 @@ export async function playerPage(
   if (damage) notes.push(damage.message)
 
   const earlier: ListedEarlierSave[] = []
+  const savePoints: SavePoint[] = []
   let hasReadOne = false
   let next: HeldItems[] | undefined = damage ? undefined : allOf(current)
   async function* copies() {
@@ -72,6 +80,8 @@ export async function playerPage(
       notes.push(`the earlier save ${save.id} cannot be read (${String(error)})`)
     }
     earlier.push({ ...listed(save, scope), changesAfter: held && next && changesBetween(held, next) })
+    const { checkpoint, owner } = parseSaveMark(save.mark)!
+    savePoints.push({ serverId: owner, madeMs: checkpoint.madeMs, timeMs: save.timeMs })
     next = held
     hasReadOne ||= held !== undefined
   }
@@ -89,8 +99,21 @@ export async function playerPage(
   )
   const moves = entries.filter((entry) => entry.type !== 'gap').reverse()
   if (moves.length < entries.length) notes.push('the ledgers have gaps, so moves may be missing')
+  const dealt = await readLines(core, { ...OUTSIDE_STORAGES, scope }, { timeoutMs }, DEAL_LINES_READ)
+  const sums = sumRuns(shownDeals(dealt.entries), savePoints)
+  if (dealt.hasOlder && sums.length <= LATEST_MOVES)
+    notes.push('older deals are left out, so the oldest sums may be incomplete')
+  const deals = sums
+    .slice(-LATEST_MOVES)
+    .reverse()
+    .map(({ run: _, ...line }) => jsonSafe(line))
   const { debts, items } = current
-  return { status, serverId: mark?.owner, items, debts, awaitedServers, earlier, moves, notes }
+  return { status, serverId: mark?.owner, items, debts, awaitedServers, earlier, moves, deals, notes }
+}
+
+function shownDeals(entries: readonly ReadEntry[]): (ReadEntry & DealLine)[] {
+  const standing = new Set(standingDeals(entries))
+  return entries.filter(isDeal).filter((line) => line.outcome === 'undone' || standing.has(line))
 }
 
 function listed({ id, keptFor, mark, reason, state, timeMs }: EarlierSave, scope: string) {

@@ -24,6 +24,7 @@ import type { Count } from './core/restoration.js'
 import { revisionOf } from './core/revision.js'
 import { UniqueItems } from './core/unique-items.js'
 import { confirmDamage } from './damaged-save.js'
+import { doubtsAboutDeals, type NetDeal, netDealsOf } from './deals-since.js'
 import { findUniques } from './find-uniques.js'
 import type { RankedHolder } from './holders.js'
 import { type LentSaves, requireLent } from './lent-saves.js'
@@ -51,7 +52,7 @@ export interface WithheldChange extends ItemAmount {
   readonly holders: readonly RankedHolder[]
 }
 
-/** What a restore would do. Whatever it gives back may exist twice, if the player has dropped it or handed it over. */
+/** What a restore would do. Whatever it gives back may exist twice, if the player has dropped it or handed it over, unless the plan keeps that deal. */
 export interface RestorePlan {
   /** The earlier save. Its `state` is the game's own, so that the game can copy more than items from it. */
   readonly save: Omit<EarlierSave, 'mark'>
@@ -67,7 +68,13 @@ export interface RestorePlan {
   readonly unsearched: readonly string[]
   /** The moves through storages since the earlier save, which stay as they are. */
   readonly moves: readonly NetMove[]
-  /** What has gone into storages although the earlier inventory lacks it. It stays there, and its ingredients return. */
+  /** What deals have given away and brought since the earlier save. */
+  readonly deals: readonly NetDeal[]
+  /** Whether those stay as they are, like `moves`. Otherwise the player's side of them is reversed, and the partners keep theirs. */
+  readonly keepsDeals: boolean
+  /** Where deals may lack their lines although the ledgers are whole. With `keepsDeals`, `uncovered` has these too. */
+  readonly dealsUncovered: readonly string[]
+  /** What has gone into storages, or into deals that stay, although the earlier inventory lacks it. It stays there, and its ingredients return. */
   readonly unpaid: readonly ItemAmount[]
   /** Why `moves` may be incomplete or wrong. It is empty if the ledgers cover the span. */
   readonly uncovered: readonly string[]
@@ -84,6 +91,7 @@ export interface PlanRequest extends Limit {
   readonly pattern?: string | undefined
   readonly acceptItems?: readonly string[] | undefined
   readonly acceptDoubling?: boolean | undefined
+  readonly reverseDeals?: boolean | undefined
 }
 
 /** The earlier save that is restored, among all of them. Only its state is kept, since the others' may not fit into memory. */
@@ -129,7 +137,13 @@ export async function draftRestore(core: NodeCore, request: PlanRequest, before?
 
   const ledgers = await linesAfterMark(core, checkpointOf(choice, player), request)
   const moves = netMovesOf(ledgers, history)
-  const texts = await textsOf(core, [...allOf(earlier), ...allOf(current)], moves, request)
+  const deals = netDealsOf(ledgers, history)
+  const keepsDeals = saves.keepsDeals === true && !request.reverseDeals
+  const dealsUncovered = doubtsAboutDeals(core, ledgers, {
+    earlier: save.state,
+    present: damaged ? undefined : player.state,
+  })
+  const texts = await textsOf(core, [...allOf(earlier), ...allOf(current)], [...moves, ...deals], request)
   const textOf = (item: string) => texts.get(item) ?? item
   // A save of version 0.6.0 does not say which component the game has.
   const identityComponent =
@@ -139,7 +153,7 @@ export async function draftRestore(core: NodeCore, request: PlanRequest, before?
     {
       earlier: allOf(earlier),
       current: allOf(current),
-      taken: moves,
+      taken: keepsDeals ? [...moves, ...deals] : moves,
       uncounted: [...earlier.uncounted, ...current.uncounted],
     },
     {
@@ -151,11 +165,15 @@ export async function draftRestore(core: NodeCore, request: PlanRequest, before?
   )
 
   const { found, unsearched } = await findUniques(core, request, uniques, proposal)
-  const objections = objectionsTo(proposal, found, guessesOf(ledgers, history))
+  const objections = objectionsTo(proposal, found, guessesOf(ledgers, history, keepsDeals))
   const replacesDamaged = damaged !== undefined
   const decision = decide(
     proposal,
-    { ...objections, gaps: gapsOf(ledgers, player), replacesDamaged },
+    {
+      ...objections,
+      gaps: [...gapsOf(ledgers, player), ...(keepsDeals ? dealsUncovered : [])],
+      replacesDamaged,
+    },
     request,
   )
 
@@ -171,6 +189,9 @@ export async function draftRestore(core: NodeCore, request: PlanRequest, before?
     ),
     unsearched,
     moves: moves.map(withText),
+    deals: deals.map(withText),
+    keepsDeals,
+    dealsUncovered,
     unpaid: decision.unpaid.map(withText),
     uncovered: decision.uncovered,
     skipped: proposal.skipped,
@@ -207,7 +228,11 @@ function checkpointOf({ copies, save }: Choice, { scope, state }: StoredPlayer) 
 }
 
 /** By key, why the ledgers may give a wrong amount for an item. */
-function guessesOf({ byClock, lines }: LinesAfterMark, history: ItemHistory): Map<string, string> {
+function guessesOf(
+  { byClock, lines }: LinesAfterMark,
+  history: ItemHistory,
+  keepsDeals: boolean,
+): Map<string, string> {
   const guesses = new Map<string, string>()
   for (const { item, scopes = [], timeMs } of lines)
     if (scopes.filter((scope) => scope.startsWith('player:')).length > 1)
@@ -215,7 +240,7 @@ function guessesOf({ byClock, lines }: LinesAfterMark, history: ItemHistory): Ma
         history.present(item, timeMs),
         'an operation names several players, and counts wholly for this one',
       )
-  for (const { item, serverId, timeMs } of byClock)
+  for (const { item, serverId, timeMs } of byClock.filter(({ partners }) => keepsDeals || !partners))
     guesses.set(
       history.present(item, timeMs),
       `the clocks cannot tell whether a move on server ${serverId} came before the save or after it`,

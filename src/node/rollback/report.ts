@@ -6,6 +6,7 @@ import type { MeshNode } from '../mesh-node.js'
 import { createdBy, destroyedBy, type Outcome, type PlanState } from './core/plan.js'
 import { ROLLBACK_BY, type Selection } from './core/planner.js'
 import type { PlanWork } from './plan-work.js'
+import { type Loot, type LootTrace, traceLoot } from './trace-loot.js'
 
 /** The most rows with missing items for which a report searches the ledgers for whoever took them. */
 export const MAX_ROWS_TRACED = 20
@@ -18,7 +19,7 @@ export interface ReportedRow extends Outcome {
 }
 
 /** What a rollback is going to do, or has done. */
-export interface PlanReport {
+export interface PlanReport extends LootTrace {
   readonly id: string
   readonly action: 'new' | 'resume' | 'undo'
   readonly selection: Selection
@@ -59,7 +60,22 @@ export async function reportOn(
     })
   }
   const ended = new Map(state?.isUndone === isUndone ? state.ended : [])
+  const trace = isUndone
+    ? { receivers: [], hasMoreReceivers: false }
+    : await traceLoot(
+        rollbackAccess(node),
+        plan.selection.sinceMs,
+        () =>
+          lootOf(
+            node,
+            rows.filter(({ storage }) => storage !== plan.into),
+            plan.selection,
+            limit,
+          ),
+        limit,
+      )
   return {
+    ...trace,
     id: plan.id,
     action: isUndone ? 'undo' : newBatches ? 'new' : 'resume',
     selection: plan.selection,
@@ -68,6 +84,27 @@ export async function reportOn(
     destroyed: [...destroyedBy(outcomes, isUndone)].map(([item, amount]) => ({ item, amount })),
     otherWorlds: [...new Set(plan.worlds)].filter((world) => !worlds.includes(world) && !ended.has(world)),
   }
+}
+
+/** What the selected operations have withdrawn, and what others have taken of the selected deposits. */
+async function lootOf(
+  node: MeshNode,
+  rows: readonly ReportedRow[],
+  selection: Selection,
+  limit: Limit,
+): Promise<{ loot: Loot[]; isWhole: boolean }> {
+  const { by, loose } = selection
+  const loot: Loot[] = []
+  let searches = 0
+  for (const row of rows) {
+    const { change, item, sinceMs } = row
+    let takers = row.takers ?? []
+    if (change > 0n && by !== undefined) takers = [{ by, amount: change }]
+    else if (change > 0n && ++searches <= MAX_ROWS_TRACED)
+      takers = await takersOf(node, row, selection, limit)
+    loot.push(...takers.map((taker) => ({ ...taker, loose, item, sinceMs })))
+  }
+  return { loot, isWhole: searches <= MAX_ROWS_TRACED }
 }
 
 /** The selected actor is left out, since the plan has already subtracted its withdrawals. */

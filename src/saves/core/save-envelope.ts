@@ -34,12 +34,14 @@ export interface SaveEnvelope<State> {
   readonly carried?: readonly string[]
   /** In a player's save, the `identityComponent` of the session that wrote it. A restore goes by it. */
   readonly identityComponent?: string
+  /** In a player's save, the number of the session in `openedBy` from which on all deals went to a ledger. Version 0.8.0 drops it. */
+  readonly dealsSince?: number
   /** In a player's save, the replicas that have lately opened it. It tells a restore whose ledgers it needs. */
   readonly openedBy?: string
 }
 
 /** What a player's save tells a restore. Version 0.6.0 ignores and drops it. */
-export type SupportFacts = Pick<SaveEnvelope<unknown>, 'identityComponent' | 'openedBy'>
+export type SupportFacts = Pick<SaveEnvelope<unknown>, 'dealsSince' | 'identityComponent' | 'openedBy'>
 
 export interface TakeOverFacts {
   /** Only an owner that has set this knows what to do when it finds its mark carried. */
@@ -87,6 +89,10 @@ export function isKeptAsDamaged(stored: unknown): boolean {
 
 export function openingsOf(stored: unknown): Openings | undefined {
   return isEnvelope(stored) ? parseOpenings(stored.openedBy) : undefined
+}
+
+export function dealsSinceOf(stored: unknown): number | undefined {
+  return isEnvelope(stored) && Number.isSafeInteger(stored.dealsSince) ? stored.dealsSince : undefined
 }
 
 export function identityComponentOf(stored: unknown): string | undefined {

@@ -7,6 +7,7 @@ import type { SaveParts } from '../save-parts.js'
 import type { SessionDriver } from '../session-driver.js'
 import type { GroupMember } from './group-member.js'
 import { type JointSave, jointSaveOf } from './joint-store.js'
+import type { PlayerDeals } from './player-deals.js'
 import type { SaveGroups } from './save-groups.js'
 
 /** As `Saves.together`. */
@@ -31,6 +32,7 @@ export function together<Result>(
   // A single save is always stored whole.
   if (sessions.length > 1) groups.tie(admit(parts, groups, sessions))
   const resumptions = sessions.map((session) => session.deferLogout())
+  const counted = beginCounts(sessions)
   try {
     const result = change()
     if (!isThenable(result)) return result
@@ -42,8 +44,17 @@ export function together<Result>(
       'together: the callback has run and returned a promise, but only what it has changed before its first await is stored together; make it synchronous',
     )
   } finally {
+    for (const deals of counted) deals.end()
     for (const resume of resumptions) resume()
   }
+}
+
+function beginCounts(sessions: readonly SessionDriver[]): PlayerDeals[] {
+  if (sessions.length < 2) return []
+  const scopes = sessions.map(({ key }) => key).sort()
+  const counted = sessions.flatMap(({ snapshots }) => snapshots.countDeals() ?? [])
+  for (const deals of counted) deals.begin(scopes)
+  return counted
 }
 
 function admit(parts: SaveParts, groups: SaveGroups, sessions: readonly SessionDriver[]): GroupMember[] {

@@ -1,0 +1,35 @@
+import type { MeshNode } from '../../src/node/mesh-node.js'
+import type { LentSaves } from '../../src/node/players/lent-saves.js'
+import { serversAwaitedBy } from '../../src/node/players/stored-player.js'
+import { ORE } from '../run/dealers.js'
+import type { Run } from '../run/run.js'
+
+/**
+ * A dealer's items move only in deals and through storages, so a restore that leaves both in place must change nothing (G6). This plans
+ * one to a recent save and one to the oldest. The player's save must be closed.
+ */
+export async function requireNothingToRestore(
+  run: Run,
+  node: MeshNode,
+  saves: LentSaves,
+  player: string,
+): Promise<void> {
+  const earlier = await saves.store!.earlier(player)
+  const restorable = earlier.filter(({ state }) => serversAwaitedBy(state, `player:${player}`).length === 0)
+  for (const { id } of new Set([...restorable.slice(1, 2), ...restorable.slice(-1)])) {
+    const { changes, deals, uncovered } = await node.players.planRestore(player, {
+      to: id,
+      saves: { ...saves, keepsDeals: true },
+    })
+    if (deals.length > 0) run.checked('G6')
+    // A crash may lose the line of a move that ends as a correction, but not that of a stored deal (G8). Ore leaves a player only in deals.
+    const hasOnlyCrashed = uncovered.every((doubt) => doubt.endsWith('has a gap (crash)'))
+    const wrong = changes.find(({ item }) => uncovered.length === 0 || (item === ORE && hasOnlyCrashed))
+    if (wrong)
+      run.fail(
+        'G6',
+        `a restore to ${id} would give ${player} ${wrong.amount} ${wrong.item}, and warns that ${uncovered[0] ?? 'nothing is missing'}`,
+        undefined,
+      )
+  }
+}

@@ -1,0 +1,135 @@
+import type { PreparedItem } from '../../base/model/items/item-key.js'
+import { MAX_PARTNERS } from '../../durable/ledger/core/deals.js'
+import { EMPTY_TALLY, type Tally } from '../../items/containers/tally.js'
+import type { DealRecorder, SummedDeals } from '../../items/storage/deal-recorder.js'
+import type { SaveDebt } from '../core/save-envelope.js'
+import type { SaveParts } from '../save-parts.js'
+import type { SessionInventory } from '../session-inventory.js'
+
+/** What a player had at one moment of a deal. */
+interface Count {
+  readonly tallies: ReadonlyMap<string | undefined, Tally>
+  readonly debts: readonly SaveDebt[]
+  /** The number of the next operation in the undo log. */
+  readonly at: number
+}
+
+/** The session whose deals are counted. */
+export interface DealingPlayer {
+  readonly key: string
+  readonly inventory: SessionInventory
+  hasEnded(): boolean
+  /** The lines of a deal will be missing or wrong. */
+  miscounted(): void
+}
+
+/**
+ * Counts one player's items around each deal, and sums the changes until the next mark. Every earlier save has a mark, so no sum
+ * spans one. Chunks are not counted, because they are large and no restore needs their side.
+ */
+export class PlayerDeals {
+  /** The partners in each running callback of `together`. A change belongs to the innermost. */
+  private readonly running: (readonly string[])[] = []
+  private last: Count | undefined
+  /** By mark and partners, until a later mark is in the journal. A session whose deals wait for two seconds is refused further ones. */
+  private readonly unwritten = new Map<string, SummedDeals>()
+
+  constructor(
+    private readonly parts: SaveParts,
+    private readonly recorder: DealRecorder,
+    private readonly player: DealingPlayer,
+  ) {}
+
+  /** `scopes` are those of all sessions in the deal. */
+  begin(scopes: readonly string[]): void {
+    this.recount()
+    const others = scopes.slice(0, MAX_PARTNERS + 1).filter((scope) => scope !== this.player.key)
+    this.running.push(others.slice(0, MAX_PARTNERS))
+  }
+
+  end(): void {
+    this.recount()
+    this.running.pop()
+  }
+
+  /** A mark is about to be made. Returns the function that writes the lines of the deals before it, if there are any. */
+  beforeMark(): (() => void) | undefined {
+    const { player, recorder, running, unwritten } = this
+    // A game may ask for a copy in the middle of a deal, such as the drop at a death.
+    if (running.length > 0) this.recount()
+    if (unwritten.size === 0) return undefined
+    const due = [...unwritten]
+    return () => {
+      // Its save will not be sent, and the reconciliation may have read the ledger already.
+      if (player.hasEnded()) return
+      for (const [key, deals] of due) if (unwritten.delete(key)) recorder.record(deals)
+    }
+  }
+
+  /** Books the changes since the last count to the running deal. */
+  private recount(): void {
+    const { last, parts, player } = this
+    const partners = this.running.at(-1)
+    try {
+      this.last = {
+        tallies: player.inventory.count(),
+        debts: player.inventory.debts(),
+        at: parts.log.nextNumber,
+      }
+      if (last && partners) this.book(this.sumWith(partners), last, this.last)
+    } catch (error) {
+      // The game's callback must run and return as it would without a ledger.
+      this.last = undefined
+      player.miscounted()
+      parts.logger.warn({ scope: player.key, error }, 'the items of a deal cannot be counted for the ledger')
+    }
+  }
+
+  private sumWith(partners: readonly string[]): SummedDeals {
+    const { inventory, key: scope } = this.player
+    const mark = this.parts.log.newestMark(scope)!.text
+    const timeMs = this.parts.host.environment.clock.wallMs()
+    const key = `${mark}\n${partners.join('\n')}`
+    const sum = this.unwritten.get(key) ?? {
+      scope,
+      by: inventory.defaultName,
+      partners,
+      mark,
+      timeMs,
+      gains: new Map(),
+    }
+    sum.timeMs = timeMs
+    this.unwritten.set(key, sum)
+    return sum
+  }
+
+  private book({ gains, scope }: SummedDeals, before: Count, after: Count): void {
+    const { describeItem, log, prepare, renamed } = this.parts
+    const add = (named: PreparedItem, change: bigint) => {
+      const item = renamed(named)
+      const gain = (gains.get(item.key)?.gain ?? 0n) + change
+      if (gain === 0n) gains.delete(item.key)
+      else gains.set(item.key, { item, gain })
+    }
+    for (const name of new Set([...before.tallies.keys(), ...after.tallies.keys()])) {
+      const [from, to] = [before.tallies.get(name) ?? EMPTY_TALLY, after.tallies.get(name) ?? EMPTY_TALLY]
+      if (from === to) continue
+      for (const { gain, item } of to.since(from)) add(item, gain)
+      if (losesCount(from, to) || losesCount(to, from)) this.player.miscounted()
+    }
+    // The callback may also settle debts, and move items through storages, which has lines of its own.
+    for (const { amount, text } of before.debts) add(prepare(text), -amount)
+    for (const { amount, text } of after.debts) add(prepare(text), amount)
+    if (after.at === before.at) return
+    for (const { deposited, item, withdrawn } of log.since(scope, before).flatMap(({ changes }) => changes))
+      add(prepare(describeItem(item).text), BigInt(deposited) - BigInt(withdrawn))
+  }
+}
+
+/** Whether an amount is a number in the first tally, and none in the second. */
+function losesCount(first: Tally, second: Tally): boolean {
+  for (const [key, { count }] of second.kinds)
+    if (count === undefined && (!first.kinds.has(key) || first.kinds.get(key)!.count !== undefined))
+      return true
+  return false
+}
