@@ -1,4 +1,5 @@
 import { ScopeClosedError } from '../../src/base/model/errors.js'
+import { DealRecorder } from '../../src/items/storage/deal-recorder.js'
 import { StoreWitness } from '../../src/saves/copies/store-witness.js'
 import { membersOf, Ties } from '../../src/saves/core/ties.js'
 import type { Failure } from '../../src/saves/core/write-state.js'
@@ -21,6 +22,23 @@ interface Severing {
 const common = { invariant: 'U13', workload: 'deals', withinSeeds: 12 } as const
 
 export const dealMutants: readonly Mutant[] = [
+  {
+    ...common,
+    invariant: 'G6',
+    name: 'a-deal-with-a-chunk-has-no-line',
+    apply: (run) =>
+      run.override(DealRecorder.prototype, 'record', (record) => {
+        return function (this: DealRecorder, deals) {
+          if (deals.partners.every((scope) => scope.startsWith('player:'))) record.call(this, deals)
+        }
+      }),
+  },
+  {
+    ...common,
+    invariant: 'G6',
+    name: 'the-line-of-an-unstored-deal-stands',
+    apply: (run) => run.override(DealRecorder.prototype, 'undoBetween', () => async () => {}),
+  },
   {
     ...common,
     invariant: 'U14',

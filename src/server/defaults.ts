@@ -35,6 +35,7 @@ export const BETTER_DEFAULTS = {
     without: 'a player who makes a state unsaveable can double items through a storage',
   },
   endsGroupsSoon: { since: '0.9', without: 'one state that cannot be saved closes a chest for ten seconds' },
+  keepsDeals: { since: '0.9', without: 'a restore gives back what a player has put into a chest' },
 } as const satisfies Record<string, { readonly since: DefaultsVersion; readonly without: string }>
 
 export type BetterDefault = keyof typeof BETTER_DEFAULTS

@@ -128,6 +128,7 @@ export class GameServer<Player = unknown, Chunk = unknown> implements AsyncDispo
       store: stores.players,
       open,
       itemsOf: itemsBy(this.#playerStates),
+      keepsDeals: hasDefault(game.defaults, 'keepsDeals'),
       chunks: this.#chunkStates && { store: stores.chunks!, itemsOf: itemsBy(this.#chunkStates) },
     }
     const missed = describeMissedDefaults(game.defaults)

@@ -1,7 +1,7 @@
 /** Programs of earlier releases run with today's build, and their servers work in one mesh with today's. */
 import t from 'tap'
 import { checkBackupOfRelease, checkLaterServer, checkMixedHold } from './backups.js'
-import { checkMixedDeals } from './deals.js'
+import { checkKeptDeals, checkMixedDeals } from './deals.js'
 import { checkDormancy } from './dormant.js'
 import { checkExamples } from './examples.js'
 import { checkMixedGame } from './game.js'
@@ -60,6 +60,9 @@ t.test('programs and mixed meshes', async (t) => {
   )
   t.test("two players deal on a game of 0.8.0 and on today's in turn", (t) =>
     checkMixedDeals(t, releases['0.8.0'], current),
+  )
+  t.test("a keeper of 0.8.0 copies the lines of today's deals", (t) =>
+    checkKeptDeals(t, releases['0.8.0'], current),
   )
   t.test("a registry of 0.8.0 and today's follow each other", (t) =>
     checkMixedTables(t, releases['0.8.0'], current),

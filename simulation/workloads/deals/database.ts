@@ -9,6 +9,7 @@ import { requireOpenMarks, requireWholeDeals } from '../../checkers/deals-whole.
 import { requireDurableMark } from '../../checkers/marks-durable.js'
 import { type DealerRow, dealersOf } from '../../run/dealers.js'
 import type { Run } from '../../run/run.js'
+import { gameFailure } from '../travellers-inventory.js'
 import type { Line } from './line.js'
 
 const NAME = 'the simulated database'
@@ -20,6 +21,8 @@ interface Address {
 
 /** The statements of a database of saves, under the code that all stores of the package share. It never loses a commit. */
 export class Database {
+  /** While it is set, every cut fails. */
+  rejectsCuts = false
   /** The identity and the mesh of each table. */
   private readonly records = new Map<string, string>()
   private readonly tokens = new Set<string>()
@@ -78,6 +81,7 @@ export class Database {
         const marks = swaps.map(({ mark }) => mark)
         requireOpenMarks(run, marks, line.server.number)
         for (const mark of marks) requireDurableMark(run, line.server.number, mark)
+        if (this.rejectsCuts) return Promise.reject(gameFailure('the database rejects the cut'))
         return line.send(() => {
           const found = swaps.map(({ address }) => rows.get(address.id)?.mark)
           const matches = swaps.every(

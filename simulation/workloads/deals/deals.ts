@@ -7,6 +7,7 @@ import { BACKUP_REFUSALS } from '../backups.js'
 import { untilItComesAbout } from '../come-about.js'
 import { scatter, type Workload } from '../workload.js'
 import { backUp } from './backup.js'
+import { claimLosses } from './desk.js'
 import { attemptHeist, restartAlone } from './heist.js'
 import { strayOntoCopy } from './stray-server.js'
 import { Town } from './town.js'
@@ -69,7 +70,8 @@ async function afterStorm(run: Run, town: Town, random: SeededRandom): Promise<v
   await playCalm(run, town, random)
   await settle()
   await closeAll()
-  for (const scene of hasCheats(run) ? [attemptHeist, restartAlone] : [strayOntoCopy]) await scene(run, town)
+  for (const scene of hasCheats(run) ? [attemptHeist, restartAlone] : [claimLosses, strayOntoCopy])
+    await scene(run, town)
   town.populate()
   await settle()
   await closeAll()
