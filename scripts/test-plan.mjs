@@ -124,6 +124,7 @@ const GATE = [
   'state/codec/delta-codec',
   'state/partition/busy-sleepers',
   'state/table/text-column',
+  'testing/test-game',
   'testing/test-mesh',
 ]
 
@@ -184,6 +185,7 @@ const HISTORIES = [
   'durable/dormant/sleeping',
   'durable/dormant/stack',
   'game-api/event-feed',
+  'testing/planted-mistakes',
   'saves/hold/lent-open',
   'items/keepers/keepers',
   'saves/freed-ids',

@@ -1,5 +1,5 @@
 /**
- * Test support: a mesh of several nodes in one process, and conformance suites for save stores, backends, transports and disks.
+ * Test support: a search for duplicated items in your own game, a mesh of several nodes in one process, and conformance suites for save stores, backends, transports and disks.
  * @module silo-mesh/testing
  */
 
@@ -11,6 +11,18 @@ export {
 export { backendProcess } from './testing/backend-process.js'
 export type { DefineTest } from './testing/define-test.js'
 export { type DiskUnderTest, diskConformance } from './testing/disk-conformance.js'
+export type {
+  CountedSave,
+  GameCounts,
+  GameFault,
+  GameHost,
+  GameLogin,
+  GameOutcome,
+  GameTest,
+  GameTestReport,
+  GameTurn,
+} from './testing/game/definition.js'
+export { testGame } from './testing/game/test-game.js'
 export { type NetworkUnderTest, networkConformance } from './testing/network-conformance.js'
 export {
   type SaveStoreConformanceOptions,

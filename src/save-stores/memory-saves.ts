@@ -1,21 +1,32 @@
 import type { JointStore } from '../saves/groups/joint-store.js'
 import { type SaveStoresOptions, settingsOf } from './creation.js'
-import { memoryShelf } from './earlier/shelf.js'
+import { memoryShelf, type Shelf } from './earlier/shelf.js'
 import type { OwnSlot, SerialisedSave } from './save-slot.js'
 import { type ArchivingSaveStores, saveStores } from './save-stores.js'
 
 const PLACE = 'the memory of a process'
 
-const MEMORY: JointStore<{ readonly saves: Map<string, SerialisedSave>; readonly id: string }> = {
+/** What several servers of a test share. */
+export interface MemoryTable {
+  /** One entry for each id that was written and not deleted, for as long as the test keeps the stores. */
+  readonly saves: Map<string, SerialisedSave>
+  readonly shelf: Shelf
+}
+
+/** Runs a statement on a table. A `TestMesh` delays it, or lets it fail. */
+export type MemoryLink = <Result>(statement: () => Result) => Promise<Result>
+
+const MEMORY: JointStore<Pick<MemoryTable, 'saves'> & { readonly id: string; readonly link: MemoryLink }> = {
   name: PLACE,
-  async swapAll(swaps) {
-    const matches = swaps.every(({ address: { id, saves }, expected, mark }) => {
-      const found = saves.get(id)?.mark
-      return found === expected || found === mark
-    })
-    if (matches) for (const { address, json, mark } of swaps) address.saves.set(address.id, { json, mark })
-    return matches
-  },
+  swapAll: (swaps) =>
+    swaps[0]!.address.link(() => {
+      const matches = swaps.every(({ address: { id, saves }, expected, mark }) => {
+        const found = saves.get(id)?.mark
+        return found === expected || found === mark
+      })
+      if (matches) for (const { address, json, mark } of swaps) address.saves.set(address.id, { json, mark })
+      return matches
+    }),
 }
 
 /**
@@ -24,24 +35,38 @@ const MEMORY: JointStore<{ readonly saves: Map<string, SerialisedSave>; readonly
  * @throws InvalidArgumentError
  */
 export function memorySaves(options: SaveStoresOptions = {}): ArchivingSaveStores {
+  return linkedSaves(memoryTable(), async (statement) => statement(), options)
+}
+
+export function memoryTable(saves: MemoryTable['saves'] = new Map()): MemoryTable {
+  return { saves, shelf: memoryShelf() }
+}
+
+/** One server's view of a table in memory. @throws InvalidArgumentError */
+export function linkedSaves(
+  { saves, shelf }: MemoryTable,
+  link: MemoryLink,
+  options: SaveStoresOptions,
+): ArchivingSaveStores {
   const { retention } = settingsOf('memorySaves', options)
-  /** One entry for each id that was written and not deleted, for as long as the test keeps the stores. */
-  const saves = new Map<string, SerialisedSave>()
   const slotOf = (id: string): OwnSlot => ({
-    async read() {
-      const save = saves.get(id)
-      return save && { state: JSON.parse(save.json), mark: save.mark }
-    },
-    async readRaw() {
-      const save = saves.get(id)
-      return save && { bytes: Buffer.from(save.json), mark: save.mark }
-    },
-    async swap(expected, save) {
-      if ((saves.get(id)?.mark ?? null) !== expected) return false
-      saves.set(id, save)
-      return true
-    },
-    remove: async (expected) => saves.get(id)?.mark === expected && saves.delete(id),
+    read: () =>
+      link(() => {
+        const save = saves.get(id)
+        return save && { state: JSON.parse(save.json), mark: save.mark }
+      }),
+    readRaw: () =>
+      link(() => {
+        const save = saves.get(id)
+        return save && { bytes: Buffer.from(save.json), mark: save.mark }
+      }),
+    swap: (expected, save) =>
+      link(() => {
+        if ((saves.get(id)?.mark ?? null) !== expected) return false
+        saves.set(id, save)
+        return true
+      }),
+    remove: (expected) => link(() => saves.get(id)?.mark === expected && saves.delete(id)),
   })
   function* list() {
     for (const id of [...saves.keys()]) {
@@ -50,6 +75,6 @@ export function memorySaves(options: SaveStoresOptions = {}): ArchivingSaveStore
     }
   }
   const records = { read: async () => ({ place: PLACE }) }
-  const jointOf = (id: string) => ({ store: MEMORY, address: { saves, id } })
-  return saveStores({ slotOf, jointOf, records, list, shelf: memoryShelf(), retention })
+  const jointOf = (id: string) => ({ store: MEMORY, address: { saves, id, link } })
+  return saveStores({ slotOf, jointOf, records, list, shelf, retention })
 }

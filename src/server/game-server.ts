@@ -76,8 +76,18 @@ export interface LoadedChunk<State> extends LoggedIn<State> {
   attach(name: string | undefined, place: Omit<SessionAttachOptions, 'session'>): Promise<AttachedContainer>
 }
 
+/** @internal How `testGame` follows the saves of a server. */
+export interface SaveObserver {
+  /** A load of the game waits for what this returns. */
+  beforeLoad(): Promise<void> | undefined
+  loaded(what: 'player' | 'chunk', id: string, state: unknown, isNew: boolean): void
+  /** Returns what is written in place of the state. The store must give the state itself back. */
+  snapshotOf(state: unknown): unknown
+}
+
 /** @internal */
 export interface GameStores {
+  readonly observer?: SaveObserver | undefined
   readonly players: ArchivingSaveStores
   readonly chunks: ArchivingSaveStores | undefined
   /** Resolves when the earlier saves of all logouts so far are kept, or have failed. */
@@ -242,6 +252,7 @@ export class GameServer<Player = unknown, Chunk = unknown> implements AsyncDispo
     })
     const { onEnded, ...rest } = options
     const { signal } = options
+    if (this.#stores.observer) await this.#stores.observer.beforeLoad()
     const loaded = await open(rest)
     const { session } = loaded
     const report = (message: string) => (error: unknown) =>
@@ -280,6 +291,7 @@ export class GameServer<Player = unknown, Chunk = unknown> implements AsyncDispo
   ): Promise<Loaded<State>> {
     const { description, what } = states
     const { defaults } = this.#game
+    const { observer } = this.#stores
     const id = 'player' in scope ? scope.player : scope.world
     const store = stores.of(id, { from: description.from?.(id) })
     await this.#access.awaitFirstLink({ timeoutMs: FIRST_LINK_MS, signal: more.signal })
@@ -306,11 +318,12 @@ export class GameServer<Player = unknown, Chunk = unknown> implements AsyncDispo
       inventory,
       snapshot: () => {
         states.sample(state!)
-        return state!
+        return observer ? (observer.snapshotOf(state) as State) : state!
       },
       apply: async (saved) => {
         state = saved === undefined ? await states.create(id) : states.revive(saved)
         states.warnOfSharing(id, state)
+        observer?.loaded(what, id, state, saved === undefined)
       },
       ...more,
     })

@@ -1,11 +1,12 @@
 import { InvalidArgumentError } from '../base/model/errors.js'
 import { requireKnownOptions } from '../base/model/options.js'
 import type { Tuning } from '../base/model/tuning.js'
+import type { Scheduler } from '../base/ports/environment.js'
+import { pause } from '../base/util/deadline.js'
 import type { MeshNodeOptions } from '../node/config/config.js'
 import { MeshNode } from '../node/mesh-node.js'
-import { memorySaves } from '../save-stores/memory-saves.js'
-import type { ArchivingSaveStores } from '../save-stores/save-stores.js'
-import { type GameOptions, GameServer } from '../server/game-server.js'
+import { linkedSaves, type MemoryTable, memoryTable } from '../save-stores/memory-saves.js'
+import { type GameOptions, GameServer, type SaveObserver } from '../server/game-server.js'
 import { storesIn } from '../server/open-stores.js'
 import { FOLDERS, type SavePlace } from '../server/places/save-place.js'
 import { kindFor, type NodeSettings, requireTakeOver, splitOptions } from '../server/settings.js'
@@ -13,6 +14,7 @@ import { DEFAULT_DISK_PROFILE } from '../virtual/disk/store.js'
 import { Machine } from '../virtual/machine.js'
 import { DEFAULT_PROFILE, NetworkConditions } from '../virtual/network/conditions.js'
 import { VirtualNetwork } from '../virtual/network/network.js'
+import { databaseLink } from './test-database.js'
 import { TestTime } from './test-time.js'
 
 /** Options of a `TestMesh`. */
@@ -26,6 +28,8 @@ export interface TestMeshOptions {
    * 'real': time passes by itself, so that any code can await promises of the nodes.
    */
   readonly time?: 'virtual' | 'real'
+  /** The time of a round trip to the saves of `startServer`, in milliseconds. Default 0. */
+  readonly databaseMs?: number
 }
 
 /** Options of a node in a `TestMesh`; all have defaults. */
@@ -42,6 +46,9 @@ interface TestServer {
   readonly machine: Machine
   node: MeshNode | undefined
   hasStopped: boolean
+  /** The timers of its latest process. */
+  scheduler?: Scheduler
+  isCutFromDatabase?: boolean
 }
 
 /**
@@ -55,11 +62,15 @@ export class TestMesh implements AsyncDisposable {
   readonly #network: VirtualNetwork
   readonly #servers = new Map<string, TestServer>()
   /** The stores of `startServer`, by the names that its descriptions give. */
-  readonly #saves = new Map<string, ArchivingSaveStores>()
+  readonly #saves = new Map<string, MemoryTable>()
+  readonly #databaseMs: number
 
   constructor(options: TestMeshOptions = {}) {
-    requireKnownOptions('TestMesh', options, { seed: true, time: true })
-    const { seed = 1, time = 'virtual' } = options
+    requireKnownOptions('TestMesh', options, { seed: true, time: true, databaseMs: true })
+    const { databaseMs = 0, seed = 1, time = 'virtual' } = options
+    if (!Number.isFinite(databaseMs) || databaseMs < 0)
+      throw new InvalidArgumentError('databaseMs: a number from 0 on expected')
+    this.#databaseMs = databaseMs
     this.#time = new TestTime(seed, time === 'real')
     const { kernel } = this.#time
     this.#network = new VirtualNetwork(
@@ -80,6 +91,7 @@ export class TestMesh implements AsyncDisposable {
     const isFirst = this.#servers.size === 1 && !server.hasStopped
     server.machine.kill()
     const { environment } = server.machine.start()
+    server.scheduler = environment.scheduler
     const peers = [...this.#servers.values()].flatMap(({ node, hasStopped }) =>
       node && !hasStopped && node.address !== '' ? [node.address] : [],
     )
@@ -109,24 +121,59 @@ export class TestMesh implements AsyncDisposable {
    * saves in the same stores in memory, which outlive crashes. The first server is a keeper, and later ones are ordinary.
    * @throws ConfigError, and as `start`
    */
-  async startServer<Player, Chunk = never>(
+  startServer<Player, Chunk = never>(
     serverId: string,
     options: TestServerOptions<Player, Chunk>,
   ): Promise<GameServer<Player, Chunk>> {
+    return this.startObservedServer(serverId, options, undefined)
+  }
+
+  /** @internal */
+  async startObservedServer<Player, Chunk>(
+    serverId: string,
+    options: TestServerOptions<Player, Chunk>,
+    observer: SaveObserver | undefined,
+  ): Promise<GameServer<Player, Chunk>> {
     const { game, rest } = splitOptions<Player, Chunk, Omit<TestServerOptions, 'player' | 'chunk'>>(options)
+    const link = databaseLink({
+      latencyMs: this.#databaseMs,
+      isCut: () => server.isCutFromDatabase === true,
+      isAlive: () => server.scheduler === scheduler && server.machine.process !== undefined,
+      inNetwork: (ms) => this.after(ms),
+      inProcess: (ms) => pause(scheduler!, ms),
+    })
     const open: SavePlace['open'] = (name, storeOptions) => {
-      if (!this.#saves.has(name)) this.#saves.set(name, memorySaves(storeOptions))
-      return this.#saves.get(name)!
+      if (!this.#saves.has(name)) this.#saves.set(name, memoryTable())
+      return linkedSaves(this.#saves.get(name)!, link, storeOptions)
     }
     const stores = storesIn({ defaultNames: FOLDERS, open }, game)
     const isFounder = rest.found ?? (this.#servers.get(serverId)?.number ?? this.#servers.size) === 0
     const ofNode = rest as TestNodeOptions
     requireTakeOver(game, ofNode)
-    return new GameServer(
-      await this.start(serverId, { ...kindFor({ ...ofNode, found: isFounder }), ...ofNode }),
-      game,
-      stores,
-    )
+    const node = await this.start(serverId, { ...kindFor({ ...ofNode, found: isFounder }), ...ofNode })
+    const server = this.#server(serverId)
+    const { scheduler } = server
+    return new GameServer(node, game, { ...stores, observer })
+  }
+
+  /** @internal Has the stores of that name keep their saves in this map. */
+  useTable(name: string, saves: MemoryTable['saves']): void {
+    this.#saves.set(name, memoryTable(saves))
+  }
+
+  /** @internal The time since the mesh was made. */
+  get nowMs(): number {
+    return this.#time.kernel.nowUs / 1_000
+  }
+
+  /** @internal Like `pass`, but it does not itself make time pass. */
+  after(ms: number): Promise<void> {
+    return this.#time.after(ms)
+  }
+
+  /** A timer for a game's own code on a server. It waits while the server is frozen, and never fires after a crash. It does not make time pass. */
+  sleep(serverId: string, ms: number): Promise<void> {
+    return pause(this.#server(serverId).scheduler!, ms)
   }
 
   /**
@@ -150,8 +197,14 @@ export class TestMesh implements AsyncDisposable {
     this.#network.conditions.cut(other.number, one.number)
   }
 
-  /** Restores all connections that `cut` has severed. */
+  /** Cuts a server off from the saves of `startServer`. With `databaseMs`, a write that is under way may land although it fails. */
+  cutDatabase(serverId: string): void {
+    this.#server(serverId).isCutFromDatabase = true
+  }
+
+  /** Restores all connections that `cut` or `cutDatabase` has severed. */
   heal(): void {
+    for (const server of this.#servers.values()) server.isCutFromDatabase = false
     for (const { number: from } of this.#servers.values())
       for (const { number: to } of this.#servers.values()) this.#network.conditions.restore(from, to)
   }

@@ -51,10 +51,14 @@ export class TestTime {
   }
 
   pass(ms: number): Promise<void> {
-    const passed = new Promise<void>((resolve) => {
+    return this.passUntil(this.after(ms), ms + 1)
+  }
+
+  /** Resolves when that much time has passed, which takes some other wait. */
+  after(ms: number): Promise<void> {
+    return new Promise((resolve) => {
       this.kernel.schedule(ms * 1000, EventKind.harness, resolve)
     })
-    return this.passUntil(passed, ms + 1)
   }
 
   end(): void {

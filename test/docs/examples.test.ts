@@ -52,6 +52,7 @@ export type TypeChecked = [
   typeof import('../../docs/examples/storage-network.js'),
   typeof import('../../docs/examples/strong.js'),
   typeof import('../../docs/examples/support.js'),
+  typeof import('../../docs/examples/test-game.js'),
   typeof import('../../docs/examples/testing.js'),
   typeof import('../../docs/examples/trading.js'),
   typeof import('../../docs/examples/two-worlds.js'),
@@ -185,6 +186,7 @@ const EXPECTED: Readonly<Record<string, readonly RegExp[]>> = {
     /^restored minecraft:sword 1n$/m,
     /^level then: 3$/m,
   ],
+  'test-game.ts': [/^exact in 5 seeds$/m],
   'testing.ts': [/^# pass 4$/m, /^# fail 0$/m],
   'trading.ts': [
     /^in the bank: 67.50$/m,

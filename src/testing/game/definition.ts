@@ -1,0 +1,152 @@
+/** What an author tells `testGame` about a game. */
+
+import type { PreparedItem } from '../../base/model/items/item-key.js'
+import type { GameServer, LoggedIn } from '../../server/game-server.js'
+import type { ServerOptions } from '../../server/settings.js'
+
+/** Amounts by item, such as `{ 'game:coin': 5 }`. */
+export type GameCounts = Readonly<Record<string, number>>
+
+export const GAME_FAULTS = [
+  'crash',
+  'power cut',
+  'restart',
+  'freeze',
+  'partition',
+  'database outage',
+  'outage and crash',
+  'logout',
+  'switch',
+  'second login',
+] as const
+
+/** What `testGame` does to a game. A 'switch' takes a player to another server, and a 'second login' leaves the first connection open. */
+export type GameFault = (typeof GAME_FAULTS)[number]
+
+/** One run of one server. */
+export interface GameHost<Player, Chunk, Shared> {
+  /** As `startServer` returns it. */
+  readonly server: GameServer<Player, Chunk>
+  /** 's1', 's2' and so on. */
+  readonly serverId: string
+  /** The index of its description among `builds`, or 0. */
+  readonly build: number
+  /** What the test's `shared` has returned for this seed. */
+  readonly shared: Shared
+  /** The names of all players. */
+  readonly players: readonly string[]
+  /** The game's timer. It runs in virtual time, waits while the server is frozen, and never fires after a crash. */
+  sleep(ms: number): Promise<void>
+  /**
+   * Declares items that the game has just made in a player or chunk, or destroyed with negative amounts. Call it in the tick of the
+   * change, so that a crash takes back both or neither. With `once`, a second declaration of that key for the save counts for nothing,
+   * which exposes a reward that is given twice.
+   */
+  made(owner: Pick<LoggedIn<unknown>, 'state'>, items: GameCounts, options?: { readonly once?: string }): void
+  /** A random whole number, with both limits included. The same seed gives the same numbers. */
+  int(least: number, most: number): number
+  /** A random element. If there is none, the action ends here. */
+  pick<Value>(values: Iterable<Value>): Value
+}
+
+/** A player connects to a server. */
+export interface GameLogin<Player, Chunk, App, Shared> extends GameHost<Player, Chunk, Shared> {
+  /** What the test's `boot` has returned for this run of the server. */
+  readonly app: App
+  /** One of `players`. */
+  readonly name: string
+  /** Fires when the connection ends. */
+  readonly signal: AbortSignal
+  /** Ends the connection. */
+  kick(): void
+}
+
+/** A connected player acts. */
+export interface GameTurn<Player, Chunk, App, Shared, User> extends GameLogin<Player, Chunk, App, Shared> {
+  /** What the login has returned. */
+  readonly me: User
+  /** Another player on this server. If there is none, reading this ends the action. */
+  readonly other: User
+}
+
+/** Where the items are once all faults have healed and everybody has left. Items are named as `countAs` says. */
+export interface GameOutcome<Shared> {
+  /** The players' stored saves, by id. */
+  readonly players: Readonly<Record<string, CountedSave>>
+  /** The chunks' stored saves, by id. */
+  readonly chunks: Readonly<Record<string, CountedSave>>
+  /** The storages that hold something, by id, or by `world/id` for those of a world. */
+  readonly storages: Readonly<Record<string, GameCounts>>
+  /** What the test's `shared` has returned for this seed. */
+  readonly shared: Shared
+}
+
+/** A stored save at the end of a seed. */
+export interface CountedSave {
+  /** The state as JSON holds it. */
+  readonly state: unknown
+  /** What its inventories hold. */
+  readonly items: GameCounts
+  /** What it is still owed, or with a negative amount what it owes. */
+  readonly debts: GameCounts
+}
+
+/** The options of `testGame()`. */
+export interface GameTest<
+  Player = unknown,
+  Chunk = unknown,
+  App = undefined,
+  Shared = undefined,
+  User extends LoggedIn<Player> = LoggedIn<Player>,
+> {
+  /** What the game passes to `startServer`. The test replaces its names, addresses, directories and stores. */
+  readonly game?: ServerOptions<Player, Chunk>
+  /** In place of `game`, the builds that run side by side in a rolling update, oldest first. */
+  readonly builds?: readonly ServerOptions<Player, Chunk>[]
+  /** Makes what stands for the game's own tables in one seed. All servers share it, and it outlives their crashes. */
+  shared?(): Shared
+  /** Builds a server's own state at each of its starts. If silo-mesh refuses a call of it, the server is started again. */
+  boot?(host: GameHost<Player, Chunk, Shared>): App | Promise<App>
+  /** The game's own login. The default is `server.logIn(name, { signal, onEnded: kick })`. */
+  logIn?(login: GameLogin<Player, Chunk, App, Shared>): Promise<User>
+  /** What players can do, by name. Actions overlap, and some are double clicks. Throwing anything but a refusal of silo-mesh fails the test. */
+  readonly actions: Readonly<Record<string, (turn: GameTurn<Player, Chunk, App, Shared, User>) => unknown>>
+  /** Throws if the outcome of a seed breaks a rule of the game, such as that no goods are stranded. */
+  check?(outcome: GameOutcome<Shared>): unknown
+  /** What the storages hold at first, by their ids. */
+  readonly stock?: Readonly<Record<string, GameCounts>>
+  /** The name under which an item is counted. The default is its id, so wear does not make another item. */
+  countAs?(item: PreparedItem): string
+  /** Fails a seed that ends with items for which a save is in debt. By default a debt balances them. */
+  readonly forbidDebts?: boolean
+  /** The players' names. Each stands for one save. Default: ann, bob, cat and dan. */
+  readonly players?: readonly string[]
+  /** Default 2, or the number of builds if that is higher. */
+  readonly servers?: number
+  /** Default: all of them. */
+  readonly faults?: readonly GameFault[]
+  /** How many seeds are played. Default 100, or 1 with `seed`. */
+  readonly seeds?: number
+  /** The first seed. Default 1. */
+  readonly seed?: number
+  /** The actions and faults in each seed. Default 200. */
+  readonly steps?: number
+  /** How long the game's timers run on after the last connection has ended. Default 1,000. */
+  readonly settleMs?: number
+  /** How often a failing seed may be played again to shorten its story. Default 150. */
+  readonly shrinkRuns?: number
+  /** Is called after each run. By default a line goes to standard error every five seconds. */
+  onProgress?(text: string): void
+  /** Ends the test after the run that is under way, with AbortedError. */
+  readonly signal?: AbortSignal
+}
+
+/** What a game that has passed `testGame()` went through. */
+export interface GameTestReport {
+  /** The number of seeds. */
+  readonly seeds: number
+  /** How often each action changed a save. */
+  readonly actions: Readonly<Record<string, number>>
+  /** How often each fault struck. */
+  readonly faults: Readonly<Partial<Record<GameFault, number>>>
+}

@@ -1,0 +1,93 @@
+import { AssertionError } from 'node:assert/strict'
+import { AbortedError } from '../../base/model/errors.js'
+import { progressLines } from '../../platform/progress-line.js'
+import type { LoggedIn } from '../../server/game-server.js'
+import type { GameTest, GameTestReport } from './definition.js'
+import { type Plan, planOf, withoutSteps } from './plan.js'
+import { play } from './play.js'
+import { type AnyGameTest, settingsOf } from './settings.js'
+import type { Story } from './story.js'
+
+/** An action must change a save once in so many seeds. Fewer seeds cannot show that it is idle. */
+const SEEDS_PER_EFFECT = 10
+
+type Run = (plan: Plan, progress: string) => Promise<Story>
+
+/**
+ * Tests a game for duplicated and lost items. It plays the game's own actions in virtual time, through crashes, partitions, outages of
+ * the database and second logins, and then counts every item. See docs/guide/testing.md.
+ * @throws AssertionError with a short story and the `seed` that repeats it, and also if the game is not repeatable or an action never
+ * has an effect; InvalidArgumentError, ConfigError, AbortedError
+ */
+export async function testGame<
+  Player,
+  Chunk = never,
+  App = undefined,
+  Shared = undefined,
+  User extends LoggedIn<Player> = LoggedIn<Player>,
+>(options: GameTest<Player, Chunk, App, Shared, User>): Promise<GameTestReport> {
+  const test = settingsOf(options as unknown as AnyGameTest)
+  const { onProgress = progressLines(), seeds, signal } = test
+  const run: Run = async (plan, progress) => {
+    if (signal?.aborted) throw new AbortedError(`testGame was aborted at seed ${plan.seed}`)
+    const story = await play(test, plan)
+    onProgress(`testGame: ${progress}`)
+    return story
+  }
+  const actions = Object.fromEntries(Object.keys(test.actions).map((name) => [name, 0]))
+  const faults = Object.fromEntries(test.faults.map((name) => [name, 0]))
+  for (let played = 0; played < seeds; played++) {
+    const plan = planOf(test, test.seed + played)
+    const progress = `${played + 1} of ${seeds} seeds played`
+    const story = await run(plan, progress)
+    const hasFailed = story.problems.length > 0
+    if (played === 0 || hasFailed) requireRepeat(plan, story, await run(plan, progress))
+    if (hasFailed) {
+      const short = await shrink(plan, story, run, test.shrinkRuns)
+      throw failure(`${short}\n\nRepeat this with { seed: ${plan.seed} }.`, plan, short)
+    }
+    for (const action of story.actions) actions[action]! += 1
+    for (const fault of story.faults) faults[fault]! += 1
+  }
+  const idle = Object.keys(actions).filter((name) => actions[name]! < Math.floor(seeds / SEEDS_PER_EFFECT))
+  if (idle.length > 0)
+    throw new AssertionError({
+      message: `This test shows too little, because these actions hardly ever changed a save: ${idle.join(', ')}. Give the players or the stock what they need, or make each a part of an action that moves items.`,
+    })
+  return { seeds, actions, faults }
+}
+
+function requireRepeat(plan: Plan, first: Story, second: Story): void {
+  const [one, other] = [String(first).split('\n'), String(second).split('\n')]
+  const at = [...one, undefined].findIndex((line, index) => line !== other[index])
+  if (at < 0) return
+  const advice =
+    "Use int, pick and sleep in place of Math.random, Date.now and real timers, and keep the game's own state in boot or shared, not in a module's variables."
+  throw failure(
+    `Seed ${plan.seed} does not repeat. ${advice} Two runs first differ here:\n${one[at] ?? ''}\n${other[at] ?? ''}`,
+    plan,
+    first,
+  )
+}
+
+/** Removes ever smaller runs of steps, for as long as the first problem remains. */
+async function shrink(failing: Plan, told: Story, run: Run, maxRuns: number): Promise<Story> {
+  const { kind } = told.problems[0]!
+  let [plan, story, runs] = [failing, told, 0]
+  for (let size = Math.ceil(plan.steps.length / 2); size >= 1; ) {
+    const { length } = plan.steps
+    for (let end = length; end > 0 && runs < maxRuns; end -= size, runs++) {
+      const smaller = withoutSteps(plan, Math.max(0, end - size), end)
+      const tried = await run(smaller, `seed ${plan.seed} fails, and is down to ${plan.steps.length} steps`)
+      if (tried.problems.some((problem) => problem.kind === kind)) [plan, story] = [smaller, tried]
+    }
+    // Removing one step can make another one needless, so the last size is repeated while it helps.
+    if (size > 1 || plan.steps.length === length) size = Math.floor(size / 2)
+  }
+  return story
+}
+
+function failure(message: string, { seed }: Plan, { problems }: Story): Error {
+  const cause = problems.find((problem) => problem.cause !== undefined)?.cause
+  return Object.assign(new AssertionError({ message }), { seed }, cause !== undefined && { cause })
+}
