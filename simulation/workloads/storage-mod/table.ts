@@ -1,3 +1,4 @@
+import type { Anchor } from '../../../src/consensus/registry/anchor.js'
 import type { RegistryDelegate } from '../../../src/game-files/registries/registry-delegate.js'
 import type { RegistryOptions } from '../../../src/game-files/registries/registry-options.js'
 import type { MeshNode } from '../../../src/node/mesh-node.js'
@@ -98,9 +99,16 @@ export class Table<New extends Row> {
       version === undefined
         ? policy === 'keep' || doubtful.has(id) || this.deeds.mayLackAnchor(id)
         : this.deeds.isGivenUp(id)
+    const placeOf = (row: Row) => JSON.stringify([row.world, (row as Partial<Anchor>).position])
+    const refused = [...this.#rows.values()].filter(
+      ({ id, version }) =>
+        kind === 'anchors' && policy === 'adopt' && version === undefined && this.#reported.has(id),
+    )
+    // A refused anchor keeps its position in the table, so the mesh's anchor there is held back.
+    const isHeldBack = (row: Row) => !this.#rows.has(row.id) && refused.map(placeOf).includes(placeOf(row))
     const difference = differenceOf(
       this.#rows,
-      entitiesOf(node, kind).filter((row) => this.follows(row)),
+      entitiesOf(node, kind).filter((row) => this.follows(row) && !isHeldBack(row)),
       (row) => !this.follows(row) || (policy !== 'discard' && this.#reported.has(row.id) && mayStay(row)),
     )
     return difference && `has a table of ${kind} that ${difference}`

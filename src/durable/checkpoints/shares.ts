@@ -42,7 +42,7 @@ export class Shares implements ShareView {
 
   of({ item, partition, storage }: SharePlace): ItemShares | undefined {
     this.followNames()
-    return this.byStorage.get(storage)?.get(keyOf(partition, this.names.current(item)))
+    return this.byStorage.get(storage)?.get(keyOf(partition, this.names.confirmed.current(item)))
   }
 
   /** The log has got a further move of the scope. */
@@ -93,7 +93,7 @@ export class Shares implements ShareView {
   private change(scope: string, place: SharePlace, by: Quantity): void {
     if (by <= 0 && !this.has(scope)) return
     const { partition, storage } = place
-    const item = this.names.current(place.item)
+    const item = this.names.confirmed.current(place.item)
     const key = keyOf(partition, item)
     const items = this.byStorage.get(storage) ?? new Map<string, ItemShares>()
     const shares = items.get(key) ?? { partition, storage, item, sum: 0, byScope: new Map(), isWanted: false }

@@ -377,7 +377,7 @@ export class RegistryMirror<Stored extends Entity> {
     if (adoption?.isRefused(id) || (entry && !readEntity(store, entry))) return 'leave'
     if (this.table.versions.has(id)) return 'remove'
     const lastWorlds = entry ? undefined : entities.deletedFrom(id)
-    if (entry === undefined && (lastWorlds === undefined || (row && entities.isNamesakeOfDeleted(row)))) {
+    if (entry === undefined && lastWorlds === undefined) {
       if (row && !entities.isChosen(row)) return 'leave'
       return discardUnknown && (worlds === undefined || row) ? 'remove' : 'unknown'
     }
