@@ -25,9 +25,17 @@ interface TitleFile {
 /** A removed title stays as null, because a merge could not tell a missing entry from a new one. */
 type Titles = Record<string, { text: string | null; editedAt: number }>
 
-function readJson<Contents>(path: string): Contents | undefined {
-  // Trimming also removes the byte order mark that some editors add.
-  return existsSync(path) ? JSON.parse(readFileSync(path, 'utf8').trim()) : undefined
+/** A file that cannot be understood is an error. If it passed for empty, that would count as the deletion of everything. */
+function readJson<Contents>(path: string, field: keyof Contents & string): Contents | undefined {
+  if (!existsSync(path)) return undefined
+  try {
+    // Trimming also removes the byte order mark that some editors add.
+    const contents = JSON.parse(readFileSync(path, 'utf8').trim())
+    if (Object.values(contents[field]).every((row) => row instanceof Object)) return contents
+    throw new TypeError('an entry is no object')
+  } catch (cause) {
+    throw new Error(`the ${field} in ${path} cannot be read, so repair that file: ${cause}`, { cause })
+  }
 }
 
 async function writeJson(path: string, contents: AnchorFile | TitleFile): Promise<void> {
@@ -38,7 +46,7 @@ async function writeJson(path: string, contents: AnchorFile | TitleFile): Promis
 /** Shares the anchors of this server's world, including those from before the mesh. */
 export async function openAnchors(node: MeshNode, folder: string, world: string) {
   const path = join(folder, 'anchors.json')
-  const file = readJson<AnchorFile>(path) ?? { anchors: {} }
+  const file = readJson<AnchorFile>(path, 'anchors') ?? { anchors: {} }
   const table: RegistryDelegate<NewAnchor & { id: string }> = {
     ids: () => Object.keys(file.anchors),
     revision: () => file.revision,
@@ -81,7 +89,7 @@ export async function openTitles(node: MeshNode, folder: string) {
     key: 'titles',
     local: {
       async load() {
-        const file = readJson<TitleFile>(path)
+        const file = readJson<TitleFile>(path, 'titles')
         return file && { state: file.titles, version: file.version }
       },
       save: ({ state, version }) => writeJson(path, { titles: state, version }),

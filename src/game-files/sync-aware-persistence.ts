@@ -93,7 +93,7 @@ export class SyncAwarePersistence<State> {
   /** Set while a file that was read late is neither merged nor in the cluster, with the error of its publication. */
   #onlyInFile: { readonly version: StateVersion; readonly error: unknown } | undefined
   /** The state of the latest `save` whose turn has not come. */
-  #queued: { readonly state: State } | undefined
+  #queued: { state: State } | undefined
   #last: Promise<unknown> = Promise.resolve()
   #waiting = 0
 
@@ -157,14 +157,16 @@ export class SyncAwarePersistence<State> {
    * to the host's copy and then to the cluster. If another server has saved in the meantime, the result contains both sets of
    * changes; continue from that result. A state with unchanged bytes is no change, and only fetches the others' changes.
    * @throws what the host's `save` throws, or its `load` if the host's copy has yet to be read, in which cases the cluster is
-   * unchanged; OverloadedError
+   * unchanged; OverloadedError beyond 64 waiting calls, the last of which then saves this state
    */
   save(state: State, options: StateSaveOptions = {}): Promise<MergedState<State>> {
     const queued = { state }
     if (this.#waiting < MAX_WAITING) this.#queued = queued
+    // This call is refused, but the results of the earlier ones must not take its change away from the game.
+    else if (this.#queued) this.#queued.state = state
     return this.#inTurn(() => {
       if (this.#queued === queued) this.#queued = undefined
-      return this.#save(state, options?.resolvesConflicts === true)
+      return this.#save(queued.state, options?.resolvesConflicts === true)
     })
   }
 
@@ -225,6 +227,7 @@ export class SyncAwarePersistence<State> {
       if (!(await this.#mayReplaceAfter(error))) throw error
       problems.push(error)
     }
+    if (file && file.state === undefined) requireEncodable(this.#options, file.state)
     this.#hasReadFile = true
     return file
   }
@@ -331,6 +334,18 @@ function beginWithFile<State>(
   const differs =
     published && !haveSameBytes(published, content) && !isDeepStrictEqual(published.state, file.state)
   merge.begin(content, version, differs === true)
+}
+
+/** A file in which the host has found no state is misread rather than empty, unless the codec knows such a state. @throws InvalidArgumentError */
+function requireEncodable<State>({ codec, key }: SyncAwarePersistenceOptions<State>, state: State): void {
+  try {
+    codec.encode(state)
+  } catch (cause) {
+    throw new InvalidArgumentError(
+      `${key}: load() has returned a save without a state, so the file is left alone. Repair it, or return undefined if nothing was saved`,
+      { cause },
+    )
+  }
 }
 
 /** Versions before 0.9.0, and `stateFile`, store an empty version for an unknown one. */

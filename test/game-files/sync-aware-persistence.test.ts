@@ -419,3 +419,32 @@ t.test('a file that is read late stays if it can be neither merged nor published
   await t.rejects(new SyncAwarePersistence(options).save(['new']), { message: 'not connected' })
   t.same(local.saved.state, ['old'])
 })
+
+t.test('a burst of saves beyond the limit loses no change', async (t) => {
+  const { local, persistence } = server(new Registers(), 'a')
+  let names: Names = []
+  const add = async (_: unknown, number: number) => {
+    names = [...names, String(number)]
+    names = (await persistence.save(names)).state!
+  }
+  await Promise.allSettled(Array.from({ length: 100 }, add))
+  t.same([names.length, local.saved?.state.length], [100, 100])
+})
+
+t.test('a file in which the host finds no state does not pass for an empty one', async (t) => {
+  const { a, registers } = await sharing(['x'])
+  const misread = { ...a.local.saved!, state: undefined as never }
+  a.local.saved = misread
+  const strict = { ...codec, encode: (names: Names) => codec.encode([...names]) }
+  const options = {
+    provider: registers.provider('a'),
+    serverId: 'a',
+    key: 'names',
+    local: a.local,
+    resolver: union,
+  }
+  const persistence = new SyncAwarePersistence({ ...options, codec: strict })
+  t.match(await persistence.load(), { state: ['x'], problems: [{ message: /without a state/ }] })
+  await t.rejects(persistence.save(['x']), { code: 'INVALID_ARGUMENT' })
+  t.equal(a.local.saved, misread)
+})

@@ -2,15 +2,19 @@ import type { Logger } from '../../base/model/logger.js'
 import type { Scheduler } from '../../base/ports/environment.js'
 import { pause } from '../../base/util/deadline.js'
 import type { Entity } from '../../consensus/registry/entity.js'
+import type { Alert } from '../../node/alert.js'
 import type { RegistryChange, RegistryDelegate } from './registry-delegate.js'
 
 const FIRST_RETRY_MS = 100
+/** A table that still fails after about three seconds is reported even without a logger. */
+const ALERT_AT_RETRY_MS = 32 * FIRST_RETRY_MS
 const MAX_RETRY_MS = 10_000
 
 export interface HostTableParts<Stored> {
   readonly delegate: RegistryDelegate<Stored>
   readonly scheduler: Scheduler
   readonly logger: Logger
+  readonly alert: Alert
   /** Called once the delegate has applied a change. It must not throw. */
   readonly onChange: (change: RegistryChange<Stored>) => void
 }
@@ -58,13 +62,18 @@ export class HostTable<Stored extends Entity> {
   }
 
   async insist<Result>(call: () => Promise<Result> | Result): Promise<Result> {
-    const { scheduler, logger } = this.parts
+    const { alert, scheduler, logger } = this.parts
     for (let delayMs = FIRST_RETRY_MS; ; delayMs = Math.min(2 * delayMs, MAX_RETRY_MS)) {
       this.ended.throwIfAborted()
       try {
         return await call()
       } catch (error) {
         logger.warn({ error, retry_ms: delayMs }, 'the registry of the host failed, and is called again')
+        if (delayMs === ALERT_AT_RETRY_MS)
+          alert(
+            { error },
+            `a registry stands still, because the game's table keeps throwing ${String(error)}`,
+          )
         await pause(scheduler, delayMs, this.ended)
       }
     }

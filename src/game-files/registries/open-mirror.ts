@@ -60,6 +60,7 @@ export function openMirror<Stored extends Entity>(
   const mirror = new RegistryMirror({
     ...common,
     adoption,
+    alert,
     delegate,
     discardUnknown,
     freshness,
@@ -90,6 +91,6 @@ function describeKept(type: EntityType, rows: readonly KeptRow[], table: string 
       : `The mesh has adopted a table named ${JSON.stringify(table)} before, so give each server's table its own name, or register or delete these rows`
   const remedy = rows.some(({ reason }) => reason === 'unknown')
     ? ofUnknown
-    : 'Correct or delete them; every start tries them again'
+    : 'Correct or unregister them. Every start tries them again, but a row that gets a new id needs register'
   return `the ${type.name} registry keeps rows that this mesh does not have: ${named.join(', ')}${more}. ${remedy} (docs/guide/provider.md)`
 }

@@ -32,6 +32,7 @@ import { type MirroredTable, openMirror } from './open-mirror.js'
 import type { RegistryChange, RegistryDelegate } from './registry-delegate.js'
 import type { RegistryMirror } from './registry-mirror.js'
 import { checkRegistryOptions, type RegistryOptions } from './registry-options.js'
+import { contentOf } from './table-adoption.js'
 
 /**
  * By delegate, the registry that has followed its provider to a new node. A game may instead wrap its table anew after each
@@ -190,7 +191,7 @@ export class SyncAwareAnchorRegistry extends SyncAwareRegistry<Anchor> {
    * @throws as `node.anchors.create`, and OutcomeUnknownError if the delegate has not taken it in time. After AbortedError it may exist.
    */
   register(anchor: NewAnchor, options: StrongOptions = {}): Promise<Anchor> {
-    return this.taken(options, (node) => node.anchors.create(anchor, options))
+    return this.taken(options, (node) => node.anchors.create(contentOf(anchor), options))
   }
 
   /** Deletes an anchor for all servers. Resolves when the delegate here has removed it. @throws as `node.anchors.delete` */
@@ -212,7 +213,7 @@ export class SyncAwareTransferRegistry extends SyncAwareRegistry<Transfer> {
 
   /** Creates a transfer for all servers; otherwise as `SyncAwareAnchorRegistry.register`. */
   register(transfer: NewTransfer, options: StrongOptions = {}): Promise<Transfer> {
-    return this.taken(options, (node) => node.transfers.create(transfer, options))
+    return this.taken(options, (node) => node.transfers.create(contentOf(transfer), options))
   }
 
   /** Deletes a transfer for all servers. @throws as `node.transfers.delete` */
@@ -234,7 +235,7 @@ export class SyncAwareContainerTransferRegistry extends SyncAwareRegistry<Contai
 
   /** Creates a container transfer for all servers; otherwise as `SyncAwareAnchorRegistry.register`. */
   register(transfer: NewContainerTransfer, options: StrongOptions = {}): Promise<ContainerTransfer> {
-    return this.taken(options, (node) => node.containerTransfers.create(transfer, options))
+    return this.taken(options, (node) => node.containerTransfers.create(contentOf(transfer), options))
   }
 
   /** Deletes a container transfer for all servers. @throws as `node.containerTransfers.delete` */
@@ -256,7 +257,7 @@ export class SyncAwareStorageRegistry extends SyncAwareRegistry<StorageDefinitio
 
   /** Defines a storage for all servers; otherwise as `SyncAwareAnchorRegistry.register`. */
   register(storage: NewStorageDefinition, options: StrongOptions = {}): Promise<StorageDefinition> {
-    return this.taken(options, (node) => node.storages.create(storage, options))
+    return this.taken(options, (node) => node.storages.create(contentOf(storage), options))
   }
 
   /** Removes the definition of a storage for all servers. Its items stay. @throws as `node.storages.delete` */

@@ -10,6 +10,7 @@
  * idempotent, so an adoption that a crash has interrupted simply runs again.
  */
 
+import { ifReadable } from '../../base/codec/readable.js'
 import { ConflictError, InvalidArgumentError, NotFoundError } from '../../base/model/errors.js'
 import type { Scheduler } from '../../base/ports/environment.js'
 import { contentHash } from '../../base/util/content-hash.js'
@@ -34,6 +35,13 @@ import type { ExistingTable } from './registry-options.js'
 /** Creations that are under way at once. They share Raft's round trips, and leave room for the game's own calls. */
 const ROWS_AT_ONCE = 64
 const ANCHORS_POLL_MS = 100
+const ADDED_FIELDS: ReadonlySet<string> = new Set<keyof Entity>([
+  'createdBy',
+  'createdAtMs',
+  'updatedBy',
+  'updatedAtMs',
+  'version',
+])
 
 /** A table may store whole entities, and return them as its rows. */
 export type TableRow = Placed & Partial<Entity & Pick<ContainerTransfer, 'filter' | 'items' | 'position'>>
@@ -98,7 +106,13 @@ export class TableAdoption {
   async run(rows: readonly TableRow[], entities: MeshEntities, signal: AbortSignal): Promise<void> {
     const released = new Set(this.released)
     if (rows.some((row) => anchorsOf(row).length > 0)) await this.awaitAnchors(signal)
-    const due = rows.filter(
+    // A table that has mirrored this mesh may have missed deletions that left no tombstone, so only the game's own rows are new.
+    const hasMirrored = rows.some((row) => this.stemsFromMesh(row))
+    const own = rows.filter(
+      (row) =>
+        !hasMirrored || row.createdBy === undefined || entities.has(String(row.id)) || this.isRefused(row.id),
+    )
+    const due = own.filter(
       (row) => !released.has(row.id) && entities.isChosen(row) && this.isDue(row, entities),
     )
     const refused = new Map<string, Error>()
@@ -142,14 +156,6 @@ export class TableAdoption {
     entities: MeshEntities,
     signal: AbortSignal,
   ): Promise<Error | undefined> {
-    const {
-      createdBy: _by,
-      createdAtMs: _at,
-      updatedBy: _last,
-      updatedAtMs: _lastAt,
-      version: _version,
-      ...content
-    } = row
     if (typeof row.id !== 'string') return new InvalidArgumentError('id: a text expected')
     // A UUID that was deleted is this very entity. A storage's name, or an id that has clashed, may have been another's.
     const isDeleted = () =>
@@ -164,7 +170,7 @@ export class TableAdoption {
     if (foreign && !entities.has(row.id) && !isDeleted())
       return new ConflictError(`its anchor ${foreign} was refused, and the mesh has another one of that id`)
     try {
-      if (!isDeleted()) await this.parts.create(withoutEmptyFilter(content), { signal })
+      if (!isDeleted()) await this.parts.create(withoutEmptyFilter(contentOf(row)), { signal })
       return undefined
     } catch (error) {
       if (error instanceof InvalidArgumentError) return error
@@ -179,10 +185,19 @@ export class TableAdoption {
     const entry = type.find(store, row.id)
     if (entry === undefined || this.isRefused(row.id)) return false
     const { createdAtMs, createdBy, updatedAtMs } = type.decode(store, entry)
-    if (row.createdBy === createdBy && row.createdAtMs === createdAtMs) return true
+    if (this.stemsFromMesh(row)) return true
     // A first stock level moves the record to a new key, whose revisions show no update.
     const isUpdated = entry.modRevision !== entry.createRevision || updatedAtMs !== createdAtMs
     return createdBy === serverId && isUpdated
+  }
+
+  private stemsFromMesh(row: TableRow): boolean {
+    const { store, type } = this.parts
+    const entry = row.createdBy === undefined ? undefined : type.find(store, String(row.id))
+    const entity = entry && ifReadable(() => type.decode(store, entry))
+    return (
+      entity !== undefined && entity.createdBy === row.createdBy && entity.createdAtMs === row.createdAtMs
+    )
   }
 
   private async record(refusedIds: readonly string[], signal: AbortSignal): Promise<void> {
@@ -206,10 +221,17 @@ export class TableAdoption {
   }
 }
 
+/** Leaves out the fields that the mesh adds, so that a stored entity can be created again. */
+export function contentOf<Row extends object>(row: Row): Row {
+  if (typeof row !== 'object' || row === null || !('version' in row || 'createdBy' in row)) return row
+  const content = Object.entries(row).filter(([name]) => !ADDED_FIELDS.has(name))
+  return withoutEmptyFilter(Object.fromEntries(content)) as Row
+}
+
 /** A hopper without a filter is shown with an empty blacklist. Taking that for a choice would invert its first list. */
-function withoutEmptyFilter(row: TableRow): TableRow {
+function withoutEmptyFilter<Row extends Partial<TableRow>>(row: Row): Row {
   const { filter, items, ...rest } = row
-  return filter === 'blacklist' && items?.length === 0 ? rest : row
+  return filter === 'blacklist' && items?.length === 0 ? (rest as Row) : row
 }
 
 /** A refused row may have any fields. */

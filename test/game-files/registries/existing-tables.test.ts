@@ -314,3 +314,18 @@ t.test("the rows of a copied folder touch nothing of the original's", async (t) 
   await until(registry.caughtUp())
   t.same([await idsIn(node), table.ids()], [[1, 3, 5].map(uuid), [2, 3, 5].map(uuid)])
 })
+
+t.test(
+  'adopting a table that has mirrored this mesh revives nothing, until the game registers it',
+  async (t) => {
+    const { idsIn, start, until, wrap } = network(t)
+    const node = await start('a')
+    const present = await until(node.anchors.create(anchor(1)))
+    const deletedLongAgo = { ...present, ...anchor(2) }
+    const table = tableOf({ ...present }, deletedLongAgo, anchor(3))
+    const registry = await wrap(node, table, table.as('a'))
+    t.same([await idsIn(node), table.kept], [[1, 3].map(uuid), [{ id: uuid(2), reason: 'unknown' }]])
+    await until(registry.register(deletedLongAgo))
+    t.same(await idsIn(node), [1, 2, 3].map(uuid))
+  },
+)

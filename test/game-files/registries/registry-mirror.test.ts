@@ -61,6 +61,7 @@ function mirrorOf(mesh: RegistryMesh, table: Table, changes: RegistryChange<Anch
     past: { entries: () => new Map(), history: () => ({ id: 'first', firstRevision: 0 }) },
     freshness: { isCurrent: true, restOfPatienceMs: 0 },
     adoption: undefined,
+    alert: silentLogger.warn,
     worlds: undefined,
     discardUnknown: false,
     onKept: (rows) => t.fail(`kept ${JSON.stringify(rows)}`),
