@@ -35,12 +35,11 @@ export class ItemLookup {
     return known ?? entries.find(namespace, this.presentKey(item))
   }
 
-  /** While renames are in doubt, their ids move separately. This returns the entries under all of them, and otherwise undefined. */
+  /** Returns the entries under all of the item's names while renames are in doubt, and otherwise undefined. */
   findUnderKnownNames(item: string | ItemKey): EntryRow[] | undefined {
-    const { knownNames, names } = this.parts.withdrawals.entries
-    if (names === knownNames) return undefined
-    const current = knownNames.current(this.key(item))
-    return [current, ...knownNames.former(current)].flatMap((key) => this.namespace?.entries.get(key) ?? [])
+    const { entries } = this.parts.withdrawals
+    if (entries.names === entries.knownNames) return undefined
+    return entries.keysInDoubt(this.key(item)).flatMap((key) => this.namespace?.entries.get(key) ?? [])
   }
 
   /** Returns the item's entry, creating it if necessary. @throws InvalidArgumentError, DefinitionMissingError */

@@ -127,3 +127,17 @@ t.test('a server without peers never waits', async (t) => {
   t.same((await mesh.passUntil(only.logIn('mule'), { timeoutMs: 1_000 })).session.debts, [])
   t.equal(only.node.storage('guild').quantity(COIN), 0n)
 })
+
+t.test('a share stays withheld and can be undone if its server crashes just after a rename', async (t) => {
+  const { launch, logIn, mesh, mule, start, town, until } = await guild(t)
+  await start('witness')
+  cheat(mule, 10)
+  await mesh.pass(200)
+  await until(town.node.renames.create(COIN, 'game:gold'))
+  await mesh.pass(30)
+  for (const name of ['zone', 'town']) mesh.crash(name)
+  const zone = await launch('zone')
+  await mesh.pass(20_000)
+  for (const item of [COIN, 'game:gold']) t.equal(zone.node.storage('guild').tryWithdraw(item, 1), undefined)
+  t.same([(await logIn(zone, 'mule')).session.debts, zone.node.storage('guild').quantity(COIN)], [[], 0n])
+})

@@ -38,6 +38,14 @@ export class ItemEntries {
     return this.knownNames.confirmed
   }
 
+  /** While renames are in doubt, their ids move separately. This then returns all keys of the item, and otherwise none. */
+  keysInDoubt(key: string): readonly string[] {
+    const { knownNames } = this
+    if (this.names === knownNames) return []
+    const current = knownNames.current(key)
+    return [current, ...knownNames.former(current)]
+  }
+
   /** True if no item has a second name, so that each entry is a separate item. */
   get arePlain(): boolean {
     return this.names.isEmpty && this.spellings.isEmpty

@@ -70,7 +70,7 @@ export class WithheldRights {
     if (addQuantities(withheld, withheld) > this.entries.total(entry)) this.hasten(entry, withheld, true)
   }
 
-  /** There are several only while the storage also has the item in the notation of an earlier version. */
+  /** There are several only while the storage also has the item in the notation of an earlier version, or a rename is in doubt. */
   private sharesOf(entry: EntryRow): readonly ItemShares[] {
     const { entries, shares } = this
     if (!shares) return NO_SHARES
@@ -78,8 +78,10 @@ export class WithheldRights {
     const storage = table.namespaceOf(entry).name
     if (!shares.concern(storage)) return NO_SHARES
     const found: ItemShares[] = []
-    for (const each of [entry, ...entries.former(entry)]) {
-      const ofItem = shares.of({ partition, storage, item: table.keyOf(each) })
+    const keys = [entry, ...entries.former(entry)].map((each) => table.keyOf(each))
+    // A crash in the middle of a rename may have left the rights under one name, and their share under the other.
+    for (const item of [...keys, ...entries.keysInDoubt(keys[0]!)]) {
+      const ofItem = shares.of({ partition, storage, item })
       if (ofItem && !found.includes(ofItem)) found.push(ofItem)
     }
     return found
