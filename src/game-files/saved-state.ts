@@ -19,7 +19,7 @@ export interface SavedState<State> {
 /** A host's own way to load and save. */
 export interface PersistenceProvider<State> {
   /**
-   * Returns what was saved last; undefined when nothing was. Throw DamagedStateError to have the cluster's copy replace yours.
+   * Returns what was saved last; undefined, or an undefined state, when nothing was. Throw DamagedStateError to have the cluster's copy replace yours.
    * An error with the code ENOENT counts as nothing saved, and a SyntaxError as damage if the cluster has a copy from this server.
    * After any other, your copy is not written until it has been read.
    */

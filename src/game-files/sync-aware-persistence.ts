@@ -90,8 +90,8 @@ export class SyncAwarePersistence<State> {
     unresolved: { manual: {}, failed: {} },
   }
   #hasReadFile = false
-  /** Set while a file that was read late is neither merged nor in the cluster, with the error of its publication. */
-  #onlyInFile: { readonly version: StateVersion; readonly error: unknown } | undefined
+  /** A file that was read late, until it is merged or in the cluster. */
+  #onlyInFile: StateCopy | undefined
   /** The state of the latest `save` whose turn has not come. */
   #queued: { state: State } | undefined
   #last: Promise<unknown> = Promise.resolve()
@@ -173,7 +173,7 @@ export class SyncAwarePersistence<State> {
   async #save(state: State, resolvesConflicts: boolean): Promise<MergedState<State>> {
     const merge = new StateMerge(this.#options)
     if (!this.#hasReadFile) await this.#readFileLate(merge)
-    const copies = await noting(merge.problems, () => this.#cluster.read())
+    let copies = await noting(merge.problems, () => this.#cluster.read())
     const basis = this.#basis
     const before = this.#held?.version ?? {}
     const news = [
@@ -192,8 +192,12 @@ export class SyncAwarePersistence<State> {
       .reduce(joinVersions, isChanged ? joinVersions(basis.version, decided) : basis.version)
     merge.begin(given, version, isChanged || basis.isChanged)
     merge.takeAll(news)
-    if (this.#onlyInFile && !includesVersion(merge.version, this.#onlyInFile.version))
-      throw this.#onlyInFile.error
+    const file = this.#onlyInFile
+    // If the resolver has left the conflict with the file open, the cluster must hold what is about to be overwritten.
+    if (file && !includesVersion(merge.version, file.version)) {
+      await this.#own.write(file.version, file.bytes, await this.#cluster.read())
+      copies = await this.#cluster.read()
+    }
     // With all that the game had not seen, the result supersedes the earlier merges of this server.
     const hasAll = basis.unseen.every((copy) => includesVersion(merge.version, copy.version))
     if (hasAll && !includesVersion(merge.version, before)) {
@@ -227,9 +231,9 @@ export class SyncAwarePersistence<State> {
       if (!(await this.#mayReplaceAfter(error))) throw error
       problems.push(error)
     }
-    if (file && file.state === undefined) requireEncodable(this.#options, file.state)
     this.#hasReadFile = true
-    return file
+    // A version without a state would otherwise count as the deletion of everything.
+    return file?.state === undefined ? undefined : file
   }
 
   /** A file that does not parse may be the only one with its data, unless the cluster has a copy from this very server. */
@@ -241,7 +245,7 @@ export class SyncAwarePersistence<State> {
 
   /**
    * Reads the host's copy before the first write over it. The game's state was not derived from it, so it is merged like another
-   * server's. It goes to the cluster first, where it survives a conflict that the resolver leaves open.
+   * server's.
    */
   async #readFileLate(merge: StateMerge<State>): Promise<void> {
     const file = await this.#readFile(merge.problems)
@@ -250,13 +254,8 @@ export class SyncAwarePersistence<State> {
     const { codec, serverId: writer } = this.#options
     const bytes = new Uint8Array(codec.encode(file.state))
     const version = versionOf(file) ?? this.#versions.next({})
-    try {
-      await this.#own.write(version, bytes, await this.#cluster.read())
-    } catch (error) {
-      merge.problems.push(error)
-      this.#onlyInFile = { version, error }
-    }
-    this.#basis = { ...this.#basis, unseen: [...this.#basis.unseen, { writer, version, bytes }] }
+    this.#onlyInFile = { writer, version, bytes }
+    this.#basis = { ...this.#basis, unseen: [...this.#basis.unseen, this.#onlyInFile] }
     this.#hasReadFile = true
   }
 
@@ -334,18 +333,6 @@ function beginWithFile<State>(
   const differs =
     published && !haveSameBytes(published, content) && !isDeepStrictEqual(published.state, file.state)
   merge.begin(content, version, differs === true)
-}
-
-/** A file in which the host has found no state is misread rather than empty, unless the codec knows such a state. @throws InvalidArgumentError */
-function requireEncodable<State>({ codec, key }: SyncAwarePersistenceOptions<State>, state: State): void {
-  try {
-    codec.encode(state)
-  } catch (cause) {
-    throw new InvalidArgumentError(
-      `${key}: load() has returned a save without a state, so the file is left alone. Repair it, or return undefined if nothing was saved`,
-      { cause },
-    )
-  }
 }
 
 /** Versions before 0.9.0, and `stateFile`, store an empty version for an unknown one. */

@@ -56,8 +56,8 @@ export class RegistryMirror<Stored extends Entity> {
   private historyId: string | undefined
   /** The ids that the last comparison has kept. */
   private reported = new Set<string>()
-  /** The refused rows that the game has unregistered, each until the delegate has removed it. */
-  private readonly discarded = new Set<string>()
+  /** The refused rows that the game has unregistered in this run, so that a retry deletes nothing else. The table's first rows bound them. */
+  private readonly discards = new Map<string, 'due' | 'done' | 'acknowledged'>()
   private wake: (() => void) | undefined
   private running: Promise<void> | undefined
   /** The callers that wait for the delegate, each until it has answered or the caller gives up. */
@@ -102,20 +102,37 @@ export class RegistryMirror<Stored extends Entity> {
     return !this.ended.signal.aborted
   }
 
-  isRefused(id: string): boolean {
-    return this.parts.adoption?.isRefused(id) === true
+  /** Whether `discardIfRefused` could apply to this id. */
+  mayBeRefused(id: string): boolean {
+    return this.parts.adoption?.isRecorded === false || this.isRefused(id) || this.discards.has(id)
   }
 
-  /** Removes a refused row from the table alone, since an entity with its id is somebody else's. */
-  discard(id: string, signal?: AbortSignal): Promise<void> {
-    this.discarded.add(id)
-    this.resume()
-    return this.until(() => !this.discarded.has(id), signal)
+  /**
+   * Removes a refused row from the table alone, since an entity with its id is somebody else's. Resolves to false if the row
+   * turns out to be the mesh's, which only a finished adoption can tell.
+   */
+  async discardIfRefused(id: string, signal: AbortSignal): Promise<boolean> {
+    const { discards, table } = this
+    await this.until(() => this.parts.adoption?.isRecorded !== false, signal)
+    // The game knows that its own row is gone, so it now means the entity that has taken its place.
+    if (discards.get(id) === 'acknowledged' && table.ids.has(id)) discards.delete(id)
+    if (!discards.has(id) && this.isRefused(id)) {
+      discards.set(id, 'due')
+      this.resume()
+    }
+    await this.until(() => discards.get(id) !== 'due', signal)
+    if (discards.has(id)) discards.set(id, 'acknowledged')
+    return discards.has(id)
+  }
+
+  private isRefused(id: string): boolean {
+    return this.parts.adoption?.isRefused(id) === true
   }
 
   /** Call when the game has created an entity. Resolves when the delegate has this version or whatever has followed it. */
   registered({ id, version }: Entity, signal?: AbortSignal): Promise<void> {
     const { table } = this
+    this.discards.delete(id)
     this.release(id)
     return this.until(() => table.versions.get(id) === version || this.hasReached(id, version), signal)
   }
@@ -210,7 +227,7 @@ export class RegistryMirror<Stored extends Entity> {
     while (!this.ended.signal.aborted) {
       const event = this.pending.shift()
       if (event) await this.apply(event)
-      else if (this.discarded.size > 0) await this.removeDiscarded()
+      else if ([...this.discards.values()].includes('due')) await this.removeDiscarded()
       else if (this.isBehind || this.wantsComparison) {
         this.isCatchingUp = true
         await this.catchUp()
@@ -226,10 +243,13 @@ export class RegistryMirror<Stored extends Entity> {
   }
 
   private async removeDiscarded(): Promise<void> {
-    for (const id of this.discarded) {
-      await this.table.unregister(id)
-      this.discarded.delete(id)
-      this.release(id)
+    for (const [id, stage] of this.discards) {
+      if (stage !== 'due') continue
+      if (this.isRefused(id)) {
+        await this.table.unregister(id)
+        this.discards.set(id, 'done')
+        this.release(id)
+      } else this.discards.delete(id)
     }
   }
 

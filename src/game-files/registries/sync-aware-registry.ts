@@ -40,6 +40,12 @@ import { contentOf } from './table-adoption.js'
  */
 const reconnected = new WeakMap<object, { readonly type: unknown; close(): Promise<void> }>()
 
+interface CallLimit {
+  restMs(): number
+  /** `soFar` begins the message of the error with which the limit ends the work. */
+  wait<Result>(soFar: string, work: (signal: AbortSignal) => Promise<Result>): Promise<Result>
+}
+
 /**
  * A host's own registry, kept in step with the mesh on every server. Changes go through the strong store, so all servers have them in
  * one order, and no two servers can register the same thing.
@@ -106,56 +112,56 @@ export abstract class SyncAwareRegistry<Entity extends { readonly id: string; re
   }
 
   /** @internal Creates an entity, and waits until the delegate has it. */
-  protected taken(
+  protected async taken(
     options: StrongOptions,
     write: (node: MeshNode) => Promise<Entity & StoredEntity>,
   ): Promise<Entity> {
     const mirror = this.#mirror
-    return this.#change(options, write, (entity, signal) => mirror.registered(entity, signal))
+    const limit = this.#limitOf(options)
+    const entity = await write(this.#node)
+    await limit.wait(`the mesh has ${this.#table.type.name} ${entity.id}`, (signal) =>
+      mirror.registered(entity, signal),
+    )
+    return entity
   }
 
   /** @internal Deletes an entity, and waits until the delegate has removed it. */
-  protected async gone(
+  protected async gone<Options extends StrongOptions>(
     id: string,
-    options: StrongOptions,
-    write: (node: MeshNode) => Promise<void>,
+    options: Options,
+    write: (node: MeshNode, options: Options) => Promise<void>,
   ): Promise<void> {
     const mirror = this.#mirror
-    const isRefused = mirror.isRefused(id)
-    await this.#change(
-      options,
-      async (node) => {
-        if (!isRefused) await write(node)
-        return { id }
-      },
-      (_, signal) => (isRefused ? mirror.discard(id, signal) : mirror.unregistered(id, signal)),
-    )
+    const limit = this.#limitOf(options)
+    const what = `${this.#table.type.name} ${id}`
+    let rest = options
+    if (mirror.mayBeRefused(id)) {
+      if (await limit.wait(`${what} is not adopted`, (signal) => mirror.discardIfRefused(id, signal))) return
+      rest = { ...options, timeoutMs: limit.restMs() }
+    }
+    await write(this.#node, rest)
+    await limit.wait(`the mesh has deleted ${what}`, (signal) => mirror.unregistered(id, signal))
   }
 
-  /** The write and the wait for the delegate share the call's time limit. */
-  async #change<Result extends { readonly id: string }>(
-    options: StrongOptions,
-    write: (node: MeshNode) => Promise<Result>,
-    mirrored: (result: Result, signal: AbortSignal) => Promise<void>,
-  ): Promise<Result> {
+  /** The write and the waits for the delegate share the call's time limit. */
+  #limitOf({ signal, timeoutMs = DEFAULT_STRONG_TIMEOUT_MS }: StrongOptions): CallLimit {
     const { clock, scheduler } = registryAccess(this.#node).environment
-    const startedMs = clock.monotonicMs()
-    const result = await write(this.#node)
-    const { signal, timeoutMs = DEFAULT_STRONG_TIMEOUT_MS } = options
-    const rest = { signal, timeoutMs: Math.max(0, startedMs + timeoutMs - clock.monotonicMs()) }
-    const patience = new AbortController()
-    const done = `the mesh has the change of ${this.#table.type.name} ${result.id}`
-    const disarm = armLimit(scheduler, rest, (why) =>
-      patience.abort(
-        why === 'aborted'
-          ? new AbortedError(`${done}, but the signal fired before the game's table had it`)
-          : new OutcomeUnknownError(
-              `${done}, but the game's table has not taken it within ${timeoutMs} ms. The registry keeps trying, and logs what the table throws`,
-            ),
-      ),
-    )
-    await mirrored(result, patience.signal).finally(disarm)
-    return result
+    const endMs = clock.monotonicMs() + timeoutMs
+    const restMs = () => Math.max(0, endMs - clock.monotonicMs())
+    const wait: CallLimit['wait'] = (soFar, work) => {
+      const patience = new AbortController()
+      const disarm = armLimit(scheduler, { signal, timeoutMs: restMs() }, (why) =>
+        patience.abort(
+          why === 'aborted'
+            ? new AbortedError(`${soFar}, and the signal fired before the game's table had the change`)
+            : new OutcomeUnknownError(
+                `${soFar}, and the game's table has not got the change within ${timeoutMs} ms. The log says whether the table throws or the majority is away`,
+              ),
+        ),
+      )
+      return work(patience.signal).finally(disarm)
+    }
+    return { restMs, wait }
   }
 
   #follow(node: MeshNode, after: Promise<void> | undefined): void {
@@ -196,7 +202,7 @@ export class SyncAwareAnchorRegistry extends SyncAwareRegistry<Anchor> {
 
   /** Deletes an anchor for all servers. Resolves when the delegate here has removed it. @throws as `node.anchors.delete` */
   unregister(id: string, options: AnchorDeletionOptions = {}): Promise<void> {
-    return this.gone(id, options, (node) => node.anchors.delete(id, options))
+    return this.gone(id, options, (node, rest) => node.anchors.delete(id, rest))
   }
 }
 
@@ -218,7 +224,7 @@ export class SyncAwareTransferRegistry extends SyncAwareRegistry<Transfer> {
 
   /** Deletes a transfer for all servers. @throws as `node.transfers.delete` */
   unregister(id: string, options: VersionOptions = {}): Promise<void> {
-    return this.gone(id, options, (node) => node.transfers.delete(id, options))
+    return this.gone(id, options, (node, rest) => node.transfers.delete(id, rest))
   }
 }
 
@@ -240,7 +246,7 @@ export class SyncAwareContainerTransferRegistry extends SyncAwareRegistry<Contai
 
   /** Deletes a container transfer for all servers. @throws as `node.containerTransfers.delete` */
   unregister(id: string, options: VersionOptions = {}): Promise<void> {
-    return this.gone(id, options, (node) => node.containerTransfers.delete(id, options))
+    return this.gone(id, options, (node, rest) => node.containerTransfers.delete(id, rest))
   }
 }
 
@@ -262,7 +268,7 @@ export class SyncAwareStorageRegistry extends SyncAwareRegistry<StorageDefinitio
 
   /** Removes the definition of a storage for all servers. Its items stay. @throws as `node.storages.delete` */
   unregister(id: string, options: VersionOptions = {}): Promise<void> {
-    return this.gone(id, options, (node) => node.storages.delete(id, options))
+    return this.gone(id, options, (node, rest) => node.storages.delete(id, rest))
   }
 }
 

@@ -28,7 +28,7 @@ import {
   STORAGE,
 } from '../../consensus/registry/entity-types.js'
 import { ADOPTION_PREFIX } from '../../consensus/registry/keys.js'
-import { NO_VALUE, put, remove } from '../../consensus/registry/values.js'
+import { NO_VALUE, putText, remove, text } from '../../consensus/registry/values.js'
 import type { MeshEntities } from './mesh-entities.js'
 import type { ExistingTable } from './registry-options.js'
 
@@ -107,7 +107,7 @@ export class TableAdoption {
     const released = new Set(this.released)
     if (rows.some((row) => anchorsOf(row).length > 0)) await this.awaitAnchors(signal)
     // A table that has mirrored this mesh may have missed deletions that left no tombstone, so only the game's own rows are new.
-    const hasMirrored = rows.some((row) => this.stemsFromMesh(row))
+    const hasMirrored = rows.some((row) => this.isDue(row, entities) && this.stemsFromMesh(row))
     const own = rows.filter(
       (row) =>
         !hasMirrored || row.createdBy === undefined || entities.has(String(row.id)) || this.isRefused(row.id),
@@ -124,7 +124,7 @@ export class TableAdoption {
       for (const [index, error] of errors.entries()) if (error) refused.set(some[index]!.id, error)
     }
     const elsewhere = rows.filter((row) => !entities.isChosen(row) && this.isRefused(row.id))
-    await this.record([...refused.keys(), ...elsewhere.map(({ id }) => id)], signal)
+    await this.record([...due.filter(({ id }) => refused.has(id)), ...elsewhere], signal)
     this.refused = refused
     if (this.parts.type === ANCHOR)
       this.refusedPlaces = new Set(due.filter(({ id }) => refused.has(id)).map(placeOf))
@@ -164,11 +164,9 @@ export class TableAdoption {
       !entities.has(row.id) &&
       entities.deletedFrom(row.id) !== undefined &&
       !entities.isNamesakeOfDeleted(row)
-    const foreign = anchorsOf(row).find(
-      (id) => this.parts.isAnchorRefused(id) && ANCHOR.find(this.parts.store, id),
-    )
+    const foreign = this.foreignAnchorOf(row)
     if (foreign && !entities.has(row.id) && !isDeleted())
-      return new ConflictError(`its anchor ${foreign} was refused, and the mesh has another one of that id`)
+      return new ConflictError(`its anchor ${foreign} was refused, since the mesh had another one of that id`)
     try {
       if (!isDeleted()) await this.parts.create(withoutEmptyFilter(contentOf(row)), { signal })
       return undefined
@@ -191,6 +189,13 @@ export class TableAdoption {
     return createdBy === serverId && isUpdated
   }
 
+  /** The row's refusal remembers that anchor, since the game may drop its own one before it corrects the transfer. */
+  private foreignAnchorOf(row: TableRow): string | undefined {
+    const { isAnchorRefused, store } = this.parts
+    const recorded = text(store.get(this.prefix + refusalOf(row.id))?.value ?? NO_VALUE)
+    return anchorsOf(row).find((id) => id === recorded || (isAnchorRefused(id) && ANCHOR.find(store, id)))
+  }
+
   private stemsFromMesh(row: TableRow): boolean {
     const { store, type } = this.parts
     const entry = row.createdBy === undefined ? undefined : type.find(store, String(row.id))
@@ -200,12 +205,16 @@ export class TableAdoption {
     )
   }
 
-  private async record(refusedIds: readonly string[], signal: AbortSignal): Promise<void> {
+  private async record(refused: readonly TableRow[], signal: AbortSignal): Promise<void> {
     const { store } = this.parts
-    const wanted = new Set([...refusedIds.map(refusalOf), ...this.marks].map((name) => this.prefix + name))
+    const wanted = new Map([
+      ...refused.map((row) => [this.prefix + refusalOf(row.id), this.foreignAnchorOf(row) ?? ''] as const),
+      ...this.marks.map((mark) => [this.prefix + mark, ''] as const),
+    ])
+    const isStored = (key: string, value: string) => store.get(key) && text(store.get(key)!.value) === value
     const operations: Operation[] = [
       ...store.list(`${this.prefix}refused/`).flatMap(({ key }) => (wanted.has(key) ? [] : remove(key))),
-      ...[...wanted].flatMap((key) => (store.get(key) ? [] : put(key, NO_VALUE))),
+      ...[...wanted].flatMap(([key, value]) => (isStored(key, value) ? [] : putText(key, value))),
     ]
     while (operations.length > 0)
       await store.transact({ success: operations.splice(0, STATE_MACHINE_LIMITS.maxOperations) }, { signal })

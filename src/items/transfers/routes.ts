@@ -62,7 +62,7 @@ export class Routes {
       return this.handOver(source, route, { target: { ...end, world: end.world! }, origin })
     }
     const fits = (item: string, most: number) =>
-      Number(this.options.roomIn(target, end).fits(names.current(item), BigInt(most)))
+      Number(this.options.roomIn(target, end).fits(names.confirmed.current(item), BigInt(most)))
     if (target === source) {
       const mayClose = start.world !== undefined
       return { source, route: { ...route, fits, ...(mayClose && { isOpen: () => this.isHere(source) }) } }

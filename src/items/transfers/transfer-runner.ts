@@ -129,7 +129,7 @@ export class TransferRunner {
       receiver,
       fits: ({ amount, item, target }) => {
         const room = this.roomIn(this.routes.partitionOf(target)!, target)
-        return Number(room.fits(registry.names.current(item), BigInt(amount)))
+        return Number(room.fits(registry.names.confirmed.current(item), BigInt(amount)))
       },
       deliver: (arrival) => this.receive(arrival, arrival.target),
       isAbandoned: (arrival) => this.abandoned.has(arrival),

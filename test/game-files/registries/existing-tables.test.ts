@@ -248,7 +248,7 @@ t.test('a call ends at its deadline although the table keeps failing', async (t)
   const { start, until, wrap } = network(t)
   const node = await start('a')
   const registry = await wrap(node, { ...tableOf(), register: () => Promise.reject(new Error('not loaded')) })
-  const expected = { code: 'OUTCOME_UNKNOWN', message: /the mesh has the change of anchor/ }
+  const expected = { code: 'OUTCOME_UNKNOWN', message: /the mesh has (deleted )?anchor/ }
   await t.rejects(until(registry.register(anchor(1), { timeoutMs: 1_000 })), expected)
   await t.rejects(until(registry.unregister(uuid(1))), expected)
 })
@@ -312,7 +312,15 @@ t.test("the rows of a copied folder touch nothing of the original's", async (t) 
 
   for (const x of [1, 4]) await until(registry.unregister(uuid(x)))
   await until(registry.caughtUp())
+  await until(registry.unregister(uuid(1)))
   t.same([await idsIn(node), table.ids()], [[1, 3, 5].map(uuid), [2, 3, 5].map(uuid)])
+  await until(new SyncAwareContainerTransferRegistry(node, hoppers, hoppers.as('b')).caughtUp())
+  t.equal(node.containerTransfers.peek(uuid(21)), undefined, 'the hopper stays out after its anchor is gone')
+
+  const hasty = tableOf(anchor(1, 'third'), anchor(6, 'third'))
+  const early = new SyncAwareAnchorRegistry(node, hasty, { ...hasty.as('c'), worlds: ['third'] })
+  await until(Promise.all([1, 6].map((x) => early.unregister(uuid(x)))))
+  t.same([await idsIn(node), hasty.ids()], [[1, 3, 5].map(uuid), []], 'a deletion waits for the adoption')
 })
 
 t.test(
