@@ -168,4 +168,5 @@ export const PAST_SEEDS: readonly (readonly [seed: number, workload: string, wha
   [132459384438784, 'mixed+packs+beats', 'a fold unites two claims whose sum is no safe integer'],
   [31844305905307, 'backups', 'the copied server reads from one whose link is silent but still open'],
   [122729692925059, 'mixed', 'a backup reads unsynced writes, and the server then loses power'],
+  [86771270221824, 'storage-mod', 'a refused anchor is adopted among the writes that a recovery gives up'],
 ]

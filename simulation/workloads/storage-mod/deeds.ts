@@ -9,6 +9,7 @@ export class Deeds {
   readonly #created = new Set<string>()
   readonly #condemned = new Set<string>()
   readonly #deleted = new Set<string>()
+  readonly #appeared = new Set<string>()
   readonly #givenUp = new Set<string>()
 
   constructor(private readonly stage: Stage) {}
@@ -21,6 +22,12 @@ export class Deeds {
 
   created(id: string): void {
     this.#created.add(id)
+  }
+
+  /** A feed has reported a creation. A registry adopts a refused row by itself, whenever its clash ends. */
+  appeared(id: string): void {
+    if (this.stage.isRecovering && !this.#appeared.has(id) && !this.#created.has(id)) this.#givenUp.add(id)
+    this.#appeared.add(id)
   }
 
   deleting(id: string): void {

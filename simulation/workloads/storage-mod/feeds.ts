@@ -56,6 +56,7 @@ export class Feeds implements Pick<Feature, 'start' | 'settle'> {
         view.delete(entity.id)
       } else {
         expect(hasGoneBack || entity.version! > (known?.version ?? startRevision), 'which is no news')
+        if (kind === 'created') this.deeds.appeared(entity.id)
         view.set(entity.id, entity)
       }
     })

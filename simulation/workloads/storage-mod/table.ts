@@ -102,7 +102,10 @@ export class Table<New extends Row> {
     const placeOf = (row: Row) => JSON.stringify([row.world, (row as Partial<Anchor>).position])
     const refused = [...this.#rows.values()].filter(
       ({ id, version }) =>
-        kind === 'anchors' && policy === 'adopt' && version === undefined && this.#reported.has(id),
+        kind === 'anchors' &&
+        policy === 'adopt' &&
+        (version === undefined || this.deeds.isGivenUp(id)) &&
+        this.#reported.has(id),
     )
     // A refused anchor keeps its position in the table, so the mesh's anchor there is held back.
     const isHeldBack = (row: Row) => !this.#rows.has(row.id) && refused.map(placeOf).includes(placeOf(row))
