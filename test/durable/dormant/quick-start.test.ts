@@ -96,6 +96,7 @@ t.test('the supply is summed from blocks, under the present names', async (t) =>
     })
   t.equal(scanAsleep().length, 3 * VAULTS)
   itemNames.replace([{ from: ORE, to: GOLD }])
+  itemNames.setCurrent(true)
   const asleep = scanAsleep()
   t.match(asleep[0], { place: { storage: vault(0) }, item: GOLD, quantity: FORTUNE + 100n })
   contents(restarted)
