@@ -1,7 +1,7 @@
 import { ConfigError, NotRunningError, SaveInUseError } from '../base/model/errors.js'
 import { nextTurn } from '../base/util/next-turn.js'
 import { remember } from '../base/util/remember.js'
-import type { ShareSaves } from '../durable/checkpoints/core/share-view.js'
+import type { LockedShare, ShareSaves } from '../durable/checkpoints/core/share-view.js'
 import type { OfflineReconciler } from './offline-reconciler.js'
 import type { SaveParts } from './save-parts.js'
 import type { SessionDriver } from './session-driver.js'
@@ -10,12 +10,6 @@ import type { SessionDriver } from './session-driver.js'
 const LOADS_AT_ONCE = 8
 const RETRY_LOAD_MS = 2_000
 const MAX_FAILURES = 4_096
-
-/** A share that stays locked, because its save has no session and cannot be loaded. */
-export interface LockedShare {
-  readonly scope: string
-  readonly cause: string
-}
 
 /**
  * Frees the shares that somebody lacks. A session is asked for its save. A save without a session is loaded through the lent `open`, which

@@ -33,3 +33,9 @@ export interface ShareView {
   /** Finds an item under any of its names. */
   of(place: SharePlace): ItemShares | undefined
 }
+
+/** A share that stays locked, because its save has no session and cannot be loaded. */
+export interface LockedShare {
+  readonly scope: string
+  readonly cause: string
+}
