@@ -7,7 +7,20 @@ import type { ServerOptions } from '../../server/settings.js'
 /** Amounts by item, such as `{ 'game:coin': 5 }`. */
 export type GameCounts = Readonly<Record<string, number>>
 
-export const GAME_FAULTS = [
+/** What `testGame` does to a game. A 'switch' takes a player to another server, and a 'second login' leaves the first connection open. */
+export type GameFault =
+  | 'crash'
+  | 'power cut'
+  | 'restart'
+  | 'freeze'
+  | 'partition'
+  | 'database outage'
+  | 'outage and crash'
+  | 'logout'
+  | 'switch'
+  | 'second login'
+
+export const GAME_FAULTS: readonly GameFault[] = [
   'crash',
   'power cut',
   'restart',
@@ -18,10 +31,7 @@ export const GAME_FAULTS = [
   'logout',
   'switch',
   'second login',
-] as const
-
-/** What `testGame` does to a game. A 'switch' takes a player to another server, and a 'second login' leaves the first connection open. */
-export type GameFault = (typeof GAME_FAULTS)[number]
+]
 
 /** One run of one server. */
 export interface GameHost<Player, Chunk, Shared> {
