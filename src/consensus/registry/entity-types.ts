@@ -87,6 +87,6 @@ export function worldsOf(entity: Placed, worldsOfAnchor: (id: string) => readonl
 }
 
 /** Undefined if a later version wrote the entry. */
-export function readEntity(store: StrongStore, entry: KeyValue): Placed | undefined {
+export function readEntity(store: StrongStore, entry: KeyValue): (Entity & Placed) | undefined {
   return ifReadable(() => typeOfKey(entry.key)?.decode(store, entry))
 }

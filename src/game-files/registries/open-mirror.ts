@@ -54,7 +54,7 @@ export function openMirror<Stored extends Entity>(
       areAnchorsDue: () =>
         type.name !== ANCHOR.name &&
         [...ofAnchors.values()].some((each) => each.isOpen() && !each.adoption.isRecorded),
-      isAnchorRefused: (id) => [...ofAnchors.values()].some((each) => each.adoption.isRefused(id)),
+      anchorTables: () => [...ofAnchors.values()].map((each) => each.adoption.prefix),
       scheduler: environment.scheduler,
     })
   const mirror = new RegistryMirror({

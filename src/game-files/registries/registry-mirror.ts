@@ -1,16 +1,16 @@
-import { FrameError, NotRunningError, SiloMeshError } from '../../base/model/errors.js'
+import { ConflictError, FrameError, NotRunningError, SiloMeshError } from '../../base/model/errors.js'
 import { onAbort } from '../../base/util/abort.js'
 import { pause } from '../../base/util/deadline.js'
 import type { StoreFreshness } from '../../consensus/group/store-freshness.js'
 import type { StrongChange } from '../../consensus/group/strong-store.js'
 import type { KeyEvent, KeyValue } from '../../consensus/kv/key-value-store.js'
 import type { Entity } from '../../consensus/registry/entity.js'
-import { type EntityType, readEntity, TRANSFER } from '../../consensus/registry/entity-types.js'
-import { ANCHOR_PREFIX, lastSegment } from '../../consensus/registry/keys.js'
+import { ANCHOR, type EntityType, readEntity, TRANSFER } from '../../consensus/registry/entity-types.js'
+import { ADOPTION_PREFIX, ANCHOR_PREFIX, lastSegment } from '../../consensus/registry/keys.js'
 import { HostTable, type HostTableParts } from './host-table.js'
 import { MeshEntities, type MeshEntitiesParts } from './mesh-entities.js'
 import type { KeptRow } from './registry-options.js'
-import type { TableAdoption, TableRow } from './table-adoption.js'
+import type { Release, TableAdoption, TableRow } from './table-adoption.js'
 
 /**
  * The most changes queued for a slow delegate. Beyond this the queue is dropped, and the delegate gets a fresh diff.
@@ -56,8 +56,8 @@ export class RegistryMirror<Stored extends Entity> {
   private historyId: string | undefined
   /** The ids that the last comparison has kept. */
   private reported = new Set<string>()
-  /** The refused rows that the game has unregistered in this run, so that a retry deletes nothing else. The table's first rows bound them. */
-  private readonly discards = new Map<string, 'due' | 'done' | 'acknowledged'>()
+  /** The refused rows that the game has unregistered, each until the delegate has removed it. */
+  private readonly discards = new Set<string>()
   private wake: (() => void) | undefined
   private running: Promise<void> | undefined
   /** The callers that wait for the delegate, each until it has answered or the caller gives up. */
@@ -79,6 +79,14 @@ export class RegistryMirror<Stored extends Entity> {
       onAbort(
         signal,
         store.watch(ANCHOR_PREFIX, (change) => this.anchorsChanged(change)),
+      )
+    // A transfer that was refused together with its anchor may go in once that is corrected.
+    if (adoption && type.name !== ANCHOR.name)
+      onAbort(
+        signal,
+        store.watch(`${ADOPTION_PREFIX}${ANCHOR.name}/`, () => {
+          if (adoption.hasWork) this.compareSoon()
+        }),
       )
     this.running = this.run(after).catch((error: Error) => {
       if (signal.aborted) return
@@ -104,25 +112,34 @@ export class RegistryMirror<Stored extends Entity> {
 
   /** Whether `discardIfRefused` could apply to this id. */
   mayBeRefused(id: string): boolean {
-    return this.parts.adoption?.isRecorded === false || this.isRefused(id) || this.discards.has(id)
+    return this.parts.adoption?.isRecorded === false || this.isRefused(id) || this.isDropped(id)
   }
 
   /**
    * Removes a refused row from the table alone, since an entity with its id is somebody else's. Resolves to false if the row
    * turns out to be the mesh's, which only a finished adoption can tell.
+   * @param namesVersion whether the caller has named a version, which only the mesh's entity has
+   * @throws ConflictError if that entity has since taken the row's place, because the call may be a mere retry
    */
-  async discardIfRefused(id: string, signal: AbortSignal): Promise<boolean> {
-    const { discards, table } = this
-    await this.until(() => this.parts.adoption?.isRecorded !== false, signal)
-    // The game knows that its own row is gone, so it now means the entity that has taken its place.
-    if (discards.get(id) === 'acknowledged' && table.ids.has(id)) discards.delete(id)
-    if (!discards.has(id) && this.isRefused(id)) {
-      discards.set(id, 'due')
-      this.resume()
+  async discardIfRefused(id: string, namesVersion: boolean, signal: AbortSignal): Promise<boolean> {
+    const { adoption, store, type } = this.parts
+    await this.until(() => adoption?.isRecorded !== false, signal)
+    if (!this.isRefused(id)) {
+      if (namesVersion || !this.isDropped(id)) return false
+      const entity = readEntity(store, type.find(store, id)!)!
+      if (new MeshEntities(this.parts).isChosen(entity))
+        throw new ConflictError(
+          `this table's own ${type.name} ${id} is gone already, and the one that has its id now was created by ${entity.createdBy}. To delete that one for all servers, pass its version as expectedVersion`,
+        )
     }
-    await this.until(() => discards.get(id) !== 'due', signal)
-    if (discards.has(id)) discards.set(id, 'acknowledged')
-    return discards.has(id)
+    this.discards.add(id)
+    this.resume()
+    await this.until(() => !this.discards.has(id), signal)
+    return this.isRefused(id) || this.isDropped(id)
+  }
+
+  private isDropped(id: string): boolean {
+    return this.parts.adoption?.isDropped(id) === true
   }
 
   private isRefused(id: string): boolean {
@@ -133,7 +150,7 @@ export class RegistryMirror<Stored extends Entity> {
   registered({ id, version }: Entity, signal?: AbortSignal): Promise<void> {
     const { table } = this
     this.discards.delete(id)
-    this.release(id)
+    this.release(id, 'registered')
     return this.until(() => table.versions.get(id) === version || this.hasReached(id, version), signal)
   }
 
@@ -151,10 +168,10 @@ export class RegistryMirror<Stored extends Entity> {
   }
 
   /** The game's own call decides about a row that was refused. */
-  private release(id: string): void {
+  private release(id: string, how: Release): void {
     const { adoption } = this.parts
     if (!adoption?.isRefused(id)) return
-    adoption.release(id)
+    adoption.release(id, how)
     this.compareSoon()
   }
 
@@ -227,7 +244,7 @@ export class RegistryMirror<Stored extends Entity> {
     while (!this.ended.signal.aborted) {
       const event = this.pending.shift()
       if (event) await this.apply(event)
-      else if ([...this.discards.values()].includes('due')) await this.removeDiscarded()
+      else if (this.discards.size > 0) await this.removeDiscarded()
       else if (this.isBehind || this.wantsComparison) {
         this.isCatchingUp = true
         await this.catchUp()
@@ -243,13 +260,10 @@ export class RegistryMirror<Stored extends Entity> {
   }
 
   private async removeDiscarded(): Promise<void> {
-    for (const [id, stage] of this.discards) {
-      if (stage !== 'due') continue
-      if (this.isRefused(id)) {
-        await this.table.unregister(id)
-        this.discards.set(id, 'done')
-        this.release(id)
-      } else this.discards.delete(id)
+    for (const id of this.discards) {
+      const isOwnRow = this.isRefused(id) || (this.isDropped(id) && !this.table.versions.has(id))
+      if (isOwnRow && this.table.ids.has(id)) await this.table.unregister(id)
+      if (this.discards.delete(id)) this.release(id, 'discarded')
     }
   }
 

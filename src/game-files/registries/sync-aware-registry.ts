@@ -1,6 +1,7 @@
 import { AbortedError, InvalidArgumentError, OutcomeUnknownError } from '../../base/model/errors.js'
 import { requireKnownOptions } from '../../base/model/options.js'
 import type { SyncProvider } from '../../base/model/sync-provider.js'
+import { whenAborted } from '../../base/util/abort.js'
 import { armLimit } from '../../base/util/deadline.js'
 import { DEFAULT_STRONG_TIMEOUT_MS, type StrongOptions } from '../../consensus/group/strong-store.js'
 import type { Anchor } from '../../consensus/registry/anchor.js'
@@ -58,6 +59,8 @@ export abstract class SyncAwareRegistry<Entity extends { readonly id: string; re
   #mirror!: RegistryMirror<Entity & StoredEntity>
   /** Each is removed when its loop ends. */
   readonly #streams = new Set<WatchStream<RegistryChange<Entity>>>()
+  /** By id, the removals that may wait for the adoption, each until it is over. A later `register` must not overtake one. */
+  readonly #slowRemovals = new Map<string | undefined, Promise<unknown>>()
   readonly #leaveProvider: (() => void) | undefined
   readonly #onStopped = (): void => void this.#stopMirror()
 
@@ -113,12 +116,18 @@ export abstract class SyncAwareRegistry<Entity extends { readonly id: string; re
 
   /** @internal Creates an entity, and waits until the delegate has it. */
   protected async taken(
+    row: { readonly id?: string | undefined },
     options: StrongOptions,
-    write: (node: MeshNode) => Promise<Entity & StoredEntity>,
+    write: (node: MeshNode, options: StrongOptions) => Promise<Entity & StoredEntity>,
   ): Promise<Entity> {
     const mirror = this.#mirror
     const limit = this.#limitOf(options)
-    const entity = await write(this.#node)
+    const removal = this.#slowRemovals.get(row?.id)
+    if (removal)
+      await limit.wait(`${this.#table.type.name} ${row.id} is being unregistered`, (signal) =>
+        Promise.race([removal, whenAborted(signal)]).then(() => signal.throwIfAborted()),
+      )
+    const entity = await write(this.#node, removal ? { ...options, timeoutMs: limit.restMs() } : options)
     await limit.wait(`the mesh has ${this.#table.type.name} ${entity.id}`, (signal) =>
       mirror.registered(entity, signal),
     )
@@ -126,7 +135,22 @@ export abstract class SyncAwareRegistry<Entity extends { readonly id: string; re
   }
 
   /** @internal Deletes an entity, and waits until the delegate has removed it. */
-  protected async gone<Options extends StrongOptions>(
+  protected async gone<Options extends VersionOptions>(
+    id: string,
+    options: Options,
+    write: (node: MeshNode, options: Options) => Promise<void>,
+  ): Promise<void> {
+    const removal = this.#remove(id, options, write)
+    if (this.#mirror.mayBeRefused(id)) {
+      const over: Promise<unknown> = Promise.allSettled([this.#slowRemovals.get(id), removal]).then(() => {
+        if (this.#slowRemovals.get(id) === over) this.#slowRemovals.delete(id)
+      })
+      this.#slowRemovals.set(id, over)
+    }
+    await removal
+  }
+
+  async #remove<Options extends VersionOptions>(
     id: string,
     options: Options,
     write: (node: MeshNode, options: Options) => Promise<void>,
@@ -136,7 +160,9 @@ export abstract class SyncAwareRegistry<Entity extends { readonly id: string; re
     const what = `${this.#table.type.name} ${id}`
     let rest = options
     if (mirror.mayBeRefused(id)) {
-      if (await limit.wait(`${what} is not adopted`, (signal) => mirror.discardIfRefused(id, signal))) return
+      const discard = (signal: AbortSignal) =>
+        mirror.discardIfRefused(id, options.expectedVersion !== undefined, signal)
+      if (await limit.wait(`${what} is not adopted`, discard)) return
       rest = { ...options, timeoutMs: limit.restMs() }
     }
     await write(this.#node, rest)
@@ -197,7 +223,7 @@ export class SyncAwareAnchorRegistry extends SyncAwareRegistry<Anchor> {
    * @throws as `node.anchors.create`, and OutcomeUnknownError if the delegate has not taken it in time. After AbortedError it may exist.
    */
   register(anchor: NewAnchor, options: StrongOptions = {}): Promise<Anchor> {
-    return this.taken(options, (node) => node.anchors.create(contentOf(anchor), options))
+    return this.taken(anchor, options, (node, rest) => node.anchors.create(contentOf(anchor), rest))
   }
 
   /** Deletes an anchor for all servers. Resolves when the delegate here has removed it. @throws as `node.anchors.delete` */
@@ -219,7 +245,7 @@ export class SyncAwareTransferRegistry extends SyncAwareRegistry<Transfer> {
 
   /** Creates a transfer for all servers; otherwise as `SyncAwareAnchorRegistry.register`. */
   register(transfer: NewTransfer, options: StrongOptions = {}): Promise<Transfer> {
-    return this.taken(options, (node) => node.transfers.create(contentOf(transfer), options))
+    return this.taken(transfer, options, (node, rest) => node.transfers.create(contentOf(transfer), rest))
   }
 
   /** Deletes a transfer for all servers. @throws as `node.transfers.delete` */
@@ -241,7 +267,9 @@ export class SyncAwareContainerTransferRegistry extends SyncAwareRegistry<Contai
 
   /** Creates a container transfer for all servers; otherwise as `SyncAwareAnchorRegistry.register`. */
   register(transfer: NewContainerTransfer, options: StrongOptions = {}): Promise<ContainerTransfer> {
-    return this.taken(options, (node) => node.containerTransfers.create(contentOf(transfer), options))
+    return this.taken(transfer, options, (node, rest) =>
+      node.containerTransfers.create(contentOf(transfer), rest),
+    )
   }
 
   /** Deletes a container transfer for all servers. @throws as `node.containerTransfers.delete` */
@@ -263,7 +291,7 @@ export class SyncAwareStorageRegistry extends SyncAwareRegistry<StorageDefinitio
 
   /** Defines a storage for all servers; otherwise as `SyncAwareAnchorRegistry.register`. */
   register(storage: NewStorageDefinition, options: StrongOptions = {}): Promise<StorageDefinition> {
-    return this.taken(options, (node) => node.storages.create(contentOf(storage), options))
+    return this.taken(storage, options, (node, rest) => node.storages.create(contentOf(storage), rest))
   }
 
   /** Removes the definition of a storage for all servers. Its items stay. @throws as `node.storages.delete` */

@@ -5,6 +5,7 @@
  *     adopted/<type>/<table>/all              the table has been taken in
  *     adopted/<type>/<table>/world/<world>    its rows in this world have
  *     adopted/<type>/<table>/refused/<id>     this row has not, and is tried again until the table no longer has it
+ *     adopted/<type>/<table>/dropped/<id>     the table has lost a refused row, whose id belongs to somebody else's entity
  *
  * The names in these keys are hashed, since a refused id may be any text. The record is written last, and creating an entity is
  * idempotent, so an adoption that a crash has interrupted simply runs again.
@@ -25,6 +26,7 @@ import {
   anchorsOf,
   type EntityType,
   type Placed,
+  readEntity,
   STORAGE,
 } from '../../consensus/registry/entity-types.js'
 import { ADOPTION_PREFIX } from '../../consensus/registry/keys.js'
@@ -46,6 +48,8 @@ const ADDED_FIELDS: ReadonlySet<string> = new Set<keyof Entity>([
 /** A table may store whole entities, and return them as its rows. */
 export type TableRow = Placed & Partial<Entity & Pick<ContainerTransfer, 'filter' | 'items' | 'position'>>
 
+export type Release = 'registered' | 'discarded'
+
 export interface TableAdoptionParts {
   readonly store: StrongStore
   readonly serverId: string
@@ -56,7 +60,8 @@ export interface TableAdoptionParts {
   readonly create: (row: Placed, options: StrongOptions) => Promise<unknown>
   /** Whether another registry of this node has yet to take in its anchors, which transfers need. */
   readonly areAnchorsDue: () => boolean
-  readonly isAnchorRefused: (id: string) => boolean
+  /** The `prefix` of each table of anchors that this node adopts. */
+  readonly anchorTables: () => readonly string[]
   readonly scheduler: Scheduler
 }
 
@@ -68,8 +73,8 @@ export class TableAdoption {
   /** Where the refused anchors stand. */
   private refusedPlaces = new Set<string>()
   /** Refused ids that the game has since registered or unregistered itself. The next run removes them. */
-  private readonly released = new Set<string>()
-  private readonly prefix: string
+  private readonly released = new Map<string, Release>()
+  readonly prefix: string
 
   constructor(private readonly parts: TableAdoptionParts) {
     this.prefix = `${ADOPTION_PREFIX}${parts.type.name}/${hashOf(parts.existing.table)}/`
@@ -88,14 +93,19 @@ export class TableAdoption {
     return this.refused.has(id) || this.has(refusalOf(id))
   }
 
+  /** Whether the mesh's entity of this id is the one with which a row had clashed before the game dropped it. */
+  isDropped(id: string): boolean {
+    return isDroppedIn(this.parts.store, this.prefix, this.parts.type, id)
+  }
+
   /** Whether an anchor stands where the table has a refused one. A table that is indexed by position could not hold both. */
   displacesRefused(entity: TableRow): boolean {
     return this.refusedPlaces.size > 0 && this.refusedPlaces.has(placeOf(entity))
   }
 
   /** Ends the protection of a refused row. */
-  release(id: string): void {
-    this.released.add(id)
+  release(id: string, how: Release): void {
+    this.released.set(id, how)
   }
 
   async readRows(): Promise<TableRow[]> {
@@ -104,7 +114,7 @@ export class TableAdoption {
 
   /** Takes in the rows that are due. The store's copy must be current. @throws as a strong operation; run it again then */
   async run(rows: readonly TableRow[], entities: MeshEntities, signal: AbortSignal): Promise<void> {
-    const released = new Set(this.released)
+    const released = new Map(this.released)
     if (rows.some((row) => anchorsOf(row).length > 0)) await this.awaitAnchors(signal)
     // A table that has mirrored this mesh may have missed deletions that left no tombstone, so only the game's own rows are new.
     const hasMirrored = rows.some((row) => this.isDue(row, entities) && this.stemsFromMesh(row))
@@ -124,14 +134,18 @@ export class TableAdoption {
       for (const [index, error] of errors.entries()) if (error) refused.set(some[index]!.id, error)
     }
     const elsewhere = rows.filter((row) => !entities.isChosen(row) && this.isRefused(row.id))
-    await this.record([...due.filter(({ id }) => refused.has(id)), ...elsewhere], signal)
+    await this.record(
+      [...due.filter(({ id }) => refused.has(id)), ...elsewhere],
+      this.namesakesOfDropped(rows, released),
+      signal,
+    )
     this.refused = refused
     if (this.parts.type === ANCHOR)
       this.refusedPlaces = new Set(due.filter(({ id }) => refused.has(id)).map(placeOf))
     this.awaitedAnchors = new Set(
       due.filter(({ id }) => refused.get(id) instanceof NotFoundError).flatMap(anchorsOf),
     )
-    for (const id of released) this.released.delete(id)
+    for (const id of released.keys()) this.released.delete(id)
   }
 
   /** The barrier ends the wait if the majority is lost, or the registry is closed. */
@@ -166,7 +180,9 @@ export class TableAdoption {
       !entities.isNamesakeOfDeleted(row)
     const foreign = this.foreignAnchorOf(row)
     if (foreign && !entities.has(row.id) && !isDeleted())
-      return new ConflictError(`its anchor ${foreign} was refused, since the mesh had another one of that id`)
+      return new ConflictError(
+        `its anchor ${foreign.anchor} was refused, since the mesh had another one of that id`,
+      )
     try {
       if (!isDeleted()) await this.parts.create(withoutEmptyFilter(contentOf(row)), { signal })
       return undefined
@@ -189,11 +205,29 @@ export class TableAdoption {
     return createdBy === serverId && isUpdated
   }
 
-  /** The row's refusal remembers that anchor, since the game may drop its own one before it corrects the transfer. */
-  private foreignAnchorOf(row: TableRow): string | undefined {
-    const { isAnchorRefused, store } = this.parts
+  /** The row's refusal remembers the table of that anchor, whose registry may open later at the next start. */
+  private foreignAnchorOf(row: TableRow): { readonly anchor: string; readonly table: string } | undefined {
+    const { anchorTables, store } = this.parts
     const recorded = text(store.get(this.prefix + refusalOf(row.id))?.value ?? NO_VALUE)
-    return anchorsOf(row).find((id) => id === recorded || (isAnchorRefused(id) && ANCHOR.find(store, id)))
+    const tables = recorded === '' ? anchorTables() : [recorded, ...anchorTables()]
+    for (const anchor of anchorsOf(row).filter((id) => ANCHOR.find(store, id))) {
+      const table = tables.find(
+        (prefix) => store.get(prefix + refusalOf(anchor)) || isDroppedIn(store, prefix, ANCHOR, anchor),
+      )
+      if (table) return { anchor, table }
+    }
+    return undefined
+  }
+
+  /** The entities that have the id of a refused row which has left the table. */
+  private namesakesOfDropped(rows: readonly TableRow[], released: ReadonlyMap<string, Release>): Entity[] {
+    const { store, type } = this.parts
+    const present = new Set(rows.map(({ id }) => id))
+    const hasLeft = (id: string) => (released.has(id) ? released.get(id) === 'discarded' : !present.has(id))
+    return store
+      .list(type.prefix)
+      .flatMap((entry) => readEntity(store, entry) ?? [])
+      .filter(({ id }) => hasLeft(id) && this.isRefused(id))
   }
 
   private stemsFromMesh(row: TableRow): boolean {
@@ -205,14 +239,22 @@ export class TableAdoption {
     )
   }
 
-  private async record(refused: readonly TableRow[], signal: AbortSignal): Promise<void> {
+  private async record(
+    refused: readonly TableRow[],
+    namesakes: readonly Entity[],
+    signal: AbortSignal,
+  ): Promise<void> {
     const { store } = this.parts
     const wanted = new Map([
-      ...refused.map((row) => [this.prefix + refusalOf(row.id), this.foreignAnchorOf(row) ?? ''] as const),
+      ...refused.map(
+        (row) => [this.prefix + refusalOf(row.id), this.foreignAnchorOf(row)?.table ?? ''] as const,
+      ),
       ...this.marks.map((mark) => [this.prefix + mark, ''] as const),
     ])
     const isStored = (key: string, value: string) => store.get(key) && text(store.get(key)!.value) === value
     const operations: Operation[] = [
+      // These come first, so that an id is never without both its refusal and this mark.
+      ...namesakes.map((entity) => putText(this.prefix + dropOf(entity.id), creationOf(entity))),
       ...store.list(`${this.prefix}refused/`).flatMap(({ key }) => (wanted.has(key) ? [] : remove(key))),
       ...[...wanted].flatMap(([key, value]) => (isStored(key, value) ? [] : putText(key, value))),
     ]
@@ -257,6 +299,22 @@ function markOf(world: string): string {
 
 function refusalOf(id: string): string {
   return `refused/${hashOf(id)}`
+}
+
+function dropOf(id: string): string {
+  return `dropped/${hashOf(id)}`
+}
+
+/** Tells an entity from a later one with the same id. */
+function creationOf({ createdAtMs, createdBy }: Entity): string {
+  return `${createdAtMs} ${createdBy}`
+}
+
+function isDroppedIn(store: StrongStore, table: string, type: EntityType, id: string): boolean {
+  const mark = store.get(table + dropOf(id))
+  const entry = mark && type.find(store, id)
+  const entity = entry && readEntity(store, entry)
+  return entity !== undefined && text(mark!.value) === creationOf(entity)
 }
 
 function hashOf(name: string): string {

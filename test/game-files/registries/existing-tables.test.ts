@@ -1,4 +1,5 @@
 import t, { type Test } from 'tap'
+import { unexpected } from '../../../src/consensus/group/strong-client.js'
 import { Tombstones } from '../../../src/consensus/registry/tombstones.js'
 import {
   createSyncProvider,
@@ -139,7 +140,12 @@ t.test('rows that clash or have no UUID are kept as they are, at every start', a
     [table.kept, table.rows.get(uuid(1))?.storage, node.anchors.peek(uuid(7))?.position.x],
     [[], 'vault', 7],
   )
-  t.equal(registryAccess(node).parts.store.list('adopted/').length, 1, 'the refusals are forgotten')
+  const marks = registryAccess(node).parts.store.list('adopted/')
+  t.same(
+    marks.map(({ key }) => key.split('/')[3]),
+    ['all', 'dropped'],
+    'only the clash of ids is remembered',
+  )
 })
 
 t.test('transfers wait for their anchors, also for those of a server that comes later', async (t) => {
@@ -287,6 +293,22 @@ t.test('a thousand deletions leave a bounded number of tombstones, the latest', 
   t.same([left.length, left[0]!.key], [100, `deleted/anchor/${uuid(925)}`])
 })
 
+t.test('a store that has no room for a tombstone still deletes', async (t) => {
+  const { idsIn, start, until } = network(t)
+  const node = await start('a')
+  for (const x of [1, 2]) await until(node.anchors.create(anchor(x)))
+  await until(node.anchors.delete(uuid(2)))
+  const { store } = registryAccess(node).parts
+  const transact = store.transact.bind(store)
+  store.transact = async (transaction, options) => {
+    if (transaction.success?.some((each) => each.kind === 'put' && !store.get(each.key)))
+      throw unexpected({ status: 'refused', reason: 'store-full' })
+    return transact(transaction, options)
+  }
+  await until(node.anchors.delete(uuid(1)))
+  t.same([await idsIn(node), store.list('deleted/').length], [[], 1])
+})
+
 t.test("the rows of a copied folder touch nothing of the original's", async (t) => {
   const { idsIn, start, until, wrap } = network(t)
   const node = await start('a')
@@ -337,3 +359,45 @@ t.test(
     t.same(await idsIn(node), [1, 2, 3].map(uuid))
   },
 )
+
+const hopperAt = (x: number) => {
+  const { position, world } = anchor(20 + x)
+  return { id: uuid(20 + x), anchor: uuid(x), world, position, direction: 'output' }
+}
+
+t.test("no retry and no late hopper takes another server's anchor for a discarded row", async (t) => {
+  const { idsIn, start, until, wrap } = network(t)
+  const node = await start('a')
+  const { version } = await until(node.anchors.create(anchor(1)))
+  const table = tableOf({ ...anchor(1), storage: 'own' })
+  const first = await wrap(node, table, table.as('b'))
+  await until(Promise.all([first.unregister(uuid(1)), first.unregister(uuid(1))]))
+  await until(first.close())
+
+  const restarted = await wrap(node, table, table.as('b'))
+  await t.rejects(until(restarted.unregister(uuid(1))), { code: 'CONFLICT', message: /expectedVersion/ })
+  const hoppers = tableOf(hopperAt(1))
+  await until(new SyncAwareContainerTransferRegistry(node, hoppers, hoppers.as('b')).caughtUp())
+  t.same([await idsIn(node), node.containerTransfers.peek(uuid(21))], [[uuid(1)], undefined])
+
+  await until(restarted.unregister(uuid(1), { expectedVersion: version }))
+  await until(restarted.register(anchor(1, 'nether')))
+  await until(restarted.unregister(uuid(1), { cascade: true }))
+  t.same(await idsIn(node), [], 'a later anchor with that id is an ordinary one')
+})
+
+t.test('a refused anchor that the game moves goes in, and its hopper follows', async (t) => {
+  for (const waitsForAdoption of [true, false]) {
+    const { idsIn, mesh, start, until } = network(t)
+    const node = await start('a')
+    await until(node.anchors.create({ ...anchor(1), id: uuid(9) }))
+    const [table, hoppers] = [tableOf(anchor(1)), tableOf(hopperAt(1))]
+    const registry = new SyncAwareAnchorRegistry(node, table, table.as('b'))
+    const ofHoppers = new SyncAwareContainerTransferRegistry(node, hoppers, hoppers.as('b'))
+    if (waitsForAdoption) await until(ofHoppers.caughtUp())
+    await until(Promise.all([registry.unregister(uuid(1)), registry.register({ ...anchor(2), id: uuid(1) })]))
+    await mesh.pass(1_000)
+    t.same(await idsIn(node), [1, 9].map(uuid))
+    t.equal(node.containerTransfers.peek(uuid(21))?.anchor, uuid(1))
+  }
+})
