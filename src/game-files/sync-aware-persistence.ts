@@ -1,5 +1,5 @@
 import { isDeepStrictEqual } from 'node:util'
-import { InvalidArgumentError, OverloadedError } from '../base/model/errors.js'
+import { DamagedStateError, InvalidArgumentError, OverloadedError } from '../base/model/errors.js'
 import { compareClocks } from '../base/model/event.js'
 import { requireKnownOptions } from '../base/model/options.js'
 import type { SyncProvider } from '../base/model/sync-provider.js'
@@ -231,9 +231,16 @@ export class SyncAwarePersistence<State> {
       if (!(await this.#mayReplaceAfter(error))) throw error
       problems.push(error)
     }
+    if (file && isBareState(file))
+      throw new InvalidArgumentError(
+        'local.load() has returned data without the field state, so that copy is left alone. Return { state, version }, or { state } for a file that has no version yet',
+      )
     this.#hasReadFile = true
+    if (file?.state !== undefined) return file
     // A version without a state would otherwise count as the deletion of everything.
-    return file?.state === undefined ? undefined : file
+    if (versionOf(file))
+      problems.push(new DamagedStateError('local.load() has returned a version, but no state'))
+    return undefined
   }
 
   /** A file that does not parse may be the only one with its data, unless the cluster has a copy from this very server. */
@@ -333,6 +340,11 @@ function beginWithFile<State>(
   const differs =
     published && !haveSameBytes(published, content) && !isDeepStrictEqual(published.state, file.state)
   merge.begin(content, version, differs === true)
+}
+
+/** A host that parses its file as a `SavedState` returns this for the file that it had before it was wrapped. */
+function isBareState(file: object): boolean {
+  return !('state' in Object(file)) && Object.keys(file).some((name) => name !== 'version')
 }
 
 /** Versions before 0.9.0, and `stateFile`, store an empty version for an unknown one. */

@@ -444,5 +444,15 @@ t.test('a file in which the host finds no state does not pass for an empty one',
     resolver: union,
   }
   const persistence = new SyncAwarePersistence({ ...options, codec: strict })
-  t.match(await persistence.load(), { state: ['x'], source: 'cluster' })
+  t.match(await persistence.load(), {
+    state: ['x'],
+    source: 'cluster',
+    problems: [{ code: 'SAVED_STATE_DAMAGED' }],
+  })
+
+  const unwrapped = { names: ['only here'] }
+  a.local.saved = unwrapped as never
+  t.match(await persistence.load(), { problems: [{ message: /without the field state/ }] })
+  await t.rejects(persistence.save(['y']), { code: 'INVALID_ARGUMENT' })
+  t.equal(a.local.saved, unwrapped, 'a file in the former format is kept')
 })
