@@ -153,3 +153,26 @@ t.test(
     t.equal((await fetch(`${served.admin.url}/v1/player/restore`, request)).status, 404)
   },
 )
+
+t.test('the ledger shows deals when asked, and a restore reverses them only with consent', async (t) => {
+  const store = memorySaves({ keepEarlier: {} })
+  const { a: node } = await new LoopbackMesh(t).linked({ a: { ledger: {} } })
+  const game = gameOn(node, store)
+  await (await game.logIn('ann', { 'shop:coins': 1_000 })).session.close()
+  const [ann, bob] = [await game.logIn('ann'), await game.logIn('bob')]
+  node.saves.together([ann.session, bob.session], () => {
+    ann.items['shop:coins'] = 100
+    bob.items['shop:coins'] = 900
+  })
+  await Promise.all([ann.session.close(), bob.session.close()])
+  const { json, run } = await serve(node, { ...game.saves, keepsDeals: true })
+  t.equal((await run(['ledger', '--all'])).stdout, '')
+  t.match((await run(['ledger', '--all', '--deals', '--by', 'player:ann'])).stdout, /^(?=.*900).*player:bob/)
+
+  const { earlier } = await json(['saves', 'show', '--player', 'ann'])
+  const restore = ['saves', 'restore', '--player', 'ann', '--to', earlier.at(-1).id, '--yes']
+  t.match(await run(restore), { exitCode: 0, stdout: /player:bob/ })
+  t.same(await storedItems(store, 'ann'), { 'shop:coins': 100 })
+  await run([...restore, '--reverse-deals'])
+  t.same(await storedItems(store, 'ann'), { 'shop:coins': 1_000 })
+})

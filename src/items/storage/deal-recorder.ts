@@ -1,10 +1,16 @@
 import { DiskError } from '../../base/model/errors.js'
 import type { PreparedItem } from '../../base/model/items/item-key.js'
+import { definitionHash } from '../../base/model/items/large-item.js'
 import type { Environment } from '../../base/ports/environment.js'
+import { remember } from '../../base/util/remember.js'
 import { type MarkFacts, parseMark } from '../../durable/checkpoints/mark.js'
 import { type DealLine, isDeal, OUTSIDE_STORAGES, standingDeals } from '../../durable/ledger/core/deals.js'
 import { packItem } from '../../durable/ledger/item-text.js'
 import type { Ledger } from '../../durable/ledger/ledger.js'
+
+/** A full box that is clicked to and fro would otherwise fill the ledger with its data, and push older lines out. */
+const REPEAT_DEFINITION_MS = 60_000
+const MAX_DEFINED = 4_096
 
 /** One player's deals with the same partners, between two marks. */
 export interface SummedDeals {
@@ -21,6 +27,9 @@ export interface SummedDeals {
 
 /** Writes the ledger's lines of deals, and marks those as undone that no save has stored (invariant G6). */
 export class DealRecorder {
+  /** When each kind of click last got its large item's data. The oldest beyond `MAX_DEFINED` is forgotten. */
+  private readonly definedMs = new Map<string, number>()
+
   constructor(
     private readonly ledger: Ledger,
     private readonly clock: Environment['clock'],
@@ -31,7 +40,7 @@ export class DealRecorder {
   record({ by, gains, mark, partners, scope, timeMs }: SummedDeals): void {
     const group = this.nextGroup()
     for (const { gain, item } of gains.values()) {
-      const definition = packItem(item.key, item.text)
+      const definition = this.definitionFor(item, [scope, gain > 0n, ...partners].join('\n'))
       this.ledger.record({
         type: gain > 0n ? 'deposit' : 'withdraw',
         timeMs,
@@ -68,6 +77,16 @@ export class DealRecorder {
       ledger.miss('disk', 1)
     }
     await ledger.beforeSave()
+  }
+
+  private definitionFor({ key, text }: PreparedItem, between: string): string | undefined {
+    if (definitionHash(key) === undefined) return undefined
+    const click = `${key}\n${between}`
+    const nowMs = this.clock.monotonicMs()
+    const lastMs = this.definedMs.get(click)
+    if (lastMs !== undefined && nowMs - lastMs < REPEAT_DEFINITION_MS) return undefined
+    remember(this.definedMs, click, nowMs, MAX_DEFINED)
+    return packItem(key, text)
   }
 
   private async linesBetween({ madeMs, scope }: MarkFacts, newestMs: number): Promise<DealLine[]> {

@@ -1,7 +1,10 @@
 import { readFileSync } from 'node:fs'
 import t from 'tap'
+import { OUTSIDE_STORAGES } from '../../../src/durable/ledger/core/deals.js'
 import type { LedgerEntry } from '../../../src/durable/ledger/entry.js'
 import { decodeLine, encodeLines, linesIn } from '../../../src/durable/ledger/lines.js'
+import type { PlacedEntry } from '../../../src/durable/ledger/store.js'
+import { coreOf } from '../../../src/node/internals.js'
 import { Rollbacks } from '../../../src/node/rollback/rollbacks.js'
 import { COIN, dealers, move, told } from './dealers.js'
 
@@ -106,4 +109,17 @@ t.test('the records of version 1 are read and written as they are on disk', asyn
     'player:ann undone -10 player:bób,world:stall',
   ])
   t.equal(Buffer.from(encodeLines(entries)).toString(), bytes.toString())
+})
+
+t.test('a large item that is clicked to and fro has its data in few lines', async (t) => {
+  const { ann, chest, give, node, until } = await dealers(t)
+  const book = `game:book{text:"${'a page '.repeat(1_000)}"}`
+  ann.state[book] = 1
+  for (let click = 0; click < 20; click++) {
+    give(ann, chest, click % 2 === 0 ? 1 : -1, book)
+    await until(ann.session.save())
+  }
+  const { value } = await until(coreOf(node).durableState.ledger!.backwards(OUTSIDE_STORAGES).next())
+  const entries = (value as PlacedEntry[]).map(({ entry }) => entry)
+  t.same([entries.length, entries.filter(({ definition }) => definition).length], [20, 2])
 })
