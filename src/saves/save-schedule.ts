@@ -13,6 +13,8 @@ export const RETRY_MS = 500
 const CHUNK_HASTE_MS = 1_000
 /** Machines and pollers have a session saved once its latest snapshot is this old. The storage buffers their items meanwhile. */
 const MACHINE_HASTE_MS = 5_000
+/** A wanted save that takes longer than this may have stalled, as on a locked row. */
+const SLOW_SAVE_MS = 500
 
 /** How far the stored save lags behind one session. */
 export interface SaveLag {
@@ -65,6 +67,8 @@ export class SaveSchedule {
   private nextBeat: Promise<void> | undefined
   private capturedMs = 0
   private hastenedMs = Number.NEGATIVE_INFINITY
+  /** Since when somebody has waited for the save that is under way. */
+  private wantedSinceMs: number | undefined
   /** The wait for the next autosave, while it lasts. */
   private autosaveWait: { readonly timer: Timer; readonly end: () => void } | undefined
   /** Why the latest save failed, until one is stored. */
@@ -86,6 +90,10 @@ export class SaveSchedule {
   /** Whether the latest save has failed. One that is merely slow has not. */
   get isFailing(): boolean {
     return this.failure !== undefined
+  }
+
+  get isSlow(): boolean {
+    return this.wantedSinceMs !== undefined && this.nowMs() - this.wantedSinceMs >= SLOW_SAVE_MS
   }
 
   start(): void {
@@ -115,6 +123,7 @@ export class SaveSchedule {
   /** `inCutsSinceMs` is the time of the oldest move in the cuts that follow the stored save. */
   stored(inCutsSinceMs: number | undefined): void {
     this.recovered()
+    this.wantedSinceMs = undefined
     if (this.urgent === 'captured') this.urgent = 'none'
     this.watch(inCutsSinceMs ?? this.uncapturedSinceMs)
     // On a busy node, any save counts as an autosave.
@@ -138,7 +147,10 @@ export class SaveSchedule {
     const nowMs = this.nowMs()
     const isUnderWay =
       this.unsavedSinceMs !== undefined && this.uncapturedSinceMs === undefined && !this.failure
-    if (isUnderWay || this.urgent !== 'none') return
+    if (isUnderWay || this.urgent !== 'none') {
+      this.wantedSinceMs ??= nowMs
+      return
+    }
     if (isChunk && nowMs - this.hastenedMs < CHUNK_HASTE_MS) return
     if (!isUrgent && nowMs - this.capturedMs < MACHINE_HASTE_MS) return
     this.hastenedMs = nowMs

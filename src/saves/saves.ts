@@ -75,6 +75,7 @@ export class Saves {
   readonly reconciler: OfflineReconciler
   /** @internal */
   readonly shareRelease: ShareRelease
+  readonly #storedSaves = { players: 0, chunks: 0 }
   /** @internal The protections that the latest login of a player has had. */
   lastLogin: SessionProtections | undefined
   /** @internal The protections that a game has described to `silo-mesh/server`, which are known before any login. */
@@ -522,6 +523,7 @@ export class Saves {
   #ended(session: SessionDriver): void {
     this.#sessions.delete(session.key)
     if (!this.#played.delete(session)) return
+    void this.shareRelease.undoAbandoned(session.key, this.#stopping.signal)
     // On a session that has ended, `close` only gives the outcome. A write may still have succeeded after it rejected.
     session.close().catch(() => {
       if (session.lag.problem === undefined) return
@@ -618,6 +620,7 @@ export class Saves {
       stopped: this.#stopped.signal,
       ended: () => this.#ended(driver),
       outage: this.#outage,
+      storedSaves: this.#storedSaves,
       stalled: () => this.#owner.noteStalled(key),
       storeLostSave: () => this.#groups.storeLostSave(),
       saveFailed: () => this.#groups.saveFailed(driver),

@@ -1,4 +1,5 @@
 import { ConfigError, NotRunningError, SaveInUseError } from '../base/model/errors.js'
+import { pause } from '../base/util/deadline.js'
 import { nextTurn } from '../base/util/next-turn.js'
 import { remember } from '../base/util/remember.js'
 import type { LockedShare, ShareSaves } from '../durable/checkpoints/core/share-view.js'
@@ -9,6 +10,7 @@ import type { SessionDriver } from './session-driver.js'
 /** Few enough to leave the store's connections to the players. */
 const LOADS_AT_ONCE = 8
 const RETRY_LOAD_MS = 2_000
+const MAX_RETRY_ABANDONED_MS = 30_000
 const MAX_FAILURES = 4_096
 
 /**
@@ -22,6 +24,8 @@ export class ShareRelease implements ShareSaves {
   private readonly loading = new Set<string>()
   /** The latest failed load of each scope with a share. A load that succeeds removes it, and the oldest beyond `MAX_FAILURES` goes. */
   private readonly failures = new Map<string, { readonly error: unknown; readonly atMs: number }>()
+  /** The scopes whose sessions have ended with a share, each until that is freed or has a session again. */
+  private readonly abandoned = new Set<string>()
 
   constructor(
     private readonly parts: Pick<SaveParts, 'host' | 'log'>,
@@ -31,15 +35,30 @@ export class ShareRelease implements ShareSaves {
     if (parts.log.shares) parts.log.shares.saves = this
   }
 
-  hasten(scope: string, isUrgent: boolean): void {
+  hasten(scope: string, isUrgent: boolean): boolean {
     const session = this.sessionOf(scope)
-    if (session) session.hasten(isUrgent)
-    else if (this.mayLoad(scope)) {
+    if (session) return session.hasten(isUrgent)
+    if (this.mayLoad(scope)) {
       this.loading.add(scope)
       this.load(scope)
         .catch((error: unknown) => this.loadFailed(scope, error))
         .finally(() => this.loading.delete(scope))
     }
+    // The load will most likely take these items out of the storage.
+    return false
+  }
+
+  /** Undoes the share of a session that has ended although nobody wants it, because a retirement of this server would free it. */
+  async undoAbandoned(scope: string, stopping: AbortSignal): Promise<void> {
+    const { host, log } = this.parts
+    if (!log.shares?.has(scope) || this.abandoned.has(scope)) return
+    this.abandoned.add(scope)
+    for (let delayMs = RETRY_LOAD_MS; ; delayMs = Math.min(2 * delayMs, MAX_RETRY_ABANDONED_MS)) {
+      await pause(host.environment.scheduler, delayMs, stopping)
+      if (stopping.aborted || !log.shares.has(scope) || this.sessionOf(scope)?.isOpen) break
+      this.hasten(scope, false)
+    }
+    this.abandoned.delete(scope)
   }
 
   isFailing(scope: string): boolean {

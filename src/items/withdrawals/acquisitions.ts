@@ -124,6 +124,7 @@ export class Acquisitions {
           entry,
           subtractQuantities(amount, settlement.spendable(entry, spender)),
           true,
+          spender,
         )
   }
 

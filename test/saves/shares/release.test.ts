@@ -141,3 +141,38 @@ t.test('a share stays withheld and can be undone if its server crashes just afte
   for (const item of [COIN, 'game:gold']) t.equal(zone.node.storage('guild').tryWithdraw(item, 1), undefined)
   t.same([(await logIn(zone, 'mule')).session.debts, zone.node.storage('guild').quantity(COIN)], [[], 0n])
 })
+
+t.test('an abandoned share is undone although nobody wants it, also after a failed attempt', async (t) => {
+  const { banked, database, mesh, mule, zone } = await guild(t)
+  cheat(mule, 10)
+  database.writeErrors.set('mule', new Error('away'))
+  await mesh.pass(20_000)
+  database.writeErrors.clear()
+  await mesh.pass(20_000)
+  t.same([banked(), findingsOf(zone), logOf(zone).unreconciled().includes('player:mule')], [0n, [], false])
+})
+
+t.test('any error counts against a state while the store takes the saves of others', async (t) => {
+  const { database, mesh, mule, near, until } = await guild(t)
+  database.writeErrors.set('mule', new Error('the document is too large'))
+  bankNew(mule, 10)
+  for (let second = 0; second < 12; second++) {
+    if (second === 9) t.notOk(mule.session.signal.aborted)
+    near.state.yaw = second
+    await until(near.session.save())
+    await mesh.pass(1_000)
+  }
+  t.match(mule.session.signal.reason, { code: 'SAVE_STATE_REFUSED' })
+})
+
+t.test('a stalled save does not keep a take from the share of a healthy one', async (t) => {
+  const { database, far, near, take, until, zone } = await guild(t)
+  const [stalled, healthy] = [await until(zone.loadChunk('stalled')), await until(zone.loadChunk('healthy'))]
+  database.unanswered.add('stalled')
+  bankNew(stalled, 10)
+  for (const taker of [near, far]) {
+    bankNew(healthy, 10)
+    t.equal((await take(taker, 10)).amount, 10n)
+  }
+  database.unanswered.clear()
+})

@@ -18,8 +18,11 @@ export interface ItemShares extends SharePlace {
 
 /** The saves that free shares. */
 export interface ShareSaves {
-  /** Somebody lacks the scope's share, and repeats this call for as long as that lasts. `isUrgent` if a caller or a machine is blocked. */
-  hasten(scope: string, isUrgent: boolean): void
+  /**
+   * Somebody lacks the scope's share, and repeats this call for as long as that lasts. `isUrgent` if a caller or a machine is blocked.
+   * Returns whether the caller can count on that share, and so need not hasten others in its place.
+   */
+  hasten(scope: string, isUrgent: boolean): boolean
   /** Whether the save is known to fail, so that nobody should wait for it. */
   isFailing(scope: string): boolean
 }

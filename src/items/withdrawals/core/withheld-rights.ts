@@ -50,7 +50,7 @@ export class WithheldRights {
   }
 
   /** Asks for the saves that would free `lacking` rights, oldest first. */
-  hasten(entry: EntryRow, lacking: Quantity, isUrgent: boolean): void {
+  hasten(entry: EntryRow, lacking: Quantity, isUrgent: boolean, spender?: string): void {
     const saves = this.shares?.saves
     if (!saves) return
     let left = lacking
@@ -58,8 +58,7 @@ export class WithheldRights {
       shares.isWanted = true
       for (const [scope, share] of shares.byScope) {
         if (left <= 0) break
-        saves.hasten(scope, isUrgent)
-        if (!saves.isFailing(scope)) left = subtractQuantities(left, share)
+        if (scope !== spender && saves.hasten(scope, isUrgent)) left = subtractQuantities(left, share)
       }
     }
   }
