@@ -9,6 +9,7 @@ import {
   type SaveSession,
   type SaveStores,
 } from '../../src/index.js'
+import { lendSaves } from '../../src/node/access/lend-saves.js'
 import { coreOf } from '../../src/node/internals.js'
 import { type JointSave, jointSaveOf, withJointSave } from '../../src/saves/groups/joint-store.js'
 import {
@@ -41,6 +42,7 @@ export const SERVER_OPTIONS: Partial<MeshNodeOptions> = {
   beats: true,
   preloadOnTake: true,
   preloadHalf: true,
+  withholdUnsaved: true,
 }
 
 export class MeshContender implements Contender {
@@ -55,6 +57,7 @@ export class MeshContender implements Contender {
     private readonly onHopper?: (container: object) => void,
   ) {
     this.server = node.identity.serverId
+    lendSaves(coreOf(node), () => Promise.reject(new Error('this game leaves no save to reconcile')))
   }
 
   /** In a network that has run for a while, the keepers hold the rights to all that is not in use. */

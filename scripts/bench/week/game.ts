@@ -1,6 +1,9 @@
 import { addItems, type Items } from '../../../src/chaos/core/history/plays.js'
 import { logIn, RECOMMENDED } from '../../../src/chaos/players/log-in.js'
-import { memorySaves, type SaveSession } from '../../../src/index.js'
+import { type MeshNode, memorySaves, type SaveSession } from '../../../src/index.js'
+import { lendSaves } from '../../../src/node/access/lend-saves.js'
+import { coreOf } from '../../../src/node/internals.js'
+import type { OpenOffline } from '../../../src/saves/offline-reconciler.js'
 import type { Servers } from './servers.js'
 
 /** Long enough for a session to reconcile what a take-over has left for later. */
@@ -25,7 +28,14 @@ export class Game {
   private readonly stocked = new Set<string>()
   private readonly created: Items = {}
 
-  constructor(readonly servers: Servers) {}
+  constructor(readonly servers: Servers) {
+    if (!servers.hasOptions) return
+    servers.onStarted = (node) =>
+      lendSaves(coreOf(node), async (scope, options) => {
+        const player = 'player' in scope ? scope.player : scope.world
+        return (await this.open(player, node, options)).session
+      })
+  }
 
   register(player: string, kit: Items): void {
     this.kits.set(player, kit)
@@ -39,17 +49,22 @@ export class Game {
   }
 
   async logIn(player: string, server: string): Promise<{ items: Items; session: SaveSession }> {
+    return this.open(player, this.servers.node(server))
+  }
+
+  private async open(player: string, node: MeshNode, options?: Parameters<OpenOffline>[1]) {
+    const server = node.identity.serverId
     const { cutFromStore, hasOptions } = this.servers
     const reachStore = () => {
       if (cutFromStore.has(server)) throw new Error('the database is out of reach')
       return this.saves.of(player)
     }
-    const { session, state } = await logIn(this.servers.node(server), player, {
+    const { session, state } = await logIn(node, player, {
       comparesAndSwaps: true,
       read: (context) => reachStore().read(context),
       write: (save, context) => reachStore().write(save, context),
       kit: this.kits.get(player),
-      tuning: hasOptions ? RECOMMENDED : {},
+      tuning: { ...(hasOptions && RECOMMENDED), ...options },
     })
     return { items: state.items, session }
   }

@@ -31,6 +31,7 @@ export class Servers {
   readonly cutFromStore = new Set<string>()
   /** The servers that have crashed, until they start again. */
   readonly crashed = new Set<string>()
+  onStarted: ((node: MeshNode) => void) | undefined
   /** The servers that are off, and will return with their disks. */
   private readonly away = new Set<string>()
   /** The servers that have been destroyed, and are not yet retired. */
@@ -58,12 +59,13 @@ export class Servers {
       listen: { host: name, port: PORT },
       logger: SILENT,
       ...(this.away.delete(name) && { peers }),
-      ...(this.hasOptions && { beats: true, preloadHalf, preloadOnTake }),
+      ...(this.hasOptions && { beats: true, preloadHalf, preloadOnTake, withholdUnsaved: true }),
       ...(this.hasOptions && (gameless ?? KEEPERS).includes(name) && { keeper: true }),
       ...(this.hasOptions && members.includes(name) && { role: 'member' }),
       ...(this.isDisposable(name) && { disposable: true }),
     })
     this.crashed.delete(name)
+    this.onStarted?.(node)
     if (!gameless?.includes(name)) this.up.set(name, node)
   }
 
