@@ -33,6 +33,22 @@ t.test('a failure has a shrunk story, and a seed that repeats it', async (t) => 
   await t.rejects(testGame({ ...wrong, seed, shrinkRuns: 0 }), { message: /^\d+ game:coin duplicated/ })
 })
 
+t.test('a story shows a move between the inventories of one player', async (t) => {
+  const failing = testGame<Record<'bag' | 'bank', Counts>>({
+    ...BRIEF,
+    game: {
+      ...game,
+      player: { create: () => ({ bag: { [COIN]: 100 }, bank: {} }), inventories: (state) => state },
+    },
+    actions: { deposit: ({ me }) => move(me.state.bag, me.state.bank, COIN, 5) },
+    check: () => Promise.reject(new Error('any rule')),
+  })
+  await t.rejects(failing, {
+    message: /: deposit \(-5 game:coin in bag, \+5 game:coin in bank\)\n/,
+    operator: 'fail',
+  })
+})
+
 t.test('a test that shows nothing does not pass', async (t) => {
   let calls = 0
   const cases: [Partial<GameTest<Hero>>, RegExp][] = [

@@ -28,7 +28,17 @@ export class ItemCounter {
   }
 
   inState(kind: SaveKind, state: unknown): ItemSums {
-    return sumsOf(this.ofStacks.read(stacksOf(this.build[kind]!, state), kind).items)
+    return sumsOf(this.heldIn(kind, state))
+  }
+
+  /** Names each item with its inventory, so that a story also shows a move from the bag to the bank. */
+  byInventory(player: unknown): ItemSums {
+    return new ItemSums(
+      this.heldIn('player', player).map(({ amount, by, text }) => [
+        by === undefined ? text : `${text} in ${by}`,
+        amount,
+      ]),
+    )
   }
 
   inSave(kind: SaveKind, id: string, json: string): SaveContents {
@@ -49,6 +59,10 @@ export class ItemCounter {
       sums.add(sumsOf(items), amount < 0 ? -1n : 1n)
     }
     return sums
+  }
+
+  private heldIn(kind: SaveKind, state: unknown): HeldItems[] {
+    return this.ofStacks.read(stacksOf(this.build[kind]!, state), kind).items
   }
 
   private readerOf(saves: ConstructorParameters<typeof SaveReader>[1]): SaveReader {

@@ -109,10 +109,10 @@ export class Players {
       const before = {
         me: fingerprintOf(me.state),
         chunks: chunks(),
-        items: on.counter.inState('player', me.state),
+        items: on.counter.byInventory(me.state),
         actions: story.actions.length,
       }
-      const change = () => on.counter.inState('player', me.state).subtract(before.items)
+      const change = () => on.counter.byInventory(me.state).subtract(before.items)
       const result = test.actions[action]!(turn)
       const isAtOnce = fingerprintOf(me.state) !== before.me || chunks() !== before.chunks
       if (isAtOnce) {

@@ -51,9 +51,9 @@ export async function testGame<
   }
   const idle = Object.keys(actions).filter((name) => actions[name]! < Math.floor(seeds / SEEDS_PER_EFFECT))
   if (idle.length > 0)
-    throw new AssertionError({
-      message: `This test shows too little, because these actions hardly ever changed a save: ${idle.join(', ')}. Give the players or the stock what they need, or make each a part of an action that moves items.`,
-    })
+    throw assertionError(
+      `This test shows too little, because these actions hardly ever changed a save: ${idle.join(', ')}. Give the players or the stock what they need, or make each a part of an action that moves items.`,
+    )
   return { seeds, actions, faults }
 }
 
@@ -87,7 +87,12 @@ async function shrink(failing: Plan, told: Story, run: Run, maxRuns: number): Pr
   return story
 }
 
+/** With any other operator, Jest wraps the message in a comparison of undefined with undefined. */
+function assertionError(message: string): Error {
+  return new AssertionError({ message, operator: 'fail' })
+}
+
 function failure(message: string, { seed }: Plan, { problems }: Story): Error {
   const cause = problems.find((problem) => problem.cause !== undefined)?.cause
-  return Object.assign(new AssertionError({ message }), { seed }, cause !== undefined && { cause })
+  return Object.assign(assertionError(message), { seed }, cause !== undefined && { cause })
 }
