@@ -12,7 +12,7 @@ import { ChaosInputError } from './input-error.js'
 import { printVerdict } from './report/print-verdict.js'
 import { writeReport } from './report/write-report.js'
 import { SCENARIOS } from './scenarios/all.js'
-import { findScenario } from './scenarios/find-scenario.js'
+import { describeUnknownKeys, findScenario } from './scenarios/find-scenario.js'
 import type { Scenario } from './script.js'
 
 const MAX_HISTORY_BYTES = 512 * 1024 * 1024
@@ -57,6 +57,8 @@ export async function runAll(context: CommandContext, options: RunAllOptions): P
   const { names, out, seed } = options
   const { disk } = context.environment
   const scenarios = names ? await Promise.all(names.map(findScenario)) : SCENARIOS
+  for (const warning of scenarios.flatMap((scenario) => describeUnknownKeys(scenario) ?? []))
+    context.stderr.write(`warning: ${warning}\n`)
   const skipped = scenarios.flatMap((scenario) => whyUnfit(scenario, options) ?? [])
   if (names && skipped.length > 0) throw new ChaosInputError(skipped.join('; '))
   for (const reason of skipped) context.stderr.write(`skipped: ${reason}\n`)

@@ -63,7 +63,7 @@ export interface Chaos {
   /** Stops the servers cleanly, as for an update. They restart when the fault ends. */
   stop(servers: readonly string[]): Fault
   /**
-   * Starts a server with a new name and an empty directory, which takes players while it is still loading. The old server leaves
+   * Starts a server with a new name and an empty directory, which is sent players while it is still loading. The old server leaves
    * the mesh when the fault ends. The successor of a keeper is a keeper, and any other is a member that never votes.
    */
   replace(server: string): Fault
@@ -171,8 +171,10 @@ export interface Scenario {
   readonly oldVaults?: number
   /** Whether the old vaults are packed however few they are. The run then fails if a successor does not copy the packs. */
   readonly copiesPacks?: boolean
-  /** Whether the servers answer the `silo-mesh` command, and lend it their saves. */
+  /** Whether the servers answer the `silo-mesh` command, and lend it their saves. They then leave stranded saves for a backup to reconcile. */
   readonly takesBackups?: boolean
+  /** Whether each server is a `MeshNode` with stores and sessions of its own. By default `startServer` makes it, with the latest `defaults`. */
+  readonly assemblesByHand?: boolean
   /** Plays the script. When this is called, the mesh is running and its clients are working. */
   run(chaos: Chaos): Promise<void>
 }

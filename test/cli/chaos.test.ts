@@ -43,6 +43,15 @@ t.test('what cannot be played is refused before anything starts', async (t) => {
   t.match(await refusal('report', cut), [2, /cut\.jsonl: line 2 is no line of a history/])
 })
 
+t.test('an unknown key of a scenario causes a warning that names testGame', async (t) => {
+  const path = join(await temporaryDirectory(t), 'mine.mjs')
+  // The missing backend ends both commands before a server starts.
+  writeFileSync(path, "export default { name: 'mine', title: '', needs: 'backend', game: {}, run() {} }")
+  const { stderr } = await silo(['chaos', 'run', path])
+  t.match(stderr, /^warning: the scenario mine .* ignored: "game"\. .*testGame.*\n.*mine needs --backend/)
+  t.notMatch((await silo(['chaos', 'run', ...SCENARIOS.map(({ name }) => name)])).stderr, /warning/)
+})
+
 t.test('two runs are compared', async (t) => {
   const directory = await temporaryDirectory(t)
   const paths = [example(), example({ quantities: { gold: 1 } })].map(

@@ -19,7 +19,6 @@ const CAST: Cast = {
   module: moduleBeside(import.meta.url, './server-process'),
   counted: 'operations acknowledged',
   hasPlayers: true,
-  usesStartServer: true,
 }
 
 export interface DemoOptions {
@@ -32,7 +31,7 @@ export interface DemoOptions {
   readonly saves?: DatabaseType
   /** Whether to keep the directory with the data and the witness logs. */
   readonly keep: boolean
-  /** Whether one server serves the dashboard. All then keep a ledger, for its history. */
+  /** Whether one server serves the dashboard. */
   readonly dashboard?: boolean
 }
 
@@ -42,9 +41,7 @@ export async function runDemo(context: CommandContext, options: DemoOptions): Pr
   try {
     const { dashboard = false } = options
     const announce = (url: string) => context.stderr.write(`\nopen the dashboard: ${url}\n\n`)
-    return await onStage(context, CAST, { ...options, ledger: dashboard }, (stage) =>
-      play(stage, dashboard ? announce : undefined),
-    )
+    return await onStage(context, CAST, options, (stage) => play(stage, dashboard ? announce : undefined))
   } catch (error) {
     // A backend that cannot start fails the demo with its own error. CHAOS_INPUT has the exit code of `chaos`.
     throw error instanceof ChaosInputError ? (error.cause ?? error) : error

@@ -1,15 +1,14 @@
 import { SiloMeshError } from '../../base/model/errors.js'
+import { silentLogger } from '../../base/model/logger.js'
 import { readTextFile } from '../../base/util/text-file.js'
-import { MeshNode } from '../../node/mesh-node.js'
 import { ProcessFailure } from '../../platform/forked-program.js'
 import { runOwnCommand } from '../../platform/own-command.js'
 import type { PipedProgram } from '../../platform/piped-program.js'
 import { addItems, type Items, PLAYER_ITEMS } from '../core/history/plays.js'
 import type { Backup } from '../core/history/records.js'
 import { createDatabase } from '../players/database-pools.js'
-import { HopperChunk } from '../players/hopper-chunk.js'
-import { logIn, RECOMMENDED } from '../players/log-in.js'
-import { PlayerStore, type StorePlace } from '../players/player-store.js'
+import { startGame } from '../players/start-game.js'
+import type { StorePlace } from '../players/store-faults.js'
 import type { Stage } from './stage.js'
 
 /** A busy machine must not make a backup inconsistent. */
@@ -77,34 +76,32 @@ async function rehearse(
   const saves = await emptyPlace(stage, backup)
   const words = ['backup', 'restore', backup, '--rehearsal', '--data-dir', dataDir, '--saves', saves.at]
   await runOwnCommand(words, stage.signal).ended
-  const store = await PlayerStore.open(stage.environment.scheduler, saves)
   const peers = stage.awake.map(({ port }) => `ws://127.0.0.1:${port}`)
   const secret = Buffer.from(stage.secret, 'hex')
-  const node = await MeshNode.start({ clusterId: stage.cast.cluster, serverId, dataDir, secret, peers })
+  const game = await startGame(
+    { clusterId: stage.cast.cluster, serverId, dataDir, secret, peers, logger: silentLogger },
+    { ...stage.gameWith(saves), takesBackups: false },
+  )
+  const { node } = game
   const items: Items = {}
   const refused: string[] = []
   try {
     await node.ready
-    for (const [player, kit] of Object.entries(stage.requirePlayers().kits)) {
-      const { isAccepted, session, state } = await logIn(node, player, {
-        ...store.of(player),
-        kit,
-        tuning: RECOMMENDED,
-      })
+    for (const player of stage.requirePlayers().facts.names) {
+      const { isAccepted, session, state } = await game.logIn(player)
       if (isAccepted || session.awaitedServers.length > 0) refused.push(player)
       for (const [item, amount] of Object.entries(state.items)) addItems(items, item, amount)
       for (const { amount, text } of session.debts) addItems(items, text, Number(amount))
       await session.close()
     }
     if (stage.requirePlayers().facts.chunk)
-      for (const [item, amount] of Object.entries(await HopperChunk.count(node, store)))
+      for (const [item, amount] of Object.entries(await (await game.loadChunk()).countAndClose()))
         addItems(items, item, amount)
     for (const { id } of node.storageIds())
       for (const { item, quantity } of node.storage(id).items({ prefix: PLAYER_ITEMS }))
         addItems(items, item, Number(quantity))
   } finally {
-    await node.stop()
-    await store.close()
+    await game.stop()
   }
   return { items, refused }
 }

@@ -20,7 +20,7 @@ export interface ChaosServerOptions {
   readonly environment: Environment
   readonly module: string
   readonly params: Omit<StartParams, 'routes' | 'found' | 'isKeeper' | 'isToRepeat'>
-  readonly ways: () => Pick<StartParams, 'routes' | 'backend' | 'saves' | 'isKeeper' | 'lentKits'>
+  readonly ways: () => Pick<StartParams, 'routes' | 'backend' | 'game' | 'isKeeper'>
   /**
    * Receives the id of each process as soon as it runs, so that the process can be ended even if the harness dies.
    */

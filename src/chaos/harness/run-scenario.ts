@@ -31,6 +31,7 @@ export function runScenario(
     // An older package may lack what the players use.
     hasPlayers: !(scenario.startsPrevious && options.previous),
     callbackTimeoutMs: scenario.callbackTimeoutMs,
+    assemblesByHand: scenario.assemblesByHand,
     takesBackups: scenario.takesBackups,
     oldVaults: options.oldVaults ?? scenario.oldVaults,
     copiesPacks: scenario.copiesPacks && options.oldVaults !== 0,

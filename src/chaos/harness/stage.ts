@@ -7,9 +7,10 @@ import { machineMs } from '../../platform/machine-time.js'
 import type { Crash } from '../core/history/plays.js'
 import type { Backup, Fault, Recovery } from '../core/history/records.js'
 import { MIN_OPERATIONS } from '../core/judge/evidence.js'
+import type { GameSettings } from '../players/chaos-game.js'
 import type { DatabaseType } from '../players/database-pools.js'
 import { createDatabase } from '../players/database-pools.js'
-import type { StorePlace } from '../players/player-store.js'
+import type { StorePlace } from '../players/store-faults.js'
 import type { ProgressReport } from '../processes/progress.js'
 import { areEqual } from '../processes/server-state.js'
 import type { AddedKind, StepOptions } from '../script.js'
@@ -50,15 +51,12 @@ export interface Cast {
   readonly oldVaults?: number | undefined
   readonly copiesPacks?: boolean | undefined
   readonly takesBackups?: boolean | undefined
-  /** Whether the servers are made by `startServer`. The harness cannot disturb their folder of saves then. */
-  readonly usesStartServer?: boolean
+  readonly assemblesByHand?: boolean | undefined
 }
 
 export interface StageOptions {
   /** Whether to keep the directory with the data and the witness logs. */
   readonly keep?: boolean
-  /** Whether the servers keep a ledger. */
-  readonly ledger?: boolean
   /** How long the clients work. */
   readonly seconds: number
   readonly seed: number
@@ -176,8 +174,6 @@ export class Stage {
         originMs,
         advertise: Links.advertised(serverId),
         seed: options.seed,
-        ledger: options.ledger ?? false,
-        callbackTimeoutMs: this.cast.callbackTimeoutMs,
         oldVaults: this.cast.oldVaults,
         copiesPacks: this.cast.copiesPacks,
         isMember: !this.cast.servers.includes(serverId) && !this.keepers.includes(serverId),
@@ -189,9 +185,7 @@ export class Stage {
         return {
           routes,
           isKeeper: this.keepers.includes(serverId),
-          ...(this.players && name === serverId && { saves: this.savesBy(toDatabase) }),
-          ...(this.cast.takesBackups && { lentKits: this.requirePlayers().kits }),
-          ...(this.cast.usesStartServer && { gameKits: this.requirePlayers().kits }),
+          ...(this.players && name === serverId && { game: this.gameWith(this.savesBy(toDatabase)) }),
           ...(this.backend && { backend: this.backend.settingsBy(routes[Links.advertised(BACKEND)]!) }),
         }
       },
@@ -200,6 +194,11 @@ export class Stage {
       onGone: (isGone) => this.network.setGone(name, isGone),
       onUnexpectedEnd: (error) => this.end(error),
     })
+  }
+
+  gameWith(saves: StorePlace): GameSettings {
+    const { assemblesByHand, callbackTimeoutMs, takesBackups } = this.cast
+    return { saves, kits: this.requirePlayers().kits, assemblesByHand, callbackTimeoutMs, takesBackups }
   }
 
   private savesBy(proxy: string | undefined): StorePlace {

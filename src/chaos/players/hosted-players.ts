@@ -1,11 +1,10 @@
 import { holdsWithin, pause } from '../../base/util/deadline.js'
 import { SeededRandom } from '../../base/util/seeded-random.js'
-import type { LentSaves } from '../../node/players/lent-saves.js'
 import { ProcessFailure } from '../../platform/forked-program.js'
-import type { GameServer } from '../../server/game-server.js'
 import { addItems, type Inventory, type Items } from '../core/history/plays.js'
 import { PendingWork } from '../servers/pending-work.js'
 import type { WorkloadContext } from '../servers/workload.js'
+import type { ChaosGame } from './chaos-game.js'
 import {
   buy,
   type Character,
@@ -18,11 +17,10 @@ import {
   WARE,
   type Wish,
 } from './habits.js'
-import { HopperChunk } from './hopper-chunk.js'
-import { type LoggedIn, logIn, logInTo, type PlayerState, RECOMMENDED } from './log-in.js'
+import type { HopperChunk } from './hopper-chunk.js'
+import type { LoggedIn, PlayerState } from './log-in.js'
 import { fillOldVaults, pickOldVault } from './old-vaults.js'
 import { PlayLog } from './play-log.js'
-import type { PlayerStore } from './player-store.js'
 
 const MEAN_PAUSE_MS = 400
 const GIFT_PAUSE_MS = 250
@@ -58,12 +56,10 @@ export class HostedPlayers {
 
   constructor(
     private readonly context: WorkloadContext,
-    readonly store: PlayerStore,
-    /** Without it, the sessions are opened by hand, on a store that the harness can disturb. */
-    private readonly game?: GameServer<PlayerState>,
+    readonly game: ChaosGame,
   ) {
     const { before, environment, params, witness } = context
-    this.log = new PlayLog(witness, store, params.serverId, before)
+    this.log = new PlayLog(witness, game.store, params.serverId, before)
     this.random = new SeededRandom(params.seed).fork(params.serverId).fork(`players ${this.log.nextNumber}`)
     this.moves = new PendingWork(environment)
   }
@@ -86,7 +82,7 @@ export class HostedPlayers {
 
   /** Resolves when the hoppers have begun to move items. */
   async loadChunk(): Promise<void> {
-    this.chunk = await HopperChunk.open(this.context.node, this.store)
+    this.chunk = await this.game.loadChunk()
     await this.chunk.run()
     await this.awaitHoppers(this.chunk)
   }
@@ -94,7 +90,7 @@ export class HostedPlayers {
   /** Unloads the chunk if it is loaded, and returns what its save holds. */
   async countChunk(): Promise<Items> {
     await this.chunk?.session.close()
-    return HopperChunk.count(this.context.node, this.store)
+    return (await this.game.loadChunk()).countAndClose()
   }
 
   /** The sessions stay open, since the node's stop has to save them. */
@@ -126,27 +122,13 @@ export class HostedPlayers {
   async strandMoves(names: readonly string[]): Promise<boolean> {
     const visits = [...this.visits.values()].filter(({ character }) => names.includes(character.name))
     if (visits.length === 0) return false
-    this.store.cutOff()
+    this.game.store.cutOff()
     await Promise.all(
       visits.map((visit) => this.move(visit, { kind: 'insert', storage: TILL, item: COIN, amount: 1 })),
     )
     if (this.chunk) await this.awaitHoppers(this.chunk)
     await this.context.node.flush()
     return true
-  }
-
-  /** The game's way of opening a save for the operator's commands. */
-  lend(kits: Readonly<Record<string, Items>>): LentSaves {
-    return {
-      open: async (scope, options) => {
-        if ('world' in scope) return (await HopperChunk.open(this.context.node, this.store, options)).session
-        const { player } = scope
-        const tuning = { ...RECOMMENDED, ...options }
-        return (
-          await logIn(this.context.node, player, { ...this.store.of(player), kit: kits[player], tuning })
-        ).session
-      },
-    }
   }
 
   /**
@@ -206,19 +188,16 @@ export class HostedPlayers {
 
   private async open(character: Character): Promise<Visit | undefined> {
     const { log } = this
-    const { node, params, witness } = this.context
-    const { kit, name: player } = character
+    const { witness } = this.context
+    const { name: player } = character
     let visit: Visit | undefined
     await log.attempt({ type: 'login', player }, async (login) => {
       const onLoaded = async (state: PlayerState) => {
-        const loaded = state.point
+        // The log comes first, since the judge must find the origin of every login that a save names.
+        await log.add(login, { loadedAt: witness.now(), loaded: state.point })
         state.point = { login, gift: 0 }
-        await log.add(login, { loadedAt: witness.now(), loaded })
       }
-      const tuning = { ...RECOMMENDED, callbackTimeoutMs: params.callbackTimeoutMs }
-      const opened = await (this.game
-        ? logInTo(this.game, player, onLoaded)
-        : logIn(node, player, { ...this.store.of(player), kit, tuning, onLoaded }))
+      const opened = await this.game.logIn(player, onLoaded)
       const { isAccepted, session } = opened
       // However the session ends, a further `close` tells whether its last save is stored.
       session.signal.addEventListener('abort', () =>

@@ -1,12 +1,9 @@
 import { SaveOwnerRetiredError, SaveUnverifiableError, SiloMeshError } from '../../base/model/errors.js'
 import type { PreparedItem } from '../../base/model/items/item-key.js'
 import type { Container } from '../../items/containers/container.js'
-import type { MeshNodeOptions } from '../../node/config/config.js'
 import type { MeshNode } from '../../node/mesh-node.js'
 import type { SaveStore, SessionOptions } from '../../saves/save-options.js'
 import type { SaveSession } from '../../saves/save-session.js'
-import type { GameServer } from '../../server/game-server.js'
-import { startServer } from '../../server/start-server.js'
 import { addItems, type Items, type SavePoint } from '../core/history/plays.js'
 
 /** The options that the manual recommends for players. */
@@ -27,8 +24,8 @@ export interface LoginOptions extends SaveStore<PlayerState> {
   readonly tuning: Partial<
     Pick<SessionOptions<PlayerState>, keyof typeof RECOMMENDED | 'callbackTimeoutMs' | 'ifOffline' | 'signal'>
   >
-  /** Receives the loaded state before the session saves it for the first time. */
-  readonly onLoaded?: (state: PlayerState) => Promise<void>
+  /** Receives the loaded state before the player acts. */
+  readonly onLoaded?: ((state: PlayerState) => Promise<void>) | undefined
 }
 
 export interface LoggedIn {
@@ -38,17 +35,12 @@ export interface LoggedIn {
   readonly isAccepted: boolean
 }
 
-/** Logs a player in by hand, and accepts a save that no server can reconcile, as an operator would. */
-export async function logIn(
-  node: MeshNode,
-  player: string,
-  options: LoginOptions,
-  accept?: string,
-): Promise<LoggedIn> {
+/** Logs a player in by hand. */
+export function logIn(node: MeshNode, player: string, options: LoginOptions): Promise<LoggedIn> {
   const { kit, onLoaded, tuning, ...store } = options
-  const state: PlayerState = { items: {} }
-  const { items } = state
-  try {
+  return accepting(async (accept) => {
+    const state: PlayerState = { items: {} }
+    const { items } = state
     const session = await node.saves.open<PlayerState>(
       { player },
       {
@@ -65,45 +57,20 @@ export async function logIn(
         accept,
       },
     )
-    return { state, session, isAccepted: accept !== undefined }
-  } catch (error) {
-    const canAccept = error instanceof SaveOwnerRetiredError || error instanceof SaveUnverifiableError
-    if (accept !== undefined || !canAccept) throw error
-    return logIn(node, player, options, error.mark)
-  }
-}
-
-/** Starts a server as the README teaches. The harness talks to it, and stops it, over its own channel. */
-export function startGame(
-  options: MeshNodeOptions,
-  saves: string,
-  kits: Readonly<Record<string, Items>>,
-): Promise<GameServer<PlayerState>> {
-  return startServer<PlayerState>({
-    defaults: '0.9',
-    role: 'voter',
-    ...options,
-    saves,
-    player: {
-      create: (name) => ({ items: { ...kits[name] } }),
-      inventory: ({ items }) => containerOf(items),
-    },
-    control: false,
-    stopOnSignal: false,
-    variables: {},
+    return { state, session }
   })
 }
 
-/** The player acts only once a save has what `onLoaded` has added to the state. */
-export async function logInTo(
-  game: GameServer<PlayerState>,
-  player: string,
-  onLoaded: NonNullable<LoginOptions['onLoaded']>,
+/** Opens a save, and accepts one that no server can reconcile, as an operator would. */
+export async function accepting(
+  open: (accept?: string) => Promise<Omit<LoggedIn, 'isAccepted'>>,
 ): Promise<LoggedIn> {
-  const { session, state } = await game.logIn(player)
-  await onLoaded(state)
-  await session.save()
-  return { state, session, isAccepted: false }
+  try {
+    return { ...(await open()), isAccepted: false }
+  } catch (error) {
+    if (!(error instanceof SaveOwnerRetiredError || error instanceof SaveUnverifiableError)) throw error
+    return { ...(await open(error.mark)), isAccepted: true }
+  }
 }
 
 export function containerOf(items: Items): Container {

@@ -2,7 +2,7 @@ import type { Play } from '../core/history/plays.js'
 import type { HistoryLine } from '../core/history/records.js'
 import type { Witness } from '../servers/witness.js'
 import { isRefusal } from './log-in.js'
-import type { PlayerStore } from './player-store.js'
+import type { StoreFaults } from './store-faults.js'
 
 type Common = 'id' | 'server' | 'start' | 'outcome'
 type Intent = Play extends infer Kind ? (Kind extends Play ? Omit<Kind, Common> : never) : never
@@ -14,7 +14,7 @@ export class PlayLog {
 
   constructor(
     private readonly witness: Witness,
-    private readonly store: PlayerStore,
+    private readonly store: StoreFaults,
     private readonly server: string,
     before: readonly HistoryLine[],
   ) {

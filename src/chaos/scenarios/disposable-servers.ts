@@ -6,6 +6,8 @@ export const disposableServers: Scenario = {
   name: 'disposable-servers',
   title: 'every server is replaced twice by a new one, which has to load many vaults',
   needs: 'links',
+  // Only such a server admits players during its first load, when it could call a full vault empty.
+  assemblesByHand: true,
   oldVaults: 20_000,
   copiesPacks: true,
   async run(chaos) {

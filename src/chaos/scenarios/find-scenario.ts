@@ -1,9 +1,23 @@
+import type { OptionNames } from '../../base/model/options.js'
 import { loadModule } from '../../platform/load-module.js'
 import { ChaosInputError } from '../input-error.js'
 import type { Scenario } from '../script.js'
 import { SCENARIOS } from './all.js'
 
 const NAME = /^[a-z0-9][a-z0-9-]{0,63}$/
+const KEYS: OptionNames<Scenario> = {
+  name: true,
+  title: true,
+  needs: true,
+  startsPrevious: true,
+  hasTiers: true,
+  callbackTimeoutMs: true,
+  oldVaults: true,
+  copiesPacks: true,
+  takesBackups: true,
+  assemblesByHand: true,
+  run: true,
+}
 
 /**
  * Returns the built-in scenario of that name, or the default export of the module at that path. @throws
@@ -25,6 +39,17 @@ export async function findScenario(nameOrPath: string): Promise<Scenario> {
       `${nameOrPath}: its default export must have a name of lower-case letters, digits and hyphens, a title, and run(chaos)`,
     )
   return scenario as Scenario
+}
+
+/** An author who adds a game or its actions to a scenario would take a pass for a verdict on that game. */
+export function describeUnknownKeys(scenario: Scenario): string | undefined {
+  const unknown = Object.keys(scenario).filter((key) => !Object.hasOwn(KEYS, key))
+  if (unknown.length === 0) return undefined
+  return (
+    `the scenario ${scenario.name} has unknown keys, which are ignored: ${unknown.map((key) => JSON.stringify(key)).join(', ')}. ` +
+    `The known ones are ${Object.keys(KEYS).join(', ')}. ` +
+    'A chaos run plays only the built-in game; test your own with testGame from silo-mesh/testing (docs/guide/testing.md)'
+  )
 }
 
 async function load(path: string): Promise<Readonly<Record<string, unknown>>> {

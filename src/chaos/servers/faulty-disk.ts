@@ -1,3 +1,4 @@
+import { basename } from 'node:path'
 import type { AppendFile, Disk, Environment } from '../../base/ports/environment.js'
 import { pause } from '../../base/util/deadline.js'
 import type { Build } from './build.js'
@@ -21,7 +22,8 @@ export class FaultyDisk {
     this.disk = replacing(real.disk, {
       openAppend: async (path) => {
         const file = await real.disk.openAppend(path)
-        return replacing(file, { append: (...write) => this.append(file, ...write) })
+        const isJournal = basename(path).startsWith('journal-')
+        return replacing(file, { append: (...write) => this.append(file, isJournal, ...write) })
       },
     })
   }
@@ -35,7 +37,7 @@ export class FaultyDisk {
   }
 
   /**
-   * Lets only half of the next write reach the file, and never completes it. Resolves with the number of bytes
+   * Lets only half of the journal's next write reach the file, and never completes it. Resolves with the number of bytes
    * written.
    */
   tear(): Promise<number> {
@@ -46,9 +48,11 @@ export class FaultyDisk {
 
   private async append(
     file: AppendFile,
+    isJournal: boolean,
     ...[chunks, options]: Parameters<AppendFile['append']>
   ): Promise<void> {
-    const { condition, onTorn } = this
+    const { condition } = this
+    const onTorn = isJournal ? this.onTorn : undefined
     if (condition !== 'good') this.affected += 1
     if (condition === 'slow') await pause(this.real.scheduler, SLOW_WRITE_MS)
     if (condition !== 'full' && !onTorn) return file.append(chunks, options)

@@ -1,9 +1,10 @@
 import type { BackendSettings } from '../../node/config/backend-settings.js'
 import type { Inventory, Items } from '../core/history/plays.js'
 import type { FinalRead, Recovery } from '../core/history/records.js'
+import type { GameSettings } from '../players/chaos-game.js'
 import type { Character } from '../players/habits.js'
 import type { Errand } from '../players/hosted-players.js'
-import type { StoreCondition, StorePlace } from '../players/player-store.js'
+import type { StoreCondition } from '../players/store-faults.js'
 import type { ServerState } from '../processes/server-state.js'
 import type { AddedKind } from '../script.js'
 import type { DiskCondition } from './faulty-disk.js'
@@ -33,22 +34,16 @@ export interface StartParams {
   readonly previous?: string | undefined
   /** Whether tiers begin at three servers, with at most three voters, so that a small mesh has edges. */
   readonly hasTiers?: boolean
-  /** Where the players' saves are. Without it, the server has no players. */
-  readonly saves?: StorePlace
+  /** Without it, the server is a bare node, and has no players. */
+  readonly game?: GameSettings
   /** See `Scenario`. */
-  readonly callbackTimeoutMs?: number | undefined
   readonly oldVaults?: number | undefined
   readonly copiesPacks?: boolean | undefined
-  /** Each player's kit, on a server that answers the `silo-mesh` command and lends it the saves. */
-  readonly lentKits?: Readonly<Record<string, Items>>
-  /** Each player's kit, on a server that is made by `startServer`. */
-  readonly gameKits?: Readonly<Record<string, Items>>
   readonly isKeeper: boolean
   /** Whether the server never votes. */
   readonly isMember?: boolean
   readonly added?: AddedKind | undefined
   readonly isClone?: boolean
-  readonly ledger?: boolean
   readonly seed: number
   /** This start founds the strong group of the mesh. */
   readonly found: boolean
@@ -116,7 +111,7 @@ export type Methods = {
   readonly countChunk: { params: undefined; result: Items }
   readonly errand: { params: Errand; result: boolean }
   readonly count: { params: Character; result: Inventory | null }
-  /** These two are the methods of `PlayerStore`. */
+  /** These two are `StoreFaults.set` and `ChaosGame.fillPool`. */
   readonly store: { params: StoreCondition; result: number }
   readonly fillPool: { params: undefined; result: unknown }
 }

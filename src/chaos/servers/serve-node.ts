@@ -3,7 +3,6 @@ import type { Environment } from '../../base/ports/environment.js'
 import type { MeshNodeOptions } from '../../node/config/config.js'
 import { NODE_OPTIONS } from '../../node/config/node-options.js'
 import type { MeshNode } from '../../node/mesh-node.js'
-import type { LentSaves } from '../../node/players/lent-saves.js'
 import { machineMs } from '../../platform/machine-time.js'
 import { createRealEnvironment } from '../../platform/real-environment.js'
 import { leaveInterruptsToParent, reportToParent, serveParent } from '../../platform/serve-parent.js'
@@ -11,8 +10,7 @@ import { processContext } from '../../terminal/context.js'
 import { createLogger } from '../../terminal/logs.js'
 import { isOperation } from '../core/history/records.js'
 import { HostedPlayers } from '../players/hosted-players.js'
-import { startGame } from '../players/log-in.js'
-import { PlayerStore } from '../players/player-store.js'
+import { startGame } from '../players/start-game.js'
 import type { Handlers } from '../processes/calls.js'
 import { describeState, everyId } from '../processes/server-state.js'
 import { type Build, loadBuild } from './build.js'
@@ -117,7 +115,8 @@ const handlers: Handlers<Omit<Methods, 'start'>> = {
   retire: (server) => succeeds(required().node.members.retire([server], { timeoutMs: 1_000 })),
   takeOver: () => succeeds(required().node.members.takeOver()),
   stop: async () => {
-    await required().node.stop()
+    const { node, players } = required()
+    await (players?.game ?? node).stop()
   },
   depart: async () => (await required().node.stop({ depart: true })).notLeft ?? null,
   routes: async (routes) => required().environment.addRoutes(routes),
@@ -134,8 +133,10 @@ const handlers: Handlers<Omit<Methods, 'start'>> = {
       .filter(({ isOpen }) => !isOpen).length,
   errand: (errand) => players().runErrand(errand),
   count: (character) => players().count(character),
-  store: async (condition) => players().store.set(condition),
-  fillPool: () => players().store.fillPool(),
+  store: async (condition) => players().game.store.set(condition),
+  fillPool: async () => {
+    await players().game.fillPool()
+  },
 }
 
 async function start(params: StartParams, open: (context: WorkloadContext) => Workload): Promise<void> {
@@ -147,9 +148,8 @@ async function start(params: StartParams, open: (context: WorkloadContext) => Wo
   const now = () => Math.round((machineMs() - originMs) * 10) / 10
   const witness = await Witness.open(real.disk, witnessLog, now)
   const before = await witness.read()
-  const store = params.saves && (await PlayerStore.open(real.scheduler, params.saves))
   const options = await nodeOptions(params, environment)
-  const game = params.gameKits && (await startGame(options, params.saves!.at, params.gameKits))
+  const game = params.game && (await startGame(options, params.game))
   const node = game?.node ?? (await build.MeshNode.start(options))
   await witness.write({ type: 'start', server, at: now() })
   const events = new Set(before.flatMap((line) => (line.type === 'event' ? [line.subject] : [])))
@@ -158,14 +158,12 @@ async function start(params: StartParams, open: (context: WorkloadContext) => Wo
     .filter(isOperation)
     .reduce((last, { id }) => Math.max(last, Number(id.slice(id.lastIndexOf('-') + 1))), 0)
   const context = { environment, node, witness, params, before, lastNumber }
-  const players = store && new HostedPlayers(context, store, game)
-  if (players && params.lentKits) await serveBackups(node, players.lend(params.lentKits))
+  const players = game && new HostedPlayers(context, game)
+  if (params.game?.takesBackups) followHolds(node)
   running = { environment, build, faulty, node, workload: open(context), players, events }
 }
 
-async function serveBackups(node: MeshNode, saves: LentSaves): Promise<void> {
-  const { serveAdmin } = await import('../../admin/serve-admin.js')
-  await serveAdmin(node, { saves })
+function followHolds(node: MeshNode): void {
   node.on('hold', async ({ released }) => {
     isHeld = true
     await released
@@ -240,7 +238,6 @@ async function nodeOptions(params: StartParams, environment: RoutedEnvironment):
     ...(params.isMember && { role: 'member' }),
     ...(params.added === 'member' && { standingReport: true }),
     ...(params.added === 'disposable' && { disposable: true, retireAfterMs: RETIRE_AFTER_MS }),
-    ...(params.ledger && { ledger: {} }),
     ...(previous === '' && { protocolVersion: NODE_OPTIONS.protocolVersion.default - 1 }),
     environment,
     logger: await createLogger(processContext(), 'error', 'text'),

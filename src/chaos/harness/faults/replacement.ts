@@ -3,7 +3,7 @@ import type { FaultRecipe } from '../scripted-fault.js'
 import type { Stage } from '../stage.js'
 import { seen } from './words.js'
 
-/** A step of a rolling deployment. The new server takes players as soon as it is linked, which is sooner than it should. */
+/** A step of a rolling deployment. The new server is sent players as soon as it is linked, which is too soon. */
 export function replace(stage: Stage, name: string): FaultRecipe {
   const old = stage.server(name)
   const successor = stage.claimName()
@@ -13,6 +13,8 @@ export function replace(stage: Stage, name: string): FaultRecipe {
     await server.start()
     await stage.until(`a link of ${successor}`, async () => (await server.call('state', undefined)).links > 0)
     await server.play()
+    // `startServer` admits nobody during the first load, which may outlast the patience for a login.
+    if (!stage.cast.assemblesByHand) await server.load()
     await stage.players?.openOldVaults(server)
     await server.load()
     const loadedMs = stage.now() - startMs

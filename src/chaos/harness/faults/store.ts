@@ -1,6 +1,6 @@
 import { pause } from '../../../base/util/deadline.js'
 import { openMariadb, openPostgres } from '../../players/database-pools.js'
-import type { StoreCondition } from '../../players/player-store.js'
+import type { StoreCondition } from '../../players/store-faults.js'
 import type { ChaosBackend } from '../chaos-backend.js'
 import { DATABASE } from '../links.js'
 import type { FaultRecipe } from '../scripted-fault.js'
