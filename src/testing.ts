@@ -15,6 +15,7 @@ export type {
   CountedSave,
   GameCounts,
   GameFault,
+  GameHoldings,
   GameHost,
   GameLogin,
   GameOutcome,

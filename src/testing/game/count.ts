@@ -3,7 +3,7 @@
 import { SiloMeshError } from '../../base/model/errors.js'
 import { countingAccess } from '../../node/access/counting.js'
 import { unwrapState } from '../../saves/core/save-envelope.js'
-import type { CountedSave } from './definition.js'
+import type { CountedSave, GameHoldings } from './definition.js'
 import type { Host, Stage } from './hosts.js'
 import { ItemSums } from './item-sums.js'
 import type { SaveKind } from './tallies.js'
@@ -82,14 +82,10 @@ export async function count(
 ): Promise<void> {
   const { shared, story, tallies, test } = stage
   const { counter, server } = hosts[0]!.process
-  const { prepare, renamed } = countingAccess(server.node).itemParts
-  const named = (sums: ItemSums) =>
-    new ItemSums([...sums].map(([text, amount]) => [test.countAs(renamed(prepare(text))), amount]))
   // A player who gets a second save, as under another spelling of the name, has no right to a second kit.
   const secondSaves = new Set([...saveIds].flatMap((ids) => [...ids].slice(1)))
   const surplus = new ItemSums()
   const found: string[] = []
-  const saves: Record<SaveKind, [string, CountedSave][]> = { player: [], chunk: [] }
   for (const kind of KINDS) {
     const table = tallies.tables[kind]
     for (const save of [...table.saves(), ...table.deleted]) {
@@ -100,8 +96,6 @@ export async function count(
       for (const item of uncounted)
         story.fail('uncountable', `the save of ${id} has an amount of ${item} that is no count`)
       if (table.deleted.includes(save)) continue
-      const { state } = unwrapState(JSON.parse(json), id)
-      saves[kind].push([id, { state, items: named(items).toCounts(), debts: named(debts).toCounts() }])
       const declared = tally.made.isEmpty ? '' : `, having declared ${tally.made.describe('+')}`
       if (!items.isEmpty || declared) found.push(`${id} has ${items.describe()}${declared}`)
       for (const [item, amount] of debts) {
@@ -110,26 +104,53 @@ export async function count(
       }
     }
   }
-  const storages = [...storagesOf(hosts)!].filter(([, items]) => !items.isEmpty)
-  for (const [id, items] of storages) {
+  for (const [id, items] of filledStorages(hosts)) {
     surplus.add(items)
     found.push(`storage ${id} has ${items.describe()}`)
   }
-  for (const stock of Object.values(test.stock)) surplus.subtract(counter.declared(stock))
-  for (const [item, amount] of named(surplus))
+  const inTables = counter.declared(test.itemsIn(shared))
+  surplus.add(inTables)
+  if (!inTables.isEmpty) found.push(`the game's tables have ${inTables.describe()}`)
+  for (const stock of [...Object.values(test.stock), stage.sharedStock])
+    surplus.subtract(counter.declared(stock))
+  for (const [item, amount] of named(stage, hosts, surplus))
     story.fail(
       amount > 0n ? 'duplicated' : 'lost',
       amount > 0n ? `${amount} ${item} duplicated` : `${-amount} ${item} lost`,
     )
   story.tell(`in the end, ${found.join('; ') || 'nobody has anything'}`)
+  const recount = () => comeToRest(stage, hosts).then(() => holdingsOf(stage, hosts))
+  stage.isChecking = true
   try {
-    await test.check?.({
-      players: Object.fromEntries(saves.player),
-      chunks: Object.fromEntries(saves.chunk),
-      storages: Object.fromEntries(storages.map(([id, items]) => [id, named(items).toCounts()])),
-      shared,
-    })
+    await test.check?.({ ...holdingsOf(stage, hosts), shared, server, recount })
   } catch (error) {
     story.fail('check', `check threw ${String(error)}`, error)
+  } finally {
+    stage.isChecking = false
   }
+}
+
+function holdingsOf(stage: Stage, hosts: readonly Host[]): GameHoldings {
+  const countsOf = (sums: ItemSums) => named(stage, hosts, sums).toCounts()
+  const savesOf = (kind: SaveKind) =>
+    stage.tallies.tables[kind].saves().map(({ id, json }): [string, CountedSave] => {
+      const { debts, items } = hosts[0]!.process.counter.inSave(kind, id, json)
+      const { state } = unwrapState(JSON.parse(json), id)
+      return [id, { state, items: countsOf(items), debts: countsOf(debts) }]
+    })
+  return {
+    players: Object.fromEntries(savesOf('player')),
+    chunks: Object.fromEntries(savesOf('chunk')),
+    storages: Object.fromEntries(filledStorages(hosts).map(([id, items]) => [id, countsOf(items)])),
+  }
+}
+
+function filledStorages(hosts: readonly Host[]): [string, ItemSums][] {
+  return [...storagesOf(hosts)!].filter(([, items]) => !items.isEmpty)
+}
+
+/** Sums items under the names that `countAs` gives them. */
+function named({ test }: Stage, hosts: readonly Host[], sums: ItemSums): ItemSums {
+  const { prepare, renamed } = countingAccess(hosts[0]!.process.server.node).itemParts
+  return new ItemSums([...sums].map(([text, amount]) => [test.countAs(renamed(prepare(text))), amount]))
 }

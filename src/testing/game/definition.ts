@@ -80,13 +80,21 @@ export interface GameTurn<Player, Chunk, App, Shared, User> extends GameLogin<Pl
 }
 
 /** Where the items are once all faults have healed and everybody has left. Items are named as `countAs` says. */
-export interface GameOutcome<Shared> {
+export interface GameHoldings {
   /** The players' stored saves, by id. */
   readonly players: Readonly<Record<string, CountedSave>>
   /** The chunks' stored saves, by id. */
   readonly chunks: Readonly<Record<string, CountedSave>>
   /** The storages that hold something, by id, or by `world/id` for those of a world. */
   readonly storages: Readonly<Record<string, GameCounts>>
+}
+
+/** The end of a seed. */
+export interface GameOutcome<Shared> extends GameHoldings {
+  /** A server with the newest build, for work that needs all servers running and nobody online, such as a wipe. */
+  readonly server: GameServer
+  /** Closes all sessions, and says where the items are after such work. Only `check` judges that. */
+  recount(): Promise<GameHoldings>
   /** What the test's `shared` has returned for this seed. */
   readonly shared: Shared
 }
@@ -115,6 +123,8 @@ export interface GameTest<
   readonly builds?: readonly ServerOptions<Player, Chunk>[]
   /** Makes what stands for the game's own tables in one seed. All servers share it, and it outlives their crashes. */
   shared?(): Shared
+  /** Counts the items in those tables, if they hold any. It is called at the start and at the end of a seed. */
+  itemsIn?(shared: Shared): GameCounts
   /** Builds a server's own state at each of its starts. If silo-mesh refuses a call of it, the server is started again. */
   boot?(host: GameHost<Player, Chunk, Shared>): App | Promise<App>
   /** The game's own login. The default is `server.logIn(name, { signal, onEnded: kick })`. */

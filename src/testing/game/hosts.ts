@@ -1,6 +1,6 @@
 import type { GameServer, SaveObserver } from '../../server/game-server.js'
 import type { TestMesh } from '../test-mesh.js'
-import type { GameHost } from './definition.js'
+import type { GameCounts, GameHost } from './definition.js'
 import { ItemCounter } from './item-counter.js'
 import type { GameTestSettings } from './settings.js'
 import { diceOf, type Story } from './story.js'
@@ -18,8 +18,12 @@ export interface Stage {
   readonly story: Story
   readonly tallies: Tallies
   readonly shared: unknown
+  /** What the game's own tables held at the start. */
+  readonly sharedStock: GameCounts
   /** Set for the count. From then on the game's timers and loads never finish. */
   isGameOver: boolean
+  /** Set while the test's `check` runs, which may load saves. */
+  isChecking: boolean
 }
 
 /** One run of a server, from its start to its crash or stop. */
@@ -59,7 +63,7 @@ export class Host {
     const build = test.builds[this.build]!
     const chunks = new Map<string, unknown>()
     const observer: SaveObserver = {
-      beforeLoad: () => (stage.isGameOver ? never() : undefined),
+      beforeLoad: () => (stage.isGameOver && !stage.isChecking ? never() : undefined),
       snapshotOf: (state) => tallies.snapshotOf(state as object),
       loaded(kind, saveId, state, isNew) {
         if (kind === 'chunk') chunks.set(saveId, state)

@@ -24,7 +24,19 @@ export async function play(test: GameTestSettings, plan: Plan): Promise<Story> {
   mesh.useTable(FOLDERS.players, tallies.tables.player)
   mesh.useTable(FOLDERS.chunks, tallies.tables.chunk)
   const story = new Story(() => mesh.nowMs)
-  const stage: Stage = { test, seed, mesh, story, tallies, shared: test.shared?.(), isGameOver: false }
+  const shared = test.shared?.()
+  const sharedStock = { ...test.itemsIn(shared) }
+  const stage: Stage = {
+    test,
+    seed,
+    mesh,
+    story,
+    tallies,
+    shared,
+    sharedStock,
+    isGameOver: false,
+    isChecking: false,
+  }
   const hosts = Array.from({ length: test.servers }, (_, index) => new Host(stage, index))
   try {
     await mesh.passUntil(setUp(stage, hosts))
