@@ -210,6 +210,7 @@ export {
   SaveStateRefusedError,
   SaveStoreForeignError,
   SaveStoreReplacedError,
+  SaveTooNewError,
   SaveUnverifiableError,
   SaveWriteStalledError,
   ScopeClosedError,
@@ -351,7 +352,7 @@ export type {
   SaveStoreOptions,
   SwappingStore,
 } from './save-stores/save-stores.js'
-export type { SaveCorrection, SaveReconciliation } from './saves/core/save-correction.js'
+export type { InventoryChange, SaveCorrection, SaveReconciliation } from './saves/core/save-correction.js'
 export type { SaveDebt, SaveEnvelope } from './saves/core/save-envelope.js'
 export type {
   ItemCounts,

@@ -7,6 +7,7 @@ import { CutWriter } from '../../src/saves/groups/cut-writer.js'
 import { GroupMember } from '../../src/saves/groups/group-member.js'
 import { MachineAllowance } from '../../src/saves/groups/machine-allowance.js'
 import { SaveGroups } from '../../src/saves/groups/save-groups.js'
+import { Saves } from '../../src/saves/saves.js'
 import { SessionDriver } from '../../src/saves/session-driver.js'
 import type { Mutant } from './mutant.js'
 
@@ -21,7 +22,24 @@ interface Severing {
 
 const common = { invariant: 'U13', workload: 'deals', withinSeeds: 12 } as const
 
+function ignoring(option: 'refuseOnline' | 'version', name: string): Mutant {
+  return {
+    name,
+    invariant: 'U16',
+    workload: 'cheats',
+    withinSeeds: 2,
+    apply: (run) =>
+      run.override(Saves.prototype, 'open', (open) => {
+        return function (this: Saves, scope, options) {
+          return open.bind(this)(scope, { ...options, [option]: undefined })
+        }
+      }),
+  }
+}
+
 export const dealMutants: readonly Mutant[] = [
+  ignoring('version', 'a-save-lacks-the-version-of-its-game'),
+  ignoring('refuseOnline', 'a-login-ends-a-session-that-it-should-spare'),
   {
     ...common,
     invariant: 'G6',

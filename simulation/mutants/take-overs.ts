@@ -11,8 +11,8 @@ export const takeOverMutants: readonly Mutant[] = [
     workload: 'take-overs',
     apply(run) {
       run.override(SessionSnapshots.prototype, 'claimOf', (claimOf) => {
-        return function (this: SessionSnapshots, state, debts) {
-          return { ...claimOf.call(this, state, debts), durable: async () => undefined }
+        return function (this: SessionSnapshots, state, debts, version) {
+          return { ...claimOf.call(this, state, debts, version), durable: async () => undefined }
         }
       })
     },

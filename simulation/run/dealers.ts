@@ -35,7 +35,7 @@ interface Dealers {
 }
 
 export const DEALERS_GAME: GameOptions<DealerState, DealerState> = {
-  player: { create: newPlayer, inventories: ({ boxes }) => boxes },
+  player: { create: newPlayer, inventories: ({ boxes }) => boxes, deliverTo: () => ['bag'] },
   chunk: { create: newChunk, inventories: ({ boxes }) => boxes },
 }
 

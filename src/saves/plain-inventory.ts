@@ -2,6 +2,7 @@ import { InvalidArgumentError } from '../base/model/errors.js'
 import type { PreparedItem } from '../base/model/items/item-key.js'
 import { requireKnownOptions } from '../base/model/options.js'
 import { type Container, unusableSpaceError } from '../items/containers/container.js'
+import { type DirectAccess, withDirectAccess } from '../items/containers/direct-access.js'
 import { DEFAULT_NAMES, hasNamespace, type ItemNames, receivingItemNames } from './item-names.js'
 
 /** How many more parsed names than counts an inventory remembers. */
@@ -107,9 +108,28 @@ export function plainInventory(
     if (Number.isNaN(Number(space))) throw unusableSpaceError(item, space)
     return Math.max(0, Math.floor(Math.min(countable, Number(space))))
   }
+  const access: DirectAccess = {
+    remember() {
+      const before = new Map([...counts.keys()].map((name) => [name, listed(name)]))
+      return () => {
+        for (const name of [...counts.keys()]) if (!before.has(name)) counts.delete(name)
+        for (const [name, amount] of before) if (counts.get(name) !== amount) counts.set(name, amount)
+      }
+    },
+    extractEach(amounts) {
+      const left = new Map(amounts)
+      for (const name of [...counts.keys()]) {
+        const key = keyOf(name) ?? ''
+        const part = Math.min(left.get(key) ?? 0, held(name))
+        if (!(part > 0)) continue
+        add(itemNames.read(name), name, -part)
+        left.set(key, left.get(key)! - part)
+      }
+    },
+  }
 
   return {
-    inventory: {
+    inventory: withDirectAccess<Required<Container>>(() => access, {
       ...receivingItemNames(useNames),
       contents() {
         const stacks: { item: string; amount: number }[] = []
@@ -135,7 +155,7 @@ export function plainInventory(
         }
         return most - left
       },
-    },
+    }),
     snapshot: () => Object.fromEntries([...counts.keys()].map((item) => [item, listed(item)])),
     apply(saved) {
       if (saved === undefined) return

@@ -21,7 +21,7 @@ import {
   type Obstacle,
   type PendingHandover,
 } from './core/handover.js'
-import { MAX_CARRIED_MARKS, takeOverFactsOf } from './core/save-envelope.js'
+import { MAX_CARRIED_MARKS, requireReadable, takeOverFactsOf } from './core/save-envelope.js'
 import { fenced, isAcceptedBy, isFenced, markOfStored, type SaveMark, twinOf } from './core/save-mark.js'
 import { untilTakeOver } from './core/take-over.js'
 import type { GameCallbacks, Remark } from './game-callbacks.js'
@@ -80,6 +80,7 @@ export class SaveLoader {
       CheckedSaveOptions,
       | 'accept'
       | 'acceptsRetired'
+      | 'acceptUpToVersion'
       | 'ifOffline'
       | 'refusesPlayed'
       | 'refuseOutdated'
@@ -87,6 +88,7 @@ export class SaveLoader {
       | 'takeOverAfterMs'
       | 'takeOverSilentAfterMs'
       | 'timeoutMs'
+      | 'version'
     >,
     /** The monotonic time after which the loader stops waiting for the owner. */
     private untilMs: number,
@@ -103,6 +105,8 @@ export class SaveLoader {
       const stored = await this.read()
       const mark = markOfStored(stored, this.scope)
       this.parts.owners.sawStored(this.scope, mark)
+      // This precedes the handover, so that a login which cannot succeed ends no session.
+      requireReadable(stored?.state, this.scope, this.options)
       const facts = takeOverFactsOf(stored?.state, this.scope)
       const carried = facts.carried.filter(({ owner }) => owner !== serverId)
       const usesTakeOver = facts.mayBeTakenOver && takeOverAfterMs !== undefined

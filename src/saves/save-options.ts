@@ -1,10 +1,10 @@
 import { InvalidArgumentError } from '../base/model/errors.js'
-import type { ItemKey } from '../base/model/items/item-key.js'
+import type { ItemKey, PreparedItem } from '../base/model/items/item-key.js'
 import { type OptionNames, requireKnownOptions } from '../base/model/options.js'
 import { TAKE_OVER_AFTER_MS, TAKE_OVER_SILENT_AFTER_MS } from '../base/model/timings.js'
 import { type Container, checkContainer } from '../items/containers/container.js'
 import type { Amount } from '../items/storage/amounts.js'
-import type { SaveCorrection, SaveReconciliation } from './core/save-correction.js'
+import type { InventoryChange, SaveCorrection, SaveReconciliation } from './core/save-correction.js'
 import type { OpenedStore } from './core/store-uses.js'
 
 const DEFAULT_TIMEOUT_MS = 10_000
@@ -144,6 +144,24 @@ export interface SessionOptions<State> extends SaveStore<State> {
    * `inventory`. By default, and for items without the component, a debt takes only exact matches.
    */
   readonly identityComponent?: string | undefined
+  /**
+   * The version of the game's state, a whole number that is stored with each save. The default is 0. A save of a later version is
+   * refused with SaveTooNewError. It needs an `inventory`.
+   */
+  readonly version?: number | undefined
+  /** Also loads the saves of later versions up to this one, after their release was taken back. They are then saved under `version`. */
+  readonly acceptUpToVersion?: number | undefined
+  /**
+   * With a map of containers, names those that get an item which is due to the save, in order of preference. `origin` is the container
+   * to which a correction or a restore would return it, and undefined for an operator's gift. What fits into none of them stays a
+   * debt, or in the gift's storage. By default an item goes only to its origin, and a gift to the first container with space.
+   */
+  readonly deliverTo?: ((item: PreparedItem, origin: string | undefined) => readonly string[]) | undefined
+  /**
+   * Tells the game of changes to its containers that it has not asked for: corrections, settled debts and the moves of attached machines.
+   * It is called in a microtask after the change, and so before the game's next event, but neither during the login nor after the session's end.
+   */
+  readonly onInventoryChanged?: ((changes: readonly InventoryChange[]) => unknown) | undefined
   /** Replaces the live state with the stored one. It is called once, with undefined on a first login. */
   readonly apply: (state: State | undefined, context: SaveApplyContext) => unknown
   /**
@@ -206,6 +224,11 @@ export interface SessionOptions<State> extends SaveStore<State> {
    * the save of a retired server wherever a login would. A later login ends its session as usual.
    */
   readonly ifOffline?: boolean | undefined
+  /**
+   * Rejects with SaveInUseError while a game has a session of the save, on this server or another, instead of ending that session.
+   * Unlike `ifOffline`, it takes the save over after a crash, and goes before the operator's commands.
+   */
+  readonly refuseOnline?: boolean | undefined
   /**
    * @internal The library has called a lent `open`. The session creates no save, and gives way to any login. It leaves the carried
    * marks of retired servers in the save, so that the game hears of them at the player's own login.
@@ -289,6 +312,10 @@ const NAMES: OptionNames<CheckedSaveOptions> = {
   comparesAndSwaps: true,
   inventory: true,
   identityComponent: true,
+  version: true,
+  acceptUpToVersion: true,
+  deliverTo: true,
+  onInventoryChanged: true,
   apply: true,
   correct: true,
   snapshot: true,
@@ -299,6 +326,7 @@ const NAMES: OptionNames<CheckedSaveOptions> = {
   onSaveFailed: true,
   maxUnsavedMs: true,
   ifOffline: true,
+  refuseOnline: true,
   isLent: true,
   isDescribed: true,
   endsIfRefused: true,
@@ -338,11 +366,12 @@ export function checkSaveOptions<State>(given: SessionOptions<State>): CheckedSa
     for (const container of inventory instanceof Map ? inventory.values() : [inventory])
       checkContainer('saves.open: inventory', container)
   if (options.identityComponent !== undefined) checkIdentity(options)
+  checkVersions(options)
   if (!(Number.isFinite(timeoutMs) && timeoutMs >= 0)) refuse('timeoutMs must be a number of 0 or more')
   for (const [name, ms] of Object.entries({ autosaveMs, callbackTimeoutMs, maxUnsavedMs }))
     if (ms !== undefined && !(Number.isFinite(ms) && ms > 0))
       refuse(`${name} must be a number of milliseconds above 0`)
-  for (const name of ['onReconciled', 'onSaveFailed'] as const)
+  for (const name of ['deliverTo', 'onInventoryChanged', 'onReconciled', 'onSaveFailed'] as const)
     if (options[name] !== undefined && typeof options[name] !== 'function')
       refuse(`${name} must be a function`)
   for (const name of [
@@ -350,6 +379,7 @@ export function checkSaveOptions<State>(given: SessionOptions<State>): CheckedSa
     'ifOffline',
     'onlyMeshStore',
     'refuseMissing',
+    'refuseOnline',
     'refuseOutdated',
   ] as const)
     if (options[name] !== undefined && typeof options[name] !== 'boolean')
@@ -358,7 +388,16 @@ export function checkSaveOptions<State>(given: SessionOptions<State>): CheckedSa
     refuse('signal must be an AbortSignal, such as controller.signal')
   if (accept !== undefined && typeof accept !== 'string')
     refuse('accept must be the mark of the error that refused the save')
-  return { ...options, timeoutMs, callbackTimeoutMs, maxUnsavedMs }
+  const refusesPlayed = options.refusesPlayed || options.refuseOnline
+  return { ...options, timeoutMs, callbackTimeoutMs, maxUnsavedMs, refusesPlayed }
+}
+
+function checkVersions({ acceptUpToVersion = 0, inventory, version = 0 }: SessionOptions<unknown>): void {
+  for (const [name, value] of Object.entries({ version, acceptUpToVersion }))
+    if (!(Number.isSafeInteger(value) && value >= 0))
+      refuse(`${name} must be a whole number from 0 on, such as 2`)
+  if (version > 0 && inventory === undefined)
+    refuse('version needs an inventory, without which the state is stored as it is')
 }
 
 function checkIdentity({ identityComponent, inventory }: SessionOptions<unknown>): void {

@@ -28,6 +28,7 @@ export class SaveSession implements AsyncDisposable {
     this.signal = driver.signal
     this.#parts = parts
     this.#driver = driver
+    driver.inventory?.changes.start()
   }
 
   /**
@@ -76,6 +77,11 @@ export class SaveSession implements AsyncDisposable {
   count(): ReadonlyMap<string | undefined, Tally> {
     this.signal.throwIfAborted()
     return this.#inventory('players.restore').count()
+  }
+
+  /** @internal The containers that get an operator's gift, in order. */
+  receiversOfGift(item: string): readonly (string | undefined)[] {
+    return this.#inventory('players.give').receiversOfGift(item)
   }
 
   /** @internal Gives and takes items within this turn. Whatever is not possible yet becomes a debt. */

@@ -146,7 +146,7 @@ export class Saves {
    * If the promise rejects, the game must not let anybody play with the state, even if `apply` has been called.
    * @throws SaveOwnerUnavailableError, SaveInUseError, SaveCallbackError, SaveWriteStalledError: try again later.
    * @throws SaveOwnerRetiredError, SaveUnverifiableError: the save can only be opened with `accept`.
-   * @throws SaveDamagedError, SaveStoreForeignError, SaveStoreReplacedError, InvalidArgumentError, ConfigError: nothing has changed.
+   * @throws SaveDamagedError, SaveTooNewError, SaveStoreForeignError, SaveStoreReplacedError, InvalidArgumentError, ConfigError: nothing has changed.
    * @throws what a callback throws, ScopeClosedError if another server opened the save at the same time, AbortedError,
    * NotRunningError, DiskFullError, JournalFailedError, OverloadedError: the stored save stays valid.
    */
@@ -597,7 +597,8 @@ export class Saves {
       this.#parts.requireAccepted()
       const earlier = this.#sessions.get(key)
       if (!earlier && !this.#owner.isReconciling(key)) return this.#open(key, options, untilMs)
-      if (options.ifOffline && earlier?.isInUse) throw new SaveInUseError(key, serverId)
+      const givesWay = options.ifOffline || (options.refuseOnline && !earlier?.isLent)
+      if (givesWay && earlier?.isInUse) throw new SaveInUseError(key, serverId)
       if (!options.isLent) earlier?.surrender(serverId)
       // A write of a lent session gets as long as one of this login would, since the player has not asked for it.
       if (earlier?.isLent && !options.ifOffline && clock.monotonicMs() < lentUntilMs)

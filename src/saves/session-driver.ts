@@ -154,8 +154,7 @@ export class SessionDriver
     this.copies = new RequestedCopies(this, parts.logger)
     this.inherited = new InheritedMarks(parts, channel, this, options)
     this.inventory =
-      options.inventory &&
-      new SessionInventory(parts, key, options.inventory, this.signal, options.identityComponent)
+      options.inventory && new SessionInventory(parts, key, options.inventory, this.signal, options)
   }
 
   get signal(): AbortSignal {

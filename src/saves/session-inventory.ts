@@ -11,7 +11,9 @@ import { isUndecided } from '../state/partition/provisional.js'
 import { withOneLookup } from './container-lookup.js'
 import { otherStatesOf } from './core/item-identity.js'
 import type { SaveDebt } from './core/save-envelope.js'
+import { InventoryChanges } from './inventory-changes.js'
 import { hasNamespace, shareItemNames } from './item-names.js'
+import type { SessionOptions } from './save-options.js'
 import type { SaveParts } from './save-parts.js'
 import { SavedStock } from './saved-stock.js'
 
@@ -28,6 +30,7 @@ type MachineLimit = (by: string | undefined, item: PreparedItem) => number
 export class SessionInventory {
   /** The `by` of moves for which the game names nobody. */
   readonly defaultName: string
+  readonly changes: InventoryChanges
   /** One entry for each container and item that a correction has named, until it is settled. */
   private readonly owed = new Map<string, SaveDebt>()
   /** One for each container, for as long as the game keeps that. */
@@ -44,9 +47,14 @@ export class SessionInventory {
     private readonly scope: string,
     private readonly containers: Container<Amount> | ReadonlyMap<string, Container<Amount>>,
     private readonly ending: AbortSignal,
-    /** As `SessionOptions.identityComponent`. */
-    private readonly identityComponent: string | undefined,
+    private readonly options: Pick<
+      SessionOptions<unknown>,
+      'deliverTo' | 'identityComponent' | 'onInventoryChanged'
+    >,
   ) {
+    this.changes = new InventoryChanges(options.onInventoryChanged, ending, (error) =>
+      parts.alert({ scope, error }, `onInventoryChanged() has failed: ${String(error)}`),
+    )
     this.defaultName = scope.length <= MAX_ACTOR_LENGTH ? scope : scope.slice(scope.indexOf(':') + 1)
     if (!(containers instanceof Map)) requireSynchronous(containers as Container<Amount>)
   }
@@ -63,7 +71,7 @@ export class SessionInventory {
   /** Records a debt. It is settled with the next move or save, or within a second. */
   owe({ amount, by: name, text }: SaveDebt): void {
     const by = this.containers instanceof Map ? name : undefined
-    const key = `${by ?? ''}\n${text}`
+    const key = keyOf({ by, text })
     const sum = amount + (this.owed.get(key)?.amount ?? 0n)
     if (sum === 0n) this.owed.delete(key)
     else this.owed.set(key, { text, amount: sum, by })
@@ -116,6 +124,24 @@ export class SessionInventory {
     return this.containers instanceof Map ? [...this.containers.keys()] : [undefined]
   }
 
+  /** The containers that get an operator's gift, in order. @throws as `chosenFor` */
+  receiversOfGift(item: string): readonly (string | undefined)[] {
+    return this.chosenFor(item, undefined) ?? this.names()
+  }
+
+  /** Where the game wants an item, if it says so. @throws InvalidArgumentError, and what `deliverTo` throws */
+  private chosenFor(item: string, origin: string | undefined): readonly string[] | undefined {
+    const { deliverTo } = this.options
+    if (!deliverTo || !(this.containers instanceof Map)) return undefined
+    const names = deliverTo(this.parts.renamed(this.parts.prepare(item)), origin)
+    // The origin may be a container that the game has removed since.
+    if (Array.isArray(names) && names.every((name) => this.containerOf(name) || (name && name === origin)))
+      return names
+    throw new InvalidArgumentError(
+      `deliverTo() must return a list of names of the inventories of ${this.scope}, not ${JSON.stringify(names)}`,
+    )
+  }
+
   limitMachines(limit: MachineLimit): void {
     this.machineLimit = limit
   }
@@ -123,11 +149,15 @@ export class SessionInventory {
   /** The container as its transfers call it. It refuses to move once the game has taken it out of the save. */
   attached(by: string): GuardedContainer {
     const container = this.containerOf(by)
-    return this.require(by, (exchange) => {
-      if (this.containerOf(by) === container) return this.exclusively(exchange)
-      throw new InvalidArgumentError(
-        `the container ${by} is no longer in the inventory of ${this.scope}; detach it`,
-      )
+    const name = this.containers instanceof Map ? by : undefined
+    return this.require(by, (exchange, { item, method }) => {
+      if (this.containerOf(by) !== container)
+        throw new InvalidArgumentError(
+          `the container ${by} is no longer in the inventory of ${this.scope}; detach it`,
+        )
+      const moved = this.exclusively(exchange)
+      this.changes.note(name, item, method === 'insert' ? moved.amount : -moved.amount)
+      return moved
     })
   }
 
@@ -189,11 +219,11 @@ export class SessionInventory {
    * that were due have arrived.
    */
   private settleSome(isDue: (debt: SaveDebt) => boolean, others: readonly (string | undefined)[]): void {
-    const { identityComponent } = this
+    const { identityComponent } = this.options
     const due = () => [...this.owed.values()].filter(isDue)
-    const inOwn = (sign: 1n | -1n, identity?: string) => {
+    const inOwn = (identity?: string) => {
       for (const debt of due())
-        if (debt.amount * sign > 0n) this.unlessFailing(() => this.settleOne(debt, debt.by, identity))
+        if (debt.amount < 0n) this.unlessFailing(() => this.settleOne(debt, debt.by, identity))
     }
     const inOthers = (identity?: string) => {
       for (const by of this.payersAmong(others, due()))
@@ -201,14 +231,21 @@ export class SessionInventory {
           this.unlessFailing(() => this.settleOne(debt, by, identity))
     }
     this.isMoving = true
-    inOwn(-1n)
-    inOwn(1n)
+    inOwn()
+    for (const debt of due()) if (debt.amount > 0n) this.unlessFailing(() => this.deliver(debt))
     inOthers()
     if (identityComponent !== undefined) {
-      inOwn(-1n, identityComponent)
+      inOwn(identityComponent)
       inOthers(identityComponent)
     }
     this.isMoving = false
+  }
+
+  private deliver(debt: SaveDebt): void {
+    for (const by of this.chosenFor(debt.text, debt.by) ?? [debt.by]) {
+      const rest = this.owed.get(keyOf(debt))
+      if (rest) this.settleOne(rest, by, undefined)
+    }
   }
 
   private payersAmong(
@@ -268,6 +305,7 @@ export class SessionInventory {
       )
       contents = after
       left -= amount
+      this.changes.note(by, kind, method === 'insert' ? amount : -amount)
       if (error !== undefined) throw error
     }
     if (debt.amount > 0n) {
@@ -317,6 +355,10 @@ export class SessionInventory {
     const storable = (item: PreparedItem) => this.machineLimit?.(by, item) ?? Number.POSITIVE_INFINITY
     return new GuardedContainer(container, reader, { during, settle, storable, stranded }, counter)
   }
+}
+
+function keyOf({ by, text }: Pick<SaveDebt, 'by' | 'text'>): string {
+  return `${by ?? ''}\n${text}`
 }
 
 /** An `async` method would change the inventory after the session had counted it. @throws InvalidArgumentError */

@@ -4,12 +4,13 @@ import {
   NotFoundError,
   SaveDamagedError,
   SaveInUseError,
+  SaveTooNewError,
 } from '../base/model/errors.js'
 import { eitherSignal } from '../base/util/abort.js'
 import { changeMarks } from '../durable/checkpoints/change-marks.js'
 import { correctionsOf } from './core/handover.js'
 import type { SaveCorrection } from './core/save-correction.js'
-import { type SaveDebt, takeOverFactsOf, unwrapState } from './core/save-envelope.js'
+import { gameVersionOf, type SaveDebt, takeOverFactsOf, unwrapState } from './core/save-envelope.js'
 import { isAcceptedBy, markOfStored, type SaveMark } from './core/save-mark.js'
 import { isLoggingIn, type SessionEvent, type SessionState } from './core/session-machine.js'
 import type { GameCallbacks } from './game-callbacks.js'
@@ -29,6 +30,7 @@ const MAX_CLAIMS = 8
 interface Contents {
   readonly state: unknown
   readonly debts: readonly SaveDebt[]
+  readonly version: number
 }
 
 /** The session that is logging in. */
@@ -99,7 +101,8 @@ export class SessionLogin {
       }
     } catch (error) {
       this.session.requireNotEnded()
-      if (error instanceof SaveInUseError && parts.log.shares?.has(key)) await this.settleIfSuperseded(signal)
+      const staysElsewhere = error instanceof SaveInUseError || error instanceof SaveTooNewError
+      if (staysElsewhere && parts.log.shares?.has(key)) await this.settleIfSuperseded(signal)
       throw error
     } finally {
       release()
@@ -160,16 +163,16 @@ export class SessionLogin {
     this.session.writer.handle({ kind: 'loaded', mark: loaded.mark })
     this.session.inherited.adopt(loaded)
     this.session.snapshots.notes?.loaded(loaded)
-    return { state, debts }
+    return { state, debts, version: gameVersionOf(loaded.state) }
   }
 
   /**
    * Fences an absent owner by writing its save back under a mark of this session. That precedes `apply`, which is called
    * only once, so that the login can start over if the owner has saved again. Returns false in that case.
    */
-  private async claim({ debts, state }: Contents, mayRepeat: boolean): Promise<boolean> {
+  private async claim({ debts, state, version }: Contents, mayRepeat: boolean): Promise<boolean> {
     this.session.step('take-over')
-    const save = this.session.snapshots.claimOf(state, debts)
+    const save = this.session.snapshots.claimOf(state, debts, version)
     await save.durable()
     try {
       await this.session.writer.write(save).catch(async (error: unknown) => {

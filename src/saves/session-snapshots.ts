@@ -134,8 +134,8 @@ export class SessionSnapshots {
   }
 
   /** Gives a mark of this session to the save that it has loaded. @throws as `beginMark` */
-  claimOf(state: unknown, debts: readonly SaveDebt[]): Capture {
-    return this.marked(this.envelope(state, debts), undefined, false)
+  claimOf(state: unknown, debts: readonly SaveDebt[], version: number): Capture {
+    return this.marked(this.envelope(state, debts, version), undefined, false)
   }
 
   /** The mark only orders the ledger's lines. It is never committed, and is durable before that of the next save is. */
@@ -218,7 +218,11 @@ export class SessionSnapshots {
     return { state, json, mark, durable: () => durable(writeDeals), outcomes: this.session.inherited.unsaved }
   }
 
-  private envelope(state: unknown, debts: readonly SaveDebt[]): SaveEnvelope<unknown> {
+  private envelope(
+    state: unknown,
+    debts: readonly SaveDebt[],
+    version = this.options.version,
+  ): SaveEnvelope<unknown> {
     // Only a handover passes on the ids that the undo of an earlier session, without this option, has freed.
     const mayBeTakenOver =
       this.session.policy.allowsTakeOver && this.parts.freedIds.areKnownEverywhere(this.session.key)
@@ -227,6 +231,7 @@ export class SessionSnapshots {
       debts,
       { mayBeTakenOver, carried: this.session.inherited.carried },
       this.notes?.facts,
+      version,
     )
   }
 

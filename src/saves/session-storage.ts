@@ -1,7 +1,14 @@
 import { AbortedError } from '../base/model/errors.js'
 import type { ItemKey, PreparedItem } from '../base/model/items/item-key.js'
 import { requireKnownOptions } from '../base/model/options.js'
-import { INVENTORY_FULL, MOVE_LIMIT, SESSION_ENDED, STORAGE_FULL } from '../base/model/shortfall.js'
+import {
+  INVENTORY_FULL,
+  MOVE_LIMIT,
+  NOT_ACCEPTED,
+  SESSION_ENDED,
+  type Shortfall,
+  STORAGE_FULL,
+} from '../base/model/shortfall.js'
 import { eitherSignal, onAbort } from '../base/util/abort.js'
 import type { GuardedContainer, Move } from '../items/containers/guarded-container.js'
 import type { Tally } from '../items/containers/tally.js'
@@ -131,6 +138,41 @@ export class SessionStorage {
   }
 
   /**
+   * Moves everything from the inventory into the storage, at once, as far as the capacity admits it. A stack whose item or amount a storage
+   * cannot hold stays where it is. For slots and records of counts, the cost grows only with the number of stacks.
+   * @throws as `insert`. Some kinds may have moved by then.
+   */
+  insertAll(): Receipt {
+    return this.#moving((container, storage) => {
+      let sum = Receipt.ofNothing(this.#parts.host)
+      let shortfall: Shortfall | undefined
+      const fitting = (item: PreparedItem, held: number) => {
+        const amount = held > 0 ? storage.fitting(item, held) : 0
+        if (amount < held) shortfall = STORAGE_FULL
+        else if (held === Number.MAX_SAFE_INTEGER) shortfall ??= MOVE_LIMIT
+        return amount
+      }
+      const deposit = (item: PreparedItem, amount: number) => {
+        sum = storage.deposit(item, amount, this.#operation).after(sum)
+        return sum
+      }
+      const isDone = container.emptyInto((item, held) => {
+        const amount = fitting(item, held)
+        if (amount > 0) deposit(item, amount)
+        return amount
+      })
+      for (const { item } of isDone ? [] : container.count().kinds.values()) {
+        const contents = container.count()
+        const most = fitting(item, contents.held(item.key))
+        this.#exchange(container, { method: 'extract', item, most }, contents, (amount) =>
+          deposit(item, amount),
+        )
+      }
+      return shortfall ? sum.withShortfall(shortfall) : sum
+    })
+  }
+
+  /**
    * Moves up to `most` items from the storage into the inventory: what there is, and what fits. It borrows the rights
    * from other servers if necessary, so only a crash before its save undoes the move. The receipt's `amount` says how many moved. It is 0 if the
    * session ends meanwhile, and items whose rights do not arrive in time stay in the storage. Its `shortfall` says why
@@ -182,9 +224,9 @@ export class SessionStorage {
     if (receipt.amount >= limit) return receipt
     // A container that cannot predict its space shows that it is full by taking fewer than it was offered.
     const isFull = receipt.amount >= space || receipt.amount < backed
-    return receipt.withShortfall(
-      isFull && storage.quantity(item) > 0n ? INVENTORY_FULL : storage.shortfall(item, this.#operation),
-    )
+    if (!isFull || storage.quantity(item) <= 0n)
+      return receipt.withShortfall(storage.shortfall(item, this.#operation))
+    return receipt.withShortfall(space === 0 && container.refuses(item) ? NOT_ACCEPTED : INVENTORY_FULL)
   }
 
   /**

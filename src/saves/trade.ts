@@ -123,11 +123,12 @@ export class Trade {
     const before = container.count()
     const payment = this.requirePayment(before)
     const transaction = this.plan(options)
+    const putBack = container.remember()
     let now = before
     const moved: PreparedItem[] = []
     const move = (method: Method, step: Step) => {
       const { amount: most, item } = step
-      if (method === 'insert') requireWhole(method, step, container.space(item, most))
+      if (method === 'insert') requireSpace(container, step)
       const { after, amount = 0, error } = container.attempt({ method, item, most }, now)
       now = after
       moved.push(item)
@@ -139,7 +140,7 @@ export class Trade {
       for (const step of this.takes) move('insert', step)
       return transaction.commit(options)
     } catch (error) {
-      container.reverse(before, now, moved, error)
+      container.reverse(before, putBack?.() ?? now, moved, error)
       throw error
     }
   }
@@ -195,6 +196,17 @@ export class Trade {
     }
     return transaction
   }
+}
+
+/** @throws TradeRefusedError */
+function requireSpace(container: GuardedContainer, step: Step): void {
+  const { amount, item } = step
+  const space = container.space(item, amount)
+  if (space === 0 && container.refuses(item))
+    throw new TradeRefusedError('inventory-full', item.key, `the inventory does not accept ${item.key}`, {
+      unaccepted: true,
+    })
+  requireWhole('insert', step, space)
 }
 
 /** @throws TradeRefusedError */

@@ -33,12 +33,25 @@ export interface SaveDescription<State> {
    */
   // biome-ignore lint/suspicious/noExplicitAny: like the result of JSON.parse, it has whatever type the game declares for it
   revive?(saved: any, node: MeshNode): State
+  /**
+   * A whole number, 0 by default. Raise it in each release that saves something which earlier ones would drop. A server refuses the
+   * save of a later version with SaveTooNewError.
+   */
+  readonly version?: number | undefined
+  /** Also loads the saves of later versions up to this one, after their release was taken back. What this build does not save is then lost. */
+  readonly acceptUpToVersion?: number | undefined
   /** Returns the items in a state. The session changes them in place. */
   inventory?(state: State): Items
   /** Returns the containers of a state by name, such as the machines of a chunk. The game may add and remove entries at any time. */
   inventories?(state: State): Readonly<Record<string, Items>>
   /** For counts, how many more of an item fit. `name` is that of the container among `inventories`. By default there is no limit. */
   spaceFor?(state: State, item: PreparedItem, name: string | undefined): number
+  /**
+   * Names the `inventories` that get a gift, a correction or a restored item, in order of preference. `origin` is the one that had the
+   * item, and undefined for an operator's gift. What fits into none of them stays a debt, or in the gift's storage. By default an item
+   * goes only to its origin, and a gift to the first inventory with space.
+   */
+  deliverTo?(state: State, item: PreparedItem, origin: string | undefined): readonly string[]
   /** The component that identifies a unique item while its other data changes, such as `'serial'`. */
   readonly identityComponent?: string | undefined
   /**
@@ -85,12 +98,20 @@ const RECOMMENDED: Readonly<Record<'player' | 'chunk', SessionTuning>> = {
   chunk: { ...FOR_ALL, refuseOutdated: true, autosaveMs: 30_000 },
 }
 
+/** The fields of a description that are options of its sessions. */
+type PassedOn = 'acceptUpToVersion' | 'identityComponent' | 'version'
+
 /** The recommended options of a session, with the changes that a description makes. */
 export function tuningOf(
   what: 'player' | 'chunk',
-  { identityComponent, session }: Pick<SaveDescription<unknown>, 'identityComponent' | 'session'>,
-): SessionTuning & Pick<SessionOptions<unknown>, 'identityComponent'> {
-  const tuning = { ...RECOMMENDED[what], ...session, identityComponent }
+  {
+    acceptUpToVersion,
+    identityComponent,
+    session,
+    version,
+  }: Pick<SaveDescription<unknown>, PassedOn | 'session'>,
+): SessionTuning & Pick<SessionOptions<unknown>, PassedOn> {
+  const tuning = { ...RECOMMENDED[what], ...session, acceptUpToVersion, identityComponent, version }
   // The recommended wait for a silent server is a part of take-over, and goes with it.
   return tuning.takeOverAfterMs === undefined
     ? { ...tuning, takeOverSilentAfterMs: session?.takeOverSilentAfterMs }
@@ -106,18 +127,25 @@ export function checkDescription(what: 'player' | 'chunk', description: SaveDesc
   requireKnownOptions(what, description, {
     create: true,
     revive: true,
+    version: true,
+    acceptUpToVersion: true,
     inventory: true,
     inventories: true,
     spaceFor: true,
+    deliverTo: true,
     identityComponent: true,
     store: true,
     from: true,
     session: true,
   })
-  const { inventories, inventory } = description
+  const { deliverTo, inventories, inventory } = description
   if (typeof (inventory ?? inventories) !== 'function' || (inventory && inventories))
     throw new ConfigError(
       `${what}: give either inventory, which returns the items of a state, or inventories, which returns several by name`,
+    )
+  if (deliverTo !== undefined && (typeof deliverTo !== 'function' || !inventories))
+    throw new ConfigError(
+      `${what}: deliverTo must be a function that chooses among the inventories, such as () => ['bag']`,
     )
   checkTuning(what, description)
 }

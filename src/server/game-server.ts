@@ -20,6 +20,7 @@ import type { MeshNode } from '../node/mesh-node.js'
 import type { LentSaves } from '../node/players/lent-saves.js'
 import type { KeepEarlierOptions } from '../save-stores/earlier/retention.js'
 import { type ArchivingSaveStores, probedOf } from '../save-stores/save-stores.js'
+import { latestReadable } from '../saves/core/save-envelope.js'
 import { protectionsOfOptions } from '../saves/core/session-protections.js'
 import { jointSaveOf, withJointSave } from '../saves/groups/joint-store.js'
 import type { SessionOptions } from '../saves/save-options.js'
@@ -47,8 +48,11 @@ export interface GameOptions<Player, Chunk> {
 
 /** The options of `GameServer.logIn()` and `GameServer.loadChunk()`. */
 export interface LoadOptions
-  extends Pick<SessionOptions<unknown>, 'accept' | 'ifOffline' | 'onReconciled' | 'onSaveFailed'> {
-  /** Fires when the player's connection ends, or the chunk is unloaded. It aborts the load, or else saves and closes the session. */
+  extends Pick<
+    SessionOptions<unknown>,
+    'accept' | 'ifOffline' | 'onInventoryChanged' | 'onReconciled' | 'onSaveFailed' | 'refuseOnline'
+  > {
+  /** Fires when the character has left the world, or the chunk is unloaded. It aborts the load, or else saves and closes the session. */
   readonly signal?: AbortSignal | undefined
   /**
    * Is called when the session has ended although `signal` has not fired, as when the player logs in elsewhere, the server stops, or the game
@@ -108,6 +112,8 @@ export class GameServer<Player = unknown, Chunk = unknown> implements AsyncDispo
   readonly node: MeshNode
   /** The saves of all players, to list and delete them. */
   readonly players: ArchivingSaveStores
+  /** The same for the chunks, if the game describes any. */
+  readonly chunks: ArchivingSaveStores | undefined
   /** What `node.players` and `node.holders` take as `saves`. */
   readonly saves: LentSaves
   readonly #game: GameOptions<Player, Chunk>
@@ -121,6 +127,7 @@ export class GameServer<Player = unknown, Chunk = unknown> implements AsyncDispo
   constructor(node: MeshNode, game: GameOptions<Player, Chunk>, stores: GameStores) {
     this.node = node
     this.players = stores.players
+    this.chunks = stores.chunks
     this.#game = game
     this.#stores = stores
     this.#access = serverAccess(node)
@@ -132,14 +139,16 @@ export class GameServer<Player = unknown, Chunk = unknown> implements AsyncDispo
           ? this.#openPlayer(scope.player, options)
           : this.#openChunk(scope.world, options))
       ).session
-    const itemsBy = (states: DescribedStates<unknown>) => (saved: unknown) =>
-      stacksOf(states.description, states.revive(saved))
+    const readerOf = (states: DescribedStates<unknown>) => ({
+      itemsOf: (saved: unknown) => stacksOf(states.description, states.revive(saved)),
+      version: latestReadable(states.description),
+    })
     this.saves = {
       store: stores.players,
       open,
-      itemsOf: itemsBy(this.#playerStates),
+      ...readerOf(this.#playerStates),
       keepsDeals: hasDefault(game.defaults, 'keepsDeals'),
-      chunks: this.#chunkStates && { store: stores.chunks!, itemsOf: itemsBy(this.#chunkStates) },
+      chunks: this.#chunkStates && { store: stores.chunks!, ...readerOf(this.#chunkStates) },
     }
     const missed = describeMissedDefaults(game.defaults)
     if (missed) this.#access.config.logger.info({}, missed)
@@ -247,6 +256,8 @@ export class GameServer<Player = unknown, Chunk = unknown> implements AsyncDispo
       onEnded: true,
       accept: true,
       ifOffline: true,
+      refuseOnline: true,
+      onInventoryChanged: true,
       onReconciled: true,
       onSaveFailed: true,
     })
@@ -316,6 +327,7 @@ export class GameServer<Player = unknown, Chunk = unknown> implements AsyncDispo
       refusesForeignFormer: hasDefault(defaults, 'refusesForeignFormer'),
       acceptsRetired: what === 'chunk' && hasDefault(defaults, 'loadsRetiredChunks'),
       inventory,
+      deliverTo: description.deliverTo && ((item, origin) => description.deliverTo!(state!, item, origin)),
       snapshot: () => {
         states.sample(state!)
         return observer ? (observer.snapshotOf(state) as State) : state!

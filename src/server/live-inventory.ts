@@ -2,6 +2,7 @@
 
 import { InvalidArgumentError } from '../base/model/errors.js'
 import type { Container } from '../items/containers/container.js'
+import { directAccessTo, withDirectAccess } from '../items/containers/direct-access.js'
 import type { Amount } from '../items/storage/amounts.js'
 import type { SavedStack } from '../node/players/lent-saves.js'
 import { type CostlyLookup, withOneLookup } from '../saves/container-lookup.js'
@@ -107,13 +108,13 @@ function liveContainer(find: () => Items, ofCounts: (counts: ItemCounts) => AnyC
     }
     return last.container
   }
-  return {
+  return withDirectAccess<AnyContainer>(() => directAccessTo(present()), {
     ...reader.receiver,
     contents: () => present().contents(),
     extract: (item, most) => present().extract(item, most),
     insert: (item, most) => present().insert(item, most),
     spaceFor: (item) => present().spaceFor?.(item) ?? Number.POSITIVE_INFINITY,
-  }
+  })
 }
 
 /** Follows the names in a state whenever a session looks at it. Each name keeps its container for as long as it is there. */

@@ -24,6 +24,7 @@ const ONLY_IN_CODE = [
     'reconcileAtStart',
     'stopOnSignal',
   ] satisfies (keyof ServerOptions)[]),
+  'acceptUpToVersion',
   'identityComponent',
   ...Object.keys(SESSION_TUNING),
 ]

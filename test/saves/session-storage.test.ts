@@ -225,7 +225,7 @@ t.test(
     const plain = await mesh.passUntil(new Login(hub, world.file).open())
     t.equal(plain.diamonds, 7)
     await mesh.passUntil(plain.session.close())
-    row.stored = { state: { siloMeshSave: 3 } as never, mark }
+    row.stored = { state: { siloMeshSave: 4 } as never, mark }
     await t.rejects(login(hub), /a later version of silo-mesh/)
     row.stored = { state: { siloMeshSave: 1, state: {}, debts: [{ text: DIAMOND, amount: 'x' }] }, mark }
     await t.rejects(login(hub), { code: 'SAVE_DAMAGED' })

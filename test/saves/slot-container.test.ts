@@ -68,3 +68,37 @@ t.test('a wrong mapping is refused, and changes no slot', async (t) => {
   t.throws(() => using({ size: undefined }), /size must be/)
   t.strictSame(slots, [{ id: 8, count: 5 }])
 })
+
+t.test('a move looks at no more slots in an unlimited list than in a small one', async (t) => {
+  const looksWith = (size: number) => {
+    let looks = 0
+    const slots: Slot[] = []
+    const get = (array: Slot[], key: string) => {
+      looks += 1
+      return Reflect.get(array, key)
+    }
+    const container = slotContainer(new Proxy(slots, { get }), { ...MAPPING, size })
+    t.ok(container.spaceFor(item(8)) >= 32)
+    t.strictSame([container.insert(item(8), 20), slots.map(({ count }) => count)], [20, [8, 8, 4]])
+    return looks
+  }
+  for (const size of [Number.MAX_SAFE_INTEGER, Number.POSITIVE_INFINITY])
+    t.equal(looksWith(size), looksWith(4))
+  t.equal(slotContainer([], { ...MAPPING, size: Number.POSITIVE_INFINITY }).spaceFor(item(1)), 100_000)
+})
+
+t.test('items go only to places that accept them, and leave no holes in the array', async (t) => {
+  const none = { id: 0, count: 0 }
+  const after = (empty: SlotMapping<Slot>['empty']) => {
+    const slots: Slot[] = []
+    const mapping = { ...MAPPING, size: Number.POSITIVE_INFINITY, empty }
+    slotContainer(slots, { ...mapping, accepts: ({ id }, index) => id === index }).insert(item(2), 5)
+    return slots
+  }
+  t.strictSame(after(undefined), [null, null, { id: 2, count: 2 }])
+  t.strictSame(
+    after(() => none),
+    [none, none, { id: 2, count: 2 }],
+  )
+  t.strictSame(after('remove'), [])
+})

@@ -9,6 +9,7 @@ import { scatter, type Workload } from '../workload.js'
 import { backUp } from './backup.js'
 import { claimLosses } from './desk.js'
 import { attemptHeist, restartAlone } from './heist.js'
+import { takeReleaseBack } from './rolling-update.js'
 import { strayOntoCopy } from './stray-server.js'
 import { Town } from './town.js'
 
@@ -53,7 +54,7 @@ export const deals: Workload = {
 
 /**
  * The same under the defaults of 0.9, with players who make their states unsaveable and pass their items on through storages (U15). A
- * staged attempt of that kind and a restart without peers take the place of the stray server.
+ * staged attempt of that kind, a rolling update (U16) and a restart without peers take the place of the stray server.
  */
 export const cheats: Workload = { ...deals, name: 'cheats' }
 
@@ -70,7 +71,9 @@ async function afterStorm(run: Run, town: Town, random: SeededRandom): Promise<v
   await playCalm(run, town, random)
   await settle()
   await closeAll()
-  for (const scene of hasCheats(run) ? [attemptHeist, restartAlone] : [claimLosses, strayOntoCopy])
+  for (const scene of hasCheats(run)
+    ? [attemptHeist, takeReleaseBack, restartAlone]
+    : [claimLosses, strayOntoCopy])
     await scene(run, town)
   town.populate()
   await settle()

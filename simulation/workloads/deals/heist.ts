@@ -92,7 +92,7 @@ export async function restartAlone(run: Run, town: Town): Promise<void> {
 }
 
 /** Returns a function that runs a step in the process of a server. */
-function stepsIn({ cluster }: Run, { games }: Town) {
+export function stepsIn({ cluster }: Run, { games }: Town) {
   return <Result>(server: number, step: (game: Game) => Promise<Result>) =>
     new Promise<Result>((resolve) =>
       cluster.within(cluster.servers[server]!, () => resolve(step(games.get(server)!))),

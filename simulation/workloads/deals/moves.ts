@@ -69,8 +69,10 @@ export async function passToFriends(
   random: SeededRandom,
 ): Promise<void> {
   const [storage, other] = random.shuffle([DEPOT, EXCHANGE]) as [string, string]
-  for (const by of Object.keys(cheat.state.boxes))
-    for (const item of GOODS) cheat.session.storage(storage, { by }).insert(item, Number.POSITIVE_INFINITY)
+  cheat.session.storage(storage, { by: 'hand' }).insertAll()
+  // The bag also has ore, which only hoppers may bank.
+  for (const item of GOODS)
+    cheat.session.storage(storage, { by: 'bag' }).insert(item, Number.POSITIVE_INFINITY)
   const grab = ({ session, state }: Party) => {
     const handle = session.storage(storage, { by: random.pick(Object.keys(state.boxes)) })
     const [item, limit] = [random.pick(GOODS), { timeoutMs: TAKE_TIMEOUT_MS }]

@@ -30,6 +30,8 @@ export class Town implements Plan {
   readonly misdirected = new Map<number, Database>()
   /** The latest game of each server. */
   readonly games = new Map<number, GameServer<DealerState, DealerState>>()
+  /** The description of players in each of those games. A login reads these fields anew, so a change stands for a deployment. */
+  readonly releases = new Map<number, { version: number; acceptUpToVersion?: number | undefined }>()
   readonly players: readonly string[]
   readonly hosts: readonly number[]
   /** The latest game of each host. */
@@ -58,6 +60,7 @@ export class Town implements Plan {
       ...DEALERS_GAME,
       player: { ...DEALERS_GAME.player, session: random.pick([{}, HASTY]) },
     }
+    const version = random.fork('version').integer(0, 1)
     run.onRunning((server, node) => {
       const draw = random.fork(`${server.number} ${server.generation}`)
       const line = new Line(run, server, node, quality, draw.fork('line'))
@@ -65,7 +68,13 @@ export class Town implements Plan {
       const drawn = draw.fork('defaults').chance(0.5) ? '0.8' : undefined
       const defaults = hasCheats(run) ? '0.9' : drawn
       const database = this.misdirected.get(server.number) ?? this.database
-      const game = new GameServer(node, { ...described, defaults }, storesIn(database.over(line), described))
+      const player = { ...described.player, version }
+      this.releases.set(server.number, player)
+      const game = new GameServer(
+        node,
+        { ...described, player, defaults },
+        storesIn(database.over(line), described),
+      )
       this.games.set(server.number, game)
       if (!this.hosts.includes(server.number)) return
       const zone = new Zone(run, this, game, line, draw)

@@ -1,6 +1,6 @@
-import { SaveGroupEndedError, TogetherRefusedError } from '../../../src/base/model/errors.js'
+import { SaveGroupEndedError, SaveInUseError, TogetherRefusedError } from '../../../src/base/model/errors.js'
 import type { SeededRandom } from '../../../src/base/util/seeded-random.js'
-import type { GameServer } from '../../../src/server/game-server.js'
+import type { GameServer, LoadOptions, LoggedIn } from '../../../src/server/game-server.js'
 import { type DealerState, hasCheats, isPlayer } from '../../run/dealers.js'
 import { type Run, textOf } from '../../run/run.js'
 import { pauseOf } from '../attempt.js'
@@ -72,10 +72,20 @@ export class Zone {
     const onSaveFailed = hasCheats(run) && this.random.chance(0.3) ? () => {} : undefined
     const options = { onEnded: (reason: Error) => this.ended(id, reason), onSaveFailed }
     const chunk = plan.chunks.includes(id) ? await game.loadChunk(id, options) : undefined
-    const { session, state } = chunk ?? (await game.logIn(id, options))
+    const { session, state } = chunk ?? (await this.logIn(id, options))
     this.loaded.set(id, { id, session, state })
     if (session.awaitedServers.length > 0) run.coverage.count('deals', 'take-over')
     if (chunk) await attachMachines(id, chunk)
+  }
+
+  /** Some players are first told that they are online elsewhere, and then choose to end that session. */
+  private logIn(id: string, options: LoadOptions): Promise<LoggedIn<DealerState>> {
+    const { game, random, run } = this
+    if (!hasCheats(run) || random.chance(0.5)) return game.logIn(id, options)
+    return game.logIn(id, { ...options, refuseOnline: true }).catch((error: unknown) => {
+      if (!(error instanceof SaveInUseError)) throw error
+      return game.logIn(id, options)
+    })
   }
 
   private ended(id: string, reason: Error): void {

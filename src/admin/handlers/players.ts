@@ -32,7 +32,11 @@ export function playerHandlers({ node, saves }: ServedNode): Handlers<typeof pla
     }: HandlerInput<typeof playerRoutes.player_take>) => {
       const most = amount === undefined ? undefined : BigInt(amount)
       const done = await node.players[direction](player, { ...options, amount: most, saves, timeoutMs })
-      return toWire({ amount: done.amount, shortfall: done.shortfall && { reason: done.shortfall.reason } })
+      const { reason, unaccepted } = done.shortfall ?? {}
+      return toWire({
+        amount: done.amount,
+        shortfall: reason && { reason, ...(unaccepted && { unaccepted }) },
+      })
     }
   return {
     player_take: move('take'),

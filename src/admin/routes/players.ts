@@ -66,7 +66,10 @@ const move = {
   by: optionalText,
   timeout_ms: timeoutMs,
 }
-const moved = v.object({ amount: quantity, shortfall: v.nullable(v.object({ reason: v.string() })) })
+const moved = v.object({
+  amount: quantity,
+  shortfall: v.nullable(v.object({ reason: v.string(), unaccepted: v.nullish(v.boolean()) })),
+})
 
 /** The support desk. All but `holders` need the saves that a game lends. */
 export const playerRoutes = {

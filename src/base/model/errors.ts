@@ -772,7 +772,23 @@ export class SaveWriteStalledError extends SiloMeshError {
   override readonly indeterminate = true
 }
 
-/** The save was to be opened only `ifOffline`, and a server has a session of it. Nothing has changed. */
+/** A later `version` of the game has written the save, and this one could erase what it does not know. The save is unchanged. */
+export class SaveTooNewError extends SiloMeshError {
+  readonly code = 'SAVE_TOO_NEW'
+  readonly retryable = false
+  /** The version of the game that has written the save. */
+  readonly version: number
+
+  constructor(scope: string, version: number, latest: number) {
+    super(
+      `version ${version} of the game has written the save of ${scope}, and this server reads only those up to ${latest}. ` +
+        `Use a server with the newer build. If that release was taken back, set acceptUpToVersion: ${version}, which loses whatever this build does not save`,
+    )
+    this.version = version
+  }
+}
+
+/** The save was to be opened only `ifOffline` or with `refuseOnline`, and a server has a session of it. Nothing has changed. */
 export class SaveInUseError extends SiloMeshError {
   readonly code = 'SAVE_IN_USE'
   readonly retryable = true
@@ -887,6 +903,8 @@ export class TradeRefusedError extends SiloMeshError {
 
   /** Whether this server is still loading the storages, and so cannot tell what they hold. The reason is then 'rights-unreachable'. */
   readonly loading: boolean
+  /** With 'inventory-full', whether the inventory does not accept that item at all, so that making space would not help. */
+  readonly unaccepted: boolean
   /** The id of the storage that lacks the item, its rights or space. It is undefined if the inventory is the reason. */
   readonly storage: string | undefined
   /** The session's new debts, if the inventory could not be put back as it was. A positive amount is due to the player. */
@@ -900,7 +918,8 @@ export class TradeRefusedError extends SiloMeshError {
       loading = false,
       locked,
       storage,
-    }: Partial<Pick<TradeRefusedError, 'loading' | 'locked' | 'storage'>> = {},
+      unaccepted = false,
+    }: Partial<Pick<TradeRefusedError, 'loading' | 'locked' | 'storage' | 'unaccepted'>> = {},
   ) {
     super(`nothing was traded: ${detail}`)
     this.reason = reason
@@ -908,6 +927,7 @@ export class TradeRefusedError extends SiloMeshError {
     this.locked = locked
     this.loading = loading
     this.storage = storage
+    this.unaccepted = unaccepted
   }
 }
 

@@ -31,7 +31,7 @@ export interface LockedItems {
 export interface Shortfall {
   /**
    * - 'storage-lacks': the storage has no more, as far as this server has seen.
-   * - 'inventory-full': the inventory has no space for more.
+   * - 'inventory-full': the inventory has no space for more, or with `unaccepted` it takes no such item.
    * - 'rights-unreachable': the storage has more, and `locked` says where their rights are, or that they are not saved yet. Or this server is still
    *   `loading`, and cannot tell yet.
    * - 'session-ended': the session ended while the call waited.
@@ -51,6 +51,8 @@ export interface Shortfall {
   readonly locked?: LockedItems
   /** Set if this server has yet to load the mesh's storages. The same call may succeed once it is ready. */
   readonly loading?: true
+  /** Set if the inventory does not accept the item at all, as when the game has removed it. Making space would not help. */
+  readonly unaccepted?: true
 }
 
 /** Ends the message of an error that a loading server gives in place of items. */
@@ -75,6 +77,12 @@ export const STORAGE_LACKS: Shortfall = Object.freeze({
 export const INVENTORY_FULL: Shortfall = Object.freeze({
   reason: 'inventory-full',
   message: 'the inventory has no space for more',
+})
+
+export const NOT_ACCEPTED: Shortfall = Object.freeze({
+  reason: 'inventory-full',
+  message: 'the inventory does not accept this item',
+  unaccepted: true,
 })
 
 export const STORAGE_FULL: Shortfall = Object.freeze({

@@ -34,7 +34,7 @@ export async function moveItems(
   const reasons: Record<string, string> = {
     'storage-lacks': `${plain(storage)} has no more of that item`,
     'storage-full': `${plain(storage)} is full`,
-    'inventory-full': 'the inventory is full',
+    'inventory-full': done.shortfall?.unaccepted ? 'no inventory accepts that item' : 'the inventory is full',
     'rights-unreachable': 'the rights to the items are out of reach; see `silo-mesh doctor`',
   }
   const why = done.shortfall

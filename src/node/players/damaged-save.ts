@@ -4,7 +4,13 @@
  */
 import { flagOfScope } from '../../base/model/advised-commands.js'
 import { ConflictError, InvalidArgumentError } from '../../base/model/errors.js'
-import { identityComponentOf, type SaveDebt, unwrapState, wrapState } from '../../saves/core/save-envelope.js'
+import {
+  gameVersionOf,
+  identityComponentOf,
+  type SaveDebt,
+  unwrapState,
+  wrapState,
+} from '../../saves/core/save-envelope.js'
 import type { RawSave } from '../../saves/save-archive.js'
 import type { NodeCore } from '../node-core.js'
 import { difference, sharesOf } from './core/restoration.js'
@@ -83,6 +89,7 @@ export async function replaceDamaged(
     [...debts, ...corrections],
     { mayBeTakenOver: false, carried: [] },
     identityComponent ? { identityComponent } : {},
+    gameVersionOf(stored),
   )
   const save = {
     state: envelope,

@@ -33,6 +33,8 @@ export interface LentSaves {
    * has saved needs no such function.
    */
   itemsOf?(state: unknown): Iterable<SavedStack>
+  /** The latest `SessionOptions.version` whose items `itemsOf` can list, 0 by default. Later saves are refused with SaveTooNewError. */
+  readonly version?: number | undefined
   /** The saves of chunks with machines, in which a restore looks for the unique items that it would bring back. */
   readonly chunks?: LentChunks | undefined
   /** Whether a restore leaves in place what deals have given away and brought. `startServer` sets it with `defaults: '0.9'`. */
@@ -45,6 +47,8 @@ export interface LentChunks {
   readonly store: Pick<SaveArchive, 'readAll'>
   /** Lists the items in all machines of a chunk's saved state. */
   itemsOf(state: unknown): Iterable<SavedStack>
+  /** As `LentSaves.version`. */
+  readonly version?: number | undefined
 }
 
 /** @throws InvalidArgumentError */
@@ -53,6 +57,7 @@ export function checkLentSaves(call: string, saves: LentSaves): LentSaves {
     open: true,
     store: true,
     itemsOf: true,
+    version: true,
     chunks: true,
     keepsDeals: true,
   })
@@ -66,6 +71,8 @@ export function checkLentSaves(call: string, saves: LentSaves): LentSaves {
       `${call}: saves.store must be the store of all players, such as postgresSaves(pool, table)`,
     )
   const { chunks } = saves
+  if (![saves.version, chunks?.version].every((version = 0) => Number.isSafeInteger(version) && version >= 0))
+    throw new InvalidArgumentError(`${call}: the version of saves must be a whole number from 0 on`)
   if (
     chunks !== undefined &&
     (typeof chunks?.store?.readAll !== 'function' || typeof chunks.itemsOf !== 'function')

@@ -1,5 +1,5 @@
 import { AbortedError, OutcomeUnknownError } from '../../base/model/errors.js'
-import type { Shortfall } from '../../base/model/shortfall.js'
+import { NOT_ACCEPTED, type Shortfall } from '../../base/model/shortfall.js'
 import type { Limit } from '../../base/util/deadline.js'
 import { jsonSafe } from '../../base/util/json-safe.js'
 import { scopeKey } from '../../durable/checkpoints/scope.js'
@@ -40,17 +40,19 @@ async function moveIn(session: SaveSession, core: NodeCore, request: MoveRequest
   const containers = session.count()
   const item = textIn(containers, request.item)
   let amount = 0n
-  let shortfall: Shortfall | undefined
+  const names = direction === 'give' ? session.receiversOfGift(item) : [...containers.keys()]
+  let shortfall = names.length === 0 ? NOT_ACCEPTED : undefined
   const onBehalf = core.recorder?.onBehalfOf(scopeKey({ player: id }), operator)
   try {
-    for (const by of containers.size > 0 ? containers.keys() : [undefined]) {
+    for (const by of containers.size > 0 ? names : [undefined]) {
       const rest: Amount = most === undefined ? Number.POSITIVE_INFINITY : most - amount
       if (rest === 0n) break
       const place = session.storage(storage, { world, by })
       const receipt =
         direction === 'take' ? place.insert(item, rest) : await place.take(item, rest, { timeoutMs })
       amount += receipt.amount
-      shortfall = receipt.shortfall
+      // If one container is full and another has no place for the item, making space would help.
+      if (!(shortfall && receipt.shortfall?.unaccepted)) shortfall = receipt.shortfall
       if (shortfall && shortfall.reason !== 'inventory-full') break
     }
   } finally {

@@ -3,7 +3,7 @@ import type { ItemKey, PreparedItem } from '../../base/model/items/item-key.js'
 import { idOfKey } from '../../base/model/items/item-names.js'
 import { TextCache } from '../../base/util/text-cache.js'
 import { ContainerCounter, type Tally } from '../../items/containers/tally.js'
-import { type SaveDebt, unwrapState } from '../../saves/core/save-envelope.js'
+import { requireReadable, type SaveDebt, unwrapState } from '../../saves/core/save-envelope.js'
 import type { SaveParts } from '../../saves/save-parts.js'
 import type { ItemHistory } from '../rollback/core/item-history.js'
 import type { LentSaves, SavedStack } from './lent-saves.js'
@@ -41,7 +41,7 @@ export class SaveReader {
 
   constructor(
     private readonly parts: ItemParts,
-    private readonly saves: Pick<LentSaves, 'itemsOf'>,
+    private readonly saves: Pick<LentSaves, 'itemsOf' | 'version'>,
   ) {}
 
   /**
@@ -57,9 +57,10 @@ export class SaveReader {
     return new SaveReader({ prepare, renamed, settings }, this.saves)
   }
 
-  /** @throws SaveDamagedError, InvalidArgumentError, ConfigError, and what `itemsOf` throws */
+  /** @throws SaveDamagedError, SaveTooNewError, InvalidArgumentError, ConfigError, and what `itemsOf` throws */
   read(stored: unknown, scope: string, isWanted?: (stack: SavedStack) => boolean): Belongings {
     const { debts, state } = unwrapState(stored, scope)
+    requireReadable(stored, scope, this.saves)
     const containers = new Map<string | undefined, SavedStack[]>()
     for (const stack of this.saves.itemsOf ? this.saves.itemsOf(state) : plainStacksOf(state, scope)) {
       if (isWanted?.(stack) === false) continue

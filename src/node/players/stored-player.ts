@@ -1,7 +1,7 @@
 import { NotFoundError, SaveDamagedError } from '../../base/model/errors.js'
 import { parseMark } from '../../durable/checkpoints/mark.js'
 import { scopeKey } from '../../durable/checkpoints/scope.js'
-import { takeOverFactsOf, unwrapState } from '../../saves/core/save-envelope.js'
+import { requireReadable, takeOverFactsOf, unwrapState } from '../../saves/core/save-envelope.js'
 import { isFenced, MOVED, markOfStored, processTagOf, type SaveMark } from '../../saves/core/save-mark.js'
 import type { StoredSave } from '../../saves/save-options.js'
 import type { NodeCore } from '../node-core.js'
@@ -31,7 +31,7 @@ export interface StoredPlayer {
 
 /**
  * Reads the store and asks no server, so it cannot disturb a session.
- * @throws NotFoundError; SaveDamagedError for an intact save that belongs elsewhere
+ * @throws NotFoundError, SaveTooNewError; SaveDamagedError for an intact save that belongs elsewhere
  */
 export async function readPlayer(core: NodeCore, saves: LentSaves, id: string): Promise<StoredPlayer> {
   const store = requireLent(saves, 'store')
@@ -43,6 +43,8 @@ export async function readPlayer(core: NodeCore, saves: LentSaves, id: string): 
     const mark = markOfStored(stored, scope)
     const { state } = stored
     unwrapState(state, scope)
+    // A later build's save must not pass for a damaged one, which a restore would replace.
+    requireReadable(state, scope, saves)
     requireItems(new SaveReader(core.saves.itemParts, saves), state, scope)
     return {
       scope,

@@ -32,3 +32,15 @@ export interface SaveReconciliation {
   /** The changes that were made to the inventory, or became debts, for moves that could not be undone. */
   readonly corrections: readonly SaveCorrection[]
 }
+
+/** Items that a session has put into a container or taken out of it. See `SessionOptions.onInventoryChanged`. */
+export interface InventoryChange {
+  /** The name of the container, if the save has several. */
+  readonly by: string | undefined
+  /** The canonical item key. */
+  readonly item: string
+  /** The item's canonical text, which differs from `item` only for a large item. */
+  readonly text: string
+  /** Positive if the container has gained so many, and negative if it has lost them. */
+  readonly amount: bigint
+}

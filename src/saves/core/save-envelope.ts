@@ -1,10 +1,12 @@
-import { InvalidArgumentError, SaveDamagedError } from '../../base/model/errors.js'
+import { InvalidArgumentError, SaveDamagedError, SaveTooNewError } from '../../base/model/errors.js'
 import { type Openings, parseOpenings } from './openings.js'
 import { parseSaveMark, type SaveMark } from './save-mark.js'
 
 /** Versions that know nothing of take-over drop unknown fields, so a save that carries marks has a format that they refuse. */
 const PLAIN_VERSION = 1
 const CARRYING_VERSION = 2
+/** Likewise, 0.8.0 would ignore the version of the game. A save of this format may carry marks too. */
+const WITH_GAME_VERSION = 3
 const DAMAGED_VERSION = 0
 /** A save that carries so many marks, each of another absent server, is not taken over again. */
 export const MAX_CARRIED_MARKS = 16
@@ -22,8 +24,10 @@ export interface SaveDebt {
 
 /** What a session with an inventory stores as its `state`: the game's own state, and the debts. It is plain JSON. */
 export interface SaveEnvelope<State> {
-  /** The version of this format, which is 2 while the save carries marks. */
-  readonly siloMeshSave: 1 | 2
+  /** The version of this format, which is 3 with a `gameVersion`, and otherwise 2 while the save carries marks. */
+  readonly siloMeshSave: 1 | 2 | 3
+  /** The `version` of the game that made the state, unless that is 0. */
+  readonly gameVersion?: number
   /** What `snapshot` returned. */
   readonly state: State
   /** The debts, with their amounts as decimal strings. */
@@ -54,9 +58,11 @@ export function wrapState<State>(
   debts: readonly SaveDebt[],
   { carried, mayBeTakenOver }: TakeOverFacts,
   forSupport: SupportFacts = {},
+  gameVersion = 0,
 ): SaveEnvelope<State> {
   return {
     siloMeshSave: carried.length > 0 ? CARRYING_VERSION : PLAIN_VERSION,
+    ...(gameVersion > 0 && { siloMeshSave: WITH_GAME_VERSION, gameVersion }),
     state,
     debts: debts.map(({ amount, by, text }) => ({
       text,
@@ -85,6 +91,26 @@ export function wrapDamaged({
 
 export function isKeptAsDamaged(stored: unknown): boolean {
   return isEnvelope(stored) && Number(stored.siloMeshSave) === DAMAGED_VERSION
+}
+
+export function gameVersionOf(stored: unknown): number {
+  return isEnvelope(stored) && Number.isSafeInteger(stored.gameVersion) ? stored.gameVersion! : 0
+}
+
+/** What a game says about the saves that it can read. */
+export interface GameVersions {
+  readonly version?: number | undefined
+  readonly acceptUpToVersion?: number | undefined
+}
+
+export function latestReadable({ acceptUpToVersion = 0, version = 0 }: GameVersions): number {
+  return Math.max(acceptUpToVersion, version)
+}
+
+/** @throws SaveTooNewError */
+export function requireReadable(stored: unknown, scope: string, game: GameVersions): void {
+  const [written, latest] = [gameVersionOf(stored), latestReadable(game)]
+  if (written > latest) throw new SaveTooNewError(scope, written, latest)
 }
 
 export function openingsOf(stored: unknown): Openings | undefined {
@@ -118,17 +144,22 @@ export function takeOverFactsOf(stored: unknown, scope: string): TakeOverFacts {
 export function unwrapState(stored: unknown, scope: string): { state: unknown; debts: SaveDebt[] } {
   if (!isEnvelope(stored)) return { state: stored, debts: [] }
   const { carried, debts, siloMeshSave: version, state } = stored
-  if (version > CARRYING_VERSION)
+  if (version > WITH_GAME_VERSION)
     throw new InvalidArgumentError(
       `the save of ${scope} has format ${version}, which a later version of silo-mesh wrote; upgrade this server`,
     )
-  const isKnown = version === PLAIN_VERSION || version === CARRYING_VERSION
+  const isKnown =
+    version === PLAIN_VERSION ||
+    version === CARRYING_VERSION ||
+    (version === WITH_GAME_VERSION && gameVersionOf(stored) > 0)
   if (!isKnown || state === undefined || !Array.isArray(debts) || !debts.every(isStoredDebt))
     throw new SaveDamagedError(
       scope,
       'its state must be { siloMeshSave: 1, state, debts }, as it was written',
     )
-  if (version === CARRYING_VERSION && takeOverFactsOf(stored, scope).carried.length !== carried?.length)
+  const carriesMarks =
+    version === CARRYING_VERSION || (version === WITH_GAME_VERSION && carried !== undefined)
+  if (carriesMarks && takeOverFactsOf(stored, scope).carried.length !== carried?.length)
     throw new SaveDamagedError(scope, 'the marks that it carries are missing or altered')
   return { state, debts: debts.map(({ amount, by, text }) => ({ text, amount: BigInt(amount), by })) }
 }

@@ -1,0 +1,38 @@
+/** What the containers of this package offer a session beyond the methods of a `Container`. */
+
+import type { PreparedItem } from '../../base/model/items/item-key.js'
+import type { Amount } from '../storage/amounts.js'
+import type { Container } from './container.js'
+
+export interface DirectAccess {
+  /** Returns a function that puts every stack back as it is now, even one that `insert` would refuse. */
+  remember(): () => void
+  /** Removes up to so many of each item, by key, in one pass over the stacks. */
+  extractEach(amounts: ReadonlyMap<string, number>): void
+  /** Whether the item would not fit even if the container were empty. */
+  refuses?(item: PreparedItem): boolean
+}
+
+const OFFER = Symbol('directAccess')
+
+interface Offer extends Pick<Container<Amount>, 'contents' | 'extract' | 'insert'> {
+  readonly access: () => DirectAccess | undefined
+}
+
+export function withDirectAccess<Own extends Container<Amount>>(
+  access: Offer['access'],
+  container: Own,
+): Own {
+  const { contents, extract, insert } = container
+  return Object.assign(container, { [OFFER]: { access, contents, extract, insert } satisfies Offer })
+}
+
+/** A game that has replaced one of the methods expects to see every change, so its container gives no such access. */
+export function directAccessTo(container: Container<Amount>): DirectAccess | undefined {
+  const { [OFFER]: offer } = container as { [OFFER]?: Offer }
+  const isUnchanged =
+    offer?.contents === container.contents &&
+    offer.extract === container.extract &&
+    offer.insert === container.insert
+  return isUnchanged ? offer.access() : undefined
+}
