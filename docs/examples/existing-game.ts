@@ -1,44 +1,84 @@
 // The game of docs/guide/existing-game.md, which had slots, numeric ids, a class for its players and saves of its own.
-import { log } from 'node:console'
+import { addAbortListener } from 'node:events'
 import {
-  type LoadOptions,
+  type GameServer,
   type LoggedIn,
+  type SaveDescription,
   type SlotMapping,
   slotContainer,
-  startServer,
 } from 'silo-mesh/server'
 
-const [COIN, SWORD] = [10, 70]
-const ITEMS: Record<number, { maxStack: number }> = { [COIN]: { maxStack: 1_000 }, [SWORD]: { maxStack: 1 } }
+export const [COIN, SWORD, BOOTS] = [10, 70, 71]
+const [HAND, FEET] = [1, 2]
+const ITEMS: Record<number, { maxStack: number; wornAt?: number }> = {
+  [COIN]: { maxStack: 1_000 },
+  [SWORD]: { maxStack: 1, wornAt: HAND },
+  [BOOTS]: { maxStack: 1, wornAt: FEET },
+}
+/** A character stays in the world for so long after its connection has ended. */
+const LINGER_MS = 3_000
 
 type Slot = { id: number; count: number }
-type Account = { xp: number; bag: (Slot | null)[]; cursor?: (Slot | null)[]; bank: (Slot | null)[] }
+type Slots = (Slot | null)[]
+type Account = { xp: number; bag: Slots; bank: Slots; worn?: Slots; offer?: Slots }
+type User = LoggedIn<Player>
 
-const accounts = new Map<string, Account>([
-  ['ann', { xp: 7, bag: [{ id: SWORD, count: 1 }], bank: [{ id: COIN, count: 500 }] }],
-  ['bob', { xp: 1, bag: [null, { id: COIN, count: 80 }], bank: [] }],
+export interface World {
+  readonly server: GameServer<Player>
+  /** Those who can act, and be attacked. */
+  readonly characters: Set<User>
+  /** The game's timer. */
+  sleep(ms: number): Promise<void>
+}
+
+interface Connection {
+  readonly closed: AbortSignal
+  kick(reason: string): void
+  sendSlots(): void
+}
+
+// These stand for the game's tables. Like many databases, the first ignores case and trailing spaces.
+const keysByName = new Map(Object.entries({ ann: '1', bob: '2', cat: '3', dan: '4' }))
+export const oldAccounts = new Map<string, Account>([
+  ['1', { xp: 7, bag: [{ id: SWORD, count: 1 }], bank: [{ id: COIN, count: 500 }] }],
+  ['2', { xp: 1, bag: [{ id: COIN, count: 80 }], bank: [], worn: [null, null, { id: BOOTS, count: 1 }] }],
   ['guild/wolves', { xp: 0, bag: [], bank: [{ id: COIN, count: 9 }] }],
 ])
-const readOldAccount = async (name: string) => accounts.get(name)
+const readOldAccount = async (key: string) => oldAccounts.get(key)
 const newAccount = (): Account => ({ xp: 0, bag: [{ id: COIN, count: 25 }], bank: [] })
 
-class Player {
+export async function accountKeyOf(typedName: string) {
+  const key = keysByName.get(typedName.trimEnd().toLowerCase())
+  if (key === undefined) throw new Error('there is no such account')
+  return key
+}
+
+export class Player {
   xp
   bag
-  cursor
   bank
+  worn
+  /** The player's side of a trade's window. */
+  offer
   constructor(account: Account) {
     this.xp = account.xp
     this.bag = account.bag
-    this.cursor = account.cursor ?? []
     this.bank = account.bank
+    this.worn = account.worn ?? []
+    this.offer = account.offer ?? []
+  }
+  /** What does not fit into the bag goes to the bank. */
+  receive(slots: Slots) {
+    for (const slot of slots.filter(Boolean)) {
+      const free = [...this.bag, null].indexOf(null)
+      if (free < SLOTS.size) this.bag[free] = slot
+      else this.bank.push(slot)
+    }
   }
   toJSON(): Account {
-    return { xp: this.xp, bag: this.bag, cursor: this.cursor, bank: this.bank }
+    return { xp: this.xp, bag: this.bag, bank: this.bank, worn: this.worn, offer: this.offer }
   }
 }
-
-const connection = { closed: new AbortController().signal, kick: (reason: string) => log('kicked:', reason) }
 
 const itemOf = (id: number) => `game:${id}`
 const idOf = (item: string) => Number(item.slice('game:'.length))
@@ -48,33 +88,46 @@ const SLOTS: SlotMapping<Slot> = {
   make: (item, count) => ({ id: idOf(item.id), count }),
   stackSize: ({ id }) => ITEMS[id]?.maxStack ?? 0,
 }
+const WORN: SlotMapping<Slot> = { ...SLOTS, size: 3, accepts: ({ id }, index) => ITEMS[id]?.wornAt === index }
 
-const server = await startServer({
-  defaults: '0.9',
-  player: {
-    create: async (name) => new Player((await readOldAccount(name)) ?? newAccount()),
-    revive: (saved) => new Player(saved),
-    inventories: (player) => ({
-      bag: slotContainer(player.bag, SLOTS),
-      cursor: slotContainer(player.cursor, { ...SLOTS, size: 1 }),
-      oldBank: slotContainer(player.bank, SLOTS),
-    }),
-  },
-})
+export const player: SaveDescription<Player> = {
+  version: 1,
+  create: async (key) => new Player((await readOldAccount(key)) ?? newAccount()),
+  revive: (saved) => new Player(saved),
+  inventories: ({ bag, bank, worn, offer }) => ({
+    bag: slotContainer(bag, SLOTS),
+    bank: slotContainer(bank, { ...SLOTS, size: Infinity }),
+    worn: slotContainer(worn, WORN),
+    offer: slotContainer(offer, SLOTS),
+  }),
+  deliverTo: (_player, _item, origin) => (origin === 'worn' ? ['worn', 'bag', 'bank'] : ['bag', 'bank']),
+}
 
-async function load(id: string, options?: LoadOptions) {
-  const user = await server.logIn(id, options) // Its `state` is the Player.
-  if (user.session.awaitedServers.length > 0) return user // A crashed server may have begun the import.
-  const bank = user.session.storage(`bank:${id}`, { by: 'oldBank' })
-  for (const slot of [...user.state.bank]) if (slot) bank.insert(SLOTS.read(slot).item, slot.count)
+export async function logIn(world: World, typedName: string, connection: Connection) {
+  const character = new AbortController()
+  const user = await world.server.logIn(await accountKeyOf(typedName), {
+    signal: character.signal,
+    refuseOnline: true,
+    onEnded: ({ message }) => connection.kick(message),
+    onInventoryChanged: () => connection.sendSlots(),
+  })
+  user.state.receive(user.state.offer.splice(0)) // The save may be from the middle of a trade.
+  world.characters.add(user)
+  addAbortListener(user.session.signal, () => world.characters.delete(user))
+  addAbortListener(connection.closed, () => world.sleep(LINGER_MS).then(() => character.abort()))
   return user
 }
 
-// When the signal fires, the player is saved and logged out.
-const logIn = (name: string) =>
-  load(name, { signal: connection.closed, onEnded: ({ message }) => connection.kick(message) })
+export function sendMail({ session }: User, toKey: string, id: number, count: number) {
+  return session.storage(`mailbox:${toKey}`, { by: 'bag' }).insert(itemOf(id), count)
+}
 
-function openBank({ session }: LoggedIn<Player>, storage: string) {
+export async function collectMail({ session }: User, key: string) {
+  const mailbox = session.storage(`mailbox:${key}`, { by: 'bank' })
+  for (const { item } of [...mailbox.items()]) await mailbox.take(item, Infinity, { timeoutMs: 500 })
+}
+
+export function openBank({ session }: User, storage: string) {
   const bank = session.storage(storage, { by: 'bag' })
   return {
     list: () => [...bank.items()].map(({ item, quantity }) => ({ id: idOf(item), count: Number(quantity) })),
@@ -83,21 +136,24 @@ function openBank({ session }: LoggedIn<Player>, storage: string) {
   }
 }
 
-await (await load('guild/wolves')).session.close()
-
-/** The game's own trade, here of the first player's first slot for the other's second. */
-function completeTrade(one: Player, other: Player) {
-  ;[one.bag[0], other.bag[1]] = [other.bag[1]!, one.bag[0]!]
+export function importBank({ session }: User, key: string) {
+  if (session.awaitedServers.length > 0) return // A crashed server may have begun the import.
+  session.storage(`bank:${key}`, { by: 'bank' }).insertAll()
 }
 
-const [ann, bob] = [await logIn('ann'), await logIn('bob')]
+export async function importGuild(server: GameServer<Player>, key: string) {
+  const guild = await server.logIn(key)
+  importBank(guild, key)
+  await guild.session.close()
+}
 
-server.together([ann.session, bob.session], () => completeTrade(ann.state, bob.state))
-await ann.session.save() // Close the trade's window now.
+/** The game's own trade. */
+function completeTrade(one: Player, other: Player) {
+  one.receive(other.offer.splice(0))
+  other.receive(one.offer.splice(0))
+}
 
-await openBank(ann, 'bank:ann').withdraw(COIN, 100)
-openBank(ann, 'bank:guild/wolves').deposit(COIN, 30)
-const again = await logIn('ann')
-log('bag:', again.state.bag, 'bank:', openBank(again, 'bank:ann').list())
-log('guild:', openBank(bob, 'bank:guild/wolves').list())
-await server.stop()
+export async function trade(server: GameServer, one: User, other: User) {
+  server.together([one.session, other.session], () => completeTrade(one.state, other.state))
+  await one.session.save() // Close the trade's window now.
+}

@@ -17,6 +17,7 @@ const second = await mesh.startServer('lobby', {
   defaults: '0.9',
   player: {
     create: (): Hero => ({ xp: 0, bag: { gold: 5 }, pouch: { rune: 1 } }),
+    version: 1,
     revive: (saved): Hero => ({ xp: 0, pouch: {}, ...saved }),
     inventories: ({ bag, pouch }) => ({ bag, pouch }),
   },

@@ -1,10 +1,9 @@
-import { type ItemCounts, type MeshNode, plainInventory, type SaveSession, saveFile } from 'silo-mesh'
+import { type ItemCounts, type MeshNode, plainInventory, type SaveSession, type SaveStore } from 'silo-mesh'
 
-export async function moveIn(node: MeshNode, id: string, oldFile: string) {
-  const items: ItemCounts = {}
+export async function moveIn(node: MeshNode, id: string, oldFile: SaveStore<ItemCounts>) {
   const scope = { player: `${id}@${node.identity.serverId}` }
-  await using old = await node.saves.open(scope, { ...saveFile(oldFile), ...plainInventory(items) })
-  for (const item of Object.keys(items)) old.storage(`mailbox:${id}`).insert(item, Infinity)
+  await using old = await node.saves.open(scope, { ...oldFile, ...plainInventory({}) })
+  old.storage(`mailbox:${id}`).insertAll()
 }
 
 export function limitedChest(session: SaveSession, id: string) {

@@ -25,6 +25,7 @@ export function longRun(seed: number): readonly Part[] {
         tests("the gate's property tests", 1200, `--properties --seed ${seed}`),
         simulation('fresh seeds', `${FRESH.join(' ')} --drawn-from ${seed}`),
         simulation('seeds that once failed', '--past'),
+        step("the manual's recipes", 1200, `node dist/test/docs/play-games.js --seeds 160 --seed ${seed}`),
         step(
           'fresh histories of rights',
           600,

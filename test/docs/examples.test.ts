@@ -29,7 +29,7 @@ export type TypeChecked = [
   typeof import('../../docs/examples/disposable-server.js'),
   typeof import('../../docs/examples/embed.js'),
   typeof import('../../docs/examples/events.js'),
-  typeof import('../../docs/examples/existing-game.js'),
+  typeof import('../../docs/examples/existing-game-server.js'),
   typeof import('../../docs/examples/game-api.js'),
   typeof import('../../docs/examples/game-update.js'),
   typeof import('../../docs/examples/game.js'),
@@ -62,6 +62,13 @@ export type TypeChecked = [
 
 /** What each example must say, in this order, whatever else it says. */
 const EXPECTED: Readonly<Record<string, readonly RegExp[]>> = {
+  // test/docs/recipe-games.ts plays the functions of these six.
+  'accounts.ts': [],
+  'deals.ts': [],
+  'existing-game.ts': [],
+  'hopper.ts': [],
+  'market.ts': [],
+  'storages.ts': [],
   'backend.ts': [/^mine-1 takes 30n confirmed$/m],
   'backups.ts': [/^the taxes pause for backups$/m],
   'batches.ts': [
@@ -89,7 +96,6 @@ const EXPECTED: Readonly<Record<string, readonly RegExp[]>> = {
     /^while lobby is away: \{ 'minecraft:diamond': 40 \} and in the vault 54n$/m,
     /^lobby has undone the unsaved move: \{ 'minecraft:diamond': 40 \} and in the vault 24n$/m,
   ],
-  'deals.ts': [/^ann has \{ 'game:coin': 130, 'game:sword': 1 \} and the chest \{ 'game:coin': 20 \}$/m],
   'disposable-server.ts': [
     /^match-1 is ready$/m,
     /^keep the data directory: .*no other server is linked/m,
@@ -104,8 +110,9 @@ const EXPECTED: Readonly<Record<string, readonly RegExp[]>> = {
     /^lobby-1 notices minecraft:diamond_sword\{damage:5\} 1n$/m,
   ],
   'events.ts': [/^STORAGE_DEPOSIT on mine 5n minecraft:diamond now 5n$/m, /^sold for 42$/m],
-  'existing-game.ts': [
-    /^bag: \[ \{ id: 10, count: 150 \} \] bank: \[ \{ id: 10, count: 400 \} \]$/m,
+  'existing-game-server.ts': [
+    /^refused: SAVE_IN_USE$/m,
+    /^bag of ann: \[ \{ id: 10, count: 30 \} \] bank of bob: \[ \{ id: 10, count: 20 \} \]$/m,
     /^guild: \[ \{ id: 10, count: 39 \} \]$/m,
   ],
   'game-api.ts': [/^repeat \{"results":\[\{"amount":"64"\}\]\}$/m, /^stored 64n$/m],
@@ -140,15 +147,15 @@ const EXPECTED: Readonly<Record<string, readonly RegExp[]>> = {
   ],
   'recipes.ts': [
     /^stored 64n taken 4n$/m,
-    /^moved 40n as asked$/m,
+    /^moved 40: as asked$/m,
     /^draw minecraft:emerald 40n$/m,
-    /^moved 40n the storage has no more$/m,
+    /^moved 40: the storage has no more$/m,
     /^bought \{ 'minecraft:emerald': 35, 'minecraft:diamond': 1 \}$/m,
     /^refused: storage-lacks$/m,
     /^the hopper has fed 8n$/m,
     /^transfers left: 0$/m,
     /^kicked: .*player:steve/m,
-    /^the vault of alex has 96n$/m,
+    /^the mailbox of alex has 96n$/m,
     /^after the wipe: undefined 0n$/m,
     /^bank:imported has 0n$/m,
     /^museum has 1n$/m,
@@ -192,7 +199,7 @@ const EXPECTED: Readonly<Record<string, readonly RegExp[]>> = {
     /^in the bank: 67.50$/m,
     /^ann has 7000 and bob 5000$/m,
     /^lots for sale: 0$/m,
-    /^bob is playing on city$/m,
+    /^ann is playing on city$/m,
     /^took 1$/m,
   ],
   'two-worlds.ts': [
@@ -257,8 +264,8 @@ async function runHere(file: string): Promise<string> {
   }
 }
 
-/** The first one that users see, others that write to ./data, and one that is a test of its own. */
-const ALONE = ['quickstart.ts', 'deals.ts', 'existing-game.ts', 'testing.ts']
+/** The first one that users see, another that writes to ./data, and one that is a test of its own. */
+const ALONE = ['quickstart.ts', 'existing-game-server.ts', 'testing.ts']
 /** These need a database or processes of their own. */
 const RUN_ELSEWHERE = ['carry-over.ts', 'game.ts', 'provider-redis.ts', 'storage-mod.ts']
 

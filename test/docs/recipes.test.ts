@@ -1,6 +1,6 @@
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { type ItemCounts, MeshNode, memorySaves, PLAYER_OPTIONS, plainInventory } from 'silo-mesh'
+import { type ItemCounts, MeshNode, memorySaves, PLAYER_OPTIONS, plainInventory, saveFile } from 'silo-mesh'
 import { TestMesh } from 'silo-mesh/testing'
 import t from 'tap'
 import { limitedChest, moveIn } from '../../docs/examples/network-rules.js'
@@ -34,11 +34,11 @@ t.test('moving in keeps the old inventory of every server, once, also after a fa
     }
     return open(scope, { ...options, write, callbackTimeoutMs: 200 })
   }
-  await t.rejects(moveIn(survival, 'steve', fileOf(survival)))
+  await t.rejects(moveIn(survival, 'steve', saveFile(fileOf(survival))))
   survival.saves.open = open
 
-  for (const node of [lobby, survival, survival, lobby]) await moveIn(node, 'steve', fileOf(node))
-  await moveIn(lobby, 'alex', join(directory, 'none.json'))
+  for (const node of [lobby, survival, survival, lobby]) await moveIn(node, 'steve', saveFile(fileOf(node)))
+  await moveIn(lobby, 'alex', saveFile(join(directory, 'none.json')))
   const mailbox = await lobby.storage('mailbox:steve').readItems({ level: 'STRONG' })
   t.same(Object.fromEntries(mailbox.map(({ item, quantity }) => [item, quantity])), {
     'minecraft:compass': 1n,
