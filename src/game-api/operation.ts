@@ -4,12 +4,14 @@ import type { GameApiAccess } from '../node/access/game-api.js'
 import type { MeshNode } from '../node/mesh-node.js'
 import type { RemoteContainers } from './remote-containers.js'
 import type { RemoteLocks } from './remote-locks.js'
+import type { RemoteRegistries } from './remote-registries.js'
 
 /** What the operations work on. */
 export interface Services {
   readonly node: MeshNode
   readonly core: GameApiAccess
   readonly locks: RemoteLocks
+  readonly registries: RemoteRegistries
   readonly containers: RemoteContainers
   /** Returns the storage that an operation names. @throws InvalidArgumentError, WorldNotHostedError */
   storage(place: { readonly storage: string; readonly world?: string }): Storage

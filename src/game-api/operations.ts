@@ -3,6 +3,7 @@ import { checkpointOperations } from './operations/checkpoints.js'
 import { containerOperations } from './operations/containers.js'
 import { ledgerOperations } from './operations/ledger.js'
 import { providerOperations } from './operations/provider.js'
+import { registryOperations } from './operations/registries.js'
 import { saveOperations } from './operations/saves.js'
 import { storageOperations } from './operations/storage.js'
 import { structureOperations } from './operations/structure.js'
@@ -15,6 +16,7 @@ export const OPERATIONS: ReadonlyMap<string, Operation> = new Map(
     ...checkpointOperations,
     ...providerOperations,
     ...structureOperations,
+    ...registryOperations,
     ...containerOperations,
     ...ledgerOperations,
   }),

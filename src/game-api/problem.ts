@@ -22,6 +22,7 @@ const ADVICE = [
   ['{ accept: error.mark }', '"accept": true'],
   ['open it with node.saves.open()', 'open it with saves.open, and give the session in place of the scope'],
   ['node.saves', 'saves.open'],
+  ['see node.worlds.add', 'see `silo-mesh world add --help`'],
   ['call session.save()', 'save it, and send saves.confirm'],
 ] as const
 

@@ -24,6 +24,9 @@ export interface ResolvedTransfer {
 export interface Visit {
   readonly container: Container
   readonly options: OperationOptions
+  readonly remaining?: ContainerRun['parts']['remaining']
+  /** Set if an input is only to show what it would take. */
+  readonly isPreview?: boolean
 }
 
 interface Running {
@@ -61,7 +64,10 @@ export class RemoteContainers {
   }
 
   /** Moves what the transfer allows now. @throws what the storage throws; nothing has moved */
-  visit(resolved: ResolvedTransfer, { container, options }: Visit): RunState | 'disabled' {
+  visit(
+    resolved: ResolvedTransfer,
+    { container, isPreview, options, remaining }: Visit,
+  ): RunState | 'disabled' {
     if (!resolved.transfer.enabled) return 'disabled'
     // The game visits a transfer in this state again soon.
     if (this.core.moveGate.isClosed || this.core.freshness.isAwaited) return 'moving'
@@ -69,14 +75,15 @@ export class RemoteContainers {
     const nowUs = Math.floor(nowMs * 1_000)
     const { x, y, z } = resolved.transfer.position
     const { by = `container:${x},${y},${z}` } = options
-    const visit = { container, options: { ...options, by } }
+    const visit = { container, remaining, options: { ...options, by } }
     const run = this.runOf(resolved, by, nowMs)
     if (resolved.transfer.direction === 'input') {
       // A crash must keep all deposits together with their outcome, or none.
       const transaction = resolved.storage.transaction()
       this.current = { ...visit, transaction }
-      const state = run.visit(nowUs)
-      transaction.commit(visit.options)
+      const state = isPreview ? run.preview(nowUs) : run.visit(nowUs)
+      if (isPreview) transaction.abort()
+      else transaction.commit(visit.options)
       return state
     }
     this.current = visit
@@ -136,6 +143,9 @@ export class RemoteContainers {
       },
       get transaction() {
         return visit().transaction
+      },
+      get remaining() {
+        return visit().remaining
       },
       get options() {
         return visit().options

@@ -13,6 +13,7 @@ import type { Services } from './operation.js'
 import { Refusal } from './problem.js'
 import { RemoteContainers } from './remote-containers.js'
 import { RemoteLocks } from './remote-locks.js'
+import { RemoteRegistries } from './remote-registries.js'
 import { RequestRunner } from './request-runner.js'
 import { ROUTES, type RouteParts } from './routes.js'
 
@@ -87,6 +88,7 @@ export async function serveGameApi(node: MeshNode, options: GameApiOptions): Pro
       parts.feed.stop()
       services.locks.releaseAll()
       services.containers.stop()
+      services.registries.stop()
       server.close(() => resolve())
       server.closeAllConnections()
     })
@@ -111,6 +113,7 @@ export function createServices(node: MeshNode): Services {
     node,
     core,
     locks: new RemoteLocks(node, scheduler),
+    registries: new RemoteRegistries(node, scheduler),
     containers: new RemoteContainers(node, core),
     storage({ storage, world }) {
       if (world !== undefined) return node.storage(storage, { world })

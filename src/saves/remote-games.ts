@@ -1,7 +1,7 @@
 import { remember } from '../base/util/remember.js'
 import { MAX_SCOPES } from '../durable/checkpoints/checkpoint-log.js'
 import type { Holder } from './core/handover.js'
-import type { SaveMark } from './core/save-mark.js'
+import { isClaimable, type SaveMark } from './core/save-mark.js'
 import type { SaveParts } from './save-parts.js'
 import type { SaveLag } from './save-schedule.js'
 
@@ -18,6 +18,24 @@ export interface GameReport {
   /** The sessions that are over and will write nothing more. */
   readonly ended: readonly SaveMark[]
   readonly failing: readonly SaveLag[]
+  /** Sessions that the game has open, if the node has asked for them. */
+  readonly open?: readonly SaveMark[] | undefined
+}
+
+interface KeptReport {
+  readonly instance: string
+  readonly failing: readonly SaveLag[]
+  readonly untilMs: number
+  readonly hasListed: boolean
+}
+
+/** The game that has last opened or saved the session of a scope. */
+interface User {
+  readonly client: string
+  readonly instance: string | undefined
+  readonly mark: SaveMark
+  readonly heardMs: number
+  readonly hasEnded: boolean
 }
 
 interface Recall {
@@ -32,15 +50,15 @@ interface Recall {
  * for the sessions that logins elsewhere have *recalled*. Nothing here is journalled, because both sides repeat themselves.
  */
 export class RemoteGames {
+  /** Whether the server is leaving the mesh, so that all sessions have to end. */
+  isDeparting = false
   /** By the checkpoint of the session. */
   private readonly recalls = new Map<string, Recall>()
   /** By the name of the client. */
-  private readonly reports = new Map<string, { failing: readonly SaveLag[]; untilMs: number }>()
-  /** By scope, the game that has last opened or saved its session during this run. At most `MAX_SCOPES`. */
-  private readonly users = new Map<
-    string,
-    { readonly client: string; readonly instance: string | undefined }
-  >()
+  private readonly reports = new Map<string, KeptReport>()
+  /** By scope, for this run of the node. At most `MAX_SCOPES`. */
+  private readonly users = new Map<string, User>()
+  private hasInheritedSessions: boolean | undefined
 
   constructor(
     private readonly parts: Pick<SaveParts, 'host' | 'log'>,
@@ -62,8 +80,43 @@ export class RemoteGames {
     return (this.instanceOf(client) ?? instance) !== instance
   }
 
-  used(scope: string, client: string): void {
-    remember(this.users, scope, { client, instance: this.instanceOf(client) }, MAX_SCOPES)
+  /** A game has opened, saved or ended a session. The confirmation of its last save may follow the report of its end. */
+  used(mark: SaveMark, client: string, ends = false): void {
+    const { scope, text } = mark.checkpoint
+    if (this.parts.log.remoteMark(scope)?.text !== text) return
+    const before = this.users.get(scope)
+    const hasEnded = ends || (before?.hasEnded === true && before.mark.checkpoint.text === text)
+    const user = { client, instance: this.instanceOf(client), mark, heardMs: this.nowMs(), hasEnded }
+    remember(this.users, scope, user, MAX_SCOPES)
+  }
+
+  userOf(scope: string): User | undefined {
+    return this.users.get(scope)
+  }
+
+  /**
+   * Whether a game has the session open, as far as this node can tell. A game with a store reports several times a second, and
+   * stores a first save at once. This guesses that its session is over if it does not, which alone takes no save from anybody.
+   */
+  isPlayed(scope: string): boolean {
+    const user = this.users.get(scope)
+    const mark = this.parts.log.remoteMark(scope)
+    if (!user || user.hasEnded || mark?.text !== user.mark.checkpoint.text || !this.mayBePlayed(scope))
+      return false
+    if (!isClaimable(user.mark) || this.nowMs() - user.heardMs < REPORT_KEPT_MS) return true
+    return mark.stage === 'open' && this.reportOf(user) !== undefined
+  }
+
+  isPlayedWithStore(scope: string): boolean {
+    return this.isPlayed(scope) && isClaimable(this.users.get(scope)!.mark)
+  }
+
+  /** Whether the session is open in a game that asks which sessions it has to close. */
+  isAttended(scope: string): boolean {
+    return (
+      this.isPlayedWithStore(scope) ||
+      (this.isPlayed(scope) && this.reportOf(this.users.get(scope)!) !== undefined)
+    )
   }
 
   /**
@@ -76,22 +129,50 @@ export class RemoteGames {
   }
 
   /** Takes a game's report, and returns the marks of the sessions that it has to close. */
-  attend(holder: Holder, { ended, failing }: GameReport): string[] {
+  attend(holder: Holder, { ended, failing, open }: GameReport): string[] {
     const nowMs = this.nowMs()
-    remember(this.reports, holder.client, { failing, untilMs: nowMs + REPORT_KEPT_MS }, MAX_GAMES)
-    for (const mark of ended) this.note(mark, holder, true)
+    const { client, instance } = holder
+    const hasListed = open !== undefined || this.reportOf(holder)?.hasListed === true
+    remember(
+      this.reports,
+      client,
+      { instance, failing, hasListed, untilMs: nowMs + REPORT_KEPT_MS },
+      MAX_GAMES,
+    )
+    for (const mark of open ?? []) this.used(mark, client)
+    for (const mark of ended) {
+      this.used(mark, client, true)
+      if (isClaimable(mark)) this.note(mark, holder, true)
+    }
     const wanted: string[] = []
     for (const [key, recall] of this.recalls) {
       if (nowMs >= recall.untilMs) this.recalls.delete(key)
       else if (!recall.hasEnded && recall.holder.instance === holder.instance) wanted.push(recall.mark.text)
     }
+    // A client before 0.9.0 knows nothing of departures, but closes the sessions that are recalled.
+    for (const [scope, { instance: owner, mark }] of this.isDeparting ? this.users : [])
+      if (owner === instance && this.isPlayedWithStore(scope)) wanted.push(mark.text)
     return wanted
+  }
+
+  /** Whether a game should list its open sessions, because a restart of the node has forgotten whose they are. */
+  wantsListOf(holder: Holder): boolean {
+    const { log } = this.parts
+    this.hasInheritedSessions ??= log
+      .unreconciled()
+      .some((scope) => log.remoteMark(scope) && !this.users.has(scope))
+    return this.hasInheritedSessions && !this.reportOf(holder)?.hasListed
   }
 
   /** The sessions whose saves fail. */
   failing(): SaveLag[] {
     const nowMs = this.nowMs()
     return [...this.reports.values()].flatMap(({ failing, untilMs }) => (nowMs < untilMs ? failing : []))
+  }
+
+  private reportOf({ client, instance }: Pick<User, 'client' | 'instance'>): KeptReport | undefined {
+    const report = this.reports.get(client)
+    return report && report.instance === instance && this.nowMs() < report.untilMs ? report : undefined
   }
 
   private note(mark: SaveMark, holder: Holder, hasEnded: boolean): void {

@@ -32,7 +32,7 @@ interface Wait {
 /**
  * Decides when a game in another process may claim a save that another such game has open (invariant U5). A game and its node
  * can each outlive the other, so neither the heartbeats nor the end of that node count. The game is silent for as long as its
- * save keeps one revision.
+ * save keeps one revision. Only an operator who retires the server, or makes it leave, declares that its game is gone too.
  */
 export class RemoteRecalls {
   private readonly waits = new Map<string, Wait>()
@@ -84,6 +84,8 @@ export class RemoteRecalls {
     wait.isAsking = true
     const answer = await this.channel.ask({ step: 'fence', mark, offset: 0, holder })
     wait.isAsking = false
-    wait.hasEnded ||= answer?.status === 'done' && answer.hasEnded === true
+    wait.hasEnded ||= answer
+      ? answer.status === 'done' && answer.hasEnded === true
+      : this.parts.standingOf(mark.owner) === 'departed'
   }
 }

@@ -6,11 +6,12 @@ import {
   InvalidArgumentError,
   NotRunningError,
   OverloadedError,
+  SaveInUseError,
   SaveUnverifiableError,
   ScopeClosedError,
 } from '../base/model/errors.js'
 import { onAbort } from '../base/util/abort.js'
-import { pause } from '../base/util/deadline.js'
+import { holdsWithin, pause } from '../base/util/deadline.js'
 import { changeMarks } from '../durable/checkpoints/change-marks.js'
 import { type MarkFacts, parseMark } from '../durable/checkpoints/mark.js'
 import { type CheckpointScope, scopeKey, scopeOfKey } from '../durable/checkpoints/scope.js'
@@ -34,10 +35,12 @@ import type { HandoverChannel } from './handover-channel.js'
 import { REMOTE_STORE } from './known-stores.js'
 import { reportSurplus } from './outflow.js'
 import { RemoteCarriedMarks } from './remote-carried-marks.js'
+import type { RemoteGames } from './remote-games.js'
 import { RemoteRecalls, type WaitingLogin } from './remote-recalls.js'
 import { SaveLoader } from './save-loader.js'
 import type { SaveOwner } from './save-owner.js'
 import { movesReplicated, type SaveParts } from './save-parts.js'
+import { StrandedSaves } from './stranded-saves.js'
 import { Trade, type TradeStep } from './trade.js'
 
 /** The most saves that games in other processes are opening at once. */
@@ -50,6 +53,7 @@ const OUTCOME_KEPT_MS = 60_000
  * before it. A call in the third was made after the game had the answer to the first, which left the node after the fence.
  */
 const CONFIRMING_REQUESTS = 3
+const DEPARTURE_POLL_MS = 50
 
 export interface RemoteOpenOptions {
   /** Loads a save that can never be reconciled as it is. */
@@ -59,6 +63,8 @@ export interface RemoteOpenOptions {
   readonly claimed?: boolean | undefined
   /** How long the owner of a claimed save may be silent before its mark is carried instead. */
   readonly takeOverAfterMs?: number | undefined
+  /** The game only reconciles the save, and must not end the session of a login. */
+  readonly ifStranded?: boolean | undefined
   readonly timeoutMs: number
   /** Stands for the request of the game, and is the same for all calls in it. */
   readonly request: object
@@ -121,6 +127,8 @@ interface Neighbours {
  * a handover is the same as for an embedded session (invariant U2).
  */
 export class RemoteSessions {
+  readonly games: RemoteGames
+  readonly stranded: StrandedSaves
   /**
    * An opening is removed when the game fetches its outcome, or a minute after that is known. Beyond
    * `MAX_REMOTE_OPENINGS`, calls are refused.
@@ -144,10 +152,31 @@ export class RemoteSessions {
   ) {
     this.carried = new RemoteCarriedMarks(parts, channel, neighbours.stopped)
     this.recalls = new RemoteRecalls(parts, channel)
+    this.games = parts.games
+    this.stranded = new StrandedSaves(parts, {
+      ...neighbours,
+      isReconciling: (scope) => owner.isReconciling(scope),
+    })
+  }
+
+  /**
+   * Has the games close their sessions and reconcile their stranded saves, for so long at most. Returns undefined if there is
+   * nothing to wait for.
+   */
+  closeForDeparture(timeoutMs: number): Promise<unknown> | undefined {
+    const { games, host, log } = this.parts
+    games.isDeparting = true
+    const areClosed = () => !log.unreconciled().some((scope) => games.isAttended(scope))
+    if (this.stranded.advance() === 0 && areClosed()) return undefined
+    const untilMs = host.environment.clock.monotonicMs() + timeoutMs
+    return holdsWithin(host.environment, areClosed, timeoutMs, DEPARTURE_POLL_MS).then(() =>
+      this.stranded.reconcileWithin(untilMs - host.environment.clock.monotonicMs()),
+    )
   }
 
   /** See `RemoteRecalls.recall`. @throws InvalidArgumentError too */
   recall(session: string, login: WaitingLogin): number {
+    this.requireStaying()
     return this.recalls.recall(this.parse(session), login)
   }
 
@@ -155,10 +184,16 @@ export class RemoteSessions {
    * Takes a game's report, and returns the sessions that it has to close, or undefined if a later instance has replaced it.
    * @throws InvalidArgumentError
    */
-  attend(holder: Holder, ended: readonly string[], failing: readonly FailingSession[]): string[] | undefined {
+  attend(
+    holder: Holder,
+    ended: readonly string[],
+    failing: readonly FailingSession[],
+    open?: readonly string[],
+  ): string[] | undefined {
     const { games } = this.parts
     if (games.isReplaced(holder)) return undefined
     return games.attend(holder, {
+      open: open?.map((session) => this.parse(session)),
       ended: ended.map((session) => this.parse(session)),
       failing: failing.map(({ session, ...lag }) => ({
         ...lag,
@@ -167,9 +202,16 @@ export class RemoteSessions {
     })
   }
 
+  /** Whether a game has this save open, and if so, whether a departure can ask it to close that. */
+  sessionOf(scope: CheckpointScope): 'attended' | 'unattended' | undefined {
+    const key = scopeKey(scope)
+    if (!this.games.isPlayed(key)) return undefined
+    return this.games.isAttended(key) ? 'attended' : 'unattended'
+  }
+
   /** A client has opened or saved this session. @throws InvalidArgumentError */
   usedBy(session: string, client: string): void {
-    this.parts.games.used(this.scopeOf(session), client)
+    this.parts.games.used(this.parse(session), client)
   }
 
   /** @throws InvalidArgumentError */
@@ -208,6 +250,8 @@ export class RemoteSessions {
     this.parts.requireAccepted()
     if (this.neighbours.isEmbedded(key))
       throw new ConflictError(`${key} has a session in the process of the node; close that first`)
+    if (!options.ifStranded) this.requireStaying()
+    else if (!this.stranded.has(key)) throw new SaveInUseError(key, this.parts.serverId)
     if (this.parts.moveGate.isClosing || this.parts.awaitsStrongStore()) return undefined
     this.parts.admission.admit(key, [REMOTE_STORE])
     const { outdated } = this.parts
@@ -500,6 +544,11 @@ export class RemoteSessions {
     const corrections = await this.owner.goBack(facts, position)
     const resumed = log.require(facts)
     return { how: 'resumed', mark: resumed, corrections, handedOver: this.replaced.get(resumed)?.save }
+  }
+
+  private requireStaying(): void {
+    if (this.games.isDeparting)
+      throw new ScopeClosedError('this server is leaving the mesh; log in on another one')
   }
 
   private parse(session: string): SaveMark {

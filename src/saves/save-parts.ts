@@ -77,6 +77,8 @@ export interface SaveParts extends CheckpointParts {
   readonly awaitsStrongStore: () => boolean
   /** Whether that server, or every earlier one of its name, was retired or has left. Without a majority, it goes by what this server knows. */
   readonly hasRetiredPast: (server: string, limit: Limit) => Promise<boolean>
+  /** Whether the mesh still goes by this server's undo log, which may take a round trip to the leader. */
+  readonly isLogConfirmed: () => Promise<boolean>
   readonly standingOf: (server: string) => Standing
   /**
    * Resolves when a peer holds this server's writes so far in a partition, or the time is up. It does not wait if no other

@@ -48,7 +48,7 @@ const MAX_NAMED = 10
 export interface UnreconciledSave {
   /** Its player or world. */
   readonly scope: CheckpointScope
-  /** Whether it has a session on this server now. A clean close takes it off the list. */
+  /** Whether it has a session on this server now, also through the game API. A clean close takes it off the list. */
   readonly isOpen: boolean
 }
 
@@ -216,9 +216,10 @@ export class Saves {
    * errs on the safe side, since the server cannot see the game's store.
    */
   unreconciled(): UnreconciledSave[] {
-    return this.#parts.log
-      .unreconciled()
-      .map((key) => ({ scope: scopeOfKey(key), isOpen: this.#sessions.get(key)?.isOpen === true }))
+    return this.#parts.log.unreconciled().map((key) => ({
+      scope: scopeOfKey(key),
+      isOpen: this.#sessions.get(key)?.isOpen === true || this.#parts.games.isPlayed(key),
+    }))
   }
 
   /** @internal How far the stored saves lag behind the sessions of this server. */
@@ -280,7 +281,9 @@ export class Saves {
   /** @internal Lets the server leave in spite of the unreconciled saves that have no session now. */
   giveUpUnreconciled(isGivenUp: boolean): void {
     const keys = isGivenUp ? this.#parts.log.unreconciled() : []
-    this.#givenUp = new Set(keys.filter((key) => !this.#sessions.has(key)))
+    this.#givenUp = new Set(
+      keys.filter((key) => !this.#sessions.has(key) && !this.#parts.games.isPlayedWithStore(key)),
+    )
   }
 
   /** @internal The scopes with moves that their stored saves may lack, and that are neither undone for the whole mesh nor final. */

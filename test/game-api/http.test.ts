@@ -497,6 +497,64 @@ t.test('the options are checked before anything listens', async (t) => {
   t.equal(response.statusCode, 200)
 })
 
+t.test("a game's table is adopted in pages, and its changes are repeated until it has them", async (t) => {
+  const [anchor, hopper] = [crypto.randomUUID(), crypto.randomUUID()]
+  const place = { world: 'adopted', position: { x: 0, y: 0, z: 0 } }
+  const table = {
+    op: 'registries.open',
+    registry: 'first',
+    kind: 'anchors',
+    total: 2,
+    adopt: 'mod',
+    worlds: ['adopted'],
+  }
+  const changesAfter = async (after: number) =>
+    (await run({ op: 'registries.changes', registry: 'first', after }))[0]
+  await run({ ...table, rows: [{ id: anchor, storage: 'adopted', ...place }] })
+  t.equal((await changesAfter(0)).error.code, 'CURSOR_TOO_OLD', 'half a table starts nothing')
+  await run({ ...table, rows: [{ id: 'no-uuid', storage: 'adopted', ...place }] })
+  await until(async () => (await changesAfter(0)).caughtUp)
+  t.match((await changesAfter(0)).changes, [
+    { id: 'no-uuid', kept: 'refused', error: { code: 'INVALID_ARGUMENT' } },
+    { entity: { id: anchor } },
+  ])
+  t.strictSame((await changesAfter(2)).changes, [])
+  await run({ op: 'registries.close', registry: 'first' })
+  t.equal((await changesAfter(2)).error.code, 'CURSOR_TOO_OLD')
+
+  await run({
+    op: 'containerTransfers.create',
+    id: hopper,
+    anchor,
+    ...place,
+    direction: 'input',
+    items: ['coal'],
+    rate: 10,
+  })
+  const preview = {
+    op: 'containerTransfers.preview',
+    id: hopper,
+    stacks: ['diamond', 'coal'].map((item) => ({ item, amount: 64 })),
+  }
+  t.match(
+    await run(preview, preview),
+    [{ amounts: ['0', '10'] }, { amounts: ['0', '10'] }],
+    'a preview uses up no rate',
+  )
+  t.equal(node.storage('adopted').quantity('coal'), 0n)
+})
+
+t.test('a session that has ended is named as stranded until it is released', async (t) => {
+  const holder = { client: 'test', instance: 'only' }
+  const [{ mark }] = await run({ op: 'saves.open', scope: { player: 'gone' }, claimed: true })
+  const named = async () =>
+    (await run({ op: 'saves.stranded', holder }))[0].saves.find(({ scope }: Json) => scope.player === 'gone')
+  t.equal(await named(), undefined)
+  await run({ op: 'saves.attend', holder, ended: [mark] })
+  await run({ op: 'saves.release', checkpoint: (await named()).checkpoint })
+  t.equal(await named(), undefined)
+})
+
 t.test('every operation was run, and is in the OpenAPI document and the reference', async (t) => {
   t.same([...used].sort(), [...OPERATIONS.keys()].sort())
   const path = join(ROOT, 'docs/reference/game-api.openapi.json')

@@ -390,7 +390,7 @@ for (const [style, options, isAtHome] of [
   })
 
 const claimed = { claimed: true, takeOverAfterMs: 500, refuseOutdated: true }
-const holder = { client: 'plugin', instance: 'first' }
+const holder = { client: 'game', instance: 'first' }
 
 /** A game at a has the save open, and logins at b recall it. */
 async function heldSave(mesh: TestMesh) {
@@ -463,4 +463,129 @@ t.test('an open copy of a session that was closed later is outdated', async (t) 
   await atA.confirm(await atA.insert(copy, 64), { closed: true })
   for (const player of [atA, atB])
     t.equal((await player.load({ ...copy, ...claimed })).error?.code, 'SAVE_UNVERIFIABLE')
+})
+
+t.test('the players of a retired server get the short wait', async (t) => {
+  await using mesh = new TestMesh()
+  const { a, atA, atB } = await twoServers(mesh)
+  await mesh.start('c')
+  await mesh.pass(10_000)
+  const saved = await atB.logIn(claimed)
+  const login = {
+    session: saved.mark,
+    holder,
+    revision: 'r1',
+    takeOverAfterMs: 2_000,
+    takeOverSilentAfterMs: 60_000,
+  }
+  const waitAfterTwoSeconds = async () => {
+    await atA.call({ op: 'saves.recall', ...login, waitedMs: 0 })
+    await mesh.pass(2_000)
+    return (await atA.call({ op: 'saves.recall', ...login, waitedMs: 2_000 })).claimInMs
+  }
+  mesh.crash('b')
+  await mesh.pass(60_000)
+  t.ok((await waitAfterTwoSeconds()) > 50_000)
+  await mesh.passUntil(a.members.retire(['b']))
+  t.equal(await waitAfterTwoSeconds(), 0)
+  t.match(await atA.load({ ...saved, ...claimed }), { reconciliations: [{ outcome: 'owner-retired' }] })
+})
+
+const strandedAt = async ({ call }: ReturnType<typeof playerAt>, more = {}) =>
+  (await call({ op: 'saves.stranded', holder, ...more })).saves as Json[]
+
+async function connected(mesh: TestMesh, node: MeshNode, instance = holder.instance) {
+  await mesh.passUntil(gameOf(mesh, node).runner.claim(holder.client, instance))
+  return playerAt(mesh, node)
+}
+
+t.test('a save is stranded once its game has restarted, and only that client hears of it', async (t) => {
+  await using mesh = new TestMesh()
+  const { a } = await twoServers(mesh)
+  const before = await connected(mesh, a, 'former')
+  const saved = await before.logIn(claimed)
+  await before.insert(saved, 10)
+  t.equal(a.saves.remote.sessionOf(scope), 'attended')
+  t.equal((await before.load({ ...saved, claimed: true, ifStranded: true })).error.code, 'SAVE_IN_USE')
+  const after = await connected(mesh, a)
+  t.equal(a.saves.remote.sessionOf(scope), undefined)
+  t.match(a.saves.remote.stranded.neglected, { scopes: ['player:ann'], remedy: /lendStore/ })
+  t.strictSame(await strandedAt(after, { holder: { client: 'other', instance: 'other' } }), [])
+  t.match(await strandedAt(after), [{ scope }])
+  t.equal(a.saves.remote.stranded.advance('backup'), 1)
+  await after.confirm(await after.load({ ...saved, claimed: true, ifStranded: true }), { closed: true })
+  t.strictSame([gems(a), a.saves.unreconciled(), a.saves.remote.stranded.advance('backup')], [0n, [], 0])
+})
+
+t.test("an engine's stranded save is named to the operator until it is settled", async (t) => {
+  await using mesh = new TestMesh()
+  const { a } = await twoServers(mesh)
+  const before = await connected(mesh, a, 'former')
+  await before.insert(await before.logIn(), 10)
+  t.strictSame(
+    [a.saves.remote.sessionOf(scope), a.saves.remote.stranded.neglected],
+    ['unattended', undefined],
+  )
+  t.strictSame(await strandedAt(await connected(mesh, a)), [])
+  t.match(a.saves.remote.stranded.neglected, { scopes: ['player:ann'], remedy: /engine writes/ })
+  await mesh.passUntil(a.saves.settle(scope))
+  t.equal(a.saves.remote.stranded.neglected, undefined)
+})
+
+t.test(
+  'a restarted node names no save without its peers, and asks the game which ones are open',
+  async (t) => {
+    await using mesh = new TestMesh()
+    const { b } = await twoServers(mesh)
+    const { mark } = await (await connected(mesh, b)).logIn(claimed)
+    mesh.crash('a')
+    mesh.crash('b')
+    const restarted = await mesh.start('b')
+    const game = playerAt(mesh, restarted)
+    t.strictSame(await strandedAt(game), [])
+    await mesh.start('a')
+    await mesh.pass(20_000)
+    t.match(await strandedAt(game), [{ scope }])
+    t.strictSame(await game.call({ op: 'saves.attend', holder }), { recalled: [], listOpen: true })
+    t.strictSame(await game.call({ op: 'saves.attend', holder, open: [mark] }), { recalled: [] })
+    t.strictSame(await strandedAt(game), [])
+    await mesh.pass(31_000)
+    t.equal(
+      restarted.saves.remote.sessionOf(scope),
+      undefined,
+      'a game that has stopped reporting is not listed as playing',
+    )
+  },
+)
+
+t.test('a lost release is made up for, but never at the cost of a later session', async (t) => {
+  await using mesh = new TestMesh()
+  const { a } = await twoServers(mesh)
+  const game = await connected(mesh, a)
+  const playAndEnd = async (save: object) => {
+    const saved = await game.insert(await game.logIn({ ...save, ...claimed }), 10)
+    await game.call({ op: 'saves.attend', holder, ended: [saved.mark] })
+    return { saved, checkpoint: (await strandedAt(game))[0].checkpoint }
+  }
+  const first = await playAndEnd({})
+  const second = await playAndEnd(first.saved)
+  await game.call({ op: 'saves.release', checkpoint: first.checkpoint })
+  t.match(a.saves.unreconciled(), [{ scope }])
+  await game.call({ op: 'saves.release', checkpoint: second.checkpoint })
+  t.strictSame([a.saves.unreconciled(), gems(a)], [[], 20n])
+})
+
+t.test('a departure recalls the sessions of a game, and stays if one keeps its unsaved moves', async (t) => {
+  await using mesh = new TestMesh()
+  const { b } = await twoServers(mesh)
+  const game = await connected(mesh, b)
+  const { mark } = await game.insert(await game.logIn(claimed), 10)
+  b.saves.giveUpUnreconciled(true)
+  const stopping = b.stop({ depart: true })
+  await mesh.pass(2_000)
+  t.strictSame(await game.call({ op: 'saves.attend', holder }), { recalled: [mark], departing: true })
+  t.match(await game.load({ scope: { player: 'bob' } }), {
+    error: { code: 'SCOPE_CLOSED', message: /leaving/ },
+  })
+  t.match((await mesh.passUntil(stopping)).notLeft, /player:ann may lack moves/)
 })

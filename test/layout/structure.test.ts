@@ -40,7 +40,7 @@ const ARROWS: Readonly<Record<string, readonly string[]>> = {
   ],
   'game-files': ['base', 'consensus', 'platform', 'node'],
   admin: ['base', 'consensus', 'items', 'saves', 'history', 'audit', 'platform', 'node'],
-  'game-api': ['base', 'state', 'consensus', 'durable', 'items', 'saves', 'node'],
+  'game-api': ['base', 'state', 'consensus', 'durable', 'items', 'saves', 'node', 'game-files'],
   terminal: ['base', 'platform'],
   server: ['base', 'mesh', 'items', 'saves', 'backends', 'save-stores', 'node', 'admin', 'terminal'],
   testing: ['base', 'saves', 'platform', 'virtual', 'save-stores', 'node', 'server'],

@@ -44,13 +44,19 @@ export function reportHandlers(
     saves: async (_, send, signal) => {
       for (const { isOpen, scope } of node.saves.unreconciled()) {
         if (signal.aborted) return
-        if ('player' in scope) await send({ kind: 'player', id: scope.player, is_open: isOpen })
-        else await send({ kind: 'world', id: scope.world, is_open: isOpen })
+        const remote = node.saves.remote.sessionOf(scope)
+        const session = {
+          is_open: isOpen,
+          ...(remote === 'unattended' && { stays_open: true }),
+        }
+        if ('player' in scope) await send({ kind: 'player', id: scope.player, ...session })
+        else await send({ kind: 'world', id: scope.world, ...session })
       }
     },
     saves_reconcile: async () => {
-      await node.saves.reconciler.reconcileWithin(LAST_SAVES_MS)
-      const { remedy } = node.saves.reconciler
+      const { reconciler, remote } = node.saves
+      await Promise.all([reconciler, remote.stranded].map((each) => each.reconcileWithin(LAST_SAVES_MS)))
+      const remedy = remote.stranded.remedy() ?? reconciler.remedy
       return remedy === undefined ? {} : { remedy }
     },
     leave: async () => {

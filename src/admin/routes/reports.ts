@@ -296,7 +296,13 @@ export const reportRoutes = {
     'GET /v1/saves/unreconciled',
     'List the saves that only this server can reconcile',
     {},
-    v.object({ kind: v.picklist(['player', 'world']), id: v.string(), is_open: v.boolean() }),
+    v.object({
+      kind: v.picklist(['player', 'world']),
+      id: v.string(),
+      is_open: v.boolean(),
+      /** Set if a game in another process has the session open, and a departure cannot make it close that. */
+      stays_open: v.optional(v.boolean()),
+    }),
   ),
   saves_reconcile: call(
     'POST /v1/saves/reconcile',

@@ -2,7 +2,7 @@ import { flagOfScope } from './advised-commands.js'
 
 /** What an operator does about items that are locked because another copy of a data directory may still be in use. */
 export const TAKE_OVER_REMEDY =
-  'If the other copy is gone for good, run `silo-mesh reclaim` or call `node.members.takeOver()`; in a container, set `onlyCopy` (`only_copy` in config.json)'
+  'If the other copy is gone for good, run `silo-mesh reclaim` (in Node.js, `node.members.takeOver()`); in a container, set `onlyCopy` (`only_copy` in config.json)'
 
 /** A take-over cannot bring discarded checkpoints back, so this remedy also says how to avoid losing them. */
 export const lostCheckpointsRemedy = (scope: string): string =>

@@ -13,13 +13,14 @@ import { addStoreCommands } from './save-stores.js'
 const LEAVING = `The server settles what it owes and hands over its rights. The others take over what it wrote, and majorities no longer
 count it. Then it stops. When it is started again, it begins as a new server. It does not leave while nobody could take its place:
 the error says what is missing. If the last save of an open session fails with moves in it, the server stops without leaving.
-It first reconciles the saves that were left open earlier, if the game has lent them to serveAdmin. Those that remain
-only cause a warning, and in a terminal a question: see \`silo-mesh saves --help\`.`
+It first reconciles the saves that were left open earlier, if the game has lent them. Those that remain, and the sessions
+of a game that cannot be asked to close them, only cause a warning, and in a terminal a question:
+see \`silo-mesh saves --help\`.`
 
 const SAVES = `A save that was not closed cleanly can only be loaded with the help of the server that wrote it. Once that server has
 left or is retired, such a save loads as it is, or has to be accepted if the game has no take-over, and items may be doubled
-or lost. A departure opens and closes such saves if the game has lent them to serveAdmin; otherwise let the game do that on
-this server first. Sessions that are open now are closed when the server stops or leaves.`
+or lost. A departure opens and closes such saves if the game has lent them, which startServer does, and lendStore in Java.
+Otherwise let the game do that on this server first. A departure also closes the open sessions of Node.js and Java games.`
 
 /** The most saves that the warning of `leave` names. */
 const MAX_NAMED = 10
@@ -63,12 +64,17 @@ async function warnOfSaves(context: CommandContext, options: LeaveOptions): Prom
   const { remedy } =
     (await ask(context, options, 'saves_reconcile', {}, LAST_SAVES_MS).catch(unlessUnknown)) ?? {}
   const saves = (await askAll(context, { ...options, json: false }, 'saves', {}).catch(unlessUnknown)) ?? []
-  const stranded = saves.filter((save) => !save.is_open).map(({ id, kind }) => `${kind} ${id}`)
+  const stranded = saves
+    .filter((save) => !save.is_open || save.stays_open)
+    .map(({ id, kind }) => `${kind} ${id}`)
   if (stranded.length === 0) return
   const names = stranded.slice(0, MAX_NAMED).join(', ') + (stranded.length > MAX_NAMED ? ', …' : '')
+  const advice = saves.some((save) => save.stays_open)
+    ? 'Their game cannot be asked to close its sessions, so make sure that it has stopped'
+    : remedy
   context.stderr.write(
     `warning: only this server can reconcile ${stranded.length} of the game's saves (${names}). After it has left, they ` +
-      `load as they are, or have to be accepted if the game has no take-over, and items may be doubled or lost. ${plain(remedy ?? 'See `silo-mesh saves --help`')}.\n`,
+      `load as they are, or have to be accepted if the game has no take-over, and items may be doubled or lost. ${plain(advice ?? 'See `silo-mesh saves --help`')}.\n`,
   )
   if (context.stderr.isTTY && context.stdin.isTTY) await confirm(context, 'Leave all the same?', options.yes)
 }

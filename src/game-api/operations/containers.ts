@@ -6,7 +6,8 @@ import type { Container } from '../../items/containers/container.js'
 import { MAX_BATCH_CHANGES } from '../../state/model/limits.js'
 import { amount, caller, described, entityId, placed, quantity, wholeOf } from '../fields.js'
 import { itemInput, itemOutput, readItem, writeItem } from '../item-json.js'
-import { type Services, write } from '../operation.js'
+import { repeatable, type Services, write } from '../operation.js'
+import type { Visit } from '../remote-containers.js'
 import { callerOf } from './storage.js'
 
 const stack = v.strictObject({ item: itemInput, amount })
@@ -21,31 +22,33 @@ const state = described(
  * its items or its space, and the transfer runs against that description.
  */
 export const containerOperations = {
+  'containerTransfers.preview': repeatable({
+    summary:
+      'Returns how many of each stack in its container an input transfer would take now, and moves nothing.',
+    input: { id: entityId, stacks: stacksInput, by: caller.by },
+    output: { amounts: v.array(quantity), state },
+    run: (input, services) => visitInput(input, { isPreview: true, options: callerOf(input) }, services),
+  }),
+
   'containerTransfers.offer': write({
     summary: 'Offers stacks to an input transfer, and returns how many of each went into the storage.',
-    input: { id: entityId, stacks: stacksInput, ...caller },
+    input: {
+      id: entityId,
+      stacks: stacksInput,
+      remaining: v.exactOptional(
+        described(stacksInput, 'What has stayed in the container, which counts towards keepInContainer.'),
+      ),
+      ...caller,
+    },
     output: { amounts: v.array(quantity), state, ...placed },
     world: ({ id }, { containers }) => containers.resolve(id, 'input').storage.world,
     run(input, services) {
-      const { containers } = services
-      const stacks = readStacks(input.stacks, services).map((each) => ({ ...each, moved: 0 }))
-      const container: Container = {
-        contents: () => stacks,
-        insert: () => 0,
-        extract({ key }, most) {
-          let left = most
-          for (const each of stacks.filter(({ item }) => item.key === key)) {
-            each.moved = Math.min(left, each.amount)
-            left -= each.moved
-          }
-          return most
-        },
-      }
-      const state = containers.visit(containers.resolve(input.id, 'input'), {
-        container,
-        options: callerOf(input),
-      })
-      return { amounts: stacks.map(({ moved }) => String(moved)), state }
+      const remaining = readStacks(input.remaining ?? [], services).map(({ amount, item }) => ({
+        item,
+        count: BigInt(amount),
+        flaw: undefined,
+      }))
+      return visitInput(input, { remaining, options: callerOf(input) }, services)
     },
   }),
 
@@ -94,6 +97,29 @@ export const containerOperations = {
       return { amount: '0', ...fetched, state }
     },
   }),
+}
+
+function visitInput(
+  input: { readonly id: string; readonly stacks: v.InferOutput<typeof stacksInput> },
+  visit: Omit<Visit, 'container'>,
+  services: Services,
+) {
+  const { containers } = services
+  const stacks = readStacks(input.stacks, services).map((each) => ({ ...each, moved: 0 }))
+  const container: Container = {
+    contents: () => stacks,
+    insert: () => 0,
+    extract({ key }, most) {
+      let left = most
+      for (const each of stacks.filter(({ item }) => item.key === key)) {
+        each.moved = Math.min(left, each.amount)
+        left -= each.moved
+      }
+      return most
+    },
+  }
+  const state = containers.visit(containers.resolve(input.id, 'input'), { ...visit, container })
+  return { amounts: stacks.map(({ moved }) => String(moved)), state }
 }
 
 function readStacks(stacks: v.InferOutput<typeof stacksInput>, { node }: Services) {

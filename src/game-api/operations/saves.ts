@@ -1,5 +1,6 @@
 import * as v from 'valibot'
 import { InvalidArgumentError } from '../../base/model/errors.js'
+import { scopeOfKey } from '../../durable/checkpoints/scope.js'
 import type { MeshNode } from '../../node/mesh-node.js'
 import { correctionsOf, type FinishedHandover, isOfOutdatedSave } from '../../saves/core/handover.js'
 import type { SaveCorrection } from '../../saves/core/save-correction.js'
@@ -87,6 +88,12 @@ export const saveOperations = {
           'Opens a claimed save although its node does not answer, once that has been silent for timeoutMs and the login has waited for so long.',
         ),
       ),
+      ifStranded: v.exactOptional(
+        described(
+          v.boolean(),
+          'Fails with SAVE_IN_USE if a login has opened the save since saves.stranded has named it.',
+        ),
+      ),
       refuseOutdated: v.exactOptional(
         described(v.boolean(), 'Refuses a save that the node knows to be an older copy.'),
       ),
@@ -121,7 +128,7 @@ export const saveOperations = {
       const save = mark === undefined ? undefined : { mark, position, closed, carried }
       const session = node.saves.remote.open(scope, save, { ...options, request })
       if (!session) return { pending: true as const }
-      node.saves.remote.usedBy(session.mark, request.client!)
+      if (!options.ifStranded) node.saves.remote.usedBy(session.mark, request.client!)
       return {
         mark: session.mark,
         position: session.position,
@@ -187,7 +194,11 @@ export const saveOperations = {
       holder,
       ended: reported(
         v.string(),
-        'The sessions that have ended without a last save, and will write nothing more.',
+        'The sessions that have ended without a closed save, and will write nothing more.',
+      ),
+      open: reported(
+        v.string(),
+        'Sessions that are open. After listOpen, send all of them, in as many reports as that takes.',
       ),
       failing: reported(
         v.strictObject({
@@ -213,6 +224,15 @@ export const saveOperations = {
     },
     output: {
       recalled: described(v.array(v.string()), 'Close these sessions, or list them as ended.'),
+      listOpen: v.optional(
+        described(v.literal(true), 'The node has restarted, and asks which sessions are open.'),
+      ),
+      departing: v.optional(
+        described(
+          v.literal(true),
+          'The server is leaving the mesh. Let the moves in flight end, and close all sessions.',
+        ),
+      ),
       hold: v.optional(
         described(
           v.object({ id: v.string(), leftMs: v.number() }),
@@ -220,13 +240,60 @@ export const saveOperations = {
         ),
       ),
     },
-    run({ ended = [], failing = [], held, holder }, { core, node }) {
+    run({ ended = [], failing = [], held, holder, open }, { core, node }) {
       const { remote } = node.saves
-      const recalled = remote.attend(holder, ended, failing)
+      const recalled = remote.attend(holder, ended, failing, open)
       if (!recalled) throw fencedInstance(holder.client)
       const stored = held?.stored?.map((session) => remote.scopeOf(session)) ?? []
       const report = held && { id: held.id, stored, isStoring: held.storing }
-      return { recalled, hold: core.serverHold.attend(holder.client, report) }
+      return {
+        recalled,
+        listOpen: remote.games.wantsListOf(holder) || undefined,
+        departing: remote.games.isDeparting || undefined,
+        hold: core.serverHold.attend(holder.client, report),
+      }
+    },
+  }),
+
+  'saves.stranded': repeatable({
+    summary:
+      'Names the next saves that a game should reconcile in its store, because their sessions have ended without a closed save. Send it every second.',
+    input: {
+      holder,
+      skipped: reported(
+        v.strictObject({
+          checkpoint: v.string(),
+          reason: v.picklist(['claimed', 'in-use', 'missing', 'failed']),
+          problem: v.exactOptional(v.pipe(v.string(), v.maxLength(MAX_PROBLEM_LENGTH))),
+        }),
+        'The saves of the previous answer that the game has left as they are.',
+      ),
+    },
+    output: {
+      saves: v.array(v.object({ scope, checkpoint: v.string() })),
+      awaited: described(v.boolean(), 'Whether a backup or a departure is waiting for them.'),
+    },
+    async run({ holder, skipped = [] }, { node }) {
+      const { games, stranded } = node.saves.remote
+      if (games.isReplaced(holder)) throw fencedInstance(holder.client)
+      const named = await stranded.next(holder, skipped)
+      return {
+        saves: named.map((save) => ({ ...save, scope: scopeOfKey(save.scope) })),
+        awaited: stranded.isAwaited,
+      }
+    },
+  }),
+
+  'saves.release': marking({
+    summary:
+      'Declares that a stranded save needs this server no longer: a session of another server has written it, and it carries no mark of this one.',
+    input: {
+      checkpoint: described(v.string(), 'What saves.stranded had returned before the save was read.'),
+    },
+    output: {},
+    run({ checkpoint }, { node }) {
+      node.saves.remote.stranded.release(checkpoint)
+      return {}
     },
   }),
 

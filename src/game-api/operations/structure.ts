@@ -68,6 +68,14 @@ const stockLevel = v.exactOptional(
     'A whole number of 0 or more, or null for none. An input has no leaveInStorage.',
   ),
 )
+const throughRegistry = {
+  registry: v.exactOptional(
+    described(
+      v.string(),
+      'An open registry that adopts a table. The call then also decides about a row that it has refused.',
+    ),
+  ),
+}
 const limit = v.exactOptional(whole)
 const capacity = v.strictObject({
   items: limit,
@@ -143,13 +151,16 @@ function operationsOf(kind: EntityKind): [string, Operation][] {
   const fields: Fields = { ...fixed, ...changeable, ...kind.output, id, version: v.number(), ...authorship }
   const entity = v.object(fields) as v.GenericSchema<object>
   const changes: Record<never, never> = v.partial(v.object(changeable)).entries
+  const through = (name === 'storages' ? {} : throughRegistry) as typeof throughRegistry
   const operations = {
     create: strong({
       summary: `Creates ${noun}. With the same id and content, a second call changes nothing.`,
-      input: { ...fixed, ...changeable, timeoutMs },
+      input: { ...fixed, ...changeable, ...through, timeoutMs },
       output: { entity },
-      run: async ({ timeoutMs, ...content }, { node }) => ({
-        entity: await collection(node).create(content, { timeoutMs }),
+      run: async ({ registry, timeoutMs, ...content }, { node, registries }) => ({
+        entity: await (registry === undefined
+          ? collection(node).create(content, { timeoutMs })
+          : registries.registry(registry, name).register(content, { timeoutMs })),
       }),
     }),
     update: strong({
@@ -163,10 +174,11 @@ function operationsOf(kind: EntityKind): [string, Operation][] {
     }),
     delete: strong({
       summary: `Deletes ${noun}.`,
-      input: { id, ...deletion, expectedVersion, timeoutMs },
+      input: { id, ...deletion, ...through, expectedVersion, timeoutMs },
       output: {},
-      async run({ id, ...options }, { node }) {
-        await collection(node).delete(id, options)
+      async run({ id, registry, ...options }, { node, registries }) {
+        if (registry === undefined) await collection(node).delete(id, options)
+        else await registries.registry(registry, name).unregister(id, options)
         return {}
       },
     }),

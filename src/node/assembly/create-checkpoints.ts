@@ -19,6 +19,7 @@ import { Saves } from '../../saves/saves.js'
 import { type AdmissionParts, StoreAdmission } from '../../saves/store-admission.js'
 import { StoreTurns } from '../../saves/store-turns.js'
 import { isBefore, VERSION } from '../../version.js'
+import { isLogConfirmed } from '../access/lend-saves.js'
 import { alertOf } from '../alert.js'
 import { isRehearsal } from '../lifecycle/rehearsal.js'
 import type { NodeCore } from '../node-core.js'
@@ -144,6 +145,7 @@ function saveParts(core: NodeCore, parts: CheckpointParts): SaveParts {
     awaitsStrongStore: () => core.standingReport.mayStand || core.freshness.isAwaited,
     hasRetiredPast: async (server, limit) =>
       (await hasEverDeparted(core, server, limit)) && !hasUnretiredPast(core, server),
+    isLogConfirmed: () => isLogConfirmed(core),
     standingOf: (server) => {
       if (view.hasDeparted(server)) return 'departed'
       return directory.get(server) ? 'member' : 'unknown'

@@ -29,7 +29,7 @@ export function createDuplicateWatch(
       else
         config.logger.warn(
           facts,
-          'an operation took effect more than once. A server may still take a doubled deposit back by itself, so read "Retries" in docs/reference/consistency.md before you correct the items. Then call node.duplicates.resolve()',
+          'an operation took effect more than once. A server may still take a doubled deposit back by itself, so read "Retries" in docs/reference/consistency.md before you correct the items. Then resolve it, as `silo-mesh duplicate list` explains',
         )
       emitter.emit('duplicateOperation', duplicate)
     },

@@ -18,6 +18,7 @@ import type { HealthFacts, PeerFacts } from './health-facts.js'
 
 const MIB = 1024 * 1024
 const MAX_REMEDIES = 3
+const MAX_NAMED_SAVES = 10
 
 /** Where each measurement becomes a finding. docs/operations/monitoring.md lists them. */
 export const THRESHOLDS = {
@@ -336,6 +337,7 @@ export const CHECKS = {
     lockedShares = [],
     refusedStores = [],
     saves,
+    strandedSaves,
     unreachedDatabase,
   }) {
     if (unreachedDatabase?.problem) yield failure(unreachedDatabase.problem, REMEDY_OF_UNREACHED_DATABASE)
@@ -349,6 +351,14 @@ export const CHECKS = {
       yield warning(
         `nobody can take the unsaved insertions of ${scope}${others}, because that save cannot be loaded: ${cause}`,
         `Repair what the error names. Otherwise \`silo-mesh saves settle ${flagOfScope(scope)}\` frees the items, which may double them.`,
+      )
+    }
+    if (strandedSaves) {
+      const { remedy, scopes } = strandedSaves
+      const more = scopes.length > MAX_NAMED_SAVES ? ` and ${scopes.length - MAX_NAMED_SAVES} more` : ''
+      yield warning(
+        `the saves of ${scopes.slice(0, MAX_NAMED_SAVES).join(', ')}${more} may lack moves, and no game is known to have them open, so no backup with saves is consistent`,
+        `${remedy}. If a save is gone for good, \`silo-mesh saves settle ${flagOfScope(scopes[0]!)}\` makes its moves final.`,
       )
     }
     if (chunksBesideRestored)

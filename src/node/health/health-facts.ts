@@ -72,6 +72,8 @@ export interface HealthFacts {
   /** See `Saves.unreachedDatabase`. */
   readonly unreachedDatabase?: { readonly problem?: string } | undefined
   readonly lockedShares?: readonly LockedShare[]
+  /** See `StrandedSaves.neglected`. */
+  readonly strandedSaves?: { readonly scopes: readonly string[]; readonly remedy: string } | undefined
   readonly failingLoads?: readonly string[]
   /** What the node and its backends have said about their settings. */
   readonly warnings: readonly string[]

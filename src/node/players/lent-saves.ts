@@ -88,6 +88,6 @@ export function requireLent<Name extends 'open' | 'store'>(saves: LentSaves, nam
   const lent = saves[name]
   if (lent) return lent
   throw new ConfigError(
-    `this needs saves.${name}, which the game has not lent here; ask a server whose game passes it to serveAdmin (docs/guide/embedding.md)`,
+    `this needs saves.${name}, which the game has not lent here; ask a server whose game passes it to serveAdmin (docs/guide/embedding.md). Only Node.js games can, so the saves of a Java or Luanti game are out of reach`,
   )
 }

@@ -100,6 +100,7 @@ export class Monitor {
       chunksBesideRestored: core.saves.stores.chunksBesideRestored?.place,
       unreachedDatabase: core.saves.unreachedDatabase,
       lockedShares: core.saves.shareRelease.locked,
+      strandedSaves: core.saves.remote.stranded.neglected,
       failingLoads: core.saves.failingLoads.problems,
       refusedStores: core.saves.admission.refusals,
       duplicates: core.duplicates.list().filter(({ state }) => state === 'unresolved').length,

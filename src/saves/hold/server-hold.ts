@@ -37,7 +37,7 @@ export interface ServerHoldParts {
   /** @internal The published declarations of `Saves` lack these members. */
   readonly saves: Pick<
     Saves,
-    'allowSnapshots' | 'fixSnapshots' | 'playedRemotely' | 'reconciler' | 'unreconciled'
+    'allowSnapshots' | 'fixSnapshots' | 'playedRemotely' | 'reconciler' | 'remote' | 'unreconciled'
   >
   readonly log: CheckpointLog
   /** The scopes with a provisional withdrawal that may yet have to be taken back. One without a scope is named by its id. */
@@ -71,7 +71,8 @@ export class ServerHold {
   answer({ id, limitMs, step }: HoldRequest, reply: (answer: HoldAnswer) => void): void {
     const { gate, instanceId: instance } = this.parts
     if (step === 'reconcile') {
-      const count = this.stopping.signal.aborted ? 0 : this.parts.saves.reconciler.advance(id)
+      const { reconciler, remote } = this.parts.saves
+      const count = this.stopping.signal.aborted ? 0 : reconciler.advance(id) + remote.stranded.advance(id)
       reply({ instance, standing: count > 0 ? 'pending' : 'lasted', count, names: [], findings: [] })
       return
     }
@@ -206,7 +207,7 @@ export class ServerHold {
     readonly unsaved: readonly string[]
   }): Finding[] {
     const { log, scopesInDoubt } = this.parts
-    const { reconciler } = this.parts.saves
+    const { reconciler, remote } = this.parts.saves
     const { missing } = reconciler
     const inDoubt = new Set(scopesInDoubt())
     const named = new Set([...found.unsaved, ...found.missedGames])
@@ -232,7 +233,7 @@ export class ServerHold {
         'unreconciled',
         unreconciled.filter((scope) => !missing.has(scope)),
         (names) =>
-          `has moves that the saves of ${names} may lack. ${reconciler.remedy ?? 'Repeat the backup'}`,
+          `has moves that the saves of ${names} may lack. ${remote.stranded.remedy(unreconciled) ?? reconciler.remedy ?? 'Repeat the backup'}`,
       ),
       ...aboutSaves(
         'unreconciled',
@@ -244,7 +245,7 @@ export class ServerHold {
         'unsaved',
         log.manual().filter(hasMoves),
         (names) =>
-          `has moves since the checkpoints of ${names}, which no session saves during a hold. Let the game save them in its listener for the event hold`,
+          `has moves since the checkpoints of ${names}, which no session saves during a hold. Use save sessions, or let a Node.js game save them in its listener for the event hold`,
       ),
       ...aboutSaves(
         'unreconciled',
@@ -263,7 +264,7 @@ export class ServerHold {
             {
               kind: 'client',
               detail:
-                'has a job of the game, a drain or a withdrawal that did not finish in time. Repeat the backup, raise --hold-ms, or let the game pause its withdrawals at the event hold',
+                'has a job of the game, a drain or a withdrawal that did not finish in time. Repeat the backup, raise --hold-ms, or let a Node.js game pause its withdrawals at the event hold',
             },
           ]
         : []),
