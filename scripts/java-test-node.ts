@@ -2,7 +2,9 @@
  * The node of the Java client's tests. It prints its URL, and runs until its standard input ends. The line `start <directory>`
  * starts a second server and is answered with that one's URL, and `stop` stops it. `saves` is answered with the facts from which
  * `doctor` judges the saves, and `loading` and `ready` set the standing that the client is told. `hold <ms>` begins the hold
- * of a backup and is answered once it is complete, and `release` is answered with its gaps.
+ * of a backup and is answered once it is complete, and `release` is answered with its gaps. `reconcile` makes the pass that
+ * precedes a backup, and is answered with the saves that still need the node. `forget` restarts the game API, and `leave` makes the
+ * second server depart.
  */
 import { createInterface } from 'node:readline'
 import { serveGameApi } from '../src/game-api.js'
@@ -10,7 +12,7 @@ import { MeshNode } from '../src/index.js'
 import { adminAccess } from '../src/node/access/admin.js'
 import { startLossyNode, TEST_MESH } from './play/lossy-node.js'
 
-const { node, pretend, stop, tokenFile, url } = await startLossyNode(process.argv[2]!)
+const { changeToken, node, pretend, stop, tokenFile, url } = await startLossyNode(process.argv[2]!)
 console.log(url)
 let second: MeshNode | undefined
 let holdId = ''
@@ -30,10 +32,27 @@ for await (const line of createInterface(process.stdin)) {
     console.log(JSON.stringify((await meshHold.release(holdId)).gaps))
     continue
   }
+  if (line === 'reconcile') {
+    for await (const _left of meshHold.reconcile());
+    const scopes = node.saves.unreconciled().map(({ scope }) => scope)
+    console.log(JSON.stringify({ scopes, neglected: node.saves.remote.stranded.neglected }))
+    continue
+  }
+  if (line === 'forget') {
+    await changeToken()
+    console.log('forgotten')
+    continue
+  }
+  if (line === 'leave') {
+    const { notLeft } = await second!.stop({ depart: true, saveTimeoutMs: 120_000 })
+    console.log(notLeft ?? `left with ${second!.saves.unreconciled().length} saves`)
+    continue
+  }
   await second?.stop()
   const dataDir = /^start (.+)/.exec(line)?.[1]
+  // A voter with a disk would take the only vote from the first server, and could then not leave.
   second = dataDir
-    ? await MeshNode.start({ ...TEST_MESH, serverId: 'b', dataDir, peers: [node.address] })
+    ? await MeshNode.start({ ...TEST_MESH, serverId: 'b', role: 'member', dataDir, peers: [node.address] })
     : undefined
   console.log(second ? (await serveGameApi(second, { port: 0, tokenFile })).url : 'stopped')
 }

@@ -3,6 +3,7 @@ import { join } from 'node:path'
 import t from 'tap'
 import { OPERATIONS } from '../../src/game-api/operations.js'
 import { ROUTES } from '../../src/game-api/routes.js'
+import { SyncAwareAnchorRegistry } from '../../src/game-files/registries/sync-aware-registry.js'
 import { TestMesh } from '../../src/testing/test-mesh.js'
 import { ROOT } from '../project.js'
 import { commandsByName } from './command-line.js'
@@ -33,6 +34,13 @@ const ROWS: readonly Row[] = [
     ['SessionBuilder.takeOverAfter', 'SessionBuilder.takeOverSilentAfter'],
     NO_INVENTORY,
   ],
+  [
+    'reconcile saves after a crash',
+    ['node.saves.unreconciled'],
+    ['saves.stranded', 'saves.release'],
+    ['SiloMeshClient.lendStore'],
+    ['saves'],
+  ],
   ['see debts', ['session.debts'], 'the game keeps the account', ['InventorySession.debts'], NO_INVENTORY],
   ['insert', ['vault.insert'], ['insert'], ['SessionStorage.insert'], ['storage insert']],
   ['take', ['vault.take'], ['take'], ['SessionStorage.take'], ['storage take']],
@@ -56,7 +64,7 @@ const ROWS: readonly Row[] = [
   [
     'run a container',
     ['node.containers.attach'],
-    ['containerTransfers.offer', 'containerTransfers.fetch'],
+    ['containerTransfers.preview', 'containerTransfers.offer', 'containerTransfers.fetch'],
     ['InventorySession.transfer'],
     NO_INVENTORY,
   ],
@@ -99,7 +107,20 @@ const ROWS: readonly Row[] = [
     ['SiloMeshClient.containerTransfers'],
     'only a game can run one',
   ],
-  ['capacities', ['node.storages'], verbs('storages'), THROUGH_CALL, FOR_PLUGINS],
+  [
+    'capacities',
+    ['node.storages'],
+    verbs('storages'),
+    ['Storage.setCapacity', 'Storage.capacity'],
+    FOR_PLUGINS,
+  ],
+  [
+    'mirror a game’s table',
+    ['SyncAwareAnchorRegistry'],
+    ['registries.open', 'registries.changes', 'registries.close'],
+    ['SyncAwareRegistry.register'],
+    FOR_PLUGINS,
+  ],
   ['publish events', ['node.provider.publish'], ['events.publish'], ['SyncProvider.publish'], FOR_PLUGINS],
   [
     'locks',
@@ -147,6 +168,7 @@ t.test(
     const session = await mesh.passUntil(node.saves.open({ player: 'ann' }, callbacks))
     const roots = {
       MeshNode: node.constructor,
+      SyncAwareAnchorRegistry,
       node,
       session,
       vault: session.storage('a'),

@@ -99,6 +99,7 @@ t.test('the jar brings its node', { skip }, async (t) => {
     t.notOk(commandLine.includes(invite))
     t.match(await mine.ask('status'), /"server_id":"mine".*world:nether/)
     t.match(await mine.ask('silo-mesh members --json'), /"keeper":true/)
+    t.match(await mine.ask('silo-mesh saves show --player ann'), /support desk cannot reach a Java game/)
     t.match(mine.log, /data_dir in silo-mesh.properties has no effect/)
     t.match(mine.log, /colour in silo-mesh.properties has no effect/)
     t.notMatch(mine.log, /SILO_MESH_|Ctrl-C/)

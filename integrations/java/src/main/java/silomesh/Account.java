@@ -36,6 +36,10 @@ final class Account {
         return new LinkedHashMap<>(owed);
     }
 
+    long count(Item item) {
+        return inventory.count(item);
+    }
+
     /** Whether items have arrived that did not fit. */
     boolean isOwedItems() {
         return owed.values().stream().anyMatch(amount -> amount > 0);

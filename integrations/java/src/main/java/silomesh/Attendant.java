@@ -2,7 +2,6 @@ package silomesh;
 
 import java.io.IOException;
 import java.lang.System.Logger.Level;
-import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.LinkedHashSet;
@@ -11,9 +10,9 @@ import java.util.Map;
 import java.util.Set;
 
 /**
- * Asks the node which sessions a login elsewhere is waiting for and whether a backup holds them, and tells it whose saves fail.
- * Its thread runs only while there are sessions to attend to, and its requests have no number, so they neither wait for
- * moves nor reach the journal.
+ * Asks the node which sessions a login elsewhere is waiting for and whether a backup holds them or the server leaves, and
+ * tells it whose saves fail. Its thread runs only while there are sessions to attend to, and its requests have no number, so
+ * they neither wait for moves nor reach the journal.
  */
 final class Attendant {
     private static final long ASK_EVERY_MS = 250;
@@ -32,6 +31,8 @@ final class Attendant {
     private final Map<String, Saver> savers = new HashMap<>();
     /** The marks of sessions that have ended with their save still open, until the node knows that. */
     private final Set<String> ended = new LinkedHashSet<>();
+    /** The marks of open sessions that a restarted node has asked for and not got yet, or null. */
+    private List<String> unlisted;
     private boolean isRunning;
     /** Whether the node holds a report of failures, which only a later one withdraws. */
     private boolean hasReportedFailures;
@@ -91,21 +92,30 @@ final class Attendant {
             savers.forEach((mark, saver) -> saver.describeFailure(mark).ifPresent(failing::add));
         }
         Map<String, Object> held = hold == null || hold.isOver() ? null : hold.report();
+        List<String> open = unlisted == null ? null : unlisted.subList(0, Math.min(unlisted.size(), MOST_ENDED));
         Map<String, Object> operation = Json.fields(
                 "op", "saves.attend",
                 "holder", holder,
                 "ended", over,
+                "open", open,
                 "held", held,
                 "failing", failing.subList(0, Math.min(failing.size(), MOST_FAILING)));
         try {
-            byte[] body = Json.write(Map.of("operations", List.of(operation))).getBytes(StandardCharsets.UTF_8);
-            Map<String, Object> result = Json.objects(transport.post("/v1/operations", body).get("results")).get(0);
+            Map<String, Object> result = transport.ask(operation);
             synchronized (this) {
                 over.forEach(ended::remove);
                 hasReportedFailures = !failing.isEmpty();
+                if (result.containsKey("listOpen")) {
+                    unlisted = List.copyOf(savers.keySet());
+                } else if (open != null) {
+                    unlisted = open.size() == unlisted.size() ? null : unlisted.subList(open.size(), unlisted.size());
+                }
             }
             if (result.containsKey("error")) {
                 throw SiloMeshException.fromJson(result.get("error"));
+            }
+            if (result.containsKey("departing")) {
+                all().forEach(Saver::depart);
             }
             Json.strings(result.get("recalled")).forEach(this::recall);
             if (held != null) {

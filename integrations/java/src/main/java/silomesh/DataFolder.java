@@ -3,6 +3,7 @@ package silomesh;
 import java.io.IOException;
 import java.lang.System.Logger.Level;
 import java.nio.charset.StandardCharsets;
+import java.nio.file.DirectoryNotEmptyException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.attribute.PosixFilePermission;
@@ -46,6 +47,49 @@ record DataFolder(Path directory) {
                 // The file is missing or has no mode. The node warns of a key that stays readable.
             }
         }
+    }
+
+    /** Moves the data out of the way, under a name that tells of an unfinished restore. */
+    void beginRestore() throws IOException {
+        Files.move(directory, duringRestore());
+    }
+
+    /** Returns where the former data is kept. */
+    Path finishRestore() throws IOException {
+        Path invite = duringRestore().resolve(USED_INVITE);
+        if (Files.exists(invite)) {
+            Files.write(directory.resolve(USED_INVITE), Files.readAllBytes(invite));
+        }
+        return Files.move(duringRestore(), sibling("before-restore-" + System.currentTimeMillis()));
+    }
+
+    /** Puts the former data back. A restore that fails empties its directory, unless it is killed. */
+    void undoUnfinishedRestore() throws IOException {
+        if (!Files.exists(duringRestore())) {
+            return;
+        }
+        try {
+            Files.deleteIfExists(directory);
+        } catch (DirectoryNotEmptyException killed) {
+            Files.move(directory, sibling("failed-restore-" + System.currentTimeMillis()));
+        }
+        Files.move(duringRestore(), directory);
+    }
+
+    /** The command of a game that was killed may still be running, so only the owner can put the former data back. */
+    void requireNoRestore() {
+        if (Files.exists(duringRestore())) {
+            throw SiloMeshException.refused("CONFIG_INVALID", "a restore was interrupted. Delete " + directory + ", give "
+                    + duringRestore() + " that name again, start the game, and repeat the restore");
+        }
+    }
+
+    private Path duringRestore() {
+        return sibling("during-restore");
+    }
+
+    private Path sibling(String suffix) {
+        return directory.resolveSibling(directory.getFileName() + "." + suffix);
     }
 
     private static byte[] hashOf(String invite) {

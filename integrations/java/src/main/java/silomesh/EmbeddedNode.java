@@ -40,6 +40,10 @@ public final class EmbeddedNode implements AutoCloseable {
     private static final long LONGEST_PAUSE_MS = 30_000;
     private static final String DATA = "data";
 
+    private interface Maintenance {
+        CommandResult run() throws IOException, InterruptedException;
+    }
+
     private final Path folder;
     private final NodeSettings settings;
     private final List<String> program;
@@ -51,10 +55,11 @@ public final class EmbeddedNode implements AutoCloseable {
     private final Object maintenance = new Object();
     private NodeProcess process;
     private Thread supervisor;
-    private boolean isClosed;
+    private volatile boolean isClosed;
 
     private EmbeddedNode(Path folder, Map<String, String> defaults) throws IOException {
         this.folder = Files.createDirectories(folder).toAbsolutePath();
+        new DataFolder(this.folder.resolve(DATA)).requireNoRestore();
         this.settings = NodeSettings.load(this.folder, config(), defaults);
         this.program = BundledRuntime.unpack(this.folder.resolve("runtime")).command(settings.values().get("nodejs"));
         try (ServerSocket free = new ServerSocket(0, 1, InetAddress.getByName("127.0.0.1"))) {
@@ -111,35 +116,74 @@ public final class EmbeddedNode implements AutoCloseable {
     }
 
     /**
-     * Runs a command of {@code silo-mesh} on this node, such as {@code doctor}, for an owner who has no shell. It blocks
-     * until the command ends, and returns its output. A command that would ask a question needs {@code --yes}. For
-     * one that needs a stopped server, such as {@code raft recover}, the node pauses while the clients' calls wait.
+     * Like {@link #execute}, but returns only the output, and logs the remarks.
      *
      * @throws SiloMeshException if the command fails without an output
      */
     public String command(String... words) throws IOException, InterruptedException {
+        return outputOf(execute(words), "INVALID_ARGUMENT");
+    }
+
+    /**
+     * Runs a command of {@code silo-mesh} on this node, such as {@code doctor}, for an owner who has no shell. It blocks
+     * until the command ends, so never call it on the game's thread, which backups and {@code leave} wait for. A command that
+     * would ask a question needs {@code --yes}. For one that needs a stopped server, such as {@code raft recover}, the node
+     * pauses while the clients' calls wait.
+     *
+     * <p>{@code backup restore} with {@code --yes} and without {@code --data-dir} replaces this node's data, and keeps the
+     * former directory beside it. If it succeeds, the node and its clients are closed, and the game has to be restarted.
+     */
+    public CommandResult execute(String... words) throws IOException, InterruptedException {
         // The node's advice names its commands as a shell takes them, and an owner pastes that.
         List<String> command = Arrays.stream(words).dropWhile("silo-mesh"::equals).toList();
+        if (restoresInPlace(command)) {
+            return command.contains("--yes") || command.contains("-y")
+                    ? whileStopped(() -> restore(command))
+                    : new CommandResult(NodeProcess.USAGE_EXIT_CODE, "", "this replaces the data of this server, and the game"
+                            + " has to be restarted afterwards. Let the players log out, and add --yes");
+        }
+        CommandResult result = run(command);
+        boolean needsStop = result.exitCode() != 0 && failureOf(result, "INVALID_ARGUMENT").code().equals("DIRECTORY_IN_USE");
+        // A second node would never end.
+        return needsStop && !List.of("up", "join").contains(command.get(0)) ? whileStopped(() -> run(command)) : result;
+    }
+
+    private static boolean restoresInPlace(List<String> words) {
+        return words.size() > 2
+                && words.subList(0, 2).equals(List.of("backup", "restore"))
+                && words.stream().noneMatch(word -> word.matches("-d.*|--data-dir.*|--rehearsal|-h|--help"));
+    }
+
+    /** The game's sessions, tables and store belong to the former data, so it must not go on with the restored node. */
+    private CommandResult restore(List<String> words) throws IOException, InterruptedException {
+        DataFolder data = new DataFolder(folder.resolve(DATA));
+        data.beginRestore();
         try {
-            return run(command, "INVALID_ARGUMENT");
-        } catch (SiloMeshException failure) {
-            // A second node would never end.
-            if (!failure.code().equals("DIRECTORY_IN_USE") || List.of("up", "join").contains(command.get(0))) {
-                throw failure;
+            CommandResult result = run(words);
+            if (result.exitCode() != 0) {
+                return result;
             }
-            return runWhileStopped(command);
+            Path former = data.finishRestore();
+            close();
+            return new CommandResult(0, result.output(), result.remarks()
+                    + "\nThe node stays stopped until you restart the game. Its former data is in " + former);
+        } finally {
+            data.undoUnfinishedRestore();
         }
     }
 
-    private String runWhileStopped(List<String> words) throws IOException, InterruptedException {
+    private CommandResult whileStopped(Maintenance work) throws IOException, InterruptedException {
         synchronized (maintenance) {
             endSupervisor().join();
             try {
                 current().stop(STOP_TIMEOUT_MS);
-                return run(words, "INVALID_ARGUMENT");
+                current().await();
+                return work.run();
             } finally {
                 try {
-                    launchOnceFree();
+                    if (!isClosed) {
+                        launchOnceFree();
+                    }
                 } finally {
                     startSupervisor();
                 }
@@ -158,7 +202,21 @@ public final class EmbeddedNode implements AutoCloseable {
         return supervisor;
     }
 
-    private String run(List<String> words, String usageCode) throws IOException, InterruptedException {
+    private static String outputOf(CommandResult result, String usageCode) {
+        if (result.exitCode() != 0 && result.output().isEmpty()) {
+            throw failureOf(result, usageCode);
+        }
+        if (!result.remarks().isEmpty()) {
+            Workers.LOG.log(Level.INFO, result.remarks());
+        }
+        return result.output();
+    }
+
+    private static SiloMeshException failureOf(CommandResult result, String usageCode) {
+        return NodeProcess.failure(result.exitCode(), result.remarks(), usageCode);
+    }
+
+    private CommandResult run(List<String> words) throws IOException, InterruptedException {
         NodeProcess command = spawn(words, Map.of());
         try {
             command.closeInput();
@@ -166,13 +224,7 @@ public final class EmbeddedNode implements AutoCloseable {
             for (String line = command.readLine(); line != null; line = command.readLine()) {
                 output.append(line).append('\n');
             }
-            if (command.await() != 0 && output.isEmpty()) {
-                throw command.failure(usageCode);
-            }
-            if (!command.remarks().isEmpty()) {
-                Workers.LOG.log(Level.INFO, command.remarks());
-            }
-            return output.toString();
+            return new CommandResult(command.await(), output.toString(), command.remarks());
         } finally {
             command.stop(0);
         }
@@ -210,7 +262,7 @@ public final class EmbeddedNode implements AutoCloseable {
             launchOnceFree();
         } else if (invite.equalsIgnoreCase(FOUND)) {
             String cluster = settings.values().getOrDefault("cluster", "games");
-            run(List.of("init", "--cluster", cluster, "--server", server, "--listen", "127.0.0.1:0"), "CONFIG_INVALID");
+            outputOf(run(List.of("init", "--cluster", cluster, "--server", server, "--listen", "127.0.0.1:0")), "CONFIG_INVALID");
             data.recordInvite(invite);
             Workers.LOG.log(Level.WARNING, "this server founds the new mesh " + cluster + "; all others need an invite."
                     + " If it has only lost its data, stop it before players join, delete " + data.directory()

@@ -64,10 +64,10 @@ final class EngineSaver extends Saver {
         }
     }
 
-    /** A chest returns to this server, and could not move again until a save had replaced a closed stamp. */
+    /** A chest returns to a server that stays, and could not move again until a save had replaced a closed stamp. */
     @Override
     boolean closesStamp() {
-        return session.scope().kind().equals("player");
+        return session.scope().kind().equals("player") || isDeparting();
     }
 
     @Override

@@ -54,7 +54,7 @@ public final class Entities<T extends Entity> {
 
     /** Creates an entity. A repeat changes nothing, and other content under the same id fails with {@code CONFLICT}. */
     public CompletableFuture<T> create(T entity) {
-        return call("create", entity.id(), encode.apply(entity)).thenApply(result -> entityOf(result).orElseThrow());
+        return create(entity, null);
     }
 
     /**
@@ -67,7 +67,12 @@ public final class Entities<T extends Entity> {
 
     /** Deletes an entity. It fails with {@code NOT_FOUND}, or with {@code CONFLICT} for an anchor with transfers. */
     public CompletableFuture<Void> delete(UUID id) {
-        return call("delete", id, Json.fields()).thenApply(result -> null);
+        return delete(id, false, null);
+    }
+
+    /** Deletes an anchor together with its transfers of both kinds. For a transfer, it is the same as {@link #delete}. */
+    public CompletableFuture<Void> deleteWithTransfers(UUID id) {
+        return delete(id, true, null);
     }
 
     /** Reads an entity from this server's copy. */
@@ -83,6 +88,24 @@ public final class Entities<T extends Entity> {
     /** Reads all entities once this server's copy is known to be current. */
     CompletableFuture<List<T>> listCurrent() {
         return list(true, null, new ArrayList<>());
+    }
+
+    /** {@code registry} is the id of one at the node, or null. */
+    CompletableFuture<T> create(T entity, String registry) {
+        Map<String, Object> fields = encode.apply(entity);
+        fields.putAll(Json.fields("registry", registry));
+        return call("create", entity.id(), fields).thenApply(result -> entityOf(result).orElseThrow());
+    }
+
+    CompletableFuture<Void> delete(UUID id, boolean withTransfers, String registry) {
+        Boolean cascade = withTransfers && name.equals("anchor") ? true : null;
+        return call("delete", id, Json.fields("cascade", cascade, "registry", registry)).thenApply(result -> null);
+    }
+
+    Map<String, Object> rowOf(T entity) {
+        Map<String, Object> row = encode.apply(entity);
+        row.put("id", entity.id().toString());
+        return row;
     }
 
     CompletableFuture<T> replace(T stored, T entity, long expectedVersion) {
@@ -117,7 +140,7 @@ public final class Entities<T extends Entity> {
         return client.call(name + "s." + verb, fields);
     }
 
-    private Optional<T> entityOf(Map<String, Object> result) {
+    Optional<T> entityOf(Map<String, Object> result) {
         return Optional.ofNullable(result.get("entity")).map(Json::object).map(decode);
     }
 }

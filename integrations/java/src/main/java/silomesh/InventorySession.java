@@ -146,7 +146,7 @@ public final class InventorySession implements AutoCloseable {
 
     /**
      * Completes after {@link #close}, which with a {@link SaveStore} includes the last save. It fails if the session ends
-     * in any other way, as when the player logs in elsewhere. The stamp stays valid.
+     * in any other way, as when the player logs in elsewhere or the server leaves the mesh. The stamp stays valid.
      */
     public CompletableFuture<Void> ended() {
         return ended.copy();
@@ -216,6 +216,21 @@ public final class InventorySession implements AutoCloseable {
         });
         context.endIfFailed(released);
         return released;
+    }
+
+    /** Whether it is waiting for a {@link SaveStore} or the node, with a player who cannot play yet. */
+    boolean isLoggingIn() {
+        return saver.ownsSave() && phase.get() == SessionPhase.OPENING;
+    }
+
+    /** Asks the node about a move that may follow. The future completes on the session's thread. */
+    CompletableFuture<Map<String, Object>> ask(String operation, Map<String, Object> fields) {
+        fields.put("by", scope.actor());
+        return thread.call(operation, fields);
+    }
+
+    long count(Item item) {
+        return account.count(item);
     }
 
     GameThread thread() {
@@ -303,6 +318,9 @@ public final class InventorySession implements AutoCloseable {
     private <T> CompletableFuture<T> attemptHere(Collection<Item> items, Supplier<CompletableFuture<T>> move) {
         if (!isReady() || account.isMoving()) {
             return CompletableFuture.failedFuture(refusal());
+        }
+        if (saver.isDeparting()) {
+            return CompletableFuture.failedFuture(Saver.departureError());
         }
         if (saver.holdsMoves()) {
             return saver.afterHold().thenCompose(released -> attemptHere(items, move));
@@ -473,14 +491,8 @@ public final class InventorySession implements AutoCloseable {
                     + " or extract, so one stack may be doubled or lost; InventorySession.accept loads it as it is");
         }
         // A node of 0.3.0 refuses the fields that it does not know, so they are sent only when they matter.
-        Map<String, Object> fields = Json.fields(
-                "scope", scope,
-                "mark", loaded.mark(),
-                "position", loaded.position(),
-                "closed", loaded.isClosed(),
-                "carried", loaded.carried().isEmpty() ? null : loaded.carried(),
-                "refuseOutdated", options.refusesOutdated() ? true : null,
-                "accept", options.accepts());
+        Map<String, Object> fields = loaded.openingOf(scope);
+        fields.putAll(Json.fields("refuseOutdated", options.refusesOutdated() ? true : null, "accept", options.accepts()));
         fields.putAll(ofSaver);
         context.poll("saves.open", fields, ASK_AGAIN_MS, result -> opened(loaded, result));
     }

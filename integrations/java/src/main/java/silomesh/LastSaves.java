@@ -5,7 +5,6 @@ import java.time.Duration;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
@@ -17,7 +16,7 @@ final class LastSaves {
     private static final long MOST_HELD_BYTES = 128L * 1024 * 1024;
     private static final int MOST_UNSAVED = 65_536;
 
-    private final Set<CompletableFuture<?>> writes = ConcurrentHashMap.newKeySet();
+    private final Map<CompletableFuture<?>, Scope> writes = new ConcurrentHashMap<>();
     /** Each with a token of its logout. An entry goes with that save or the scope's next one, and the oldest gives way. */
     private final Map<Scope, Object> unsaved = new LinkedHashMap<>();
     private int held;
@@ -52,15 +51,20 @@ final class LastSaves {
         return List.copyOf(unsaved.keySet());
     }
 
-    void awaitAtClose(CompletableFuture<?> write) {
-        writes.add(write);
+    /** Whether a logout of this normalized scope may still write. */
+    boolean isWriting(Scope scope) {
+        return writes.containsValue(scope);
+    }
+
+    void awaitAtClose(Scope scope, CompletableFuture<?> write) {
+        writes.put(write, scope);
         write.whenComplete((done, failure) -> writes.remove(write));
     }
 
     /** Waits until these sessions have taken their last snapshots, and all last saves are over. */
     void await(List<CompletableFuture<?>> closings, Duration timeout) {
         boolean isOver = CompletableFuture.allOf(closings.toArray(CompletableFuture<?>[]::new))
-                .thenCompose(closed -> CompletableFuture.allOf(writes.toArray(CompletableFuture<?>[]::new)))
+                .thenCompose(closed -> CompletableFuture.allOf(writes.keySet().toArray(CompletableFuture<?>[]::new)))
                 .handle((done, failure) -> true)
                 .completeOnTimeout(false, timeout.toMillis(), TimeUnit.MILLISECONDS)
                 .join();

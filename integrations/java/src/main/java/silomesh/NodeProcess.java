@@ -15,9 +15,9 @@ import java.util.regex.Pattern;
 
 /** One run of {@code silo-mesh}, whose log goes to the game's. */
 final class NodeProcess {
-    /** A failure is explained by the last lines that are not log entries. */
-    private static final int LINES_KEPT = 8;
-    private static final int USAGE_EXIT_CODE = 64;
+    /** The last lines that are not log entries explain a failure, or list the next steps. */
+    private static final int LINES_KEPT = 32;
+    static final int USAGE_EXIT_CODE = 64;
     private static final Pattern LOG_ENTRY = Pattern.compile("\\d\\d:\\d\\d:\\S+ (debug|info|warn|error) +(.*)");
     private static final Pattern ERROR_CODE = Pattern.compile("\\(([A-Z_]+), (not )?retryable\\)");
 
@@ -64,8 +64,10 @@ final class NodeProcess {
 
     /** The error with which the process has ended. A wrong argument has no code of its own, and gets the given one. */
     SiloMeshException failure(String usageCode) throws InterruptedException {
-        int exitCode = await();
-        String said = remarks();
+        return failure(await(), remarks(), usageCode);
+    }
+
+    static SiloMeshException failure(int exitCode, String said, String usageCode) {
         if (exitCode == USAGE_EXIT_CODE) {
             return SiloMeshException.refused(usageCode, said);
         }

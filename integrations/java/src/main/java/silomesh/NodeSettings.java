@@ -143,6 +143,12 @@ record NodeSettings(Map<String, String> values) {
         text = OVERRIDDEN.matcher(text).replaceAll(FILE);
         text = text.replace("in config.json, or SILO_MESH_LISTEN and --http for one start", "in " + FILE);
         text = text.replaceAll("(?<=set listen and advertise in ).*config\\.json", FILE);
+        text = text.replace(", or give `http` in config.json or to serveAdmin()", "")
+                .replace("start it with --http ", "add this line to " + FILE + ": http=")
+                .replace(" (in Node.js, `node.members.takeOver()`)", "")
+                .replaceAll("this needs saves\\.\\w+, which .* out of reach", "the support desk cannot reach a Java game's saves")
+                .replaceAll("start its game, which needs startServer\\(\\).*`", "restart the game")
+                .replaceAll("silo-mesh up --data-dir .* or start the game that embeds it", "restart the game");
         // EmbeddedNode.command stops the node for a command that needs that.
         text = text.replace("on one stopped server", "on one server");
         return VARIABLE.matcher(text).replaceAll(found -> found.group(1).toLowerCase(Locale.ROOT) + " in " + FILE);

@@ -13,7 +13,8 @@ import java.util.function.BiConsumer;
 /** Decides when and how a session's save is written, and tells the node afterwards. It runs on the session's thread. */
 abstract class Saver {
     static final long REPORT_EVERY_MS = 500;
-    private static final int LONGEST_PROBLEM = 400;
+    static final int LONGEST_PROBLEM = 400;
+    private static final long IDLE_POLL_MS = 10;
 
     /** Why saves fail, and when the oldest unsaved move was made, or null. */
     private record Lag(String problem, Long sinceNanos) {}
@@ -30,6 +31,7 @@ abstract class Saver {
     private Attendant attendant;
     private volatile Lag lag;
     private volatile Long recalledNanos;
+    private volatile boolean isDeparting;
     private int failures;
     private long toldNanos;
 
@@ -53,6 +55,7 @@ abstract class Saver {
 
     void keep(Stamp stamp) {
         kept = stamp;
+        attend();
     }
 
     /** Whether the stamp could hold a debt of this item too. */
@@ -97,7 +100,7 @@ abstract class Saver {
 
     /** The session has ended, and any last save has begun. */
     void ended() {
-        leave(false);
+        leave(kept != null && !kept.isClosed());
     }
 
     /** Completes, on any thread, once the inventory and the stamp as they are now are durable. */
@@ -131,9 +134,6 @@ abstract class Saver {
     /** Tells the node, and at intervals the game, which could otherwise spin by saving again from its listener. */
     final void failed(Throwable cause) {
         lag = new Lag(Json.shortened("saving fails with " + cause, LONGEST_PROBLEM), unsavedNanos());
-        if (session.isLive().getAsBoolean()) {
-            attend();
-        }
         if (failures == 0 || System.nanoTime() - toldNanos >= TimeUnit.MILLISECONDS.toNanos(REPORT_EVERY_MS)) {
             tell(cause);
         }
@@ -157,9 +157,34 @@ abstract class Saver {
 
     /** Has the session's thread close it with a last save. Only the attendant's thread calls it. */
     final void recall(SiloMeshException reason) {
-        if (recalledNanos == null && ownsSave()) {
+        if (recalledNanos == null && ownsSave() && !isDeparting) {
             recalledNanos = System.nanoTime();
             session.thread().execute(() -> session.close().accept(reason));
+        }
+    }
+
+    /** Has the session close once its moves in flight have ended, which no server could undo later. */
+    final void depart() {
+        if (!isDeparting) {
+            isDeparting = true;
+            session.thread().execute(this::closeOnceIdle);
+        }
+    }
+
+    /** Whether the server is leaving the mesh, so that no move may begin. */
+    final boolean isDeparting() {
+        return isDeparting;
+    }
+
+    static SiloMeshException departureError() {
+        return SiloMeshException.refused("SCOPE_CLOSED", "this server is leaving the mesh; log in on another one");
+    }
+
+    private void closeOnceIdle() {
+        if (session.isIdle().getAsBoolean()) {
+            session.close().accept(departureError());
+        } else {
+            session.later(IDLE_POLL_MS, this::closeOnceIdle);
         }
     }
 
@@ -168,8 +193,8 @@ abstract class Saver {
         return Optional.ofNullable(recalledNanos).map(nanos -> Duration.ofNanos(System.nanoTime() - nanos));
     }
 
-    final void attend() {
-        if (attendant == null) {
+    private void attend() {
+        if (attendant == null && session.isLive().getAsBoolean()) {
             attendant = session.client().attendant();
             if (attendant != null) {
                 attendant.add(kept.mark(), this);

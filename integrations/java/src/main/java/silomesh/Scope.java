@@ -1,5 +1,8 @@
 package silomesh;
 
+import java.text.Normalizer;
+import java.util.Map;
+
 /**
  * The unit that a game saves and loads atomically.
  *
@@ -15,6 +18,16 @@ public record Scope(String kind, String id) {
     /** A player, with the inventory. */
     public static Scope player(String id) {
         return new Scope("player", id);
+    }
+
+    static Scope fromJson(Object json) {
+        Map.Entry<String, Object> only = Json.object(json).entrySet().iterator().next();
+        return new Scope(only.getKey(), (String) only.getValue());
+    }
+
+    /** The node takes both spellings of an accented letter for one player, who must therefore have one save. */
+    Scope normalized() {
+        return new Scope(kind, Normalizer.normalize(id, Normalizer.Form.NFC));
     }
 
     /** Who the ledger names for this scope's moves, within the node's limit of 128 characters. */

@@ -1,13 +1,11 @@
 package silomesh;
 
-import java.text.Normalizer;
 import silomesh.SaveStore.Save;
 
 /** One save in a {@link SaveStore}. Each call has a time limit, which is safe because a late write compares its revision. */
 record ScopeStore(SaveStore store, Scope scope, StoreThreads threads) implements StoredRevision.Store {
     ScopeStore {
-        // The node takes both spellings of an accented letter for one player, who must therefore have one save.
-        scope = new Scope(scope.kind(), Normalizer.normalize(scope.id(), Normalizer.Form.NFC));
+        scope = scope.normalized();
     }
 
     @Override

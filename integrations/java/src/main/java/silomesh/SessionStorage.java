@@ -67,17 +67,22 @@ public final class SessionStorage {
      * lacks the items or the space.
      */
     public CompletableFuture<Void> trade(Map<Item, Long> inserts, Map<Item, Long> takes) {
-        // The move may begin later, when the caller has reused its maps.
-        return tradeCopies(new LinkedHashMap<>(inserts), new LinkedHashMap<>(takes));
+        return trade(inserts, takes, id);
     }
 
-    private CompletableFuture<Void> tradeCopies(Map<Item, Long> inserts, Map<Item, Long> takes) {
+    /** The same, but the inserted items go into another storage of the same world, such as a till or a seller's mailbox. */
+    public CompletableFuture<Void> trade(Map<Item, Long> inserts, Map<Item, Long> takes, String insertInto) {
+        // The move may begin later, when the caller has reused its maps.
+        return tradeCopies(new LinkedHashMap<>(inserts), new LinkedHashMap<>(takes), insertInto.equals(id) ? null : insertInto);
+    }
+
+    private CompletableFuture<Void> tradeCopies(Map<Item, Long> inserts, Map<Item, Long> takes, String otherStorage) {
         List<Item> items = Stream.concat(inserts.keySet().stream(), takes.keySet().stream()).toList();
         return session.attempt(items, () -> {
             Map<Item, Long> gains = new LinkedHashMap<>();
             List<Map<String, Object>> steps = new ArrayList<>();
             inserts.forEach((item, amount) -> {
-                steps.add(Json.fields("item", item, "insert", Long.toString(requireLimit(amount))));
+                steps.add(Json.fields("item", item, "insert", Long.toString(requireLimit(amount)), "storage", otherStorage));
                 Stamp.book(gains, item, -amount);
             });
             takes.forEach((item, amount) -> {

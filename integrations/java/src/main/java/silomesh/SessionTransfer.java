@@ -19,25 +19,56 @@ public final class SessionTransfer {
         this.id = id;
     }
 
-    /** Offers the container's contents to an input, and returns how many items moved. The others return. */
+    /**
+     * Offers the container's contents to an input, and returns how many items moved. It first asks the node what the transfer
+     * would take, and extracts only that. Items return only if the storage fills up or the transfer changes or pauses between
+     * the two requests, or if the node is older than 0.9.0.
+     */
     public CompletableFuture<Long> offer(Map<Item, Long> contents) {
         // The move may begin later, when the caller has reused its map.
         Map<Item, Long> held = new LinkedHashMap<>(contents);
         return session.attempt(held.keySet(), () -> {
-            held.values().forEach(SessionStorage::requireLimit);
-            Map<Item, Long> offered = session.offer(held);
-            if (offered.isEmpty()) {
+            held.replaceAll((item, amount) -> Math.min(SessionStorage.requireLimit(amount), session.count(item)));
+            held.values().removeIf(amount -> amount <= 0);
+            if (held.isEmpty()) {
                 return CompletableFuture.completedFuture(0L);
             }
-            Map<String, Object> operation =
-                    Json.fields("op", "containerTransfers.offer", "id", id, "stacks", stacksOf(offered));
-            return session.send(operation, offered, Map.of(), result -> {
-                Map<Item, Long> gains = new LinkedHashMap<>();
-                List<?> amounts = (List<?>) result.get("amounts");
-                offered.keySet().forEach(item -> gains.put(item, -Long.parseLong((String) amounts.get(gains.size()))));
-                return new Moved<>(gains, -gains.values().stream().mapToLong(Long::longValue).sum());
-            });
+            return session.ask("containerTransfers.preview", Json.fields("id", id, "stacks", stacksOf(held)))
+                    .thenApply(result -> amountsOf(held, result))
+                    .exceptionallyCompose(failure -> SiloMeshException.isOfOlderNode(failure)
+                            ? CompletableFuture.completedFuture(held)
+                            : CompletableFuture.failedFuture(failure))
+                    .thenCompose(wanted -> session.attempt(List.of(), () -> send(wanted, held)));
         });
+    }
+
+    private CompletableFuture<Long> send(Map<Item, Long> wanted, Map<Item, Long> held) {
+        // The container may have changed since the question.
+        Map<Item, Long> remaining = new LinkedHashMap<>();
+        held.forEach((item, amount) -> remaining.put(item, Math.min(amount, session.count(item)) - wanted.get(item)));
+        Map<Item, Long> offered = session.offer(wanted);
+        if (offered.isEmpty()) {
+            return CompletableFuture.completedFuture(0L);
+        }
+        List<Map<String, Object>> rest = stacksOf(remaining);
+        Map<String, Object> operation = Json.fields(
+                "op", "containerTransfers.offer",
+                "id", id,
+                "stacks", stacksOf(offered),
+                "remaining", rest.isEmpty() ? null : rest);
+        return session.send(operation, offered, Map.of(), result -> {
+            Map<Item, Long> gains = amountsOf(offered, result);
+            gains.replaceAll((item, amount) -> -amount);
+            return new Moved<>(gains, -gains.values().stream().mapToLong(Long::longValue).sum());
+        });
+    }
+
+    /** The node answers with one amount for each stack, in their order. */
+    private static Map<Item, Long> amountsOf(Map<Item, Long> stacks, Map<String, Object> result) {
+        List<String> amounts = Json.strings(result.get("amounts"));
+        Map<Item, Long> byItem = new LinkedHashMap<>();
+        stacks.keySet().forEach(item -> byItem.put(item, Long.parseLong(amounts.get(byItem.size()))));
+        return byItem;
     }
 
     /**

@@ -54,7 +54,7 @@ public final class SiloMeshClient implements SyncProvider, AutoCloseable {
     private static final Pattern NAME = Pattern.compile("[A-Za-z0-9][A-Za-z0-9_.-]{0,55}");
     /** These wait for other servers, so they have a lane of their own and never delay the items. */
     private static final Pattern STRONG = Pattern.compile(
-            "flush|saves\\.replicate|ledger\\.search|strongCounters\\..*"
+            "flush|saves\\.replicate|ledger\\.search|(strongCounters|registries)\\..*"
                     + "|(anchors|transfers|containerTransfers|storages)\\.(create|update|delete|get|list)");
 
     private record Connection(ServerIdentity node, Lane main, Lane strong, Attendant attendant) {
@@ -81,6 +81,8 @@ public final class SiloMeshClient implements SyncProvider, AutoCloseable {
     /** Claims are made one at a time, so that two calls of connect cannot fence each other. */
     private final Semaphore connecting = new Semaphore(1);
     private volatile Connection connection;
+    /** Null until the game lends it. */
+    private SaveStore lentStore;
     private volatile ConsistencyLevel providerLevel = ConsistencyLevel.LOCAL;
     private volatile int maxBatchSize = SyncConfig.LARGEST_BATCH;
     private volatile List<Thread> endingLanes = List.of();
@@ -191,6 +193,24 @@ public final class SiloMeshClient implements SyncProvider, AutoCloseable {
      */
     public List<Scope> unsaved() {
         return lastSaves.unsaved();
+    }
+
+    /**
+     * Lets the client reconcile the saves that a crash has left open in this store, so that no unsaved move waits for its
+     * player's return. Call it once at the start, before or after {@link #connect()}, with the store that the sessions use.
+     *
+     * <p>The work runs in the background while the client is connected, and gives way to logins. It creates no save and ends
+     * no session. A state keeps its bytes, and a move that cannot be undone becomes a {@linkplain SaveStore.Save#debts debt}.
+     *
+     * @throws IllegalStateException if the client has another store already
+     */
+    public synchronized void lendStore(SaveStore store) {
+        if (lentStore == null) {
+            lentStore = Objects.requireNonNull(store);
+            startReconciler();
+        } else if (lentStore != store) {
+            throw new IllegalStateException("a client lends one store; give it one that chooses among yours by the scope");
+        }
     }
 
     /** Sends the calls so far as one request. Call it at the end of each tick; otherwise calls go out after 50 ms. */
@@ -512,6 +532,13 @@ public final class SiloMeshClient implements SyncProvider, AutoCloseable {
                     new Lane(name, instance, main, transport, game, workers),
                     new Lane(name + ".strong", instance, strong, transport, game, workers),
                     new Attendant(name, instance, transport, workers));
+            startReconciler();
+        }
+    }
+
+    private synchronized void startReconciler() {
+        if (lentStore != null && connection != null) {
+            workers.start("reconciler", new StoreReconciler(this, lentStore, transport, connection.attendant()));
         }
     }
 

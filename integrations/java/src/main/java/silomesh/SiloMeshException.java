@@ -30,7 +30,7 @@ public final class SiloMeshException extends RuntimeException {
         Map<String, Object> error = Json.object(json);
         return new SiloMeshException(
                 (String) error.get("code"),
-                String.valueOf(error.get("message")).replace("\"accept\": true", "the builder's accept()"),
+                inJavaTerms(String.valueOf(error.get("message"))),
                 Boolean.TRUE.equals(error.get("retryable")),
                 Boolean.TRUE.equals(error.get("indeterminate")));
     }
@@ -40,6 +40,23 @@ public final class SiloMeshException extends RuntimeException {
      */
     public static boolean isIndeterminate(Throwable failure) {
         return unwrap(failure) instanceof SiloMeshException known && known.indeterminate;
+    }
+
+    /** The node advises the operations of its API, which this client makes by itself. */
+    private static String inJavaTerms(String message) {
+        return message.replace("\"accept\": true", "the builder's accept()")
+                .replace("saves.open, and give the session in place of the scope", "InventorySession, and use its storage()")
+                .replace("pass its version as expectedVersion", "call Entities.delete")
+                .replaceAll("save( it)?, and send saves\\.confirm", "call session.save()");
+    }
+
+    /** Whether a call has failed because the node is of a release that lacks its operation. */
+    static boolean isOfOlderNode(Throwable failure) {
+        return hasCode(failure, "INVALID_ARGUMENT") && unwrap(failure).getMessage().contains("there is no operation");
+    }
+
+    static boolean hasCode(Throwable failure, String code) {
+        return unwrap(failure) instanceof SiloMeshException known && known.code.equals(code);
     }
 
     static Throwable unwrap(Throwable failure) {

@@ -55,6 +55,26 @@ record Stamp(
         return mark != null && !isClosed;
     }
 
+    /** The server that has made a mark. */
+    static String serverOf(String mark) {
+        return mark.substring(mark.indexOf("mark1:")).split(":")[1];
+    }
+
+    /** Whether its own mark, or one that it carries, is of this server. */
+    boolean names(String server) {
+        return serverOf(mark).equals(server) || carried.stream().map(Stamp::serverOf).anyMatch(server::equals);
+    }
+
+    /** The fields by which {@code saves.open} knows this save. */
+    Map<String, Object> openingOf(Scope scope) {
+        return Json.fields(
+                "scope", scope,
+                "mark", mark,
+                "position", position,
+                "closed", isClosed,
+                "carried", carried.isEmpty() ? null : carried);
+    }
+
     Stamp heldBy(Map<String, Object> client) {
         return new Stamp(mark, position, isClosed, isTorn, account, carried, client);
     }

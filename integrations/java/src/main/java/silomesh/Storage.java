@@ -174,6 +174,42 @@ public final class Storage {
         });
     }
 
+    /** Returns the limits of the storage, from this server's copy. */
+    public CompletableFuture<Capacity> capacity() {
+        return definition(false).thenApply(found -> found != null && isOfThisWorld(found) && found.containsKey("capacity")
+                ? Capacity.fromJson(Json.object(found.get("capacity")))
+                : Capacity.UNLIMITED);
+    }
+
+    /**
+     * Replaces the limits of the storage on all servers, which needs a majority of the voting ones. Items beyond a new limit
+     * stay. It fails with {@code CONFLICT} if a storage of another world is defined under the same id.
+     */
+    public CompletableFuture<Void> setCapacity(Capacity capacity) {
+        Map<String, Object> limits = capacity.toJson();
+        return client.call("storages.create", Json.fields("id", id, "world", world, "capacity", limits))
+                .exceptionallyCompose(failure -> SiloMeshException.hasCode(failure, "CONFLICT")
+                        ? updateCapacity(limits, failure)
+                        : CompletableFuture.failedFuture(failure))
+                .thenApply(result -> null);
+    }
+
+    private CompletableFuture<Map<String, Object>> updateCapacity(Map<String, Object> limits, Throwable conflict) {
+        return definition(true).thenCompose(found -> found != null && isOfThisWorld(found)
+                ? client.call("storages.update", Map.of("id", id, "capacity", limits))
+                : CompletableFuture.failedFuture(conflict));
+    }
+
+    /** Completes with null if the id has none. */
+    private CompletableFuture<Map<String, Object>> definition(boolean isCurrent) {
+        return client.call("storages.get", Map.of("id", id, "linearizable", isCurrent))
+                .thenApply(result -> Json.object(result.get("entity")));
+    }
+
+    private boolean isOfThisWorld(Map<String, Object> definition) {
+        return Objects.equals(definition.get("world"), world);
+    }
+
     /**
      * Returns a page of the storage, the largest quantity first.
      *

@@ -86,12 +86,6 @@ final class StoreSaver extends Saver {
         autosaveLater();
     }
 
-    @Override
-    void keep(Stamp stamp) {
-        super.keep(stamp);
-        attend();
-    }
-
     /** Any thread may call it. */
     void holdMoves(CompletableFuture<?> hold) {
         released = hold;
@@ -201,7 +195,7 @@ final class StoreSaver extends Saver {
         if (writer.hasSaved()) {
             lastSaves.lacks(session.scope(), logout);
         }
-        lastSaves.awaitAtClose(over);
+        lastSaves.awaitAtClose(store.scope(), over);
         writer.tail().whenComplete((done, failure) -> {
             boolean isStored = failure == null && isComplete;
             if (isStored || isFenced(failure) && !writer.isReverted()) {
@@ -215,7 +209,7 @@ final class StoreSaver extends Saver {
                     reportOutflow();
                 });
             }
-            leave(!isStored);
+            leave(!isStored || !kept.isClosed());
             over.complete(null);
         });
     }

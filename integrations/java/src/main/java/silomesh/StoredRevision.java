@@ -45,6 +45,11 @@ final class StoredRevision {
         this.store = store;
     }
 
+    /** Whether a session has written this revision. Any other may be the claim of a login, whose first save is to follow. */
+    static boolean isOfSession(String revision) {
+        return revision != null && revision.matches("[0-9a-f]{36}");
+    }
+
     void claimed(Save save) {
         acknowledged = save.revision();
         expected = save.revision();

@@ -6,4 +6,9 @@ public final class SyncAwareAnchorRegistry extends SyncAwareRegistry<Anchor> {
     public SyncAwareAnchorRegistry(Table<Anchor> delegate, SiloMeshClient sync) {
         super(delegate, sync, sync.anchors());
     }
+
+    /** The same with options, for a table that has rows already or holds only some worlds. */
+    public SyncAwareAnchorRegistry(Table<Anchor> delegate, SiloMeshClient sync, RegistryOptions<Anchor> options) {
+        super(delegate, sync, sync.anchors(), options);
+    }
 }

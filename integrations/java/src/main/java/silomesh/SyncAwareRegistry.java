@@ -1,12 +1,9 @@
 package silomesh;
 
 import java.util.Collection;
-import java.util.HashMap;
-import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
-import java.util.Optional;
-import java.util.Set;
+import java.util.Objects;
 import java.util.UUID;
 import java.util.concurrent.CompletableFuture;
 
@@ -17,6 +14,7 @@ import java.util.concurrent.CompletableFuture;
  * @param <T> the kind of entity
  */
 public class SyncAwareRegistry<T extends Entity> implements AutoCloseable {
+    private static final long ASK_EVERY_MS = 5_000;
     private static final Map<String, List<String>> EVENTS = Map.of(
             "anchor", List.of("ANCHOR_CREATED", "ANCHOR_DELETED"),
             "transfer", List.of("TRANSFER_CREATED", "TRANSFER_UPDATED", "TRANSFER_DELETED"),
@@ -35,27 +33,28 @@ public class SyncAwareRegistry<T extends Entity> implements AutoCloseable {
         /** Removes an entity, if the table has it. */
         void unregister(UUID id);
 
-        /**
-         * The ids in the table. Those that the mesh lacks are unregistered, so create any that predate the mesh through
-         * {@link Entities#create} before the wrapper starts.
-         */
+        /** The ids in the table. A row is unregistered only if this mesh has deleted it; see {@link RegistryOptions}. */
         Collection<UUID> ids();
     }
 
     private final Entities<T> entities;
-    private final Table<T> delegate;
-    private final Follower<UUID> follower;
+    private final TableMirror<T> mirror;
+    private final Follower<Void> follower;
     private final Subscription subscription;
     private final CompletableFuture<Void> ready;
-    /** The version of each entity that the table has accepted. */
-    private final Map<UUID, Long> versions = new HashMap<>();
 
     /** Begins to follow the mesh. The client must be connected. */
     public SyncAwareRegistry(Table<T> delegate, SiloMeshClient client, Entities<T> entities) {
+        this(delegate, client, entities, new RegistryOptions<>());
+    }
+
+    /** The same with options, for a table that has rows already or holds only some worlds. */
+    public SyncAwareRegistry(Table<T> delegate, SiloMeshClient client, Entities<T> entities, RegistryOptions<T> options) {
         this.entities = entities;
-        this.delegate = delegate;
-        this.follower = new Follower<>(client.game(), this::readAll, this::read);
-        this.subscription = client.listen(EVENTS.get(entities.name()), null, this::onEvent);
+        this.mirror = new TableMirror<>(client, entities, delegate, Objects.requireNonNull(options));
+        this.follower = new Follower<>(client.game(), mirror::catchUp, none -> mirror.catchUp());
+        this.subscription = client.listen(EVENTS.get(entities.name()), null, event -> follower.changedAll());
+        askLater(client.game());
         follower.changedAll();
         this.ready = follower.caughtUp();
     }
@@ -67,26 +66,29 @@ public class SyncAwareRegistry<T extends Entity> implements AutoCloseable {
 
     /** Creates an entity as {@link Entities#create} does, and completes when the table has it. */
     public final CompletableFuture<T> register(T entity) {
-        return followed(entity.id(), entities.create(entity));
+        return followed(create(entity));
     }
 
     /** The same, but if the mesh has other content under that id, the resolver decides. */
     public final CompletableFuture<T> register(T entity, ConflictResolver<T> resolver) {
-        return followed(entity.id(), entities.create(entity).exceptionallyCompose(failure -> {
-            boolean isConflict = SiloMeshException.unwrap(failure) instanceof SiloMeshException known
-                    && known.code().equals("CONFLICT");
-            return isConflict ? resolve(entity, resolver, failure) : CompletableFuture.failedFuture(failure);
-        }));
+        return followed(create(entity).exceptionallyCompose(failure -> SiloMeshException.hasCode(failure, "CONFLICT")
+                ? resolve(entity, resolver, failure).thenCompose(this::replaceRefused)
+                : CompletableFuture.failedFuture(failure)));
     }
 
     /** Changes an entity as {@link Entities#update} does, and completes when the table has the change. */
     public final CompletableFuture<T> update(T entity) {
-        return followed(entity.id(), entities.update(entity));
+        return followed(mirror.throughNode(registry -> entities.update(entity)));
     }
 
-    /** Deletes an entity, and completes when the table has lost it. */
+    /** Deletes an entity, and completes when the table has lost it. A row that was refused leaves only the table. */
     public final CompletableFuture<Void> unregister(UUID id) {
-        return followed(id, entities.delete(id));
+        return followed(mirror.throughNode(registry -> entities.delete(id, false, registry)));
+    }
+
+    /** The same, but an anchor is deleted together with its transfers, whose own tables follow. */
+    public CompletableFuture<Void> unregisterWithTransfers(UUID id) {
+        return followed(mirror.throughNode(registry -> entities.delete(id, true, registry)));
     }
 
     /** Stops following the mesh. */
@@ -94,6 +96,16 @@ public class SyncAwareRegistry<T extends Entity> implements AutoCloseable {
     public final void close() {
         subscription.close();
         follower.close();
+        mirror.close();
+    }
+
+    private CompletableFuture<T> create(T entity) {
+        return mirror.throughNode(registry -> entities.create(entity, registry));
+    }
+
+    /** Creating what the mesh has changes nothing there, and lets it take the place of a row that has clashed with it. */
+    private CompletableFuture<T> replaceRefused(T kept) {
+        return mirror.isKept(kept.id()) ? create(kept) : CompletableFuture.completedFuture(kept);
     }
 
     private CompletableFuture<T> resolve(T local, ConflictResolver<T> resolver, Throwable conflict) {
@@ -110,56 +122,23 @@ public class SyncAwareRegistry<T extends Entity> implements AutoCloseable {
     }
 
     /** The change has happened, so a table that cannot follow does not make it a failure. */
-    private <R> CompletableFuture<R> followed(UUID id, CompletableFuture<R> change) {
+    private <R> CompletableFuture<R> followed(CompletableFuture<R> change) {
         return change.thenCompose(result -> {
-            follower.changed(id);
+            follower.changedAll();
             return follower.caughtUp().handle((done, failure) -> result);
         });
     }
 
-    private void onEvent(MeshEvent event) {
-        if (event.type().equals("STORAGE_SYNC_FULL")) {
-            follower.changedAll();
-        } else if (entities.name().equals(event.fields().get("entityType")) && event.fields().containsKey("entity")) {
-            follower.changed(UUID.fromString(event.entityId()));
-        }
-    }
-
-    /** A node that has just started may have an empty copy, which must not empty the table. */
-    private CompletableFuture<?> readAll() {
-        return entities.listCurrent().thenAccept(all -> {
-            Set<UUID> gone = new HashSet<>(delegate.ids());
-            gone.addAll(versions.keySet());
-            all.forEach(entity -> gone.remove(entity.id()));
-            gone.forEach(id -> apply(id, Optional.empty()));
-            all.forEach(entity -> apply(entity.id(), Optional.of(entity)));
-        });
-    }
-
-    /** Removals come first, because a new anchor may stand where a deleted one stood. */
-    private CompletableFuture<?> read(List<UUID> ids) {
-        Map<UUID, Optional<T>> found = new HashMap<>();
-        CompletableFuture<?>[] reads = ids.stream()
-                .map(id -> entities.get(id).thenAccept(entity -> found.put(id, entity)))
-                .toArray(CompletableFuture<?>[]::new);
-        return CompletableFuture.allOf(reads).thenRun(() -> {
-            ids.stream().filter(id -> found.get(id).isEmpty()).forEach(id -> apply(id, Optional.empty()));
-            ids.stream().filter(id -> found.get(id).isPresent()).forEach(id -> apply(id, found.get(id)));
-        });
-    }
-
-    private void apply(UUID id, Optional<T> entity) {
-        if (follower.isClosed()) {
-            return;
-        }
-        GameThread.run(() -> {
-            if (entity.isEmpty()) {
-                delegate.unregister(id);
-                versions.remove(id);
-            } else if (!Long.valueOf(entity.get().version()).equals(versions.get(id))) {
-                delegate.register(entity.get());
-                versions.put(id, entity.get().version());
+    /** The node closes a registry that nobody asks about, and some changes of a table have no event of its kind. */
+    private void askLater(GameThread game) {
+        game.executeAfter(ASK_EVERY_MS, () -> {
+            if (subscription.isClosed()) {
+                return;
             }
+            if (!mirror.hasOlderNode()) {
+                follower.changedAll();
+            }
+            askLater(game);
         });
     }
 }

@@ -9,4 +9,9 @@ public final class SyncAwareTransferRegistry extends SyncAwareRegistry<Container
     public SyncAwareTransferRegistry(Table<ContainerTransfer> delegate, SiloMeshClient sync) {
         super(delegate, sync, sync.containerTransfers());
     }
+
+    /** The same with options, for a table that has rows already or holds only some worlds. */
+    public SyncAwareTransferRegistry(Table<ContainerTransfer> delegate, SiloMeshClient sync, RegistryOptions<ContainerTransfer> options) {
+        super(delegate, sync, sync.containerTransfers(), options);
+    }
 }

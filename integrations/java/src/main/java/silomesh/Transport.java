@@ -11,6 +11,7 @@ import java.net.URLEncoder;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.List;
 import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.stream.Collectors;
@@ -45,6 +46,12 @@ final class Transport {
 
     Map<String, Object> post(String path, byte[] body) throws IOException {
         return exchange(path, body);
+    }
+
+    /** Sends one operation without a number, so that it waits for no other. Its result may be an error. */
+    Map<String, Object> ask(Map<String, Object> operation) throws IOException, InterruptedException {
+        byte[] body = Json.write(Map.of("operations", List.of(operation))).getBytes(StandardCharsets.UTF_8);
+        return Json.objects(post("/v1/operations", body).get("results")).get(0);
     }
 
     /** Closes the connection that a thread is using, so that its call fails. */

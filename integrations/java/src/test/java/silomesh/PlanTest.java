@@ -129,9 +129,9 @@ final class PlanTest extends NodeFixture {
         anchors.register(second);
         try (SyncAwareAnchorRegistry registry = new SyncAwareAnchorRegistry(anchors, mesh)) {
             await(registry.ready());
-            assertEquals(List.of(placeAt(-1), false),
+            assertEquals(List.of(placeAt(-1), true),
                     List.of(anchors.entries.get(first.id()).position(), anchors.entries.containsKey(second.id())),
-                    "a table takes over the mesh's anchors");
+                    "a table gets the mesh's anchors, and keeps one that the mesh has never had");
             Anchor created = await(registry.register(second));
             Anchor other = second.withMetadata(Map.of("range", 8L));
             String refused = codeOf(registry.register(other));

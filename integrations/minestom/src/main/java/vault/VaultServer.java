@@ -71,6 +71,7 @@ public record VaultServer(EmbeddedNode node, SiloMeshClient mesh, Vault vault) {
                 EmbeddedNode.start(Path.of("silo-mesh"), System.getenv("INVITE"), Map.of("confirm_moves", "true"));
         TickExecutor game = new TickExecutor();
         SiloMeshClient mesh = node.client("vault", game);
+        mesh.lendStore(store);
         game.await(mesh.connect(), Duration.ofMinutes(1));
 
         // Minestom's own shutdown hook would end the ticks before the players are saved.

@@ -1,0 +1,197 @@
+package silomesh;
+
+import java.lang.System.Logger.Level;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.UUID;
+import java.util.concurrent.CompletableFuture;
+import java.util.function.Function;
+
+/**
+ * Sends a game's table to the node, which decides what to adopt, to remove and to keep, and replays the node's changes. A node
+ * that has restarted gets the table again. All but {@link #close} and {@link #throughNode} run on the game's executor.
+ *
+ * @param <T> the kind of entity
+ */
+final class TableMirror<T extends Entity> {
+    private static final int PAGE_SIZE = 64;
+    private static final int MOST_LOGGED = 5;
+
+    /** The node's registry for one sending of the table. */
+    private static final class Opening {
+        final String id = UUID.randomUUID().toString();
+        CompletableFuture<Void> sent;
+        long applied;
+    }
+
+    private final SiloMeshClient client;
+    private final Entities<T> entities;
+    private final SyncAwareRegistry.Table<T> table;
+    private final RegistryOptions<T> options;
+    /** What the table has accepted, which it need not hear again after a restart of the node. */
+    private final Map<UUID, T> accepted = new HashMap<>();
+    /** The kept rows that the game has been told of, each until it is registered or removed. */
+    private final Set<UUID> reported = new HashSet<>();
+    private volatile Opening opening;
+    private volatile boolean isClosed;
+    private boolean hasOlderNode;
+
+    TableMirror(SiloMeshClient client, Entities<T> entities, SyncAwareRegistry.Table<T> table, RegistryOptions<T> options) {
+        this.client = client;
+        this.entities = entities;
+        this.table = table;
+        this.options = options;
+    }
+
+    /** Completes when the table has all that the node knows. Only one call may be under way. */
+    CompletableFuture<?> catchUp() {
+        return whileOpen(this::replay).exceptionallyCompose(failure ->
+                SiloMeshException.isOfOlderNode(failure) ? copyFromOlderNode() : CompletableFuture.failedFuture(failure));
+    }
+
+    boolean isKept(UUID id) {
+        return reported.contains(id);
+    }
+
+    boolean hasOlderNode() {
+        return hasOlderNode;
+    }
+
+    /** Makes a call with the id of the node's registry if that may have refused the row, and otherwise with null. */
+    <R> CompletableFuture<R> throughNode(Function<String, CompletableFuture<R>> call) {
+        if (options.table == null) {
+            return call.apply(null);
+        }
+        return CompletableFuture.completedFuture(null)
+                .thenComposeAsync(turn -> whileOpen(current -> call.apply(current.id)), client.game());
+    }
+
+    void close() {
+        isClosed = true;
+        Opening last = opening;
+        if (last != null) {
+            client.call("registries.close", Map.of("registry", last.id));
+        }
+    }
+
+    /** Queues a call behind the table, and repeats both if the node has forgotten it. */
+    private <R> CompletableFuture<R> whileOpen(Function<Opening, CompletableFuture<R>> call) {
+        if (isClosed) {
+            return CompletableFuture.failedFuture(SiloMeshException.refused("NOT_RUNNING", "the registry was closed"));
+        }
+        if (opening == null || opening.sent.isCompletedExceptionally()) {
+            Opening next = new Opening();
+            next.sent = CompletableFuture.completedFuture(next.id).thenCompose(this::sendTable);
+            opening = next;
+        }
+        Opening current = opening;
+        return call.apply(current).exceptionallyCompose(failure -> current.sent.thenCompose(sent -> {
+            if (!SiloMeshException.hasCode(failure, "CURSOR_TOO_OLD")) {
+                return CompletableFuture.failedFuture(failure);
+            }
+            if (opening == current) {
+                opening = null;
+            }
+            return whileOpen(call);
+        }));
+    }
+
+    private CompletableFuture<Void> sendTable(String registry) {
+        Map<UUID, Map<String, Object>> byId = new LinkedHashMap<>();
+        table.ids().forEach(id -> byId.put(id, Map.of("id", id.toString())));
+        if (options.rows != null) {
+            options.rows.get().forEach(row -> byId.put(row.id(), entities.rowOf(row)));
+        }
+        List<Map<String, Object>> rows = List.copyOf(byId.values());
+        List<CompletableFuture<?>> pages = new ArrayList<>();
+        for (int from = 0; from == 0 || from < rows.size(); from += PAGE_SIZE) {
+            pages.add(client.call("registries.open", Json.fields(
+                    "registry", registry,
+                    "kind", entities.name() + "s",
+                    "rows", rows.subList(from, Math.min(rows.size(), from + PAGE_SIZE)),
+                    "total", rows.size(),
+                    "adopt", options.table,
+                    "worlds", options.worlds,
+                    "discardUnknown", options.discardsUnknown)));
+        }
+        return CompletableFuture.allOf(pages.toArray(CompletableFuture<?>[]::new));
+    }
+
+    private CompletableFuture<Void> replay(Opening current) {
+        return client.call("registries.changes", Map.of("registry", current.id, "after", current.applied)).thenCompose(page -> {
+            hasOlderNode = false;
+            for (Map<String, Object> change : Json.objects(page.get("changes"))) {
+                apply(change);
+                current.applied++;
+            }
+            return Boolean.TRUE.equals(page.get("caughtUp")) ? CompletableFuture.completedFuture(null) : replay(current);
+        });
+    }
+
+    private void apply(Map<String, Object> change) {
+        UUID id = UUID.fromString((String) change.get("id"));
+        if (change.containsKey("kept")) {
+            SiloMeshException error = change.containsKey("error") ? SiloMeshException.fromJson(change.get("error")) : null;
+            report(new KeptRow(id, Json.constant(KeptRow.Reason.class, change.get("kept")), error));
+        } else {
+            entities.entityOf(change).ifPresentOrElse(this::register, () -> unregister(id));
+        }
+    }
+
+    /** A node before 0.9.0 remembers no deletions, so only a row that it has shown in this run is known to be deleted. */
+    private CompletableFuture<Void> copyFromOlderNode() {
+        hasOlderNode = true;
+        if (options.table != null || options.worlds != null) {
+            throw SiloMeshException.refused("CONFIG_INVALID", "adopt and worlds need a node of 0.9.0 or later; upgrade it");
+        }
+        return entities.listCurrent().thenAccept(all -> {
+            Set<UUID> strays = new HashSet<>(table.ids());
+            strays.addAll(accepted.keySet());
+            all.forEach(entity -> strays.remove(entity.id()));
+            for (UUID id : strays) {
+                if (accepted.containsKey(id) || options.discardsUnknown) {
+                    unregister(id);
+                } else {
+                    report(new KeptRow(id, KeptRow.Reason.UNKNOWN, null));
+                }
+            }
+            all.forEach(this::register);
+        });
+    }
+
+    private void register(T entity) {
+        reported.remove(entity.id());
+        if (!isClosed && !entity.equals(accepted.get(entity.id()))) {
+            GameThread.run(() -> {
+                table.register(entity);
+                accepted.put(entity.id(), entity);
+            });
+        }
+    }
+
+    private void unregister(UUID id) {
+        reported.remove(id);
+        accepted.remove(id);
+        if (!isClosed) {
+            GameThread.run(() -> table.unregister(id));
+        }
+    }
+
+    private void report(KeptRow row) {
+        if (isClosed || !reported.add(row.id())) {
+            return;
+        }
+        if (options.onKept != null) {
+            GameThread.run(() -> options.onKept.accept(row));
+            return;
+        }
+        String why = row.error() == null ? "see adopt and discardUnknown of RegistryOptions" : row.error().getMessage();
+        Workers.LOG.log(reported.size() <= MOST_LOGGED ? Level.WARNING : Level.DEBUG, "the table keeps the " + entities.name()
+                + " " + row.id() + ", which this mesh does not have (" + why + "). RegistryOptions.onKept lists all such rows");
+    }
+}
