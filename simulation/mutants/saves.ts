@@ -13,6 +13,7 @@ import { SaveOwner } from '../../src/saves/save-owner.js'
 import { SaveWriter } from '../../src/saves/save-writer.js'
 import { SessionDriver, type SessionEvents } from '../../src/saves/session-driver.js'
 import { SessionInventory } from '../../src/saves/session-inventory.js'
+import { StrandedSaves } from '../../src/saves/stranded-saves.js'
 import { RevisionStore } from '../workloads/revision-store.js'
 import type { Mutant } from './mutant.js'
 
@@ -296,6 +297,25 @@ export const saveMutants: readonly Mutant[] = [
     name: 'a-game-is-never-asked-to-close',
     apply(run) {
       run.override(RemoteGames.prototype, 'attend', () => () => [])
+    },
+  },
+  {
+    ...ofClaims,
+    name: 'a-stranded-save-waits-for-its-player',
+    apply(run) {
+      run.override(StrandedSaves.prototype, 'next', () => async () => [])
+    },
+  },
+  {
+    ...ofClaims,
+    name: 'a-stranded-save-is-released-unread',
+    apply(run) {
+      run.override(StrandedSaves.prototype, 'next', (original) => {
+        return async function (this: StrandedSaves, holder, skipped) {
+          for (const { checkpoint } of await original.call(this, holder, skipped)) this.release(checkpoint)
+          return []
+        }
+      })
     },
   },
 ]

@@ -3,12 +3,15 @@ import type { Run } from '../run/run.js'
 import { STARTING_ITEMS, type Traveller, travellersOf } from '../run/travellers.js'
 import { ClaimingVisit } from './claiming-visit.js'
 import { GameLane } from './game-lane.js'
+import { LentStore, type StoredTraveller } from './lent-store.js'
 import { RevisionStore } from './revision-store.js'
 import { ambush, awaitLastLogouts } from './saves.js'
 import type { Workload } from './workload.js'
 
 const STAY_MS = { least: 100, most: 2_500 } as const
 const AMBUSH_SHARE = 0.3
+/** The share of runs whose games lend their store, and whose players stay away after a last crash. */
+const LENDING_SHARE = 0.5
 const LOOK_MS = 200
 const MOST_STALL_MS = 5_000
 
@@ -19,6 +22,7 @@ export const claimedSaves: Workload = {
     const random = run.cluster.kernel.random.fork('workload-claimed-saves')
     const lanes = run.cluster.servers.map((server) => new GameLane(run, server, random.fork(server.name)))
     const count = random.integer(2, 4)
+    const stored = new Map<string, StoredTraveller>()
     for (let number = 0; number < count; number++) {
       const scope = { player: `traveller-${number}` }
       const traveller = {
@@ -29,13 +33,22 @@ export const claimedSaves: Workload = {
         hasLeft: false,
       }
       travellersOf(run).push(traveller)
-      travel(run, traveller, lanes, random.fork(number))
+      stored.set(scope.player, travel(run, traveller, lanes, random.fork(number)))
+    }
+    for (const lane of random.fork('lending').chance(LENDING_SHARE) ? lanes : []) {
+      lane.lendStore = () => new LentStore(run, lane, stored).ask()
+      lane.lendStore()
     }
   },
   finish: awaitLastLogouts,
 }
 
-function travel(run: Run, traveller: Traveller, lanes: readonly GameLane[], random: SeededRandom): void {
+function travel(
+  run: Run,
+  traveller: Traveller,
+  lanes: readonly GameLane[],
+  random: SeededRandom,
+): StoredTraveller {
   const untilUs = run.nowUs + run.options.safetyMs * 1_000
   const store = new RevisionStore(run, random.fork('store'), { held: STARTING_ITEMS, carried: [] })
   const visits: ClaimingVisit[] = []
@@ -52,6 +65,12 @@ function travel(run: Run, traveller: Traveller, lanes: readonly GameLane[], rand
     )
 
   const moveOn = (): void => {
+    if (run.nowUs >= untilUs && lanes[0]!.lendStore && store.row.mark !== undefined) {
+      store.troubleShare = 0
+      for (const lane of lanes) lane.restart()
+      stayAway()
+      return
+    }
     if (run.nowUs >= untilUs) {
       logIn()
       comeToRest()
@@ -68,18 +87,33 @@ function travel(run: Run, traveller: Traveller, lanes: readonly GameLane[], rand
     run.cluster.after(random.integer(STAY_MS.least, STAY_MS.most), moveOn)
   }
 
+  const leave = (): void => {
+    for (const visit of visits) visit.crash()
+    traveller.stored = { state: store.row.held, mark: null }
+    traveller.hasLeft = true
+    for (const lane of lanes) lane.isClosed = travellersOf(run).every(({ hasLeft }) => hasLeft)
+  }
+
+  /** Waits until the games have closed the save by themselves, and no server keeps anything for it. */
+  const stayAway = (): void => {
+    const isFree = lanes.every(({ server }) =>
+      server.node?.saves
+        .unreconciled()
+        .every(({ scope }) => !('player' in scope) || scope.player !== traveller.scope.player),
+    )
+    if (isFree && store.row.closed && store.row.carried.length === 0) leave()
+    else if (!run.over) run.cluster.after(LOOK_MS, stayAway)
+  }
+
   /** Logs in and out until the stored save is closed and carries no mark. */
   const comeToRest = (): void => {
     const last = visits.at(-1)!
-    const { carried, closed, held } = store.row
+    const { carried, closed } = store.row
     store.troubleShare = 0
     // A game that closes on request plays on and keeps saving, so only a recall lets the last login in.
     for (const visit of visits.slice(0, -1)) if (!visit.closesOnRequest || !visit.live) visit.crash()
     if (last.phase === 'ended' && store.row === last.live && closed && carried.length === 0) {
-      for (const visit of visits) visit.crash()
-      traveller.stored = { state: held, mark: null }
-      traveller.hasLeft = true
-      for (const lane of lanes) lane.isClosed = travellersOf(run).every(({ hasLeft }) => hasLeft)
+      leave()
       return
     }
     if (last.phase === 'ended') logIn()
@@ -87,4 +121,5 @@ function travel(run: Run, traveller: Traveller, lanes: readonly GameLane[], rand
     if (!run.over) run.cluster.after(LOOK_MS, comeToRest)
   }
   moveOn()
+  return { store, visits }
 }

@@ -25,7 +25,7 @@ interface Reconciliation {
 }
 
 /** The fields of all results that a visit reads. */
-interface Result {
+export interface Result {
   readonly error?: { readonly code: string; readonly message: string }
   readonly pending?: true
   readonly claimInMs: number
@@ -117,7 +117,7 @@ export class ClaimingVisit implements AttendedSession {
   }
 
   private replace(row: PlayerRow, onStore?: () => void): void {
-    const claimed = { ...row, ...(this.closesOnRequest && { holder: undefined }) }
+    const claimed: PlayerRow = { ...row, isClaim: true, ...(this.closesOnRequest && { holder: undefined }) }
     this.store.write(claimed, row, (isStored) => (isStored ? this.open(claimed) : this.claim()), onStore)
   }
 
@@ -133,7 +133,7 @@ export class ClaimingVisit implements AttendedSession {
   }
 
   private open(row: PlayerRow): void {
-    const { held, holder: _holder, ...stamp } = row
+    const { held, holder: _holder, isClaim: _isClaim, ...stamp } = row
     const options = {
       claimed: true,
       refuseOutdated: true,
@@ -239,6 +239,6 @@ export class ClaimingVisit implements AttendedSession {
   }
 }
 
-function sumOf(corrections: readonly Correction[]): number {
+export function sumOf(corrections: readonly Correction[]): number {
   return corrections.reduce((sum, { amount }) => sum + Number(amount), 0)
 }

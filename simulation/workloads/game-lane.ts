@@ -29,6 +29,8 @@ interface Call {
 /** The calls of a game that outlives its node. They go out as numbered requests, each repeated until it is answered. */
 export class GameLane {
   isClosed = false
+  /** Begins the background work of a game that lends its store, at each of its starts. */
+  lendStore: (() => void) | undefined
   /** Those of the present instance. */
   readonly sessions: AttendedSession[] = []
   private readonly waiting: Call[] = []
@@ -59,6 +61,7 @@ export class GameLane {
     this.sequence = undefined
     this.waiting.length = 0
     this.unanswered = []
+    this.lendStore?.()
   }
 
   call<Result>(operation: object, receive: (result: Result) => void): void {

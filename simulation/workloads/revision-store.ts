@@ -14,6 +14,8 @@ export interface PlayerRow {
   readonly carried: readonly string[]
   /** The game that has the save open, if it closes sessions on request. */
   readonly holder?: Holder | undefined
+  /** Whether a claim has written the row, which a real store shows by the form of the revision. */
+  readonly isClaim?: true
 }
 
 /** One player's row in a database. Requests and answers are slow or lost, and a write compares a revision. */

@@ -7,6 +7,7 @@ import { checkExamples } from './examples.js'
 import { checkMixedGame } from './game.js'
 import { checkMixedState, checkMixedTables } from './game-files.js'
 import { checkSummedLines } from './history.js'
+import { checkJavaSave } from './java.js'
 import { checkMissedByHold, checkStandingReport } from './lost-servers.js'
 import { checkMixedMesh, checkNewerKeys, checkSaves } from './mixed-mesh.js'
 import { buildReleases, today } from './releases.js'
@@ -25,6 +26,10 @@ t.test('programs and mixed meshes', async (t) => {
   t.jobs = 3
   for (const release of Object.values(releases).reverse())
     t.test(`the examples of ${release.name} run unchanged`, (t) => checkExamples(t, release))
+  for (const version of ['0.5.0', '0.6.0', '0.7.0', '0.8.0'] as const)
+    t.test(`the Java programs of ${version} compile, and its client plays beside today's node`, (t) =>
+      checkJavaSave(t, releases[version], current),
+    )
   for (const version of ['0.1.0', '0.4.0', '0.5.0', '0.6.0', '0.7.0', '0.8.0'] as const)
     for (const founder of ['old', 'new'] as const)
       t.test(`a server of ${version} works in one mesh with today's, led by the ${founder} one`, (t) =>
