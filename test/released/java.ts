@@ -7,6 +7,10 @@ import type { MeshNode } from '../../src/index.js'
 import { type Build, importFrom, run } from './releases.js'
 import { Servers } from './servers.js'
 
+/** This check of 0.3.0 expects a registry to delete a row that the mesh has never had, which lost a mod's anchors. */
+const WRAPS_TABLE = "a table takes over the mesh's anchors"
+const KEEPS_UNKNOWN_ROW = /: \[(WorldPosition.+), true\] instead of \[\1, false\]$/
+
 function sourcesOf({ folder }: Build, ...folders: string[]): string[] {
   return folders.flatMap((name) => {
     const path = join(folder, 'integrations/java', name)
@@ -74,7 +78,8 @@ export async function checkJava(t: Test, release: Build, today: Build): Promise<
     t.teardown(api.stop)
     const words = ['-cp', [program, client].join(delimiter), 'ClientTest', api.url, api.tokenFile]
     const lines = (await run('java', words, '.')).trim().split('\n')
-    for (const line of lines) t.match(line, /^ok /)
+    for (const line of lines)
+      t.match(line, client === current && line.includes(WRAPS_TABLE) ? KEEPS_UNKNOWN_ROW : /^ok /)
     t.match(lines.at(-1), /restarted client/)
   }
 }
