@@ -44,6 +44,7 @@ const GATE = [
   'backends/memory/compression',
   'backends/redis/missing-package',
   'base/model/items/formats',
+  'chaos/game',
   'chaos/report',
   'consensus/group/locks',
   'consensus/registry/registry',

@@ -107,7 +107,8 @@ export async function playerPage(
     .slice(-LATEST_MOVES)
     .reverse()
     .map(({ run: _, ...line }) => jsonSafe(line))
-  const { debts, items } = current
+  const { debts, hasUnreadable, items } = current
+  if (hasUnreadable) notes.push('the save also has items whose texts cannot be read')
   return { status, serverId: mark?.owner, items, debts, awaitedServers, earlier, moves, deals, notes }
 }
 

@@ -166,12 +166,22 @@ export async function draftRestore(core: NodeCore, request: PlanRequest, before?
 
   const { found, unsearched } = await findUniques(core, request, uniques, proposal)
   const objections = objectionsTo(proposal, found, guessesOf(ledgers, history, keepsDeals))
+  // Without the defaults of 0.9 this needs no consent, because released programs give none.
+  const ofUnreadable = current.hasUnreadable
+    ? [
+        'the present save has an item that cannot be read. It stays, and may be or contain what the restore gives back',
+      ]
+    : []
   const replacesDamaged = damaged !== undefined
   const decision = decide(
     proposal,
     {
       ...objections,
-      gaps: [...gapsOf(ledgers, player), ...(keepsDeals ? dealsUncovered : [])],
+      gaps: [
+        ...gapsOf(ledgers, player),
+        ...(keepsDeals ? dealsUncovered : []),
+        ...(saves.keepsDeals ? ofUnreadable : []),
+      ],
       replacesDamaged,
     },
     request,
@@ -187,7 +197,7 @@ export async function draftRestore(core: NodeCore, request: PlanRequest, before?
     withheld: decision.withheld.map(({ findings, ...change }) =>
       withText({ ...change, holders: findings.flatMap(({ holder }) => holder ?? []) }),
     ),
-    unsearched,
+    unsearched: [...unsearched, ...(saves.keepsDeals ? [] : ofUnreadable)],
     moves: moves.map(withText),
     deals: deals.map(withText),
     keepsDeals,

@@ -126,10 +126,13 @@ export class PlayerDeals {
   }
 }
 
-/** Whether an amount is a number in the first tally, and none in the second. */
+/** Whether the second tally has something that cannot be counted exactly, and that may differ in the first. */
 function losesCount(first: Tally, second: Tally): boolean {
-  for (const [key, { count }] of second.kinds)
-    if (count === undefined && (!first.kinds.has(key) || first.kinds.get(key)!.count !== undefined))
-      return true
+  // Stacks whose items cannot be parsed have no keys, so nothing shows that they are still the same ones.
+  if (second.unnamed.error !== undefined) return true
+  for (const [key, { count, flaw }] of second.kinds) {
+    const other = first.kinds.get(key)
+    if (flaw !== undefined && (flaw !== other?.flaw || count !== other.count)) return true
+  }
   return false
 }

@@ -96,3 +96,22 @@ t.test('the deals of a departed server are in doubt only if it has left the save
   t.match(doubtsIf(''), [/server match is gone/])
   t.same(doubtsIf('4'), [])
 })
+
+for (const place of ['bag', 'chest'])
+  t.test(`coins in an unreadable box in a ${place} are not restored without consent`, async (t) => {
+    const { ann, chest, give, restore } = await dealers(t)
+    const box = `game:box{name:"${'Box 😀'.slice(0, 5)}"}`
+    Object.assign(ann.state, { [COIN]: 0, [box]: 1 })
+    if (place === 'chest') {
+      give(ann, chest, 1, box)
+      delete ann.state[box]
+    }
+    await t.rejects(restore(), place === 'bag' ? /cannot be read/ : /have no lines/)
+  })
+
+t.test('a deal of half a coin counts as uncounted', async (t) => {
+  const { ann, bob, give, restore } = await dealers(t)
+  give(ann, bob, 0.5)
+  ann.state[COIN] = 0
+  await t.rejects(restore(), /have no lines/)
+})
