@@ -62,6 +62,25 @@ t.test('a save of a later version is refused, by logins and by the support desk'
   await t.rejects(until(older.loadChunk('0,0')), refusal)
 })
 
+t.test('an older build restores no unique item that a newer save may hold', async (t) => {
+  const { mesh, start, until } = network(t)
+  const unique = { identityComponent: 'serial' }
+  const older = await start('older', { ...OLDER, ...unique })
+  const newer = await start('newer', { ...NEWER, ...unique })
+  const sword = older.node.item({ id: 'game:sword', components: { serial: 1 } }).text
+  const [ann, bob] = [await until(older.logIn('ann')), await until(newer.logIn('bob'))]
+  ann.state.bag![sword] = 1
+  ann.session.keepCopy('a death')
+  await mesh.pass(1_000)
+  delete ann.state.bag![sword]
+  bob.state.bag![sword] = 1
+  await until(Promise.all([ann.session.close(), bob.session.close()]))
+  const to = (await until(older.players.earlier('ann'))).find(({ keptFor }) => keptFor)!.id
+  await t.rejects(until(older.node.players.restore('ann', { to, saves: older.saves })), {
+    code: 'SAVE_TOO_NEW',
+  })
+})
+
 t.test('an owner who takes a release back accepts its saves, and no later ones', async (t) => {
   const { start, until } = network(t)
   const [newer, newest] = [await start('newer', NEWER), await start('newest', { ...NEWER, version: 3 })]

@@ -1,4 +1,9 @@
-import { AbortedError, InvalidArgumentError, NotRunningError } from '../../base/model/errors.js'
+import {
+  AbortedError,
+  InvalidArgumentError,
+  NotRunningError,
+  SaveTooNewError,
+} from '../../base/model/errors.js'
 import { ItemSearch } from '../../base/model/items/item-search.js'
 import { requireKnownOptions } from '../../base/model/options.js'
 import { jsonSafe } from '../../base/util/json-safe.js'
@@ -191,6 +196,8 @@ export async function scanSaves(
         read += 1
       } else onUnreadable(stored)
     } catch (error) {
+      // An updated server can read this save, so nothing may be decided without it.
+      if (error instanceof SaveTooNewError) throw error
       onUnreadable(stored, error)
     }
     if (clock.monotonicMs() < untilMs) continue
