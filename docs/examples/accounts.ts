@@ -23,6 +23,8 @@ function storagesOf(node: MeshNode, id: string) {
 }
 
 export async function mergeInto(server: GameServer, formerId: string, id: string) {
+  // The login would create a save, with another starter kit.
+  if (!(await server.players.of(formerId).read())) throw new Error(`${formerId} has no save`)
   const { session } = await server.logIn(formerId, { ifOffline: true })
   try {
     if (session.awaitedServers.length > 0) return false

@@ -135,8 +135,6 @@ const dealing: Game = (seeds) =>
     },
     async check({ chunks, players, recount, server }) {
       const saves = Object.entries({ ...players, ...chunks })
-      for (const [id, { items }] of saves)
-        assert.ok(Math.min(...Object.values(items)) >= 0, `${id} is not overdrawn`)
       const exported = new Map<string, unknown>()
       for await (const { id, state } of allSaves(server)) exported.set(id, state)
       assert.deepEqual(exported, new Map(saves.map(([id, { state }]) => [id, state])))
@@ -204,6 +202,7 @@ const accounts: Game = (seeds) =>
     async check(end) {
       const [former] = Object.keys(end.players)
       if (former === undefined) return
+      await assert.rejects(mergeInto(end.server, 'mistyped', 'heir'), /has no save/)
       assert.ok(await mergeInto(end.server, former, 'heir'))
       const after = await end.recount()
       for (const item of [EMERALD, SWORD])

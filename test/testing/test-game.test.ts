@@ -49,6 +49,23 @@ t.test('a story shows a move between the inventories of one player', async (t) =
   })
 })
 
+t.test('a negative amount does not balance the coins that were made out of it', async (t) => {
+  const onCredit: GameTest<Hero> = {
+    ...BRIEF,
+    faults: [],
+    servers: 1,
+    actions: {
+      pay: ({ me, other, server }) =>
+        server.together([me.session, other.session], () => {
+          me.state.bag[COIN]! -= 500
+          other.state.bag[COIN]! += 500
+        }),
+    },
+  }
+  await t.rejects(testGame(onCredit), { message: /is overdrawn, with -\d+ game:coin/ })
+  await t.resolves(testGame({ ...onCredit, allowOverdrafts: true }))
+})
+
 t.test('a test that shows nothing does not pass', async (t) => {
   let calls = 0
   const cases: [Partial<GameTest<Hero>>, RegExp][] = [

@@ -90,11 +90,14 @@ export async function count(
     const table = tallies.tables[kind]
     for (const save of [...table.saves(), ...table.deleted]) {
       const { id, json, tally } = save
-      const { debts, items, uncounted } = counter.inSave(kind, id, json)
+      const { debts, items, overdrawn, uncounted } = counter.inSave(kind, id, json)
       surplus.add(items).add(debts).subtract(tally.made)
       if (kind === 'chunk' || !secondSaves.has(id)) surplus.subtract(tally.kit)
       for (const item of uncounted)
         story.fail('uncountable', `the save of ${id} has an amount of ${item} that is no count`)
+      // A negative amount would balance the items that were made out of it.
+      if (!overdrawn.isEmpty && !test.allowOverdrafts)
+        story.fail('overdrawn', `${id} is overdrawn, with ${overdrawn.describe()}`)
       if (table.deleted.includes(save)) continue
       const declared = tally.made.isEmpty ? '' : `, having declared ${tally.made.describe('+')}`
       if (!items.isEmpty || declared) found.push(`${id} has ${items.describe()}${declared}`)

@@ -139,6 +139,8 @@ export interface GameTest<
   countAs?(item: PreparedItem): string
   /** Fails a seed that ends with items for which a save is in debt. By default a debt balances them. */
   readonly forbidDebts?: boolean
+  /** Lets an inventory end with a negative amount, for a game that gives credit. By default that fails the seed. */
+  readonly allowOverdrafts?: boolean
   /** The players' names. Each stands for one save. Default: ann, bob, cat and dan. */
   readonly players?: readonly string[]
   /** Default 2, or the number of builds if that is higher. */

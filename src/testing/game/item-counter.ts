@@ -14,6 +14,8 @@ export interface SaveContents {
   readonly debts: ItemSums
   /** The items whose amounts are no counts. */
   readonly uncounted: readonly string[]
+  /** What an inventory has less than none of. */
+  readonly overdrawn: ItemSums
 }
 
 /** Counts items by their canonical texts, as one server's build and settings read them. */
@@ -47,7 +49,12 @@ export class ItemCounter {
       JSON.parse(json),
       id,
     )
-    return { items: sumsOf(items), debts: sumsOf(debts), uncounted }
+    return {
+      items: sumsOf(items),
+      debts: sumsOf(debts),
+      uncounted,
+      overdrawn: sumsOf(items.filter(({ amount }) => amount < 0n)),
+    }
   }
 
   /** @throws InvalidArgumentError */

@@ -4,7 +4,7 @@ import type { GameFault, GameHost } from './definition.js'
 
 export interface Problem {
   /** Shrinking keeps a run only if it still has a problem of the same kind. */
-  readonly kind: 'duplicated' | 'lost' | 'debt' | 'uncountable' | 'check' | 'threw' | 'stuck'
+  readonly kind: 'duplicated' | 'lost' | 'debt' | 'overdrawn' | 'uncountable' | 'check' | 'threw' | 'stuck'
   readonly text: string
   readonly cause?: unknown
 }
