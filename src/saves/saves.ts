@@ -75,7 +75,6 @@ export class Saves {
   readonly reconciler: OfflineReconciler
   /** @internal */
   readonly shareRelease: ShareRelease
-  readonly #storedSaves = { players: 0, chunks: 0 }
   /** @internal The protections that the latest login of a player has had. */
   lastLogin: SessionProtections | undefined
   /** @internal The protections that a game has described to `silo-mesh/server`, which are known before any login. */
@@ -624,7 +623,6 @@ export class Saves {
       stopped: this.#stopped.signal,
       ended: () => this.#ended(driver),
       outage: this.#outage,
-      storedSaves: this.#storedSaves,
       stalled: () => this.#owner.noteStalled(key),
       storeLostSave: () => this.#groups.storeLostSave(),
       saveFailed: () => this.#groups.saveFailed(driver),

@@ -66,8 +66,6 @@ export interface SessionEvents {
   sending(mark: SaveMark): void
   /** Undefined unless the server is disposable. */
   readonly outage: SaveOutage | undefined
-  /** How many saves all sessions of the server have stored. Players and chunks may have different stores. */
-  readonly storedSaves: { players: number; chunks: number }
   /** Another session has taken the save over, and carries this mark. */
   takenOver(carried: SaveMark): void
 }
@@ -198,10 +196,6 @@ export class SessionDriver
     return this.member?.isTied === true
   }
 
-  private get storeKind(): 'players' | 'chunks' {
-    return 'world' in this.scope ? 'chunks' : 'players'
-  }
-
   /** Whether it withholds the rights to unsaved insertions. */
   get hasShare(): boolean {
     return this.parts.log.shares?.has(this.key) === true
@@ -322,7 +316,6 @@ export class SessionDriver
     this.copies.stored(moment?.copies)
     this.isBehind = false
     this.events.outage?.stored()
-    this.events.storedSaves[this.storeKind] += 1
     this.snapshots.confirmed(save)
     this.schedule.stored(this.member?.movedMs)
     this.inherited.stored(outcomes)
@@ -394,11 +387,7 @@ export class SessionDriver
   }
 
   private judgeRefusal(error: unknown): ReturnType<RefusedState['judge']> {
-    return this.refused.judge(error, {
-      nowMs: this.parts.host.environment.clock.monotonicMs(),
-      hasShare: this.hasShare,
-      storedSaves: this.events.storedSaves[this.storeKind],
-    })
+    return this.refused.judge(error, this.parts.host.environment.clock.monotonicMs(), this.hasShare)
   }
 
   /** Resolves when a cut may follow the saves that the session has captured by itself. @throws as `save` */

@@ -152,17 +152,17 @@ t.test('an abandoned share is undone although nobody wants it, also after a fail
   t.same([banked(), findingsOf(zone), logOf(zone).unreconciled().includes('player:mule')], [0n, [], false])
 })
 
-t.test('any error counts against a state while the store takes the saves of others', async (t) => {
+t.test('an outage of a part of the store ends no session', async (t) => {
   const { database, mesh, mule, near, until } = await guild(t)
-  database.writeErrors.set('mule', new Error('the document is too large'))
+  database.writeErrors.set('mule', new Error('this shard is read-only'))
   bankNew(mule, 10)
   for (let second = 0; second < 12; second++) {
-    if (second === 9) t.notOk(mule.session.signal.aborted)
     near.state.yaw = second
     await until(near.session.save())
     await mesh.pass(1_000)
   }
-  t.match(mule.session.signal.reason, { code: 'SAVE_STATE_REFUSED' })
+  t.notOk(mule.session.signal.aborted)
+  database.writeErrors.clear()
 })
 
 t.test('a stalled save does not keep a take from the share of a healthy one', async (t) => {
