@@ -344,6 +344,7 @@ function beginWithFile<State>(
 
 /** A host that parses its file as a `SavedState` returns this for the file that it had before it was wrapped. */
 function isBareState(file: object): boolean {
+  if (file instanceof Map || file instanceof Set) return file.size > 0
   return !('state' in Object(file)) && Object.keys(file).some((name) => name !== 'version')
 }
 

@@ -450,9 +450,10 @@ t.test('a file in which the host finds no state does not pass for an empty one',
     problems: [{ code: 'SAVED_STATE_DAMAGED' }],
   })
 
-  const unwrapped = { names: ['only here'] }
-  a.local.saved = unwrapped as never
-  t.match(await persistence.load(), { problems: [{ message: /without the field state/ }] })
-  await t.rejects(persistence.save(['y']), { code: 'INVALID_ARGUMENT' })
-  t.equal(a.local.saved, unwrapped, 'a file in the former format is kept')
+  for (const unwrapped of [{ names: ['only here'] }, new Set(['only here'])]) {
+    a.local.saved = unwrapped as never
+    t.match(await persistence.load(), { problems: [{ message: /without the field state/ }] })
+    await t.rejects(persistence.save(['y']), { code: 'INVALID_ARGUMENT' })
+    t.equal(a.local.saved, unwrapped, 'a file in the former format is kept')
+  }
 })

@@ -59,8 +59,8 @@ export abstract class SyncAwareRegistry<Entity extends { readonly id: string; re
   #mirror!: RegistryMirror<Entity & StoredEntity>
   /** Each is removed when its loop ends. */
   readonly #streams = new Set<WatchStream<RegistryChange<Entity>>>()
-  /** By id, the removals that may wait for the adoption, each until it is over. A later `register` must not overtake one. */
-  readonly #slowRemovals = new Map<string | undefined, Promise<unknown>>()
+  /** By id, the end of the calls that `#inOrder` has queued. The last of them removes it. */
+  readonly #queues = new Map<string, Promise<void>>()
   readonly #leaveProvider: (() => void) | undefined
   readonly #onStopped = (): void => void this.#stopMirror()
 
@@ -122,16 +122,13 @@ export abstract class SyncAwareRegistry<Entity extends { readonly id: string; re
   ): Promise<Entity> {
     const mirror = this.#mirror
     const limit = this.#limitOf(options)
-    const removal = this.#slowRemovals.get(row?.id)
-    if (removal)
-      await limit.wait(`${this.#table.type.name} ${row.id} is being unregistered`, (signal) =>
-        Promise.race([removal, whenAborted(signal)]).then(() => signal.throwIfAborted()),
+    return this.#inOrder({ id: row?.id, limit, options }, async (rest) => {
+      const entity = await write(this.#node, rest)
+      await limit.wait(`the mesh has ${this.#table.type.name} ${entity.id}`, (signal) =>
+        mirror.registered(entity, signal),
       )
-    const entity = await write(this.#node, removal ? { ...options, timeoutMs: limit.restMs() } : options)
-    await limit.wait(`the mesh has ${this.#table.type.name} ${entity.id}`, (signal) =>
-      mirror.registered(entity, signal),
-    )
-    return entity
+      return entity
+    })
   }
 
   /** @internal Deletes an entity, and waits until the delegate has removed it. */
@@ -140,33 +137,43 @@ export abstract class SyncAwareRegistry<Entity extends { readonly id: string; re
     options: Options,
     write: (node: MeshNode, options: Options) => Promise<void>,
   ): Promise<void> {
-    const removal = this.#remove(id, options, write)
-    if (this.#mirror.mayBeRefused(id)) {
-      const over: Promise<unknown> = Promise.allSettled([this.#slowRemovals.get(id), removal]).then(() => {
-        if (this.#slowRemovals.get(id) === over) this.#slowRemovals.delete(id)
-      })
-      this.#slowRemovals.set(id, over)
-    }
-    await removal
-  }
-
-  async #remove<Options extends VersionOptions>(
-    id: string,
-    options: Options,
-    write: (node: MeshNode, options: Options) => Promise<void>,
-  ): Promise<void> {
     const mirror = this.#mirror
     const limit = this.#limitOf(options)
     const what = `${this.#table.type.name} ${id}`
-    let rest = options
-    if (mirror.mayBeRefused(id)) {
-      const discard = (signal: AbortSignal) =>
-        mirror.discardIfRefused(id, options.expectedVersion !== undefined, signal)
-      if (await limit.wait(`${what} is not adopted`, discard)) return
-      rest = { ...options, timeoutMs: limit.restMs() }
+    const discard = (signal: AbortSignal) =>
+      mirror.discardIfRefused(id, options.expectedVersion !== undefined, signal)
+    return this.#inOrder({ id, limit, options }, async (rest) => {
+      const mayBeRefused = mirror.mayBeRefused(id)
+      if (mayBeRefused && (await limit.wait(`${what} is not adopted`, discard))) return
+      await write(this.#node, mayBeRefused ? { ...options, timeoutMs: limit.restMs() } : rest)
+      await limit.wait(`the mesh has deleted ${what}`, (signal) => mirror.unregistered(id, signal))
+    })
+  }
+
+  /** A call for a row that may be refused can wait for the adoption, and later calls for that id must not overtake it. */
+  #inOrder<Options extends StrongOptions, Result>(
+    {
+      id,
+      limit,
+      options,
+    }: { readonly id: string | undefined; readonly limit: CallLimit; readonly options: Options },
+    call: (options: Options) => Promise<Result>,
+  ): Promise<Result> {
+    const queues = this.#queues
+    if (id === undefined || !(queues.has(id) || this.#mirror.mayBeRefused(id))) return call(options)
+    const earlier = queues.get(id)
+    const afterEarlier = async () => {
+      await limit.wait(`an earlier call for ${this.#table.type.name} ${id} is under way`, (signal) =>
+        Promise.race([earlier, whenAborted(signal)]).then(() => signal.throwIfAborted()),
+      )
+      return call({ ...options, timeoutMs: limit.restMs() })
     }
-    await write(this.#node, rest)
-    await limit.wait(`the mesh has deleted ${what}`, (signal) => mirror.unregistered(id, signal))
+    const result = earlier ? afterEarlier() : call(options)
+    const over: Promise<void> = Promise.allSettled([earlier, result]).then(() => {
+      if (queues.get(id) === over) queues.delete(id)
+    })
+    queues.set(id, over)
+    return result
   }
 
   /** The write and the waits for the delegate share the call's time limit. */

@@ -211,12 +211,18 @@ export class TableAdoption {
     const recorded = text(store.get(this.prefix + refusalOf(row.id))?.value ?? NO_VALUE)
     const tables = recorded === '' ? anchorTables() : [recorded, ...anchorTables()]
     for (const anchor of anchorsOf(row).filter((id) => ANCHOR.find(store, id))) {
-      const table = tables.find(
-        (prefix) => store.get(prefix + refusalOf(anchor)) || isDroppedIn(store, prefix, ANCHOR, anchor),
-      )
+      const table = tables.find((prefix) => this.isForeignTo(prefix, anchor))
       if (table) return { anchor, table }
     }
     return undefined
+  }
+
+  /** An anchor that its owner has deleted and created again is as foreign as before. */
+  private isForeignTo(table: string, anchor: string): boolean {
+    const { serverId, store } = this.parts
+    if (store.get(table + refusalOf(anchor)) || isDroppedIn(store, table, ANCHOR, anchor)) return true
+    const wasDropped = store.get(table + dropOf(anchor)) !== undefined
+    return wasDropped && readEntity(store, ANCHOR.find(store, anchor)!)?.createdBy !== serverId
   }
 
   /** The entities that have the id of a refused row which has left the table. */

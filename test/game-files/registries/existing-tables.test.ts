@@ -401,3 +401,29 @@ t.test('a refused anchor that the game moves goes in, and its hopper follows', a
     t.equal(node.containerTransfers.peek(uuid(21))?.anchor, uuid(1))
   }
 })
+
+t.test('overlapping calls for a refused row take effect in their order', async (t) => {
+  const { idsIn, start, until, wrap } = network(t)
+  const node = await start('a')
+  await until(node.anchors.create({ ...anchor(1), id: uuid(9) }))
+  const table = tableOf(anchor(1))
+  const registry = await wrap(node, table, table.as('b'))
+  const id = uuid(1)
+  await until(
+    Promise.all([registry.unregister(id), registry.register({ ...anchor(2), id }), registry.unregister(id)]),
+  )
+  t.same(await idsIn(node), [uuid(9)])
+})
+
+t.test('a hopper stays off a foreign anchor that its owner has created anew', async (t) => {
+  const { start, until, wrap } = network(t)
+  const [owner, node] = [await start('a'), await start('b')]
+  await until(owner.anchors.create(anchor(1)))
+  const table = tableOf({ ...anchor(1), storage: 'own' })
+  const registry = await wrap(node, table, table.as('b'))
+  await until(registry.unregister(uuid(1)).then(() => registry.caughtUp()))
+  await until(owner.anchors.delete(uuid(1)).then(() => owner.anchors.create(anchor(1))))
+  const hoppers = tableOf(hopperAt(1))
+  await until(new SyncAwareContainerTransferRegistry(node, hoppers, hoppers.as('b')).caughtUp())
+  t.match(hoppers.kept, [{ id: uuid(21), reason: 'refused' }])
+})
