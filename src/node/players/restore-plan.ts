@@ -167,11 +167,7 @@ export async function draftRestore(core: NodeCore, request: PlanRequest, before?
   const { found, unsearched } = await findUniques(core, request, uniques, proposal)
   const objections = objectionsTo(proposal, found, guessesOf(ledgers, history, keepsDeals))
   // Without the defaults of 0.9 this needs no consent, because released programs give none.
-  const ofUnreadable = current.hasUnreadable
-    ? [
-        'the present save has an item that cannot be read. It stays, and may be or contain what the restore gives back',
-      ]
-    : []
+  const ofCounts = [...doubtsAboutCount('earlier', earlier), ...doubtsAboutCount('present', current)]
   const replacesDamaged = damaged !== undefined
   const decision = decide(
     proposal,
@@ -180,7 +176,7 @@ export async function draftRestore(core: NodeCore, request: PlanRequest, before?
       gaps: [
         ...gapsOf(ledgers, player),
         ...(keepsDeals ? dealsUncovered : []),
-        ...(saves.keepsDeals ? ofUnreadable : []),
+        ...(saves.keepsDeals ? ofCounts : []),
       ],
       replacesDamaged,
     },
@@ -197,7 +193,7 @@ export async function draftRestore(core: NodeCore, request: PlanRequest, before?
     withheld: decision.withheld.map(({ findings, ...change }) =>
       withText({ ...change, holders: findings.flatMap(({ holder }) => holder ?? []) }),
     ),
-    unsearched: [...unsearched, ...(saves.keepsDeals ? [] : ofUnreadable)],
+    unsearched,
     moves: moves.map(withText),
     deals: deals.map(withText),
     keepsDeals,
@@ -220,6 +216,15 @@ export async function draftRestore(core: NodeCore, request: PlanRequest, before?
     containers,
     identityComponent,
   }
+}
+
+/** A restore leaves out what it cannot count, and would so change only one side of packing or crafting that. */
+function doubtsAboutCount(which: string, { hasUnreadable, uncounted }: Belongings): string[] {
+  if (!hasUnreadable && uncounted.length === 0) return []
+  const what = hasUnreadable ? 'an item that cannot be read' : 'an amount that is no whole number'
+  return [
+    `the ${which} save has ${what}, so whatever has gone into it or come out of it may be doubled or lost`,
+  ]
 }
 
 /** Where the ledgers' lines begin that the earlier save lacks, and which servers may have such lines. */

@@ -115,3 +115,15 @@ t.test('a deal of half a coin counts as uncounted', async (t) => {
   ann.state[COIN] = 0
   await t.rejects(restore(), /have no lines/)
 })
+
+t.test('coins that have become a fraction, or come out of one, change only with consent', async (t) => {
+  const { ann, mesh, restore, server, until } = await dealers(t)
+  Object.assign(ann.state, { [COIN]: 0, 'game:ingot': 10.5 })
+  await t.rejects(restore(), /the present save has an amount that is no whole number/)
+  await mesh.pass(1_000)
+  const to = (await until(server.players.earlier('ann')))[0]!.id
+  const { session, state } = await until(server.logIn('ann'))
+  Object.assign(state, { [COIN]: 1_000, 'game:ingot': 0 })
+  await until(session.close())
+  await t.rejects(restore({ to }), /the earlier save has/)
+})
