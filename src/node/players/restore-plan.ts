@@ -167,7 +167,10 @@ export async function draftRestore(core: NodeCore, request: PlanRequest, before?
   const { found, unsearched } = await findUniques(core, request, uniques, proposal)
   const objections = objectionsTo(proposal, found, guessesOf(ledgers, history, keepsDeals))
   // Without the defaults of 0.9 this needs no consent, because released programs give none.
-  const ofCounts = [...doubtsAboutCount('earlier', earlier), ...doubtsAboutCount('present', current)]
+  const ofCounts = [
+    ...doubtsAboutCount('earlier', earlier, current),
+    ...doubtsAboutCount('present', current, earlier),
+  ]
   const replacesDamaged = damaged !== undefined
   const decision = decide(
     proposal,
@@ -193,7 +196,7 @@ export async function draftRestore(core: NodeCore, request: PlanRequest, before?
     withheld: decision.withheld.map(({ findings, ...change }) =>
       withText({ ...change, holders: findings.flatMap(({ holder }) => holder ?? []) }),
     ),
-    unsearched,
+    unsearched: [...unsearched, ...(saves.keepsDeals ? [] : ofCounts)],
     moves: moves.map(withText),
     deals: deals.map(withText),
     keepsDeals,
@@ -219,8 +222,8 @@ export async function draftRestore(core: NodeCore, request: PlanRequest, before?
 }
 
 /** A restore leaves out what it cannot count, and would so change only one side of packing or crafting that. */
-function doubtsAboutCount(which: string, { hasUnreadable, uncounted }: Belongings): string[] {
-  if (!hasUnreadable && uncounted.length === 0) return []
+function doubtsAboutCount(which: string, { hasUnreadable, flaws }: Belongings, other: Belongings): string[] {
+  if (!hasUnreadable && flaws.every((flaw) => other.flaws.includes(flaw))) return []
   const what = hasUnreadable ? 'an item that cannot be read' : 'an amount that is no whole number'
   return [
     `the ${which} save has ${what}, so whatever has gone into it or come out of it may be doubled or lost`,

@@ -29,11 +29,19 @@ export interface Belongings {
   readonly debts: HeldItems[]
   /** The keys of the kinds whose amount is no whole number, so that no session moves them. They are not among `items`. */
   readonly uncounted: string[]
+  /** Describes each of those amounts, so that two saves can be compared. */
+  readonly flaws: string[]
   /** Whether some stacks have an item that cannot be parsed. They are not among `items` either. */
   readonly hasUnreadable: boolean
 }
 
-export const NO_BELONGINGS: Belongings = { items: [], debts: [], uncounted: [], hasUnreadable: false }
+export const NO_BELONGINGS: Belongings = {
+  items: [],
+  debts: [],
+  uncounted: [],
+  flaws: [],
+  hasUnreadable: false,
+}
 
 export type ItemParts = Pick<SaveParts, 'prepare' | 'renamed' | 'settings'>
 
@@ -83,17 +91,21 @@ export class SaveReader {
     }
     const items: HeldItems[] = []
     const uncounted: string[] = []
+    const flaws: string[] = []
     let hasUnreadable = false
     for (const [by, { kinds, unnamed }] of tallies) {
       hasUnreadable ||= unnamed.error !== undefined
       for (const { count, flaw, item } of kinds.values()) {
-        if (flaw !== undefined) uncounted.push(this.parts.renamed(item).key)
-        else if (count) items.push(held(item, count, by))
+        if (flaw !== undefined) {
+          uncounted.push(this.parts.renamed(item).key)
+          flaws.push(`${by} ${count} ${flaw}`)
+        } else if (count) items.push(held(item, count, by))
       }
     }
     return {
       items,
       uncounted,
+      flaws,
       hasUnreadable,
       debts: debts.map(({ amount, by, text }) => held(this.prepare(text), amount, by)),
     }

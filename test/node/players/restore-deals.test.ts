@@ -126,4 +126,14 @@ t.test('coins that have become a fraction, or come out of one, change only with 
   Object.assign(state, { [COIN]: 1_000, 'game:ingot': 0 })
   await until(session.close())
   await t.rejects(restore({ to }), /the earlier save has/)
+  const again = await until(server.logIn('ann'))
+  again.state['game:ingot'] = 10.5
+  await until(again.session.close())
+  t.match(await restore({ to }), { uncovered: [] }, 'an unchanged fraction raises no doubt')
+})
+
+t.test('under earlier defaults, the plan only names an unreadable item', async (t) => {
+  const { ann, restore } = await dealers(t, '0.8')
+  Object.assign(ann.state, { [COIN]: 0, 'game:box{': 1 })
+  t.match(await restore(), { unsearched: [/cannot be read/], uncovered: [] })
 })
