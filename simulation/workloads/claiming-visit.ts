@@ -2,7 +2,7 @@ import type { SeededRandom } from '../../src/base/util/seeded-random.js'
 import type { Run } from '../run/run.js'
 import { TRAVELLERS_ITEM, TRAVELLERS_STORAGES } from '../run/travellers.js'
 import type { AttendedSession, GameLane } from './game-lane.js'
-import type { PlayerRow, RevisionStore } from './revision-store.js'
+import { type PlayerRow, type RevisionStore, replacedBy } from './revision-store.js'
 
 const MOST_TICK_MS = 120
 /** The share of visits whose game neither recalls saves nor closes them on request, like a client of 0.4.0. */
@@ -133,7 +133,7 @@ export class ClaimingVisit implements AttendedSession {
   }
 
   private open(row: PlayerRow): void {
-    const { held, holder: _holder, isClaim: _isClaim, ...stamp } = row
+    const { held, holder: _holder, isClaim: _isClaim, replaced: _replaced, ...stamp } = row
     const options = {
       claimed: true,
       refuseOutdated: true,
@@ -144,7 +144,14 @@ export class ClaimingVisit implements AttendedSession {
     this.call({ op: 'saves.open', scope: { player: this.player }, ...stamp, ...options }, (result) => {
       const { carried = [], corrections, mark, position = 0, reconciliations = [] } = result
       const holder = this.closesOnRequest ? this.lane.holder : undefined
-      this.live = { held: held + sumOf(corrections), mark, position, carried, holder }
+      this.live = {
+        held: held + sumOf(corrections),
+        mark,
+        position,
+        carried,
+        holder,
+        replaced: replacedBy(mark, row),
+      }
       this.unsaved.push(...reconciliations)
       for (const each of carried) this.reconcile(each)
       this.tick()

@@ -3,7 +3,7 @@ import type { SkippedSave } from '../../src/saves/stranded-saves.js'
 import type { Run } from '../run/run.js'
 import { type ClaimingVisit, type Result, sumOf } from './claiming-visit.js'
 import type { GameLane } from './game-lane.js'
-import type { PlayerRow, RevisionStore } from './revision-store.js'
+import { type PlayerRow, type RevisionStore, replacedBy } from './revision-store.js'
 
 const ASK_EVERY_MS = 300
 /** Shorter than some logins take, since that guess must cost no item. */
@@ -17,6 +17,7 @@ export interface StoredTraveller {
 interface Stranded {
   readonly scope: { readonly player: string }
   readonly checkpoint: string
+  readonly expected?: readonly string[]
 }
 
 type Done = (reason?: SkippedSave['reason']) => void
@@ -46,7 +47,7 @@ export class LentStore {
     )
   }
 
-  private examine({ checkpoint, scope }: Stranded, done: Done): void {
+  private examine({ checkpoint, expected, scope }: Stranded, done: Done): void {
     const { firstSeenUs, lane, run } = this
     const { store, visits } = this.travellers.get(scope.player)!
     const isOwn = (mark: string) => parseSaveMark(mark)!.owner === lane.server.name
@@ -54,6 +55,9 @@ export class LentStore {
       if (!this.isRunning) return
       if (visits.some((visit) => visit.lane === lane && visit.phase !== 'ended')) return done('in-use')
       if (row.mark === undefined) return done('missing')
+      const marks = [row.mark, ...row.carried, ...(row.replaced ?? [])]
+      if (expected && !expected.some((each) => marks.some((mark) => mark.endsWith(each))))
+        return done('unrelated')
       if (!row.isClaim && ![row.mark, ...row.carried].some(isOwn))
         return this.call({ op: 'saves.release', checkpoint }, () => done())
       if (!row.isClaim && !row.closed && !isOwn(row.mark)) return done('in-use')
@@ -69,8 +73,14 @@ export class LentStore {
 
   private openAndClose(scope: Stranded['scope'], claimed: PlayerRow, done: Done): void {
     const { store } = this.travellers.get(scope.player)!
-    const { held, isClaim: _isClaim, ...stamp } = claimed
-    const options = { claimed: true, ifStranded: true, refuseOutdated: true, timeoutMs: 1_000 }
+    const { held, isClaim: _isClaim, replaced: _replaced, ...stamp } = claimed
+    const options = {
+      claimed: true,
+      ifStranded: true,
+      refuseOutdated: true,
+      timeoutMs: 1_000,
+      ...(claimed.carried.length > 0 && { takeOverAfterMs: 60_000 }),
+    }
     this.call<Result>({ op: 'saves.open', scope, ...stamp, ...options }, (result) => {
       const { carried = [], corrections, error, mark, pending, position = 0, reconciliations = [] } = result
       if (pending) return this.openAndClose(scope, claimed, done)
@@ -83,7 +93,14 @@ export class LentStore {
       if (error) return done('claimed')
       const settled = reconciliations.map(({ mark, outcome }) => ({ mark, outcome }))
       store.write(
-        { held: held + sumOf(corrections), mark, position, carried, closed: true },
+        {
+          held: held + sumOf(corrections),
+          mark,
+          position,
+          carried,
+          replaced: replacedBy(mark, claimed),
+          closed: true,
+        },
         claimed,
         (isStored) => {
           if (isStored)

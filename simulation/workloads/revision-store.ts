@@ -1,5 +1,6 @@
 import type { SeededRandom } from '../../src/base/util/seeded-random.js'
 import type { Holder } from '../../src/saves/core/handover.js'
+import { parseSaveMark } from '../../src/saves/core/save-mark.js'
 import type { Run } from '../run/run.js'
 
 const USUAL_MS = 30
@@ -12,10 +13,18 @@ export interface PlayerRow {
   readonly position?: number
   readonly closed?: boolean
   readonly carried: readonly string[]
+  /** The last mark that the row has had of each other server. */
+  readonly replaced?: readonly string[]
   /** The game that has the save open, if it closes sessions on request. */
   readonly holder?: Holder | undefined
   /** Whether a claim has written the row, which a real store shows by the form of the revision. */
   readonly isClaim?: true
+}
+
+/** The marks that a session has replaced by loading a row. */
+export function replacedBy(session: string, { mark, replaced = [] }: PlayerRow): string[] {
+  const { owner } = parseSaveMark(session)!
+  return (mark ? [mark, ...replaced] : replaced).filter((each) => parseSaveMark(each)!.owner !== owner)
 }
 
 /** One player's row in a database. Requests and answers are slow or lost, and a write compares a revision. */

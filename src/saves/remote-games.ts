@@ -59,6 +59,7 @@ export class RemoteGames {
   /** By scope, for this run of the node. At most `MAX_SCOPES`. */
   private readonly users = new Map<string, User>()
   private hasInheritedSessions: boolean | undefined
+  private hasEngineSessions = false
 
   constructor(
     private readonly parts: Pick<SaveParts, 'host' | 'log'>,
@@ -87,6 +88,7 @@ export class RemoteGames {
     const before = this.users.get(scope)
     const hasEnded = ends || (before?.hasEnded === true && before.mark.checkpoint.text === text)
     const user = { client, instance: this.instanceOf(client), mark, heardMs: this.nowMs(), hasEnded }
+    this.hasEngineSessions ||= !isClaimable(mark)
     remember(this.users, scope, user, MAX_SCOPES)
   }
 
@@ -95,7 +97,7 @@ export class RemoteGames {
   }
 
   /**
-   * Whether a game has the session open, as far as this node can tell. A game with a store reports several times a second, and
+   * Whether a game has the session open, as far as this node can tell. A game that attends reports several times a second, and
    * stores a first save at once. This guesses that its session is over if it does not, which alone takes no save from anybody.
    */
   isPlayed(scope: string): boolean {
@@ -103,20 +105,17 @@ export class RemoteGames {
     const mark = this.parts.log.remoteMark(scope)
     if (!user || user.hasEnded || mark?.text !== user.mark.checkpoint.text || !this.mayBePlayed(scope))
       return false
-    if (!isClaimable(user.mark) || this.nowMs() - user.heardMs < REPORT_KEPT_MS) return true
+    if (!this.attends(user) || this.nowMs() - user.heardMs < REPORT_KEPT_MS) return true
     return mark.stage === 'open' && this.reportOf(user) !== undefined
   }
 
-  isPlayedWithStore(scope: string): boolean {
+  private isPlayedWithStore(scope: string): boolean {
     return this.isPlayed(scope) && isClaimable(this.users.get(scope)!.mark)
   }
 
   /** Whether the session is open in a game that asks which sessions it has to close. */
   isAttended(scope: string): boolean {
-    return (
-      this.isPlayedWithStore(scope) ||
-      (this.isPlayed(scope) && this.reportOf(this.users.get(scope)!) !== undefined)
-    )
+    return this.isPlayed(scope) && this.attends(this.users.get(scope)!)
   }
 
   /**
@@ -132,7 +131,7 @@ export class RemoteGames {
   attend(holder: Holder, { ended, failing, open }: GameReport): string[] {
     const nowMs = this.nowMs()
     const { client, instance } = holder
-    const hasListed = open !== undefined || this.reportOf(holder)?.hasListed === true
+    const hasListed = open !== undefined || this.hasListed(holder)
     remember(
       this.reports,
       client,
@@ -155,19 +154,32 @@ export class RemoteGames {
     return wanted
   }
 
-  /** Whether a game should list its open sessions, because a restart of the node has forgotten whose they are. */
+  /**
+   * Whether a game should list its open sessions, because a restart of the node has forgotten whose they are, or to show that it
+   * also attends to those whose saves the engine writes.
+   */
   wantsListOf(holder: Holder): boolean {
     const { log } = this.parts
     this.hasInheritedSessions ??= log
       .unreconciled()
       .some((scope) => log.remoteMark(scope) && !this.users.has(scope))
-    return this.hasInheritedSessions && !this.reportOf(holder)?.hasListed
+    return (this.hasInheritedSessions || this.hasEngineSessions) && !this.hasListed(holder)
   }
 
   /** The sessions whose saves fail. */
   failing(): SaveLag[] {
     const nowMs = this.nowMs()
     return [...this.reports.values()].flatMap(({ failing, untilMs }) => (nowMs < untilMs ? failing : []))
+  }
+
+  /** A client before 0.9.0 never lists its sessions, and attends only to those with a store. */
+  private attends(user: User): boolean {
+    return isClaimable(user.mark) || this.hasListed(user)
+  }
+
+  private hasListed({ client, instance }: Pick<User, 'client' | 'instance'>): boolean {
+    const report = this.reports.get(client)
+    return report?.hasListed === true && report.instance === instance
   }
 
   private reportOf({ client, instance }: Pick<User, 'client' | 'instance'>): KeptReport | undefined {

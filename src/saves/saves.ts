@@ -281,7 +281,7 @@ export class Saves {
   giveUpUnreconciled(isGivenUp: boolean): void {
     const keys = isGivenUp ? this.#parts.log.unreconciled() : []
     this.#givenUp = new Set(
-      keys.filter((key) => !this.#sessions.has(key) && !this.#parts.games.isPlayedWithStore(key)),
+      keys.filter((key) => !this.#sessions.has(key) && !this.#parts.games.isAttended(key)),
     )
   }
 
@@ -297,7 +297,10 @@ export class Saves {
     if (!this.#parts.hasDisk) return undefined
     const keys = this.notUndone().filter((key) => !this.#givenUp.has(key))
     if (keys.length === 0) return undefined
-    const { remedy = 'It opens and closes those saves once their store answers' } = this.reconciler
+    const remedy =
+      this.remote.stranded.remedy(keys) ??
+      this.reconciler.remedy ??
+      'It opens and closes those saves once their store answers'
     return (
       `the stored saves of ${named(keys)} may lack moves that only this server can undo. Keep its data directory, ` +
       `start it again, before the mesh retires it if it is disposable, and repeat the departure. ${remedy}`

@@ -3,9 +3,10 @@ import { remember } from '../base/util/remember.js'
 import { changeMarks } from '../durable/checkpoints/change-marks.js'
 import { MAX_SCOPES } from '../durable/checkpoints/checkpoint-log.js'
 import { readMark } from '../durable/checkpoints/mark.js'
+import { finalBelowOf } from '../durable/checkpoints/scope-marks.js'
 import { MAX_REQUEST_CLIENTS } from '../durable/requests/request-log.js'
 import type { Holder } from './core/handover.js'
-import { isClaimable } from './core/save-mark.js'
+import { isClaimable, parseSaveMark } from './core/save-mark.js'
 import type { SaveParts } from './save-parts.js'
 
 /** The most saves that one answer names. */
@@ -19,13 +20,30 @@ const LAST_SAVE_MS = 30_000
 const POLL_MS = 100
 
 /** Why a game has left a save as it is, and when it should look again. */
-const RETRY_MS = { claimed: 1_000, 'in-use': 5_000, failed: 30_000, missing: Number.POSITIVE_INFINITY }
+const RETRY_MS = {
+  claimed: 1_000,
+  'in-use': 5_000,
+  failed: 30_000,
+  unrelated: 30_000,
+  missing: Number.POSITIVE_INFINITY,
+}
 
 export interface SkippedSave {
   /** The checkpoint by which the node has named the save. */
   readonly checkpoint: string
   readonly reason: keyof typeof RETRY_MS
   readonly problem?: string | undefined
+  /** The mark of the session that has the save in use. */
+  readonly session?: string | undefined
+}
+
+interface NamedSave {
+  readonly scope: string
+  readonly checkpoint: string
+  /** A save that neither has, carries nor has replaced one of these checkpoints may be in an old copy of the store. */
+  readonly expected: string[] | undefined
+  /** The session that was reported as having the save in use, if its server has departed. */
+  readonly ended: string | undefined
 }
 
 interface Lender {
@@ -64,10 +82,7 @@ export class StrandedSaves {
   }
 
   /** Takes a lender's report, and returns the next saves that it should reconcile. @throws as `readMark` */
-  async next(
-    { client, instance }: Holder,
-    reported: readonly SkippedSave[],
-  ): Promise<{ scope: string; checkpoint: string }[]> {
+  async next({ client, instance }: Holder, reported: readonly SkippedSave[]): Promise<NamedSave[]> {
     const { isLogConfirmed, log, serverId } = this.parts
     const nowMs = this.nowMs()
     const before = this.lenders.get(client)
@@ -79,20 +94,29 @@ export class StrandedSaves {
       remember(skipped, scope, { ...skip, retryAtMs: nowMs + RETRY_MS[skip.reason] }, MAX_SCOPES)
     }
     for (const [scope, { checkpoint, reason }] of skipped)
-      if (!this.has(scope) || (reason === 'missing' && log.newestMark(scope)?.text !== checkpoint))
+      if (
+        !this.has(scope) ||
+        (['missing', 'unrelated'].includes(reason) && log.newestMark(scope)?.text !== checkpoint)
+      )
         skipped.delete(scope)
 
-    const due = this.scopesOf(client).filter((scope) => nowMs >= (skipped.get(scope)?.retryAtMs ?? nowMs))
+    const due = this.scopesOf(client).filter((scope) => {
+      const skip = skipped.get(scope)
+      return !skip || nowMs >= skip.retryAtMs || this.endedSession(skip) !== undefined
+    })
     const movesFirst = new Set([...due.filter((scope) => log.hasMoves(scope)), ...due])
-    const named = [...movesFirst]
-      .slice(0, MAX_NAMED)
-      .map((scope) => ({ scope, checkpoint: log.newestMark(scope)!.text }))
+    const named = [...movesFirst].slice(0, MAX_NAMED).map((scope) => ({
+      scope,
+      checkpoint: log.newestMark(scope)!.text,
+      expected: this.expectedOf(scope),
+      ended: this.endedSession(skipped.get(scope)),
+    }))
     return named.length > 0 && (await isLogConfirmed()) ? named : []
   }
 
   /**
    * Frees the marks up to a checkpoint that `next` has named. The game has since read a save which a session of another server
-   * has written, and which carries no mark of this one. That server's release has been lost.
+   * has written, which is as `expected`, and which carries no mark of this one. That server's release has been lost.
    * @throws as `readMark` and `changeMarks`
    */
   release(checkpoint: string): void {
@@ -156,14 +180,30 @@ export class StrandedSaves {
     const skips = lenders.flatMap(([, { skipped }]) => stranded.flatMap((scope) => skipped.get(scope) ?? []))
     const failed = skips.find(({ reason }) => reason === 'failed')
     if (failed) return `The game cannot reconcile them in its store: ${failed.problem ?? 'see its log'}`
+    if (skips.some(({ reason }) => reason === 'unrelated'))
+      return "The saves in the game's store show no trace of their last sessions here, so it may be an old copy. Start the game on the right store. If it has that, a client before 0.9.0 may have written them since, and settling them is safe"
     if (skips.some(({ reason }) => reason === 'in-use'))
-      return 'Another game has some of them open, and reconciles those once it runs and reaches this server'
+      return 'Another game has some of them open, and reconciles those once it runs and reaches this server. If it is gone for good, retire its server, or let those players log in'
     if (this.pending().size > 0) return 'The game is reconciling them, which needs a majority of the voters'
     const ofEngine =
       'A save that the engine writes is reconciled only when its player logs in or its chunk is loaded'
     return lenders.length > 0
       ? `The store that the game has lent lacks them. ${ofEngine}`
       : `${ofEngine}. A Java game with a store reconciles its saves by itself while it runs, if it calls lendStore`
+  }
+
+  /** The first save of an opening session may never have been stored, and an operator who settles a save vouches for it. */
+  private expectedOf(scope: string): string[] | undefined {
+    const { log } = this.parts
+    const marks = log.keptMarks(scope)
+    const isSettled = finalBelowOf(marks) > 0 && !log.hasOpenMoves(scope)
+    if (isSettled || marks.every(({ stage }) => stage === 'opening')) return undefined
+    return marks.map(({ text }) => text)
+  }
+
+  private endedSession(skip: SkippedSave | undefined): string | undefined {
+    const mark = parseSaveMark(skip?.session)
+    return mark && this.parts.standingOf(mark.owner) === 'departed' ? mark.text : undefined
   }
 
   private all(): string[] {
@@ -181,9 +221,10 @@ export class StrandedSaves {
   private pending(): Set<string> {
     return new Set(
       this.present().flatMap(([client, { skipped }]) =>
-        this.scopesOf(client).filter(
-          (scope) => !skipped.has(scope) || skipped.get(scope)!.reason === 'claimed',
-        ),
+        this.scopesOf(client).filter((scope) => {
+          const skip = skipped.get(scope)
+          return !skip || skip.reason === 'claimed' || this.endedSession(skip) !== undefined
+        }),
       ),
     )
   }

@@ -228,7 +228,7 @@ t.test('a backup that is not consistent says why, and its restore needs a decisi
   })
   t.match(await create(['--saves-command', 'sleep 0.5', ...HOLD]), {
     exitCode: 0,
-    stdout: /not held: 1 synchronous write .* on a, to till by taxes/,
+    stdout: /not held: 1 synchronous write .* on a, to till by taxes.*hold_all_writes/,
   })
 })
 

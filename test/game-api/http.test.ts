@@ -396,7 +396,7 @@ t.test('a claim, a session, a trade and a level', async (t) => {
       { op: 'saves.outlived', session, surplus: [{ item: 'coal', amount: 2 }] },
       { op: 'standing' },
     ),
-    [{ claimInMs: 0 }, { recalled: [session] }, {}, { standing: 'ready' }],
+    [{ claimInMs: 0 }, { recalled: [session], listOpen: true }, {}, { standing: 'ready' }],
   )
   const open = { op: 'saves.open', scope: { player: 'bob' }, claimed: true }
   const [earlier, later] = await run(open, open)

@@ -589,3 +589,61 @@ t.test('a departure recalls the sessions of a game, and stays if one keeps its u
   })
   t.match((await mesh.passUntil(stopping)).notLeft, /player:ann may lack moves/)
 })
+
+t.test('a stranded save has to descend from its last session, until it is settled', async (t) => {
+  await using mesh = new TestMesh()
+  const { a } = await twoServers(mesh)
+  const before = await connected(mesh, a, 'former')
+  await before.insert(await before.logIn(claimed), 10)
+  const game = await connected(mesh, a)
+  const [{ checkpoint, expected }] = await strandedAt(game)
+  t.strictSame(expected, [checkpoint])
+  t.strictSame(await strandedAt(game, { skipped: [{ checkpoint, reason: 'unrelated' }] }), [])
+  t.match(a.saves.remote.stranded.neglected, { scopes: ['player:ann'], remedy: /old copy/ })
+  await mesh.passUntil(a.saves.settle(scope))
+  a.saves.remote.stranded.advance()
+  t.strictSame(await strandedAt(game), [{ scope, checkpoint }])
+})
+
+t.test('a save that another server has open is reconciled once that is retired', async (t) => {
+  await using mesh = new TestMesh()
+  const { a, atB } = await twoServers(mesh)
+  await mesh.start('c')
+  await mesh.pass(10_000)
+  const before = await connected(mesh, a, 'former')
+  const first = await before.logIn(claimed)
+  await before.insert(first, 10)
+  const saved = { ...(await atB.logIn(claimed)), carried: [first.mark] }
+  mesh.crash('b')
+  await mesh.pass(60_000)
+  const game = await connected(mesh, a)
+  const [{ checkpoint }] = await strandedAt(game)
+  const skipped = [{ checkpoint, reason: 'in-use', session: saved.mark }]
+  t.strictSame(await strandedAt(game, { skipped }), [])
+  t.match(a.saves.remote.stranded.remedy(), /retire its server/)
+  await mesh.passUntil(a.members.retire(['b']))
+  t.match(await strandedAt(game, { skipped }), [{ ended: saved.mark }])
+  await game.confirm(await game.load({ ...saved, ...claimed, ifStranded: true }), { closed: true })
+  t.strictSame([gems(a), a.saves.unreconciled()], [0n, []])
+})
+
+t.test(
+  "an engine's save is named when its game falls silent, and holds up a departure otherwise",
+  async (t) => {
+    await using mesh = new TestMesh()
+    const { b } = await twoServers(mesh)
+    const { remote } = b.saves
+    const game = await connected(mesh, b)
+    const { mark } = await game.insert(await game.logIn(), 10)
+    t.match(await game.call({ op: 'saves.attend', holder }), { listOpen: true })
+    await mesh.pass(31_000)
+    t.equal(remote.sessionOf(scope), 'unattended', 'the silence of an earlier client means nothing')
+    await game.call({ op: 'saves.attend', holder, open: [mark] })
+    await mesh.pass(31_000)
+    t.strictSame([remote.sessionOf(scope), remote.stranded.neglected?.scopes], [undefined, ['player:ann']])
+    await game.call({ op: 'saves.attend', holder })
+    t.strictSame([remote.sessionOf(scope), remote.stranded.neglected], ['attended', undefined])
+    b.saves.giveUpUnreconciled(true)
+    t.match((await mesh.passUntil(b.stop({ depart: true }))).notLeft, /player:ann may lack moves/)
+  },
+)

@@ -219,6 +219,7 @@ t.test('a game that was assembled by hand shares its saves, and doctor names wha
     const monitor = access.startMonitor()
     const judged = await mesh.passUntil(access.judgeMesh(monitor)).finally(() => monitor.stop())
     t.equal(judged.health.verdict, 'healthy')
+    t.match(judged.advice[0]?.remedy, /silo-mesh\.properties/, 'the owner of a Java game can follow it')
     return judged.advice.map(({ message }) => /old runs without (a )?([^,]+)/.exec(message)?.[2])
   }
   const logIn = (saves: typeof store, id: string, options = {}) =>

@@ -87,7 +87,7 @@ export function postgresDump(text: string, { context, directory, signal }: DumpP
       await startDump(snapshot!)
       for (const table of await session.ask(`${LOCK_SAVES}\n${FIND_REWRITTEN}`))
         faults.push(
-          `a dump that may lack the rows of ${table}, which was truncated or rewritten during the hold. Pause that job in the event hold, and repeat the backup`,
+          `a dump that may lack the rows of ${table}, which was truncated or rewritten during the hold. Repeat the backup while that job does not run`,
         )
     },
     async finish() {

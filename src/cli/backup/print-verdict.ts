@@ -21,7 +21,7 @@ export function printVerdict(
     ...unchecked.map((what) => `not checked: ${what}`),
     ...unheld.map(
       ({ count, names, server }) =>
-        `not held: ${count} synchronous ${count === 1 ? 'write' : 'writes'} outside sessions on ${server}, to ${names.join(', ')}. The game's own records of them may differ; see the option holdAllWrites`,
+        `not held: ${count} synchronous ${count === 1 ? 'write' : 'writes'} outside sessions on ${server}, to ${names.join(', ')}. The game's own records of them may differ; see hold_all_writes in config.json or silo-mesh.properties, which is holdAllWrites in Node.js`,
     ),
   ]
   for (const line of lines) (isJson ? stderr : stdout).write(`${plain(line)}\n`)

@@ -433,6 +433,10 @@ export class CheckpointLog {
     return this.scopes.get(scope)?.marks.some((mark) => mark.text === text) ?? false
   }
 
+  keptMarks(scope: string): Mark[] {
+    return this.scopes.get(scope)?.marks.filter(({ isKept }) => isKept) ?? []
+  }
+
   newestMark(scope: string): Mark | undefined {
     return this.scopes.get(scope)?.marks.at(-1)
   }

@@ -5,6 +5,7 @@ import type { MeshNode } from '../../node/mesh-node.js'
 import { correctionsOf, type FinishedHandover, isOfOutdatedSave } from '../../saves/core/handover.js'
 import type { SaveCorrection } from '../../saves/core/save-correction.js'
 import { MAX_CARRIED_MARKS } from '../../saves/core/save-envelope.js'
+import { MAX_SAVE_MARK_LENGTH } from '../../saves/core/save-mark.js'
 import {
   clientName,
   described,
@@ -225,7 +226,10 @@ export const saveOperations = {
     output: {
       recalled: described(v.array(v.string()), 'Close these sessions, or list them as ended.'),
       listOpen: v.optional(
-        described(v.literal(true), 'The node has restarted, and asks which sessions are open.'),
+        described(
+          v.literal(true),
+          'The node asks which sessions are open. A game that answers must keep reporting while it has any.',
+        ),
       ),
       departing: v.optional(
         described(
@@ -263,14 +267,34 @@ export const saveOperations = {
       skipped: reported(
         v.strictObject({
           checkpoint: v.string(),
-          reason: v.picklist(['claimed', 'in-use', 'missing', 'failed']),
+          reason: v.picklist(['claimed', 'in-use', 'missing', 'unrelated', 'failed']),
+          session: v.exactOptional(
+            described(
+              v.pipe(v.string(), v.maxLength(MAX_SAVE_MARK_LENGTH)),
+              'The mark of a save that another game has in use.',
+            ),
+          ),
           problem: v.exactOptional(v.pipe(v.string(), v.maxLength(MAX_PROBLEM_LENGTH))),
         }),
         'The saves of the previous answer that the game has left as they are.',
       ),
     },
     output: {
-      saves: v.array(v.object({ scope, checkpoint: v.string() })),
+      saves: v.array(
+        v.object({
+          scope,
+          checkpoint: v.string(),
+          expected: v.optional(
+            described(
+              v.array(v.string()),
+              'Skip the save as unrelated unless a mark that it has, carries or has replaced ends with one of these.',
+            ),
+          ),
+          ended: v.optional(
+            described(v.string(), 'The session that was reported as in use, if its server has departed.'),
+          ),
+        }),
+      ),
       awaited: described(v.boolean(), 'Whether a backup or a departure is waiting for them.'),
     },
     async run({ holder, skipped = [] }, { node }) {
@@ -286,7 +310,7 @@ export const saveOperations = {
 
   'saves.release': marking({
     summary:
-      'Declares that a stranded save needs this server no longer: a session of another server has written it, and it carries no mark of this one.',
+      'Declares that a stranded save needs this server no longer: a session of another server has written it, it is as saves.stranded has expected, and it carries no mark of this one.',
     input: {
       checkpoint: described(v.string(), 'What saves.stranded had returned before the save was read.'),
     },

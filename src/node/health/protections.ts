@@ -76,6 +76,10 @@ const PROTECTIONS = {
   ],
 } as const
 
+/** The ledger is the only protection that the node of a game in another process can be found to lack. */
+const LEDGER_IN_SETTINGS =
+  "Set `ledger.max_bytes` in that server's config.json, or in silo-mesh.properties if the jar runs it."
+
 type Name = keyof typeof PROTECTIONS
 
 /** A server that lends its saves counts as having these until a login shows otherwise, because players often log in at only some servers. */
@@ -115,8 +119,12 @@ export function adviseProtections(servers: ReadonlyMap<string, Protections>): Ad
       const message = `unlike other servers, ${names} ${lacking.length > 1 ? 'run' : 'runs'} without ${what}`
       return [{ topic: 'protections', message, remedy }]
     }
+    const inProgram = `${byHand} there, or start the server with \`silo-mesh/server\`.`
     return [
-      ...adviceFor(false, `${byHand} there, or start the server with \`silo-mesh/server\`.`),
+      ...adviceFor(
+        false,
+        name === 'ledger' ? `${LEDGER_IN_SETTINGS} In a Node.js game: ${inProgram}` : inProgram,
+      ),
       ...adviceFor(true, `${inDescription} there.`),
     ]
   })

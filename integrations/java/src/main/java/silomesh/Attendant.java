@@ -31,7 +31,7 @@ final class Attendant {
     private final Map<String, Saver> savers = new HashMap<>();
     /** The marks of sessions that have ended with their save still open, until the node knows that. */
     private final Set<String> ended = new LinkedHashSet<>();
-    /** The marks of open sessions that a restarted node has asked for and not got yet, or null. */
+    /** The marks of open sessions that the node has asked for and not got yet, or null. */
     private List<String> unlisted;
     private boolean isRunning;
     /** Whether the node holds a report of failures, which only a later one withdraws. */

@@ -74,7 +74,10 @@ final class EngineSaver extends Saver {
     CompletableFuture<?> finish(boolean isClosedByGame) {
         // The node would keep a chest's moves until its chunk is loaded again, and it has room for only so many.
         if (isClosedByGame && (kept.isClosed() || unsavedMoves > 0 && session.client().isConnected())) {
-            save();
+            save().exceptionally(failure -> {
+                leave(true);
+                return null;
+            });
         }
         return CompletableFuture.completedFuture(null);
     }

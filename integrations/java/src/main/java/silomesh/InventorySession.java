@@ -51,6 +51,7 @@ public final class InventorySession implements AutoCloseable {
     private final ThreadGuard guard;
     private final Saver saver;
     private final Account account;
+    private final OfferQueue offers = new OfferQueue();
     private final CompletableFuture<Void> ready = new CompletableFuture<>();
     private final CompletableFuture<Void> ended = new CompletableFuture<>();
     /** Completes when a session that is being released has no move in flight. */
@@ -68,6 +69,7 @@ public final class InventorySession implements AutoCloseable {
     private long bookings;
     private long keptBookings;
     private boolean isSettlingLater;
+    private boolean isReleased;
 
     InventorySession(
             SiloMeshClient client,
@@ -191,6 +193,7 @@ public final class InventorySession implements AutoCloseable {
      * Ends the session of an inventory that is gone for good, such as a chest that was broken, so that the node keeps
      * nothing for its scope. Call it in place of {@link #close}. The inventory's items are not touched again. The moves
      * in flight end first, and then {@link Inventory#save} has to complete once the world without the chest is on disk.
+     * An {@linkplain SessionTransfer#offer offer} that has yet to extract its items moves none.
      *
      * @param drop gets the {@linkplain #debts() debts} before that save, with the results of those moves, to drop them
      * @return completes when the node has released the scope
@@ -201,6 +204,7 @@ public final class InventorySession implements AutoCloseable {
             return CompletableFuture.failedFuture(closedError());
         }
         account.freeze();
+        isReleased = true;
         take(Step.RELEASE);
         thread.execute(this::noteIdle);
         CompletableFuture<Void> released = CompletableFuture.allOf(ready, idle).thenCompose(done -> {
@@ -227,6 +231,14 @@ public final class InventorySession implements AutoCloseable {
     CompletableFuture<Map<String, Object>> ask(String operation, Map<String, Object> fields) {
         fields.put("by", scope.actor());
         return thread.call(operation, fields);
+    }
+
+    OfferQueue offers() {
+        return offers;
+    }
+
+    boolean isReleased() {
+        return isReleased;
     }
 
     long count(Item item) {

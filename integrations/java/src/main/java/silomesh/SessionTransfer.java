@@ -4,6 +4,7 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
+import java.util.function.Supplier;
 import silomesh.InventorySession.Moved;
 
 /**
@@ -22,24 +23,32 @@ public final class SessionTransfer {
     /**
      * Offers the container's contents to an input, and returns how many items moved. It first asks the node what the transfer
      * would take, and extracts only that. Items return only if the storage fills up or the transfer changes or pauses between
-     * the two requests, or if the node is older than 0.9.0.
+     * the two requests, or if the node is older than 0.9.0. Offers to one transfer take turns. One that has extracted
+     * nothing by the time of {@link InventorySession#release} returns 0, and leaves its items in the container.
      */
     public CompletableFuture<Long> offer(Map<Item, Long> contents) {
         // The move may begin later, when the caller has reused its map.
         Map<Item, Long> held = new LinkedHashMap<>(contents);
-        return session.attempt(held.keySet(), () -> {
-            held.replaceAll((item, amount) -> Math.min(SessionStorage.requireLimit(amount), session.count(item)));
-            held.values().removeIf(amount -> amount <= 0);
-            if (held.isEmpty()) {
-                return CompletableFuture.completedFuture(0L);
-            }
-            return session.ask("containerTransfers.preview", Json.fields("id", id, "stacks", stacksOf(held)))
-                    .thenApply(result -> amountsOf(held, result))
-                    .exceptionallyCompose(failure -> SiloMeshException.isOfOlderNode(failure)
-                            ? CompletableFuture.completedFuture(held)
-                            : CompletableFuture.failedFuture(failure))
-                    .thenCompose(wanted -> session.attempt(List.of(), () -> send(wanted, held)));
-        });
+        return session.attempt(held.keySet(), () -> session.offers().add(id, () -> proceed(() -> preview(held))));
+    }
+
+    /** The game may have dropped the contents of a released container, so extracting them could double them. */
+    private CompletableFuture<Long> proceed(Supplier<CompletableFuture<Long>> step) {
+        return session.isReleased() ? CompletableFuture.completedFuture(0L) : session.attempt(List.of(), step);
+    }
+
+    private CompletableFuture<Long> preview(Map<Item, Long> held) {
+        held.replaceAll((item, amount) -> Math.min(SessionStorage.requireLimit(amount), session.count(item)));
+        held.values().removeIf(amount -> amount <= 0);
+        if (held.isEmpty()) {
+            return CompletableFuture.completedFuture(0L);
+        }
+        return session.ask("containerTransfers.preview", Json.fields("id", id, "stacks", stacksOf(held)))
+                .thenApply(result -> amountsOf(held, result))
+                .exceptionallyCompose(failure -> SiloMeshException.isOfOlderNode(failure)
+                        ? CompletableFuture.completedFuture(held)
+                        : CompletableFuture.failedFuture(failure))
+                .thenCompose(wanted -> proceed(() -> send(wanted, held)));
     }
 
     private CompletableFuture<Long> send(Map<Item, Long> wanted, Map<Item, Long> held) {

@@ -4,6 +4,7 @@ import java.nio.charset.StandardCharsets;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.stream.Stream;
 
 /**
  * What a session stores beside an inventory. Together they match the storages as of the position.
@@ -15,6 +16,7 @@ import java.util.Map;
  * @param account the items that the inventory is owed, or owes if negative; it includes those offered in flight
  * @param carried the marks of sessions that were taken over, and that their servers have yet to reconcile
  * @param holder the client that has the save open and closes it on request, or null; earlier clients ignore it
+ * @param replaced in a store, the last mark that the save has had of each other server, newest first; earlier clients drop them
  */
 record Stamp(
         String mark,
@@ -23,10 +25,17 @@ record Stamp(
         boolean isTorn,
         Map<Item, Long> account,
         List<String> carried,
-        Map<String, Object> holder) {
+        Map<String, Object> holder,
+        List<String> replaced) {
     private static final long VERSION = 1;
     /** Earlier clients would drop the carried marks, so a stamp that has any is in a format that they refuse. */
     private static final long CARRYING_VERSION = 2;
+    private static final int MOST_REPLACED = 8;
+
+    Stamp(String mark, Long position, boolean isClosed, boolean isTorn, Map<Item, Long> account, List<String> carried,
+            Map<String, Object> holder) {
+        this(mark, position, isClosed, isTorn, account, carried, holder, List.of());
+    }
 
     static Stamp parse(byte[] bytes) {
         return parse(new String(bytes, StandardCharsets.UTF_8));
@@ -65,6 +74,20 @@ record Stamp(
         return serverOf(mark).equals(server) || carried.stream().map(Stamp::serverOf).anyMatch(server::equals);
     }
 
+    /** Whether the session with this checkpoint is known to have written this save, or one that has led to it. */
+    boolean descendsFrom(String checkpoint) {
+        return Stream.of(List.of(mark), carried, replaced).flatMap(List::stream).anyMatch(each -> each.endsWith(checkpoint));
+    }
+
+    /** This stamp as the successor of a loaded one, which lets the earlier servers tell it from an old copy. */
+    Stamp replacing(Stamp loaded) {
+        List<String> earlier = Stream.concat(Stream.ofNullable(loaded.mark), loaded.replaced.stream())
+                .filter(each -> !serverOf(each).equals(serverOf(mark)))
+                .limit(MOST_REPLACED)
+                .toList();
+        return new Stamp(mark, position, isClosed, isTorn, account, carried, holder, earlier);
+    }
+
     /** The fields by which {@code saves.open} knows this save. */
     Map<String, Object> openingOf(Scope scope) {
         return Json.fields(
@@ -76,7 +99,7 @@ record Stamp(
     }
 
     Stamp heldBy(Map<String, Object> client) {
-        return new Stamp(mark, position, isClosed, isTorn, account, carried, client);
+        return new Stamp(mark, position, isClosed, isTorn, account, carried, client, replaced);
     }
 
     byte[] bytes() {
@@ -95,6 +118,7 @@ record Stamp(
                 "torn", isTorn ? true : null,
                 "carried", carried.isEmpty() ? null : carried,
                 "holder", holder,
+                "replaced", replaced.isEmpty() ? null : replaced,
                 "account", entries.isEmpty() ? null : entries));
     }
 
@@ -118,6 +142,7 @@ record Stamp(
         List<String> carried = isCarrying ? Json.strings(fields.get("carried")) : List.of();
         long position = (long) fields.get("position");
         Map<String, Object> holder = Json.object(fields.get("holder"));
-        return new Stamp(mark, position, isClosed, fields.containsKey("torn"), account, carried, holder);
+        List<String> replaced = Json.strings(fields.getOrDefault("replaced", List.of()));
+        return new Stamp(mark, position, isClosed, fields.containsKey("torn"), account, carried, holder, replaced);
     }
 }

@@ -22,16 +22,18 @@ final class StoreReconciler implements Runnable {
     private static final long AFTER_REFUSAL_MS = 30_000;
     /** The instance that this one has replaced may still run, and gets as long for its last saves as from a login. */
     private static final long FIRST_PAUSE_MS = 2_000;
+    private static final long TAKE_OVER_AFTER_MS = 60_000;
     private static final int MOST_WATCHED = 16_384;
 
-    /** What became of a save. The node takes the word as the reason for which it was skipped. */
-    private enum Outcome {
-        DONE(null), CLAIMED("claimed"), IN_USE("in-use"), MISSING("missing");
+    /** What became of a save: the reason for which it was skipped, and the session of another game that has it open. */
+    private record Outcome(String reason, String session) {
+        static final Outcome DONE = new Outcome(null, null);
+        static final Outcome CLAIMED = new Outcome("claimed", null);
+        static final Outcome MISSING = new Outcome("missing", null);
+        static final Outcome UNRELATED = new Outcome("unrelated", null);
 
-        final String word;
-
-        Outcome(String word) {
-            this.word = word;
+        static Outcome inUse(String session) {
+            return new Outcome("in-use", session);
         }
     }
 
@@ -107,11 +109,11 @@ final class StoreReconciler implements Runnable {
             Scope scope = Scope.fromJson(named.get("scope"));
             String checkpoint = (String) named.get("checkpoint");
             try {
-                Outcome outcome = examine(new ScopeStore(store, scope, client.storeThreads()), checkpoint);
+                Outcome outcome = examine(new ScopeStore(store, scope, client.storeThreads()), named);
                 if (outcome == Outcome.DONE) {
                     isFailing = false;
                 } else {
-                    skipped.add(Json.fields("checkpoint", checkpoint, "reason", outcome.word));
+                    skipped.add(Json.fields("checkpoint", checkpoint, "reason", outcome.reason(), "session", outcome.session()));
                 }
             } catch (InterruptedException closed) {
                 throw closed;
@@ -126,15 +128,20 @@ final class StoreReconciler implements Runnable {
         return !saves.isEmpty();
     }
 
-    private Outcome examine(ScopeStore place, String checkpoint) throws Exception {
+    private Outcome examine(ScopeStore place, Map<String, Object> named) throws Exception {
         Save stored = place.read();
         if (hasSession(place.scope())) {
-            return Outcome.IN_USE;
+            return Outcome.inUse(null);
         }
         Stamp stamp = stored == null ? null : Stamp.parse(stored.stamp());
         if (stamp == null || stamp.mark() == null) {
             return Outcome.MISSING;
         }
+        // Releasing or closing an old copy would make moves final that the real save lacks.
+        if (named.containsKey("expected") && Json.strings(named.get("expected")).stream().noneMatch(stamp::descendsFrom)) {
+            return Outcome.UNRELATED;
+        }
+        String checkpoint = (String) named.get("checkpoint");
         String server = Stamp.serverOf(checkpoint);
         boolean isClaim = !StoredRevision.isOfSession(stored.revision());
         // After a claim, the first save of a session that has died here may still be on its way, and has to be fenced.
@@ -144,8 +151,8 @@ final class StoreReconciler implements Runnable {
         }
         boolean isOwn = Stamp.serverOf(stamp.mark()).equals(server)
                 && (stamp.holder() == null || client.name().equals(stamp.holder().get("client")));
-        if (!isClaim && stamp.isInUse() && !isOwn) {
-            return Outcome.IN_USE;
+        if (!isClaim && stamp.isInUse() && !isOwn && !stamp.mark().equals(named.get("ended"))) {
+            return Outcome.inUse(stamp.mark());
         }
         if (isClaim && !isAbandoned(stored.revision())) {
             return Outcome.CLAIMED;
@@ -187,6 +194,10 @@ final class StoreReconciler implements Runnable {
     private void openAndClose(ScopeStore place, Save claimed, Stamp loaded) throws Exception {
         Map<String, Object> fields = loaded.openingOf(place.scope());
         fields.putAll(Map.of("claimed", true, "refuseOutdated", true, "ifStranded", true));
+        // A save that carries marks is of a game with take-over, whose logins drop the mark of a retired server too.
+        if (!loaded.carried().isEmpty()) {
+            fields.put("takeOverAfterMs", TAKE_OVER_AFTER_MS);
+        }
         Map<String, Object> opened = call("saves.open", fields);
         while (opened.containsKey("pending")) {
             Thread.sleep(ASK_AGAIN_MS);
@@ -200,12 +211,15 @@ final class StoreReconciler implements Runnable {
 
         StoredRevision revision = new StoredRevision(place);
         revision.claimed(claimed);
-        if (!revision.attempt(claimed.state(), closed.bytes(), false, loss -> false)) {
+        if (!revision.attempt(claimed.state(), closed.replacing(loaded).bytes(), false, loss -> false)) {
             throw new StoredRevision.Fenced("a login has claimed the save of " + place.scope());
         }
         List<Map<String, Object>> settled = Json.objects(opened.getOrDefault("reconciliations", List.of())).stream()
                 .map(each -> Json.fields("mark", each.get("mark"), "outcome", each.get("outcome")))
                 .toList();
+        if (settled.stream().anyMatch(each -> !"reconciled".equals(each.get("outcome")))) {
+            Workers.LOG.log(Level.WARNING, "the save of {0} was closed although items may be doubled or lost: {1}", place.scope(), settled);
+        }
         call("saves.confirm", Map.of("session", closed.mark(), "position", closed.position(), "closed", true, "settled", settled));
     }
 

@@ -24,6 +24,7 @@ final class StoreSaver extends Saver {
     private final Outflow outflow;
     private final Duration takeOverAfter;
     private byte[] loadedState;
+    private Stamp loadedStamp;
     private boolean hasOustedGame;
     /** The balance of the newest snapshot that the writer was given. */
     private Outflow.Balance sent;
@@ -69,7 +70,8 @@ final class StoreSaver extends Saver {
             loadedState = save.state();
             hasOustedGame = claiming.hasOustedGame();
             writer.claimed(save);
-            open.accept(Stamp.parse(save.stamp()), Json.fields("claimed", true, "takeOverAfterMs", silentMs));
+            loadedStamp = Stamp.parse(save.stamp());
+            open.accept(loadedStamp, Json.fields("claimed", true, "takeOverAfterMs", silentMs));
         })), session.thread());
     }
 
@@ -253,7 +255,7 @@ final class StoreSaver extends Saver {
 
     /** A stamp names its holder only while the player plays, which tells a login to ask this game and to wait for it. */
     private byte[] stamp() {
-        return kept.heldBy(session.isLive().getAsBoolean() ? holder() : null).bytes();
+        return kept.replacing(loadedStamp).heldBy(session.isLive().getAsBoolean() ? holder() : null).bytes();
     }
 
     private static boolean isFenced(Throwable failure) {

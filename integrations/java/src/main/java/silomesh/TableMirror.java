@@ -7,6 +7,7 @@ import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.Set;
 import java.util.UUID;
 import java.util.concurrent.CompletableFuture;
@@ -37,6 +38,8 @@ final class TableMirror<T extends Entity> {
     private final Map<UUID, T> accepted = new HashMap<>();
     /** The kept rows that the game has been told of, each until it is registered or removed. */
     private final Set<UUID> reported = new HashSet<>();
+    /** The latest change of each row at which the table has thrown, until it takes that. A removal is empty. */
+    private final Map<UUID, Optional<T>> undelivered = new LinkedHashMap<>();
     private volatile Opening opening;
     private volatile boolean isClosed;
     private boolean hasOlderNode;
@@ -50,7 +53,8 @@ final class TableMirror<T extends Entity> {
 
     /** Completes when the table has all that the node knows. Only one call may be under way. */
     CompletableFuture<?> catchUp() {
-        return whileOpen(this::replay).exceptionallyCompose(failure ->
+        List<UUID> failed = List.copyOf(undelivered.keySet());
+        return whileOpen(this::replay).thenRun(() -> failed.forEach(this::deliverAgain)).exceptionallyCompose(failure ->
                 SiloMeshException.isOfOlderNode(failure) ? copyFromOlderNode() : CompletableFuture.failedFuture(failure));
     }
 
@@ -85,6 +89,8 @@ final class TableMirror<T extends Entity> {
             return CompletableFuture.failedFuture(SiloMeshException.refused("NOT_RUNNING", "the registry was closed"));
         }
         if (opening == null || opening.sent.isCompletedExceptionally()) {
+            // The node works out anew what the table lacks.
+            undelivered.clear();
             Opening next = new Opening();
             next.sent = CompletableFuture.completedFuture(next.id).thenCompose(this::sendTable);
             opening = next;
@@ -136,6 +142,7 @@ final class TableMirror<T extends Entity> {
     private void apply(Map<String, Object> change) {
         UUID id = UUID.fromString((String) change.get("id"));
         if (change.containsKey("kept")) {
+            undelivered.remove(id);
             SiloMeshException error = change.containsKey("error") ? SiloMeshException.fromJson(change.get("error")) : null;
             report(new KeptRow(id, Json.constant(KeptRow.Reason.class, change.get("kept")), error));
         } else {
@@ -166,19 +173,33 @@ final class TableMirror<T extends Entity> {
 
     private void register(T entity) {
         reported.remove(entity.id());
-        if (!isClosed && !entity.equals(accepted.get(entity.id()))) {
-            GameThread.run(() -> {
-                table.register(entity);
-                accepted.put(entity.id(), entity);
-            });
+        if (undelivered.containsKey(entity.id()) || !entity.equals(accepted.get(entity.id()))) {
+            deliver(entity.id(), Optional.of(entity));
         }
     }
 
     private void unregister(UUID id) {
         reported.remove(id);
-        accepted.remove(id);
-        if (!isClosed) {
-            GameThread.run(() -> table.unregister(id));
+        deliver(id, Optional.empty());
+    }
+
+    private void deliverAgain(UUID id) {
+        if (undelivered.containsKey(id)) {
+            deliver(id, undelivered.get(id));
+        }
+    }
+
+    private void deliver(UUID id, Optional<T> row) {
+        if (isClosed) {
+            return;
+        }
+        try {
+            row.ifPresentOrElse(table::register, () -> table.unregister(id));
+            accepted.compute(id, (same, before) -> row.orElse(null));
+            undelivered.remove(id);
+        } catch (RuntimeException | Error failure) {
+            Level level = undelivered.put(id, row) == null ? Level.ERROR : Level.DEBUG;
+            Workers.LOG.log(level, "the table has failed at the " + entities.name() + " " + id + ", and gets it again later", failure);
         }
     }
 

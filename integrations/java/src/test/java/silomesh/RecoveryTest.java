@@ -75,6 +75,21 @@ final class RecoveryTest extends NodeFixture {
     }
 
     @Test
+    void onlyASuccessorOfTheLastSessionMakesItsMovesFinal() throws Exception {
+        crashAfterInserting(10);
+        Save crashed = rows.row;
+        Stamp own = Stamp.parse(crashed.stamp());
+        Stamp foreign = new Stamp(own.mark().replace("mark1:a:", "mark1:b:"), 1L, true, false, Map.of(), List.of(), null);
+        rows.row = new Save(crashed.state(), foreign.bytes(), crashed.revision());
+        mesh.lendStore(lent);
+        until(() -> ticking("reconcile").contains("old copy"));
+        assertTrue(ticking("reconcile").contains(id));
+        rows.row = new Save(crashed.state(), foreign.replacing(own).bytes(), crashed.revision());
+        untilReconciled();
+        assertEquals(10, banked());
+    }
+
+    @Test
     void aFailingStoreIsReportedAndTriedAgain() throws Exception {
         crashAfterInserting(10);
         rows.mode = "loses-answers";

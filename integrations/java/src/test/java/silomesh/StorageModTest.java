@@ -22,6 +22,7 @@ final class StorageModTest extends NodeFixture {
     private static final class Table<T extends Entity> implements SyncAwareRegistry.Table<T> {
         final Map<UUID, T> rows = new HashMap<>();
         final List<String> heard = new ArrayList<>();
+        boolean isBusy;
 
         Table(List<T> existing) {
             existing.forEach(row -> rows.put(row.id(), row));
@@ -29,12 +30,14 @@ final class StorageModTest extends NodeFixture {
 
         @Override
         public void register(T entity) {
+            assertFalse(isBusy, "the table fails on purpose");
             rows.put(entity.id(), entity);
             heard.add("+" + entity.id());
         }
 
         @Override
         public void unregister(UUID id) {
+            assertFalse(isBusy, "the table fails on purpose");
             rows.remove(id);
             heard.add("-" + id);
         }
@@ -138,6 +141,44 @@ final class StorageModTest extends NodeFixture {
         }
         assertEquals(List.of(5L, 0L, 7L, 0L), moved);
         assertEquals(List.of(), returns);
+    }
+
+    @Test
+    void aTableThatHasThrownGetsTheLatestChangesAgain() throws Exception {
+        Table<Anchor> table = new Table<>(List.of());
+        try (var registry = new SyncAwareAnchorRegistry(table, mesh, adopting(table))) {
+            Anchor removed = await(registry.register(anchorAt(world, 0)));
+            table.isBusy = true;
+            await(registry.unregister(removed.id()));
+            Anchor added = await(registry.register(anchorAt(world, 0)));
+            await(registry.unregister(await(registry.register(anchorAt(world, 1))).id()));
+            table.isBusy = false;
+            until(() -> table.rows.containsKey(added.id()));
+            assertEquals(Map.of(added.id(), added), table.rows);
+        }
+    }
+
+    @Test
+    void offersTakeTurnsAndLeaveAReleasedChestAlone() throws Exception {
+        Anchor anchor = await(mesh.anchors().create(anchorAt(world, 0)));
+        UUID input = await(mesh.containerTransfers().create(new ContainerTransfer(UUID.randomUUID(), anchor.id(),
+                anchor.position(), Direction.INPUT, Filter.BLACKLIST, List.of(), 1_000, true, null, null, Map.of(), 0))).id();
+        await(mesh.storage(world).setCapacity(Capacity.ofItems(5)));
+        Pocket chest = new Pocket(Map.of(GEM.text(), 64L));
+        List<String> returns = new ArrayList<>();
+        chest.afterInsert = () -> returns.add(chest.items.toString());
+        InventorySession session = InventorySession.open(mesh, Scope.world(world), null, chest);
+        await(session.ready());
+        CompletableFuture<Long> first = session.transfer(input).offer(Map.of(GEM, 3L));
+        CompletableFuture<Long> second = session.transfer(input).offer(Map.of(GEM, 3L));
+        assertEquals(List.of(3L, 2L, List.of()), List.of(await(first), await(second), returns));
+
+        await(mesh.storage(world).setCapacity(Capacity.UNLIMITED));
+        CompletableFuture<Long> late = session.transfer(input).offer(Map.of(GEM, 10L));
+        long dropped = chest.count(GEM);
+        await(session.release(debts -> assertEquals(Map.of(), debts)));
+        assertEquals(0, await(late));
+        assertEquals(64, dropped + await(mesh.storage(world).quantity(GEM)));
     }
 
     @Test
