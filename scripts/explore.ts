@@ -44,7 +44,7 @@ async function replay(text: string): Promise<boolean> {
 
 async function search(): Promise<boolean> {
   const before = process.cpuUsage()
-  const { excused, findings, histories } = await explore({
+  const { excused, findings, histories, totals, withHole } = await explore({
     seed: count('seed'),
     histories: count('histories'),
     maxFindings: count('findings'),
@@ -52,6 +52,9 @@ async function search(): Promise<boolean> {
   })
   const { system, user } = process.cpuUsage(before)
   console.log(`${histories} histories, ${Math.round((1e6 * histories) / (system + user))} in a second of CPU`)
+  console.log(
+    `${withHole} met a known hole; the total at rest was compared in ${totals.all}, of which ${totals.withHole} met one`,
+  )
   for (const [name, { count, first }] of excused)
     console.log(`excused as ${name}: ${count}, first in history ${first}`)
   for (const finding of findings) {

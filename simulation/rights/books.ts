@@ -8,6 +8,7 @@ export type MoveKind = 'deposit' | 'withdraw' | 'overdraw' | 'grant'
 
 interface Move {
   readonly kind: MoveKind
+  readonly by: ReplicaId
   readonly amount: number
   readonly bit: Moves
   readonly id: string | undefined
@@ -39,11 +40,11 @@ export class Books {
   }
 
   /** A withdrawal that two incarnations confirm has one `id`, and counts once. */
-  add(kind: MoveKind, amount: number, id?: string): Moves {
+  add(by: ReplicaId, kind: MoveKind, amount: number, id?: string): Moves {
     const same = id && this.moves.find((move) => move.id === id && !(move.bit & this.lost))
     if (same) return same.bit
     const bit = 1n << BigInt(this.moves.length)
-    this.moves.push({ kind, amount, bit, id })
+    this.moves.push({ by, kind, amount, bit, id })
     if (kind === 'deposit') this.stock += amount
     if (kind === 'withdraw') this.stock -= amount
     return bit
@@ -55,6 +56,12 @@ export class Books {
 
   upTo(replica: ReplicaId, number: number): Moves {
     return this.contents.get(`${replica} ${number}`) ?? 0n
+  }
+
+  madeBy(isMaker: (replica: ReplicaId) => boolean, kind?: MoveKind): Moves {
+    return this.moves
+      .filter((move) => isMaker(move.by) && (kind === undefined || move.kind === kind))
+      .reduce((all, { bit }) => all | bit, 0n)
   }
 
   sum(kind: MoveKind, among: Moves): number {

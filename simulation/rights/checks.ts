@@ -23,14 +23,14 @@ export class Failure extends Error {
   }
 }
 
-/** It returns if the failure has an excuse, so that the other checks still run. */
-export type Fail = (check: Check, message: string) => void
+/** It returns if the failure has an excuse, so that the other checks still run. A wrong count gives its `surplus`, which may be negative. */
+export type Fail = (check: Check, message: string, surplus?: number) => void
 
 /** Checks what must hold after every step (invariant W23). */
 export function checkStep(mesh: Mesh, changed: Server | undefined, fail: Fail): void {
   const { stock } = mesh.books
   const spendable = spendableIn(mesh)
-  if (spendable > stock) fail('doubled', `${spendable} can be spent, and ${stock} exist`)
+  if (spendable > stock) fail('doubled', `${spendable} can be spent, and ${stock} exist`, spendable - stock)
   if (changed?.journal.isIdle) checkCells(mesh, changed, fail)
 }
 
@@ -87,7 +87,8 @@ export function checkAtRest(mesh: Mesh, fail: Fail): void {
   )
     fail('undecided', 'a provisional withdrawal is never settled')
   const count = books.sum('deposit', held) - books.sum('withdraw', held)
-  if (quantity !== count) fail('wrong-total', `the quantity is ${quantity}, and the moves add up to ${count}`)
+  if (quantity !== count)
+    fail('wrong-total', `the quantity is ${quantity}, and the moves add up to ${count}`, quantity - count)
 }
 
 function spendableIn({ running }: Mesh): number {

@@ -1,5 +1,7 @@
 import { type ReplicaId, serverOfReplica } from '../../src/base/model/identity.js'
 import { isUpTo } from '../../src/state/model/fold.js'
+import type { Books } from './books.js'
+import type { Oversight } from './oversights.js'
 import { Proposals } from './proposals.js'
 import { Redirects } from './redirects.js'
 import type { Server } from './server.js'
@@ -44,6 +46,8 @@ interface Circle {
  */
 export class Circumstances {
   readonly found = new Set<Circumstance>()
+  /** At most a few for each step. */
+  readonly oversights: Oversight<Circumstance>[] = []
   readonly redirects = new Redirects()
   readonly proposals: Proposals
   /** The last replica of each retirement. */
@@ -58,6 +62,7 @@ export class Circumstances {
 
   constructor(
     private readonly servers: () => readonly Server[],
+    private readonly books: Books,
     log: StrongLog,
   ) {
     this.proposals = new Proposals(log)
@@ -135,13 +140,30 @@ export class Circumstances {
       const isHeld = servers.some(
         ({ partition }) => partition.known(heir) >= number || partition.folds.isReleased(heir),
       )
-      if (isOver && !isHeld) this.found.add('lost-takeover')
+      if (isOver && !isHeld)
+        this.overlooked({
+          hole: 'lost-takeover',
+          moves: (books) => books.madeBy((by) => isUpTo(by, last)) | books.upTo(heir, number),
+        })
     }
   }
 
   /** Call it when a disk is lost or replaced. */
   findLostFolds(hasOverdraws: boolean): void {
-    if (this.redirects.haveOutlivedAFold(this.servers(), hasOverdraws)) this.found.add('lost-fold')
+    for (const { lender } of this.redirects.outlivingTheirFolds(this.servers(), hasOverdraws)) {
+      const loans = this.books.madeBy((by) => isUpTo(by, lender), 'grant')
+      this.overlooked({ hole: 'lost-fold', moves: () => loans })
+    }
+  }
+
+  /** The replica's writes now have two branches with the same numbers, and each server sees only one. */
+  restoredUnnoticed({ partition, replica }: Server): void {
+    const common = this.books.upTo(replica, partition.ownReplica.known)
+    this.overlooked({
+      hole: 'unnoticed-restore',
+      moves: (books) => books.madeBy((by) => by === replica) & ~common,
+      claimant: replica,
+    })
   }
 
   /** Call it once the mesh has healed. */
@@ -174,7 +196,18 @@ export class Circumstances {
       })
     }
     for (const claim of ofClaimants)
-      for (const fold of ofHeirs) if (areApart(claim, fold)) this.found.add('only-newcomers')
+      for (const fold of ofHeirs) if (areApart(claim, fold)) this.overlookedClaim('only-newcomers', claim.by)
+  }
+
+  private overlooked(oversight: Oversight<Circumstance>): void {
+    this.found.add(oversight.hole)
+    this.oversights.push(oversight)
+  }
+
+  /** The heir gets the claimed rights too, and settles the former replicas' provisional withdrawals a second time. */
+  private overlookedClaim(hole: Circumstance, claimant: ReplicaId): void {
+    const isFormer = (by: ReplicaId) => by !== claimant && isUpTo(by, claimant)
+    this.overlooked({ hole, claimant, moves: (books) => books.madeBy(isFormer, 'overdraw') })
   }
 
   private findOverlooked(at: Server, last: ReplicaId, isHeir: boolean): void {
@@ -184,7 +217,8 @@ export class Circumstances {
         if (!isUpTo(replica, last)) continue
         if (known <= partition.known(replica) || partition.folds.isReleased(replica)) continue
         const reason = isHeir ? this.whyHeirLacks(at, holder, replica) : this.whyLacks(at, holder, replica)
-        if (reason) this.found.add(reason)
+        const lacked = this.books.upTo(replica, known) & ~this.books.upTo(replica, partition.known(replica))
+        if (reason) this.overlooked({ hole: reason, moves: () => lacked })
       }
     }
   }
@@ -224,7 +258,7 @@ export class Circumstances {
       if (!isUpTo(former, last) || by <= last) continue
       const hasDisk = this.servers().some(({ replica }) => replica === by)
       const isForgotten = reporter !== by && heir.partition.known(by) === 0
-      if (isExtended || !hasDisk || isForgotten) this.found.add('claim-and-retirement')
+      if (isExtended || !hasDisk || isForgotten) this.overlookedClaim('claim-and-retirement', by)
     }
   }
 }

@@ -1,5 +1,7 @@
 import type { Check } from './checks.js'
 import type { Circumstance } from './circumstances.js'
+import type { Mesh } from './mesh.js'
+import { explainedBy } from './oversights.js'
 
 /** The checks that may fail under a circumstance. */
 export type Excuses = Partial<Record<Circumstance, readonly Check[]>>
@@ -21,10 +23,17 @@ export const EXCUSES: Excuses = {
   'only-newcomers': [...TOO_MANY, 'stuck'],
 }
 
+/** A wrong count is excused only up to the amount that the holes have overlooked. */
 export function excuseFor(
   check: Check,
-  circumstances: readonly Circumstance[],
+  surplus: number | undefined,
+  { books, circumstances }: Mesh,
   excuses: Excuses,
 ): Circumstance | undefined {
-  return circumstances.find((circumstance) => excuses[circumstance]?.includes(check))
+  const holes = [...circumstances.found].filter((circumstance) => excuses[circumstance]?.includes(check))
+  if (surplus === undefined) return holes[0]
+  const oversights = circumstances.oversights.filter(({ hole }) => holes.includes(hole))
+  return Math.abs(surplus) <= explainedBy(oversights, books, surplus > 0 ? 'surplus' : 'deficit')
+    ? holes[0]
+    : undefined
 }

@@ -36,6 +36,10 @@ export interface ExploreOptions {
 
 export interface Exploration {
   histories: number
+  /** The histories with a known hole, whose counts may be off by what that has overlooked. */
+  withHole: number
+  /** The histories whose total was compared at rest, and those of them with a known hole. */
+  readonly totals: { all: number; withHole: number }
   /** By excuse, how many histories have failed, and the number of the first. */
   readonly excused: Map<Circumstance, { readonly count: number; readonly first: number }>
   /** The failures without an excuse, each with the number of its history. */
@@ -50,7 +54,13 @@ export async function explore({
 }: ExploreOptions): Promise<Exploration> {
   const random = new SeededRandom(seed)
   const frontier = new Frontier(excuses)
-  const result: Exploration = { histories: 0, excused: new Map(), findings: [] }
+  const result: Exploration = {
+    histories: 0,
+    withHole: 0,
+    totals: { all: 0, withHole: 0 },
+    excused: new Map(),
+    findings: [],
+  }
   const { excused, findings } = result
   while (result.histories < histories && findings.length < maxFindings) {
     const number = ++result.histories
@@ -68,7 +78,14 @@ export async function explore({
       yield* prefix
       yield* new RandomSteps(mesh, random)
     }
-    const outcome = await play(source, { afterStep, excuses, heals: random.chance(HEALED) })
+    const heals = random.chance(HEALED)
+    const outcome = await play(source, { afterStep, excuses, heals })
+    const hasHole = outcome.mesh.circumstances.oversights.length > 0
+    if (hasHole) result.withHole += 1
+    if (heals && !outcome.mesh.books.hasLostSeenMoves) {
+      result.totals.all += 1
+      if (hasHole) result.totals.withHole += 1
+    }
     for (const excuse of outcome.excused) {
       const { count, first } = excused.get(excuse) ?? { count: 0, first: number }
       excused.set(excuse, { count: count + 1, first })

@@ -17,7 +17,7 @@ export class Mesh implements Surroundings {
   readonly stopped = new Map<string, Server>()
   readonly backups = new Map<string, Disk>()
   readonly incarnations = new Map<string, number>()
-  readonly circumstances = new Circumstances(() => this.withDisks, this.log)
+  readonly circumstances = new Circumstances(() => this.withDisks, this.books, this.log)
   withdrawalIds = 0
 
   get withDisks(): Server[] {
@@ -76,8 +76,7 @@ export class Mesh implements Surroundings {
   }
 
   verified(at: Server): void {
-    if (this.withDisks.some((other) => other.hasLostWritesOf(at)))
-      this.circumstances.found.add('unnoticed-restore')
+    if (this.withDisks.some((other) => other.hasLostWritesOf(at))) this.circumstances.restoredUnnoticed(at)
   }
 
   proposed(at: Server, operations: readonly Operation[]): void {

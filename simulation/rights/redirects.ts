@@ -29,9 +29,9 @@ export class Redirects {
     }
   }
 
-  /** Whether one of these servers has a redirected grant, while none has the fold that it follows. */
-  haveOutlivedAFold(servers: readonly Server[], hasOverdraws: boolean): boolean {
-    return this.all.some(
+  /** The redirected grants that one of these servers has, while none has the fold that they follow. */
+  outlivingTheirFolds(servers: readonly Server[], hasOverdraws: boolean): Redirect[] {
+    return this.all.filter(
       (redirect) =>
         (hasOverdraws || !isLeftToAClaim(redirect, servers)) &&
         servers.some((server) => hasRedirect(server, redirect)) &&

@@ -156,7 +156,7 @@ export class Server {
   }
 
   moved(kind: MoveKind, amount: Quantity, id?: string): void {
-    if (amount > 0) this.journal.wrote(this.around.books.add(kind, Number(amount), id))
+    if (amount > 0) this.journal.wrote(this.around.books.add(this.replica, kind, Number(amount), id))
   }
 
   private get isLoading(): boolean {

@@ -52,6 +52,21 @@ t.test('no member can tell whether an unknown server holds writes of a lost disk
   t.strictSame(spent.journals, unspent.journals)
 })
 
+t.test('a hole excuses the items that it has overlooked, and not one more', async (t) => {
+  const hole = 'start d; link d a; withdraw a 1; commit a; send a d; wipe a; start a; link a b; link a c'
+  const afterMinting = (amount: number) =>
+    play(
+      function* ({ books }) {
+        yield* parseHistory(`deposit a 2; round; ${hole}; round; round; round`)
+        books.stock -= amount
+        yield* parseHistory('deposit b 1')
+      },
+      { excuses: EXCUSES },
+    )
+  t.equal((await afterMinting(0)).failure, undefined)
+  t.equal((await afterMinting(1)).failure?.check, 'doubled')
+})
+
 t.test('a holder under a reused name is unknown only if the takeover was proposed without it', async (t) => {
   const { steps } = HISTORIES['an unknown holder that bears the name of a retired server']!
   const ifMetBefore = async (step: string) => {

@@ -1,0 +1,27 @@
+import type { ReplicaId } from '../../src/base/model/identity.js'
+import type { Books, Moves } from './books.js'
+
+/** What a known hole has hidden from the server that decided. It may grow, as when a rewound replica goes on writing. */
+export interface Oversight<Hole> {
+  readonly hole: Hole
+  readonly moves: (books: Books) => Moves
+  /** A replica whose claims were hidden too. */
+  readonly claimant?: ReplicaId
+}
+
+/** The most items by which these oversights can falsify a count. A move or claim that several of them have hidden counts once. */
+export function explainedBy(
+  oversights: readonly Oversight<unknown>[],
+  books: Books,
+  error: 'surplus' | 'deficit',
+): number {
+  const hidden = oversights.reduce((all, { moves }) => all | moves(books), 0n)
+  const ofOverdraws = books.sum('overdraw', hidden)
+  // The debt for items that were handed out twice keeps every provisional withdrawal open (W4).
+  const undecided = books.stock < 0 ? books.sum('overdraw', ~hidden) : 0
+  if (error === 'deficit') return books.sum('deposit', hidden) + ofOverdraws + undecided
+  const claimed = books.claims
+    .filter(({ by }) => oversights.some(({ claimant }) => claimant === by))
+    .reduce((sum, { amount }) => sum + amount, 0)
+  return books.sum('withdraw', hidden) + books.sum('grant', hidden) + ofOverdraws + claimed
+}
