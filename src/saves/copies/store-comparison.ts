@@ -10,6 +10,7 @@ import {
   isDecisive,
   isSenior,
   NO_SENIORITY,
+  type Sight,
   type Testimony,
   type Unheard,
 } from '../core/store-seniority.js'
@@ -39,7 +40,8 @@ export interface ComparisonParts extends WitnessParts {
 
 /**
  * Finds out whether this server's stores are those of the senior servers, or only have their identities. It writes a probe, has a
- * senior look for it, and removes it. `core/store-seniority.ts` has the rules.
+ * senior look for it, and removes it. A second probe goes the other way, because a database that is replicated logically shows the
+ * writes of its source, and still takes writes of its own. `core/store-seniority.ts` has the rules.
  */
 export class StoreComparison {
   onDisagreement: (() => void) | undefined
@@ -179,7 +181,8 @@ export class StoreComparison {
     }
   }
 
-  private async probe({ tokens }: ProbedStore, identity: string, unheard: Unheard): Promise<Comparison> {
+  private async probe(store: ProbedStore, identity: string, unheard: Unheard): Promise<Comparison> {
+    const { tokens } = store
     const { environment, logger } = this.parts
     const own = this.witness.seniority
     const seniors = [...this.greeted.values()].flatMap((each) =>
@@ -195,9 +198,13 @@ export class StoreComparison {
     try {
       const [first, ...others] = seniors.sort(bySeniority)
       const ask = (senior: Testimony) => this.testimonyOf(senior, identity, token)
-      const testimonies = [await ask(first!)]
+      const confirm = async (answer: Testimony): Promise<Testimony> =>
+        answer.sight === 'seen'
+          ? { ...answer, sight: await this.probeBack(answer.server, store, identity) }
+          : answer
+      const testimonies = [await confirm(await ask(first!))]
       for (const answer of isDecisive(testimonies[0]!, own) ? [] : others.map(ask)) {
-        testimonies.push(await answer)
+        testimonies.push(await confirm(await answer))
         if (isDecisive(testimonies.at(-1)!, own)) break
       }
       const comparison = compare(own, testimonies, unheard)
@@ -221,6 +228,25 @@ export class StoreComparison {
     if (first.sight !== 'unseen') return first
     await pause(this.parts.environment.scheduler, SECOND_LOOK_MS)
     return ask()
+  }
+
+  /** Has a senior write a probe, and says whether this server's store shows it. */
+  private async probeBack(senior: string, { tokens }: ProbedStore, identity: string): Promise<Sight> {
+    const { clock, random, scheduler } = this.parts.environment
+    const token = newProbe(clock.wallMs(), random)
+    const ask = async (step: 'write' | 'find' | 'remove') =>
+      (await this.witness.ask(senior, { step, identity, token }))?.sight
+    const isHere = () => this.limited((signal) => tokens.has(token, signal))
+    try {
+      if ((await ask('write')) !== 'seen') return 'unknown'
+      if (await isHere()) return 'seen'
+      await pause(scheduler, SECOND_LOOK_MS)
+      if (await isHere()) return 'seen'
+      // A failover may have lost the probe on both sides.
+      return (await ask('find')) === 'seen' ? 'unseen' : 'unknown'
+    } finally {
+      void ask('remove')
+    }
   }
 
   private conclude(holds: SaveKind, label: StoreLabel, comparison: Comparison): void {

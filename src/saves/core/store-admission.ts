@@ -163,7 +163,7 @@ function judgeChoice(holds: SaveKind, store: Identified, known: Knowledge, learn
 
 export function refusalOfCopy({ place, server }: Disagreement): StoreRefusal {
   return {
-    message: `this server admits nobody, because ${server} does not see what it writes to ${place}, so one of the two uses a copy`,
+    message: `this server admits nobody, because ${server} does not see what it writes to ${place}, or the other way round, so one of the two uses a copy`,
     remedy: `Give both servers the same database or folder, and restart the one that you have corrected. This server keeps checking. Restart it unchanged only if its store is the right one: while ${server} is off, it then admits players unchecked, and a copy would double their items.`,
   }
 }
