@@ -4,6 +4,7 @@ import {
   type ControlRequest,
   controlFailure,
   controlPath,
+  lacksDirectory,
   requestControl,
 } from '../platform/control-socket.js'
 import { toDiskError } from '../platform/disk-errors.js'
@@ -68,6 +69,11 @@ function meaningOf(error: unknown, dataDir: string, path: string): Error {
 }
 
 function noNode(dataDir: string, cause?: unknown): NoNodeError {
+  if (lacksDirectory(dataDir))
+    return new NoNodeError(
+      `no node runs on ${dataDir}, because that directory does not exist. Name the server's data directory with -d; a game keeps it in data/<server id> unless it sets another`,
+      { cause },
+    )
   const failure = controlFailure(dataDir)
   if (failure !== undefined)
     return new NoNodeError(

@@ -69,6 +69,10 @@ export function controlFailure(directory: string): string | undefined {
   }
 }
 
+export function lacksDirectory(directory: string): boolean {
+  return !fs.existsSync(directory)
+}
+
 function noteFailure(directory: string, message: string): void {
   try {
     fs.writeFileSync(join(directory, FAILURE_NAME), message, { mode: OWNER_ONLY })

@@ -45,6 +45,16 @@ async function* formerSaves(
   }
 }
 
+/** Returns the label of a former store, if that has one and its save has not moved. */
+export async function findUnmoved(
+  from: SaveStore<unknown>,
+  signal: AbortSignal,
+): Promise<StoreLabel | undefined> {
+  const labels: StoreLabel[] = []
+  for await (const _ of formerSaves([from], { signal, identified: (label) => void labels.push(label) })) break
+  return labels[0]
+}
+
 /**
  * Lets a slot that is empty, or whose save has moved away, stand for the save that one of the former stores holds. The
  * save keeps its mark, so one that a crash left open is reconciled as usual. Servers that race to move it all expect the

@@ -14,7 +14,7 @@ import type {
   SaveWriteContext,
   StoredSave,
 } from '../saves/save-options.js'
-import { carryingOver } from './carry-over.js'
+import { carryingOver, findUnmoved } from './carry-over.js'
 import { deleteSave } from './delete-save.js'
 import type { Originals } from './earlier/copy-writer.js'
 import { EarlierSaves } from './earlier/earlier-saves.js'
@@ -130,7 +130,12 @@ export function saveStores(kind: StoreKind): ArchivingSaveStores {
       checkId(id)
       requireKnownOptions('of', options, { from: true })
       const from = checkFrom('of', options)
-      const traits = { hasFormer: from !== undefined, keepsEarlier: retention !== undefined, probed }
+      const traits = {
+        hasFormer: from !== undefined,
+        findUnmoved: from && ((signal: AbortSignal) => findUnmoved(from, signal)),
+        keepsEarlier: retention !== undefined,
+        probed,
+      }
       const describe = async (signal: AbortSignal, found?: FoundRecord) => ({
         ...(await identify(environment, records, signal, found)),
         ...traits,

@@ -105,6 +105,11 @@ export class KnownStores {
     return { identity, revision: chosen.modRevision, seal: ofSeal === identity ? seal : undefined }
   }
 
+  /** Whether an operator has let the saves of another mesh move here. */
+  get hasAllowedFormer(): boolean {
+    return this.parts.store.list(FORMER_PREFIX, { limit: 1 }).length > 0
+  }
+
   isAllowedFormer(identity: string): boolean {
     return this.parts.store.get(FORMER_PREFIX + lineageOf(identity)) !== undefined
   }

@@ -5,6 +5,7 @@ import {
   SaveStoreReplacedError,
 } from '../base/model/errors.js'
 import { holdsWithin } from '../base/util/deadline.js'
+import { withTimeLimit } from '../base/util/time-limit.js'
 import type { StrongOptions } from '../consensus/group/strong-store.js'
 import { scopeOfKey } from '../durable/checkpoints/scope.js'
 import { LiveWrites } from './copies/live-writes.js'
@@ -23,6 +24,7 @@ import { describeUnidentified, REMEDY_OF_UNIDENTIFIED, type StoreRefusal } from 
 import type { OpenedStore, SaveKind } from './core/store-uses.js'
 import { type KnownStores, REPLACED_STORES_FEATURE } from './known-stores.js'
 
+const FORMER_READ_MS = 1_000
 const FIRST_LOGIN_WAIT_MS = 2_000
 /** How long a load waits for a majority once an earlier one has waited in vain. */
 const MAJORITY_MS = 1_000
@@ -105,7 +107,10 @@ export class StoreAdmission {
         continue
       }
       const next = this.judge(load, learnt)
-      if (typeof next === 'object') return this.conclude(scope, load, learnt, next)
+      if (typeof next === 'object') {
+        this.conclude(scope, load, learnt, next)
+        return this.reportLeftBehind(scope, labels)
+      }
       const inquiry: Promise<Learnt> = this.inquire(load, learnt, wait).finally(() =>
         this.inquiries.delete(key),
       )
@@ -255,6 +260,26 @@ export class StoreAdmission {
     if (verdict.warning) this.warnOnce(`former ${holds}`, verdict.warning)
     const message = store && describeUnidentified(store)
     if (message) this.warnOnce(`unidentified ${holds}`, { message, remedy: REMEDY_OF_UNIDENTIFIED })
+  }
+
+  /** After a merge of two realms, a player may have a save in each, and only the one here is loaded. Other logins are spared the read. */
+  private async reportLeftBehind(scope: string, labels: readonly OpenedStore[]): Promise<void> {
+    const { environment, logger } = this.parts
+    const findUnmoved = labels.length === 1 ? labels[0]!.findUnmoved : undefined
+    if (!findUnmoved || !(this.known.hasAllowedFormer || this.warned.has(`former ${kindOf(scope)}`))) return
+    try {
+      const former = await withTimeLimit(environment.scheduler, FORMER_READ_MS, findUnmoved)
+      if (former)
+        logger.warn(
+          { scope },
+          `${scope} has a save here, so its other one stays behind in ${former.place}. Unless it has moved while that store was read-only, give its items by hand (docs/operations/support.md), and delete it there`,
+        )
+    } catch (error) {
+      logger.warn(
+        { scope, cause: String(error) },
+        'the former store has not said whether it has another save of this id',
+      )
+    }
   }
 
   private warnOnce(warning: Warning, { message, remedy }: StoreRefusal): void {

@@ -5,10 +5,11 @@ import type { Environment } from '../base/ports/environment.js'
 import { findSecrets, writeSecrets } from '../mesh/trust/key-files.js'
 import type { LedgerConfigOptions, MeshNodeOptions } from '../node/config/config.js'
 import { readOptionVariables, requireNames } from '../node/config/options-from-variables.js'
-import type { Variables } from '../node/config/variables.js'
+import { BYTE_ORDER_MARK, type Variables } from '../node/config/variables.js'
 import { checkDefaults, hasDefault } from './defaults.js'
 import { checkDescription, SESSION_TUNING, tuningOf } from './description.js'
 import type { GameOptions } from './game-server.js'
+import { hasFolder } from './places/has-folder.js'
 
 const LOCAL_NAME = 'local'
 const DEFAULT_SAVES = 'data/saves'
@@ -125,7 +126,11 @@ export async function settle(
   variables: Variables,
   environment: Environment,
 ): Promise<Settings> {
-  const { SILO_MESH_SAVES: savesVariable, SILO_MESH_SAVES_CONNECTIONS: _, ...others } = variables
+  const {
+    SILO_MESH_SAVES: savesVariable,
+    SILO_MESH_SAVES_CONNECTIONS: _,
+    ...others
+  } = await withMarkedSaves(variables, givenSaves ?? DEFAULT_SAVES, environment)
   const saves = savesVariable || (givenSaves ?? DEFAULT_SAVES)
   if (typeof saves !== 'string' || saves.trim() === '')
     throw new ConfigError('saves: the URL of a database, or a folder, expected; is a variable unset?')
@@ -165,6 +170,18 @@ export function connectionsOf(given: number | undefined, variables: Variables): 
   throw new ConfigError(
     `${text ? 'SILO_MESH_SAVES_CONNECTIONS' : 'savesConnections'}: a whole number from 1 on expected`,
   )
+}
+
+/** Reads `SILO_MESH_SAVES` behind a byte order mark, unless players may have been saved in the place that counts without it. */
+async function withMarkedSaves(
+  variables: Variables,
+  fallback: string,
+  { disk }: Environment,
+): Promise<Variables> {
+  const { [`${BYTE_ORDER_MARK}SILO_MESH_SAVES`]: marked, ...others } = variables
+  if (!marked || others.SILO_MESH_SAVES || isDatabase(fallback) || (await hasFolder(disk, fallback)))
+    return variables
+  return { ...others, SILO_MESH_SAVES: marked }
 }
 
 function isDatabase(saves: string): boolean {

@@ -1,8 +1,10 @@
+import { execFileSync } from 'node:child_process'
 import type { Command } from 'commander'
 import t from 'tap'
-import { withDataDir } from '../../src/base/model/advised-commands.js'
+import { flagOfScope, withDataDir } from '../../src/base/model/advised-commands.js'
 import { createProgram } from '../../src/cli/program.js'
 import { processContext } from '../../src/terminal/context.js'
+import { plain } from '../../src/terminal/visible.js'
 import { sources } from '../layout/source.js'
 
 /** A command line in backquotes, after a colon or "See", or indented on a line of its own. Two spaces begin its explanation. */
@@ -86,3 +88,38 @@ t.test('the check refuses a missing command, flag or argument', async (t) => {
   ])
     t.ok(refusalOf(line), line)
 })
+
+t.test(
+  "an advised command survives any player's name, on its way through a terminal and a shell",
+  async (t) => {
+    const names = [
+      'big`miner',
+      "o'neil`s",
+      "''",
+      'a -d b',
+      '-d',
+      '--help',
+      '--json',
+      '$(id) $&',
+      'a\\',
+      "two\nli'nes\\",
+      '\u202e7\u00a0',
+    ]
+    for (const name of names) {
+      const advice = plain(
+        withDataDir(`\`silo-mesh saves show ${flagOfScope(`player:${name}`)}\``, 'my data'),
+      )
+      const printed = execFileSync('bash', ['-c', `printf '%s\\0' ${advice.slice(1, -1)}`], {
+        encoding: 'utf8',
+      })
+      const program = createProgram({ ...processContext(), stdout: silent, stderr: silent }, () => undefined)
+      disarm(program)
+      let options: unknown
+      program.hook('preAction', (_, command) => {
+        options = command.optsWithGlobals()
+      })
+      await program.parseAsync(printed.split('\0').slice(1, -1), { from: 'user' })
+      t.hasStrict(options, { player: name, dataDir: 'my data' }, advice)
+    }
+  },
+)

@@ -6,7 +6,10 @@
 
 import { shellWord } from '../util/shell-word.js'
 
-const ADVISED = /(?<=`)silo-mesh [a-z][^`\n]*(?=`( on | there\b)?)|(?<=: )silo-mesh [a-z][^`\n]*(?=\n)/g
+/** A part of a word that `shellWord` has quoted. It may hold anything, such as a backquote or a flag. */
+const QUOTED = /(?<![\w\\])'[^'\n]*'/g
+const COMMAND = String.raw`silo-mesh [a-z](?:${QUOTED.source}|(?<=[\w\\])'|[^\`'\n])*`
+const ADVISED = new RegExp(String.raw`(?<=\`)${COMMAND}(?=\`( on | there\b)?)|(?<=: )${COMMAND}(?=\n)`, 'g')
 /** These ask no server, make a new directory, or name theirs already. */
 const NEEDS_NO_DIRECTORY =
   /^silo-mesh (init|join|dht|demo|chaos|completion|backup (verify|restore))( |$)| (--help|--data-dir|-d)( |$)/
@@ -35,6 +38,8 @@ export function flagOfScope(scope: string): string {
 
 function completed(text: string, directory: string): string {
   return text.replace(ADVISED, (command, elsewhere: string | undefined) =>
-    NEEDS_NO_DIRECTORY.test(command) ? command : `${command} -d ${elsewhere ? '<its directory>' : directory}`,
+    NEEDS_NO_DIRECTORY.test(command.replace(QUOTED, "''"))
+      ? command
+      : `${command} -d ${elsewhere ? '<its directory>' : directory}`,
   )
 }

@@ -9,6 +9,9 @@ import { snakeCase, type Table } from './option-table.js'
 
 export type Variables = Readonly<Record<string, string | undefined>>
 
+/** Node.js makes this mark, with which editors on Windows begin a file, part of the name of an env file's first variable. */
+export const BYTE_ORDER_MARK = '\ufeff'
+
 const PREFIX = 'SILO_MESH_'
 const READ_ELSEWHERE = ['DATA_DIR', 'TOKEN', 'LOG_LEVEL', 'LOG_FORMAT', 'BACKEND_PASSWORD']
 const FORMS: Readonly<Record<string, string>> = {
@@ -93,6 +96,11 @@ export function idleVariables(
   const unread = unreadVariables(table, onlyInCode)
   const known = rowsInFile(table).map(([name]) => variableOf(name).slice(PREFIX.length))
   return Object.keys(variables).flatMap((name) => {
+    // Reading it could give a server that has run without it another name or directory.
+    if (name.startsWith(BYTE_ORDER_MARK + PREFIX))
+      return [
+        `the variable ${name.slice(1)} has no effect, because its file begins with a byte order mark. Save that file as UTF-8 without one`,
+      ]
     const typed = name.slice(PREFIX.length)
     if (!name.startsWith(PREFIX) || known.includes(typed) || READ_ELSEWHERE.includes(typed)) return []
     // No variable holds the secret itself.

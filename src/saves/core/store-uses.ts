@@ -31,6 +31,8 @@ export interface OpenedStore extends StoreLabel {
   readonly probed?: ProbedStore | undefined
   /** Whether the game has named a store from which the save moves here. */
   readonly hasFormer?: boolean
+  /** Returns that store if it still has a save of this id which has not moved. */
+  readonly findUnmoved?: ((signal: AbortSignal) => Promise<StoreLabel | undefined>) | undefined
   /** Returns the name of the mesh that the store records, and first writes `claim` if it records none. */
   readonly meshOf?: (claim: string | undefined, signal: AbortSignal) => Promise<string | undefined>
 }

@@ -21,6 +21,8 @@ import {
 const MAX_PEM_BYTES = 4 * 1024 * 1024
 /** Beside other options, the driver takes only those of a connection from a URL. */
 const OF_POOL = ['connectionLimit', 'maxIdle', 'idleTimeout', 'queueLimit']
+const ER_ACCESS_DENIED = 1045
+const ER_SECURE_TRANSPORT_REQUIRED = 3159
 const NO_TLS: ReadonlySet<unknown> = new Set(['HANDSHAKE_NO_SSL_SUPPORT', 'HANDSHAKE_SSL_ERROR'])
 
 /** The driver reads all of the URL but its wishes for TLS, so that it alone decides which database that names. @throws ConfigError */
@@ -28,11 +30,7 @@ export async function mariadbPlace(
   url: string,
   { connections, environment, logger }: PlaceOptions,
 ): Promise<SavePlace> {
-  // The driver's own error would carry the URL.
-  if (!URL.canParse(url))
-    throw new ConfigError(
-      'saves: the URL cannot be read. Check its host and port, and write # / ? in a password as %23 %2F %3F',
-    )
+  requireReadable(url)
   const missing = 'saves in MariaDB or MySQL need their driver: npm install mysql2'
   const { createPool } = await withDrivers(['mysql2'], () => import('mysql2/promise'), missing)
   const tls = mariadbTlsOf(url)
@@ -50,10 +48,51 @@ export async function mariadbPlace(
   if (tls.mode === 'preferred') fallBackToClearText(pool, logger)
   return {
     defaultNames: TABLES,
-    open: (name, options) => mariadbSaves(pool, name, options),
-    probe: (signal) => borrowerOf(pool).run(signal, (runCall) => runCall((execute) => execute('SELECT 1'))),
+    open: (name, options) => {
+      if (!settingsOf(pool).database && !name.includes('.'))
+        throw new ConfigError(
+          'saves: the URL names no database. Add it after the host, as in mysql://game@db.internal/game',
+        )
+      return mariadbSaves(pool, name, options)
+    },
+    probe: (signal) =>
+      borrowerOf(pool)
+        .run(signal, (runCall) => runCall((execute) => execute('SELECT 1')))
+        .catch((error: Error) => {
+          throw settingsOf(pool).ssl ? error : withAdviceOnTls(error)
+        }),
     close: () => pool.end(),
   }
+}
+
+/** The driver's own errors would carry the URL, or name no cause. */
+function requireReadable(url: string): void {
+  if (!URL.canParse(url))
+    throw new ConfigError(
+      'saves: the URL cannot be read. Check its host and port, and write # / ? in a password as %23 %2F %3F',
+    )
+  const { password, pathname: database, username: user } = new URL(url)
+  for (const [part, text] of Object.entries({ user, password, database })) {
+    try {
+      decodeURIComponent(text)
+    } catch {
+      throw new ConfigError(
+        `saves: the ${part} in the URL has a % that begins no escape. Write each % as %25`,
+      )
+    }
+  }
+}
+
+/** A server that insists on TLS may say so, or merely deny access as for a wrong password. */
+function withAdviceOnTls(cause: Error & { readonly errno?: number }): Error {
+  const remedy = 'add ssl-mode=REQUIRED to the parameters of the URL'
+  if (cause.errno === ER_SECURE_TRANSPORT_REQUIRED)
+    return new Error(`it insists on TLS, so ${remedy}`, { cause })
+  if (cause.errno !== ER_ACCESS_DENIED) return cause
+  return new Error(
+    `${cause.message}. If the password is right, the server may insist on TLS; then ${remedy}`,
+    { cause },
+  )
 }
 
 async function tlsOptionsOf({ files, mode = 'off', ofDriver }: MariadbTls, disk: Disk): Promise<PoolOptions> {

@@ -1,6 +1,7 @@
-import { placeOfSaves } from '../../base/model/database-url/place.js'
+import { mayBeHost, placeOfSaves } from '../../base/model/database-url/place.js'
 import { ConfigError } from '../../base/model/errors.js'
 import { folderSaves } from '../../save-stores/folder-saves.js'
+import { hasFolder } from './has-folder.js'
 import { mariadbPlace } from './mariadb-place.js'
 import { postgresPlace } from './postgres-place.js'
 import { FOLDERS, type PlaceOptions, type SavePlace } from './save-place.js'
@@ -20,6 +21,11 @@ export async function openPlace(saves: string, options: PlaceOptions): Promise<S
     throw new ConfigError('saves: a folder, or a URL that begins with postgres:// or mariadb://, expected')
   if (/\b(password|pwd|dbname|host)\s*=/i.test(saves)) throw new ConfigError(`saves: write ${AS_URL}`)
   if (place.kind === 'mistyped') await requireFolder(saves, place.mistake, options)
+  else if (mayBeHost(saves) && !(await hasFolder(options.environment.disk, saves)))
+    options.logger.warn(
+      {},
+      `saves: the players go into a new local folder named ${saves}. If that is a host, stop this server, and write ${AS_URL}`,
+    )
   return { defaultNames: FOLDERS, open: (name, more) => folderSaves(`${saves}/${name}`, more) }
 }
 
@@ -30,9 +36,8 @@ async function requireFolder(
   { environment, logger }: PlaceOptions,
 ): Promise<void> {
   const problem = `saves: this names no database, because ${mistake}`
-  await environment.disk.list(path).catch(() => {
+  if (!(await hasFolder(environment.disk, path)))
     throw new ConfigError(`${problem}. Write ${AS_URL}. If you do mean a folder, create it first`)
-  })
   logger.warn(
     {},
     `${problem}. The saves stay in the local folder of that name. Rename it, or carry them over to a database (docs/guide/production.md)`,

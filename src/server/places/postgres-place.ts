@@ -10,6 +10,10 @@ import {
   TABLES,
 } from './save-place.js'
 
+const UNKNOWN_DATABASE = '3D000'
+/** The words of PostgreSQL, of its versions before 14, and of the proxies that hosts put before it. */
+const LACKS_TLS = /no encryption|SSL off|connection is insecure|SSL.* required/i
+
 /** @throws ConfigError */
 export async function postgresPlace(
   url: string,
@@ -29,9 +33,25 @@ export async function postgresPlace(
   return {
     defaultNames: TABLES,
     open: (name, options) => postgresSaves(pool, name, options),
-    probe: (signal) => borrowerOf(pool).run(signal, requirePrimary),
+    probe: (signal) =>
+      borrowerOf(pool)
+        .run(signal, requirePrimary)
+        .catch((error: Error) => {
+          throw withAdvice(error, url)
+        }),
     close: () => pool.end(),
   }
+}
+
+function withAdvice(cause: Error & { readonly code?: string }, url: string): Error {
+  const advised = (advice: string) => new Error(`${cause.message}. ${advice}`, { cause })
+  if (LACKS_TLS.test(cause.message))
+    return advised('The server may insist on TLS; then add sslmode=verify-full to the parameters of the URL')
+  if (cause.code === UNKNOWN_DATABASE && !/:\/\/[^/?]*\/[^?]/.test(url))
+    return advised(
+      'The URL names no database, so add it after the host, as in postgres://game@db.internal/game',
+    )
+  return cause
 }
 
 /** Hosts print the URL of a replica beside that of the primary, and no login can work there. */

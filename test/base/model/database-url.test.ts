@@ -1,6 +1,6 @@
 import t from 'tap'
 import { mariadbTlsOf } from '../../../src/base/model/database-url/mariadb-url.js'
-import { placeOfSaves, withoutPassword } from '../../../src/base/model/database-url/place.js'
+import { mayBeHost, placeOfSaves, withoutPassword } from '../../../src/base/model/database-url/place.js'
 import { urlForLibpq, urlForPg } from '../../../src/base/model/database-url/postgres-url.js'
 
 t.test('a mistyped URL is told from a folder', async (t) => {
@@ -28,11 +28,15 @@ t.test('a mistyped URL is told from a folder', async (t) => {
         'mysql -h db -psesame',
       ],
       ...['sqlite:saves.db', 'postgres:/db/game', 'postgres//db/game', 'game:sesame@db/game', 'db:5432/game'],
+      ...['db.internal:5432', '[::1]:3306', 'game@db/game', 'PGPASSWORD=sesame psql -h db', '$ psql -h db'],
     ],
   }
   for (const [kind, texts] of Object.entries(kinds))
     for (const text of texts) t.equal(placeOfSaves(text).kind, kind, text)
   t.equal(withoutPassword('/srv/jdbc:mysql:/game:se@s/ame@db/game'), '/srv/jdbc:***@db/game')
+  t.equal(withoutPassword('/srv/PGPASSWORD=sesame psql -h db'), '/srv/PGPASSWORD=*** psql -h db')
+  const hosts = ['localhost', '10.0.0.5', 'db.internal/game', 'game@db', 'postgres']
+  t.same([...hosts, 'saves', 'data/saves', './db.internal', '../saves'].filter(mayBeHost), hosts)
   t.equal(withoutPassword('C:\\Users\\a@b'), 'C:\\Users\\a@b')
 })
 

@@ -1,5 +1,5 @@
 import { execFile } from 'node:child_process'
-import { cpSync, readFileSync, renameSync } from 'node:fs'
+import { cpSync, readFileSync, renameSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
 import t, { type Test } from 'tap'
@@ -167,6 +167,63 @@ t.test(
       })
   },
 )
+
+t.test(
+  'a logical replica and its source are told apart in either order',
+  { skip: withoutPostgresServer },
+  async (t) => {
+    const postgres = await PrivatePostgres.start(t, ['--wal_level=logical'])
+    const urlOf = (pathname: string) => Object.assign(new URL(postgres.url), { pathname }).href
+    const [source, replica] = [urlOf('source'), urlOf('replica')]
+    for (const name of ['source', 'replica']) await query(postgres.url, `create database ${name}`)
+    const { root, start } = site(t)
+    const first = await start('lobby', { saves: source })
+    await visit(first)
+    await first.stop()
+    await copyStores(source, replica)
+    await query(source, 'create publication move for all tables')
+    await query(source, "select pg_create_logical_replication_slot('move', 'pgoutput')")
+    await query(
+      replica,
+      `create subscription move connection '${source}' publication move with (create_slot = false, copy_data = false)`,
+    )
+    await until(
+      async () =>
+        (await query(source, "select 1 from pg_stat_replication where state = 'streaming'")).length > 0,
+    )
+    for (const [ofSenior, ofJunior] of [
+      [replica, source],
+      [source, replica],
+    ]) {
+      const lobby = await start('lobby', { saves: ofSenior })
+      const zone = await start('zone', { saves: ofJunior, peers: [lobby.node.address!] })
+      await t.rejects(visit(zone), FOREIGN)
+      // Otherwise the lobby would wait for it at its next start.
+      await zone.node.stop({ depart: true })
+      for (const server of [zone, lobby]) await server.stop()
+      rmSync(join(root, 'zone'), { recursive: true })
+    }
+  },
+)
+
+t.test('a merge of two realms names each player whose second save stays behind', async (t) => {
+  const { root, start } = site(t)
+  for (const [realm, ids] of Object.entries({ west: ['ann', 'bob'], east: ['ann', 'eve'] })) {
+    const server = await start(realm, { clusterId: realm, saves: join(root, `${realm}-saves`) })
+    for (const id of ids) await visit(server, id)
+    await server.stop()
+  }
+  const former = folderSaves(join(root, 'west-saves/players'))
+  const player = { ...DESCRIPTION, from: (id: string) => former.of(id) }
+  const warnings: string[] = []
+  const logger = { ...silentLogger, warn: (_: unknown, message: string) => void warnings.push(message) }
+  const east = await start('east', { clusterId: 'east', logger, player, saves: join(root, 'east-saves') })
+  for (const id of ['bob', 'ann', 'bob', 'eve', 'new']) await visit(east, id)
+  t.match(
+    warnings.filter((text) => text.includes('stays behind')),
+    [/^player:ann .*west-saves/],
+  )
+})
 
 t.test('saves of another mesh come with a warning, or under defaults after a confirmation', async (t) => {
   const { root, start } = site(t)

@@ -1,5 +1,6 @@
-import { chownSync, mkdirSync, readdirSync, writeFileSync } from 'node:fs'
-import { join } from 'node:path'
+import { chmodSync, chownSync, mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { dirname, join } from 'node:path'
 import { inspect } from 'node:util'
 import t from 'tap'
 import { MariadbClient } from '../../../src/backup/saves/mariadb-client.js'
@@ -9,6 +10,8 @@ import { silentLogger } from '../../../src/base/model/logger.js'
 import { createRealEnvironment } from '../../../src/platform/real-environment.js'
 import { userInsteadOfRoot } from '../../../src/platform/server-program.js'
 import { openPlace } from '../../../src/server/places/open-place.js'
+import type { SavePlace } from '../../../src/server/places/save-place.js'
+import { settle } from '../../../src/server/settings.js'
 import { SHARED_URL, withoutPostgres } from '../../backends/sql/postgres-server.js'
 import { PrivateMaria, withoutMariaServer } from '../../backends/sql/private-mariadb.js'
 import { PrivatePostgres, withoutPostgresServer } from '../../backends/sql/private-postgres.js'
@@ -31,10 +34,58 @@ async function connects(url: string): Promise<boolean[]> {
   return outcomes.map(({ status }) => status === 'fulfilled')
 }
 
+/** Why a game with this URL does not start, or does not become ready. */
+async function causeOf(url: string): Promise<string> {
+  let place: SavePlace | undefined
+  try {
+    place = await openPlace(url, { environment, logger: silentLogger })
+    place.open('saves', {})
+    await place.probe!(new AbortController().signal)
+    return 'none'
+  } catch (error) {
+    return String(error)
+  } finally {
+    await place?.close?.()
+  }
+}
+
+t.test('a stray % and a missing database are named', async (t) => {
+  t.match(await causeOf('mysql://game:se%same@127.0.0.1:1/game'), /^(?!.*same).*password.*%25/)
+  t.match(await causeOf('mysql://game@127.0.0.1:1'), /names no database/)
+})
+
+t.test('PostgreSQL that insists on TLS says so', { skip: withoutPostgresServer }, async (t) => {
+  const rules = join(mkdtempSync(join(tmpdir(), 'silo-hba-')), 'hba.conf')
+  t.teardown(() => rmSync(dirname(rules), { recursive: true }))
+  chmodSync(dirname(rules), 0o755)
+  writeFileSync(rules, 'hostnossl all strict all reject\nhost all all all trust\nlocal all all trust\n')
+  const { host } = new URL((await PrivatePostgres.start(t, [`--hba_file=${rules}`])).url)
+  t.match(await causeOf(`postgres://strict@${host}/game`), /insist on TLS.*sslmode=/)
+})
+
+t.test('a variable behind a byte order mark is read, unless that would abandon saves', async (t) => {
+  const root = t.testdir({ played: {} })
+  const warnings: string[] = []
+  const logger = { ...silentLogger, warn: (_: object, message: string) => void warnings.push(message) }
+  const savesWith = async (folder: string) =>
+    (
+      await settle(
+        { logger, dataDir: root },
+        join(root, folder),
+        { '\ufeffSILO_MESH_SAVES': 'shared' },
+        environment,
+      )
+    ).saves
+  t.same([await savesWith('new'), warnings], ['shared', []])
+  t.equal(await savesWith('played'), join(root, 'played'))
+  t.match(warnings, [/SILO_MESH_SAVES has no effect.*byte order mark/])
+})
+
 t.test('MariaDB with a self-signed certificate', { skip: withoutMariaServer }, async (t) => {
   const { certFile, keyFile } = certificateFor(t, 'IP:127.0.0.1')
   const database = await PrivateMaria.start(t, [`--ssl-cert=${certFile}`, `--ssl-key=${keyFile}`])
   await database.run("alter user mesh@'%' require ssl")
+  t.match(await causeOf(database.url), /insist on TLS.*ssl-mode=REQUIRED/)
   const verified = `ssl-mode=VERIFY_IDENTITY&ssl-ca=${certFile}`
   for (const query of ['ssl-mode=REQUIRED', 'ssl-mode=PREFERRED', 'useSSL=true&connectionLimit=2', verified])
     t.same(await connects(`${database.url}?${query}`), [true, true], query)

@@ -11,12 +11,27 @@ const MISTAKES: readonly (readonly [RegExp, string])[] = [
   [/^\s*jdbc:/i, 'it begins with jdbc:, which only Java understands'],
   [/\$[{(]|\{\{|^\$[A-Za-z_]|^%\w+%/, 'it has a variable that nothing has expanded'],
   [/^(undefined|null)$/, 'it is the text of a variable that is not set'],
-  [/^\s*(psql|mariadb|mysql)\s+-/, 'it is the command line of a client'],
+  [
+    /(^|[\s/\\])(psql|mariadb|mysql)(\.exe)?\s+[-'"]|^\s*(PG[A-Z]+|MYSQL_[A-Z_]+)=/,
+    'it is the command line of a client',
+  ],
   [/^\s*(sqlite3?|file|rediss?|mongodb):/i, 'it is a URL of something that cannot hold saves'],
   [/:\/\//, 'something stands before its URL, such as a space or the name of a variable'],
   [/^\s*(postgres(ql)?|mariadb|mysql)(:|;?\/\/)/i, 'its scheme is not followed by ://'],
   [/^(\/\/)?[^/\\:]{2,}:.*@|^[^/\\:]{2,}:\d+\//, 'it looks like a URL without its scheme'],
+  [
+    /^\s*([^/\\:]{2,}|\[[\da-f:.]+\]):\d+\s*($|[/?])/i,
+    'it is a host and a port, without a scheme and a database',
+  ],
+  [/^\s*\w[\w.-]*@\w[\w.-]*\/[^/\\]+$/, 'it looks like a URL without its scheme'],
 ]
+
+/** Whether the name of a folder could as well be that of a host, perhaps with a user or a database. */
+export function mayBeHost(folder: string): boolean {
+  return /^\s*(localhost|postgres(ql)?|mariadb|mysql|db|database|[\w-]+([.@][\w-]+)+)(\/[^/\\]*)?\s*$/i.test(
+    folder,
+  )
+}
 
 export function placeOfSaves(text: string): PlaceOfSaves {
   const scheme = /^([a-z][a-z0-9+.-]*):\/\//i.exec(text)?.[1]?.toLowerCase()
@@ -31,6 +46,8 @@ export function placeOfSaves(text: string): PlaceOfSaves {
  * For the path of a folder that was made of a mistyped URL, or a text that quotes that path. The colon of a drive begins no password.
  */
 export function withoutPassword(path: string, text = path): string {
+  const assigned = /(?:PGPASSWORD|MYSQL_PWD)=\S+/.exec(path)?.[0]
+  if (assigned) return text.replaceAll(assigned, assigned.replace(/=.*/, '=***'))
   const credentials = /(?<!^[a-z]):.*@/is.exec(path)?.[0]
   return credentials ? text.replaceAll(credentials, ':***@') : text
 }
