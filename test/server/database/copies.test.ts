@@ -1,5 +1,5 @@
 import { execFile } from 'node:child_process'
-import { cpSync, readFileSync, renameSync, rmSync } from 'node:fs'
+import { cpSync, readFileSync, renameSync } from 'node:fs'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
 import t, { type Test } from 'tap'
@@ -168,43 +168,40 @@ t.test(
   },
 )
 
-t.test(
-  'a logical replica and its source are told apart in either order',
-  { skip: withoutPostgresServer },
-  async (t) => {
-    const postgres = await PrivatePostgres.start(t, ['--wal_level=logical'])
-    const urlOf = (pathname: string) => Object.assign(new URL(postgres.url), { pathname }).href
-    const [source, replica] = [urlOf('source'), urlOf('replica')]
-    for (const name of ['source', 'replica']) await query(postgres.url, `create database ${name}`)
-    const { root, start } = site(t)
-    const first = await start('lobby', { saves: source })
-    await visit(first)
-    await first.stop()
-    await copyStores(source, replica)
-    await query(source, 'create publication move for all tables')
-    await query(source, "select pg_create_logical_replication_slot('move', 'pgoutput')")
-    await query(
-      replica,
-      `create subscription move connection '${source}' publication move with (create_slot = false, copy_data = false)`,
-    )
-    await until(
-      async () =>
-        (await query(source, "select 1 from pg_stat_replication where state = 'streaming'")).length > 0,
-    )
-    for (const [ofSenior, ofJunior] of [
-      [replica, source],
-      [source, replica],
-    ]) {
-      const lobby = await start('lobby', { saves: ofSenior })
-      const zone = await start('zone', { saves: ofJunior, peers: [lobby.node.address!] })
-      await t.rejects(visit(zone), FOREIGN)
-      // Otherwise the lobby would wait for it at its next start.
-      await zone.node.stop({ depart: true })
-      for (const server of [zone, lobby]) await server.stop()
-      rmSync(join(root, 'zone'), { recursive: true })
-    }
-  },
-)
+for (const [ofSenior, ofJunior] of [
+  ['replica', 'source'],
+  ['source', 'replica'],
+] as const)
+  t.test(
+    `under logical replication, a later server on the ${ofJunior} is refused`,
+    { skip: withoutPostgresServer },
+    async (t) => {
+      const postgres = await PrivatePostgres.start(t, ['--wal_level=logical'])
+      const urlOf = (pathname: string) => Object.assign(new URL(postgres.url), { pathname }).href
+      const [source, replica] = [urlOf('source'), urlOf('replica')]
+      for (const name of ['source', 'replica']) await query(postgres.url, `create database ${name}`)
+      const { start } = site(t)
+      const first = await start('lobby', { saves: source })
+      await visit(first)
+      await first.stop()
+      await copyStores(source, replica)
+      await query(source, 'create publication move for all tables')
+      await query(source, "select pg_create_logical_replication_slot('move', 'pgoutput')")
+      await query(
+        replica,
+        `create subscription move connection '${source}' publication move with (create_slot = false, copy_data = false)`,
+      )
+      await until(
+        async () =>
+          (await query(source, "select 1 from pg_stat_replication where state = 'streaming'")).length > 0,
+      )
+      const lobby = await start('lobby', { saves: urlOf(ofSenior) })
+      await t.rejects(
+        visit(await start('zone', { saves: urlOf(ofJunior), peers: [lobby.node.address!] })),
+        FOREIGN,
+      )
+    },
+  )
 
 t.test('a merge of two realms names each player whose second save stays behind', async (t) => {
   const { root, start } = site(t)
