@@ -1,5 +1,5 @@
 /**
- * Starts a game server with every protection on. It assembles a node, its stores, its sessions and the operator's socket, all of
+ * Starts a game server with every protection on, if it is given the latest `defaults`. It assembles a node, its stores, its sessions and the operator's socket, all of
  * which the other entry points also offer one by one.
  * @module silo-mesh/server
  */

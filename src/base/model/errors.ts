@@ -788,7 +788,7 @@ export class SaveTooNewError extends SiloMeshError {
   }
 }
 
-/** The save was to be opened only `ifOffline` or with `refuseOnline`, and a server has a session of it. Nothing has changed. */
+/** A server has a session of the save, and this load may not end it: it has `ifOffline` or `refuseOnline`, or is that of a chunk. Nothing has changed. */
 export class SaveInUseError extends SiloMeshError {
   readonly code = 'SAVE_IN_USE'
   readonly retryable = true
@@ -972,7 +972,7 @@ export class SaveOwnerRetiredError extends SiloMeshError {
   }
 }
 
-/** The save was not closed cleanly, and the server that wrote it no longer knows what followed it. It can only be accepted as it is. */
+/** The save is an outdated copy, or it was left open and its server no longer knows what followed it. It can only be accepted as it is. */
 export class SaveUnverifiableError extends SiloMeshError {
   readonly code = 'SAVE_UNVERIFIABLE'
   readonly retryable = false
