@@ -1,15 +1,15 @@
 import t from 'tap'
 import { silentLogger } from '../../src/base/model/logger.js'
+import { LATEST_DEFAULTS } from '../../src/chaos/players/described-game.js'
 import { COIN } from '../../src/chaos/players/habits.js'
 import { HOPPER_STOCK } from '../../src/chaos/players/hopper-chunk.js'
 import { startGame } from '../../src/chaos/players/start-game.js'
 import { coreOf } from '../../src/node/internals.js'
-import { temporaryDirectory } from '../cli/harness.js'
-import { LATEST_DEFAULTS } from '../../src/chaos/players/described-game.js'
 import { describeMissedDefaults } from '../../src/server/defaults.js'
+import { temporaryDirectory } from '../cli/harness.js'
 
 t.test('the scenarios adopt every better default', async (t) => {
-t.equal(describeMissedDefaults(LATEST_DEFAULTS), undefined)
+  t.equal(describeMissedDefaults(LATEST_DEFAULTS), undefined)
 })
 
 for (const assemblesByHand of [false, true])
