@@ -39,13 +39,13 @@ export { mariadbSaves } from './save-stores/mariadb-saves.js'
 export { memorySaves } from './save-stores/memory-saves.js'
 export { postgresSaves } from './save-stores/postgres-saves.js'
 export type { ManagedSaveStores, SaveStores } from './save-stores/save-stores.js'
-export { plainInventory } from './saves/plain-inventory.js'
+export { plainInventory } from './saves/inventory/plain-inventory.js'
+export type { SessionStorage } from './saves/inventory/session-storage.js'
+export { type SlotMapping, slotContainer } from './saves/inventory/slot-container.js'
+export type { TradeStep } from './saves/inventory/trade.js'
 export { PLAYER_OPTIONS, type SessionOptions } from './saves/save-options.js'
-export type { SaveSession } from './saves/save-session.js'
 export type { Saves } from './saves/saves.js'
-export type { SessionStorage } from './saves/session-storage.js'
-export { type SlotMapping, slotContainer } from './saves/slot-container.js'
-export type { TradeStep } from './saves/trade.js'
+export type { SaveSession } from './saves/session/save-session.js'
 
 // Starting a node
 
@@ -359,8 +359,8 @@ export type {
   ItemMap,
   PlainInventory,
   PlainInventoryOptions,
-} from './saves/plain-inventory.js'
-export type { EarlierSave, IdentifiedSave, RawSave, SaveArchive } from './saves/save-archive.js'
+} from './saves/inventory/plain-inventory.js'
+export type { SessionStorageOptions, WaitOptions } from './saves/inventory/session-storage.js'
 export type {
   NewSave,
   RequestedCopy,
@@ -374,7 +374,7 @@ export type {
   StoredSave,
 } from './saves/save-options.js'
 export type { UnreconciledSave } from './saves/saves.js'
-export type { SessionStorageOptions, WaitOptions } from './saves/session-storage.js'
+export type { EarlierSave, IdentifiedSave, RawSave, SaveArchive } from './saves/writing/save-archive.js'
 
 // The backend-independent SyncProvider
 

@@ -8,7 +8,7 @@ import { GroupMember } from '../../src/saves/groups/group-member.js'
 import { MachineAllowance } from '../../src/saves/groups/machine-allowance.js'
 import { SaveGroups } from '../../src/saves/groups/save-groups.js'
 import { Saves } from '../../src/saves/saves.js'
-import { SessionDriver } from '../../src/saves/session-driver.js'
+import { SessionDriver } from '../../src/saves/session/session-driver.js'
 import type { Mutant } from './mutant.js'
 
 interface Swapping {

@@ -6,7 +6,7 @@ import {
   DisposableServers,
   type DisposableServersOptions,
 } from '../../src/mesh/membership/disposable-servers.js'
-import { SaveOwner } from '../../src/saves/save-owner.js'
+import { SaveOwner } from '../../src/saves/handover/save-owner.js'
 import type { SaveParts } from '../../src/saves/save-parts.js'
 import type { Partition } from '../../src/state/partition/partition.js'
 import type { Run } from '../run/run.js'

@@ -1,6 +1,6 @@
 import type { Link } from '../../src/mesh/link/link.js'
 import { PeerProcesses } from '../../src/mesh/link/peer-processes.js'
-import { SessionSnapshots } from '../../src/saves/session-snapshots.js'
+import { SessionSnapshots } from '../../src/saves/session/session-snapshots.js'
 import type { Mutant } from './mutant.js'
 
 export const takeOverMutants: readonly Mutant[] = [

@@ -1,7 +1,7 @@
 import type { SeededRandom } from '../../src/base/util/seeded-random.js'
 import type { MeshNode } from '../../src/node/mesh-node.js'
 import type { StoredSave } from '../../src/saves/save-options.js'
-import type { SaveSession } from '../../src/saves/save-session.js'
+import type { SaveSession } from '../../src/saves/session/save-session.js'
 import { type Cheat, HONEST_AMOUNT, LOOT } from '../checkers/reversed-once.js'
 import type { Server } from '../cluster/server.js'
 import type { Run } from '../run/run.js'

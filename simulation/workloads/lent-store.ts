@@ -1,5 +1,5 @@
 import { parseSaveMark } from '../../src/saves/core/save-mark.js'
-import type { SkippedSave } from '../../src/saves/stranded-saves.js'
+import type { SkippedSave } from '../../src/saves/remote/stranded-saves.js'
 import type { Run } from '../run/run.js'
 import { type ClaimingVisit, type Result, sumOf } from './claiming-visit.js'
 import type { GameLane } from './game-lane.js'

@@ -1,6 +1,6 @@
 import type { SeededRandom } from '../../src/base/util/seeded-random.js'
 import type { MeshNode } from '../../src/node/mesh-node.js'
-import type { SaveSession } from '../../src/saves/save-session.js'
+import type { SaveSession } from '../../src/saves/session/save-session.js'
 import { type Buyer, orderId, type Purse, SHOP, STARTING_ITEMS } from '../checkers/ids-follow-saves.js'
 import type { Server } from '../cluster/server.js'
 import type { Run } from '../run/run.js'

@@ -1,5 +1,5 @@
 import { InvalidArgumentError } from '../base/model/errors.js'
-import type { RawSave } from '../saves/save-archive.js'
+import type { RawSave } from '../saves/writing/save-archive.js'
 import type { Borrower } from './borrower.js'
 import type { Creation } from './creation.js'
 import type { Execute, RunCall } from './mariadb-pool.js'

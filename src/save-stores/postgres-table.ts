@@ -1,6 +1,6 @@
 import { SaveCallbackError } from '../base/model/errors.js'
 import { UnconfirmedCommitError } from '../platform/postgres-client.js'
-import type { RawSave } from '../saves/save-archive.js'
+import type { RawSave } from '../saves/writing/save-archive.js'
 import type { Borrower } from './borrower.js'
 import type { Creation } from './creation.js'
 import {

@@ -1,6 +1,6 @@
 import { MOVED } from '../saves/core/save-mark.js'
-import type { RawSave } from '../saves/save-archive.js'
 import type { LoginReadContext, StoredSave } from '../saves/save-options.js'
+import type { RawSave } from '../saves/writing/save-archive.js'
 import type { FoundRecord } from './identity/store-records.js'
 
 /**

@@ -5,8 +5,6 @@ import { strictJson } from '../base/util/strict-json.js'
 import { createRealEnvironment } from '../platform/real-environment.js'
 import type { OpenedStore, ProbedStore, StoreTokens } from '../saves/core/store-uses.js'
 import { type JointSave, withJointSave } from '../saves/groups/joint-store.js'
-import type { SaveArchive } from '../saves/save-archive.js'
-import { collectingEarlier } from '../saves/save-archive.js'
 import type {
   NewSave,
   SaveCallContext,
@@ -14,6 +12,8 @@ import type {
   SaveWriteContext,
   StoredSave,
 } from '../saves/save-options.js'
+import type { SaveArchive } from '../saves/writing/save-archive.js'
+import { collectingEarlier } from '../saves/writing/save-archive.js'
 import { carryingOver, findUnmoved } from './carry-over.js'
 import { deleteSave } from './delete-save.js'
 import type { Originals } from './earlier/copy-writer.js'

@@ -5,7 +5,7 @@ import type { Container } from '../items/containers/container.js'
 import type { Amount } from '../items/storage/amounts.js'
 import type { MeshNode } from '../node/mesh-node.js'
 import type { ArchivingSaveStores } from '../save-stores/save-stores.js'
-import { type ItemCounts, plainInventory } from '../saves/plain-inventory.js'
+import { type ItemCounts, plainInventory } from '../saves/inventory/plain-inventory.js'
 import {
   checkSaveOptions,
   PLAYER_OPTIONS,

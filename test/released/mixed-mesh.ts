@@ -1,7 +1,7 @@
 import type { Test } from 'tap'
 import type { Container, MeshNode } from '../../src/index.js'
 import type { RemoteSave } from '../../src/saves/core/remote-save.js'
-import type { RemoteSession } from '../../src/saves/remote-sessions.js'
+import type { RemoteSession } from '../../src/saves/remote/remote-sessions.js'
 import { until } from '../until.js'
 import { checkContents, checkGoesOn, checkListing, writeContents } from './contents.js'
 import type { Build } from './releases.js'

@@ -18,7 +18,7 @@ import {
   SESSION_TRANSITIONS,
   type Session,
 } from '../../src/saves/core/session-machine.js'
-import { answerFromTuple, encodeAnswer } from '../../src/saves/handover-messages.js'
+import { answerFromTuple, encodeAnswer } from '../../src/saves/handover/handover-messages.js'
 import { ROOT } from '../project.js'
 
 const MARK = 'save1:804f7e92:open:0123456789ab:mark1:mine:2s:ba9876543210:player:steve'

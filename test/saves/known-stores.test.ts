@@ -13,8 +13,8 @@ import { judge } from '../../src/node/health/verdict.js'
 import { coreOf } from '../../src/node/internals.js'
 import { Monitor } from '../../src/node/status/monitor.js'
 import { createRealEnvironment } from '../../src/platform/real-environment.js'
-import { MAX_USES_OF_SERVER } from '../../src/saves/known-stores.js'
 import type { LoginReadContext } from '../../src/saves/save-options.js'
+import { MAX_USES_OF_SERVER } from '../../src/saves/stores/known-stores.js'
 import { TestMesh } from '../../src/testing.js'
 
 const { random } = createRealEnvironment()

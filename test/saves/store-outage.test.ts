@@ -7,7 +7,7 @@ import {
   type SaveUnverifiableError,
 } from '../../src/index.js'
 import { parseSaveMark } from '../../src/saves/core/save-mark.js'
-import { HeldLogouts, MAX_HELD_CHARACTERS, MAX_HELD_LOGOUTS } from '../../src/saves/held-logouts.js'
+import { HeldLogouts, MAX_HELD_CHARACTERS, MAX_HELD_LOGOUTS } from '../../src/saves/writing/held-logouts.js'
 import { fillDisk } from '../items/fill-disk.js'
 import { EMERALD } from './carrier.js'
 import { type Mode, recommendedNetwork } from './database.js'

@@ -1,6 +1,6 @@
 import t from 'tap'
 import { createRealEnvironment } from '../../src/platform/real-environment.js'
-import { MAX_STORE_TURNS, StoreTurns } from '../../src/saves/store-turns.js'
+import { MAX_STORE_TURNS, StoreTurns } from '../../src/saves/stores/store-turns.js'
 
 for (const isStopping of [false, true])
   t.test(`a player ${isStopping ? 'overtakes chunks at a stop' : 'waits in turn during play'}`, async (t) => {

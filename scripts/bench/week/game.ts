@@ -3,7 +3,7 @@ import { logIn, RECOMMENDED } from '../../../src/chaos/players/log-in.js'
 import { type MeshNode, memorySaves, type SaveSession } from '../../../src/index.js'
 import { lendSaves } from '../../../src/node/access/lend-saves.js'
 import { coreOf } from '../../../src/node/internals.js'
-import type { OpenOffline } from '../../../src/saves/offline-reconciler.js'
+import type { OpenOffline } from '../../../src/saves/offline/offline-reconciler.js'
 import type { Servers } from './servers.js'
 
 /** Long enough for a session to reconcile what a take-over has left for later. */

@@ -1,7 +1,7 @@
 /** What the players of the demo, of chaos runs and of `bench week` own and like to do. */
 import type { SeededRandom } from '../../base/util/seeded-random.js'
 import type { Receipt } from '../../items/storage/receipt.js'
-import type { SaveSession } from '../../saves/save-session.js'
+import type { SaveSession } from '../../saves/session/save-session.js'
 import { type Items, PLAYER_ITEMS } from '../core/history/plays.js'
 
 export const WARE = `${PLAYER_ITEMS}ware`

@@ -1,6 +1,6 @@
 import type { Container } from '../../items/containers/container.js'
 import type { MeshNode } from '../../node/mesh-node.js'
-import type { SaveSession } from '../../saves/save-session.js'
+import type { SaveSession } from '../../saves/session/save-session.js'
 import type { LoadedChunk } from '../../server/game-server.js'
 import { addItems, type Items, PLAYER_ITEMS } from '../core/history/plays.js'
 import { SHARED_ENTITIES } from '../core/history/records.js'

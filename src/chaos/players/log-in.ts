@@ -3,7 +3,7 @@ import type { PreparedItem } from '../../base/model/items/item-key.js'
 import type { Container } from '../../items/containers/container.js'
 import type { MeshNode } from '../../node/mesh-node.js'
 import type { SaveStore, SessionOptions } from '../../saves/save-options.js'
-import type { SaveSession } from '../../saves/save-session.js'
+import type { SaveSession } from '../../saves/session/save-session.js'
 import { addItems, type Items, type SavePoint } from '../core/history/plays.js'
 
 /** The options that the manual recommends for players. */

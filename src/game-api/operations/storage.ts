@@ -4,7 +4,7 @@ import type { BatchWrite } from '../../items/storage/batch.js'
 import type { OperationOptions } from '../../items/withdrawals/withdraw-options.js'
 import type { WithdrawalCase } from '../../items/withdrawals/withdrawal.js'
 import type { MeshNode } from '../../node/mesh-node.js'
-import type { Trade, TradeStep } from '../../saves/trade.js'
+import type { Trade, TradeStep } from '../../saves/inventory/trade.js'
 import { MAX_BATCH_CHANGES } from '../../state/model/limits.js'
 import {
   amount,

@@ -1,4 +1,4 @@
-import type { OpenOffline } from '../../saves/offline-reconciler.js'
+import type { OpenOffline } from '../../saves/offline/offline-reconciler.js'
 import type { NodeCore } from '../node-core.js'
 
 /** Lets the node open the game's saves while their players are offline. */

@@ -15,7 +15,7 @@ import { ContainerRounds } from '../../items/containers/container-rounds.js'
 import { GuardedContainer } from '../../items/containers/guarded-container.js'
 import type { Amount } from '../../items/storage/amounts.js'
 import { checkOperationOptions } from '../../items/withdrawals/withdraw-options.js'
-import type { SaveSession } from '../../saves/save-session.js'
+import type { SaveSession } from '../../saves/session/save-session.js'
 
 /** The most containers that can be attached to one node. */
 export const MAX_ATTACHED_CONTAINERS = 65_536

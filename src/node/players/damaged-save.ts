@@ -11,7 +11,7 @@ import {
   unwrapState,
   wrapState,
 } from '../../saves/core/save-envelope.js'
-import type { RawSave } from '../../saves/save-archive.js'
+import type { RawSave } from '../../saves/writing/save-archive.js'
 import type { NodeCore } from '../node-core.js'
 import { difference, sharesOf } from './core/restoration.js'
 import { requireLent } from './lent-saves.js'

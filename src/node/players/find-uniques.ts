@@ -1,5 +1,5 @@
 /** Searches the storages and the stored saves for the unique items that a restore would bring back. */
-import type { IdentifiedSave } from '../../saves/save-archive.js'
+import type { IdentifiedSave } from '../../saves/writing/save-archive.js'
 import type { NodeCore } from '../node-core.js'
 import { type Finding, MAX_NAMED, returningUniques } from './core/objections.js'
 import type { Proposal } from './core/proposal.js'

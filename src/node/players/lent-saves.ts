@@ -3,8 +3,8 @@ import { requireKnownOptions } from '../../base/model/options.js'
 import type { CheckpointScope } from '../../durable/checkpoints/scope.js'
 import type { ContainerStack } from '../../items/containers/container.js'
 import type { Amount } from '../../items/storage/amounts.js'
-import type { SaveArchive } from '../../saves/save-archive.js'
-import type { SaveSession } from '../../saves/save-session.js'
+import type { SaveSession } from '../../saves/session/save-session.js'
+import type { SaveArchive } from '../../saves/writing/save-archive.js'
 
 /** Items of one kind in a saved state. */
 export interface SavedStack extends ContainerStack<Amount> {

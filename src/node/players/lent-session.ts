@@ -1,5 +1,5 @@
 import { NotFoundError } from '../../base/model/errors.js'
-import type { SaveSession } from '../../saves/save-session.js'
+import type { SaveSession } from '../../saves/session/save-session.js'
 import type { NodeCore } from '../node-core.js'
 import { type LentSaves, requireLent } from './lent-saves.js'
 import { noSaveError } from './stored-player.js'

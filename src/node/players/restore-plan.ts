@@ -13,7 +13,7 @@ import {
   unwrapState,
 } from '../../saves/core/save-envelope.js'
 import { markOfStored, parseSaveMark } from '../../saves/core/save-mark.js'
-import { type EarlierSave, eachEarlier, type RawSave } from '../../saves/save-archive.js'
+import { type EarlierSave, eachEarlier, type RawSave } from '../../saves/writing/save-archive.js'
 import type { NodeCore } from '../node-core.js'
 import type { ItemHistory } from '../rollback/core/item-history.js'
 import { itemHistoryOf } from '../rollback/item-history-of.js'

@@ -10,8 +10,8 @@
  */
 import { contentHash } from '../../base/util/content-hash.js'
 import { parseSaveMark } from '../../saves/core/save-mark.js'
-import { boundedReason } from '../../saves/requested-copies.js'
-import type { EarlierSave } from '../../saves/save-archive.js'
+import { boundedReason } from '../../saves/session/requested-copies.js'
+import type { EarlierSave } from '../../saves/writing/save-archive.js'
 import type { Copy, ListedCopy } from './shelf.js'
 import type { ThinnedCopy } from './thinning.js'
 

@@ -1,4 +1,4 @@
-import type { RawSave } from '../../saves/save-archive.js'
+import type { RawSave } from '../../saves/writing/save-archive.js'
 import type { Borrower } from '../borrower.js'
 import { type Execute, NOWAIT, type RunCall } from '../mariadb-pool.js'
 import { bytesOfValues, insertionOf, padded, updateOf, type Written } from '../mariadb-statements.js'

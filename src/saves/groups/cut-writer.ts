@@ -10,7 +10,7 @@ import { afterFailure, isGivenUp, NO_ATTEMPTS } from '../core/cut-rules.js'
 import { failureOf, isRefusedContent } from '../core/store-failures.js'
 import type { Failure } from '../core/write-state.js'
 import { movesReplicated, type SaveParts } from '../save-parts.js'
-import { RETRY_MS } from '../save-schedule.js'
+import { RETRY_MS } from '../writing/save-schedule.js'
 import type { Piece } from './group-member.js'
 
 /**

@@ -1,8 +1,8 @@
 import type { PreparedItem } from '../../base/model/items/item-key.js'
 import type { ScopedOperation } from '../../durable/checkpoints/scoped-operation.js'
 import type { SaveMark } from '../core/save-mark.js'
+import type { SavedStock } from '../inventory/saved-stock.js'
 import type { SaveParts } from '../save-parts.js'
-import type { SavedStock } from '../saved-stock.js'
 
 /**
  * What the machines of a tied session may put into storages: the items that one of its saves has in them. That save may be

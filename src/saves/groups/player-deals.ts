@@ -3,8 +3,8 @@ import { MAX_PARTNERS } from '../../durable/ledger/core/deals.js'
 import { EMPTY_TALLY, type Tally } from '../../items/containers/tally.js'
 import type { DealRecorder, SummedDeals } from '../../items/storage/deal-recorder.js'
 import type { SaveDebt } from '../core/save-envelope.js'
+import type { SessionInventory } from '../inventory/session-inventory.js'
 import type { SaveParts } from '../save-parts.js'
-import type { SessionInventory } from '../session-inventory.js'
 
 /** What a player had at one moment of a deal. */
 interface Count {

@@ -4,7 +4,7 @@ import { ConflictError, InvalidArgumentError, TogetherRefusedError } from '../..
 import { isThenable } from '../../base/util/host-callback.js'
 import { objectionToMember, objectionToSize, type Refusal } from '../core/cut-rules.js'
 import type { SaveParts } from '../save-parts.js'
-import type { SessionDriver } from '../session-driver.js'
+import type { SessionDriver } from '../session/session-driver.js'
 import type { GroupMember } from './group-member.js'
 import { type JointSave, jointSaveOf } from './joint-store.js'
 import type { PlayerDeals } from './player-deals.js'

@@ -5,7 +5,7 @@ import { type MeshNode, memorySaves, plainInventory } from '../../../src/index.j
 import { decodeStanding, encodeStanding } from '../../../src/mesh/membership/core/retirement.js'
 import { writeStanding } from '../../../src/mesh/membership/retirement-records.js'
 import { coreOf } from '../../../src/node/internals.js'
-import { SupportNotes } from '../../../src/saves/support-notes.js'
+import { SupportNotes } from '../../../src/saves/session/support-notes.js'
 import type { TestNodeOptions } from '../../../src/testing.js'
 import { DIAMOND, historyMesh, linesOf, STEVE } from '../history-mesh.js'
 import { gameOn, storedItems } from '../players/game.js'

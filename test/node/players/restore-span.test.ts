@@ -1,7 +1,7 @@
 import t, { type Test } from 'tap'
 import { type ItemCounts, type MeshNode, memorySaves, type RestoreOptions } from '../../../src/index.js'
 import { coreOf } from '../../../src/node/internals.js'
-import { SupportNotes } from '../../../src/saves/support-notes.js'
+import { SupportNotes } from '../../../src/saves/session/support-notes.js'
 import type { TestNodeOptions } from '../../../src/testing.js'
 import { until } from '../../until.js'
 import { copyDirectory } from '../changing-mesh.js'

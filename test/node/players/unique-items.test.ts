@@ -1,7 +1,7 @@
 import t from 'tap'
 import { type ItemAmount, type ItemCounts, memorySaves, type RestoreOptions } from '../../../src/index.js'
 import { revisionOf, stillHolds } from '../../../src/node/players/core/revision.js'
-import { SupportNotes } from '../../../src/saves/support-notes.js'
+import { SupportNotes } from '../../../src/saves/session/support-notes.js'
 import { TestMesh } from '../../../src/testing.js'
 import { gameOn, storedItems } from './game.js'
 

@@ -1,0 +1,128 @@
+import { MessageType } from '../../base/codec/message-type.js'
+import type { WireTuple } from '../../base/codec/wire-value.js'
+import type { Limit } from '../../base/util/deadline.js'
+import { worldOfPartition } from '../../durable/commit/partitions.js'
+import { PeerRequests } from '../../mesh/link/peer-requests.js'
+import {
+  afterReply,
+  type Handover,
+  type HandoverRequest,
+  isOfOutdatedSave,
+  isPending,
+  nextRequest,
+  type PendingHandover,
+} from '../core/handover.js'
+import { isClaimable } from '../core/save-mark.js'
+import { LentNotices } from '../offline/lent-notices.js'
+import type { SaveParts } from '../save-parts.js'
+import {
+  answerFromTuple,
+  encodeAnswer,
+  encodeRequest,
+  type HandoverAnswer,
+  requestFromTuple,
+} from './handover-messages.js'
+import type { SaveOwner } from './save-owner.js'
+
+/** How long one copy of a request waits for its answer. */
+const ANSWER_TIMEOUT_MS = 1_000
+/** Larger answers use the bulk queue of the link, so that they neither delay heartbeats nor overflow the control queue. */
+const MAX_CONTROL_ANSWER_BYTES = 4_096
+
+/** Carries handover requests to the owner of a save, which may be this server, and serves the requests of others. */
+export class HandoverChannel {
+  readonly notices: LentNotices
+  private readonly requests: PeerRequests<HandoverAnswer>
+
+  constructor(
+    private readonly parts: SaveParts,
+    private readonly owner: SaveOwner,
+  ) {
+    this.requests = new PeerRequests(parts.host.environment.scheduler)
+    this.notices = new LentNotices(parts, this)
+  }
+
+  /** Sends the next request of a handover, and returns the state to which the answer, or its absence, leads. */
+  async advance(handover: PendingHandover, limit: Partial<Limit>): Promise<Handover> {
+    const { freedIds, standingOf } = this.parts
+    const { checkpoint, owner } = handover.mark
+    const answer = await this.ask(nextRequest(handover), limit)
+    if (answer?.status !== 'done')
+      return this.unlessRestored(
+        afterReply(handover, answer ?? { status: 'silent', standing: standingOf(owner) }),
+      )
+    const lagging = freedIds.lagging(answer.awaited)
+    if (lagging !== undefined) {
+      const world = worldOfPartition(lagging)
+      const detail = `the undo of its operations${world === undefined ? '' : ` in ${world}`} has not arrived here`
+      return afterReply(handover, { status: 'busy', detail })
+    }
+    freedIds.inherit(checkpoint.scope, answer.awaited)
+    return afterReply(handover, answer)
+  }
+
+  /** No server knows the marks of a restored mesh, but a consistent backup has left nothing to reconcile. */
+  private unlessRestored(handover: Handover): Handover {
+    if (isPending(handover) || isOfOutdatedSave(handover)) return handover
+    const { mark } = handover
+    const isRestored = this.parts.acceptances.isOfConsistentBackup(mark.checkpoint)
+    return isRestored ? { state: 'reconciled', mark, corrections: [], undone: [] } : handover
+  }
+
+  /** Resolves with undefined if the owner is not linked, does not answer in time, or the signal fires. */
+  async ask(request: HandoverRequest, limit: Partial<Limit> = {}): Promise<HandoverAnswer | undefined> {
+    const { linkTo, predates, serverId } = this.parts
+    if (request.mark.owner === serverId) return this.owner.answer(request, serverId)
+    if (!linkTo(request.mark.owner)) return undefined
+    if (request.mark.kind === 'remote' && predates(request.mark.owner, '0.3.0'))
+      return { status: 'busy', detail: 'it has gone back to a version before 0.3.0; upgrade it again' }
+    if (isClaimable(request.mark) && predates(request.mark.owner, '0.4.0'))
+      return { status: 'busy', detail: 'it has gone back to a version before 0.4.0; upgrade it again' }
+    if (request.step === 'probe' && predates(request.mark.owner, '0.4.0'))
+      return {
+        status: 'busy',
+        detail: 'a version before 0.4.0 cannot tell whether the save is in use; upgrade it',
+      }
+    return this.send(request.mark.owner, request, limit)
+  }
+
+  /** Sends a request to another server, and resolves as `ask` does. */
+  async send(
+    server: string,
+    request: HandoverRequest,
+    limit: Partial<Limit>,
+  ): Promise<HandoverAnswer | undefined> {
+    const link = this.parts.linkTo(server)
+    if (!link) return undefined
+    const send = () => link.sendControl(encodeRequest(request))
+    if (request.step === 'release') {
+      send()
+      return undefined
+    }
+    const timeoutMs = Math.min(limit.timeoutMs ?? ANSWER_TIMEOUT_MS, ANSWER_TIMEOUT_MS)
+    return this.requests.ask({ ...limit, timeoutMs, server, key: keyOf(request), send })
+  }
+
+  /** @throws FrameError */
+  receive(server: string, type: number, tuple: WireTuple): void {
+    const request = requestFromTuple(tuple)
+    if (type === MessageType.saveAnswer) {
+      this.requests.answered(server, keyOf(request), answerFromTuple(tuple))
+      return
+    }
+    const isNotice = request.step === 'notice'
+    if (request.mark.owner !== (isNotice ? server : this.parts.serverId)) return
+    const answer = this.owner.answer(request, server)
+    if (isNotice && answer.status === 'done') this.notices.note(request.mark)
+    if (request.step === 'release') return
+    const message = encodeAnswer(request, answer)
+    const link = this.parts.linkTo(server)
+    // A full bulk queue drops the answer, and the asker repeats its request.
+    if (message.length > MAX_CONTROL_ANSWER_BYTES) link?.sendBulk(message)
+    else link?.sendControl(message)
+  }
+}
+
+function keyOf({ mark, offset, step }: HandoverRequest): string {
+  return `${step} ${offset} ${mark.text}`
+}

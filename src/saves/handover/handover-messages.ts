@@ -1,0 +1,136 @@
+import { encodeMessage } from '../../base/codec/encode.js'
+import {
+  bigintToWire,
+  expectArray,
+  expectBigint,
+  expectBoolean,
+  expectString,
+  expectTuple,
+  expectUint,
+} from '../../base/codec/expect.js'
+import { MessageType } from '../../base/codec/message-type.js'
+import { MAX_PARTED_BYTES, type WireTuple, type WireValue } from '../../base/codec/wire-value.js'
+import { FrameError } from '../../base/model/errors.js'
+import { MAX_ITEM_TEXT_LENGTH } from '../../base/model/items/item-printer.js'
+import { jsonSafe } from '../../base/util/json-safe.js'
+import type { WritePosition } from '../../durable/commit/write-group.js'
+import { MAX_ACTOR_LENGTH } from '../../durable/ledger/entry.js'
+import { MAX_CLIENT_NAME_LENGTH, MAX_INSTANCE_LENGTH } from '../../durable/requests/request-part.js'
+import { expectReplica } from '../../mesh/gossip/core/messages.js'
+import { MAX_KEY_LENGTH, MAX_NAMESPACE_LENGTH, MAX_PARTITION_LENGTH } from '../../state/model/limits.js'
+import type { Done, HandoverRequest, NotDone } from '../core/handover.js'
+import type { SaveCorrection } from '../core/save-correction.js'
+import { MAX_SAVE_MARK_LENGTH, parseSaveMark } from '../core/save-mark.js'
+import { MAX_FREEING_WRITES } from './freed-ids.js'
+
+/** The most corrections in one answer. */
+export const MAX_PAGE_CORRECTIONS = 256
+const MAX_DETAIL_LENGTH = 512
+
+/** The wire carries positions in these lists. */
+const STEPS = ['fence', 'reconcile', 'release', 'probe', 'notice'] as const
+const STATUSES = ['done', 'busy', 'unverifiable', 'in-use'] as const
+/** The wire has no status for 'unfenced'. Every version sends it as 'busy' with exactly this detail. */
+const UNFENCED_DETAIL = 'the save has been opened there since this login began'
+
+/** `awaited` are the writes that the asker must hold before the player acts; see `FreedIds`. */
+export type HandoverAnswer = (Done & { readonly awaited: readonly WritePosition[] }) | NotDone
+
+export function encodeRequest({ holder, mark, offset, step }: HandoverRequest): Uint8Array {
+  // Earlier versions skip the holder, and answer as to any fence.
+  const recall = holder ? [holder.client, holder.instance] : []
+  return encodeMessage([MessageType.saveRequest, STEPS.indexOf(step), mark.text, offset, ...recall])
+}
+
+/** An answer repeats its request in place of an id, since an answer to an earlier copy of the request is just as good. */
+export function encodeAnswer({ mark, offset, step }: HandoverRequest, answer: HandoverAnswer): Uint8Array {
+  const head = [MessageType.saveAnswer, STEPS.indexOf(step), mark.text, offset] as const
+  return encodeMessage([...head, ...answerToWire(answer)], MAX_PARTED_BYTES)
+}
+
+function answerToWire(answer: HandoverAnswer): WireValue[] {
+  if (answer.status === 'unfenced') return answerToWire({ status: 'busy', detail: UNFENCED_DETAIL })
+  const status = STATUSES.indexOf(answer.status)
+  if (answer.status !== 'done') {
+    const detail = answer.detail.slice(0, MAX_DETAIL_LENGTH).replace(/\p{Surrogate}/gu, '?')
+    const isFlagged = answer.status === 'unverifiable' ? answer.isOutdated : answer.isLent
+    return isFlagged ? [status, detail, true] : [status, detail]
+  }
+  const { awaited, corrections, hasMore, undone } = answer
+  const fields = [status, corrections.map(correctionToWire), hasMore, awaited.map(positionToWire)]
+  if (answer.hasEnded) return [...fields, [], true]
+  return undone.length > 0 ? [...fields, undone.map(correctionToWire)] : fields
+}
+
+/** Reads a request, or the request that an answer repeats. @throws FrameError */
+export function requestFromTuple(tuple: WireTuple): HandoverRequest {
+  const fields = expectTuple(tuple, 4, 'save')
+  const mark = parseSaveMark(expectString(fields[2], MAX_SAVE_MARK_LENGTH, 'save.mark'))
+  if (!mark) throw new FrameError('save.mark: not the mark of a save')
+  const step = STEPS[expectUint(fields[1], 'save.step', STEPS.length - 1)]!
+  const request = { step, mark, offset: expectUint(fields[3], 'save.offset') }
+  if (fields[0] !== MessageType.saveRequest || fields[4] === undefined) return request
+  const client = expectString(fields[4], MAX_CLIENT_NAME_LENGTH, 'save.client')
+  const instance = expectString(fields[5], MAX_INSTANCE_LENGTH, 'save.instance')
+  return { ...request, holder: { client, instance } }
+}
+
+/** @throws FrameError */
+export function answerFromTuple(tuple: WireTuple): HandoverAnswer {
+  const fields = expectTuple(tuple, 6, 'save_answer')
+  const status = STATUSES[expectUint(fields[4], 'save_answer.status', STATUSES.length - 1)]!
+  if (status !== 'done') {
+    const detail = expectString(fields[5], MAX_DETAIL_LENGTH, 'save_answer.detail')
+    if (status === 'unverifiable' && fields[6] === true) return { status, detail, isOutdated: true }
+    if (status === 'in-use' && fields[6] === true) return { status, detail, isLent: true }
+    return detail === UNFENCED_DETAIL ? { status: 'unfenced' } : { status, detail }
+  }
+  const corrections = expectArray(fields[5], MAX_PAGE_CORRECTIONS, 'save_answer.corrections').map(
+    correctionFromWire,
+  )
+  const hasMore = expectBoolean(fields[6], 'save_answer.has_more')
+  if (hasMore && corrections.length === 0)
+    throw new FrameError('save_answer: an empty page cannot have a successor')
+  // Earlier versions send no positions.
+  const awaited = expectArray(fields[7] ?? [], MAX_FREEING_WRITES, 'save_answer.awaited').map(
+    positionFromWire,
+  )
+  const undone = expectArray(fields[8] ?? [], MAX_PAGE_CORRECTIONS, 'save_answer.undone').map(
+    correctionFromWire,
+  )
+  return { status, corrections, hasMore, awaited, undone, ...(fields[9] === true && { hasEnded: true }) }
+}
+
+function positionToWire({ number, partition, replica }: WritePosition): WireValue {
+  return [partition, replica, number]
+}
+
+function positionFromWire(value: WireValue): WritePosition {
+  const fields = expectTuple(value, 3, 'position')
+  return {
+    partition: expectString(fields[0], MAX_PARTITION_LENGTH, 'position.partition'),
+    replica: expectReplica(fields[1], 'position.replica'),
+    number: expectUint(fields[2], 'position.number'),
+  }
+}
+
+function correctionToWire({ amount, by, item, storage, text, world }: SaveCorrection): WireValue {
+  const size = bigintToWire(amount < 0n ? -amount : amount)
+  return [amount > 0n, size, item, text === item ? null : text, by ?? null, storage, world ?? null]
+}
+
+function correctionFromWire(value: WireValue): SaveCorrection {
+  const fields = expectTuple(value, 7, 'correction')
+  const optional = (index: number, maxLength: number, name: string) =>
+    fields[index] === null ? undefined : expectString(fields[index], maxLength, name)
+  const size = expectBigint(fields[1], 'correction.amount')
+  const item = expectString(fields[2], MAX_KEY_LENGTH, 'correction.item')
+  return jsonSafe({
+    amount: expectBoolean(fields[0], 'correction.is_given') ? size : -size,
+    item,
+    text: optional(3, MAX_ITEM_TEXT_LENGTH, 'correction.text') ?? item,
+    by: optional(4, MAX_ACTOR_LENGTH, 'correction.by'),
+    storage: expectString(fields[5], MAX_NAMESPACE_LENGTH, 'correction.storage'),
+    world: optional(6, MAX_PARTITION_LENGTH, 'correction.world'),
+  })
+}

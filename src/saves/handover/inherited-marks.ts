@@ -1,0 +1,144 @@
+import { assertInvariant } from '../../base/model/errors.js'
+import { armLimit } from '../../base/util/deadline.js'
+import { callHost } from '../../base/util/host-callback.js'
+import { jsonSafe } from '../../base/util/json-safe.js'
+import { correctionsOf, type FinishedHandover, isOfOutdatedSave } from '../core/handover.js'
+import type { SaveCorrection, SaveReconciliation } from '../core/save-correction.js'
+import { isAcceptedBy, type SaveMark } from '../core/save-mark.js'
+import type { CheckedSaveOptions } from '../save-options.js'
+import type { SaveParts } from '../save-parts.js'
+import { alertOfDropped, handOverCarried } from './carried-handover.js'
+import type { HandoverChannel } from './handover-channel.js'
+import type { LoadedSave } from './save-loader.js'
+
+/** How long a login waits for the owners of carried marks that are linked again. */
+const LOGIN_WAIT_MS = 500
+
+/** The session whose save has inherited the marks. */
+export interface InheritingSession {
+  readonly key: string
+  readonly signal: AbortSignal
+  /** Enters corrections into the live state, synchronously, and has it saved soon. */
+  correctLate(corrections: readonly SaveCorrection[]): void
+  save(): Promise<void>
+  closeUnattended(reason: Error): Promise<void>
+}
+
+/**
+ * The marks of earlier sessions that a session is responsible for. A mark is *carried* in every save until its owner has
+ * reconciled it. It leaves in the turn in which its corrections enter the live state, so each save has exactly one of the
+ * two (invariant U4). The owner and the game hear of that only once such a save is stored, because until then another
+ * session could still inherit the same mark.
+ */
+export class InheritedMarks {
+  /** At most `MAX_CARRIED_MARKS`. */
+  carried: readonly SaveMark[] = []
+  /** The outcomes that the live state contains and the stored save lacks. */
+  unsaved: readonly FinishedHandover[] = []
+  /** The reports that wait for the end of the login, or undefined after that. */
+  private heldReports: SaveReconciliation[] | undefined = []
+
+  constructor(
+    private readonly parts: SaveParts,
+    private readonly channel: HandoverChannel,
+    private readonly session: InheritingSession,
+    private readonly options: Pick<
+      CheckedSaveOptions,
+      'accept' | 'isLent' | 'onReconciled' | 'refuseOutdated'
+    >,
+  ) {}
+
+  adopt({ carried, handover, returned }: LoadedSave): void {
+    assertInvariant(
+      carried.every(({ owner }) => owner !== this.parts.serverId),
+      'U4',
+      'a server must reconcile its own carried mark before it makes a new one',
+    )
+    this.carried = carried
+    this.unsaved = [returned, handover].filter((outcome) => outcome !== undefined)
+  }
+
+  /**
+   * Reconciles the carried marks in the background, which is safe once a stored save has fenced their owners. The promise
+   * gives owners that are back a moment, so that the player cannot spend what is about to be corrected.
+   */
+  async reconcile(justTakenOver: SaveMark | undefined): Promise<void> {
+    const { host, linkTo } = this.parts
+    const expected = this.carried.flatMap((mark) => {
+      const reconciling = this.reconcileOne(mark)
+      return mark !== justTakenOver && linkTo(mark.owner) ? [reconciling] : []
+    })
+    if (expected.length === 0) return
+    await new Promise((resolve) => {
+      const disarm = armLimit(host.environment.scheduler, { timeoutMs: LOGIN_WAIT_MS }, resolve)
+      void Promise.all(expected).finally(disarm).then(resolve)
+    })
+  }
+
+  /** A save that contains these outcomes is stored. */
+  stored(outcomes: readonly FinishedHandover[]): void {
+    const fresh = this.unsaved.filter((outcome) => outcomes.includes(outcome))
+    this.unsaved = this.unsaved.filter((outcome) => !outcomes.includes(outcome))
+    for (const outcome of fresh) {
+      void this.channel.ask({ step: 'release', mark: outcome.mark, offset: 0 })
+      this.announce(outcome)
+    }
+  }
+
+  /** The login has succeeded, so the game has a player to tell. */
+  loggedIn(): void {
+    const reports = this.heldReports ?? []
+    this.heldReports = undefined
+    for (const report of reports) this.report(report)
+  }
+
+  private async reconcileOne(mark: SaveMark): Promise<void> {
+    const { signal } = this.session
+    const handover = await handOverCarried(this.parts, this.channel, mark, {
+      accept: this.options.accept,
+      signal,
+    })
+    // The owner gives the same answer if a later session has taken this save over and settled the mark. A save shows that.
+    if (handover && isOfOutdatedSave(handover)) await this.session.save().catch(() => undefined)
+    if (!handover || signal.aborted) return
+    const { accept, isLent, refuseOutdated } = this.options
+    if (isLent && handover.state === 'owner-retired') return
+    const refusal =
+      refuseOutdated &&
+      isOfOutdatedSave(handover) &&
+      !isAcceptedBy(accept, mark) &&
+      this.parts.outdated.refusal(mark)
+    // The save keeps the mark, so that every later login is refused too until somebody accepts it.
+    if (refusal) return void this.session.closeUnattended(refusal)
+    this.carried = this.carried.filter((other) => other !== mark)
+    this.unsaved = [...this.unsaved, handover]
+    this.session.correctLate(correctionsOf(handover))
+  }
+
+  private announce(outcome: FinishedHandover): void {
+    const serverId = outcome.mark.owner
+    if (outcome.state === 'reconciled') {
+      const { corrections, undone } = outcome
+      if (corrections.length + undone.length > 0)
+        this.report({ serverId, outcome: 'reconciled', undone, corrections })
+      return
+    }
+    if (outcome.isOutdated) this.parts.outdated.loaded(outcome.mark)
+    else if (!isAcceptedBy(this.options.accept, outcome.mark))
+      alertOfDropped(this.parts, outcome.mark, outcome.detail)
+    this.report({ serverId, outcome: outcome.state, undone: [], corrections: [] })
+  }
+
+  report(report: SaveReconciliation): void {
+    const { onReconciled } = this.options
+    const { alert, host } = this.parts
+    const scope = this.session.key
+    if (this.heldReports) this.heldReports.push(report)
+    else if (onReconciled)
+      host.environment.scheduler.soon(() =>
+        callHost(onReconciled, [jsonSafe(report)], (error) =>
+          alert({ scope, error }, `onReconciled() of ${scope} failed: ${String(error)}`),
+        ),
+      )
+  }
+}

@@ -1,0 +1,122 @@
+import { SaveUnverifiableError } from '../../base/model/errors.js'
+import type { SaveMark } from '../core/save-mark.js'
+import type { SaveParts } from '../save-parts.js'
+
+/** The most replaced saves that are remembered. The one with the oldest login is forgotten first. */
+const MAX_REMEMBERED = 16_384
+/** How long the health check reports a finding. */
+const REPORTED_MS = 24 * 60 * 60 * 1000
+const MAX_REPORTS = 4_096
+const MAX_NAMED = 10
+
+interface Report {
+  readonly message: string
+  readonly untilMs: number
+}
+
+/** See `SaveBacklog`. */
+type Finding = 'outdated' | 'doubled'
+
+interface Succession {
+  /** The checkpoint of the save that a session loaded. */
+  readonly replaced: string
+  /** The mark with which that session began, if it began with exactly the items of that save. */
+  readonly successor: SaveMark | undefined
+}
+
+/**
+ * Notices an older copy of a closed save. Such a save is loaded without asking anybody, so a server can only go by the
+ * later sessions that it has had itself, and by the releases of its own marks. Only its own saves and sessions are in its
+ * journal, so a restart forgets the rest.
+ */
+export class OutdatedSaves {
+  private readonly successions = new Map<string, Succession>()
+  /** By kind and scope, the latest last. A report is removed after `REPORTED_MS`, or beyond `MAX_REPORTS`. */
+  private readonly reports = { outdated: new Map<string, Report>(), doubled: new Map<string, Report>() }
+
+  constructor(
+    private readonly parts: Pick<SaveParts, 'acceptances' | 'alert' | 'host' | 'log' | 'serverId'>,
+  ) {}
+
+  /** What the health check has to report, if anything. */
+  problem(kind: Finding): string | undefined {
+    const reports = this.reports[kind]
+    for (const [scope, { untilMs }] of reports) if (this.nowMs() >= untilMs) reports.delete(scope)
+    const [latest, ...earlier] = [...reports].reverse()
+    if (earlier.length === 0) return latest?.[1].message
+    const named = earlier.slice(0, MAX_NAMED).map(([scope]) => scope)
+    return `${latest![1].message}. The log has such reports for ${earlier.length} more, the latest for ${named.join(', ')}`
+  }
+
+  /** The first save of a session is stored in place of the one that it loaded. */
+  replaced(mark: SaveMark, successor?: SaveMark): void {
+    const { successions } = this
+    successions.delete(keyOf(mark))
+    successions.set(keyOf(mark), { replaced: mark.checkpoint.text, successor })
+    if (successions.size > MAX_REMEMBERED) successions.delete(successions.keys().next().value!)
+  }
+
+  has(mark: SaveMark): boolean {
+    const { log, serverId } = this.parts
+    return (
+      this.successionOf(mark) !== undefined ||
+      (mark.isClean && mark.owner === serverId && log.hasLaterSave(mark.checkpoint))
+    )
+  }
+
+  /** A mark whose reconciliation makes an outdated save right again, which exists until a move after it is confirmed. */
+  equivalentOf(mark: SaveMark): SaveMark | undefined {
+    const successor = this.successionOf(mark)?.successor
+    const isIntact =
+      successor?.kind === 'remote' && this.parts.log.retainsFrom(successor.checkpoint, successor.position)
+    return isIntact ? successor : undefined
+  }
+
+  /** @throws SaveUnverifiableError unless an operator has accepted the save */
+  refuse(mark: SaveMark): void {
+    const refusal = this.refusal(mark)
+    if (refusal) throw refusal
+  }
+
+  refusal(mark: SaveMark): SaveUnverifiableError | undefined {
+    if (this.parts.acceptances.use(mark.checkpoint, { isOutdated: true })) return undefined
+    this.reportCopy(mark, 'was refused')
+    const save = { scope: mark.checkpoint.scope, serverId: mark.owner, mark: mark.text }
+    return new SaveUnverifiableError(save, 'it is an outdated copy, which a later save has replaced')
+  }
+
+  loaded(mark: SaveMark): void {
+    this.reportCopy(mark, 'was loaded, so items may be doubled or lost')
+  }
+
+  /** Alerts the operator to a save that is behind the storages or the game, and keeps that for the health check. */
+  report(
+    kind: Finding,
+    fields: { readonly scope: string; readonly [name: string]: unknown },
+    message: string,
+  ): void {
+    const reports = this.reports[kind]
+    reports.delete(fields.scope)
+    reports.set(fields.scope, { message, untilMs: this.nowMs() + REPORTED_MS })
+    if (reports.size > MAX_REPORTS) reports.delete(reports.keys().next().value!)
+    this.parts.alert(fields, message)
+  }
+
+  private reportCopy({ checkpoint: { scope } }: SaveMark, outcome: string): void {
+    this.report('outdated', { scope }, `an outdated copy of the save of ${scope} ${outcome}`)
+  }
+
+  private successionOf(mark: SaveMark): Succession | undefined {
+    const found = this.successions.get(keyOf(mark))
+    return found?.replaced === mark.checkpoint.text ? found : undefined
+  }
+
+  private nowMs(): number {
+    return this.parts.host.environment.clock.monotonicMs()
+  }
+}
+
+/** An open save of an embedded session has a place of its own, so that it does not displace the last closed one. */
+function keyOf({ checkpoint, isClean, kind }: SaveMark): string {
+  return kind === 'embedded' && !isClean ? `open ${checkpoint.scope}` : checkpoint.scope
+}

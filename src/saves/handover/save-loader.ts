@@ -1,0 +1,394 @@
+import { flagOfScope } from '../../base/model/advised-commands.js'
+import {
+  AbortedError,
+  SaveCallbackError,
+  SaveInUseError,
+  SaveOwnerRetiredError,
+  SaveOwnerUnavailableError,
+  SaveUnverifiableError,
+} from '../../base/model/errors.js'
+import { UNDO_BORROW_MS } from '../../base/model/timings.js'
+import { pause } from '../../base/util/deadline.js'
+import { isUndone } from '../../durable/checkpoints/scoped-operation.js'
+import { awaitStartupCheck } from '../../items/checkpoints/startup-wait.js'
+import {
+  beginHandover,
+  type FinishedHandover,
+  type Handover,
+  isOfOutdatedSave,
+  isPending,
+  judgeWait,
+  type Obstacle,
+  type PendingHandover,
+} from '../core/handover.js'
+import { MAX_CARRIED_MARKS, requireReadable, takeOverFactsOf } from '../core/save-envelope.js'
+import { fenced, isAcceptedBy, isFenced, markOfStored, type SaveMark, twinOf } from '../core/save-mark.js'
+import { untilTakeOver } from '../core/take-over.js'
+import type { CheckedSaveOptions, StoredSave } from '../save-options.js'
+import type { SaveParts } from '../save-parts.js'
+import type { GameCallbacks, Remark } from '../session/game-callbacks.js'
+import type { HandoverChannel } from './handover-channel.js'
+
+/** The pause before a request is repeated doubles from the first value to the second. */
+const FIRST_PAUSE_MS = 10
+const MAX_PAUSE_MS = 250
+
+/** A stored save that is consistent with the storages once all its marks are reconciled and their corrections applied. */
+export interface LoadedSave {
+  readonly state: unknown
+  readonly mark: SaveMark | undefined
+  /** The outcome for the save's own mark, or undefined if it needed no handover or is being taken over. */
+  readonly handover: FinishedHandover | undefined
+  /** The outcome for a mark of this server that the save carried. */
+  readonly returned: FinishedHandover | undefined
+  /** The marks that the next save has to carry, which include `mark` in a take-over. */
+  readonly carried: readonly SaveMark[]
+  readonly isTakeOver: boolean
+}
+
+interface LoadingGame extends Pick<GameCallbacks, 'read' | 'stopped'> {
+  /** For a game without a signal: resolves once it has shown, after this call, that it still wants the save. */
+  confirmWanted?(): Promise<void>
+  readonly remark?: Remark | undefined
+}
+
+/**
+ * Drives the handovers that a login has to wait for.
+ *
+ * The save is read again after every answer. This matters most between the fence and the reconciliation: until the
+ * former session is fenced it may still replace the save, and undoing back to a replaced save would reverse operations
+ * that the stored one contains. Reading again also ends the wait when an unreachable owner writes a clean save.
+ */
+export class SaveLoader {
+  private pauseMs = FIRST_PAUSE_MS
+  private hasAwaitedPeers = false
+  /** The fenced mark whose write the store has answered during this login. */
+  private provenFence: string | undefined
+  /** The mark that this login is waiting for, and the time at which it looks at its patience again. */
+  private waiting: { readonly mark: SaveMark; readonly sinceMs: number; decidesAtMs: number } | undefined
+  /** When this login began to wait for any owner. */
+  private firstWaitMs: number | undefined
+  /** Tells the saves for which this login has stopped waiting. */
+  private isOvertaken: (mark: SaveMark) => boolean = () => false
+
+  constructor(
+    private readonly parts: SaveParts,
+    private readonly channel: HandoverChannel,
+    private readonly scope: string,
+    private readonly game: LoadingGame,
+    private readonly options: Pick<
+      CheckedSaveOptions,
+      | 'accept'
+      | 'acceptsRetired'
+      | 'acceptUpToVersion'
+      | 'ifOffline'
+      | 'refusesPlayed'
+      | 'refuseOutdated'
+      | 'signal'
+      | 'takeOverAfterMs'
+      | 'takeOverSilentAfterMs'
+      | 'timeoutMs'
+      | 'version'
+    >,
+    /** The monotonic time after which the loader stops waiting for the owner. */
+    private untilMs: number,
+  ) {}
+
+  /** @throws as `Saves.open` */
+  async load(): Promise<LoadedSave> {
+    const { serverId } = this.parts
+    const { acceptsRetired, ifOffline, refusesPlayed, takeOverAfterMs } = this.options
+    let handover: Handover | undefined
+    let returned: Handover | undefined
+    for (;;) {
+      if (this.parts.moveGate.isClosing) await this.outwaitHold()
+      const stored = await this.read()
+      const mark = markOfStored(stored, this.scope)
+      this.parts.owners.sawStored(this.scope, mark)
+      // This precedes the handover, so that a login which cannot succeed ends no session.
+      requireReadable(stored?.state, this.scope, this.options)
+      const facts = takeOverFactsOf(stored?.state, this.scope)
+      const carried = facts.carried.filter(({ owner }) => owner !== serverId)
+      const usesTakeOver = facts.mayBeTakenOver && takeOverAfterMs !== undefined
+      const mayTakeOver =
+        usesTakeOver && !ifOffline && mark?.owner !== serverId && carried.length < MAX_CARRIED_MARKS
+      const isTakeOver = mayTakeOver && mark?.isClean === false && this.isOvertaken(mark)
+
+      handover = continued(
+        handover,
+        mark?.isClean || isTakeOver ? undefined : mark,
+        ifOffline || refusesPlayed ? 'probe' : 'fence',
+      )
+      if (handover && isPending(handover)) {
+        if (!(await this.fenceStore(stored?.state, handover)))
+          handover = await this.advance(handover, mayTakeOver)
+        continue
+      }
+      if (handover)
+        this.requireLoadable(
+          handover,
+          usesTakeOver || (acceptsRetired === true && (await this.isOfRetired(handover))),
+        )
+
+      // The commit of a new mark would free the operations that followed this server's carried one.
+      returned = continued(
+        returned,
+        facts.carried.find(({ owner }) => owner === serverId),
+      )
+      if (returned && isPending(returned)) {
+        returned = await this.advance(returned, false)
+        continue
+      }
+      if (returned) this.requireLoadable(returned, true)
+      if (isTakeOver) carried.push(mark)
+      return { state: stored?.state, mark, handover, returned, carried, isTakeOver }
+    }
+  }
+
+  /** An owner that a backup holds cannot write its last save, which must not count towards a take-over or a timeout. */
+  private async outwaitHold(): Promise<void> {
+    this.untilMs += await this.parts.moveGate.whenOpen(this.options.signal)
+    this.waiting = undefined
+  }
+
+  private async read(): Promise<StoredSave<unknown> | undefined> {
+    this.requireWanted()
+    // Reading has no side effects, so an abort need not wait for a store that hangs.
+    const { signal = this.game.stopped } = this.options
+    return this.parts.storeTurns
+      .take(() => this.game.read(signal), signal)
+      .finally(() => this.requireWanted())
+  }
+
+  /**
+   * A session that has ended, even in a crash, may have left a write waiting in the database. That write must not win once the
+   * operations which it contains are undone, so the stored mark is swapped before the owner is asked to undo anything. A mark
+   * that is found fenced is written once more, because a failover could still lose it and the save with it. Returns whether the
+   * save has to be read again.
+   */
+  private async fenceStore(state: unknown, { mark, state: step }: PendingHandover): Promise<boolean> {
+    const { remark, stopped } = this.game
+    const swapped = fenced(mark)
+    if (!remark || step !== 'reconciling' || !isFenced(swapped) || swapped.text === this.provenFence)
+      return false
+    const { signal = stopped } = this.options
+    const swapTo = (next: SaveMark) =>
+      this.parts.storeTurns
+        .take(() => remark(state, mark, next, signal), signal)
+        .finally(() => this.requireWanted())
+    try {
+      await swapTo(swapped)
+    } catch (error) {
+      // A store rejects a lost swap like any other failure, and only its content tells the two apart.
+      if ((await this.read())?.mark !== mark.text) return true
+      if (!isFenced(mark) || error instanceof SaveCallbackError) throw error
+      // Some stores refuse a write that changes nothing. The twin fences the ended session just as well.
+      await swapTo(twinOf(mark))
+    }
+    this.provenFence = swapped.text
+    return true
+  }
+
+  /** Sends the next request, and waits a moment if it brought no progress. */
+  private async advance(before: PendingHandover, mayTakeOver: boolean): Promise<Handover> {
+    const { accept, signal, takeOverSilentAfterMs } = this.options
+    const { mark } = before
+    if (mark.owner === this.parts.serverId)
+      await (this.needsPeer(mark) ? this.requirePeer(mark) : this.awaitPeers())
+    const askedMs = this.nowMs()
+    // A slow store must not use up the time that the owner has to hand the save over.
+    if (mayTakeOver && this.firstWaitMs === undefined)
+      this.untilMs = Math.max(this.untilMs, askedMs + this.options.timeoutMs)
+    const waiting = this.waitFor(mark)
+    const timeoutMs = mayTakeOver ? Math.max(0, waiting.decidesAtMs - askedMs) : Number.POSITIVE_INFINITY
+
+    const handover = await this.channel.advance(before, { timeoutMs, signal })
+    const obstacle = isPending(handover) ? handover.obstacle : undefined
+    if (!obstacle) {
+      this.pauseMs = FIRST_PAUSE_MS
+      if (before.state === 'fencing' && isPending(handover)) await this.confirmWanted()
+      return handover
+    }
+
+    this.requireWanted()
+    // A fence ends only the session that wrote this mark, so it cannot hit a game that loads the save after the lent one.
+    if (obstacle.isLent && !this.options.ifOffline) return beginHandover(mark, 'fence')
+    if (obstacle.reason === 'in-use') throw new SaveInUseError(this.scope, mark.owner)
+    const isLate = this.nowMs() >= this.untilMs
+    const untilTakeOverMs = mayTakeOver
+      ? this.untilTakeOver(mark, obstacle, { askedMs, isLate, sinceMs: waiting.sinceMs })
+      : Number.POSITIVE_INFINITY
+    const isAccepted = isAcceptedBy(accept, mark) || this.parts.acceptances.covers(mark.checkpoint)
+    switch (judgeWait(obstacle, { isLate, untilTakeOverMs, isAccepted })) {
+      case 'give-up': {
+        const outlook = mayTakeOver
+          ? `; keep trying, and a login will take it over in ${Math.ceil(untilTakeOverMs / 1000)} s, unless its server goes on saving it`
+          : ''
+        throw new SaveOwnerUnavailableError(this.factsOf(mark), obstacle.reason, obstacle.detail + outlook)
+      }
+      case 'accept':
+        return { state: 'unverifiable', mark, detail: obstacle.detail }
+      case 'take-over':
+        // A login that has to succeed also overtakes the saves that a cut-off owner goes on writing.
+        this.isOvertaken =
+          isLate && takeOverSilentAfterMs === undefined
+            ? ({ owner }) => owner === mark.owner
+            : ({ text }) => text === mark.text
+        return handover
+      case 'wait':
+        waiting.decidesAtMs = this.nextDecisionMs(waiting.sinceMs, untilTakeOverMs)
+        await pause(this.parts.host.environment.scheduler, Math.min(this.pauseMs, untilTakeOverMs), signal)
+        this.pauseMs = Math.min(2 * this.pauseMs, MAX_PAUSE_MS)
+        return handover
+    }
+  }
+
+  /** Fencing a mark in the store does not begin the wait anew, whereas another save of the owner does. */
+  private waitFor(mark: SaveMark): NonNullable<SaveLoader['waiting']> {
+    const sinceMs = this.nowMs()
+    this.firstWaitMs ??= sinceMs
+    if (this.waiting?.mark.checkpoint.text !== mark.checkpoint.text)
+      this.waiting = { mark, sinceMs, decidesAtMs: this.nextDecisionMs(sinceMs, Number.POSITIVE_INFINITY) }
+    return this.waiting
+  }
+
+  /** A request waits for its answer only until one of the limits of a take-over could be reached. */
+  private nextDecisionMs(sinceMs: number, untilTakeOverMs: number): number {
+    const nowMs = this.nowMs()
+    const { takeOverAfterMs = 0, takeOverSilentAfterMs } = this.options
+    // A login that is about to fail lets its last request run, so that the error tells a busy owner from a silent one.
+    const limits = [sinceMs + takeOverAfterMs, ...(takeOverSilentAfterMs === undefined ? [this.untilMs] : [])]
+    return Math.min(nowMs + untilTakeOverMs, ...limits.filter((atMs) => atMs > nowMs))
+  }
+
+  private untilTakeOver(
+    mark: SaveMark,
+    obstacle: Obstacle,
+    {
+      askedMs,
+      isLate,
+      sinceMs,
+    }: { readonly askedMs: number; readonly isLate: boolean; readonly sinceMs: number },
+  ): number {
+    const { owners } = this.parts
+    const { takeOverAfterMs = 0, takeOverSilentAfterMs, timeoutMs } = this.options
+    return untilTakeOver(
+      { takeOverAfterMs, takeOverSilentAfterMs, timeoutMs },
+      {
+        hasEnded: owners.hasEnded(mark),
+        waitedMs: this.nowMs() - sinceMs,
+        withheldMs: owners.withheld(mark, obstacle, askedMs, timeoutMs),
+        isLate,
+      },
+    )
+  }
+
+  /** A new server under the name of a retired one can only say that it does not know the mark. */
+  private async isOfRetired(handover: FinishedHandover): Promise<boolean> {
+    if (handover.state === 'reconciled' || isOfOutdatedSave(handover)) return false
+    const { signal, timeoutMs } = this.options
+    const isRetired = await this.parts.hasRetiredPast(handover.mark.owner, { signal, timeoutMs })
+    this.requireWanted()
+    return isRetired
+  }
+
+  /**
+   * With take-over or `acceptsRetired`, a mark that nobody can reconcile is dropped without a decision, unless its save is known to be outdated.
+   * @throws SaveOwnerRetiredError, SaveUnverifiableError
+   */
+  private requireLoadable(handover: FinishedHandover, needsNoDecision: boolean): void {
+    const { accept, refuseOutdated } = this.options
+    const { mark } = handover
+    if (handover.state === 'reconciled') return
+    if (needsNoDecision) {
+      if (isOfOutdatedSave(handover) && refuseOutdated && !isAcceptedBy(accept, mark))
+        this.parts.outdated.refuse(mark)
+      return
+    }
+    const facts = this.factsOf(mark)
+    if (!isAcceptedBy(accept, mark) && !this.parts.acceptances.use(mark.checkpoint))
+      throw handover.state === 'owner-retired'
+        ? new SaveOwnerRetiredError(facts)
+        : new SaveUnverifiableError(facts, handover.detail)
+    this.parts.logger.warn(
+      { scope: this.scope, serverId: facts.serverId },
+      'a save was accepted without reconciliation; items may be doubled or lost',
+    )
+  }
+
+  /** The timeout is for the owner, so it stands still while the game is awaited. */
+  private async confirmWanted(): Promise<void> {
+    if (!this.game.confirmWanted) return
+    const sinceMs = this.nowMs()
+    await this.game.confirmWanted()
+    this.untilMs += this.nowMs() - sinceMs
+  }
+
+  /**
+   * A server that has heard no peer may spend none of its former rights (invariant W7), so it would seal the mark and leave the insertions
+   * in their storages. One that the session has taken back counts too, because the undo of that take returns it first.
+   */
+  private needsPeer({ checkpoint, kind }: SaveMark): boolean {
+    const { isCertain, log } = this.parts
+    if (!log.shares || kind !== 'embedded' || isCertain() || !log.hasMark(checkpoint)) return false
+    const { at } = log.require(checkpoint)
+    return log
+      .unsavedMoves(this.scope)
+      .some(
+        (move) => move.number >= at && !isUndone(move) && move.changes.some(({ deposited }) => deposited > 0),
+      )
+  }
+
+  /** @throws SaveOwnerUnavailableError */
+  private async requirePeer(mark: SaveMark): Promise<void> {
+    await awaitStartupCheck(this.parts, this.untilMs, this.options.signal)
+    this.requireWanted()
+    if (this.needsPeer(mark))
+      throw new SaveOwnerUnavailableError(
+        this.factsOf(mark),
+        'busy',
+        'it has restarted, and cannot undo the insertions that this save lacks until it has heard from a peer. Start another server of the mesh, ' +
+          `or run \`silo-mesh saves settle ${flagOfScope(this.scope)}\` here, which leaves those items in their storages and may double them`,
+      )
+    this.untilMs = this.nowMs() + UNDO_BORROW_MS + this.options.timeoutMs
+  }
+
+  /** A server whose peers stay away goes by its own journal in the end, and then still needs time for the undo. */
+  private async awaitPeers(): Promise<void> {
+    if (this.hasAwaitedPeers || this.parts.isCertain()) return
+    this.hasAwaitedPeers = true
+    const { signal, timeoutMs, takeOverAfterMs = Number.POSITIVE_INFINITY } = this.options
+    const silentSinceMs = this.firstWaitMs ?? this.nowMs()
+    await awaitStartupCheck(this.parts, Math.min(this.untilMs, silentSinceMs + takeOverAfterMs), signal)
+    this.requireWanted()
+    this.untilMs = this.nowMs() + UNDO_BORROW_MS + timeoutMs
+  }
+
+  private factsOf({ owner, text }: SaveMark): { scope: string; serverId: string; mark: string } {
+    return { scope: this.scope, serverId: owner, mark: text }
+  }
+
+  private nowMs(): number {
+    return this.parts.host.environment.clock.monotonicMs()
+  }
+
+  private requireWanted(): void {
+    requireNotAborted(this.options.signal, this.scope)
+    this.parts.host.requireWritable()
+    this.parts.requireAccepted()
+  }
+}
+
+/** A handover starts over whenever the stored save has another mark. */
+function continued(
+  handover: Handover | undefined,
+  mark: SaveMark | undefined,
+  firstStep?: PendingHandover['firstStep'],
+): Handover | undefined {
+  return handover?.mark.text === mark?.text ? handover : mark && beginHandover(mark, firstStep)
+}
+
+/** @throws AbortedError */
+export function requireNotAborted(signal: AbortSignal | undefined, scope: string): void {
+  if (signal?.aborted) throw new AbortedError(`opening the save of ${scope} was aborted`)
+}

@@ -1,0 +1,370 @@
+import { AbortedError } from '../../base/model/errors.js'
+import type { ItemKey, PreparedItem } from '../../base/model/items/item-key.js'
+import { requireKnownOptions } from '../../base/model/options.js'
+import {
+  INVENTORY_FULL,
+  MOVE_LIMIT,
+  NOT_ACCEPTED,
+  SESSION_ENDED,
+  type Shortfall,
+  STORAGE_FULL,
+} from '../../base/model/shortfall.js'
+import { eitherSignal, onAbort } from '../../base/util/abort.js'
+import type { GuardedContainer, Move } from '../../items/containers/guarded-container.js'
+import type { Tally } from '../../items/containers/tally.js'
+import { type Amount, countOf } from '../../items/storage/amounts.js'
+import type { WritesWanted } from '../../items/storage/batches.js'
+import type { ItemFilter } from '../../items/storage/item-filter.js'
+import type { ItemPage, ItemQuery } from '../../items/storage/item-listing.js'
+import type { WatchOptions } from '../../items/storage/page-watch.js'
+import { type PreloadOptions, signalOf } from '../../items/storage/preload-options.js'
+import { Receipt } from '../../items/storage/receipt.js'
+import type { StorageTotals } from '../../items/storage/room.js'
+import type { Storage } from '../../items/storage/storage.js'
+import type { ItemQuantity } from '../../items/storage/storage-host.js'
+import { whenDurable } from '../../items/storage/when-durable.js'
+import {
+  checkBorrowOptions,
+  checkOperationOptions,
+  type OperationOptions,
+} from '../../items/withdrawals/withdraw-options.js'
+import type { SessionGate } from '../hold/session-gate.js'
+import type { SaveParts } from '../save-parts.js'
+import type { SessionDriver } from '../session/session-driver.js'
+import type { SessionInventory } from './session-inventory.js'
+import { Trade, type TradeStep } from './trade.js'
+
+/** Options of `SaveSession.storage()`. */
+export interface SessionStorageOptions {
+  /** The world whose partition holds the storage. By default all servers share it. */
+  readonly world?: string | undefined
+  /**
+   * Who the ledger names for the moves. The default is the session's scope, such as `player:steve`. If the inventory is a
+   * map of containers, this is required and selects one of them.
+   */
+  readonly by?: string | undefined
+}
+
+/** How long a call waits for the rights that other servers hold. */
+export interface WaitOptions {
+  /** In milliseconds. The default is 5,000. */
+  readonly timeoutMs?: number
+  /** Ends the wait. The call then rejects with AbortedError, and nothing has moved. */
+  readonly signal?: AbortSignal
+}
+
+/**
+ * A storage as one session sees it. Each move changes the inventory and the storage in the same turn of the event loop
+ * and carries the session's scope. A save therefore contains both sides of a move or neither, and after a crash the
+ * storage's side of the moves that it lacks is undone. What the game changes synchronously when an awaited move resolves is in
+ * every save that has the move, unless the session closes first.
+ */
+export class SessionStorage {
+  /** The id of the storage. */
+  readonly id: string
+  /** The world whose partition holds the storage, or undefined if all servers share it. */
+  readonly world: string | undefined
+  readonly #parts: SaveParts
+  readonly #ending: AbortSignal
+  readonly #gate: SessionGate
+  readonly #inventory: SessionInventory
+  readonly #by: string | undefined
+  readonly #operation: OperationOptions
+
+  /** @internal */
+  constructor(
+    parts: SaveParts,
+    session: Pick<SessionDriver, 'gate' | 'scope' | 'signal'>,
+    inventory: SessionInventory,
+    id: string,
+    options: SessionStorageOptions,
+  ) {
+    requireKnownOptions('session.storage', options, { world: true, by: true })
+    const storage = parts.storage(id, options.world)
+    this.id = storage.id
+    this.world = storage.world
+    this.#parts = parts
+    this.#ending = session.signal
+    this.#gate = session.gate
+    this.#inventory = inventory
+    this.#by = options.by
+    this.#operation = { scope: session.scope, by: options.by ?? inventory.defaultName }
+    checkOperationOptions('session.storage', this.#operation)
+    inventory.require(options.by)
+  }
+
+  /** It is looked up for each call, because the server may stop hosting its world and begin again. */
+  get #storage(): Storage {
+    return this.#parts.storage(this.id, this.world)
+  }
+
+  /**
+   * Moves up to `most` items from the inventory into the storage, at once: what the inventory has, and what the storage's
+   * capacity admits. The receipt's `amount` says how many moved, and may be 0. `Infinity` moves all. If the capacity has
+   * cut the move, the receipt has a `shortfall`.
+   * @throws InvalidArgumentError, ScopeClosedError, NotRunningError, DiskFullError, JournalFailedError, OverloadedError:
+   * nothing has moved.
+   * @throws TypeError if the inventory's amount of the item cannot be counted exactly: nothing has moved.
+   * @throws what the inventory throws. Whatever left it before that is in the storage.
+   */
+  insert(item: string | ItemKey, most: Amount): Receipt {
+    const offered = this.#parts.prepare(item)
+    const limit = this.#count(offered, most)
+    const receipt = this.#moving((container, storage) => {
+      let contents = container.count()
+      const names = contents.namesOf(offered, this.#parts.renamed)
+      const held = names.map(({ key }) => contents.requireHeld(key, names.length === 1 ? 1 : 0))
+      let sum: Receipt | undefined
+      let isFull = false
+      for (const [index, name] of names.entries()) {
+        const due = Math.min(limit - Number(sum?.amount ?? 0), held[index]!)
+        if (due === 0) continue
+        if (sum) contents = container.count()
+        const fitting = storage.fitting(name, due)
+        isFull ||= fitting < due
+        const part = this.#exchange(
+          container,
+          { method: 'extract', item: name, most: fitting },
+          contents,
+          (amount) => storage.deposit(name, amount, this.#operation),
+        )
+        sum = sum ? part.after(sum) : part
+      }
+      if (sum) storage.played(offered, 0, this.#ending)
+      sum ??= Receipt.ofNothing(this.#parts.host)
+      return isFull ? sum.withShortfall(STORAGE_FULL) : sum
+    })
+    return this.#namingLimit(receipt, offered, most)
+  }
+
+  /**
+   * Moves everything from the inventory into the storage, at once, as far as the capacity admits it. A stack whose item or amount a storage
+   * cannot hold stays where it is. For slots and records of counts, the cost grows only with the number of stacks.
+   * @throws as `insert`. Some kinds may have moved by then.
+   */
+  insertAll(): Receipt {
+    return this.#moving((container, storage) => {
+      let sum = Receipt.ofNothing(this.#parts.host)
+      let shortfall: Shortfall | undefined
+      const fitting = (item: PreparedItem, held: number) => {
+        const amount = held > 0 ? storage.fitting(item, held) : 0
+        if (amount < held) shortfall = STORAGE_FULL
+        else if (held === Number.MAX_SAFE_INTEGER) shortfall ??= MOVE_LIMIT
+        return amount
+      }
+      const deposit = (item: PreparedItem, amount: number) => {
+        sum = storage.deposit(item, amount, this.#operation).after(sum)
+        return sum
+      }
+      const isDone = container.emptyInto((item, held) => {
+        const amount = fitting(item, held)
+        if (amount > 0) deposit(item, amount)
+        return amount
+      })
+      for (const { item } of isDone ? [] : container.count().kinds.values()) {
+        const contents = container.count()
+        const most = fitting(item, contents.held(item.key))
+        this.#exchange(container, { method: 'extract', item, most }, contents, (amount) =>
+          deposit(item, amount),
+        )
+      }
+      return shortfall ? sum.withShortfall(shortfall) : sum
+    })
+  }
+
+  /**
+   * Moves up to `most` items from the storage into the inventory: what there is, and what fits. It borrows the rights
+   * from other servers if necessary, so only a crash before its save undoes the move. The receipt's `amount` says how many moved. It is 0 if the
+   * session ends meanwhile, and items whose rights do not arrive in time stay in the storage. Its `shortfall` says why
+   * fewer than `most` moved.
+   * @throws AbortedError, and as `insert`
+   * @throws OutcomeUnknownError with durability 'sync': the items have moved, and the disk has yet to accept that.
+   */
+  async take(item: string | ItemKey, most: Amount, options: WaitOptions = {}): Promise<Receipt> {
+    const wanted = this.#parts.prepare(item)
+    const limit = this.#count(wanted, most)
+    this.#inventory.named(item)
+    while (this.#gate.isHeld)
+      if (!(await this.#gate.outwaitHold(options.signal)))
+        return Receipt.ofNothing(this.#parts.host).withShortfall(SESSION_ENDED)
+    const space = this.#moving((container) => container.space(wanted, limit))
+    if (space > 0) this.#storage.played(wanted, space, this.#ending)
+    const writes = space === 0 ? [] : [{ item: wanted, withdraw: space }]
+    const receipt = await this.#withRights(
+      'take',
+      { writes, acceptsFewer: true, scope: this.#operation.scope },
+      options,
+      (container, storage) => this.#takeHeld(container, storage, wanted, limit),
+    )
+    if (!receipt) return Receipt.ofNothing(this.#parts.host).withShortfall(SESSION_ENDED)
+    return this.#namingLimit(receipt, wanted, most)
+  }
+
+  /** `#count` lowers a limit to what a container can be asked for, and the caller must learn if that has cut the move. */
+  #namingLimit(receipt: Receipt, item: PreparedItem, most: Amount): Receipt {
+    if (receipt.amount < Number.MAX_SAFE_INTEGER) return receipt
+    const isCut =
+      most === Number.POSITIVE_INFINITY || countOf(this.#parts.settings, item, most) > receipt.amount
+    return isCut ? receipt.withShortfall(MOVE_LIMIT) : receipt
+  }
+
+  #takeHeld(container: GuardedContainer, storage: Storage, item: PreparedItem, limit: number): Receipt {
+    const space = container.space(item, limit)
+    const backed = Math.min(space, Number(storage.takeable(item, this.#operation)))
+    const receipt = this.#exchange(
+      container,
+      { method: 'insert', item, most: backed },
+      container.count(),
+      (amount) => {
+        const withdrawal = storage.tryWithdraw(item, amount, this.#operation)
+        if (withdrawal) return withdrawal
+        throw new TypeError(`insert() added ${amount} ${item.key}, which ${this.id} does not have`)
+      },
+    )
+    if (receipt.amount >= limit) return receipt
+    // A container that cannot predict its space shows that it is full by taking fewer than it was offered.
+    const isFull = receipt.amount >= space || receipt.amount < backed
+    if (!isFull || storage.quantity(item) <= 0n)
+      return receipt.withShortfall(storage.shortfall(item, this.#operation))
+    return receipt.withShortfall(space === 0 && container.refuses(item) ? NOT_ACCEPTED : INVENTORY_FULL)
+  }
+
+  /**
+   * Moves several items between the inventory and storages, all of them in full or none. It borrows rights, and respects
+   * the capacity of the storages and the space in the inventory. A trade has at most 256 steps.
+   *
+   * ```ts
+   * await shop.trade([{ item: 'emerald', insert: 5 }, { item: 'diamond', take: 1 }])
+   * ```
+   * @throws TradeRefusedError, whose `reason` says what is missing; ScopeClosedError, also if the session ends meanwhile;
+   * what the inventory throws; and as `take`. Nothing has moved, except after an OutcomeUnknownError. If the inventory
+   * could not be put back as it was, the error's `owed` lists the new debts.
+   */
+  async trade(steps: readonly TradeStep[], options: WaitOptions = {}): Promise<Receipt> {
+    const trade = new Trade(this.#parts, this.#storage, steps)
+    for (const { item } of steps) this.#inventory.named(item)
+    while (this.#gate.isHeld) await this.#gate.outwaitHold(options.signal)
+    this.#moving((container) => trade.requirePayment(container.count()))
+    const wanted = { writes: trade.withdrawals, acceptsFewer: false, scope: this.#operation.scope }
+    const receipt = await this.#withRights('trade', wanted, options, (container) =>
+      trade.execute(container, this.#operation),
+    )
+    if (!receipt) throw this.#ending.reason
+    return receipt
+  }
+
+  /** How many of an item this server sees in the storage. @throws InvalidArgumentError */
+  quantity(item: string | ItemKey): bigint {
+    return this.#storage.quantity(item)
+  }
+
+  /** As `Storage.totals()`. */
+  totals(): StorageTotals {
+    return this.#storage.totals()
+  }
+
+  /** As `Storage.items()`. */
+  items(filter?: ItemFilter): IterableIterator<ItemQuantity> {
+    return this.#storage.items(filter)
+  }
+
+  /** As `Storage.list()`. */
+  list(query?: ItemQuery): Promise<ItemPage> {
+    return this.#storage.list(query)
+  }
+
+  /** As `Storage.watch()`. The iteration also ends with the session. */
+  async *watch(options: WatchOptions = {}): AsyncIterableIterator<ItemPage> {
+    const { signal, release } = eitherSignal(this.#ending, options.signal)
+    try {
+      yield* this.#storage.watch({ ...options, signal })
+    } finally {
+      release()
+    }
+  }
+
+  /** As `Storage.preload()`. A preload with a signal also ends with the session. */
+  preload(options?: PreloadOptions): Promise<void> {
+    const given = signalOf(options)
+    if (!given) return this.#storage.preload()
+    const { signal, release } = eitherSignal(this.#ending, given)
+    onAbort(signal, release)
+    return this.#storage.preload({ signal })
+  }
+
+  /** As `Storage.requestRights()`. */
+  requestRights(item: string | ItemKey, most: Amount): void {
+    this.#storage.requestRights(item, most)
+  }
+
+  /** An inventory counts in numbers. An empty stack and `Infinity` are natural limits here, unlike in a deposit. */
+  #count(item: PreparedItem, most: Amount): number {
+    const isBoundary = most === 0 || most === 0n || most === Number.POSITIVE_INFINITY
+    return Math.min(
+      Number(isBoundary ? most : countOf(this.#parts.settings, item, most)),
+      Number.MAX_SAFE_INTEGER,
+    )
+  }
+
+  /** Checks that the storage will accept a write, before the inventory is touched. */
+  #moving<Result>(move: (container: GuardedContainer, storage: Storage) => Result): Result {
+    this.#ending.throwIfAborted()
+    const storage = this.#storage
+    storage.requireWritable(this.#operation)
+    return this.#inventory.moving(this.#by, (container) => move(container, storage))
+  }
+
+  #exchange(
+    container: GuardedContainer,
+    move: Move,
+    before: Tally,
+    write: (amount: number) => Receipt,
+  ): Receipt {
+    if (move.most === 0) return Receipt.ofNothing(this.#parts.host)
+    let receipt: Receipt | undefined
+    const { error } = container.exchange(move, before, (amount) => {
+      receipt = write(amount)
+    })
+    if (error !== undefined) throw error
+    return receipt ?? Receipt.ofNothing(this.#parts.host)
+  }
+
+  /**
+   * Borrows rights, and moves in the very turn in which they are here or out of reach. Nothing is in flight before that,
+   * so no save has to wait. Resolves with undefined if the session ends first.
+   */
+  async #withRights(
+    call: string,
+    wanted: WritesWanted,
+    options: WaitOptions,
+    move: (container: GuardedContainer, storage: Storage) => Receipt,
+  ): Promise<Receipt | undefined> {
+    requireKnownOptions(call, options, { timeoutMs: true, signal: true })
+    const { limit } = checkBorrowOptions(call, options)
+    return this.#gate.move(async (moving) => {
+      // Most calls bring no signal of their own, and a new one is costly.
+      const either = limit.signal && eitherSignal(this.#ending, limit.signal)
+      const signal = either?.signal ?? this.#ending
+      const write = () => {
+        if (this.#ending.aborted) return undefined
+        moving()
+        return this.#moving(move)
+      }
+      let receipt: Receipt | undefined
+      try {
+        if (signal.aborted) throw new AbortedError(`${call}: the signal has fired; nothing has moved`)
+        receipt =
+          wanted.writes.length === 0
+            ? await this.#parts.moveGate.whileOpen(signal, write)
+            : await this.#storage.withRights(wanted, { ...limit, signal }, write)
+      } catch (error) {
+        if (!(error instanceof AbortedError && this.#ending.aborted)) throw error
+      } finally {
+        either?.release()
+      }
+      return (
+        receipt && whenDurable(this.#parts, receipt, `the items have moved, so do not repeat the ${call}`)
+      )
+    })
+  }
+}

@@ -1,0 +1,139 @@
+import { NotFoundError, SaveCallbackError, SaveInUseError } from '../../base/model/errors.js'
+import { Deadline, holdsWithin, pause } from '../../base/util/deadline.js'
+import { scopeOfKey } from '../../durable/checkpoints/scope.js'
+import type { SaveParts } from '../save-parts.js'
+import type { LentOpen, LentOpens } from './lent-opens.js'
+
+/** Few enough to leave the store's connections to the players. */
+const SAVES_AT_ONCE = 8
+/** A function of the game that never settles must not keep every later backup waiting. */
+const SAVE_LIMIT_MS = 60_000
+
+/** In the background, a thousand saves take about a minute. */
+const GENTLE_PAUSE_MS = 50
+const GENTLE_RETRY_MS = 30_000
+
+export type OpenOffline = LentOpen<{ close(): Promise<void> }>
+
+interface Sessions {
+  readonly lent: LentOpens
+  readonly isLoggingIn: boolean
+  readonly shareRelease: { loadFailed(scope: string, error: unknown): void }
+  hasSession(key: string): boolean
+}
+
+/** Opens and closes the saves that this server lists as unreconciled, which undoes the moves that they lack. */
+export class OfflineReconciler {
+  /** Undefined unless the game has lent it. */
+  open: OpenOffline | undefined
+  /** The scopes of which the latest pass has found no save. */
+  readonly missing = new Set<string>()
+  /** The latest error of the latest pass. */
+  private failure: unknown
+  private pass: { readonly id: string | undefined; left: number } | undefined
+
+  constructor(
+    private readonly parts: Pick<SaveParts, 'host' | 'log' | 'logger'>,
+    private readonly sessions: Sessions,
+    private readonly stopping: AbortSignal,
+  ) {}
+
+  /** What an operator can do about saves that remain unreconciled, if repeating the attempt is not enough. */
+  get remedy(): string | undefined {
+    if (!this.open)
+      return 'Let the game lend its saves to serveAdmin (in Java, with lendStore), or open and close them'
+    return this.failure === undefined ? undefined : `Opening fails with ${String(this.failure)}`
+  }
+
+  /** How many saves the present pass has yet to open and close. */
+  get left(): number {
+    return this.pass?.left ?? 0
+  }
+
+  /** Begins a pass, unless one is under way or this id has had one. Returns how many saves are left. */
+  advance(id?: string): number {
+    const { open } = this
+    if (!open || this.stopping.aborted) return 0
+    if (this.left > 0 || (id !== undefined && this.pass?.id === id)) return this.left
+    const scopes = this.parts.log.unreconciled().filter((scope) => this.isStranded(scope))
+    const pass = { id, left: scopes.length }
+    this.pass = pass
+    this.failure = undefined
+    this.missing.clear()
+    const work = async () => {
+      for (let scope = scopes.pop(); scope; scope = scopes.pop()) {
+        if (!this.stopping.aborted && this.isStranded(scope)) await this.reconcile(open, scope)
+        pass.left -= 1
+      }
+    }
+    for (let worker = 0; worker < SAVES_AT_ONCE; worker++) void work()
+    return pass.left
+  }
+
+  /** Makes a pass, and waits so long at most for its end. */
+  async reconcileWithin(timeoutMs: number): Promise<void> {
+    this.advance()
+    await holdsWithin(this.parts.host.environment, () => this.left === 0, timeoutMs)
+  }
+
+  /** Reconciles one save at a time, and only while nobody logs in. Those that fail are tried again for as long as the node runs. */
+  async reconcileGently(): Promise<void> {
+    const { host, log } = this.parts
+    const rest = (ms: number) => pause(host.environment.scheduler, ms, this.stopping)
+    const mustWait = () => !this.stopping.aborted && (this.sessions.isLoggingIn || this.left > 0)
+    for (let scopes = log.unreconciled(); scopes.length > 0; ) {
+      const failed: string[] = []
+      for (const scope of scopes) {
+        do await rest(GENTLE_PAUSE_MS)
+        while (mustWait())
+        if (this.stopping.aborted || !this.open) return
+        if (this.isStranded(scope) && !(await this.reconcile(this.open, scope))) failed.push(scope)
+      }
+      if (failed.length > 0) await rest(GENTLE_RETRY_MS)
+      scopes = failed
+    }
+  }
+
+  /** Reconciles one save outside any pass, unless it has a session by now. */
+  async reconcileOne(scope: string): Promise<void> {
+    if (this.open && !this.stopping.aborted && this.isStranded(scope)) await this.reconcile(this.open, scope)
+  }
+
+  /** A session that is logging in or out looks after its save, and that of a game in another process is in that game's store. */
+  private isStranded(scope: string): boolean {
+    const { log } = this.parts
+    return log.isUnreconciled(scope) && !this.sessions.hasSession(scope) && !log.remoteMark(scope)
+  }
+
+  /** Resolves to false if a later attempt may do better. */
+  private async reconcile(open: OpenOffline, scope: string): Promise<boolean> {
+    const deadline = new Deadline({
+      environment: this.parts.host.environment,
+      timeoutMs: SAVE_LIMIT_MS,
+      signal: this.stopping,
+      expired: () => new SaveCallbackError(`the lent open has not finished within ${SAVE_LIMIT_MS} ms`),
+    })
+    const over = new AbortController()
+    const openAndClose = async () =>
+      (await this.sessions.lent.call(open, scopeOfKey(scope), over.signal)).close()
+    try {
+      await deadline.wait(openAndClose())
+      return true
+    } catch (error) {
+      this.sessions.shareRelease.loadFailed(scope, error)
+      // The session that has the save reconciles it.
+      if (error instanceof SaveInUseError || this.stopping.aborted) return true
+      if (error instanceof NotFoundError) {
+        this.missing.add(scope)
+        return true
+      }
+      if (this.failure === undefined)
+        this.parts.logger.warn({ scope, error }, 'a save could not be reconciled through the lent open')
+      this.failure = error
+      return false
+    } finally {
+      over.abort()
+      deadline.dispose()
+    }
+  }
+}

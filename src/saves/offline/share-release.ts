@@ -1,0 +1,109 @@
+import { ConfigError, NotRunningError, SaveInUseError } from '../../base/model/errors.js'
+import { pause } from '../../base/util/deadline.js'
+import { nextTurn } from '../../base/util/next-turn.js'
+import { remember } from '../../base/util/remember.js'
+import type { LockedShare, ShareSaves } from '../../durable/checkpoints/core/share-view.js'
+import type { SaveParts } from '../save-parts.js'
+import type { SessionDriver } from '../session/session-driver.js'
+import type { OfflineReconciler } from './offline-reconciler.js'
+
+/** Few enough to leave the store's connections to the players. */
+const LOADS_AT_ONCE = 8
+const RETRY_LOAD_MS = 2_000
+const MAX_RETRY_ABANDONED_MS = 30_000
+const MAX_FAILURES = 4_096
+
+/**
+ * Frees the shares that somebody lacks. A session is asked for its save. A save without a session is loaded through the lent `open`, which
+ * undoes what it lacks, because its player may never return.
+ */
+export class ShareRelease implements ShareSaves {
+  /** Whether the mesh is known to go by the undo log of this server's earlier runs. It is set together with the lent `open`. */
+  isLogConfirmed: () => Promise<boolean> = async () => false
+  /** At most `LOADS_AT_ONCE` scopes, each removed when its load is over. */
+  private readonly loading = new Set<string>()
+  /** The latest failed load of each scope with a share. A load that succeeds removes it, and the oldest beyond `MAX_FAILURES` goes. */
+  private readonly failures = new Map<string, { readonly error: unknown; readonly atMs: number }>()
+  /** The scopes whose sessions have ended with a share, each until that is freed or has a session again. */
+  private readonly abandoned = new Set<string>()
+
+  constructor(
+    private readonly parts: Pick<SaveParts, 'host' | 'log'>,
+    private readonly reconciler: OfflineReconciler,
+    private readonly sessionOf: (scope: string) => SessionDriver | undefined,
+  ) {
+    if (parts.log.shares) parts.log.shares.saves = this
+  }
+
+  hasten(scope: string, isUrgent: boolean): boolean {
+    const session = this.sessionOf(scope)
+    if (session) return session.hasten(isUrgent)
+    if (this.mayLoad(scope)) {
+      this.loading.add(scope)
+      this.load(scope)
+        .catch((error: unknown) => this.loadFailed(scope, error))
+        .finally(() => this.loading.delete(scope))
+    }
+    // The load will most likely take these items out of the storage.
+    return false
+  }
+
+  /** Undoes the share of a session that has ended although nobody wants it, because a retirement of this server would free it. */
+  async undoAbandoned(scope: string, stopping: AbortSignal): Promise<void> {
+    const { host, log } = this.parts
+    if (!log.shares?.has(scope) || this.abandoned.has(scope)) return
+    this.abandoned.add(scope)
+    for (let delayMs = RETRY_LOAD_MS; ; delayMs = Math.min(2 * delayMs, MAX_RETRY_ABANDONED_MS)) {
+      await pause(host.environment.scheduler, delayMs, stopping)
+      if (stopping.aborted || !log.shares.has(scope) || this.sessionOf(scope)?.isOpen) break
+      this.hasten(scope, false)
+    }
+    this.abandoned.delete(scope)
+  }
+
+  isFailing(scope: string): boolean {
+    return this.failures.has(scope) || this.sessionOf(scope)?.isFailing === true
+  }
+
+  loaded(scope: string): void {
+    this.failures.delete(scope)
+  }
+
+  loadFailed(scope: string, error: unknown): void {
+    if (this.parts.log.shares?.has(scope) && !this.sessionOf(scope)?.isOpen)
+      remember(this.failures, scope, { error, atMs: this.nowMs() }, MAX_FAILURES)
+  }
+
+  /** A save that is in use is left out, because its session has it reconciled. */
+  get locked(): LockedShare[] {
+    return [...this.failures]
+      .filter(([scope, { error }]) => this.parts.log.shares?.has(scope) && !(error instanceof SaveInUseError))
+      .map(([scope, { error }]) => ({ scope, cause: String(error) }))
+  }
+
+  private mayLoad(scope: string): boolean {
+    const failure = this.failures.get(scope)
+    if (failure && this.nowMs() - failure.atMs < RETRY_LOAD_MS) return false
+    return !this.loading.has(scope) && this.loading.size < LOADS_AT_ONCE
+  }
+
+  private async load(scope: string): Promise<void> {
+    const { host, log } = this.parts
+    // The caller is in the middle of a withdrawal, and a load runs the game's code.
+    await nextTurn(host.environment.scheduler)
+    if (!this.reconciler.open) throw notLentError()
+    if (!log.newestMark(scope)?.isOfThisRun && !(await this.isLogConfirmed()))
+      throw new NotRunningError('this server has yet to hear from a majority of the voters since it started')
+    await this.reconciler.reconcileOne(scope)
+  }
+
+  private nowMs(): number {
+    return this.parts.host.environment.clock.monotonicMs()
+  }
+}
+
+export function notLentError(): ConfigError {
+  return new ConfigError(
+    'withholdUnsaved needs lent saves, or the insertions of a player who never returns would stay locked. Pass saves with an open() to serveAdmin before the first login, or use startServer',
+  )
+}

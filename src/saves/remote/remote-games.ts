@@ -1,0 +1,198 @@
+import { remember } from '../../base/util/remember.js'
+import { MAX_SCOPES } from '../../durable/checkpoints/checkpoint-log.js'
+import type { Holder } from '../core/handover.js'
+import { isClaimable, type SaveMark } from '../core/save-mark.js'
+import type { SaveParts } from '../save-parts.js'
+import type { SaveLag } from '../writing/save-schedule.js'
+
+/** The most recalls that are kept. The one that was repeated least recently is forgotten first. */
+const MAX_RECALLS = 16_384
+/** A game that wakes from a longer stall learns of a take-over from its store. */
+const RECALL_KEPT_MS = 10 * 60 * 1000
+/** As many as the node remembers clients. */
+const MAX_GAMES = 64
+/** A game that has not repeated its report for so long has ended, and its failing sessions with it. */
+const REPORT_KEPT_MS = 30_000
+
+export interface GameReport {
+  /** The sessions that are over and will write nothing more. */
+  readonly ended: readonly SaveMark[]
+  readonly failing: readonly SaveLag[]
+  /** Sessions that the game has open, if the node has asked for them. */
+  readonly open?: readonly SaveMark[] | undefined
+}
+
+interface KeptReport {
+  readonly instance: string
+  readonly failing: readonly SaveLag[]
+  readonly untilMs: number
+  readonly hasListed: boolean
+}
+
+/** The game that has last opened or saved the session of a scope. */
+interface User {
+  readonly client: string
+  readonly instance: string | undefined
+  readonly mark: SaveMark
+  readonly heardMs: number
+  readonly hasEnded: boolean
+}
+
+interface Recall {
+  readonly mark: SaveMark
+  readonly holder: Holder
+  readonly hasEnded: boolean
+  readonly untilMs: number
+}
+
+/**
+ * What a node has to tell the games in other processes, and what they have told it. Such a game cannot be called, so it polls
+ * for the sessions that logins elsewhere have *recalled*. Nothing here is journalled, because both sides repeat themselves.
+ */
+export class RemoteGames {
+  /** Whether the server is leaving the mesh, so that all sessions have to end. */
+  isDeparting = false
+  /** By the checkpoint of the session. */
+  private readonly recalls = new Map<string, Recall>()
+  /** By the name of the client. */
+  private readonly reports = new Map<string, KeptReport>()
+  /** By scope, for this run of the node. At most `MAX_SCOPES`. */
+  private readonly users = new Map<string, User>()
+  private hasInheritedSessions: boolean | undefined
+  private hasEngineSessions = false
+
+  constructor(
+    private readonly parts: Pick<SaveParts, 'host' | 'log'>,
+    /** The instance that has last claimed the name of a client. */
+    private readonly instanceOf: (client: string) => string | undefined,
+  ) {}
+
+  /** Asks a game to close its session, and returns whether there is evidence that the session is over. */
+  recall(mark: SaveMark, holder: Holder): boolean {
+    const { log } = this.parts
+    const { checkpoint } = mark
+    const hasEnded = this.recalls.get(checkpoint.text)?.hasEnded ?? false
+    this.note(mark, holder, hasEnded)
+    return hasEnded || this.isReplaced(holder) || log.isClosed(checkpoint) || log.hasLaterSave(checkpoint)
+  }
+
+  /** Whether a later instance has claimed the game's name, as after its restart. */
+  isReplaced({ client, instance }: Holder): boolean {
+    return (this.instanceOf(client) ?? instance) !== instance
+  }
+
+  /** A game has opened, saved or ended a session. The confirmation of its last save may follow the report of its end. */
+  used(mark: SaveMark, client: string, ends = false): void {
+    const { scope, text } = mark.checkpoint
+    if (this.parts.log.remoteMark(scope)?.text !== text) return
+    const before = this.users.get(scope)
+    const hasEnded = ends || (before?.hasEnded === true && before.mark.checkpoint.text === text)
+    const user = { client, instance: this.instanceOf(client), mark, heardMs: this.nowMs(), hasEnded }
+    this.hasEngineSessions ||= !isClaimable(mark)
+    remember(this.users, scope, user, MAX_SCOPES)
+  }
+
+  userOf(scope: string): User | undefined {
+    return this.users.get(scope)
+  }
+
+  /**
+   * Whether a game has the session open, as far as this node can tell. A game that attends reports several times a second, and
+   * stores a first save at once. This guesses that its session is over if it does not, which alone takes no save from anybody.
+   */
+  isPlayed(scope: string): boolean {
+    const user = this.users.get(scope)
+    const mark = this.parts.log.remoteMark(scope)
+    if (!user || user.hasEnded || mark?.text !== user.mark.checkpoint.text || !this.mayBePlayed(scope))
+      return false
+    if (!this.attends(user) || this.nowMs() - user.heardMs < REPORT_KEPT_MS) return true
+    return mark.stage === 'open' && this.reportOf(user) !== undefined
+  }
+
+  private isPlayedWithStore(scope: string): boolean {
+    return this.isPlayed(scope) && isClaimable(this.users.get(scope)!.mark)
+  }
+
+  /** Whether the session is open in a game that asks which sessions it has to close. */
+  isAttended(scope: string): boolean {
+    return this.isPlayed(scope) && this.attends(this.users.get(scope)!)
+  }
+
+  /**
+   * Whether a game may still be playing an open session. One that shuts down or crashes leaves its sessions open here. This
+   * guesses that a session which has not been saved since this node's start has ended with the earlier run.
+   */
+  mayBePlayed(scope: string): boolean {
+    const user = this.users.get(scope)
+    return user !== undefined && this.instanceOf(user.client) === user.instance
+  }
+
+  /** Takes a game's report, and returns the marks of the sessions that it has to close. */
+  attend(holder: Holder, { ended, failing, open }: GameReport): string[] {
+    const nowMs = this.nowMs()
+    const { client, instance } = holder
+    const hasListed = open !== undefined || this.hasListed(holder)
+    remember(
+      this.reports,
+      client,
+      { instance, failing, hasListed, untilMs: nowMs + REPORT_KEPT_MS },
+      MAX_GAMES,
+    )
+    for (const mark of open ?? []) this.used(mark, client)
+    for (const mark of ended) {
+      this.used(mark, client, true)
+      if (isClaimable(mark)) this.note(mark, holder, true)
+    }
+    const wanted: string[] = []
+    for (const [key, recall] of this.recalls) {
+      if (nowMs >= recall.untilMs) this.recalls.delete(key)
+      else if (!recall.hasEnded && recall.holder.instance === holder.instance) wanted.push(recall.mark.text)
+    }
+    // A client before 0.9.0 knows nothing of departures, but closes the sessions that are recalled.
+    for (const [scope, { instance: owner, mark }] of this.isDeparting ? this.users : [])
+      if (owner === instance && this.isPlayedWithStore(scope)) wanted.push(mark.text)
+    return wanted
+  }
+
+  /**
+   * Whether a game should list its open sessions, because a restart of the node has forgotten whose they are, or to show that it
+   * also attends to those whose saves the engine writes.
+   */
+  wantsListOf(holder: Holder): boolean {
+    const { log } = this.parts
+    this.hasInheritedSessions ??= log
+      .unreconciled()
+      .some((scope) => log.remoteMark(scope) && !this.users.has(scope))
+    return (this.hasInheritedSessions || this.hasEngineSessions) && !this.hasListed(holder)
+  }
+
+  /** The sessions whose saves fail. */
+  failing(): SaveLag[] {
+    const nowMs = this.nowMs()
+    return [...this.reports.values()].flatMap(({ failing, untilMs }) => (nowMs < untilMs ? failing : []))
+  }
+
+  /** A client before 0.9.0 never lists its sessions, and attends only to those with a store. */
+  private attends(user: User): boolean {
+    return isClaimable(user.mark) || this.hasListed(user)
+  }
+
+  private hasListed({ client, instance }: Pick<User, 'client' | 'instance'>): boolean {
+    const report = this.reports.get(client)
+    return report?.hasListed === true && report.instance === instance
+  }
+
+  private reportOf({ client, instance }: Pick<User, 'client' | 'instance'>): KeptReport | undefined {
+    const report = this.reports.get(client)
+    return report && report.instance === instance && this.nowMs() < report.untilMs ? report : undefined
+  }
+
+  private note(mark: SaveMark, holder: Holder, hasEnded: boolean): void {
+    const recall = { mark, holder, hasEnded, untilMs: this.nowMs() + RECALL_KEPT_MS }
+    remember(this.recalls, mark.checkpoint.text, recall, MAX_RECALLS)
+  }
+
+  private nowMs(): number {
+    return this.parts.host.environment.clock.monotonicMs()
+  }
+}

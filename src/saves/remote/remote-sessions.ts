@@ -1,0 +1,583 @@
+import {
+  AbortedError,
+  CheckpointTooOldError,
+  CheckpointUnknownError,
+  ConflictError,
+  InvalidArgumentError,
+  NotRunningError,
+  OverloadedError,
+  SaveInUseError,
+  SaveUnverifiableError,
+  ScopeClosedError,
+} from '../../base/model/errors.js'
+import { onAbort } from '../../base/util/abort.js'
+import { holdsWithin, pause } from '../../base/util/deadline.js'
+import { changeMarks } from '../../durable/checkpoints/change-marks.js'
+import { type MarkFacts, parseMark } from '../../durable/checkpoints/mark.js'
+import { type CheckpointScope, scopeKey, scopeOfKey } from '../../durable/checkpoints/scope.js'
+import type { Mark, RemoteStage } from '../../durable/checkpoints/scope-marks.js'
+import { beginMark } from '../../items/checkpoints/marking.js'
+import { awaitStartupCheck } from '../../items/checkpoints/startup-wait.js'
+import type { Storage } from '../../items/storage/storage.js'
+import { correctionsOf, type FinishedHandover, type Holder, isOfOutdatedSave } from '../core/handover.js'
+import {
+  type OpeningFacts,
+  type RemoteSave,
+  readCarried,
+  readSave,
+  routeOfOpening,
+} from '../core/remote-save.js'
+import type { SaveCorrection } from '../core/save-correction.js'
+import { wrapState } from '../core/save-envelope.js'
+import { isClaimable, makeSaveMark, parseSaveMark, type SaveMark } from '../core/save-mark.js'
+import { nextState, type SessionEvent, type SessionState } from '../core/session-machine.js'
+import type { HandoverChannel } from '../handover/handover-channel.js'
+import { SaveLoader } from '../handover/save-loader.js'
+import type { SaveOwner } from '../handover/save-owner.js'
+import { reportSurplus } from '../inventory/outflow.js'
+import { Trade, type TradeStep } from '../inventory/trade.js'
+import { movesReplicated, type SaveParts } from '../save-parts.js'
+import { REMOTE_STORE } from '../stores/known-stores.js'
+import { RemoteCarriedMarks } from './remote-carried-marks.js'
+import type { RemoteGames } from './remote-games.js'
+import { RemoteRecalls, type WaitingLogin } from './remote-recalls.js'
+import { StrandedSaves } from './stranded-saves.js'
+
+/** The most saves that games in other processes are opening at once. */
+export const MAX_REMOTE_OPENINGS = 65_536
+/** How long the outcome of an opening waits for a game that has stopped asking for it. */
+const OUTCOME_KEPT_MS = 60_000
+/**
+ * The requests of a game that show that it still wants a save after a fence. A client has one request in flight, and collects
+ * further calls for the next. The first may have been sent before the fence, and the second may carry calls that were collected
+ * before it. A call in the third was made after the game had the answer to the first, which left the node after the fence.
+ */
+const CONFIRMING_REQUESTS = 3
+const DEPARTURE_POLL_MS = 50
+
+export interface RemoteOpenOptions {
+  /** Loads a save that can never be reconciled as it is. */
+  readonly accept?: boolean | undefined
+  readonly refuseOutdated?: boolean | undefined
+  /** The game's store compares a revision, which the game has just replaced, so no earlier session can write the save. */
+  readonly claimed?: boolean | undefined
+  /** How long the owner of a claimed save may be silent before its mark is carried instead. */
+  readonly takeOverAfterMs?: number | undefined
+  /** The game only reconciles the save, and must not end the session of a login. */
+  readonly ifStranded?: boolean | undefined
+  readonly timeoutMs: number
+  /** Stands for the request of the game, and is the same for all calls in it. */
+  readonly request: object
+}
+
+export interface RemoteSession {
+  readonly mark: string
+  readonly position: number
+  /** Whether operations may begin before the first `confirm`. */
+  readonly isReady: boolean
+  readonly corrections: readonly SaveCorrection[]
+  /** The handovers that have yielded the corrections, or have failed for good. */
+  readonly outcomes?: readonly FinishedHandover[]
+  /** The marks that every save has to carry until `reconcile` has an outcome for them. */
+  readonly carried?: readonly string[]
+  readonly isTakeOver?: boolean
+  readonly isOutdated?: boolean
+}
+
+interface FailingSession {
+  readonly session: string
+  readonly unsavedMs: number
+  readonly problem: string
+}
+
+/** A mark that a stored save no longer carries. */
+interface SettledMark {
+  readonly mark: string
+  readonly outcome: FinishedHandover['state']
+}
+
+type Loaded = Pick<RemoteSession, 'carried' | 'corrections' | 'isTakeOver' | 'outcomes'> & {
+  /** The mark of a save that was handed over, whose owner is released once a newer save is stored. */
+  readonly handedOver?: SaveMark | undefined
+} & (
+    | { readonly how: 'loaded' }
+    /** This server has gone back to `mark` without sealing it. */
+    | { readonly how: 'resumed'; readonly mark: Mark }
+  )
+
+interface Opening {
+  /** The text of the mark that is being loaded. */
+  readonly text: string
+  /** Returns or throws the outcome, once there is one. */
+  outcome?: () => Loaded
+  /** Set while the handover waits for the game to ask again. It learns whether the game has asked for the same save. */
+  onAsked?: ((isSame: boolean, request: object) => void) | undefined
+}
+
+interface Neighbours {
+  readonly stopped: AbortSignal
+  /** Whether `node.saves.open()` has the scope in this process. */
+  isEmbedded(scope: string): boolean
+}
+
+/**
+ * The save sessions of games in other processes. Such a game saves when it likes and cannot be called, so its session has
+ * one mark, and each operation returns a position that the game stores with that mark. A save contains exactly the
+ * operations below its position. The journal holds the whole session, which therefore outlives a restart of the node, and
+ * a handover is the same as for an embedded session (invariant U2).
+ */
+export class RemoteSessions {
+  readonly games: RemoteGames
+  readonly stranded: StrandedSaves
+  /**
+   * An opening is removed when the game fetches its outcome, or a minute after that is known. Beyond
+   * `MAX_REMOTE_OPENINGS`, calls are refused.
+   */
+  private readonly openings = new Map<string, Opening>()
+  /**
+   * The save that each opening session replaces. A restart forgets it, and leaves its owner to evict the scope. It is
+   * removed with the session's first mark.
+   */
+  private readonly replaced = new WeakMap<Mark, { readonly save: SaveMark; readonly isUnchanged: boolean }>()
+  private readonly carried: RemoteCarriedMarks
+  private readonly recalls: RemoteRecalls
+  /** Most operations name the same session as the one before. */
+  private lastParsed: SaveMark | undefined
+
+  constructor(
+    private readonly parts: SaveParts,
+    private readonly owner: SaveOwner,
+    private readonly channel: HandoverChannel,
+    private readonly neighbours: Neighbours,
+  ) {
+    this.carried = new RemoteCarriedMarks(parts, channel, neighbours.stopped)
+    this.recalls = new RemoteRecalls(parts, channel)
+    this.games = parts.games
+    this.stranded = new StrandedSaves(parts, {
+      ...neighbours,
+      isReconciling: (scope) => owner.isReconciling(scope),
+    })
+  }
+
+  /**
+   * Has the games close their sessions and reconcile their stranded saves, for so long at most. Returns undefined if there is
+   * nothing to wait for.
+   */
+  closeForDeparture(timeoutMs: number): Promise<unknown> | undefined {
+    const { games, host, log } = this.parts
+    games.isDeparting = true
+    const areClosed = () => !log.unreconciled().some((scope) => games.isAttended(scope))
+    if (this.stranded.advance() === 0 && areClosed()) return undefined
+    const untilMs = host.environment.clock.monotonicMs() + timeoutMs
+    return holdsWithin(host.environment, areClosed, timeoutMs, DEPARTURE_POLL_MS).then(() =>
+      this.stranded.reconcileWithin(untilMs - host.environment.clock.monotonicMs()),
+    )
+  }
+
+  /** See `RemoteRecalls.recall`. @throws InvalidArgumentError too */
+  recall(session: string, login: WaitingLogin): number {
+    this.requireStaying()
+    return this.recalls.recall(this.parse(session), login)
+  }
+
+  /**
+   * Takes a game's report, and returns the sessions that it has to close, or undefined if a later instance has replaced it.
+   * @throws InvalidArgumentError
+   */
+  attend(
+    holder: Holder,
+    ended: readonly string[],
+    failing: readonly FailingSession[],
+    open?: readonly string[],
+  ): string[] | undefined {
+    const { games } = this.parts
+    if (games.isReplaced(holder)) return undefined
+    return games.attend(holder, {
+      open: open?.map((session) => this.parse(session)),
+      ended: ended.map((session) => this.parse(session)),
+      failing: failing.map(({ session, ...lag }) => ({
+        ...lag,
+        scope: this.parse(session).checkpoint.scope,
+      })),
+    })
+  }
+
+  /** Whether a game has this save open, and if so, whether a departure can ask it to close that. */
+  sessionOf(scope: CheckpointScope): 'attended' | 'unattended' | undefined {
+    const key = scopeKey(scope)
+    if (!this.games.isPlayed(key)) return undefined
+    return this.games.isAttended(key) ? 'attended' : 'unattended'
+  }
+
+  /** A client has opened or saved this session. @throws InvalidArgumentError */
+  usedBy(session: string, client: string): void {
+    this.parts.games.used(this.parse(session), client)
+  }
+
+  /** @throws InvalidArgumentError */
+  scopeOf(session: string): string {
+    return this.parse(session).checkpoint.scope
+  }
+
+  /** Reports what the stored save of a session that was taken over has or lacks. @throws InvalidArgumentError */
+  outlived(session: string, surplus: ReadonlyMap<string, bigint>): void {
+    const { scope } = this.parse(session).checkpoint
+    const why =
+      "a game here could not store a session's last save, because it was taken over or its snapshot failed"
+    const ofUnknownItems = `${why}, so what has left the inventory of ${scope} outside storages since its last save may exist twice`
+    if (surplus.size > 0) reportSurplus(this.parts, scope, surplus, why)
+    else this.parts.outdated.report('doubled', { scope }, ofUnknownItems)
+  }
+
+  /**
+   * Opens a session, and ends any earlier one of the scope. It returns undefined while the save is being reconciled, and
+   * the game then asks again. The caller makes the new mark durable before it answers.
+   * @throws as `Saves.open`; ConflictError if an embedded session has the scope
+   */
+  open(
+    scope: CheckpointScope,
+    save: RemoteSave | undefined,
+    options: RemoteOpenOptions,
+  ): RemoteSession | undefined {
+    const key = scopeKey(scope)
+    const mark = save && readSave(key, save)
+    const carried = [...new Set(save?.carried)].map((text) => readCarried(key, text))
+    if (options.takeOverAfterMs !== undefined && !options.claimed)
+      throw new InvalidArgumentError(
+        'takeOverAfterMs needs claimed, because only a new revision in the store fences an absent server',
+      )
+    this.parts.host.requireWritable()
+    this.parts.requireAccepted()
+    if (this.neighbours.isEmbedded(key))
+      throw new ConflictError(`${key} has a session in the process of the node; close that first`)
+    if (!options.ifStranded) this.requireStaying()
+    else if (!this.stranded.has(key)) throw new SaveInUseError(key, this.parts.serverId)
+    if (this.parts.moveGate.isClosing || this.parts.awaitsStrongStore()) return undefined
+    this.parts.admission.admit(key, [REMOTE_STORE])
+    const { outdated } = this.parts
+    const isOutdated = mark !== undefined && mark.kind !== 'manual' && outdated.has(mark)
+    const facts: OpeningFacts = {
+      ...options,
+      mark,
+      carriesMarks: carried.length > 0,
+      isReconciling: this.owner.isReconciling(key),
+      isOutdated,
+      equivalent: isOutdated ? outdated.equivalentOf(mark) : undefined,
+    }
+    const session = this.follow(key, facts, carried, options)
+    if (!session || !isOutdated) return session
+    outdated.loaded(mark)
+    return { ...session, isOutdated }
+  }
+
+  /**
+   * Notes that a save of this session is stored. That frees the operations in it, and lets a new session begin.
+   * @throws InvalidArgumentError, ScopeClosedError; NotRunningError for a first save while a standing report may deny the session
+   */
+  confirm(session: string, position: number, isClosed: boolean, settled: readonly SettledMark[] = []): void {
+    const { journal, log, outdated } = this.parts
+    const first = this.parse(session)
+    const { checkpoint } = first
+    for (const { mark, outcome } of settled) this.carried.stored(readCarried(checkpoint.scope, mark), outcome)
+    const mark = this.requireLive(checkpoint)
+    if (!isClosed && stateOf(mark) !== 'open' && this.parts.mayReportStand())
+      throw new NotRunningError(
+        `the session of ${checkpoint.scope} cannot begin until this server has reached a majority of the Raft group; try again`,
+      )
+    const replaced = this.replaced.get(mark)
+    const stage = stageAfter(stateOf(mark), isClosed ? 'closed-by-game' : 'saved')
+    changeMarks(journal, [log.advancing(checkpoint, Math.max(position, mark.at), stage)])
+    if (isClosed) changeMarks(journal, [log.releasing(checkpoint)])
+    if (!replaced) return
+    outdated.replaced(replaced.save, replaced.isUnchanged ? first : undefined)
+    void this.channel.ask({ step: 'release', mark: replaced.save, offset: 0 })
+  }
+
+  /**
+   * Returns the outcome for a mark that the session's save carries, or undefined while its owner has not answered.
+   * @throws InvalidArgumentError, SaveDamagedError, ScopeClosedError, OverloadedError, SaveUnverifiableError
+   */
+  reconcile(session: string, mark: string, refuseOutdated = false): FinishedHandover | undefined {
+    const { checkpoint } = this.parse(session)
+    this.requireLive(checkpoint)
+    const outcome = this.carried.poll(readCarried(checkpoint.scope, mark))
+    if (refuseOutdated && outcome && isOfOutdatedSave(outcome)) this.parts.outdated.refuse(outcome.mark)
+    return outcome
+  }
+
+  /** See `movesReplicated`. @throws InvalidArgumentError */
+  replicated(session: string, timeoutMs: number): Promise<void> {
+    return movesReplicated(this.parts, this.parse(session).checkpoint.scope, timeoutMs)
+  }
+
+  /**
+   * Runs a synchronous write with the scope of a session. The position is undefined if nothing was written.
+   * @throws InvalidArgumentError, ScopeClosedError, ConflictError before the first save, and what `write` throws
+   */
+  within<Result>(
+    session: string,
+    write: (scope: CheckpointScope) => Result,
+  ): { readonly result: Result; readonly position: number | undefined } {
+    const { log } = this.parts
+    const { checkpoint } = this.parse(session)
+    if (stateOf(this.requireLive(checkpoint)) !== 'open')
+      throw new ConflictError(
+        `no save of ${checkpoint.scope} names this session yet, so a crash could not undo its moves; save, and send saves.confirm`,
+      )
+    this.parts.requireAccepted()
+    this.parts.moveGate.requireOpen()
+    const scope = scopeOfKey(checkpoint.scope)
+    const before = log.nextNumber
+    // The fence is up at all other times, because the game would not count an operation that merely names the scope.
+    const result = log.fence.liftedFor(checkpoint.scope, () => write(scope))
+    return { result, position: log.nextNumber === before ? undefined : log.nextNumber }
+  }
+
+  /** @throws InvalidArgumentError */
+  trade(home: Storage, steps: readonly TradeStep[]): Trade {
+    return new Trade(this.parts, home, steps)
+  }
+
+  private follow(
+    scope: string,
+    facts: OpeningFacts,
+    carried: readonly SaveMark[],
+    options: RemoteOpenOptions,
+  ): RemoteSession | undefined {
+    const route = routeOfOpening(facts)
+    switch (route.to) {
+      case 'wait':
+        return undefined
+      case 'first-login':
+        return this.begin(scope, { how: 'loaded', corrections: [] }, options)
+      case 'load-closed':
+        return this.begin(scope, { how: 'loaded', corrections: [], handedOver: route.mark }, options)
+      case 'refuse-outdated':
+        // This throws unless an operator has accepted the save.
+        this.parts.outdated.refuse(route.mark)
+        return this.follow(scope, { ...facts, accept: true }, carried, options)
+      case 'resume-manual':
+        return this.poll(scope, route.mark.text, options, (opening) =>
+          this.loadManual(route.mark, options, opening),
+        )
+      case 'reconcile':
+        return this.poll(scope, route.mark.text, options, (opening) =>
+          this.load(route.mark, carried, options, opening),
+        )
+      case 'reconcile-equivalent':
+        return this.poll(scope, route.mark.text, options, async (opening) => ({
+          ...(await this.handOver(route.equivalent, carried, options, opening)),
+          handedOver: route.mark,
+        }))
+    }
+  }
+
+  /** Starts to load the save with this mark, or begins its session if that has finished. */
+  private poll(
+    scope: string,
+    text: string,
+    options: RemoteOpenOptions,
+    load: (opening: Opening) => Promise<Loaded>,
+  ): RemoteSession | undefined {
+    const opening = this.openings.get(scope)
+    if (!opening) this.startOpening(scope, text, load)
+    opening?.onAsked?.(opening.text === text, options.request)
+    if (!opening?.outcome) return undefined
+    this.openings.delete(scope)
+    if (opening.text !== text) return undefined
+    const loaded = opening.outcome()
+    // Another server has taken the save since this one went back to it, so it has to be loaded anew.
+    if (loaded.how === 'resumed' && this.parts.log.newestMark(scope) !== loaded.mark) return undefined
+    return this.begin(scope, loaded, options)
+  }
+
+  private begin(scope: string, loaded: Loaded, { claimed = false }: RemoteOpenOptions): RemoteSession {
+    const { corrections, handedOver } = loaded
+    const { log, serverId } = this.parts
+    // Until the game confirms a save, the resumed mark may not be on its disk, so moves must wait.
+    const isConfirmed = loaded.how === 'resumed' && stateOf(loaded.mark) !== 'opening'
+    const stage = stageAfter('loading', isConfirmed ? 'resumed' : 'loaded')
+    const { facts } = beginMark(this.parts, scope, 'managed', stage)
+    const mark = log.require(facts)
+    if (handedOver)
+      this.replaced.set(mark, {
+        save: handedOver,
+        isUnchanged: loaded.how === 'loaded' && corrections.length === 0,
+      })
+    const { text } = makeSaveMark({
+      owner: serverId,
+      kind: 'remote',
+      isClean: false,
+      checkpoint: facts,
+      position: mark.at,
+      hasRevision: claimed,
+    })
+    return { ...loaded, mark: text, position: mark.at, isReady: stage === 'open' }
+  }
+
+  private startOpening(scope: string, text: string, load: (opening: Opening) => Promise<Loaded>): void {
+    if (this.openings.size >= MAX_REMOTE_OPENINGS)
+      throw new OverloadedError(`${MAX_REMOTE_OPENINGS} saves are being opened; try again`)
+    const opening: Opening = { text }
+    this.openings.set(scope, opening)
+    const finish = async (outcome: () => Loaded) => {
+      opening.outcome = outcome
+      await pause(this.parts.host.environment.scheduler, OUTCOME_KEPT_MS, this.neighbours.stopped)
+      if (this.openings.get(scope) === opening) this.openings.delete(scope)
+    }
+    load(opening).then(
+      (loaded) => finish(() => loaded),
+      (error: unknown) =>
+        finish(() => {
+          throw error
+        }),
+    )
+  }
+
+  private async load(
+    mark: SaveMark,
+    carried: readonly SaveMark[],
+    options: RemoteOpenOptions,
+    opening: Opening,
+  ): Promise<Loaded> {
+    const untilMs = this.deadlineOf(options)
+    // A session that has lost a claimable save may still ask about its mark, which is harmless only after a seal.
+    if (
+      mark.owner === this.parts.serverId &&
+      mark.kind === 'remote' &&
+      !mark.hasRevision &&
+      carried.length === 0
+    ) {
+      // The handover refuses, or accepts, a save that this server cannot go back to.
+      const resumed = await this.resume(mark.checkpoint, mark.position, untilMs, opening).catch(
+        ignoreUnverifiable,
+      )
+      if (resumed) return resumed
+    }
+    return this.handOver(mark, carried, options, opening, untilMs)
+  }
+
+  /** Presents the save to the library's loader as a store that never changes. */
+  private async handOver(
+    mark: SaveMark,
+    carried: readonly SaveMark[],
+    options: RemoteOpenOptions,
+    opening: Opening,
+    untilMs = this.deadlineOf(options),
+  ): Promise<Loaded> {
+    const { scope } = mark.checkpoint
+    const state = wrapState(null, [], { mayBeTakenOver: isClaimable(mark), carried })
+    const game = {
+      read: async () => ({ state, mark: mark.text }),
+      stopped: this.neighbours.stopped,
+      ...(!isClaimable(mark) && { confirmWanted: () => this.confirmWanted(scope, opening) }),
+    }
+    const accept = options.accept ? mark.text : undefined
+    const loaded = await new SaveLoader(
+      this.parts,
+      this.channel,
+      scope,
+      game,
+      { ...options, accept },
+      untilMs,
+    ).load()
+    const outcomes = [loaded.returned, loaded.handover].filter((outcome) => outcome !== undefined)
+    return {
+      how: 'loaded',
+      corrections: outcomes.flatMap(correctionsOf),
+      outcomes,
+      carried: loaded.carried.map(({ text }) => text),
+      isTakeOver: loaded.isTakeOver,
+      handedOver: loaded.isTakeOver ? undefined : mark,
+    }
+  }
+
+  private deadlineOf({ timeoutMs }: RemoteOpenOptions): number {
+    return this.parts.host.environment.clock.monotonicMs() + timeoutMs
+  }
+
+  /**
+   * Waits until the game has asked for the save after this call. The player was then still here after the fence, so the
+   * owner can tell any session of theirs that began later, and spares it.
+   * @throws AbortedError if the game has given the login up
+   */
+  private async confirmWanted(scope: string, opening: Opening): Promise<void> {
+    const answered = new AbortController()
+    const requests = new Set<object>()
+    opening.onAsked = (isSame, request) => {
+      if (!isSame || requests.add(request).size === CONFIRMING_REQUESTS) answered.abort()
+    }
+    const unlisten = onAbort(this.neighbours.stopped, () => answered.abort())
+    await pause(this.parts.host.environment.scheduler, OUTCOME_KEPT_MS, answered.signal)
+    unlisten()
+    opening.onAsked = undefined
+    if (requests.size >= CONFIRMING_REQUESTS) return
+    this.openings.delete(scope)
+    throw new AbortedError(`the game no longer asks for the save of ${scope}`)
+  }
+
+  private async loadManual(facts: MarkFacts, options: RemoteOpenOptions, opening: Opening): Promise<Loaded> {
+    const untilMs = this.deadlineOf(options)
+    const resumed = await this.resume(facts, undefined, untilMs, opening).catch(ignoreUnverifiable)
+    if (resumed) return resumed
+    const save = { scope: facts.scope, serverId: parseMark(facts.text)!.serverId, mark: facts.text }
+    if (!options.accept && !this.parts.acceptances.use(facts))
+      throw new SaveUnverifiableError(save, 'a checkpoint is valid only on its own server, and for a time')
+    this.parts.logger.warn(save, 'a save was accepted without reconciliation; items may be doubled or lost')
+    return { how: 'loaded', corrections: [] }
+  }
+
+  /** Resolves with undefined if the save has been, or is being, handed over. */
+  private async resume(
+    facts: MarkFacts,
+    position: number | undefined,
+    untilMs: number,
+    opening: Opening,
+  ): Promise<Loaded | undefined> {
+    const { log, runningTime } = this.parts
+    log.require(facts)
+    await awaitStartupCheck(this.parts, untilMs)
+    // The later session may be that of another game on this node, to which the player has gone since this request was sent.
+    if (log.newestMark(facts.scope)?.text !== facts.text) await this.confirmWanted(facts.scope, opening)
+    const isTaken = this.owner.isReconciling(facts.scope) || this.neighbours.isEmbedded(facts.scope)
+    if (isTaken || log.requireKept(facts, runningTime.nowMs()).kind === 'sealed') return undefined
+    const corrections = await this.owner.goBack(facts, position)
+    const resumed = log.require(facts)
+    return { how: 'resumed', mark: resumed, corrections, handedOver: this.replaced.get(resumed)?.save }
+  }
+
+  private requireStaying(): void {
+    if (this.games.isDeparting)
+      throw new ScopeClosedError('this server is leaving the mesh; log in on another one')
+  }
+
+  private parse(session: string): SaveMark {
+    if (this.lastParsed?.text !== session) this.lastParsed = parseSaveMark(session)
+    if (this.lastParsed?.kind === 'remote') return this.lastParsed
+    throw new InvalidArgumentError('session: pass on the mark that saves.open returned, unchanged')
+  }
+
+  private requireLive({ scope, text }: MarkFacts): Mark {
+    const mark = this.parts.log.remoteMark(scope)
+    if (mark?.text === text && !this.owner.isReconciling(scope) && !this.neighbours.isEmbedded(scope))
+      return mark
+    throw new ScopeClosedError(
+      `the save session of ${scope} has ended: it was closed, or the save was opened again`,
+    )
+  }
+}
+
+/** The state of a remote session is the stage of its mark, so that the journal restores it. */
+function stateOf(mark: Mark): SessionState {
+  return mark.stage ?? 'ended'
+}
+
+function stageAfter(state: SessionState, event: SessionEvent): RemoteStage | undefined {
+  const next = nextState(state, event)
+  return next === 'opening' || next === 'open' ? next : undefined
+}
+
+function ignoreUnverifiable(error: unknown): undefined {
+  if (error instanceof CheckpointUnknownError || error instanceof CheckpointTooOldError) return undefined
+  throw error
+}

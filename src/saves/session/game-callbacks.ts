@@ -1,0 +1,108 @@
+import { SaveCallbackError, SaveDamagedError } from '../../base/model/errors.js'
+import type { Scheduler } from '../../base/ports/environment.js'
+import { armLimit } from '../../base/util/deadline.js'
+import { termsOf } from '../core/game-terms.js'
+import type { SaveMark } from '../core/save-mark.js'
+import type { OpenedStore } from '../core/store-uses.js'
+import type { CheckedSaveOptions, LoginReadContext, SaveCallContext, StoredSave } from '../save-options.js'
+
+export type Remark = (state: unknown, from: SaveMark, to: SaveMark, aborted: AbortSignal) => Promise<void>
+
+/** Calls the asynchronous callbacks of one session, each with a signal and a time limit. */
+export class GameCallbacks {
+  /** Whether `apply` or `correct` is running, perhaps beyond its time limit, and so can still change the live state. */
+  isApplying = false
+  /** The stores that have identified themselves at the login's first read, once the mesh has admitted them. A former store comes first. */
+  stores: readonly OpenedStore[] | undefined
+
+  constructor(
+    private readonly scheduler: Scheduler,
+    private readonly scope: string,
+    private readonly options: CheckedSaveOptions,
+    /** Fires when the node has stopped. */
+    readonly stopped: AbortSignal,
+    private readonly admit: (stores: readonly OpenedStore[], signal?: AbortSignal) => Promise<void>,
+  ) {}
+
+  /** @throws SaveDamagedError, SaveCallbackError, SaveStoreReplacedError */
+  read(signal?: AbortSignal): Promise<StoredSave<unknown> | undefined> {
+    return this.stores ? this.readWith({}, signal) : this.readFirst(signal)
+  }
+
+  private async readFirst(signal?: AbortSignal): Promise<StoredSave<unknown> | undefined> {
+    const stores: OpenedStore[] = []
+    const stored = await this.readWith({ identified: (label) => void stores.push(label) }, signal)
+    await this.admit(stores, signal)
+    this.stores = stores
+    return stored
+  }
+
+  /** Only a save that was fetched and cannot be parsed counts as damaged. A store that fails says nothing about its save. */
+  private async readWith(
+    more: LoginReadContext,
+    signal?: AbortSignal,
+  ): Promise<StoredSave<unknown> | undefined> {
+    const { options, scope } = this
+    const read = async (context: SaveCallContext) => {
+      try {
+        return await options.read({ ...context, ...more })
+      } catch (cause) {
+        if (cause instanceof SaveDamagedError) throw cause
+        const detail = `${termsOf(options).read} failed with ${String(cause)}`
+        if (cause instanceof SyntaxError) throw new SaveDamagedError(scope, detail, { cause })
+        throw new SaveCallbackError(`the save of ${scope} is out of reach: ${detail}; try again`, { cause })
+      }
+    }
+    return this.limited(read, () => this.tooSlow('read'), signal)
+  }
+
+  /** Writes a stored save back under another mark. Only a store that compares and swaps can do that safely. */
+  get remark(): Remark | undefined {
+    const { options } = this
+    if (!options.comparesAndSwaps) return undefined
+    return async (state, from, to, aborted) => {
+      const write = ({ signal }: SaveCallContext) =>
+        options.write({ state, mark: to.text }, { replaces: from.text, signal })
+      await this.limited(write, () => this.tooSlow('write'), aborted)
+    }
+  }
+
+  /** @throws SaveCallbackError when the time is up, and what the callback throws */
+  call(name: 'apply' | 'correct', callback: (context: SaveCallContext) => unknown): Promise<unknown> {
+    const applying = async (context: SaveCallContext) => {
+      this.isApplying = true
+      try {
+        await callback(context)
+      } finally {
+        this.isApplying = false
+      }
+    }
+    return this.limited(applying, () => this.tooSlow(name))
+  }
+
+  /** Settles as the callback does, unless the time is up or the signal fires first. The callback may then still run. */
+  limited<Result>(
+    callback: (context: SaveCallContext) => Result | Promise<Result>,
+    timeoutError: () => Error,
+    signal: AbortSignal = this.stopped,
+  ): Promise<Result> {
+    return new Promise((resolve, reject) => {
+      signal.throwIfAborted()
+      const abandoned = new AbortController()
+      const limit = { timeoutMs: this.options.callbackTimeoutMs, signal }
+      const disarm = armLimit(this.scheduler, limit, (why) => {
+        const error: unknown = why === 'timeout' ? timeoutError() : signal.reason
+        reject(error)
+        abandoned.abort(error)
+      })
+      const call = async () => callback({ signal: abandoned.signal })
+      call().finally(disarm).then(resolve, reject)
+    })
+  }
+
+  private tooSlow(name: 'apply' | 'correct' | 'read' | 'write'): SaveCallbackError {
+    return new SaveCallbackError(
+      `${termsOf(this.options)[name]} of ${this.scope} did not finish within ${this.options.callbackTimeoutMs} ms; try again, or raise callbackTimeoutMs`,
+    )
+  }
+}

@@ -1,0 +1,803 @@
+import {
+  assertInvariant,
+  DiskFullError,
+  InvalidArgumentError,
+  SaveInUseError,
+  SaveOwnerUnavailableError,
+  SaveStateRefusedError,
+  SaveWriteStalledError,
+  ScopeClosedError,
+} from '../../base/model/errors.js'
+import { pause } from '../../base/util/deadline.js'
+import { type CheckpointScope, scopeOfKey } from '../../durable/checkpoints/scope.js'
+import type { OperationTraits, ScopeGuard } from '../../durable/checkpoints/scope-fence.js'
+import type { ScopedOperation } from '../../durable/checkpoints/scoped-operation.js'
+import type { SaveDebt } from '../core/save-envelope.js'
+import { type SaveMark, SESSION_ID_BYTES, sessionId } from '../core/save-mark.js'
+import { policyOf, type SavePolicy } from '../core/save-policy.js'
+import {
+  advance,
+  isLoggingIn,
+  isOver,
+  isPlaying,
+  NEW_SESSION,
+  type NextSave,
+  nextSave,
+  type SavingEvent,
+  type Session,
+  type SessionEvent,
+  type SessionState,
+} from '../core/session-machine.js'
+import type { Replacement } from '../core/stored-save.js'
+import type { GroupMember } from '../groups/group-member.js'
+import type { HandoverChannel } from '../handover/handover-channel.js'
+import { InheritedMarks, type InheritingSession } from '../handover/inherited-marks.js'
+import type { HeldScope } from '../handover/save-owner.js'
+import { SessionGate } from '../hold/session-gate.js'
+import { SessionInventory } from '../inventory/session-inventory.js'
+import type { CheckedSaveOptions } from '../save-options.js'
+import type { SaveParts } from '../save-parts.js'
+import { charactersOf } from '../writing/held-logouts.js'
+import { LastingWait } from '../writing/lasting-wait.js'
+import { RefusedState } from '../writing/refused-state.js'
+import { ReplicationWait } from '../writing/replication-wait.js'
+import type { SaveOutage } from '../writing/save-outage.js'
+import { RETRY_MS, type SaveLag, SaveSchedule, type ScheduledSession } from '../writing/save-schedule.js'
+import { type CapturedSave, SaveWriter, type WritingSession } from '../writing/save-writer.js'
+import { GameCallbacks } from './game-callbacks.js'
+import { type CopyingSession, RequestedCopies } from './requested-copies.js'
+import { type OpeningSession, SessionLogin } from './session-login.js'
+import { type Capture, leftOpen, SessionSnapshots, type Snapshot } from './session-snapshots.js'
+
+/** What a session learns from the registry of sessions, and reports to it. */
+export interface SessionEvents {
+  /** Fires when the node has stopped. */
+  readonly stopped: AbortSignal
+  /** The session has ended and none of its writes can take effect any more. */
+  ended(): void
+  /** The session has given up a write that may still land, and no take-over will fence it. */
+  stalled(): void
+  /** Another session has overwritten the save, so no save contains the operations since `lastSaved`. */
+  overwritten(lastSaved: SaveMark): void
+  /** The store has lost an acknowledged save of a session that has made deals. */
+  storeLostSave(): void
+  saveFailed(): void
+  /** A store is about to get the save with this mark. */
+  sending(mark: SaveMark): void
+  /** Undefined unless the server is disposable. */
+  readonly outage: SaveOutage | undefined
+  /** Another session has taken the save over, and carries this mark. */
+  takenOver(carried: SaveMark): void
+}
+
+/** The snapshot of a session that a backup will find in the store. */
+export interface FixedSnapshot {
+  readonly scope: string
+  readonly carriesMarks: boolean
+  /** Resolves to false if the stored save does not match the storages. */
+  readonly stored: Promise<boolean>
+}
+
+/** Drives a session in the node's process through `../core/session-machine.ts`, and serialises its saves. */
+export class SessionDriver
+  implements
+    CopyingSession,
+    HeldScope,
+    InheritingSession,
+    OpeningSession,
+    ScheduledSession,
+    ScopeGuard,
+    WritingSession
+{
+  readonly id: string
+  readonly scope: CheckpointScope
+  readonly gate: SessionGate
+  readonly inherited: InheritedMarks
+  readonly inventory: SessionInventory | undefined
+  readonly policy: SavePolicy
+  readonly game: GameCallbacks
+  readonly snapshots: SessionSnapshots
+  readonly writer: SaveWriter
+  readonly schedule: SaveSchedule
+  /** Undefined until the game names the session in `together`. */
+  member: GroupMember | undefined
+  machine: Session<Snapshot, Capture> = NEW_SESSION
+  /** Undefined unless the server is disposable. */
+  private readonly lasting: LastingWait | undefined
+  private readonly replication: ReplicationWait
+  private readonly ending = new AbortController()
+  private readonly copies: RequestedCopies
+  private readonly refused = new RefusedState()
+  private isSuspect = false
+  /** Whether the moves after the last snapshot that the store has got are being undone, so that it must get no other. */
+  private isWithheld = false
+  /** Whether the saves fail or are overdue, as far as `SaveOutage` has heard. */
+  private isBehind = false
+  /** Whether a save with the game's state has gone to the writer, and so may reach the store. */
+  private hasWritten = false
+  /** Settles, and never rejects, when all saves requested so far are over. */
+  private tail: Promise<unknown> = Promise.resolve()
+  /** A save that has not taken its snapshot yet, so that further callers can share it. */
+  private queued: Promise<void> | undefined
+  /** Set during the callback of `together`, with the reason of a logout in it. */
+  private change: { closed?: Error } | undefined
+  /** What every call of `close` returns. */
+  private closing: Promise<void> | undefined
+
+  constructor(
+    private readonly parts: SaveParts,
+    private readonly channel: HandoverChannel,
+    readonly key: string,
+    readonly options: CheckedSaveOptions,
+    private readonly events: SessionEvents,
+  ) {
+    const { random, scheduler } = parts.host.environment
+    this.id = sessionId(parts.instanceId, random.bytes(SESSION_ID_BYTES))
+    this.scope = Object.freeze(scopeOfKey(key))
+    this.policy = policyOf(options, 'player' in this.scope)
+    if (this.policy.allowsTakeOver) parts.askToBeWatched()
+    this.gate = new SessionGate(parts.moveGate, scheduler, this.signal)
+    this.game = new GameCallbacks(
+      scheduler,
+      key,
+      options,
+      events.stopped,
+      (stores, signal = events.stopped) => parts.admission.admitLogin(key, stores, { ...options, signal }),
+    )
+    this.writer = new SaveWriter(parts, this, this.game, options, this.policy)
+    this.lasting = parts.heldByLasting && new LastingWait(parts.heldByLasting, () => this.requireNotEnded())
+    this.replication = new ReplicationWait(parts, key)
+    this.snapshots = new SessionSnapshots(parts, this, options)
+    this.schedule = new SaveSchedule(parts, this, options)
+    this.copies = new RequestedCopies(this, parts.logger)
+    this.inherited = new InheritedMarks(parts, channel, this, options)
+    this.inventory =
+      options.inventory && new SessionInventory(parts, key, options.inventory, this.signal, options)
+  }
+
+  get signal(): AbortSignal {
+    return this.ending.signal
+  }
+
+  get state(): SessionState {
+    return this.machine.state
+  }
+
+  get isOpen(): boolean {
+    return isPlaying(this.state)
+  }
+
+  get isOpening(): boolean {
+    return isLoggingIn(this.state)
+  }
+
+  get isInUse(): boolean {
+    return this.isOpening || this.isOpen
+  }
+
+  get isLent(): boolean {
+    return this.options.isLent === true
+  }
+
+  get loadedMark(): SaveMark | undefined {
+    return this.writer.loaded
+  }
+
+  /** Undefined until the login has read its save. */
+  get stores(): GameCallbacks['stores'] {
+    return this.game.stores
+  }
+
+  get lag(): SaveLag {
+    return this.schedule.lag
+  }
+
+  private get isTied(): boolean {
+    return this.member?.isTied === true
+  }
+
+  /** Whether it withholds the rights to unsaved insertions. */
+  get hasShare(): boolean {
+    return this.parts.log.shares?.has(this.key) === true
+  }
+
+  /** Whether its saves fail or are overdue. */
+  get isFailing(): boolean {
+    return this.isOpen ? this.schedule.isFailing || this.state === 'overdue' : this.isBehind
+  }
+
+  get isInsideRun(): boolean {
+    return !this.gate.isIdle
+  }
+
+  /** The error that explains why the scope is held, if its store is the reason. */
+  get stalledError(): Error | undefined {
+    return this.writer.isStalled ? this.writer.stalledError() : this.writer.outage
+  }
+
+  get holdsBecause(): string {
+    return this.stalledError?.message ?? 'it is writing the last save of its session'
+  }
+
+  /** Loads the save, hands it to the game and writes a first save. @throws as `Saves.open` */
+  async open(untilMs: number): Promise<void> {
+    const { key, options, parts } = this
+    // A server that could not save must not take the save away from one that can.
+    if (this.lasting) await this.lasting.require(options.signal)
+    const loaded = await new SessionLogin(parts, this.channel, this, options).run(untilMs)
+    // The scope stays fenced until the stored save names this server as its owner.
+    await this.write()
+    this.step('saved')
+    if (loaded.mark?.isClean || loaded.mark?.kind === 'embedded') parts.outdated.replaced(loaded.mark)
+    parts.log.fence.lift(key, this)
+    this.schedule.start()
+    await this.inherited.reconcile(loaded.isTakeOver ? loaded.mark : undefined)
+    this.signal.throwIfAborted()
+  }
+
+  correctLate(corrections: readonly SaveDebt[]): void {
+    for (const correction of corrections) this.inventory?.owe(correction)
+    this.inventory?.settle()
+    this.schedule.saveSoon()
+  }
+
+  /** The next owner of a save that is taken over cannot wait for an id to be freed, or for a withdrawal to be decided. */
+  admit({ mayBeProvisional, operationId }: OperationTraits): void {
+    if (this.policy.allowsTakeOver && (mayBeProvisional || operationId !== undefined)) {
+      const what = mayBeProvisional ? 'a provisional withdrawal' : 'an operationId'
+      throw new InvalidArgumentError(
+        `the session of ${this.key} has takeOverAfterMs, which rules out ${what} in its scope; use session.storage()`,
+      )
+    }
+    this.parts.requireAccepted()
+    this.parts.moveGate.requireOpen()
+    if (this.state === 'overdue') throw this.schedule.overdueError()
+    const refusal = this.events.outage?.refusal
+    if (!refusal) return
+    // The saves that have failed may be of players who have left since, or fail for reasons of their own.
+    this.schedule.saveSoon()
+    throw refusal
+  }
+
+  /** Saves although nothing has changed, to show whether the store works. Returns false if this session could not tell. */
+  probeStore(): boolean {
+    if (!this.isOpen || this.isBehind) return false
+    this.schedule.saveSoon()
+    return true
+  }
+
+  /** A write has failed, or a move has been unsaved for too long. */
+  fellBehind(problem: string): void {
+    if (isOver(this.state)) return
+    const { outage } = this.events
+    const isNews = !this.isBehind
+    this.isBehind = true
+    if (this.lasting?.isLacking) outage?.lacksLastingServer()
+    else if (isNews) outage?.beganToFail(this.key, problem)
+  }
+
+  logged(operation: ScopedOperation): void {
+    if ('player' in this.scope) this.parts.beat.playerMoved()
+    this.schedule.moved()
+    this.member?.logged(operation)
+    const { savesPromptly } = this.policy
+    if (
+      savesPromptly === 'every-move' ||
+      (savesPromptly === 'uncovered-insertions' && this.snapshots.isUncovered(operation))
+    )
+      this.schedule.saveSoon()
+  }
+
+  /** Somebody lacks its share. A session that is logging out is saving already. Returns whether the save can be counted on. */
+  hasten(isUrgent: boolean): boolean {
+    if (!this.isOpen) return false
+    this.schedule.hasten({ isChunk: 'world' in this.scope, isUrgent })
+    return !this.isFailing && !this.schedule.isSlow
+  }
+
+  setOverdue(isOverdue: boolean): void {
+    if (this.state === (isOverdue ? 'open' : 'overdue')) this.step(isOverdue ? 'fell-behind' : 'saved')
+    if (isOverdue) this.fellBehind(this.lag.problem ?? 'the store has not answered')
+  }
+
+  sending({ mark }: CapturedSave): void {
+    if (this.isWithheld) throw this.signal.reason
+    this.events.sending(mark)
+  }
+
+  /** Lets the store have no further write. What has left the inventory outside storages can be told only before the undo. */
+  withholdSnapshots(): void {
+    this.isWithheld = true
+    if (!isOver(this.state)) this.reportOutflow('the node has stopped without a last save')
+  }
+
+  stored(save: CapturedSave): void {
+    const { moment, outcomes } = save
+    this.copies.stored(moment?.copies)
+    this.isBehind = false
+    this.events.outage?.stored()
+    this.snapshots.confirmed(save)
+    this.schedule.stored(this.member?.movedMs)
+    this.inherited.stored(outcomes)
+  }
+
+  async run<Result>(operation: (scope: CheckpointScope) => Result | Promise<Result>): Promise<Result> {
+    if (typeof operation !== 'function') throw new InvalidArgumentError('session.run: a function expected')
+    return await this.gate.run(() => operation(this.scope))
+  }
+
+  /** Takes the items of compensated withdrawals back from the inventory, unless the game makes its own corrections. */
+  collectCompensations(): void {
+    const { inventory, key, options, parts } = this
+    if (inventory && !options.correct && parts.log.fence.isOpen(key)) inventory.collectCompensations()
+  }
+
+  save(): Promise<void> {
+    const saving = this.saveUnawaited()
+    this.replication.awaited(saving)
+    this.member?.hurry()
+    return saving
+  }
+
+  saveUnawaited(): Promise<void> {
+    if (this.signal.aborted) return Promise.reject(this.signal.reason)
+    if (this.member?.isTied) return this.saveTied(this.member)
+    if (this.queued) return this.queued
+    const writing = this.enqueue(() =>
+      this.write().finally(() => {
+        if (this.queued === saving) this.queued = undefined
+        this.handle({ kind: 'unfixed', by: saving })
+      }),
+    )
+    writing.catch((error: unknown) => this.isOpen && this.saveFailed(error))
+    const saving: Promise<void> = writing.then((outcome) =>
+      outcome === 'tied' ? this.saveTied(this.member!) : undefined,
+    )
+    // The failure has been reported, so a game need not await its save.
+    saving.catch(() => undefined)
+    this.queued = saving
+    return saving
+  }
+
+  /** The snapshot of a cut is older than this call, whereas that of a group has yet to be taken. */
+  private async saveTied(member: GroupMember): Promise<void> {
+    const { isInGroup } = member
+    if (member.isTied) await member.whenStored()
+    if (!isInGroup) await (this.closing ?? this.saveUnawaited())
+  }
+
+  saveFailed(error: unknown): void {
+    if (this.isOpen) this.schedule.failed(error, false)
+    this.fellBehind(`saving fails with ${String(error)}`)
+    this.events.saveFailed()
+    // A group ends by its own rules.
+    if (this.isOpen && !this.isTied) this.endIfRefused(error)
+  }
+
+  private endIfRefused(error: unknown): void {
+    const verdict = this.judgeRefusal(error)
+    // A game may keep such a session, but not while that locks items for everybody else.
+    if (!this.options.endsIfRefused && !this.hasShare) return
+    if (verdict === 'repairable') this.schedule.saveSoon()
+    else if (verdict === 'lasting') void this.closeUnattended(new SaveStateRefusedError(this.key, error))
+  }
+
+  givesUpLast(error: unknown): boolean {
+    return this.hasShare && this.judgeRefusal(error) === 'lasting'
+  }
+
+  private judgeRefusal(error: unknown): ReturnType<RefusedState['judge']> {
+    return this.refused.judge(error, this.parts.host.environment.clock.monotonicMs(), this.hasShare)
+  }
+
+  /** Resolves when a cut may follow the saves that the session has captured by itself. @throws as `save` */
+  settleOwnSaves(): Promise<void> {
+    return this.enqueue(async () => {
+      if (this.writer.isInDoubt) await this.writer.resolveDoubt()
+      await this.lasting?.require()
+    })
+  }
+
+  storeLostSave(): void {
+    if (this.member) this.events.storeLostSave()
+  }
+
+  /** A write that may still land has been given up. */
+  leftWriteBehind(): void {
+    if (!this.policy.allowsTakeOver) this.events.stalled()
+  }
+
+  keepCopy(reason: string): boolean {
+    const isTaken = this.copies.request(reason)
+    if (isTaken) this.schedule.saveSoon()
+    return isTaken
+  }
+
+  get keepsEarlier(): boolean {
+    return this.stores?.at(-1)?.keepsEarlier === true
+  }
+
+  /** An awaited move is no obstacle, since it changes the storage and the inventory in one turn. */
+  get obstacleToCopy(): string | undefined {
+    if (!this.isOpen) return 'the session is ending'
+    if (this.isInsideRun) return 'a session.run() is in flight'
+    return this.inventory?.isMoving ? 'a method of the inventory has called it' : undefined
+  }
+
+  captureCopy(): ReturnType<CopyingSession['captureCopy']> {
+    this.collectCompensations()
+    return this.snapshots.copy()
+  }
+
+  /**
+   * Takes the snapshot of a backup's hold, and stores it ahead of all later ones, which wait for the release. A session that
+   * is logging in has no moves, so either of its saves will do.
+   */
+  fixSnapshot(): FixedSnapshot | undefined {
+    if (!this.isOpen && this.state !== 'closing') return undefined
+    const saving = this.gate.allowsSnapshot && !this.isTied ? this.storeFixed() : Promise.reject()
+    const stored = saving.then(
+      () => true,
+      () => false,
+    )
+    return { scope: this.key, carriesMarks: this.inherited.carried.length > 0, stored }
+  }
+
+  private async storeFixed(): Promise<void> {
+    if (this.closing) {
+      if (this.machine.logout?.kind === 'due') this.captureLast()
+      this.handle({ kind: 'logout-fixed' })
+      return this.closing
+    }
+    if (this.isSaved()) return
+    // A scope keeps only so many marks, so a store that fails gets none beyond those of its own attempts.
+    if (this.machine.hold.fixed || (this.writer.isInDoubt && this.schedule.isFailing))
+      throw new SaveWriteStalledError(`an earlier save of ${this.key} is not stored yet`)
+    const by = this.save()
+    this.handle({ kind: 'fixed', save: this.mark(this.takeSnapshot(false)), by })
+    await by.catch((error: unknown) => {
+      // An earlier write that was in flight may have passed for this one.
+      this.schedule.saveSoon()
+      throw error
+    })
+  }
+
+  close(closed: Error = this.closedError('it was closed')): Promise<void> {
+    if (this.closing) return this.closing
+    if (isOver(this.state)) return Promise.reject(this.signal.reason)
+    this.step('close')
+    this.replication.hurry()
+    this.member?.hurry()
+    this.closing = new Promise((resolve, reject) => {
+      const writeLast = () => this.enqueue(() => this.writeLast(reject).finally(() => this.end(closed)))
+      const giveUp = (error: unknown) => {
+        this.end(error)
+        throw error
+      }
+      // A cut takes its turn among the session's saves, so the last one must not wait for it in their queue.
+      const saving = this.member?.isTied ? this.member.outlast(reject).then(writeLast, giveUp) : writeLast()
+      saving.then(resolve, reject)
+    })
+    this.closing.catch((error: unknown) => this.schedule.failed(error, true))
+    if (this.change) this.change.closed = closed
+    else this.announceLogout(closed)
+    return this.closing
+  }
+
+  /** The game is in the middle of a change. A logout takes its snapshot, and fires the signal, once the returned function is called. */
+  deferLogout(): () => void {
+    if (this.change) return () => {}
+    const change: { closed?: Error } = {}
+    this.change = change
+    return () => {
+      this.change = undefined
+      if (change.closed) this.announceLogout(change.closed)
+    }
+  }
+
+  /** A game reacts to the end of a session by discarding the player, which a later snapshot would save as empty. */
+  private announceLogout(closed: Error): void {
+    if (this.inventory?.isMoving === false && this.gate.isIdle) this.captureLast()
+    this.ending.abort(closed)
+  }
+
+  /** Takes the last snapshot unless it has been taken, and gives it a new mark. */
+  captureLast(): Extract<NextSave<Capture>, { kind: 'marked' | 'failed' }> {
+    try {
+      const snapshot = this.machine.logout?.snapshot ?? this.takeLastSnapshot()
+      this.handle({ kind: 'last-taken', snapshot })
+      const save = this.mark(this.member?.isInGroup ? leftOpen(snapshot) : snapshot)
+      this.handle({ kind: 'last-marked', save })
+      return { kind: 'marked', save }
+    } catch (error) {
+      this.handle({ kind: 'last-failed', error })
+      return { kind: 'failed', error }
+    }
+  }
+
+  /** One value that cannot be stored would cost the player everything since the last save, so the game may repair it. */
+  private takeLastSnapshot(): Snapshot {
+    try {
+      return this.takeSnapshot(true)
+    } catch (error) {
+      if (!this.options.onSaveFailed) throw error
+      this.schedule.failed(error, true)
+      return this.takeSnapshot(true)
+    }
+  }
+
+  surrender(server: string): void {
+    // An admin's tool that waits for an absent owner must not keep the player waiting too.
+    const givesWay = this.isLent ? !this.hasWritten : this.state === 'loading' && this.options.ifOffline
+    if (givesWay) this.end(new SaveInUseError(this.key, server))
+    if (this.isOpen) void this.closeUnattended(this.closedError(`${server} is opening the same save`))
+    this.writer.handle({ kind: 'wanted', isHere: server === this.parts.serverId })
+  }
+
+  /** Closes the session when the game has not asked for that, and so would not learn of a failure. */
+  async closeUnattended(reason: Error): Promise<void> {
+    await this.close(reason).catch((error: unknown) => {
+      // `replaced` has already reported that another session has the save.
+      if (!(error instanceof ScopeClosedError && this.policy.allowsTakeOver))
+        this.parts.alert({ scope: this.key, error }, `the last save of ${this.key} failed: ${String(error)}`)
+    })
+  }
+
+  /** Ends the session without a further save. */
+  end(reason: unknown): void {
+    if (isOver(this.state)) return
+    this.step('end')
+    this.schedule.stop()
+    this.parts.log.fence.close(this.key, this.scope)
+    void this.releaseScope()
+    const endPartners = this.member?.ended(reason)
+    this.ending.abort(reason)
+    endPartners?.()
+  }
+
+  /** If the cut `mayBeStored`, nobody knows how far to undo until a load has fenced the stored mark. */
+  replacedInCut(replacement: Replacement, mayBeStored: boolean): void {
+    if (!isOver(this.state)) this.replaced(replacement, undefined, !mayBeStored)
+    else if (replacement.kind === 'taken-over') this.events.takenOver(replacement.carried)
+  }
+
+  replaced(replacement: Replacement, inDoubt?: CapturedSave, mayUndo = true): Error {
+    if (replacement.kind === 'moved' || replacement.kind === 'unknown') {
+      const error = this.closedError(
+        replacement.kind === 'moved'
+          ? 'another server has carried the save over to another store'
+          : 'the save has been deleted or replaced, and its last write may not have been stored before that',
+      )
+      if (replacement.kind === 'unknown')
+        this.parts.outdated.report('outdated', { scope: this.key }, error.message)
+      this.end(error)
+      return error
+    }
+    if (replacement.kind === 'taken-over') this.events.takenOver(replacement.carried)
+    const { by, kind } = replacement
+    const { loaded, saved } = this.writer
+    const facts = { scope: this.key, serverId: by.owner }
+    if (this.state === 'claiming' && kind === 'overwritten' && by.owner === loaded?.owner) {
+      this.step('claim-lost')
+      return new SaveOwnerUnavailableError({ ...facts, mark: by.text }, 'busy', 'it keeps writing the save')
+    }
+    const error =
+      this.isOpening && this.options.refusesPlayed
+        ? new SaveInUseError(this.key, by.owner)
+        : this.closedError(
+            kind === 'taken-over'
+              ? `${by.owner} has taken over the save`
+              : `${by.owner} ${this.isOpening ? 'has opened the save at the same time, as in a second login' : 'has overwritten the save'}, or the store was restored to a save of that server`,
+          )
+    // Two logins that race end here too, but before either player has done anything.
+    if (kind === 'overwritten' && (this.isOpen || this.state === 'closing'))
+      this.parts.outdated.report('outdated', facts, `${error.message}, so items may be doubled or lost`)
+    // The game reacts to the end of the session by discarding the inventory, so it is counted first.
+    if (replacement.kind === 'taken-over')
+      this.reportOutflow(
+        `${by.owner} has taken a save over`,
+        replacement.carried.text === inDoubt?.mark.text ? inDoubt : undefined,
+      )
+    this.end(error)
+    // A take-over may have loaded a later save than the last one that the store acknowledged, so only the carried mark says
+    // how far to undo. That mark is missing if this server has been retired meanwhile.
+    if (this.policy.allowsTakeOver) this.parts.logger.info(facts, error.message)
+    else if (saved && mayUndo) this.events.overwritten(saved)
+    return error
+  }
+
+  /** `loaded` is the save with which the player goes on, unless that is the last one which the store has acknowledged. */
+  private reportOutflow(why: string, loaded?: CapturedSave): void {
+    // What has left a tied session in a deal is not doubled, and the inventory cannot tell it from what is.
+    if (!this.isTied) this.snapshots.reportOutflow(why, this.machine.logout?.snapshot, loaded)
+  }
+
+  /** Lets other sessions have the scope, at once unless a callback may still replace the save or the live state. */
+  private async releaseScope(): Promise<void> {
+    const { stopped } = this.events
+    // The state of a lent session is no part of the running game, and a described one only once its login has succeeded.
+    const isApplying = () => this.game.isApplying && !this.isLent && !this.options.isDescribed
+    while ((this.writer.mayLand || isApplying()) && !stopped.aborted) {
+      await pause(this.parts.host.environment.scheduler, RETRY_MS, stopped)
+      // The failure that ended the session has been reported, and only the end of the stall matters here.
+      await this.writer.resolveDoubt().catch(() => undefined)
+    }
+    this.handle({ kind: 'drained' })
+    this.events.ended()
+  }
+
+  /** Makes the next autosave write although nothing has changed, since only a write shows that the save has been taken over. */
+  suspectTakeOver(): void {
+    if (this.policy.allowsTakeOver) this.isSuspect = true
+  }
+
+  isSaved(): boolean {
+    return !this.isTied && !this.isInsideRun && !this.isSuspect && this.snapshots.isUnchanged()
+  }
+
+  recovered(): void {
+    this.refused.stored()
+  }
+
+  private enqueue<Result>(task: () => Promise<Result>): Promise<Result> {
+    const done = this.tail.then(task)
+    this.tail = done.catch(() => undefined)
+    return done
+  }
+
+  private async write(): Promise<'stored' | 'tied'> {
+    // A scope keeps only so many marks. New ones must not push out that of a save which may be the stored one.
+    if (this.writer.isInDoubt) await this.writer.resolveDoubt()
+    if (this.lasting) await this.lasting.beforeCapture()
+    const save = await this.captureDurably(false)
+    if (save === 'tied') return 'tied'
+    if (this.lasting) await this.lasting.require()
+    this.requireNotEnded()
+    this.hasWritten = true
+    await this.writer.write(save)
+    if (!this.machine.hold.fixed && !this.isTied) this.snapshots.caughtUp(save)
+    return 'stored'
+  }
+
+  /** `giveUp` releases the caller of `close` from waiting for a store that stalls or stays away. */
+  private async writeLast(giveUp: (error: unknown) => void): Promise<void> {
+    const { events, key, parts } = this
+    let isDelayed = false
+    const delayed = (error: unknown) => {
+      isDelayed = true
+      giveUp(error)
+    }
+    try {
+      const save = await this.captureLastDurably(delayed)
+      if (this.lasting) await this.lasting.outlast(delayed)
+      await this.writer.writeLast(save, () => save.json?.length ?? charactersOf(save.state), delayed)
+    } catch (error) {
+      if (events.stopped.aborted && !this.isWithheld)
+        this.reportOutflow('the node has stopped without a last save')
+      if (isOver(this.state)) throw error
+      if (this.writer.hasLeftStall) this.leftWriteBehind()
+      if (isDelayed)
+        parts.alert({ scope: key, error }, `the last save of ${key} is given up: ${String(error)}`)
+      if (this.machine.logout?.snapshot) this.reportOutflow('a last save has failed')
+      throw error
+    }
+  }
+
+  /** A mark needs the journal, so a last save waits for a full disk as it does for a store that is away. */
+  private async captureLastDurably(giveUp: (error: unknown) => void): Promise<Capture> {
+    let freePlace: (() => void) | undefined
+    try {
+      for (;;) {
+        try {
+          const save = await this.captureDurably(true)
+          assertInvariant(save !== 'tied', 'U13', 'a last save must follow the cuts of its session')
+          return save
+        } catch (error) {
+          const snapshot = this.machine.logout?.snapshot
+          if (!(error instanceof DiskFullError && snapshot?.json && snapshot.isSettled)) throw error
+          freePlace ??= this.parts.heldLogouts.hold(snapshot.json.length)
+          if (!freePlace) throw error
+          giveUp(error)
+          this.handle({ kind: 'last-taken', snapshot })
+        }
+        await pause(this.parts.host.environment.scheduler, RETRY_MS, this.events.stopped)
+        this.requireNotEnded()
+      }
+    } finally {
+      freePlace?.()
+    }
+  }
+
+  private async captureDurably(isLast: boolean): Promise<Capture | 'tied'> {
+    let save: Capture | 'tied' | undefined
+    while (!save) {
+      if (this.nextSave(isLast).kind === 'held') await this.parts.moveGate.whenOpen()
+      const { kind } = this.nextSave(isLast)
+      save =
+        kind === 'fixed' || kind === 'tied'
+          ? this.captureNext(isLast)
+          : await this.gate.whenIdle(() => this.captureNext(isLast), this.options.timeoutMs)
+    }
+    if (save === 'tied') return save
+    // After a power cut the storages must not be older than the save.
+    await save.durable()
+    const { replicationWaitMs } = this.policy
+    if (replicationWaitMs !== undefined && !this.lasting)
+      await this.replication.wait(replicationWaitMs, !this.isSaveAwaited)
+    this.requireNotEnded()
+    return save
+  }
+
+  get isSaveAwaited(): boolean {
+    return !this.isOpen || this.replication.hasCallers
+  }
+
+  private nextSave(isLast: boolean): NextSave<Capture> {
+    return nextSave(this.machine, { isLast, isTied: this.isTied, isGateClosed: this.parts.moveGate.isClosed })
+  }
+
+  /** Returns undefined if the save has to wait. */
+  private captureNext(isLast: boolean): Capture | 'tied' | undefined {
+    const next = this.nextSave(isLast)
+    switch (next.kind) {
+      case 'held':
+        return undefined
+      case 'tied':
+        return 'tied'
+      case 'fixed':
+        this.handle({ kind: 'unfixed', by: next.by })
+        return next.save
+      case 'live':
+        return this.mark(this.takeSnapshot(false))
+      case 'due':
+        this.captureLast()
+        return this.captureNext(isLast)
+      case 'marked':
+        return next.save
+      case 'failed':
+        throw next.error
+    }
+  }
+
+  takeSnapshot(isLast: boolean): Snapshot {
+    this.requireNotEnded()
+    this.queued = undefined
+    this.isSuspect = false
+    this.collectCompensations()
+    const copies = this.copies.waiting
+    try {
+      return this.snapshots.take({
+        isLast,
+        ...(copies.length > 0 && { copies }),
+      })
+    } catch (error) {
+      this.refused.snapshotFailed(error)
+      throw error
+    }
+  }
+
+  /** No operation may fall between a snapshot and its mark, so both belong into one turn unless the scope is fenced. */
+  mark(snapshot: Snapshot): Capture {
+    const save = this.snapshots.mark(snapshot)
+    this.schedule.captured()
+    return save
+  }
+
+  /** @throws the reason why the session has ended, which can happen during any wait */
+  step(event: SessionEvent): void {
+    this.requireNotEnded()
+    this.handle({ kind: event })
+  }
+
+  handle(event: SavingEvent<Snapshot, Capture>): void {
+    this.machine = advance(this.machine, event)
+  }
+
+  requireNotEnded(): void {
+    if (isOver(this.state)) throw this.signal.reason
+  }
+
+  private closedError(why: string): ScopeClosedError {
+    return new ScopeClosedError(`the save session of ${this.key} has ended: ${why}`)
+  }
+}

@@ -1,0 +1,209 @@
+import { flagOfScope } from '../../base/model/advised-commands.js'
+import {
+  InvalidArgumentError,
+  NotFoundError,
+  SaveDamagedError,
+  SaveInUseError,
+  SaveTooNewError,
+} from '../../base/model/errors.js'
+import { eitherSignal } from '../../base/util/abort.js'
+import { changeMarks } from '../../durable/checkpoints/change-marks.js'
+import { correctionsOf } from '../core/handover.js'
+import type { SaveCorrection } from '../core/save-correction.js'
+import { gameVersionOf, type SaveDebt, takeOverFactsOf, unwrapState } from '../core/save-envelope.js'
+import { isAcceptedBy, markOfStored, type SaveMark } from '../core/save-mark.js'
+import { isLoggingIn, type SessionEvent, type SessionState } from '../core/session-machine.js'
+import type { HandoverChannel } from '../handover/handover-channel.js'
+import type { InheritedMarks } from '../handover/inherited-marks.js'
+import { type LoadedSave, requireNotAborted, SaveLoader } from '../handover/save-loader.js'
+import type { SessionInventory } from '../inventory/session-inventory.js'
+import type { CheckedSaveOptions, SaveApplyContext } from '../save-options.js'
+import type { SaveParts } from '../save-parts.js'
+import type { SaveWriter } from '../writing/save-writer.js'
+import type { GameCallbacks } from './game-callbacks.js'
+import type { SessionSnapshots } from './session-snapshots.js'
+
+/** How often a login tries to take over a save that its owner, which is only cut off, keeps replacing. */
+const MAX_CLAIMS = 8
+
+/** What a stored save holds for the game. */
+interface Contents {
+  readonly state: unknown
+  readonly debts: readonly SaveDebt[]
+  readonly version: number
+}
+
+/** The session that is logging in. */
+export interface OpeningSession {
+  readonly id: string
+  readonly key: string
+  readonly signal: AbortSignal
+  readonly state: SessionState
+  readonly game: GameCallbacks
+  readonly inherited: InheritedMarks
+  readonly inventory: SessionInventory | undefined
+  readonly snapshots: SessionSnapshots
+  readonly writer: SaveWriter
+  step(event: SessionEvent): void
+  requireNotEnded(): void
+}
+
+/** Takes a session from 'loading' to 'opening': it gets the stored save from its owner, or takes it over, and hands it to the game. */
+export class SessionLogin {
+  constructor(
+    private readonly parts: SaveParts,
+    private readonly channel: HandoverChannel,
+    private readonly session: OpeningSession,
+    private readonly options: CheckedSaveOptions,
+  ) {}
+
+  /** @throws as `Saves.open` */
+  async run(untilMs: number): Promise<LoadedSave> {
+    const { options, parts } = this
+    const { key } = this.session
+    // Reading and applying each take their turn, because a store answers many reads at once.
+    await parts.pacer.admit()
+    const { contents, loaded } = await this.load(untilMs)
+    await parts.pacer.admit()
+    requireNotAborted(options.signal, key)
+    if (loaded.mark?.isClean && parts.outdated.has(loaded.mark)) this.admitOutdated(loaded.mark)
+    this.session.step('loaded')
+    await this.apply(contents, correctionsOf(loaded.handover))
+    requireNotAborted(options.signal, key)
+    return loaded
+  }
+
+  private async load(untilMs: number): Promise<{ loaded: LoadedSave; contents: Contents }> {
+    const { channel, options, parts } = this
+    const { game, key } = this.session
+    const { release, signal } = eitherSignal(this.session.signal, options.signal)
+    try {
+      const waitedMs =
+        options.isLent || channel.notices.has(key) ? await this.settlePrecedence(untilMs, signal) : 0
+      const loader = new SaveLoader(parts, channel, key, game, { ...options, signal }, untilMs + waitedMs)
+      for (let claims = 1; ; claims++) {
+        const loaded = await loader.load()
+        // The save is probably in another store. A first one here would free the moves that it lacks.
+        if (options.isLent && !loaded.mark)
+          throw new NotFoundError(
+            `the lent open finds no save of ${key} that a session has written, and creates none`,
+          )
+        if (options.refuseMissing && loaded.state === undefined && parts.log.hasOpenMoves(key))
+          throw new SaveDamagedError(
+            key,
+            `the store has no such save, although this server has moves that followed one. Name the store that has it, or if it is gone for good, run \`silo-mesh saves settle ${flagOfScope(key)}\` here`,
+          )
+        if (loaded.mark?.isClean === false && parts.outdated.has(loaded.mark))
+          this.refuseOutdated(loaded.mark)
+        const contents = this.adopt(loaded)
+        if (!loaded.isTakeOver || (await this.claim(contents, claims < MAX_CLAIMS)))
+          return { loaded, contents }
+      }
+    } catch (error) {
+      this.session.requireNotEnded()
+      const staysElsewhere = error instanceof SaveInUseError || error instanceof SaveTooNewError
+      if (staysElsewhere && parts.log.shares?.has(key)) await this.settleIfSuperseded(signal)
+      throw error
+    } finally {
+      release()
+    }
+  }
+
+  /**
+   * A crash can keep this server from learning that a logout was stored. The next server loads that clean save without asking, so the
+   * share would stay locked for as long as it is played there. Nobody will ask for an undo once a foreign save carries no mark of this server.
+   */
+  private async settleIfSuperseded(signal: AbortSignal): Promise<void> {
+    const { host, journal, log, serverId, storeTurns } = this.parts
+    const { game, key } = this.session
+    const stored = await storeTurns
+      .take(() => game.read(signal), signal)
+      .finally(() => this.session.requireNotEnded())
+    const mark = markOfStored(stored, key)
+    // A game in another process keeps its carried marks outside the state.
+    if (mark?.kind !== 'embedded' || !log.shares?.has(key)) return
+    if ([mark, ...takeOverFactsOf(stored?.state, key).carried].some(({ owner }) => owner === serverId)) return
+    host.requireWritable()
+    changeMarks(journal, [log.settling(key)])
+  }
+
+  /** Lets a login go before the sessions of a lent `open`, and returns how long that took. @throws SaveInUseError */
+  private async settlePrecedence(untilMs: number, signal: AbortSignal): Promise<number> {
+    const { notices } = this.channel
+    const { clock } = this.parts.host.environment
+    const sinceMs = clock.monotonicMs()
+    if (this.options.isLent) await notices.give(this.session.key, this.session.id, signal)
+    else if (!this.options.ifOffline) await notices.recall(this.session.key, untilMs, signal)
+    return clock.monotonicMs() - sinceMs
+  }
+
+  /** @throws SaveUnverifiableError */
+  private refuseOutdated(mark: SaveMark): void {
+    const { accept, refuseOutdated } = this.options
+    if (refuseOutdated && !isAcceptedBy(accept, mark)) this.parts.outdated.refuse(mark)
+  }
+
+  /** @throws SaveUnverifiableError */
+  private admitOutdated(mark: SaveMark): void {
+    this.refuseOutdated(mark)
+    this.parts.outdated.loaded(mark)
+    this.session.inherited.report({ serverId: mark.owner, outcome: 'outdated', undone: [], corrections: [] })
+  }
+
+  /** @throws SaveDamagedError, InvalidArgumentError */
+  private adopt(loaded: LoadedSave): Contents {
+    const { debts, state } = unwrapState(loaded.state, this.session.key)
+    debts.push(...correctionsOf(loaded.returned))
+    if (!this.session.inventory && debts.length + loaded.carried.length > 0) {
+      const what = debts.length > 0 ? 'has debts' : 'awaits corrections after a take-over'
+      throw new InvalidArgumentError(
+        `saves.open: the save of ${this.session.key} ${what}, so it needs an inventory`,
+      )
+    }
+    this.session.writer.handle({ kind: 'loaded', mark: loaded.mark })
+    this.session.inherited.adopt(loaded)
+    this.session.snapshots.notes?.loaded(loaded)
+    return { state, debts, version: gameVersionOf(loaded.state) }
+  }
+
+  /**
+   * Fences an absent owner by writing its save back under a mark of this session. That precedes `apply`, which is called
+   * only once, so that the login can start over if the owner has saved again. Returns false in that case.
+   */
+  private async claim({ debts, state, version }: Contents, mayRepeat: boolean): Promise<boolean> {
+    this.session.step('take-over')
+    const save = this.session.snapshots.claimOf(state, debts, version)
+    await save.durable()
+    try {
+      await this.session.writer.write(save).catch(async (error: unknown) => {
+        // A store rejects a lost swap like any other failure, and only its content tells the two apart.
+        await this.session.writer.resolveDoubt()
+        if (!this.session.writer.saved) throw error
+      })
+    } catch (error) {
+      if (this.session.state === 'loading' && mayRepeat) return false
+      this.parts.owners.excuse(this.session.key)
+      throw error
+    }
+    this.parts.logger.info(
+      { scope: this.session.key, serverId: this.session.writer.loaded?.owner },
+      'a save was taken over',
+    )
+    return true
+  }
+
+  private async apply({ debts, state }: Contents, corrections: readonly SaveCorrection[]): Promise<void> {
+    const { options } = this
+    const { game, inventory } = this.session
+    const give: SaveApplyContext['give'] = (item, amount, by) => {
+      if (!inventory || !isLoggingIn(this.session.state))
+        throw new InvalidArgumentError('give() works only during apply(), in a session with an inventory')
+      inventory.give(item, amount, by)
+    }
+    await game.call('apply', (context) => options.apply(state, { ...context, give }))
+    for (const debt of debts) inventory?.owe(debt)
+    if (!options.correct) for (const correction of corrections) inventory?.owe(correction)
+    else if (corrections.length > 0)
+      await game.call('correct', (context) => options.correct?.(corrections, context))
+  }
+}

@@ -1,0 +1,264 @@
+import { InvalidArgumentError } from '../../base/model/errors.js'
+import { contentHash } from '../../base/util/content-hash.js'
+import { isThenable } from '../../base/util/host-callback.js'
+import { strictJson } from '../../base/util/strict-json.js'
+import type { CheckpointScope } from '../../durable/checkpoints/scope.js'
+import type { ScopedOperation } from '../../durable/checkpoints/scoped-operation.js'
+import { beginMark } from '../../items/checkpoints/marking.js'
+import { IF_FIELD_IS_NEW, termsOf } from '../core/game-terms.js'
+import { type SaveDebt, type SaveEnvelope, wrapState } from '../core/save-envelope.js'
+import { makeSaveMark } from '../core/save-mark.js'
+import type { SavePolicy } from '../core/save-policy.js'
+import { isOver, type SessionState } from '../core/session-machine.js'
+import { PlayerDeals } from '../groups/player-deals.js'
+import type { InheritedMarks } from '../handover/inherited-marks.js'
+import { type Holdings, reportOutflow } from '../inventory/outflow.js'
+import type { SavedStock } from '../inventory/saved-stock.js'
+import type { SessionInventory } from '../inventory/session-inventory.js'
+import type { CheckedSaveOptions, RequestedCopy, SaveMoment } from '../save-options.js'
+import type { SaveParts } from '../save-parts.js'
+import type { CapturedSave } from '../writing/save-writer.js'
+import { SupportNotes } from './support-notes.js'
+
+/** A write of the session's own, the snapshot of a hold, two cuts and a logout can be under way at once. */
+const MAX_UNCONFIRMED = 5
+
+type MarkedSave = Pick<CapturedSave, 'holdings' | 'mark'>
+
+/** The game's state at one moment. It needs a mark before the scope's next operation. */
+export interface Snapshot {
+  readonly state: unknown
+  /** The state in its envelope as JSON, in a session with an inventory. */
+  readonly json: string | undefined
+  readonly holdings: Holdings | undefined
+  readonly moment: SaveMoment
+  /** Otherwise a compensation could still be logged after it, even in a fenced scope. */
+  readonly isSettled: boolean
+  /** Whether it is a last one that any server may load without asking this one. */
+  readonly isClean: boolean
+}
+
+/** A snapshot with its mark. */
+export interface Capture extends CapturedSave {
+  readonly json: string | undefined
+  readonly durable: () => Promise<void>
+}
+
+/** The session whose state is captured. */
+export interface CapturedSession {
+  readonly id: string
+  readonly key: string
+  readonly scope: CheckpointScope
+  readonly policy: SavePolicy
+  readonly state: SessionState
+  readonly inherited: InheritedMarks
+  readonly inventory: SessionInventory | undefined
+}
+
+/**
+ * A last snapshot as it joins a cut. A clean save loads without asking this server, and the next server's first write would
+ * then defeat the repetition of a cut in doubt, which ends all its members.
+ */
+export function leftOpen(last: Snapshot): Snapshot {
+  return last.isClean ? { ...last, isClean: false, moment: { ...last.moment, isLast: false } } : last
+}
+
+/** Takes the snapshots of one session, gives them their marks, and compares the live state with the stored one. */
+export class SessionSnapshots {
+  /** Undefined unless the save is a player's. */
+  readonly notes: SupportNotes | undefined
+  /** The latest save that is known to be stored. */
+  stored: MarkedSave | undefined
+  /** The last `MAX_UNCONFIRMED` saves that have followed it, any of which may be the stored one by now. */
+  unconfirmed: readonly MarkedSave[] = []
+  /** Whether the game's `snapshot` is running. */
+  isTaking = false
+  /** The JSON of the latest snapshot once that is stored, which lets an autosave see that nothing has changed. */
+  private savedJson: string | undefined
+  /** The game's state and the content of its inventory at the previous capture. */
+  private previous: { readonly state: string; readonly stock: SavedStock } | undefined
+  private deals: PlayerDeals | undefined
+
+  constructor(
+    private readonly parts: SaveParts,
+    private readonly session: CapturedSession,
+    private readonly options: CheckedSaveOptions,
+  ) {
+    this.notes =
+      'player' in session.scope ? new SupportNotes(parts, session.id, options.identityComponent) : undefined
+  }
+
+  /** Returns what counts the session's deals for the ledger. Only a player with an inventory has that. */
+  countDeals(): PlayerDeals | undefined {
+    const { notes, parts, session } = this
+    if (!notes || !parts.recorder || !session.inventory) return undefined
+    this.deals ??= new PlayerDeals(parts, parts.recorder.deals, {
+      key: session.key,
+      inventory: session.inventory,
+      hasEnded: () => isOver(session.state),
+      miscounted: () => notes.missedDeal(),
+    })
+    return this.deals
+  }
+
+  /** A last snapshot also fences the scope. @throws what the game's `snapshot` throws; InvalidArgumentError */
+  take(occasion: Omit<SaveMoment, 'timeMs'>): Snapshot {
+    const { freedIds, host, log, unfinishedWithdrawals } = this.parts
+    const { inventory, key, scope } = this.session
+    const { isLast } = occasion
+    inventory?.settle()
+    // A provisional withdrawal may still be compensated, and then the next server has to hear of it.
+    const isSettled = unfinishedWithdrawals(key).length === 0
+    if (isLast && isSettled) this.notes?.ended()
+    const { json, state } = this.serialise()
+    this.savedJson = undefined
+    if (inventory) this.requireInventoryIn(state, inventory)
+    if (isLast) log.fence.close(key, scope)
+    // Every save asks about the freed ids, so that the answer is up to date for the last one.
+    const isClean = freedIds.areKnownEverywhere(key) && isSettled && isLast
+    const holdings = this.previous && this.holdings(this.previous.stock)
+    const moment = { timeMs: host.environment.clock.wallMs(), ...occasion }
+    return { state, json, holdings, moment, isSettled, isClean }
+  }
+
+  /** @throws as `beginMark` */
+  mark({ holdings, isClean, json, moment, state }: Snapshot): Capture {
+    const save = this.marked(json === undefined ? state : JSON.parse(json), json, isClean)
+    this.unconfirmed = [...this.unconfirmed.slice(1 - MAX_UNCONFIRMED), { holdings, mark: save.mark }]
+    return { ...save, holdings, moment }
+  }
+
+  confirmed({ holdings, mark }: CapturedSave): void {
+    this.stored = { holdings, mark }
+    this.unconfirmed = this.unconfirmed.slice(this.unconfirmed.findIndex((save) => save.mark === mark) + 1)
+  }
+
+  /** Gives a mark of this session to the save that it has loaded. @throws as `beginMark` */
+  claimOf(state: unknown, debts: readonly SaveDebt[], version: number): Capture {
+    return this.marked(this.envelope(state, debts, version), undefined, false)
+  }
+
+  /** The mark only orders the ledger's lines. It is never committed, and is durable before that of the next save is. */
+  copy(): Omit<RequestedCopy, 'reason'> {
+    const { json, state } = this.serialise()
+    const copied: unknown = JSON.parse(json ?? strictJson(state))
+    const { mark } = this.marked(copied, json, false)
+    return { state: copied, mark: mark.text, timeMs: this.parts.host.environment.clock.wallMs() }
+  }
+
+  /** The bytes that a save would have now. @throws as `take` */
+  measure(): number {
+    const { json, state } = this.serialise()
+    // A save also fails if its containers cannot be counted.
+    this.session.inventory?.count()
+    return Buffer.byteLength(json ?? strictJson(state))
+  }
+
+  /** This save is stored, and no later snapshot has been taken. */
+  caughtUp({ json }: Capture): void {
+    this.savedJson = json
+  }
+
+  /** Whether the stored save is known to equal the live state. */
+  isUnchanged(): boolean {
+    const { savedJson, stored } = this
+    if (savedJson === undefined || !stored) return false
+    try {
+      return this.parts.log.isUnchangedSince(stored.mark.checkpoint) && this.serialise().json === savedJson
+    } catch {
+      // The save that follows fails in the same way, and reports it.
+      return false
+    }
+  }
+
+  /** Whether the operation inserts items that the stored save may lack. */
+  isUncovered(operation: ScopedOperation): boolean {
+    if (!this.previous) return false
+    const isStored = this.savedJson !== undefined
+    return isStored
+      ? !this.previous.stock.covers(operation)
+      : operation.changes.some(({ deposited }) => deposited > 0)
+  }
+
+  /** `loaded` is the save with which the player goes on. It is compared with the `last` snapshot, or else with the live inventory. */
+  reportOutflow(why: string, last: Snapshot | undefined, loaded = this.stored): void {
+    const { inventory } = this.session
+    if (!loaded?.holdings || !inventory) return
+    try {
+      reportOutflow(
+        this.parts,
+        loaded.mark,
+        loaded.holdings,
+        last?.holdings ?? this.holdings(inventory.stock()),
+        why,
+      )
+    } catch (error) {
+      this.parts.alert(
+        { scope: this.session.key, error },
+        `${why}, and the inventory of ${this.session.key} cannot be compared with it`,
+      )
+    }
+  }
+
+  private holdings(stock: SavedStock): Holdings {
+    return { stock, debts: this.session.inventory?.debts() ?? [], outcomes: this.session.inherited.unsaved }
+  }
+
+  private marked(state: unknown, json: string | undefined, isClean: boolean): Capture {
+    const writeDeals = this.deals?.beforeMark()
+    const { durable, facts } = beginMark(this.parts, this.session.key, 'managed')
+    const owner = this.parts.serverId
+    const mark = makeSaveMark({
+      kind: 'embedded',
+      owner,
+      session: this.session.id,
+      isClean,
+      checkpoint: facts,
+    })
+    return { state, json, mark, durable: () => durable(writeDeals), outcomes: this.session.inherited.unsaved }
+  }
+
+  private envelope(
+    state: unknown,
+    debts: readonly SaveDebt[],
+    version = this.options.version,
+  ): SaveEnvelope<unknown> {
+    // Only a handover passes on the ids that the undo of an earlier session, without this option, has freed.
+    const mayBeTakenOver =
+      this.session.policy.allowsTakeOver && this.parts.freedIds.areKnownEverywhere(this.session.key)
+    return wrapState(
+      state,
+      debts,
+      { mayBeTakenOver, carried: this.session.inherited.carried },
+      this.notes?.facts,
+      version,
+    )
+  }
+
+  /** With an inventory the state is serialised at once, so that a game which returns its live objects is safe too. */
+  private serialise(): Pick<Snapshot, 'state' | 'json'> {
+    const { inventory } = this.session
+    this.isTaking = true
+    try {
+      const state = this.options.snapshot()
+      if (state === undefined || isThenable(state))
+        throw new InvalidArgumentError('saves.open: snapshot() must return the state synchronously')
+      const hints = this.options.isDescribed
+        ? { ofNaN: IF_FIELD_IS_NEW, rebuilder: 'revive()' }
+        : { rebuilder: 'apply()' }
+      return { state, json: inventory && strictJson(this.envelope(state, inventory.debts()), hints) }
+    } finally {
+      this.isTaking = false
+    }
+  }
+
+  /** Saving a state that ignores the inventory would make the storages' side of its moves final, and double or lose them. */
+  private requireInventoryIn(state: unknown, inventory: SessionInventory): void {
+    const now = { state: contentHash(JSON.stringify(state)), stock: inventory.stock() }
+    if (now.state === this.previous?.state && now.stock.differsFrom(this.previous.stock))
+      throw new InvalidArgumentError(
+        `not saved, because the inventory of ${this.session.key} has changed and ${termsOf(this.options).snapshot} has not; ${termsOf(this.options).remedyOfIgnoredItems}`,
+      )
+    this.previous = now
+  }
+}

@@ -1,0 +1,302 @@
+import {
+  NoQuorumError,
+  SaveCallbackError,
+  SaveStoreForeignError,
+  SaveStoreReplacedError,
+} from '../../base/model/errors.js'
+import { holdsWithin } from '../../base/util/deadline.js'
+import { withTimeLimit } from '../../base/util/time-limit.js'
+import type { StrongOptions } from '../../consensus/group/strong-store.js'
+import { scopeOfKey } from '../../durable/checkpoints/scope.js'
+import { LiveWrites } from '../copies/live-writes.js'
+import { type ComparisonParts, StoreComparison } from '../copies/store-comparison.js'
+import { StoreWitness } from '../copies/store-witness.js'
+import {
+  judgeLoad,
+  type Learnt,
+  type Load,
+  refusalOfCopy,
+  type Step,
+  type StoreChoice,
+  type Verdict,
+} from '../core/store-admission.js'
+import { describeUnidentified, REMEDY_OF_UNIDENTIFIED, type StoreRefusal } from '../core/store-refusals.js'
+import type { OpenedStore, SaveKind } from '../core/store-uses.js'
+import { type KnownStores, REPLACED_STORES_FEATURE } from './known-stores.js'
+
+const FORMER_READ_MS = 1_000
+const FIRST_LOGIN_WAIT_MS = 2_000
+/** How long a load waits for a majority once an earlier one has waited in vain. */
+const MAJORITY_MS = 1_000
+
+export interface AdmissionParts extends ComparisonParts {
+  readonly clusterId: string
+  /** Whether this server has a strong store, or is about to found one. */
+  readonly expectsGroup: () => boolean
+  /** Whether it has a strong store to write to. */
+  readonly canWrite: () => boolean
+  /** Whether it has never been part of its mesh before this start. */
+  readonly isNew: boolean
+  readonly hasLinkWithFeature: (feature: string) => boolean
+}
+
+type Warning = `${'former' | 'unidentified'} ${SaveKind}`
+type Wait = { readonly signal: AbortSignal; readonly timeoutMs: number }
+
+/** Drives `../core/store-admission.ts`: it finds out and does what that asks for, and acts on the verdict. */
+export class StoreAdmission {
+  readonly witness: StoreWitness
+  readonly comparison: StoreComparison
+  readonly liveWrites: LiveWrites
+  /** By kind, the latest load if it was refused, and what had been learnt for it. */
+  private readonly refused = new Map<SaveKind, { readonly load: Load; readonly learnt: Learnt }>()
+  private readonly claimed = new Map<SaveKind, StoreChoice>()
+  /** The inquiries under way, by kind and store. Each belongs to a load. */
+  private readonly inquiries = new Map<string, Promise<Learnt>>()
+  private readonly admitted = new Set<SaveKind>()
+  private readonly warned = new Set<Warning>()
+  private hasAwaitedGroup = false
+  private hasAwaitedRecords = false
+  private lacksMajority = false
+
+  constructor(
+    private readonly parts: AdmissionParts,
+    private readonly known: KnownStores,
+  ) {
+    // A server that has played may have saves that a sealed copy lacks, so it goes on speaking for its store until it stops.
+    this.witness = new StoreWitness(parts, (holds) =>
+      this.admitted.has(holds) ? undefined : known.choiceOf(holds),
+    )
+    this.comparison = new StoreComparison(parts, this.witness)
+    this.liveWrites = new LiveWrites(parts, this.witness)
+  }
+
+  /** Why this server refuses logins or chunks for their stores, as far as that still holds. */
+  get refusals(): StoreRefusal[] {
+    const { disagreement } = this.comparison
+    if (disagreement) return [refusalOfCopy(disagreement)]
+    return [...this.refused.values()].flatMap(({ learnt, load }) => {
+      const next = this.judge(load, learnt)
+      return typeof next === 'object' && 'refusal' in next ? [next.refusal] : []
+    })
+  }
+
+  /** Calls back when open sessions have to be admitted again. */
+  watch(listener: () => void): void {
+    this.known.watch(listener)
+    this.comparison.onDisagreement = listener
+  }
+
+  /** @throws SaveCallbackError, SaveStoreForeignError, SaveStoreReplacedError */
+  async admitLogin(
+    scope: string,
+    labels: readonly OpenedStore[],
+    options: Wait & Omit<Load, 'holds' | 'labels'>,
+  ): Promise<void> {
+    const { onlyMeshStore, refusesForeignFormer, signal, timeoutMs } = options
+    const load = { holds: kindOf(scope), labels, onlyMeshStore, refusesForeignFormer }
+    const wait = { signal, timeoutMs }
+    if (labels.some(({ identity }) => identity)) await this.awaitKnowledge(scope, load, wait)
+    const key = `${load.holds} ${labels.at(-1)?.identity}`
+    for (let learnt: Learnt = {}; ; ) {
+      // Loads that overlap share one inquiry, or they would rely on a choice that is yet to be withdrawn.
+      const pending = this.inquiries.get(key)
+      if (pending) {
+        // An error belongs to the load that began the inquiry, which may just have been aborted.
+        learnt = await pending.catch(() => ({}))
+        continue
+      }
+      const next = this.judge(load, learnt)
+      if (typeof next === 'object') {
+        this.conclude(scope, load, learnt, next)
+        return this.reportLeftBehind(scope, labels)
+      }
+      const inquiry: Promise<Learnt> = this.inquire(load, learnt, wait).finally(() =>
+        this.inquiries.delete(key),
+      )
+      this.inquiries.set(key, inquiry)
+      learnt = await inquiry
+    }
+  }
+
+  /** Judges by what is known already, as for a session that is open. @throws SaveStoreForeignError, SaveStoreReplacedError */
+  admit(scope: string, labels: readonly OpenedStore[]): void {
+    const load = { holds: kindOf(scope), labels }
+    // Only `onlyMeshStore` needs steps.
+    this.conclude(scope, load, {}, this.judge(load, {}) as Verdict)
+  }
+
+  /** An operator's choice. Resolves to whether this call has bound it to one copy of the store. @throws as `KnownStores.choose` */
+  async choose(holds: SaveKind, identity: string, options: StrongOptions): Promise<boolean> {
+    let seal: string | undefined
+    await this.known.choose(holds, identity, options, async () => {
+      seal = await this.liveWrites.seal(identity)
+      return seal
+    })
+    return seal !== undefined
+  }
+
+  private judge(load: Load, learnt: Learnt): Verdict | Step {
+    const { known, parts } = this
+    const knowledge = {
+      ...known.memory,
+      clusterId: parts.clusterId,
+      hasGroup: parts.expectsGroup(),
+      isNew: parts.isNew,
+      choice: known.choiceOf(load.holds),
+      claimed: this.claimed.get(load.holds),
+      disagreement: this.comparison.disagreement,
+      isAllowedFormer: (identity: string) => known.isAllowedFormer(identity),
+      present: () => known.list(),
+    }
+    return judgeLoad(load, knowledge, learnt)
+  }
+
+  /** A server with an empty directory knows nothing by which to judge a store. @throws SaveCallbackError */
+  private async awaitKnowledge(
+    scope: string,
+    { holds, labels, onlyMeshStore }: Load,
+    wait: Wait,
+  ): Promise<void> {
+    const { canWrite, environment, expectsGroup, hasLinkWithFeature, isNew } = this.parts
+    const until = (isMet: () => boolean) =>
+      holdsWithin(environment, () => wait.signal.aborted || isMet(), wait.timeoutMs)
+    const isInformed = () => this.known.restored.length > 0 || !hasLinkWithFeature(REPLACED_STORES_FEATURE)
+    await until(isInformed)
+    if (!isInformed())
+      throw new SaveCallbackError(
+        `the save of ${scope} cannot be loaded yet: the mesh was restored, and this server has not learnt from the Raft group which store of saves is the restored one; try again`,
+      )
+    // A peer may be founding the group just now. A mesh that never has one waits only once.
+    if (isNew && onlyMeshStore && !this.hasAwaitedGroup) {
+      await until(expectsGroup)
+      this.hasAwaitedGroup ||= !wait.signal.aborted
+    }
+    if (isNew && canWrite() && !this.hasAwaitedRecords) {
+      await this.known.catchUp({ ...wait, timeoutMs: FIRST_LOGIN_WAIT_MS })
+      this.hasAwaitedRecords = true
+    }
+    const { identity, probed } = labels.at(-1)!
+    if (!identity || !probed) return
+    this.witness.noteOpened(identity, probed)
+    if (!onlyMeshStore) return
+    this.comparison.guard(holds, probed, identity)
+    await this.comparison.settled(wait)
+  }
+
+  private async inquire(load: Load, before: Learnt, wait: Wait): Promise<Learnt> {
+    let learnt = before
+    for (let next = this.judge(load, learnt); typeof next === 'string'; next = this.judge(load, learnt))
+      learnt = { ...learnt, ...(await this.take(next, load, learnt, wait)) }
+    return learnt
+  }
+
+  private async take(step: Step, load: Load, learnt: Learnt, wait: Wait): Promise<Learnt> {
+    const { known } = this
+    const { clusterId } = this.parts
+    const { holds } = load
+    const store = load.labels.at(-1)!
+    switch (step) {
+      case 'read-former': {
+        const former = load.labels.at(-2)!
+        return {
+          former: {
+            identity: former.identity!,
+            mesh: await reach(former, former.meshOf?.(undefined, wait.signal)),
+          },
+        }
+      }
+      case 'read-mesh':
+        return { mesh: (await reach(store, store.meshOf?.(undefined, wait.signal))) ?? null }
+      case 'ask-majority': {
+        const timeoutMs = this.lacksMajority ? Math.min(wait.timeoutMs, MAJORITY_MS) : wait.timeoutMs
+        this.lacksMajority = !(await known.catchUp({ ...wait, timeoutMs }))
+        return { hasMajority: !this.lacksMajority }
+      }
+      case 'choose':
+        try {
+          const isStillDue = () => this.judge(load, learnt) === 'choose'
+          return { ownRevision: await known.chooseFirst(holds, store.identity!, isStillDue, wait) }
+        } catch (error) {
+          if (error instanceof NoQuorumError) return { hasMajority: false }
+          throw error
+        }
+      case 'find-seal': {
+        const token = known.choiceOf(holds)!.seal!
+        return {
+          seal: {
+            token,
+            isLacking: (await reach(store, store.probed?.tokens.has(token, wait.signal))) === false,
+          },
+        }
+      }
+      case 'claim':
+        return { claimant: (await reach(store, store.meshOf?.(clusterId, wait.signal))) ?? clusterId }
+      case 'withdraw':
+        await known.withdraw(holds, wait)
+        return { mesh: learnt.claimant!, ownRevision: undefined }
+    }
+  }
+
+  private conclude(scope: string, load: Load, learnt: Learnt, verdict: Verdict): void {
+    const { holds, labels } = load
+    const store = labels.at(-1)
+    if (verdict.kind === 'needs-majority')
+      throw new SaveCallbackError(
+        `this new server cannot tell whether ${store!.place} is that of its mesh until a majority of the keepers answers; try again`,
+      )
+    if ('refusal' in verdict) {
+      this.refused.set(holds, { load, learnt })
+      const text = `${verdict.refusal.message}. ${verdict.refusal.remedy}`
+      throw verdict.kind === 'replaced'
+        ? new SaveStoreReplacedError(`the save of ${scope} is refused: ${text}`)
+        : new SaveStoreForeignError(text)
+    }
+    if (verdict.kind === 'admit-claimed')
+      this.claimed.set(holds, { ...this.known.choiceOf(holds)!, identity: store!.identity! })
+    if (load.onlyMeshStore || !this.refused.get(holds)?.load.onlyMeshStore) this.refused.delete(holds)
+    this.admitted.add(holds)
+    this.known.record(holds, labels)
+    if (verdict.warning) this.warnOnce(`former ${holds}`, verdict.warning)
+    const message = store && describeUnidentified(store)
+    if (message) this.warnOnce(`unidentified ${holds}`, { message, remedy: REMEDY_OF_UNIDENTIFIED })
+  }
+
+  /** After a merge of two realms, a player may have a save in each, and only the one here is loaded. Other logins are spared the read. */
+  private async reportLeftBehind(scope: string, labels: readonly OpenedStore[]): Promise<void> {
+    const { environment, logger } = this.parts
+    const findUnmoved = labels.length === 1 ? labels[0]!.findUnmoved : undefined
+    if (!findUnmoved || !(this.known.hasAllowedFormer || this.warned.has(`former ${kindOf(scope)}`))) return
+    try {
+      const former = await withTimeLimit(environment.scheduler, FORMER_READ_MS, findUnmoved)
+      if (former)
+        logger.warn(
+          { scope },
+          `${scope} has a save here, so its other one stays behind in ${former.place}. Unless it has moved while that store was read-only, give its items by hand (docs/operations/support.md), and delete it there`,
+        )
+    } catch (error) {
+      logger.warn(
+        { scope, cause: String(error) },
+        'the former store has not said whether it has another save of this id',
+      )
+    }
+  }
+
+  private warnOnce(warning: Warning, { message, remedy }: StoreRefusal): void {
+    if (!this.warned.has(warning)) this.parts.logger.warn({}, `${message}. ${remedy}`)
+    this.warned.add(warning)
+  }
+}
+
+const kindOf = (scope: string): SaveKind => ('player' in scopeOfKey(scope) ? 'player' : 'world')
+
+async function reach<Result>(
+  { place }: OpenedStore,
+  call: Promise<Result> | undefined,
+): Promise<Result | undefined> {
+  try {
+    return await call
+  } catch (cause) {
+    throw new SaveCallbackError(`${place} is out of reach: ${String(cause)}; try again`, { cause })
+  }
+}
