@@ -1,5 +1,5 @@
-import { expectArray, expectString, expectTuple, expectUint } from '../../base/codec/expect.js'
-import type { WireValue } from '../../base/codec/wire-value.js'
+import * as field from '../../base/codec/fields.js'
+import { type Fields, record } from '../../base/codec/layouts.js'
 import { MAX_KEY_LENGTH } from '../../state/model/limits.js'
 
 /** The most places with unsettled operations that one server reports for a rollback. With more, it is left out of the plan. */
@@ -30,40 +30,19 @@ export interface LedgerCut {
   readonly unsettled: readonly Unsettled[] | undefined
 }
 
-export function cutToWire({ unsettled, untilMs }: LedgerCut): WireValue[] {
-  const rows = unsettled?.map(
-    ({ by = null, item, operationId = null, reason, sinceMs, storage, world = null }) => [
-      REASONS.indexOf(reason),
-      storage,
-      world,
-      item,
-      by,
-      operationId,
-      Math.max(0, Math.floor(sinceMs)),
-    ],
-  )
-  return [untilMs, rows ?? null]
-}
+const NAME = field.string('unsettled.name', MAX_KEY_LENGTH)
 
-/** @throws FrameError */
-export function cutFromWire([untilMs, rows]: readonly WireValue[]): LedgerCut {
-  return {
-    untilMs: expectUint(untilMs, 'cut.until'),
-    unsettled: rows === null ? undefined : expectArray(rows, MAX_UNSETTLED, 'cut.unsettled').map(unsettledOf),
-  }
-}
+const UNSETTLED = record<Unsettled>('unsettled', {
+  reason: field.choice('unsettled.reason', REASONS),
+  storage: NAME,
+  world: field.nullable(NAME),
+  item: NAME,
+  by: field.nullable(NAME),
+  operationId: field.nullable(NAME),
+  sinceMs: field.time('unsettled.since'),
+})
 
-function unsettledOf(value: WireValue): Unsettled {
-  const fields = expectTuple(value, 7, 'unsettled')
-  const text = (at: number) => expectString(fields[at], MAX_KEY_LENGTH, 'unsettled.name')
-  const optional = (at: number) => (fields[at] === null ? undefined : text(at))
-  return {
-    reason: REASONS[expectUint(fields[0], 'unsettled.reason', REASONS.length - 1)]!,
-    storage: text(1),
-    world: optional(2),
-    item: text(3),
-    by: optional(4),
-    operationId: optional(5),
-    sinceMs: expectUint(fields[6], 'unsettled.since'),
-  }
+export const LEDGER_CUT: Fields<LedgerCut> = {
+  untilMs: field.uint('cut.until'),
+  unsettled: field.nullable(field.list('cut.unsettled', MAX_UNSETTLED, UNSETTLED)),
 }

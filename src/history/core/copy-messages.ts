@@ -1,15 +1,8 @@
-import {
-  expectArray,
-  expectBoolean,
-  expectBytes,
-  expectInteger,
-  expectString,
-  expectTuple,
-  expectUint,
-} from '../../base/codec/expect.js'
-import type { WireValue } from '../../base/codec/wire-value.js'
+import { expectTuple } from '../../base/codec/expect.js'
+import * as field from '../../base/codec/fields.js'
+import { type Fields, record } from '../../base/codec/layouts.js'
 import type { ReplicaId } from '../../base/model/identity.js'
-import type { CopiedSpan, OwnRun, Positions, Run, RunRanges } from '../../durable/ledger/core/spans.js'
+import type { CopiedSpan, OwnRun, Run, RunRanges } from '../../durable/ledger/core/spans.js'
 import type { HeldRun } from './passing.js'
 
 /** The most runs or spans in one message. The oldest are left out beyond it, and count as missing. */
@@ -38,136 +31,76 @@ export interface LineBatch {
   readonly lines: Uint8Array
 }
 
-export function batchToWire({ follows, lines, needs, span }: LineBatch): WireValue {
-  const rows = needs.map(({ number, partition, replica }) => [partition, replica, number])
-  return [spanToWire(span), follows, rows, lines]
+const NAME = field.string('copies.name', MAX_NAME_LENGTH)
+
+const RUN = record<Run>('run', {
+  id: NAME,
+  replica: NAME,
+  beganMs: field.uint('run.began'),
+  previous: field.nullable(NAME),
+})
+
+const SPAN = record<CopiedSpan>('span', {
+  run: RUN,
+  after: field.uint('span.after'),
+  upTo: field.uint('span.up_to'),
+  sinceMs: field.uint('span.since'),
+  untilMs: field.uint('span.until'),
+  end: field.nullable(field.choice('span.end', ENDS)),
+  lacksMachines: field.boolean('span.machines'),
+  lacksWorlds: field.list('span.worlds', MAX_WORLDS, NAME),
+  clockOffsetMs: field.integer('span.clock'),
+  unsavedSinceMs: field.optional(field.uint('span.unsaved')),
+  predecessor: field.optional(NAME),
+})
+
+export const SPANS = field.list('spans', MAX_SPANS, SPAN)
+
+export const LINE_BATCH = record<LineBatch>('batch', {
+  span: SPAN,
+  follows: field.uint('batch.follows'),
+  needs: rows<NeededWrite>({ partition: NAME, replica: NAME, number: field.uint('batch.number') }),
+  lines: field.bytes('batch.lines', MAX_BATCH_BYTES),
+})
+
+export const HELD_RUNS = rows<HeldRun>({
+  run: NAME,
+  upTo: field.uint('held.up_to'),
+  isEnded: field.boolean('held.ended'),
+})
+
+/** The properties that an own run shares with every run are sent as a nested tuple. */
+export const OWN_RUNS: field.Field<readonly OwnRun[]> = field.converted(
+  rows<{ run: Run } & Omit<OwnRun, keyof Run>>({
+    run: RUN,
+    start: field.uint('run.start'),
+    isShortened: field.boolean('run.shortened'),
+    upTo: field.uint('run.up_to'),
+    isCurrent: field.boolean('run.current'),
+  }),
+  (runs: readonly OwnRun[]) => runs.map((run) => ({ ...run, run })),
+  (sent) => sent.map(({ run, ...own }) => ({ ...run, ...own })),
+)
+
+export const RUN_RANGES: field.Field<RunRanges> = field.converted(
+  pairs(NAME, pairs(field.uint('range.after'), field.uint('range.up_to'))),
+  (ranges: RunRanges) => [...ranges],
+  (entries) => new Map(entries),
+)
+
+function rows<Row>(fields: Fields<Row>): field.Field<readonly Row[]> {
+  return field.list('copies.list', MAX_SPANS, record<Row>('copies.row', fields))
 }
 
-/** @throws FrameError */
-export function batchFromWire(value: WireValue | undefined): LineBatch {
-  const [span, follows, needs, lines] = expectTuple(value, 4, 'batch')
-  return {
-    span: spanFromWire(span!),
-    follows: expectUint(follows, 'batch.follows'),
-    needs: listOf(needs, 3, ([partition, replica, number]) => ({
-      partition: nameOf(partition),
-      replica: nameOf(replica),
-      number: expectUint(number, 'batch.number'),
-    })),
-    lines: expectBytes(lines, MAX_BATCH_BYTES, 'batch.lines'),
-  }
-}
-
-export function heldToWire(held: readonly HeldRun[]): WireValue {
-  return held.map(({ isEnded, run, upTo }) => [run, upTo, isEnded])
-}
-
-/** @throws FrameError */
-export function heldFromWire(value: WireValue | undefined): HeldRun[] {
-  return listOf(value, 3, ([run, upTo, isEnded]) => ({
-    run: nameOf(run),
-    upTo: expectUint(upTo, 'held.up_to'),
-    isEnded: expectBoolean(isEnded, 'held.ended'),
-  }))
-}
-
-export function ownRunsToWire(runs: readonly OwnRun[]): WireValue {
-  return runs.map((run) => [runToWire(run), run.start, run.isShortened, run.upTo, run.isCurrent])
-}
-
-/** @throws FrameError */
-export function ownRunsFromWire(value: WireValue | undefined): OwnRun[] {
-  return listOf(value, 5, ([run, start, isShortened, upTo, isCurrent]) => ({
-    ...runFromWire(run),
-    start: expectUint(start, 'run.start'),
-    isShortened: expectBoolean(isShortened, 'run.shortened'),
-    upTo: expectUint(upTo, 'run.up_to'),
-    isCurrent: expectBoolean(isCurrent, 'run.current'),
-  }))
-}
-
-export function spansToWire(spans: readonly CopiedSpan[]): WireValue {
-  return spans.map(spanToWire)
-}
-
-/** @throws FrameError */
-export function spansFromWire(value: WireValue | undefined): CopiedSpan[] {
-  return expectArray(value, MAX_SPANS, 'spans').map(spanFromWire)
-}
-
-export function rangesToWire(ranges: RunRanges): WireValue {
-  return [...ranges].map(([run, all]) => [run, all.map((positions) => [...positions])])
-}
-
-/** @throws FrameError */
-export function rangesFromWire(value: WireValue): RunRanges {
-  const positionsOf = ([after, upTo]: readonly WireValue[]): Positions => [
-    expectUint(after, 'range.after'),
-    expectUint(upTo, 'range.up_to'),
-  ]
-  return new Map(listOf(value, 2, ([run, all]) => [nameOf(run), listOf(all, 2, positionsOf)] as const))
-}
-
-function spanToWire(span: CopiedSpan): WireValue {
-  const { after, clockOffsetMs, end, lacksMachines, lacksWorlds, run, sinceMs, untilMs, upTo } = span
-  const ending = end === undefined ? null : ENDS.indexOf(end)
-  return [
-    runToWire(run),
-    after,
-    upTo,
-    sinceMs,
-    untilMs,
-    ending,
-    lacksMachines,
-    [...lacksWorlds],
-    clockOffsetMs,
-    span.unsavedSinceMs ?? null,
-    span.predecessor ?? null,
-  ]
-}
-
-function spanFromWire(value: WireValue): CopiedSpan {
-  const [run, after, upTo, sinceMs, untilMs, end, machines, worlds, offsetMs, unsavedMs, predecessor] =
-    expectTuple(value, 11, 'span')
-  return {
-    run: runFromWire(run),
-    after: expectUint(after, 'span.after'),
-    upTo: expectUint(upTo, 'span.up_to'),
-    sinceMs: expectUint(sinceMs, 'span.since'),
-    untilMs: expectUint(untilMs, 'span.until'),
-    end: end === null ? undefined : ENDS[expectUint(end, 'span.end', ENDS.length - 1)],
-    lacksMachines: expectBoolean(machines, 'span.machines'),
-    lacksWorlds: expectArray(worlds, MAX_WORLDS, 'span.worlds').map(nameOf),
-    clockOffsetMs: expectInteger(offsetMs, 'span.clock'),
-    ...(unsavedMs !== null && { unsavedSinceMs: expectUint(unsavedMs, 'span.unsaved') }),
-    ...(predecessor !== null && { predecessor: nameOf(predecessor) }),
-  }
-}
-
-function runToWire({ beganMs, id, previous, replica }: Run): WireValue {
-  return [id, replica, beganMs, previous ?? null]
-}
-
-function runFromWire(value: WireValue | undefined): Run {
-  const [id, replica, beganMs, previous] = expectTuple(value, 4, 'run')
-  return {
-    id: nameOf(id),
-    replica: nameOf(replica),
-    beganMs: expectUint(beganMs, 'run.began'),
-    previous: previous === null ? undefined : nameOf(previous),
-  }
-}
-
-function listOf<Row>(
-  value: WireValue | undefined,
-  fields: number,
-  read: (row: readonly WireValue[]) => Row,
-): Row[] {
-  return expectArray(value, MAX_SPANS, 'copies.list').map((row) =>
-    read(expectTuple(row, fields, 'copies.row')),
-  )
-}
-
-function nameOf(value: WireValue | undefined): string {
-  return expectString(value, MAX_NAME_LENGTH, 'copies.name')
+function pairs<Left, Right>(
+  left: field.Field<Left>,
+  right: field.Field<Right>,
+): field.Field<readonly (readonly [Left, Right])[]> {
+  return field.list<readonly [Left, Right]>('copies.list', MAX_SPANS, {
+    write: (pair) => [left.write(pair[0]), right.write(pair[1])],
+    read(element) {
+      const pair = expectTuple(element, 2, 'copies.row')
+      return [left.read(pair[0]), right.read(pair[1])]
+    },
+  })
 }

@@ -1,14 +1,7 @@
 import { encodeMessage } from '../../../base/codec/encode.js'
-import {
-  expectArray,
-  expectBoolean,
-  expectBytesOf,
-  expectString,
-  expectTuple,
-  expectUint,
-} from '../../../base/codec/expect.js'
+import * as field from '../../../base/codec/fields.js'
+import { record } from '../../../base/codec/layouts.js'
 import { decodeTuple } from '../../../base/codec/safe-cbor.js'
-import type { WireValue } from '../../../base/codec/wire-value.js'
 import { MAX_SERVER_ID_LENGTH } from '../../../base/model/identity.js'
 
 /**
@@ -50,18 +43,40 @@ export interface InviteEntry {
 export const KEY_BYTES = 32
 export const MAX_UNBOUND_KEYS = 1_024
 
-export function encodeBinding({ isOnlyInvited, publicKey, role }: Binding): Uint8Array {
-  return encodeMessage([SERVER_ROLES.indexOf(role), publicKey, ...(isOnlyInvited ? [true] : [])])
+export const ROLE = field.choice('role', SERVER_ROLES)
+
+const BINDING = record<Binding>('binding', {
+  role: ROLE,
+  publicKey: field.fixedBytes('binding.public_key', KEY_BYTES),
+  isOnlyInvited: field.TRAILING_FLAG,
+})
+
+const ROTATION = record<Rotation>('rotation', {
+  generation: field.uint('rotation.generation'),
+  fingerprint: field.fixedBytes('rotation.fingerprint', KEY_BYTES),
+  unbound: field.list(
+    'rotation.unbound',
+    MAX_UNBOUND_KEYS,
+    field.fixedBytes('rotation.public_key', KEY_BYTES),
+  ),
+})
+
+const INVITE = record<InviteEntry>('invite', {
+  role: ROLE,
+  fingerprint: field.fixedBytes('invite.fingerprint', KEY_BYTES),
+  usesLeft: field.uint('invite.uses_left'),
+  expiresAtMs: field.uint('invite.expires_at_ms'),
+  by: field.string('invite.by', MAX_SERVER_ID_LENGTH),
+  isRevoked: field.boolean('invite.is_revoked'),
+})
+
+export function encodeBinding(binding: Binding): Uint8Array {
+  return encodeMessage(BINDING.write(binding))
 }
 
 /** @throws FrameError */
 export function decodeBinding(value: Uint8Array): Binding {
-  const [role, publicKey, isOnlyInvited] = expectTuple(decodeTuple(value), 2, 'binding')
-  return {
-    role: roleFromWire(role),
-    publicKey: expectBytesOf(publicKey, KEY_BYTES, 'binding.public_key'),
-    ...(isOnlyInvited === true && { isOnlyInvited }),
-  }
+  return BINDING.read(decodeTuple(value))
 }
 
 /** Recognises the binding of a voter by its first bytes: the head of a pair, and the role 0. */
@@ -69,41 +84,20 @@ export function isBindingOfVoter(value: Uint8Array): boolean {
   return value[0] === 0x82 && value[1] === 0
 }
 
-export function encodeRotation({ fingerprint, generation, unbound }: Rotation): Uint8Array {
-  return encodeMessage([generation, fingerprint, [...unbound]])
+export function encodeRotation(rotation: Rotation): Uint8Array {
+  return encodeMessage(ROTATION.write(rotation))
 }
 
 /** @throws FrameError */
 export function decodeRotation(value: Uint8Array): Rotation {
-  const [generation, fingerprint, unbound] = expectTuple(decodeTuple(value), 3, 'rotation')
-  return {
-    generation: expectUint(generation, 'rotation.generation'),
-    fingerprint: expectBytesOf(fingerprint, KEY_BYTES, 'rotation.fingerprint'),
-    unbound: expectArray(unbound, MAX_UNBOUND_KEYS, 'rotation.unbound').map((key) =>
-      expectBytesOf(key, KEY_BYTES, 'rotation.public_key'),
-    ),
-  }
+  return ROTATION.read(decodeTuple(value))
 }
 
 export function encodeInvite(invite: InviteEntry): Uint8Array {
-  const { by, expiresAtMs, fingerprint, isRevoked, role, usesLeft } = invite
-  return encodeMessage([SERVER_ROLES.indexOf(role), fingerprint, usesLeft, expiresAtMs, by, isRevoked])
+  return encodeMessage(INVITE.write(invite))
 }
 
 /** @throws FrameError */
 export function decodeInvite(value: Uint8Array): InviteEntry {
-  const fields = expectTuple(decodeTuple(value), 6, 'invite')
-  return {
-    role: roleFromWire(fields[0]),
-    fingerprint: expectBytesOf(fields[1], KEY_BYTES, 'invite.fingerprint'),
-    usesLeft: expectUint(fields[2], 'invite.uses_left'),
-    expiresAtMs: expectUint(fields[3], 'invite.expires_at_ms'),
-    by: expectString(fields[4], MAX_SERVER_ID_LENGTH, 'invite.by'),
-    isRevoked: expectBoolean(fields[5], 'invite.is_revoked'),
-  }
-}
-
-/** @throws FrameError */
-export function roleFromWire(value: WireValue | undefined): ServerRole {
-  return SERVER_ROLES[expectUint(value, 'role', SERVER_ROLES.length - 1)]!
+  return INVITE.read(decodeTuple(value))
 }

@@ -4,7 +4,7 @@ import { decodeTuple } from '../../../base/codec/safe-cbor.js'
 import type { WireTuple } from '../../../base/codec/wire-value.js'
 import { checkServerId } from '../../../base/model/checks.js'
 import { FrameError, JOIN_REFUSALS, type JoinRefusal } from '../../../base/model/errors.js'
-import { KEY_BYTES, roleFromWire, SERVER_ROLES, type ServerRole } from './entries.js'
+import { KEY_BYTES, ROLE, type ServerRole } from './entries.js'
 import { generationsFromWire, generationsToWire, type MeshSecrets } from './secrets.js'
 
 /** What a server with a token sends instead of a hello. */
@@ -48,7 +48,7 @@ export function encodeJoinAnswer(answer: JoinAnswer): Uint8Array {
   const settings = answer.settings === undefined ? [] : [answer.settings]
   return encodeMessage([
     KIND_WELCOME,
-    SERVER_ROLES.indexOf(answer.role),
+    ROLE.write(answer.role),
     first,
     generationsToWire(rotated),
     ...settings,
@@ -63,7 +63,7 @@ export function decodeJoinAnswer(bytes: Uint8Array): JoinAnswer {
       first: expectBytes(first, MAX_SECRET_BYTES, 'welcome.secret'),
       rotated: generationsFromWire(rotated),
     }
-    return { role: roleFromWire(said), secrets, ...(typeof settings === 'string' && { settings }) }
+    return { role: ROLE.read(said), secrets, ...(typeof settings === 'string' && { settings }) }
   }
   const refusal = expectString(said, 32, 'join.refusal')
   if (kind !== KIND_JOIN_REFUSED || !Object.hasOwn(JOIN_REFUSALS, refusal))

@@ -1,4 +1,5 @@
-import { expectArray, expectString, expectTuple, expectUint } from '../../../base/codec/expect.js'
+import * as field from '../../../base/codec/fields.js'
+import { record } from '../../../base/codec/layouts.js'
 import { MessageType } from '../../../base/codec/message-type.js'
 import type { WireTuple } from '../../../base/codec/wire-value.js'
 import { HOLD_STANDINGS, type HoldStanding } from './hold-machine.js'
@@ -41,31 +42,36 @@ export interface HoldAnswer {
   readonly findings: readonly Finding[]
 }
 
-export function requestToTuple({ id, limitMs, step }: HoldRequest): WireTuple {
-  return [MessageType.hold, STEPS.indexOf(step), id, limitMs]
+const REQUEST = record<HoldRequest>('hold', {
+  step: field.choice('hold.step', STEPS),
+  id: field.string('hold.id', MAX_ID_LENGTH),
+  limitMs: field.uint('hold.limit', MAX_HOLD_MS),
+})
+
+const FINDING = record<Finding>('holdAnswer.finding', {
+  kind: field.string('holdAnswer.kind', MAX_ID_LENGTH),
+  detail: field.fitted(field.string('holdAnswer.detail', MAX_TEXT_LENGTH), shortened),
+})
+
+const ANSWER = record<HoldAnswer>('holdAnswer', {
+  instance: field.string('holdAnswer.instance', MAX_ID_LENGTH),
+  standing: field.choice('holdAnswer.standing', HOLD_STANDINGS),
+  count: field.uint('holdAnswer.count'),
+  names: field.list('holdAnswer.names', MAX_NAMED, field.string('holdAnswer.name', MAX_TEXT_LENGTH)),
+  findings: field.list('holdAnswer.findings', MAX_FINDINGS, FINDING),
+})
+
+export function requestToTuple(request: HoldRequest): WireTuple {
+  return [MessageType.hold, ...REQUEST.write(request)]
 }
 
 /** An answer begins with the fields of its request, so this reads both. @throws FrameError */
 export function requestFromTuple(tuple: WireTuple): HoldRequest {
-  const [, step, id, limitMs] = expectTuple(tuple, 4, 'hold')
-  return {
-    step: STEPS[expectUint(step, 'hold.step', STEPS.length - 1)]!,
-    id: expectString(id, MAX_ID_LENGTH, 'hold.id'),
-    limitMs: expectUint(limitMs, 'hold.limit', MAX_HOLD_MS),
-  }
+  return REQUEST.read(tuple, 1)
 }
 
 export function answerToTuple(request: HoldRequest, answer: HoldAnswer): WireTuple {
-  const { count, findings, instance, names, standing } = answer
-  return [
-    MessageType.holdAnswer,
-    ...requestToTuple(request).slice(1),
-    instance,
-    HOLD_STANDINGS.indexOf(standing),
-    count,
-    [...names],
-    findings.map(({ detail, kind }) => [kind, shortened(detail)]),
-  ]
+  return [MessageType.holdAnswer, ...REQUEST.write(request), ...ANSWER.write(answer)]
 }
 
 /** A cut may split a surrogate pair, which UTF-8 cannot carry. */
@@ -75,20 +81,5 @@ function shortened(text: string): string {
 
 /** @throws FrameError */
 export function answerFromTuple(tuple: WireTuple): HoldAnswer {
-  const [instance, standing, count, names, findings] = expectTuple(tuple, 9, 'holdAnswer').slice(4)
-  return {
-    instance: expectString(instance, MAX_ID_LENGTH, 'holdAnswer.instance'),
-    standing: HOLD_STANDINGS[expectUint(standing, 'holdAnswer.standing', HOLD_STANDINGS.length - 1)]!,
-    count: expectUint(count, 'holdAnswer.count'),
-    names: expectArray(names, MAX_NAMED, 'holdAnswer.names').map((name) =>
-      expectString(name, MAX_TEXT_LENGTH, 'holdAnswer.name'),
-    ),
-    findings: expectArray(findings, MAX_FINDINGS, 'holdAnswer.findings').map((finding) => {
-      const [kind, detail] = expectTuple(finding, 2, 'holdAnswer.finding')
-      return {
-        kind: expectString(kind, MAX_ID_LENGTH, 'holdAnswer.kind'),
-        detail: expectString(detail, MAX_TEXT_LENGTH, 'holdAnswer.detail'),
-      }
-    }),
-  }
+  return ANSWER.read(tuple, 4)
 }
