@@ -66,7 +66,12 @@ export function mariaSettings({ driver, password, url: text }: SqlPlace): MariaS
   return { config: { ...(typeof ssl === 'object' && dialling(config)), ...config, ssl }, warnings }
 }
 
-/** `mysql2` checks the name in a certificate only on request. A text names one of its profiles of authorities. */
+/**
+ * A backend verifies the certificate and its name unless the URL waives that. Saves verify only what their URL demands, so
+ * their reader, `mariadbTlsOf`, would weaken `useSSL=true` here.
+ *
+ * `mysql2` checks the name in a certificate only on request. A text names one of its profiles of authorities.
+ */
 function tlsOf(
   given: URLSearchParams,
   ofOptions: unknown,
