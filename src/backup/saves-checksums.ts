@@ -2,6 +2,7 @@ import { FileNotFoundError } from '../base/model/errors.js'
 import { RefusedError } from '../base/model/program-errors.js'
 import type { Disk } from '../base/ports/environment.js'
 import { contentHash } from '../base/util/content-hash.js'
+import { firstFew } from '../base/util/first-few.js'
 import { readTextFile, writeTextFile } from '../base/util/text-file.js'
 import { checksumList, digestOf, type HashedFile, hashTree } from '../platform/tree-digest.js'
 import type { Manifest } from './manifest.js'
@@ -40,10 +41,11 @@ export async function requireIntactSaves(
   const [before, now] = [linesByPath(list), linesByPath(checksumList(files))]
   const changed = [...before.keys()].filter((path) => before.get(path) !== now.get(path))
   const added = [...now.keys()].filter((path) => !before.has(path))
-  if (changed.length > 0) throw damaged(`has changed, as these files differ or are missing: ${some(changed)}`)
+  if (changed.length > 0)
+    throw damaged(`has changed, as these files differ or are missing: ${firstFew(changed, MAX_NAMED)}`)
   if (added.length > 0)
     throw damaged(
-      `has changed, as these files were added: ${some(added)}`,
+      `has changed, as these files were added: ${firstFew(added, MAX_NAMED)}`,
       'Move them away, or use another backup',
     )
   return files
@@ -52,9 +54,4 @@ export async function requireIntactSaves(
 function linesByPath(list: string): Map<string, string> {
   const lines = list.split('\n').map((line) => [line.slice(PATH_OFFSET), line] as const)
   return new Map(lines.filter(([path]) => !isLitter(path)))
-}
-
-function some(paths: readonly string[]): string {
-  const more = paths.length > MAX_NAMED ? ` and ${paths.length - MAX_NAMED} more` : ''
-  return paths.slice(0, MAX_NAMED).join(', ') + more
 }

@@ -1,3 +1,4 @@
+import { firstFew } from '../../base/util/first-few.js'
 import { describeSpan } from '../../base/util/span.js'
 import type { LedgerShortfall } from '../../history/core/shortfalls.js'
 import type { MeshLedgerSums } from '../../history/mesh-ledger.js'
@@ -91,7 +92,5 @@ function inOnlyOne(left: readonly string[], right: readonly string[]): string[] 
 }
 
 function some(names: readonly string[]): string {
-  const distinct = [...new Set(names)]
-  const more = distinct.length - NAMES_SHOWN
-  return distinct.slice(0, NAMES_SHOWN).join(', ') + (more > 0 ? ` and ${more} more` : '')
+  return firstFew([...new Set(names)], NAMES_SHOWN)
 }

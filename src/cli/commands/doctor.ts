@@ -3,6 +3,7 @@ import { NoNodeError } from '../../admin/errors.js'
 import type { Given } from '../../admin/routes.js'
 import { withDataDirOf } from '../../base/model/advised-commands.js'
 import { OverloadedError } from '../../base/model/errors.js'
+import { firstFew } from '../../base/util/first-few.js'
 import { describeSpan } from '../../base/util/span.js'
 import { isoTime } from '../../base/util/time-text.js'
 import { VERDICTS } from '../../node/health/verdict.js'
@@ -97,8 +98,7 @@ export function describeVerdict(health: Health, paint: Paint): string {
 /** Names the servers that have made a finding, unless it comes from the asked server alone. */
 function placeOf({ found_on: servers = [] }: Health['findings'][number], { server_id }: Health): string {
   if (servers.every((server) => server === server_id)) return ''
-  const more = servers.length > MOST_NAMED ? ` and ${servers.length - MOST_NAMED} more` : ''
-  return ` on ${servers.slice(0, MOST_NAMED).join(', ')}${more}`
+  return ` on ${firstFew(servers, MOST_NAMED)}`
 }
 
 function unanswered(error: unknown): Health {

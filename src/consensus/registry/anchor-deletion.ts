@@ -1,6 +1,7 @@
 import { encodeMessage } from '../../base/codec/encode.js'
 import { ConflictError } from '../../base/model/errors.js'
 import type { Environment } from '../../base/ports/environment.js'
+import { firstFew } from '../../base/util/first-few.js'
 import type { StrongStore } from '../group/strong-store.js'
 import type { Comparison, Operation } from '../kv/commands.js'
 import type { Anchor } from './anchor.js'
@@ -24,8 +25,6 @@ import { NO_VALUE, put, remove } from './values.js'
 
 /** Transfers removed per step of a cascading deletion. This many always fit into one transaction, with their tombstones. */
 export const CASCADE_BATCH = 20
-/** The most blocking transfers that an error message names. */
-const MAX_NAMED = 10
 
 interface Parts {
   readonly store: StrongStore
@@ -50,11 +49,8 @@ export function prepareDeletion(parts: Parts, anchor: Anchor, cascade: boolean):
   const idsUnder = (prefix: string) => store.list(prefix).map(({ key }) => lastSegment(key))
   const betweenAnchors = idsUnder(transfersAtPrefix(id))
   const transfers = [...betweenAnchors, ...idsUnder(containerOfAnchorKey(id, ''))]
-  if (transfers.length > 0 && !cascade) {
-    const named = transfers.slice(0, MAX_NAMED).join(', ')
-    const more = transfers.length > MAX_NAMED ? ` and ${transfers.length - MAX_NAMED} more` : ''
-    throw new ConflictError(`anchor ${id} is in use by transfers: ${named}${more}`)
-  }
+  if (transfers.length > 0 && !cascade)
+    throw new ConflictError(`anchor ${id} is in use by transfers: ${firstFew(transfers)}`)
   const last = transfers.length <= CASCADE_BATCH
   const operations = [putDeletion(parts)]
   const unmoved: Comparison[] = []

@@ -1,4 +1,5 @@
 import { ObserverError } from '../../base/model/errors.js'
+import { firstFew } from '../../base/util/first-few.js'
 import { callHost } from '../../base/util/host-callback.js'
 import type { StrongOptions } from '../../consensus/group/strong-store.js'
 import type { RegistryParts } from '../../consensus/registry/anchors.js'
@@ -81,10 +82,9 @@ export function openMirror<Stored extends Entity>(
 }
 
 function describeKept(type: EntityType, rows: readonly KeptRow[], table: string | undefined): string {
-  const named = rows
-    .slice(0, MAX_NAMED)
-    .map(({ error, id }) => `${JSON.stringify(String(id))} (${error?.message ?? 'unknown to the mesh'})`)
-  const more = rows.length > MAX_NAMED ? ` and ${rows.length - MAX_NAMED} more` : ''
+  const named = rows.map(
+    ({ error, id }) => `${JSON.stringify(String(id))} (${error?.message ?? 'unknown to the mesh'})`,
+  )
   const ofUnknown =
     table === undefined
       ? 'Pass the option adopt to take them into the mesh, or discardUnknown to remove them'
@@ -92,5 +92,5 @@ function describeKept(type: EntityType, rows: readonly KeptRow[], table: string 
   const remedy = rows.some(({ reason }) => reason === 'unknown')
     ? ofUnknown
     : 'Correct or unregister them. Every start tries them again, but a row that gets a new id needs register'
-  return `the ${type.name} registry keeps rows that this mesh does not have: ${named.join(', ')}${more}. ${remedy} (docs/guide/provider.md)`
+  return `the ${type.name} registry keeps rows that this mesh does not have: ${firstFew(named, MAX_NAMED)}. ${remedy} (docs/guide/provider.md)`
 }
