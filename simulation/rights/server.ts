@@ -160,7 +160,10 @@ export class Server {
   }
 
   private get isLoading(): boolean {
-    return this.start.hasNeverLoaded && (this.startup.stage !== 'loaded' || this.view.formerWrites.seemsAlone)
+    return (
+      this.start.hasNeverLoaded &&
+      (this.startup.stage !== 'loaded' || this.view.formerWrites.refreshStranded())
+    )
   }
 
   /** Stands in for the admission, which follows the load. */

@@ -188,7 +188,7 @@ function tell(mesh: Mesh, from: Server, to: Server): void {
     return
   }
   mesh.circumstances.reported(from, to, retirementsAt)
-  const rows = partition.replicas().map(({ known, replica }) => ({ replica, first: known, second: 0 }))
+  const rows = partition.replicas().map(({ known, replica }) => ({ replica, sequence: known, horizon: 0 }))
   const partitions = [{ partition: partition.name, rows }]
   to.startup.heardFrom(name, {
     partitions,

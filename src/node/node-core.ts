@@ -456,7 +456,7 @@ export class NodeCore implements StorageHost, DurableStateOwner {
       onReady: () => {
         for (const skew of findSettingSkews(this.directory.members()))
           config.logger.warn({}, describeSkew(skew))
-        if (view.formerWrites.seemsAlone) config.logger.warn({}, STRANDED)
+        if (view.formerWrites.refreshStranded()) config.logger.warn({}, STRANDED)
         this.readiness.reach(undefined)
         this.updateReachable()
       },

@@ -9,7 +9,6 @@ import { NotRunningError } from '../../src/base/model/errors.js'
 import { Committer } from '../../src/durable/commit/committer.js'
 import type { Journal } from '../../src/durable/journal/journal.js'
 import { Membership } from '../../src/mesh/gossip/core/membership.js'
-import { FormerWritesBarrier } from '../../src/mesh/membership/former-writes-barrier.js'
 import type { MemberDirectory, MemberRecord } from '../../src/mesh/membership/members.js'
 import { MeshView } from '../../src/mesh/membership/mesh-view.js'
 import { StartupCheck } from '../../src/mesh/membership/startup-check.js'
@@ -18,6 +17,7 @@ import type { MeshNode } from '../../src/node/mesh-node.js'
 import type { NodeCore } from '../../src/node/node-core.js'
 import { CellKind } from '../../src/state/model/cell.js'
 import { Partition } from '../../src/state/partition/partition.js'
+import { barrierOf } from '../mesh/membership/barrier.js'
 import { calmCluster } from './calm-cluster.js'
 
 // Each of these was a seed that failed; the smallest scenario that shows it is kept here.
@@ -195,7 +195,7 @@ t.test(
         scheduler,
         nowMs: () => 0,
         graceMs: 2_000,
-        formerWrites: new FormerWritesBarrier('s1', () => others),
+        formerWrites: barrierOf('s1', others, new Partition('')),
         isNew: false,
         isClockSet: true,
         hasDisk: true,
@@ -232,8 +232,8 @@ t.test(
   async (t) => {
     // The few servers in its backup had answered at once. Servers that knew more of its lost writes came a moment
     // later.
-    const formerWrites = new FormerWritesBarrier('s1', () => ['s1'])
     const partition = new Partition('')
+    const formerWrites = barrierOf('s1', ['s1'], partition)
     partition.writeAs('s1@0002')
     t.equal(formerWrites.areKnown(partition), false)
     formerWrites.graceIsOver()

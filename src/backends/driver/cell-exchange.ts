@@ -226,7 +226,7 @@ export class CellExchange implements PeerLink {
   ): void {
     const { replicator } = this.options
     if (peer.ready && peer.hosts(partition.name) && !hasGap && !this.isIdle) return
-    const rows = positions.map(({ replica, to }) => ({ replica, first: to, second: to }))
+    const rows = positions.map(({ replica, to }) => ({ replica, sequence: to, horizon: to }))
     const partitions = [{ partition: partition.name, rows }]
     peer.blocked = false
     replicator.onDigest(peer, {

@@ -9,6 +9,28 @@ import { rowsIn } from './core/retiring.js'
 /** The most reports that are kept, in each partition, of servers whose member cells have yet to arrive. */
 const MAX_AWAITED_STRANGERS = 64
 
+export interface FormerWritesOptions {
+  /** The id of this server. */
+  readonly self: string
+  /** The partition with the member cells, on which the barriers of the worlds depend too. */
+  readonly shared: Partition
+  /** The servers that are known to host a partition. */
+  knownServers(partition: string): readonly string[]
+  /** Whether the server is one of `knownServers`. */
+  isKnown(server: string, partition: string): boolean
+  /** Whether the server seems to be running. */
+  isHeard(server: string): boolean
+  /** Whether the server has left the mesh, so that its reports are ignored. */
+  hasLeft(server: string): boolean
+  /**
+   * Whether this server knows of every retirement that its peers have advertised. If not, another server may be
+   * taking over this server's earlier writes.
+   */
+  knowsRetirements(): boolean
+  /** A member's standing report, if it is known to have stood during this run. */
+  standingReportOf(server: string): Holding | undefined
+}
+
 /**
  * Decides whether this server holds everything that its former incarnations wrote.
  *
@@ -45,26 +67,7 @@ export class FormerWritesBarrier {
   /** The latest incarnation of this server that was ever named here. */
   private latest: ReplicaId | undefined
 
-  constructor(
-    private readonly self: string,
-    /** Servers that host a partition, as far as known. */
-    private readonly knownServers: (partition: string) => readonly string[],
-    /** Reports from a server that has left the mesh are ignored. */
-    private readonly hasLeft: (server: string) => boolean = () => false,
-    /**
-     * Whether this server knows of every retirement that its peers have advertised. If not, another server may be
-     * taking over this server's earlier writes.
-     */
-    private readonly knowsRetirements: () => boolean = () => true,
-    /** Whether the server is one of `knownServers`. */
-    private readonly isKnown = (server: string, partition: string) =>
-      knownServers(partition).includes(server),
-    /** A member's standing report, if it is known to have stood during this run. */
-    private readonly standingReportOf: (server: string) => Holding | undefined = () => undefined,
-    /** The partition with the member cells, on which the barriers of the worlds depend too. */
-    private readonly shared?: Partition,
-    private readonly isHeard: (server: string) => boolean = () => true,
-  ) {}
+  constructor(private readonly options: FormerWritesOptions) {}
 
   heardFrom(server: string, digest: DigestMessage): void {
     for (const { partition, rows } of digest.partitions) {
@@ -73,14 +76,14 @@ export class FormerWritesBarrier {
       if (!heard.has(server)) this.forgetStrangers(partition, heard)
       const report = new Map<ReplicaId, number>()
       const others = this.othersAtFirst(partition, server, rows)
-      for (const { replica, first } of rows) {
+      for (const { replica, sequence } of rows) {
         if (!this.isOwn(replica)) {
           // The reporter may have lost writes since its first report.
-          if (first < (others.get(replica) ?? 0)) others.set(replica, first)
+          if (sequence < (others.get(replica) ?? 0)) others.set(replica, sequence)
           continue
         }
         this.heardOf(replica)
-        report.set(replica, first)
+        report.set(replica, sequence)
       }
       heard.set(server, report)
     }
@@ -96,7 +99,7 @@ export class FormerWritesBarrier {
     const before = servers.get(server)
     if (before?.size === 0) return before
     const reported = new Map<ReplicaId, number>()
-    for (const { first, replica } of rows) if (!this.isOwn(replica)) reported.set(replica, first)
+    for (const { sequence, replica } of rows) if (!this.isOwn(replica)) reported.set(replica, sequence)
     // If the reporter has dropped one of these replicas, a successor now carries its writes, so use the new report.
     const others = before && [...before.keys()].every((replica) => reported.has(replica)) ? before : reported
     servers.set(server, others)
@@ -119,14 +122,14 @@ export class FormerWritesBarrier {
   }
 
   private isOwn(replica: ReplicaId): boolean {
-    return replica[this.self.length] === '@' && replica.startsWith(this.self)
+    return replica[this.options.self.length] === '@' && replica.startsWith(this.options.self)
   }
 
   /** Drops the reports of servers that have left the mesh. One whose member cell may still be on its way has not. */
   private forgetStrangers(partition: string, heard: Map<string, unknown>): void {
     let awaited = 0
     for (const server of heard.keys()) {
-      if (this.isKnown(server, partition)) continue
+      if (this.options.isKnown(server, partition)) continue
       if (this.isLoadingFrom(server) && ++awaited <= MAX_AWAITED_STRANGERS) continue
       heard.delete(server)
       this.knownAtFirst.get(partition)?.delete(server)
@@ -134,8 +137,8 @@ export class FormerWritesBarrier {
   }
 
   private isLoadingFrom(server: string): boolean {
-    const report = this.shared && this.knownAtFirst.get(this.shared.name)?.get(server)
-    return report !== undefined && report.size > 0 && !this.hasLeft(server)
+    const report = this.knownAtFirst.get(this.options.shared.name)?.get(server)
+    return report !== undefined && report.size > 0 && !this.options.hasLeft(server)
   }
 
   /** This server does not host the partition any more. */
@@ -150,25 +153,28 @@ export class FormerWritesBarrier {
     this.isGraceOver = true
   }
 
-  /** Whether this server is stranded, and has yet to load what a first peer holds. */
-  get seemsAlone(): boolean {
-    const { shared } = this
-    if (this.isStranded && shared && this.heard.has(shared.name))
-      this.isStranded = this.knownServers(shared.name).length === 1 && !this.areOthersHere(shared)
+  /** Clears `isStranded` for good once this server has loaded from a first peer, and returns its new value. */
+  refreshStranded(): boolean {
+    const { shared } = this.options
+    if (this.isStranded && this.heard.has(shared.name))
+      this.isStranded = this.options.knownServers(shared.name).length === 1 && !this.areOthersHere(shared)
     return this.isStranded
   }
 
   /** Known servers that have not reported yet. */
   missing(partition: Partition): string[] {
     const heard = this.heard.get(partition.name)
-    return this.knownServers(partition.name).filter(
-      (server) => server !== this.self && !heard?.has(server) && !this.holdsStandingReport(server, partition),
-    )
+    return this.options
+      .knownServers(partition.name)
+      .filter(
+        (server) =>
+          server !== this.options.self && !heard?.has(server) && !this.holdsStandingReport(server, partition),
+      )
   }
 
   /** Whether this server holds all that it would have to fetch from a stopped member. */
   private holdsStandingReport(server: string, partition: Partition): boolean {
-    const report = this.standingReportOf(server)
+    const report = this.options.standingReportOf(server)
     if (report === undefined) return false
     const needsOthers = this.hasFormerTaken(partition)
     return rowsIn(report.shares, partition.name).every(({ number, replica }) => {
@@ -188,22 +194,23 @@ export class FormerWritesBarrier {
 
   areKnown(partition: Partition): boolean {
     const isOpen = this.isOpen(partition)
-    if (!isOpen) this.wanted.add(partition.name).add((this.shared ?? partition).name)
+    if (!isOpen) this.wanted.add(partition.name).add(this.options.shared.name)
     return isOpen
   }
 
   private isOpen(partition: Partition): boolean {
-    if (this.seemsAlone) return false
-    if (!this.isGraceOver || !this.knowsRetirements() || this.missing(partition).length > 0) return false
+    if (this.refreshStranded()) return false
+    if (!this.isGraceOver || !this.options.knowsRetirements() || this.missing(partition).length > 0)
+      return false
     for (const [server, report] of this.heard.get(partition.name) ?? []) {
-      if (this.hasLeft(server)) continue
+      if (this.options.hasLeft(server)) continue
       for (const [replica, number] of report) {
         if (!partition.folds.isReleased(replica) && !isHere(partition, replica, number)) return false
         // Merged writes are never lost again, so this row needs no further check before the next report.
         report.delete(replica)
       }
     }
-    const { shared = partition } = this
+    const { shared } = this.options
     if (!this.hasFormers(partition) && !this.hasFormers(shared)) return true
     return this.areOthersHere(partition) && this.hasCaughtUp(shared)
   }
@@ -215,11 +222,14 @@ export class FormerWritesBarrier {
   unaware(partition: Partition, acknowledgements: Acknowledgements): string[] {
     const { replica } = partition.ownReplica
     if (this.announced.get(partition) === replica) return []
-    const { name } = this.shared ?? partition
+    const { name } = this.options.shared
     const holdsMemberCell = (server: string) => acknowledgements.get(server, name, replica) > 0
-    return this.knownServers(partition.name).filter(
-      (server) => server !== this.self && !holdsMemberCell(server) && !this.standingReportOf(server),
-    )
+    return this.options
+      .knownServers(partition.name)
+      .filter(
+        (server) =>
+          server !== this.options.self && !holdsMemberCell(server) && !this.options.standingReportOf(server),
+      )
   }
 
   /** Whether this server may take the rights of its former replicas, and settle their withdrawals (invariants F4, W6). */
@@ -230,11 +240,11 @@ export class FormerWritesBarrier {
   }
 
   private hasFormers({ ownReplica, states }: Partition): boolean {
-    return states.ofServer(this.self).some((state) => state !== ownReplica)
+    return states.ofServer(this.options.self).some((state) => state !== ownReplica)
   }
 
   private hasFormerTaken({ ownReplica, states }: Partition): boolean {
-    return states.ofServer(this.self).some((state) => state !== ownReplica && hasFreed(state))
+    return states.ofServer(this.options.self).some((state) => state !== ownReplica && hasFreed(state))
   }
 
   /** Whether this server holds everything in the partition that the others held at their first report. */
@@ -254,7 +264,8 @@ export class FormerWritesBarrier {
     for (const [server, report] of this.knownAtFirst.get(partition.name) ?? []) {
       for (const [replica, number] of report)
         if (this.isLoaded(partition, replica, number)) report.delete(replica)
-      if (report.size > 0 && !this.hasLeft(server) && !this.hasNeverJoined(server, report)) areHere = false
+      if (report.size > 0 && !this.options.hasLeft(server) && !this.hasNeverJoined(server, report))
+        areHere = false
     }
     return areHere
   }
@@ -264,12 +275,12 @@ export class FormerWritesBarrier {
    * member after all, the reports of the other members name its writes, and those are still awaited.
    */
   private hasNeverJoined(server: string, lacking: ReadonlyMap<ReplicaId, number>): boolean {
-    const { shared } = this
-    if (!shared || !this.isGraceOver || this.isHeard(server) || this.isKnown(server, shared.name))
+    const { shared } = this.options
+    if (!this.isGraceOver || this.options.isHeard(server) || this.options.isKnown(server, shared.name))
       return false
     const reporters = [...(this.heard.get(shared.name)?.keys() ?? [])]
     return (
-      reporters.some((reporter) => this.isKnown(reporter, shared.name)) &&
+      reporters.some((reporter) => this.options.isKnown(reporter, shared.name)) &&
       [...lacking.keys()].every((replica) => serverOfReplica(replica) === server)
     )
   }
@@ -279,7 +290,11 @@ export class FormerWritesBarrier {
     if (partition.folds.isReleased(replica) || isHere(partition, replica, number)) return true
     if (partition.known(replica) < number) return false
     const server = serverOfReplica(replica)
-    return partition !== this.shared || this.isKnown(server, partition.name) || this.hasLeft(server)
+    return (
+      partition !== this.options.shared ||
+      this.options.isKnown(server, partition.name) ||
+      this.options.hasLeft(server)
+    )
   }
 }
 

@@ -92,7 +92,7 @@ export class Joining {
     // In a mass start the first digest shows a small mesh, whose size turns out only now.
     if (view.otherServers().length > MOST_SERVERS_FOR_ADMISSION) this.admit()
     // The member cell goes on saying 'loading', by which the next start knows that it is still stranded.
-    else if (view.formerWrites.seemsAlone) this.becomeReady()
+    else if (view.formerWrites.refreshStranded()) this.becomeReady()
     else this.takeNextStep()
   }
 

@@ -62,16 +62,16 @@ export class MeshView {
     /** The time on which the servers agree, whatever their wall clocks say. */
     readonly timeMs: () => number | undefined = () => undefined,
   ) {
-    this.formerWrites = new FormerWritesBarrier(
+    this.formerWrites = new FormerWritesBarrier({
       self,
-      (partition) => this.knownServers(partition),
-      (server) => this.hasDeparted(server) || this.isObserver(server),
+      shared: directory.shared,
+      knownServers: (partition) => this.knownServers(partition),
+      isKnown: (server, partition) => this.isKnown(server, partition),
+      isHeard: (server) => this.isHeard(server),
+      hasLeft: (server) => this.hasDeparted(server) || this.isObserver(server),
       knowsRetirements,
-      (server, partition) => this.isKnown(server, partition),
-      (server) => this.confirmedReportOf(server),
-      directory.shared,
-      (server) => this.isHeard(server),
-    )
+      standingReportOf: (server) => this.confirmedReportOf(server),
+    })
   }
 
   /** This server, and the others that count in levels; with a partition, those that host it. */

@@ -63,7 +63,7 @@ export function adminAccess(node: MeshNode): AdminAccess {
     ledger: core.durableState.ledger,
     isWritable: () => core.isWritable,
     strandedReplicas: () =>
-      core.view.formerWrites.seemsAlone
+      core.view.formerWrites.refreshStranded()
         ? [
             ...new Set(
               [...core.partitions()].flatMap((partition) =>

@@ -36,7 +36,7 @@ export class Members {
    */
   async takeOver(): Promise<void> {
     const { durableState, joining, view, writerIdentity } = this.#core
-    const wasStranded = view.formerWrites.seemsAlone
+    const wasStranded = view.formerWrites.refreshStranded()
     await writerIdentity.takeOver()
     if (!wasStranded) return
     // Only the admission in the member cell tells the next start that the server is no longer stranded.

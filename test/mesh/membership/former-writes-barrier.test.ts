@@ -1,16 +1,17 @@
 import t from 'tap'
 import type { DigestMessage } from '../../../src/mesh/gossip/core/messages.js'
-import { FormerWritesBarrier } from '../../../src/mesh/membership/former-writes-barrier.js'
+import type { FormerWritesBarrier } from '../../../src/mesh/membership/former-writes-barrier.js'
 import { CellKind } from '../../../src/state/model/cell.js'
 import { Partition } from '../../../src/state/partition/partition.js'
+import { barrierOf } from './barrier.js'
 
 const FORMER = 'a@1'
 const OTHER = 'c@1'
 
 function digest(number: number, ofOther = 0, other = OTHER): DigestMessage {
   const rows = [
-    { replica: FORMER, first: number, second: 99 },
-    { replica: other, first: ofOther, second: 99 },
+    { replica: FORMER, sequence: number, horizon: 99 },
+    { replica: other, sequence: ofOther, horizon: 99 },
   ]
   return {
     partitions: [{ partition: '', rows }],
@@ -35,7 +36,7 @@ function withWrites(count: number): { partition: Partition; former: Partition } 
 t.test('the latest report of a server counts: it may have lost what it reported before', async (t) => {
   const { partition, former } = withWrites(4)
   partition.merge(former.deltaSince(FORMER, 0, 1000)!)
-  const writes = new FormerWritesBarrier('a', () => ['a', 'b'])
+  const writes = barrierOf('a', ['a', 'b'], partition)
   writes.graceIsOver()
   t.same(writes.missing(partition), ['b'])
   writes.heardFrom('b', digest(7))
@@ -49,7 +50,7 @@ t.test('the latest report of a server counts: it may have lost what it reported 
 t.test('a number that has been reached is not enough: overwritten cells may be missing', async (t) => {
   const { partition, former } = withWrites(4)
   partition.merge({ ...former.deltaSince(FORMER, 0, 1000)!, horizon: 9 })
-  const writes = new FormerWritesBarrier('a', () => ['a', 'b'])
+  const writes = barrierOf('a', ['a', 'b'], partition)
   writes.graceIsOver()
   writes.heardFrom('b', digest(4))
   t.notOk(writes.areKnown(partition))
@@ -60,11 +61,7 @@ t.test('a number that has been reached is not enough: overwritten cells may be m
 t.test('the reports of a server that has left the mesh count no more', async (t) => {
   const { partition } = withWrites(0)
   const left = new Set<string>()
-  const writes = new FormerWritesBarrier(
-    'a',
-    () => ['a', 'b', 'c'],
-    (server) => left.has(server),
-  )
+  const writes = barrierOf('a', ['a', 'b', 'c'], partition, { hasLeft: (server) => left.has(server) })
   writes.graceIsOver()
   writes.heardFrom('c', digest(7))
   writes.heardFrom('b', digest(0))
@@ -78,7 +75,7 @@ t.test(
   async (t) => {
     const { partition, former } = withWrites(4)
     partition.merge(former.deltaSince(FORMER, 0, 1000)!)
-    const writes = new FormerWritesBarrier('a', () => ['a', 'b'])
+    const writes = barrierOf('a', ['a', 'b'], partition, { hasLeft: (server) => server === 'c' })
     writes.graceIsOver()
     writes.heardFrom('b', digest(4, 5))
     t.notOk(writes.areKnown(partition), 'even if it has taken nothing, since they may name a further member')
@@ -95,7 +92,7 @@ t.test('a replica that others have dropped is replaced by what its successor has
   const { partition, former } = withWrites(4)
   partition.merge(former.deltaSince(FORMER, 0, 1000)!)
   partition.replica(FORMER)!.stableUpTo = 3
-  const writes = new FormerWritesBarrier('a', () => ['a', 'b'])
+  const writes = barrierOf('a', ['a', 'b'], partition)
   writes.graceIsOver()
   writes.heardFrom('b', digest(4, 5))
   writes.heardFrom('b', digest(4, 8, 'c@2'))
@@ -110,8 +107,7 @@ t.test('a replica that others have dropped is replaced by what its successor has
 function amongStrangers(): { partition: Partition; writes: FormerWritesBarrier } {
   const { partition, former } = withWrites(4)
   partition.merge(former.deltaSince(FORMER, 0, 1000)!)
-  const defaults = [undefined, undefined, undefined, undefined] as const
-  const writes = new FormerWritesBarrier('a', () => ['a'], ...defaults, partition)
+  const writes = barrierOf('a', ['a'], partition)
   writes.graceIsOver()
   return { partition, writes }
 }

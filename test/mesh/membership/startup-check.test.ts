@@ -1,9 +1,9 @@
 import t from 'tap'
 import type { DigestMessage } from '../../../src/mesh/gossip/core/messages.js'
-import { FormerWritesBarrier } from '../../../src/mesh/membership/former-writes-barrier.js'
 import { StartupCheck } from '../../../src/mesh/membership/startup-check.js'
 import { Partition } from '../../../src/state/partition/partition.js'
 import { FakeWorld } from '../link/fake-environment.js'
+import { barrierOf } from './barrier.js'
 
 t.test('a server that joins looks at each replica of its peer about once', async (t) => {
   const partition = new Partition('')
@@ -20,7 +20,7 @@ t.test('a server that joins looks at each replica of its peer about once', async
     scheduler: new FakeWorld().environment().scheduler,
     nowMs: () => 0,
     graceMs: 1_000,
-    formerWrites: new FormerWritesBarrier('self', () => ['self', 'peer']),
+    formerWrites: barrierOf('self', ['self', 'peer'], partition),
     isNew: false,
     isClockSet: true,
     hasDisk: true,
@@ -34,7 +34,7 @@ t.test('a server that joins looks at each replica of its peer about once', async
   })
   check.start()
   const replicas = Array.from({ length: 5_000 }, (_, number) => `mini-${number}@01`)
-  const rows = replicas.map((replica) => ({ replica, first: 1, second: 1 }))
+  const rows = replicas.map((replica) => ({ replica, sequence: 1, horizon: 1 }))
   const digest: DigestMessage = {
     partitions: [{ partition: '', rows }],
     received: 0,

@@ -4,9 +4,9 @@ import { silentLogger } from '../../../src/base/model/logger.js'
 import type { Scheduler } from '../../../src/base/ports/environment.js'
 import type { DurableState } from '../../../src/durable/commit/durable-state.js'
 import type { DigestMessage } from '../../../src/mesh/gossip/core/messages.js'
-import { FormerWritesBarrier } from '../../../src/mesh/membership/former-writes-barrier.js'
 import { WriterIdentity } from '../../../src/mesh/membership/writer-identity.js'
 import { Partition } from '../../../src/state/partition/partition.js'
+import { barrierOf } from './barrier.js'
 
 const OLD = 's1@0001'
 const BETWEEN = 's1@0002'
@@ -18,7 +18,7 @@ function arrive(partition: Partition, to: number): void {
 }
 
 function digest(known: number, replica: string): DigestMessage {
-  const rows = [{ replica, first: known, second: 0 }]
+  const rows = [{ replica, sequence: known, horizon: 0 }]
   return {
     partitions: [{ partition: '', rows }],
     received: 0,
@@ -64,7 +64,7 @@ function restored(adopted: boolean, starts = 2) {
       return durableState.incarnation
     },
   }
-  const formerWrites = new FormerWritesBarrier('s1', () => ['s1', 's2', 's3'])
+  const formerWrites = barrierOf('s1', ['s1', 's2', 's3'], partition)
   formerWrites.graceIsOver()
   const scheduler = {
     soon: (task: () => void) => task(),

@@ -96,8 +96,8 @@ export class AcknowledgementRelay {
       hop.link.sendControl(encodeMessage([MessageType.holdings, rows]))
       return
     }
-    for (const { holder: server, number: first, partition, replica } of batch) {
-      const partitions = [{ partition, rows: [{ replica, first, second: 0 }] }]
+    for (const { holder: server, number: sequence, partition, replica } of batch) {
+      const partitions = [{ partition, rows: [{ replica, sequence }] }]
       hop.link.sendControl(encodeMessage(acknowledgeToTuple({ server, partitions })))
     }
   }

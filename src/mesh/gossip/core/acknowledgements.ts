@@ -1,6 +1,6 @@
 import { type ReplicaId, replicaId } from '../../../base/model/identity.js'
 import { intern } from '../../../base/util/intern.js'
-import { MAX_SERVERS, type PartitionRows } from './messages.js'
+import { MAX_SERVERS, type PartitionRows, type ReplicaRow } from './messages.js'
 
 /**
  * For each server, including this one, the sequence number of each replica that is durable in its journal. QUORUM
@@ -102,12 +102,12 @@ export class Acknowledgements {
   }
 
   private rowsWhere(server: string, include: (topic: string) => boolean): PartitionRows[] {
-    const partitions = new Map<string, { replica: ReplicaId; first: number; second: number }[]>()
+    const partitions = new Map<string, ReplicaRow[]>()
     for (const [topic, number] of this.byServer.get(server) ?? []) {
       if (!include(topic)) continue
       const [partition, replica] = splitTopic(topic)
       const rows = partitions.get(partition) ?? []
-      rows.push({ replica, first: number, second: 0 })
+      rows.push({ replica, sequence: number })
       partitions.set(partition, rows)
     }
     return [...partitions].map(([partition, rows]) => ({ partition, rows }))

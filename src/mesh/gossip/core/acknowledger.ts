@@ -130,7 +130,7 @@ export class Acknowledger {
       if (!this.raise(this.ports.serverId, partition, replica, to)) continue
       const topic = topicKey(partition, replica)
       const waiting = this.deferred.has(topic) ? this.deferred : awaitsBeat ? this.forBeat : news
-      waiting.set(topic, { partition, rows: [{ replica, first: to, second: 0 }] })
+      waiting.set(topic, { partition, rows: [{ replica, sequence: to }] })
     }
     if (done > 0) this.undurable.splice(0, done)
     if (news.size > 0) this.acknowledge(news.values())
@@ -141,7 +141,13 @@ export class Acknowledger {
   receive(source: Peer | undefined, message: AcknowledgeMessage): void {
     const { server: holder } = message
     const holdings = message.partitions.flatMap(({ partition, rows }) =>
-      rows.map(({ first: number, replica }) => ({ holder, partition, replica, number, hopsLeft: MAX_HOPS })),
+      rows.map(({ sequence: number, replica }) => ({
+        holder,
+        partition,
+        replica,
+        number,
+        hopsLeft: MAX_HOPS,
+      })),
     )
     this.take(source, holdings, this.hasTiers)
   }
@@ -167,7 +173,7 @@ export class Acknowledger {
       }
       if (!this.raise(holder, partition, replica, number)) continue
       if (origin === serverId) hasRisen = true
-      else this.relay(source, origin, holder, { partition, rows: [{ replica, first: number, second: 0 }] })
+      else this.relay(source, origin, holder, { partition, rows: [{ replica, sequence: number }] })
     }
     this.routed?.flushSoon()
     if (hasRisen) this.ports.acknowledged()
@@ -193,7 +199,7 @@ export class Acknowledger {
   private acknowledge(news: Iterable<PartitionRows>): void {
     const { serverId: holder } = this.ports
     for (const rows of news) {
-      const { first: number, replica } = rows.rows[0]!
+      const { sequence: number, replica } = rows.rows[0]!
       const origin = serverOfReplica(replica)
       // Nobody is waiting for the writes of this server's earlier incarnations.
       if (origin === holder) continue

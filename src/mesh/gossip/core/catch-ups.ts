@@ -115,7 +115,7 @@ export class CatchUps {
     const catchUps = this.byPeer.get(peer)
     if (!catchUps) return
     for (const { partition, rows } of partitions) {
-      for (const { replica, first: known, second: horizon } of rows) {
+      for (const { replica, sequence: known, horizon } of rows) {
         const catchUp = known < horizon ? catchUps.get(topicKey(partition, replica)) : undefined
         if (catchUp?.to === known) this.release(catchUp)
       }

@@ -10,11 +10,12 @@ import { isExact } from '../../../state/partition/replica-state.js'
 import type { AlteredCells } from './cell-check.js'
 import { Buckets, HASH_BYTES } from './digest-buckets.js'
 import {
+  CHECKSUM_ROW,
+  type ChecksumRow,
   type ChecksumsMessage,
   checksumsToTuple,
   type PartitionRows,
   type RepairRequest,
-  type ReplicaRow,
   repairRequestToTuple,
   rowsInParts,
 } from './messages.js'
@@ -60,18 +61,20 @@ export class ChecksumExchange {
   }
 
   private hashFor(peer: Peer): Uint8Array {
-    const rows = this.rowsFor(peer).flatMap((partition) => partition.rows.filter(({ first }) => first > 0))
-    return new Buckets(rows, 1).hashes
+    const rows = this.rowsFor(peer).flatMap((partition) =>
+      partition.rows.filter(({ sequence }) => sequence > 0),
+    )
+    return new Buckets(rows, CHECKSUM_ROW, 1).hashes
   }
 
-  private rowsFor(peer: Peer): PartitionRows[] {
+  private rowsFor(peer: Peer): PartitionRows<ChecksumRow>[] {
     const partitions = [...this.ports.partitions.values()].filter(({ name }) => peer.hosts(name))
     return partitions.map((partition) => ({
       partition: partition.name,
       rows: partition
         .replicas()
         .filter((state) => isExact(state) && !this.repairs.isAltered(partition.name, state.replica))
-        .map(({ replica, known, checksum }) => ({ replica, first: known, second: checksum })),
+        .map(({ replica, known, checksum }) => ({ replica, sequence: known, checksum })),
     }))
   }
 
@@ -81,11 +84,11 @@ export class ChecksumExchange {
       if (!partition || !peer.hosts(name)) continue
       for (const row of rows) {
         const state = partition.replica(row.replica)
-        if (!state || !isExact(state) || state.known !== row.first) continue
-        const isEqual = this.repairs.unalteredSum(name, row.replica, state.checksum) === row.second
+        if (!state || !isExact(state) || state.known !== row.sequence) continue
+        const isEqual = this.repairs.unalteredSum(name, row.replica, state.checksum) === row.checksum
         if (isEqual && !this.repairs.isAltered(name, row.replica)) continue
         if (!isEqual) this.ports.mismatch(peer.server, name, row.replica)
-        this.repair(peer, partition, row, isEqual, (row.second - state.checksum) | 0)
+        this.repair(peer, partition, row, isEqual, (row.checksum - state.checksum) | 0)
       }
     }
   }
@@ -120,7 +123,7 @@ export class ChecksumExchange {
   private repair(
     peer: Peer,
     partition: Partition,
-    { replica, first: number, second: checksum }: ReplicaRow,
+    { replica, sequence: number, checksum }: ChecksumRow,
     isEqual: boolean,
     difference: number,
   ): void {

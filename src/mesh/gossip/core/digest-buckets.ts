@@ -10,7 +10,14 @@ import type { WireTuple, WireValue } from '../../../base/codec/wire-value.js'
 import { FrameError } from '../../../base/model/errors.js'
 import { mix } from '../../../base/util/text-hash.js'
 import { MAX_PARTITION_LENGTH } from '../../../state/model/limits.js'
-import { MAX_PARTITIONS, type PartitionRows, type ReplicaRow } from './messages.js'
+import {
+  DIGEST_ROW,
+  type DigestRow,
+  MAX_PARTITIONS,
+  type PartitionRows,
+  type ReplicaRow,
+  type RowFormat,
+} from './messages.js'
 
 /** The hello feature of a server that exchanges digests by buckets, and compares checksums by their hash. */
 export const BUCKETS_FEATURE = 'buckets'
@@ -36,19 +43,22 @@ export interface PartitionBytes {
  * One partition's digest, divided into buckets by replica. Two servers of a large mesh agree in nearly all rows, so the
  * receiver of a digest first sends a hash of each bucket, and gets only the rows of the buckets that differ.
  */
-export class Buckets {
+export class Buckets<Row extends ReplicaRow = DigestRow> {
   readonly hashes: Uint8Array
   /** The bucket of each row. */
   private readonly places: Uint16Array
 
   constructor(
-    private readonly rows: readonly ReplicaRow[],
+    private readonly rows: readonly Row[],
+    format: RowFormat<Row>,
     readonly count: number,
   ) {
     const sums = new Int32Array(2 * count)
     this.places = new Uint16Array(rows.length)
     for (let position = 0; position < rows.length; position++) {
-      const { first, replica, second } = rows[position]!
+      const row = rows[position]!
+      const { replica, sequence } = row
+      const extra = format.extraOf(row)
       let name = 0
       let other = 0
       for (let at = 0; at < replica.length; at++) {
@@ -58,8 +68,8 @@ export class Buckets {
       }
       const place = (mix(name) >>> 0) % count
       this.places[position] = place
-      sums[2 * place]! += withNumber(withNumber(name, first), second)
-      sums[2 * place + 1]! += withNumber(withNumber(other, second), first)
+      sums[2 * place]! += withNumber(withNumber(name, sequence), extra)
+      sums[2 * place + 1]! += withNumber(withNumber(other, extra), sequence)
     }
     this.hashes = new Uint8Array(HASH_BYTES * count)
     const view = new DataView(this.hashes.buffer)
@@ -74,34 +84,37 @@ export class Buckets {
     return equal
   }
 
-  rowsWhere(equal: Uint8Array, value: 0 | 1): ReplicaRow[] {
+  rowsWhere(equal: Uint8Array, value: 0 | 1): Row[] {
     return this.rows.filter((_, position) => equal[this.places[position]!] === value)
   }
 }
 
 /** Divides the digest of the receiver, by partition. */
-export function bucketsOf(digest: readonly PartitionRows[]): Map<string, Buckets> {
+export function bucketsOf(digest: readonly PartitionRows<DigestRow>[]): Map<string, Buckets> {
   const total = digest.reduce((sum, { rows }) => sum + rows.length, 0)
   const rowsPerBucket = Math.max(ROWS_PER_BUCKET, total / MOST_BUCKETS)
   return new Map(
     digest.map(({ partition, rows }) => [
       partition,
-      new Buckets(rows, Math.max(1, Math.floor(rows.length / rowsPerBucket))),
+      new Buckets(rows, DIGEST_ROW, Math.max(1, Math.floor(rows.length / rowsPerBucket))),
     ]),
   )
 }
 
 /** Splits the digest of the sender into the buckets that the receiver has too, and the rows that must be sent. */
-export function withoutEqualBuckets(digest: readonly PartitionRows[], theirs: readonly PartitionBytes[]) {
+export function withoutEqualBuckets(
+  digest: readonly PartitionRows<DigestRow>[],
+  theirs: readonly PartitionBytes[],
+) {
   const hashesOf = new Map(theirs.map(({ bytes, partition }) => [partition, bytes]))
   const equal: PartitionBytes[] = []
-  const rest = digest.map(({ partition, rows }): PartitionRows => {
+  const rest = digest.map(({ partition, rows }): PartitionRows<DigestRow> => {
     const hashes = hashesOf.get(partition)
     // The receiver ignores the rows of a partition that it does not host.
     if (hashes === undefined) return { partition, rows: [] }
     if (hashes.length === 0 || hashes.length % HASH_BYTES !== 0)
       throw new FrameError('buckets: not a list of hashes')
-    const buckets = new Buckets(rows, hashes.length / HASH_BYTES)
+    const buckets = new Buckets(rows, DIGEST_ROW, hashes.length / HASH_BYTES)
     const bytes = buckets.compare(hashes)
     equal.push({ partition, bytes })
     return { partition, rows: buckets.rowsWhere(bytes, 0) }

@@ -14,6 +14,7 @@ import { collectParts, type KnownRows, knownRows, RowParts } from './digest-part
 import {
   type DigestFlags,
   type DigestMessage,
+  type DigestRow,
   digestToTuple,
   type LoadStage,
   type PartitionRows,
@@ -89,7 +90,7 @@ export class DigestExchange {
   }
 
   private onEqual(peer: Peer, equal: readonly PartitionBytes[]): void {
-    const parts = new RowParts(this.known)
+    const parts = new RowParts<DigestRow>(this.known)
     for (const { bytes, partition } of equal) {
       const buckets = peer.buckets?.get(partition)
       if (buckets?.count !== bytes.length) throw new FrameError('buckets: these were not hashed')
@@ -99,7 +100,7 @@ export class DigestExchange {
     peer.buckets = undefined
   }
 
-  private sendRows(peer: Peer, partitions: readonly PartitionRows[]): void {
+  private sendRows(peer: Peer, partitions: readonly PartitionRows<DigestRow>[]): void {
     peer.toldStage = this.ports.stage()
     const flags = { ...peer.dueDigest!, stage: peer.toldStage }
     peer.dueDigest = undefined
@@ -109,12 +110,12 @@ export class DigestExchange {
       post(peer, digestToTuple({ ...flags, received, partitions: part, more: position < parts.length - 1 }))
   }
 
-  private digest(): PartitionRows[] {
+  private digest(): PartitionRows<DigestRow>[] {
     return [...this.ports.partitions.values()].map((partition) => ({
       partition: partition.name,
       rows: partition
         .replicas()
-        .map(({ replica, known, horizon }) => ({ replica, first: known, second: horizon })),
+        .map(({ replica, known, horizon }) => ({ replica, sequence: known, horizon })),
     }))
   }
 }

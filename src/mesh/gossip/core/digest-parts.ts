@@ -1,6 +1,12 @@
 import type { ReplicaId } from '../../../base/model/identity.js'
 import type { Partition } from '../../../state/partition/partition.js'
-import { type DigestMessage, MAX_DIGEST_ROWS, type PartitionRows, type ReplicaRow } from './messages.js'
+import {
+  type DigestMessage,
+  type DigestRow,
+  MAX_DIGEST_ROWS,
+  type PartitionRows,
+  type ReplicaRow,
+} from './messages.js'
 
 /** Whether this server hosts the partition, and knows the replica in it. */
 export interface KnownRows {
@@ -20,15 +26,15 @@ export function knownRows(partitions: ReadonlyMap<string, Partition>): KnownRows
  * local state bounds. At most `MAX_DIGEST_ROWS` rows of unknown replicas are kept, and `isCut` reports any that were
  * dropped. An overlong list does not close the link, because each exchange makes more replicas known.
  */
-export class RowParts {
+export class RowParts<Row extends ReplicaRow = ReplicaRow> {
   isCut = false
   private unknown = 0
   /** The rows of one digest. Beyond `MAX_DIGEST_ROWS` unknown replicas, the rest come with later digests. */
-  private readonly rows = new Map<string, Map<ReplicaId, ReplicaRow>>()
+  private readonly rows = new Map<string, Map<ReplicaId, Row>>()
 
   constructor(private readonly known: KnownRows) {}
 
-  add(parts: readonly PartitionRows[]): void {
+  add(parts: readonly PartitionRows<Row>[]): void {
     for (const { partition, rows } of parts) {
       if (!this.known.hosts(partition)) continue
       let joined = this.rows.get(partition)
@@ -43,7 +49,7 @@ export class RowParts {
     }
   }
 
-  get partitions(): PartitionRows[] {
+  get partitions(): PartitionRows<Row>[] {
     return [...this.rows].map(([partition, rows]) => ({ partition, rows: [...rows.values()] }))
   }
 
@@ -60,7 +66,7 @@ export class RowParts {
 
 /** The parts of a digest that have come, for `collectParts`. */
 export interface DigestParts {
-  digestParts: RowParts | undefined
+  digestParts: RowParts<DigestRow> | undefined
 }
 
 /** The whole digest once its last part has come. */
@@ -69,7 +75,7 @@ export function collectParts(
   message: DigestMessage,
   known: KnownRows,
 ): DigestMessage | undefined {
-  const parts = holder.digestParts ?? new RowParts(known)
+  const parts = holder.digestParts ?? new RowParts<DigestRow>(known)
   parts.add(message.partitions)
   holder.digestParts = message.more ? parts : undefined
   return message.more ? undefined : { ...message, partitions: parts.partitions }

@@ -50,7 +50,7 @@ export class FirstLoad {
     if (this.source === undefined || this.missing !== undefined) return
     const missing = partitions.flatMap(({ partition: name, rows }) => {
       const partition = this.partitions.get(name)!
-      const lacking = rows.filter(({ first, replica }) => first > 0 && partition.known(replica) === 0)
+      const lacking = rows.filter(({ sequence, replica }) => sequence > 0 && partition.known(replica) === 0)
       return lacking.map(({ replica }) => ({ partition, replica }))
     })
     if (missing.length <= FEW_REPLICAS) this.end()

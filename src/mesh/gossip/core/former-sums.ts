@@ -6,18 +6,25 @@ import type { ReplicaId } from '../../../base/model/identity.js'
 import type { Partition } from '../../../state/partition/partition.js'
 import { isComplete, isExact, type ReplicaState } from '../../../state/partition/replica-state.js'
 import { topicKey } from './acknowledgements.js'
-import { type PartitionRows, type ReplicaRow, rowsFromTuple, rowsInParts, rowsToTuple } from './messages.js'
+import {
+  CHECKSUM_ROW,
+  type ChecksumRow,
+  type PartitionRows,
+  rowsFromTuple,
+  rowsInParts,
+  rowsToTuple,
+} from './messages.js'
 import type { Contact, Peer, PeerLink } from './peer.js'
 
-/** `first` = known, `second` = what `sumOf` gives; both are 0 where the sender has nothing of the replica. */
+/** A row has the checksum of `sumOf`. Both of its numbers are 0 where the sender has nothing of the replica. */
 export interface FormerSumsMessage {
   /** The other side should send its own numbers of the same replicas. */
   readonly wantsAnswer: boolean
-  readonly partitions: readonly PartitionRows[]
+  readonly partitions: readonly PartitionRows<ChecksumRow>[]
 }
 
 export function formerSumsToTuple({ partitions, wantsAnswer }: FormerSumsMessage): WireTuple {
-  return [MessageType.formerSums, wantsAnswer, rowsToTuple(partitions)]
+  return [MessageType.formerSums, wantsAnswer, rowsToTuple(partitions, CHECKSUM_ROW)]
 }
 
 /** @throws FrameError */
@@ -25,7 +32,7 @@ export function formerSumsFromTuple(tuple: WireTuple): FormerSumsMessage {
   const fields = expectTuple(tuple, 3, 'former_sums')
   return {
     wantsAnswer: expectBoolean(fields[1], 'former_sums.wants_answer'),
-    partitions: rowsFromTuple(fields[2]),
+    partitions: rowsFromTuple(fields[2], CHECKSUM_ROW),
   }
 }
 
@@ -50,7 +57,7 @@ export interface FormerSumsPorts {
 /** How one former replica compares with what other servers hold of it. */
 interface Comparison {
   /** Server → its last report. Only known servers count. */
-  readonly reports: Map<string, ReplicaRow>
+  readonly reports: Map<string, ChecksumRow>
   /** The server whose copy is on its way. */
   source: string | undefined
 }
@@ -94,7 +101,7 @@ export class FormerSums {
     if (open.size === 0) return
     for (const { partition, state } of open.values()) this.conclude(partition, state)
     const { knownServers, peers, routedLinkTo } = this.ports
-    const questions = new Map<string, Map<string, ReplicaRow[]>>()
+    const questions = new Map<string, Map<string, ChecksumRow[]>>()
     for (const [topic, { partition, state }] of open) {
       const linked = [...peers.values()]
         .filter((peer) => peer.hosts(partition.name))
@@ -102,7 +109,7 @@ export class FormerSums {
       for (const server of [...linked, ...knownServers(partition.name).filter((each) => !peers.has(each))]) {
         const report = this.comparisons.get(topic)?.reports.get(server)
         if (report && isEqual(report, state)) continue
-        const rows = questions.get(server) ?? new Map<string, ReplicaRow[]>()
+        const rows = questions.get(server) ?? new Map<string, ChecksumRow[]>()
         questions.set(server, rows.set(partition.name, [...(rows.get(partition.name) ?? []), rowOf(state)]))
       }
     }
@@ -113,13 +120,13 @@ export class FormerSums {
   }
 
   onMessage(sender: Contact, { partitions, wantsAnswer }: FormerSumsMessage): void {
-    const answers = new Map<string, ReplicaRow[]>()
+    const answers = new Map<string, ChecksumRow[]>()
     for (const { partition: name, rows } of partitions) {
       const partition = this.ports.partitions.get(name)
       if (!partition) continue
       const held = rows.map(({ replica }) => {
         const state = partition.replica(replica)
-        return state ? rowOf(state) : { replica, first: 0, second: 0 }
+        return state ? rowOf(state) : { replica, sequence: 0, checksum: 0 }
       })
       answers.set(name, held)
       for (const row of rows) this.compare(sender.server, partition, row)
@@ -142,7 +149,7 @@ export class FormerSums {
     })
   }
 
-  private compare(server: string, partition: Partition, row: ReplicaRow): void {
+  private compare(server: string, partition: Partition, row: ChecksumRow): void {
     const state = partition.replica(row.replica)
     if (!state || isExact(state) || !this.ports.isFormer(row.replica)) return
     const topic = topicKey(partition.name, row.replica)
@@ -150,7 +157,7 @@ export class FormerSums {
     this.comparisons.set(topic, comparison)
     comparison.reports.set(server, row)
     // A server that knows more, or less, is brought to the same number by deltas first.
-    const differs = row.first === state.known && !isEqual(row, state)
+    const differs = row.sequence === state.known && !isEqual(row, state)
     // Cells are copied only over links, along which they also reach the servers beyond.
     const peer = this.ports.peers.get(server)
     const { source } = comparison
@@ -168,7 +175,11 @@ export class FormerSums {
     this.ports.agreed(partition.name, state.replica)
   }
 
-  private send(link: PeerLink, rows: ReadonlyMap<string, readonly ReplicaRow[]>, wantsAnswer: boolean): void {
+  private send(
+    link: PeerLink,
+    rows: ReadonlyMap<string, readonly ChecksumRow[]>,
+    wantsAnswer: boolean,
+  ): void {
     if (rows.size === 0) return
     const partitions = [...rows].map(([partition, some]) => ({ partition, rows: some }))
     for (const part of rowsInParts(partitions))
@@ -176,12 +187,12 @@ export class FormerSums {
   }
 }
 
-function rowOf(state: ReplicaState): ReplicaRow {
-  return { replica: state.replica, first: state.known, second: sumOf(state) }
+function rowOf(state: ReplicaState): ChecksumRow {
+  return { replica: state.replica, sequence: state.known, checksum: sumOf(state) }
 }
 
-function isEqual({ first, second }: ReplicaRow, state: ReplicaState): boolean {
-  return first === state.known && second === sumOf(state)
+function isEqual({ sequence, checksum }: ChecksumRow, state: ReplicaState): boolean {
+  return sequence === state.known && checksum === sumOf(state)
 }
 
 /** A checksum over all cells that a later write of the replica may have overwritten. */

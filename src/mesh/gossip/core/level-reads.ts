@@ -345,10 +345,10 @@ export class LevelReads {
     const { acknowledgements, serverId } = this.ports
     const rows = partition.replicas().map(({ replica, known }) => {
       const isOwn = serverOfReplica(replica) === serverId
-      const first = isOwn ? known : acknowledgements.get(serverId, partition.name, replica)
-      return { replica, first, second: 0 }
+      const sequence = isOwn ? known : acknowledgements.get(serverId, partition.name, replica)
+      return { replica, sequence }
     })
-    return { partition: partition.name, rows: rows.filter(({ first }) => first > 0) }
+    return { partition: partition.name, rows: rows.filter(({ sequence }) => sequence > 0) }
   }
 }
 
@@ -369,8 +369,8 @@ function takeAnswer(round: Round, server: string, parts: readonly PartitionRows[
   for (const { partition, rows } of parts) {
     if (partition !== round.partition.name) continue
     round.answered.add(server)
-    for (const { replica, first } of rows) {
-      if (first > (round.points.get(replica) ?? 0)) round.points.set(replica, first)
+    for (const { replica, sequence } of rows) {
+      if (sequence > (round.points.get(replica) ?? 0)) round.points.set(replica, sequence)
     }
   }
 }

@@ -35,16 +35,46 @@ export const MAX_DIGEST_ROWS = 65_536
 /** Most servers that a heartbeat may name. */
 export const MAX_SERVERS = 1024
 
-/** One row per replica; what the numbers mean depends on the message. */
+/** The sequence number up to which a server has the writes of one replica. */
 export interface ReplicaRow {
   readonly replica: ReplicaId
-  readonly first: number
-  readonly second: number
+  readonly sequence: number
 }
 
-export interface PartitionRows {
+export interface DigestRow extends ReplicaRow {
+  /** See `ReplicaState.horizon`. */
+  readonly horizon: number
+}
+
+export interface ChecksumRow extends ReplicaRow {
+  /** The checksum of the replica's cells at `sequence`, as a signed 32-bit integer. */
+  readonly checksum: number
+}
+
+export interface PartitionRows<Row extends ReplicaRow = ReplicaRow> {
   readonly partition: string
-  readonly rows: readonly ReplicaRow[]
+  readonly rows: readonly Row[]
+}
+
+/** On the wire, every kind of row is a replica, a sequence number and one extra integer. */
+export interface RowFormat<Row> {
+  extraOf(row: Row): number
+  fromWire(replica: ReplicaId, sequence: number, extra: number): Row
+}
+
+export const SEQUENCE_ROW: RowFormat<ReplicaRow> = {
+  extraOf: () => 0,
+  fromWire: (replica, sequence) => ({ replica, sequence }),
+}
+
+export const DIGEST_ROW: RowFormat<DigestRow> = {
+  extraOf: ({ horizon }) => horizon,
+  fromWire: (replica, sequence, horizon) => ({ replica, sequence, horizon }),
+}
+
+export const CHECKSUM_ROW: RowFormat<ChecksumRow> = {
+  extraOf: ({ checksum }) => checksum,
+  fromWire: (replica, sequence, checksum) => ({ replica, sequence, checksum }),
 }
 
 /**
@@ -61,11 +91,11 @@ export type LoadStage = (typeof LOAD_STAGES)[number]
 const LOAD_STAGES = ['loaded', 'fed', 'stranded', 'searching', 'unaided'] as const
 
 /**
- * What the sender has: `first` = known, `second` = horizon. `received` counts the deltas that it has taken from this
+ * The version vectors of the sender. `received` counts the deltas that the sender has taken from this
  * link. By it the other side distinguishes a lost delta from one that is still on its way.
  */
 export interface DigestMessage {
-  readonly partitions: readonly PartitionRows[]
+  readonly partitions: readonly PartitionRows<DigestRow>[]
   readonly received: number
   /** The sender refused a delta because of a gap, so this digest overrides higher positions assumed for it. */
   readonly afterGap: boolean
@@ -79,7 +109,7 @@ export interface DigestMessage {
 
 export type DigestFlags = Pick<DigestMessage, 'afterGap' | 'wantsReply'>
 
-/** What `server`'s journal holds: `first` = number up to which it is durable there, `second` unused (0). */
+/** The sequence numbers up to which each replica's writes are durable in the journal of `server`. */
 export interface AcknowledgeMessage {
   readonly server: string
   readonly partitions: readonly PartitionRows[]
@@ -106,9 +136,8 @@ export interface HeartbeatMessage {
   readonly stance?: Stance
 }
 
-/** `first` = known (the vector the checksum was taken at), `second` = checksum as a signed 32-bit integer. */
 export interface ChecksumsMessage {
-  readonly partitions: readonly PartitionRows[]
+  readonly partitions: readonly PartitionRows<ChecksumRow>[]
 }
 
 export interface RepairRequest {
@@ -118,7 +147,7 @@ export interface RepairRequest {
 
 export function digestToTuple(message: DigestMessage): WireTuple {
   const { received, afterGap, wantsReply, more, partitions, stage = 'loaded' } = message
-  const tuple = [MessageType.digest, received, afterGap, wantsReply, rowsToTuple(partitions)]
+  const tuple = [MessageType.digest, received, afterGap, wantsReply, rowsToTuple(partitions, DIGEST_ROW)]
   if (stage !== 'loaded') return [...tuple, more, LOAD_STAGES.indexOf(stage)]
   return more ? [...tuple, true] : tuple
 }
@@ -129,21 +158,21 @@ export function digestFromTuple(tuple: WireTuple): DigestMessage {
     received: expectUint(fields[1], 'digest.received'),
     afterGap: expectBoolean(fields[2], 'digest.after_gap'),
     wantsReply: expectBoolean(fields[3], 'digest.wants_reply'),
-    partitions: rowsFromTuple(fields[4]),
+    partitions: rowsFromTuple(fields[4], DIGEST_ROW),
     more: fields.length > 5 && expectBoolean(fields[5], 'digest.more'),
     ...(fields.length > 6 && { stage: LOAD_STAGES[expectUint(fields[6], 'digest.stage')] ?? 'unaided' }),
   }
 }
 
 export function acknowledgeToTuple(message: AcknowledgeMessage): WireTuple {
-  return [MessageType.acknowledge, message.server, rowsToTuple(message.partitions)]
+  return [MessageType.acknowledge, message.server, rowsToTuple(message.partitions, SEQUENCE_ROW)]
 }
 
 export function acknowledgeFromTuple(tuple: WireTuple): AcknowledgeMessage {
   const fields = expectTuple(tuple, 3, 'acknowledge')
   return {
     server: expectString(fields[1], MAX_SERVER_ID_LENGTH, 'acknowledge.server'),
-    partitions: rowsFromTuple(fields[2]),
+    partitions: rowsFromTuple(fields[2], SEQUENCE_ROW),
   }
 }
 
@@ -175,11 +204,11 @@ export function heartbeatFromTuple(tuple: WireTuple): HeartbeatMessage {
 }
 
 export function checksumsToTuple(message: ChecksumsMessage): WireTuple {
-  return [MessageType.checksums, rowsToTuple(message.partitions)]
+  return [MessageType.checksums, rowsToTuple(message.partitions, CHECKSUM_ROW)]
 }
 
 export function checksumsFromTuple(tuple: WireTuple): ChecksumsMessage {
-  return { partitions: rowsFromTuple(expectTuple(tuple, 2, 'checksums')[1]) }
+  return { partitions: rowsFromTuple(expectTuple(tuple, 2, 'checksums')[1], CHECKSUM_ROW) }
 }
 
 export function repairRequestToTuple(message: RepairRequest): WireTuple {
@@ -195,7 +224,9 @@ export function repairRequestFromTuple(tuple: WireTuple): RepairRequest {
 }
 
 /** Cuts a list so that each part fits one message. */
-export function rowsInParts(partitions: readonly PartitionRows[]): PartitionRows[][] {
+export function rowsInParts<Row extends ReplicaRow>(
+  partitions: readonly PartitionRows<Row>[],
+): PartitionRows<Row>[][] {
   return inParts(partitions, ROWS_PER_MESSAGE)
 }
 
@@ -206,28 +237,34 @@ export function expectReplica(value: WireValue | undefined, field: string): Repl
   return text
 }
 
-export function rowsToTuple(partitions: readonly PartitionRows[]): WireValue {
+export function rowsToTuple<Row extends ReplicaRow>(
+  partitions: readonly PartitionRows<Row>[],
+  format: RowFormat<Row>,
+): WireValue {
   return partitions.map(({ partition, rows }) => [
     partition,
-    rows.map(({ replica, first, second }) => [replica, first, second]),
+    rows.map((row) => [row.replica, row.sequence, format.extraOf(row)]),
   ])
 }
 
 /** @throws FrameError */
-export function rowsFromTuple(value: WireValue | undefined): PartitionRows[] {
+export function rowsFromTuple<Row extends ReplicaRow>(
+  value: WireValue | undefined,
+  format: RowFormat<Row>,
+): PartitionRows<Row>[] {
   const seen = new Set<string>()
   return expectArray(value, MAX_PARTITIONS, 'partitions').map((entry) => {
     const fields = expectTuple(entry, 2, 'partition')
     const partition = expectString(fields[0], MAX_PARTITION_LENGTH, 'partition.name')
     if (seen.has(partition)) throw new FrameError(`partition ${partition} named twice`)
     seen.add(partition)
-    const rows = expectArray(fields[1], MAX_REPLICAS, 'partition.rows').map((row): ReplicaRow => {
+    const rows = expectArray(fields[1], MAX_REPLICAS, 'partition.rows').map((row) => {
       const parts = expectTuple(row, 3, 'row')
-      return {
-        replica: expectReplica(parts[0], 'row.replica'),
-        first: expectUint(parts[1], 'row.first'),
-        second: expectInteger(parts[2], 'row.second'),
-      }
+      return format.fromWire(
+        expectReplica(parts[0], 'row.replica'),
+        expectUint(parts[1], 'row.first'),
+        expectInteger(parts[2], 'row.second'),
+      )
     })
     return { partition, rows }
   })

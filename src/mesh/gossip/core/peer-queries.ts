@@ -6,7 +6,7 @@ import { serverOfReplica } from '../../../base/model/identity.js'
 import { MAX_PARTITION_LENGTH } from '../../../state/model/limits.js'
 import type { Partition } from '../../../state/partition/partition.js'
 import type { Acknowledgements } from './acknowledgements.js'
-import { acknowledgeToTuple, expectReplica, rowsFromTuple, rowsToTuple } from './messages.js'
+import { acknowledgeToTuple, DIGEST_ROW, expectReplica, rowsFromTuple, rowsToTuple } from './messages.js'
 import type { Contact, PeerLink } from './peer.js'
 import type { ReplicatorPorts } from './ports.js'
 import { vectorSum } from './vector-sums.js'
@@ -100,8 +100,8 @@ export class PeerQueries {
     const fields = expectTuple(tuple, 3, 'acknowledge_request')
     const partition = expectString(fields[1], MAX_PARTITION_LENGTH, 'acknowledge_request.partition')
     const replica = expectReplica(fields[2], 'acknowledge_request.replica')
-    const rows = [{ replica, first: acknowledgements.get(server, partition, replica), second: 0 }]
-    if (rows[0]!.first > 0)
+    const rows = [{ replica, sequence: acknowledgements.get(server, partition, replica) }]
+    if (rows[0]!.sequence > 0)
       link.sendControl(encodeMessage(acknowledgeToTuple({ server, partitions: [{ partition, rows }] })))
   }
 
@@ -116,19 +116,21 @@ export class PeerQueries {
     const rows = partition
       .replicas()
       .filter(({ replica }) => !isEqual || serverOfReplica(replica) === server)
-      .map(({ horizon, known, replica }) => ({ replica, first: known, second: horizon }))
-    link.sendControl(encodeMessage([MessageType.report, nonce, rowsToTuple([{ partition: name, rows }])]))
+      .map(({ horizon, known, replica }) => ({ replica, sequence: known, horizon }))
+    link.sendControl(
+      encodeMessage([MessageType.report, nonce, rowsToTuple([{ partition: name, rows }], DIGEST_ROW)]),
+    )
   }
 
   /** @throws FrameError */
   onReport({ server }: Contact, tuple: WireTuple): void {
     const fields = expectTuple(tuple, 3, 'report')
     if (fields[1] !== this.nonce) return
-    const partitions = rowsFromTuple(fields[2])
+    const partitions = rowsFromTuple(fields[2], DIGEST_ROW)
     for (const { partition: name, rows } of partitions) {
       const own = this.ports.partitions.get(name)?.ownReplica
       const row = rows.find(({ replica }) => replica === own?.replica)
-      const number = row ? Math.max(row.first, row.second) : 0
+      const number = row ? Math.max(row.sequence, row.horizon) : 0
       if (own && number > own.known) this.ports.ownWritesLost(own.replica, number, name)
     }
     const digest = { partitions, received: 0, afterGap: false, wantsReply: false, more: false }

@@ -8,7 +8,7 @@ import {
 import { MessageType } from '../../../base/codec/message-type.js'
 import type { WireTuple } from '../../../base/codec/wire-value.js'
 import { MAX_PARTITION_LENGTH } from '../../../state/model/limits.js'
-import { MAX_PARTITIONS, type PartitionRows, rowsFromTuple, rowsToTuple } from './messages.js'
+import { MAX_PARTITIONS, type PartitionRows, rowsFromTuple, rowsToTuple, SEQUENCE_ROW } from './messages.js'
 
 /** Asks what the other side's journal holds by now. */
 export interface PositionsRequest {
@@ -17,7 +17,7 @@ export interface PositionsRequest {
   readonly partitions: readonly string[]
 }
 
-/** What the sender's journal holds: `first` = number up to which it is durable there, `second` unused (0). */
+/** The sequence numbers up to which each replica's writes are durable in the sender's journal. */
 export interface PositionsMessage {
   readonly number: number
   /** The requested partitions that the sender hosts. */
@@ -43,7 +43,7 @@ export function positionsRequestFromTuple(tuple: WireTuple): PositionsRequest {
 }
 
 export function positionsToTuple({ number, partitions, more }: PositionsMessage): WireTuple {
-  const tuple = [MessageType.positions, number, rowsToTuple(partitions)]
+  const tuple = [MessageType.positions, number, rowsToTuple(partitions, SEQUENCE_ROW)]
   return more ? [...tuple, true] : tuple
 }
 
@@ -52,7 +52,7 @@ export function positionsFromTuple(tuple: WireTuple): PositionsMessage {
   const fields = expectTuple(tuple, 3, 'positions')
   return {
     number: expectUint(fields[1], 'positions.number'),
-    partitions: rowsFromTuple(fields[2]),
+    partitions: rowsFromTuple(fields[2], SEQUENCE_ROW),
     more: fields.length > 3 && expectBoolean(fields[3], 'positions.more'),
   }
 }

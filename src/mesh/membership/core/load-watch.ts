@@ -83,7 +83,7 @@ export class LoadWatch {
       if (!partition) return []
       return rows
         .filter(({ replica }) => replica !== partition.ownReplica.replica)
-        .map(({ replica, first: number }) => ({ partition, replica, number }))
+        .map(({ replica, sequence: number }) => ({ partition, replica, number }))
         .filter(isMissing)
     })
   }

@@ -54,7 +54,7 @@ function settle(one: End, other: End): void {
 }
 
 const rowsOf = ({ partitions }: DigestMessage) =>
-  partitions[0]!.rows.map(({ first, replica, second }) => `${replica} ${first} ${second}`).sort()
+  partitions[0]!.rows.map(({ sequence, replica, horizon }) => `${replica} ${sequence} ${horizon}`).sort()
 
 t.test('the receiver gets the whole digest, although only the buckets that differ travel', async (t) => {
   const cases: [string, (sender: End, receiver: End) => unknown, number][] = [

@@ -496,7 +496,7 @@ function describeDigest({ afterGap, wantsReply, more, partitions }: DigestMessag
 function describeRows(partitions: readonly PartitionRows[]): string {
   return partitions
     .flatMap(({ rows }) =>
-      rows.filter(({ first }) => first > 0).map(({ replica, first }) => `${replica}:${first}`),
+      rows.filter(({ sequence }) => sequence > 0).map(({ replica, sequence }) => `${replica}:${sequence}`),
     )
     .sort()
     .join(' ')

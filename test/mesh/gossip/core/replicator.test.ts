@@ -575,7 +575,7 @@ t.test(
     )
     const message = {
       server: 'b',
-      partitions: [{ partition: '', rows: [{ replica: 'a@1', first: 5, second: 0 }] }],
+      partitions: [{ partition: '', rows: [{ replica: 'a@1', sequence: 5 }] }],
     }
     t.same(
       lostIn((network, a, b) => {
@@ -689,11 +689,11 @@ t.test('what a lying peer sends is refused whole', async (t) => {
   t.equal(b!.records.length, 1, 'nothing was journalled')
   // Well-formed lies: about replicas and partitions that do not exist, servers without end.
   for (let number = 0; number < 5000; number++) {
-    const rows = [{ partition: '', rows: [{ replica: `x${number}@1`, first: 9, second: 0 }] }]
+    const rows = [{ partition: '', rows: [{ replica: `x${number}@1`, sequence: 9, horizon: 0 }] }]
     b!.replicator.onAcknowledge(peer, { server: `s${number}`, partitions: rows })
     b!.replicator.onAcknowledge(peer, {
       server: `s${number}`,
-      partitions: [{ partition: '', rows: [{ replica: 'a@1', first: 1, second: 0 }] }],
+      partitions: [{ partition: '', rows: [{ replica: 'a@1', sequence: 1 }] }],
     })
     const part = { received: 0, afterGap: true, wantsReply: false, more: false }
     b!.replicator.onDigest(peer, { ...part, partitions: rows })
@@ -715,15 +715,15 @@ t.test('what a lying peer sends is refused whole', async (t) => {
   for (let message = 0; message < 40; message++) {
     const rows = Array.from({ length: 4000 }, (_, n) => ({
       replica: `y${message}-${n}@1`,
-      first: 1,
-      second: 1,
+      sequence: 1,
+      horizon: 1,
     }))
     b!.replicator.onDigest(peer, { ...part, partitions: [{ partition: '', rows }] })
   }
   b!.replicator.onDigest(peer, {
     ...part,
     more: false,
-    partitions: [{ partition: '', rows: [{ replica: 'a@1', first: 1, second: 1 }] }],
+    partitions: [{ partition: '', rows: [{ replica: 'a@1', sequence: 1, horizon: 1 }] }],
   })
   t.equal(vectors.get('')!.size, MAX_DIGEST_ROWS + 1, 'unknown replicas are cut, those known here are kept')
   t.equal(vectors.get('')!.get('a@1'), 1)

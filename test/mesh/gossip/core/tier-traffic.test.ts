@@ -162,7 +162,11 @@ t.test('a hash of the checksums is answered only if it differs', async (t) => {
 
 t.test('the first load of a large mesh', async (t) => {
   const digestOf = (replicas: number): DigestMessage => {
-    const rows = Array.from({ length: replicas }, (_, at) => ({ replica: `s${at}@1`, first: 1, second: 1 }))
+    const rows = Array.from({ length: replicas }, (_, at) => ({
+      replica: `s${at}@1`,
+      sequence: 1,
+      horizon: 1,
+    }))
     return {
       partitions: [{ partition: '', rows }],
       received: 0,

@@ -21,7 +21,7 @@ function starting(isNew: boolean, expected: string[] = []) {
     /** The peer holds only writes of its own. */
     hear(server: string, stage: LoadStage, writes = 1) {
       const partitions = [
-        { partition: '', rows: [{ replica: `${server}@01`, first: writes, second: writes }] },
+        { partition: '', rows: [{ replica: `${server}@01`, sequence: writes, horizon: writes }] },
       ]
       watch.heard(server, { partitions, stage, received: 0, afterGap: false, wantsReply: false, more: false })
     },
