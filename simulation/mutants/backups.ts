@@ -22,7 +22,7 @@ export const backupMutants: readonly Mutant[] = [
     ...common,
     name: 'a-hold-overlooks-unsaved-moves',
     apply(run) {
-      run.override(Saves.prototype, 'fixSnapshots', () => () => [])
+      run.override(Saves.prototype, 'snapshotAllForBackup', () => () => [])
       run.override(holding, 'describe', () => () => [])
     },
   },

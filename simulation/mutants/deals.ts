@@ -1,6 +1,6 @@
 import { ScopeClosedError } from '../../src/base/model/errors.js'
 import { DealRecorder } from '../../src/items/storage/deal-recorder.js'
-import { StoreWitness } from '../../src/saves/copies/store-witness.js'
+import { TokenService } from '../../src/saves/copies/token-service.js'
 import { membersOf, Ties } from '../../src/saves/core/ties.js'
 import type { Failure } from '../../src/saves/core/write-state.js'
 import { CutWriter } from '../../src/saves/groups/cut-writer.js'
@@ -15,9 +15,9 @@ interface Swapping {
   swap(): Promise<Failure | undefined>
 }
 
-interface Severing {
+interface Aborting {
   readonly ties: Ties<GroupMember>
-  sever(origin: GroupMember): () => void
+  abortTies(origin: GroupMember): () => void
 }
 
 const common = { invariant: 'U13', workload: 'deals', withinSeeds: 12 } as const
@@ -62,10 +62,10 @@ export const dealMutants: readonly Mutant[] = [
     invariant: 'U14',
     name: 'an-equal-identity-passes-for-the-same-store',
     apply: (run) =>
-      run.override(StoreWitness.prototype, 'ask', (ask) => {
-        return async function (this: StoreWitness, server, request) {
+      run.override(TokenService.prototype, 'ask', (ask) => {
+        return async function (this: TokenService, server, request) {
           const answer = await ask.call(this, server, request)
-          return answer?.sight === 'unseen' ? { ...answer, sight: 'seen' } : answer
+          return answer?.sight === 'unseen' ? { ...answer, result: 'seen' } : answer
         }
       }),
   },
@@ -103,13 +103,13 @@ export const dealMutants: readonly Mutant[] = [
     ...common,
     name: 'partners-outlive-a-member-of-their-group',
     apply: (run) =>
-      run.override(SaveGroups.prototype as unknown as Severing, 'sever', (sever) => {
-        return function (this: Severing, ...given) {
+      run.override(SaveGroups.prototype as unknown as Aborting, 'abortTies', (abortTies) => {
+        return function (this: Aborting, ...given) {
           const [origin] = given
           const members = membersOf(this.ties.connectedWith(origin))
-          sever.apply(this, given)
-          for (const member of members) if (member !== origin) member.broken = undefined
-          return () => origin.session.end(origin.broken)
+          abortTies.apply(this, given)
+          for (const member of members) if (member !== origin) member.abortError = undefined
+          return () => origin.session.end(origin.abortError)
         }
       }),
   },
@@ -129,7 +129,7 @@ export const dealMutants: readonly Mutant[] = [
     apply: (run) =>
       run.override(
         GroupMember.prototype,
-        'outlast',
+        'waitUntilUntied',
         () => () => Promise.reject(new ScopeClosedError('it was closed')),
       ),
   },

@@ -12,7 +12,7 @@ import { RemoteGames } from '../../src/saves/remote/remote-games.js'
 import { RemoteSessions } from '../../src/saves/remote/remote-sessions.js'
 import { StrandedSaves } from '../../src/saves/remote/stranded-saves.js'
 import { SessionDriver, type SessionEvents } from '../../src/saves/session/session-driver.js'
-import { HeldLogouts } from '../../src/saves/writing/held-logouts.js'
+import { PendingLogouts } from '../../src/saves/writing/pending-logouts.js'
 import { SaveWriter } from '../../src/saves/writing/save-writer.js'
 import { RevisionStore } from '../workloads/revision-store.js'
 import type { Mutant } from './mutant.js'
@@ -173,7 +173,7 @@ export const saveMutants: readonly Mutant[] = [
     name: 'an-outage-discards-a-logout',
     invariant: 'U6',
     apply(run) {
-      run.override(HeldLogouts.prototype, 'hold', () => () => undefined)
+      run.override(PendingLogouts.prototype, 'reserve', () => () => undefined)
     },
   },
   {

@@ -72,7 +72,7 @@ export const shareMutants: readonly Mutant[] = [
   {
     ...common,
     name: 'a-cheat-keeps-a-share-by-staying',
-    apply: (run) => run.override(RefusedState.prototype, 'judge', () => () => 'not-its-fault' as const),
+    apply: (run) => run.override(RefusedState.prototype, 'judge', () => () => 'other-cause' as const),
   },
   {
     ...common,

@@ -4,12 +4,12 @@ import { createRealEnvironment } from '../platform/real-environment.js'
 import { StatementQueue } from './queue/statement-queue.js'
 
 /** A connection that has answered so recently is used without a ping, which a busy server therefore never sends. */
-const TRUSTED_MS = 5_000
+const PING_AFTER_IDLE_MS = 5_000
 const PING_LIMIT_MS = 1_000
 /** A login can be aborted at any moment, which says nothing about an attempt to connect that has only just begun. */
 const MIN_CONNECT_LIMIT_MS = 1_000
 const POLL_MS = 100
-/** The default of both drivers. */
+/** The default pool size of both `pg` and `mysql2`. */
 const USUAL_POOL_SIZE = 10
 /** Neither driver can take a request out of its pool's queue, so further calls wait outside it. */
 const MAX_ABANDONED_REQUESTS = 64
@@ -43,14 +43,14 @@ export interface PoolDriver<Connection> {
 /**
  * Runs statements on a game's pool, and rids that pool of connections that have become silent or read-only. With its
  * default settings, a pool would keep both for ever. Closing a connection that was merely slow costs only a new one,
- * because a write that still lands is fenced by its comparison.
+ * because a write that arrives late still has to pass its compare-and-swap.
  *
- * A connection is pinged first if it has been idle, or if any call has been abandoned since its last use. If
- * it is silent or read-only, it is closed along with all older ones. Attempts to connect that hang are ended,
- * and a call that has met a read-only server is repeated once on a new connection.
+ * A connection is pinged first if it has been idle, or if any call has been abandoned since its last use. If it is
+ * silent or read-only, it is closed along with all older ones. Attempts to connect that hang are ended, and a call that
+ * has met a read-only server is repeated once on a new connection.
  */
 export class Borrower<Connection> {
-  /** The calls of all sessions on this pool go through it. */
+  /** Batches the calls of all sessions on this pool. */
   readonly queue: StatementQueue
   /** Whether each call gets a connection to itself. */
   readonly isPool: boolean
@@ -58,9 +58,12 @@ export class Borrower<Connection> {
   private readonly answeredMs = new WeakMap<object, number>()
   private readonly connectingSinceMs = new WeakMap<object, number>()
   /** When a call was last given up. A connection that has not answered since then gets a ping. */
-  private doubtedMs = Number.NEGATIVE_INFINITY
-  /** When a connection last proved useless. Those that have not answered since then probably lead to the same place. */
-  private condemnedMs = Number.NEGATIVE_INFINITY
+  private lastAbortMs = Number.NEGATIVE_INFINITY
+  /**
+   * When a connection last proved silent or read-only. Those that have not answered since then probably lead to the
+   * same server.
+   */
+  private lastBadConnectionMs = Number.NEGATIVE_INFINITY
   private abandonedRequests = 0
 
   constructor(private readonly driver: PoolDriver<Connection>) {
@@ -91,8 +94,8 @@ export class Borrower<Connection> {
       return result
     } catch (error) {
       const isReadOnly = this.driver.isReadOnly(error)
-      if (isReadOnly) this.condemnedMs = this.nowMs()
-      if (signal.aborted) this.doubtedMs = this.nowMs()
+      if (isReadOnly) this.lastBadConnectionMs = this.nowMs()
+      if (signal.aborted) this.lastAbortMs = this.nowMs()
       if (isReadOnly || signal.aborted) loan.discard()
       else loan.release()
       throw error
@@ -104,11 +107,11 @@ export class Borrower<Connection> {
       const loan = await this.borrow(signal)
       if (!this.driver.onConnect) return loan
       const answeredMs = this.answeredMs.get(loan.identity) ?? Number.NEGATIVE_INFINITY
-      if (answeredMs >= this.condemnedMs) {
-        if (answeredMs >= Math.max(this.doubtedMs, this.nowMs() - TRUSTED_MS)) return loan
+      if (answeredMs >= this.lastBadConnectionMs) {
+        if (answeredMs >= Math.max(this.lastAbortMs, this.nowMs() - PING_AFTER_IDLE_MS)) return loan
         const answers = await this.answersPing(loan, signal)
         if (answers && !signal.aborted) return loan
-        if (!signal.aborted) this.condemnedMs = this.nowMs()
+        if (!signal.aborted) this.lastBadConnectionMs = this.nowMs()
       }
       loan.discard()
     }
@@ -143,7 +146,10 @@ export class Borrower<Connection> {
     }
   }
 
-  /** Attempts to connect that hang keep their places in the pool, so they get as long as the caller has waited. */
+  /**
+   * Cleans up a request for a connection whose caller has given up. Hanging attempts to connect fill the pool, so they
+   * are ended after as long as the caller has waited.
+   */
   private async abandon(request: Promise<Loan<Connection>>, waitedMs: number): Promise<void> {
     const settled = new AbortController()
     request

@@ -1,3 +1,9 @@
+/**
+ * *Carries saves over* from a game's former store: each save migrates at its first write, and the old copy is labelled
+ * as moved. A *slot* is the place of one save, and the save's *mark* is the version by which it is compared and
+ * swapped.
+ */
+
 import { SaveDamagedError } from '../base/model/errors.js'
 import { createRealEnvironment } from '../platform/real-environment.js'
 import { MOVED } from '../saves/core/save-mark.js'
@@ -84,7 +90,10 @@ export function carryingOver(
     return { own }
   }
 
-  /** An open session replaces a damaged save. A damaged former save is no reason to write, because it may be the only one. */
+  /**
+   * Whether the slot itself has a save. A damaged one counts, since an open session replaces it. A damaged former save
+   * does not, because it may be the only copy.
+   */
   async function holdsSave(context: ReadContext): Promise<boolean> {
     try {
       if (!isFilled) await readSlot(context)

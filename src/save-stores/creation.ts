@@ -26,7 +26,10 @@ export function settingsOf(caller: string, options: SaveStoresOptions): StoreSet
   return { create, retention: retentionOf(caller, keepEarlier) }
 }
 
-/** Decides whether a missing table or folder is created. One that has been there is probably being restored. */
+/**
+ * Decides whether a missing table or folder is created. One that has existed before is probably being restored, and is
+ * left alone.
+ */
 export class Creation {
   /** Set once the store has found its table or folder. */
   wasUsed = false

@@ -32,7 +32,10 @@ export async function deleteSave(
   throw new ConflictError('the save has changed at each attempt to delete it; try again')
 }
 
-/** The marks are the only way to the moves that followed a save, which could never be undone without them. */
+/**
+ * Refuses a save that is open or unreconciled. Its marks are the only pointers into the undo logs, so its unsaved moves
+ * could never be undone.
+ */
 function requireSettled({ mark: text, state }: StoredSave<unknown>): void {
   const mark = parseSaveMark(text)
   if (!mark) return

@@ -60,7 +60,7 @@ export class FileSlot implements OwnSlot {
   async swap(expected: string | null, save: SerialisedSave, signal: AbortSignal): Promise<boolean> {
     const { disk } = this.environment
     const bytes = this.encode(save)
-    return untilUndisturbed(this.environment, signal, async () => {
+    return retryWhileDisplaced(this.environment, signal, async () => {
       await disk.makeDirectory(this.directory)
       // Another process may have made the directory, and not yet synced its name.
       if (expected === null) await disk.syncDirectory(dirname(this.directory))
@@ -68,10 +68,13 @@ export class FileSlot implements OwnSlot {
     })
   }
 
-  /** Makes the durable attempt of a cut, and returns whether the stored save has the expected mark or the new one. */
+  /**
+   * Writes this save's attempt for a *cut*, an atomic write of several saves. Returns whether the stored save has the
+   * expected mark or the new one.
+   */
   async prepare({ attemptName }: Ticket, expected: string, save: SerialisedSave): Promise<boolean> {
     if (!(await isFound(this.displaceOthers(attemptName, this.encode(save))))) return false
-    if (!(await this.holds(expected)) && !(await this.holds(save.mark))) return false
+    if (!(await this.hasMark(expected)) && !(await this.hasMark(save.mark))) return false
     await this.environment.disk.syncDirectory(this.directory)
     return true
   }
@@ -85,7 +88,7 @@ export class FileSlot implements OwnSlot {
     await disk.syncDirectory(this.directory)
   }
 
-  /** A cut that has committed is stored, although its writer may have died before it renamed this save's attempt. */
+  /** Renames the attempt of a committed cut over the save, in case its writer has died before it could. */
   async completeCut(): Promise<void> {
     const { disk } = this.environment
     const names = await disk.list(this.directory).catch((error: unknown) => {
@@ -98,7 +101,10 @@ export class FileSlot implements OwnSlot {
     }
   }
 
-  /** Only a rename can be fenced. Unlinking the file could hit a save that another process has just stored. */
+  /**
+   * Replaces the save with a tombstone. Unlinking the file is unconditional, and could hit a save that another process
+   * has just stored.
+   */
   remove(expected: string | null, signal: AbortSignal): Promise<boolean> {
     return this.swap(expected, { json: JSON.stringify(DELETED.state), mark: DELETED.mark }, signal)
   }
@@ -109,7 +115,7 @@ export class FileSlot implements OwnSlot {
     const path = join(this.directory, name)
     try {
       await this.displaceOthers(name, bytes)
-      if (!(await this.holds(expected))) return 'refused'
+      if (!(await this.hasMark(expected))) return 'refused'
       await disk.rename(path, this.file)
     } catch (error) {
       if (error instanceof FileNotFoundError) return 'displaced'
@@ -138,7 +144,7 @@ export class FileSlot implements OwnSlot {
     return encodeSaveFile(`{"mark":${JSON.stringify(mark)},${id}"state":${json}}`, this.file)
   }
 
-  private async holds(expected: string | null): Promise<boolean> {
+  private async hasMark(expected: string | null): Promise<boolean> {
     const bytes = await readSaveFile(this.environment.disk, this.file)
     if (!bytes) return expected === null
     const mark = this.markIn(bytes)
@@ -163,7 +169,7 @@ export class FileSlot implements OwnSlot {
 }
 
 /** Repeats an attempt that others displace, after random pauses, and returns whether it has swapped. */
-export async function untilUndisturbed(
+export async function retryWhileDisplaced(
   environment: Environment,
   signal: AbortSignal,
   attempt: () => Promise<AttemptOutcome>,

@@ -7,7 +7,7 @@ import { createRealEnvironment } from '../platform/real-environment.js'
 import { parseSaveMark } from '../saves/core/save-mark.js'
 import { Creation, type SaveStoresOptions, settingsOf } from './creation.js'
 import { folderCutsOf } from './cuts/folder-cuts.js'
-import { FolderShelf } from './earlier/folder-shelf.js'
+import { FolderHistory } from './earlier/folder-history.js'
 import { FileSlot, SAVE_FILE } from './file-slot.js'
 import { folderRecords } from './identity/folder-records.js'
 import { folderTokens } from './identity/folder-tokens.js'
@@ -36,7 +36,7 @@ export function folderSaves(path: string, options: SaveStoresOptions = {}): Arch
     tokens: folderTokens(createRealEnvironment().disk, root),
     records: folderRecords(createRealEnvironment(), root),
     list: (_signal, withStates) => folder.list(withStates),
-    shelf: new FolderShelf(createRealEnvironment(), join(root, 'earlier'), directoryNameOf),
+    history: new FolderHistory(createRealEnvironment(), join(root, 'earlier'), directoryNameOf),
     retention,
     formerStoresOf: (id) => formerFileNamesOf(id).map((name) => saveFile(join(root, name))),
   })
@@ -123,7 +123,7 @@ class SaveFolder {
     return { id, mark: save.mark, state: save.state }
   }
 
-  /** A damaged save is still a player's. */
+  /** Reads a save for a listing. A damaged one is listed too, and throws when its state is asked for. */
   private async peek(path: string): Promise<(Omit<ListedSave, 'id'> & { id?: unknown }) | undefined> {
     try {
       const save = await saveFile(join(this.root, path)).read<unknown>()

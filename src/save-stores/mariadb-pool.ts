@@ -88,7 +88,7 @@ const BORROWERS = new WeakMap<object, Borrower<RunCall>>()
 const ARE_MARIADB = new WeakMap<object, boolean>()
 
 const DEDICATED_POOLS = new WeakSet<MariadbSavesPool>()
-/** The connections of those pools that have their limits for locks. */
+/** The connections of dedicated pools on which the lock timeouts have been set. */
 const LIMITED = new WeakSet<object>()
 
 /** Declares that only stores use this pool. Its connections then keep their limits, which saves two round trips of each call on MySQL. */
@@ -174,7 +174,7 @@ class MariadbLoan implements Loan<RunCall> {
     try {
       return await work((...statement) => this.executeOnceUnlocked(...statement))
     } finally {
-      // A failure to restore them costs the connection, and must not hide the outcome of the work.
+      // If the settings cannot be restored, the connection is closed. That failure must not hide the outcome of the work.
       this.isAltered = await execute(this.borrowed, RESTORE_LOCK_WAITS).then(
         () => false,
         () => true,

@@ -2,7 +2,7 @@ import { InvalidArgumentError } from '../base/model/errors.js'
 import { warnIfUntested } from '../platform/driver-versions.js'
 import { Creation, type SaveStoresOptions, settingsOf } from './creation.js'
 import { mariadbCutsOf } from './cuts/mariadb-cuts.js'
-import { MariadbShelf } from './earlier/mariadb-shelf.js'
+import { MariadbHistory } from './earlier/mariadb-history.js'
 import { MariadbRecords } from './identity/mariadb-records.js'
 import { mariadbTokens } from './identity/mariadb-tokens.js'
 import { sharedRecords } from './identity/shared-records.js'
@@ -53,8 +53,8 @@ export function mariadbSaves(
     records: sharedRecords(borrower.queue, name, records),
     presentAmong: (ids, signal) => saves.presentAmong(ids, signal),
     list: (signal, withStates) => saves.list(signal, withStates),
-    shelf: earlier
-      ? new MariadbShelf(borrower, quoteTableName('mariadbSaves', earlier, '`'), create)
+    history: earlier
+      ? new MariadbHistory(borrower, quoteTableName('mariadbSaves', earlier, '`'), create)
       : undefined,
     retention,
   })

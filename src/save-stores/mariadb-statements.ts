@@ -10,12 +10,12 @@ const BYTES_PER_VALUE = 12
 
 export interface TablePart {
   readonly name: string
-  /** Names the key on `id`. */
+  /** The index hint for the key on `id`. */
   readonly hint: string
   readonly rows: readonly Swap[]
 }
 
-export interface Written {
+export interface BoundStatement {
   readonly sql: string
   readonly values: readonly string[]
 }
@@ -30,7 +30,10 @@ interface UpdateOptions {
  * Locks and counts the matching rows, and updates them only if none is missing. A trailing space makes a repetition a change, without
  * which replicas would not have to confirm it.
  */
-export function updateOf(tables: readonly TablePart[], { isRepeatable, waits }: UpdateOptions): Written {
+export function updateOf(
+  tables: readonly TablePart[],
+  { isRepeatable, waits }: UpdateOptions,
+): BoundStatement {
   const { column, values } = columns()
   const all = tables.flatMap(({ rows }) => rows)
   const mayRepeat = isRepeatable || all.some(({ expected, mark }) => expected === mark)
@@ -55,11 +58,11 @@ export function updateOf(tables: readonly TablePart[], { isRepeatable, waits }: 
 }
 
 /**
- * It fails if any of the rows exists. An INSERT takes no hint, so a subquery that reads nothing carries it. That subquery also
- * gives the states the type of their column: MySQL passes the rows through a temporary table, in which it would silently cut
- * a parameter to 65,535 bytes.
+ * Inserts several first saves, and fails if any of the rows exists. An INSERT takes no hint, so a subquery that reads
+ * nothing carries it. That subquery also gives the states the type of their column: MySQL passes the rows through a
+ * temporary table, in which it would silently cut a parameter to 65,535 bytes.
  */
-export function insertionOf({ hint, name, rows }: TablePart): Written {
+export function insertionOf({ hint, name, rows }: TablePart): BoundStatement {
   const { column, values } = columns()
   const sql = `INSERT INTO ${name} (id, mark, state) SELECT ${column(rows, 'id')}, ${column(rows, 'mark')},
     COALESCE(${column(rows, 'json')}, (SELECT state FROM ${name} AS keyed ${hint} WHERE FALSE))
@@ -71,7 +74,10 @@ export function bytesOfValues(values: readonly string[]): number {
   return values.reduce((sum, value) => sum + Buffer.byteLength(value) + BYTES_PER_VALUE, 0)
 }
 
-/** A connection keeps every statement that it has prepared, and the server allows only so many. Few lengths mean few statements. */
+/**
+ * Pads a list of parameters to one of a few lengths. Each length is another prepared statement, and the server limits
+ * their number.
+ */
 export function padded<Value>(values: readonly Value[], filler: Value): Value[] {
   return Array.from({ length: paddedLength(values.length) }, (_, index) => values[index] ?? filler)
 }

@@ -28,9 +28,12 @@ const changesRow = async (result: Promise<{ affectedRows: number }>) => (await r
 
 /** Runs statements on one table of saves, each on a connection of its own. */
 export class MariadbSaveTable {
-  /** Names the key on `id` once the table is checked. A statement with this hint fails if the table has lost that key. */
+  /**
+   * The index hint for the key on `id`, once the table is checked. A statement with this hint fails if the table has
+   * lost that key.
+   */
   private keyHint: string | undefined
-  /** It is read for the first write, and again after a lost connection. */
+  /** The database's `max_allowed_packet`, which is read for the first write, and again after a lost connection. */
   private packetBytes: number | undefined
 
   constructor(
@@ -121,7 +124,7 @@ export class MariadbSaveTable {
       } catch (error) {
         if ((error as { fatal?: boolean })?.fatal) this.packetBytes = undefined
         if (errnoOf(error) !== NO_SUCH_TABLE && errnoOf(error) !== NO_SUCH_KEY) throw error
-        // The table that takes its place may be another.
+        // The table may be recreated with another schema, so it has to be checked again.
         this.keyHint = undefined
         throw errnoOf(error) === NO_SUCH_KEY ? this.keylessError() : this.creation.missingError(error)
       }

@@ -1,6 +1,6 @@
 import type { JointStore } from '../saves/groups/joint-store.js'
 import { type SaveStoresOptions, settingsOf } from './creation.js'
-import { memoryShelf, type Shelf } from './earlier/shelf.js'
+import { memoryHistory, type SaveHistory } from './earlier/save-history.js'
 import type { OwnSlot, SerialisedSave } from './save-slot.js'
 import { type ArchivingSaveStores, saveStores } from './save-stores.js'
 
@@ -10,7 +10,7 @@ const PLACE = 'the memory of a process'
 export interface MemoryTable {
   /** One entry for each id that was written and not deleted, for as long as the test keeps the stores. */
   readonly saves: Map<string, SerialisedSave>
-  readonly shelf: Shelf
+  readonly history: SaveHistory
 }
 
 /** Runs a statement on a table. A `TestMesh` delays it, or lets it fail. */
@@ -39,12 +39,12 @@ export function memorySaves(options: SaveStoresOptions = {}): ArchivingSaveStore
 }
 
 export function memoryTable(saves: MemoryTable['saves'] = new Map()): MemoryTable {
-  return { saves, shelf: memoryShelf() }
+  return { saves, history: memoryHistory() }
 }
 
 /** One server's view of a table in memory. @throws InvalidArgumentError */
 export function linkedSaves(
-  { saves, shelf }: MemoryTable,
+  { saves, history }: MemoryTable,
   link: MemoryLink,
   options: SaveStoresOptions,
 ): ArchivingSaveStores {
@@ -76,5 +76,5 @@ export function linkedSaves(
   }
   const records = { read: async () => ({ place: PLACE }) }
   const jointOf = (id: string) => ({ store: MEMORY, address: { saves, id, link } })
-  return saveStores({ slotOf, jointOf, records, list, shelf, retention })
+  return saveStores({ slotOf, jointOf, records, list, history, retention })
 }

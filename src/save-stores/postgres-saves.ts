@@ -2,7 +2,7 @@ import { InvalidArgumentError } from '../base/model/errors.js'
 import { warnIfUntested } from '../platform/driver-versions.js'
 import { Creation, type SaveStoresOptions, settingsOf } from './creation.js'
 import { postgresCutsOf } from './cuts/postgres-cuts.js'
-import { PostgresShelf } from './earlier/postgres-shelf.js'
+import { PostgresHistory } from './earlier/postgres-history.js'
 import { PostgresRecords } from './identity/postgres-records.js'
 import { postgresTokens } from './identity/postgres-tokens.js'
 import { sharedRecords } from './identity/shared-records.js'
@@ -48,13 +48,13 @@ export function postgresSaves(
       remove: (expected, signal) => saves.remove(id, expected, signal),
     }),
     jointOf: (id) => ({ store: postgresCutsOf(borrower), address: { table: saves, id } }),
-    // On a single client, a token could land in a transaction of the game, where no other server sees it.
+    // On a single client, a token could become part of a transaction of the game, where no other server sees it.
     ...(borrower.isPool && { tokens: postgresTokens(borrower, records) }),
     records: sharedRecords(borrower.queue, name, records),
     presentAmong: (ids, signal) => saves.presentAmong(ids, signal),
     list: (signal, withStates) => saves.list(signal, withStates),
-    shelf: earlier
-      ? new PostgresShelf(borrower, quoteTableName('postgresSaves', earlier, '"'), create)
+    history: earlier
+      ? new PostgresHistory(borrower, quoteTableName('postgresSaves', earlier, '"'), create)
       : undefined,
     retention,
   })

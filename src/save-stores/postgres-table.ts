@@ -48,7 +48,10 @@ export class PostgresSaveTable {
     return row && { bytes: Buffer.from(row.json ?? ''), mark: row.mark }
   }
 
-  /** A missing save yields these too, so that one statement also shows whether its absence can be believed. */
+  /**
+   * The columns of a read. They also show whether the database is read-only or the table lacks its key, in which case a
+   * missing save proves nothing.
+   */
   get columnsOfRead(): string {
     return `id::text, state::text, mark, current_setting('transaction_read_only') AS read_only,
       CASE WHEN id IS NULL THEN (SELECT 'yes'::text FROM pg_class WHERE oid = '${this.name}'::regclass AND relkind = 'r'
@@ -132,7 +135,7 @@ export class PostgresSaveTable {
     return rows
   }
 
-  /** Only the database knows which characters it has, and a text that it can hold must stay as it is already stored. */
+  /** Escapes a text only if the database's encoding cannot store it, since existing rows have all other texts unescaped. */
   async storable(client: PostgresSavesPool, text: string): Promise<string> {
     if (!this.lacksCharacters || isAscii(text)) return text
     try {

@@ -4,8 +4,8 @@ import type { RawSave } from '../saves/writing/save-archive.js'
 import type { FoundRecord } from './identity/store-records.js'
 
 /**
- * Takes the place of a deleted save where it cannot be removed safely. The stores read it as no save. To an earlier
- * version it looks like a save that has moved, which is refused.
+ * A tombstone, which replaces a deleted save where it cannot be removed safely. The stores read it as no save. To an
+ * earlier version it looks like a save that has moved, which is refused.
  */
 export const DELETED = { state: null, mark: `${MOVED}deleted` } as const
 const PAGE_SIZE = 1_000
@@ -35,7 +35,10 @@ export interface ReadContext extends LoginReadContext {
   readonly foundIdentity?: (record: FoundRecord) => void
 }
 
-/** The place of one save: a compare-and-swap register. An expected mark of null stands for a save without a mark. */
+/**
+ * The place of one save: a compare-and-swap register whose version is the save's *mark*. Expecting null matches a save
+ * without a mark.
+ */
 export interface SaveSlot {
   /** @throws SaveDamagedError */
   read(context: ReadContext): Promise<StoredSave<unknown> | undefined>

@@ -19,11 +19,11 @@ import { deleteSave } from './delete-save.js'
 import type { Originals } from './earlier/copy-writer.js'
 import { EarlierSaves } from './earlier/earlier-saves.js'
 import type { Retention } from './earlier/retention.js'
-import { memoryShelf, type Shelf } from './earlier/shelf.js'
+import { memoryHistory, type SaveHistory } from './earlier/save-history.js'
 import { type FoundRecord, identify, probedStore, type StoreRecords } from './identity/store-records.js'
 import { DELETED, isMoved, type ListedSave, type ReadContext, type SaveSlot } from './save-slot.js'
 
-/** In UTF-8 these fit into the 767 bytes that every row format of InnoDB allows for a key. */
+/** The most characters of an id. In UTF-8 they fit into the 767 bytes that every row format of InnoDB allows for a key. */
 const MAX_ID_LENGTH = 255
 /** PostgreSQL cannot store NUL, and UTF-8 turns all lone surrogates into one character, which would merge their ids. */
 const UNSTORABLE = /[\0\p{Surrogate}]/u
@@ -93,14 +93,17 @@ export interface ArchivingSaveStores extends ManagedSaveStores, Omit<SaveArchive
 interface StoreKind extends Originals {
   /** The default is the real one. */
   readonly environment?: Environment
-  /** Where a cut finds the save. The login has carried it over from a former store by then. */
+  /**
+   * The save's address for an atomic write of several saves. Former stores play no part, since the login has moved the
+   * save here by then.
+   */
   jointOf(id: string): Pick<JointSave, 'address' | 'store'>
   readonly records: StoreRecords
   readonly tokens?: StoreTokens
-  readonly shelf: Shelf | undefined
+  readonly history: SaveHistory | undefined
   readonly retention: Retention | undefined
   list(signal: AbortSignal, withStates: boolean): AsyncIterable<ListedSave> | Iterable<ListedSave>
-  /** Where to look for an earlier save if the game names no place. */
+  /** Where to look for a save to carry over, if the game names no `from`. */
   formerStoresOf?(id: string): SaveStore<unknown>[]
 }
 
@@ -111,9 +114,9 @@ const signalOf = (context?: Partial<SaveCallContext>) => context?.signal ?? new 
 
 /** Adds what all stores have in common to their slots: the checks of arguments, JSON, the carry-over and earlier saves. */
 export function saveStores(kind: StoreKind): ArchivingSaveStores {
-  const { formerStoresOf = () => [], list, records, retention, shelf = memoryShelf(), slotOf } = kind
+  const { formerStoresOf = () => [], list, records, retention, history = memoryHistory(), slotOf } = kind
   const { environment = createRealEnvironment() } = kind
-  const earlier = new EarlierSaves(environment, shelf, kind, retention)
+  const earlier = new EarlierSaves(environment, history, kind, retention)
   const probed = kind.tokens && probedStore(records, kind.tokens)
   async function* present(call: string, options: Partial<SaveCallContext>, withStates: boolean) {
     requireKnownOptions(call, options, { signal: true })
@@ -193,7 +196,10 @@ export function saveStores(kind: StoreKind): ArchivingSaveStores {
   return stores
 }
 
-/** Stores that a game has wrapped show this only at their first login. */
+/**
+ * Returns the interface for detecting copies of the store. For stores that a game has wrapped, it is known only at the
+ * first login.
+ */
 export function probedOf(stores: ArchivingSaveStores): ProbedStore | undefined {
   return PROBED.get(stores)
 }
@@ -247,7 +253,7 @@ function storeOf(
         )
       const signal = signalOf(context)
       signal.throwIfAborted()
-      // This is how a store that has taken a save over from this one deletes the former copy.
+      // This is how a store that has carried a save over from this one deletes the former copy.
       const isDone = await (mark === DELETED.mark
         ? slot.remove(context.replaces, signal)
         : slot.swap(context.replaces, { json, mark }, signal))

@@ -230,15 +230,16 @@ export interface SessionOptions<State> extends SaveStore<State> {
    */
   readonly refuseOnline?: boolean | undefined
   /**
-   * @internal The library has called a lent `open`. The session creates no save, and gives way to any login. It leaves the carried
-   * marks of retired servers in the save, so that the game hears of them at the player's own login.
+   * @internal The library opens the save of an offline player, through the `open` that the game has lent it. The
+   * session creates no save, and any login ends it. It leaves the carried marks of retired servers in the save, so that
+   * the game hears of them at the player's own login.
    */
   readonly isLent?: boolean | undefined
   /** @internal `GameServer` has made the callbacks from a game's description. */
   readonly isDescribed?: boolean | undefined
   /** @internal Ends the session with SaveStateRefusedError once its own state has been refused for `REPAIR_MS`. */
   readonly endsIfRefused?: boolean | undefined
-  /** @internal Its group waits only `SHORT_REPAIR_MS` if its state is refused. */
+  /** @internal If the state cannot be saved, the sessions that have an unstored deal with this one wait only `SHORT_REPAIR_MS`. */
   readonly endsGroupSoon?: boolean | undefined
   /** @internal Rejects with SaveInUseError if the game of another server has the save. Unlike `ifOffline`, it ends a lent session, and allows take-over. */
   readonly refusesPlayed?: boolean | undefined

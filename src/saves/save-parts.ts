@@ -9,7 +9,7 @@ import type { MoveGate } from '../items/gate/move-gate.js'
 import type { Storage } from '../items/storage/storage.js'
 import type { PeerLink } from '../mesh/gossip/core/peer.js'
 import type { ProvisionalWithdrawal } from '../state/partition/provisional.js'
-import type { Standing } from './core/handover.js'
+import type { Membership } from './core/handover.js'
 import type { Acceptances } from './handover/acceptances.js'
 import type { FreedIds } from './handover/freed-ids.js'
 import type { OutdatedSaves } from './handover/outdated-saves.js'
@@ -18,7 +18,7 @@ import type { RemoteGames } from './remote/remote-games.js'
 import type { KnownStores } from './stores/known-stores.js'
 import type { StoreAdmission } from './stores/store-admission.js'
 import type { StoreTurns } from './stores/store-turns.js'
-import type { HeldLogouts } from './writing/held-logouts.js'
+import type { PendingLogouts } from './writing/pending-logouts.js'
 
 /** The parts of a node that save sessions depend on. */
 export interface SaveParts extends CheckpointParts {
@@ -28,7 +28,7 @@ export interface SaveParts extends CheckpointParts {
   /** @throws InvalidArgumentError, WorldNotHostedError */
   readonly storage: (id: string, world: string | undefined) => Storage
   readonly hasDisk: boolean
-  /** For the commands that errors advise. */
+  /** The data directory, which error messages add to the commands that they suggest. */
   readonly dataDir: string | undefined
   /** True with durability 'sync'. */
   readonly awaitsDisk: boolean
@@ -49,7 +49,7 @@ export interface SaveParts extends CheckpointParts {
   readonly outdated: OutdatedSaves
   readonly owners: OwnerWatch
   readonly games: RemoteGames
-  readonly heldLogouts: HeldLogouts
+  readonly pendingLogouts: PendingLogouts
   /** The random id by which peers know this process. */
   readonly instanceId: string
   /** See `PeerProcesses.askToBeWatched`. */
@@ -57,7 +57,10 @@ export interface SaveParts extends CheckpointParts {
   readonly freedIds: FreedIds
   readonly moveGate: MoveGate
   readonly beat: Pick<Beat, 'isBusy' | 'next' | 'playerMoved'>
-  /** Has all peers acknowledge without waiting for their beats, until the returned function is called. */
+  /**
+   * Has all peers acknowledge at once instead of at their next *beat* (delayed group commit), until the returned
+   * function is called.
+   */
   readonly hurryPeers: () => () => void
   readonly storeTurns: StoreTurns
   /** Spreads a rush of logins or autosaves over several turns. */
@@ -71,15 +74,18 @@ export interface SaveParts extends CheckpointParts {
   readonly serversBefore: (version: string) => readonly string[]
   /** @throws LinkRefusedError while the mesh refuses this server */
   readonly requireAccepted: () => void
-  /** Whether a standing report may still tell the mesh that this server has no saves, so that logins have to wait. */
+  /**
+   * Whether the report that this server left at its last stop may still tell the mesh that it has no saves, so that
+   * logins have to wait.
+   */
   readonly mayReportStand: () => boolean
-  /** Whether loads wait for the Raft group: while a report may stand, and briefly after every restart. */
+  /** Whether loads wait for the Raft group, as they do while `mayReportStand`, and briefly after every restart. */
   readonly awaitsStrongStore: () => boolean
   /** Whether that server, or every earlier one of its name, was retired or has left. Without a majority, it goes by what this server knows. */
   readonly hasRetiredPast: (server: string, limit: Limit) => Promise<boolean>
-  /** Whether the mesh still goes by this server's undo log, which may take a round trip to the leader. */
+  /** Whether the mesh still treats this server's undo log as valid. The answer may take a round trip to the leader. */
   readonly isLogConfirmed: () => Promise<boolean>
-  readonly standingOf: (server: string) => Standing
+  readonly membershipOf: (server: string) => Membership
   /**
    * Resolves when a peer holds this server's writes so far in a partition, or the time is up. It does not wait if no other
    * host is linked, and never rejects. A wait `inBeat` is only for the writes that are already durable, and cuts no beat short.
@@ -92,7 +98,7 @@ export interface SaveParts extends CheckpointParts {
   readonly heldByLasting: ((limit: Limit) => Promise<void>) | undefined
 }
 
-/** Waits briefly for a peer to hold a scope's moves. If this server never returns, they survive only there. */
+/** Waits briefly for the moves of a player or world to reach a peer. If this server never returns, they survive only there. */
 export async function movesReplicated(
   { log, replicated }: SaveParts,
   scope: string,

@@ -1,3 +1,12 @@
+/**
+ * The registry of a server's save sessions. docs/internals/saves.md explains the design.
+ *
+ * Each save belongs to a *scope*, a player or world, and has a *mark*, a position in the undo log of the server that
+ * wrote it. A save that was taken over from an absent server *carries* that server's mark. A *lent* session is one that
+ * the library opens for an offline player, through a function of the game. A *share* is a session's unsaved insertions,
+ * which nobody else may take.
+ */
+
 import type { WireTuple } from '../base/codec/wire-value.js'
 import { addDataDirTo } from '../base/model/advised-commands.js'
 import {
@@ -31,7 +40,7 @@ import { type CheckedSaveOptions, checkSaveOptions, type SessionOptions } from '
 import type { SaveParts } from './save-parts.js'
 import { FailingLoads } from './session/failing-loads.js'
 import { SaveSession } from './session/save-session.js'
-import { type FixedSnapshot, SessionDriver } from './session/session-driver.js'
+import { type BackupSnapshot, SessionDriver } from './session/session-driver.js'
 import { SaveOutage } from './writing/save-outage.js'
 import type { SaveBacklog, SaveLag } from './writing/save-schedule.js'
 
@@ -95,14 +104,14 @@ export class Saves {
   readonly #unsaved = new Set<string>()
   /** The unreconciled scopes that an operator has been warned of. Each `leave` replaces them. */
   #givenUp: ReadonlySet<string> = new Set()
-  /** The scopes whose undo at a disposable server's stop has reached no lasting server, although their moves may have. */
+  /** The scopes that a stopping disposable server has undone without getting the undo to a server with a permanent disk. */
   #undoneOnlyHere: readonly string[] = []
   readonly #groups: SaveGroups
   readonly #owner: SaveOwner
   readonly #channel: HandoverChannel
   /** Fires when the node begins to stop, and ends the logins that are under way. */
   readonly #stopping = new AbortController()
-  /** Does the same for lent sessions, which a departure lets go on beside the last saves. */
+  /** Ends the logins of lent sessions. In a departure it fires later than `#stopping`, so that they can still reconcile saves. */
   readonly #lendingEnds = new AbortController()
   readonly #stopped = new AbortController()
   /** Undefined unless the server is disposable. */
@@ -112,7 +121,7 @@ export class Saves {
   #hasWarnedOfRun = false
   #hasWarnedOfMemory = false
 
-  /** @internal What the players' sessions in this process have last named. */
+  /** @internal The `identityComponent` that a player's session in this process has last been given. */
   identityComponent: string | undefined
   /** @internal */
   hasOpenedPlayer = false
@@ -131,7 +140,7 @@ export class Saves {
     })
     this.reconciler = new OfflineReconciler(parts, this, this.#lendingEnds.signal)
     this.shareRelease = new ShareRelease(parts, this.reconciler, (scope) => this.#sessions.get(scope))
-    this.#outage = parts.heldByLasting && new SaveOutage(() => this.#probeStore())
+    this.#outage = parts.heldByLasting && new SaveOutage(() => this.#testStore())
     parts.admission.watch(() => this.#admitStoresAgain())
   }
 
@@ -254,9 +263,9 @@ export class Saves {
     return this.#groups.ties.isEmpty
   }
 
-  /** @internal Takes the snapshots of all sessions in this turn, for the hold of a backup. */
-  fixSnapshots(): FixedSnapshot[] {
-    return [...this.#sessions.values()].flatMap((session) => session.fixSnapshot() ?? [])
+  /** @internal Takes the snapshots of all sessions in this turn, while a backup pauses their moves. */
+  snapshotAllForBackup(): BackupSnapshot[] {
+    return [...this.#sessions.values()].flatMap((session) => session.snapshotForBackup() ?? [])
   }
 
   /** @internal The sessions that have ended without their last save, unless another server has loaded them since. */
@@ -302,7 +311,7 @@ export class Saves {
       this.reconciler.remedy ??
       'It opens and closes those saves once their store answers'
     return (
-      `the stored saves of ${named(keys)} may lack moves that only this server can undo. Keep its data directory, ` +
+      `the stored saves of ${listOfScopes(keys)} may lack moves that only this server can undo. Keep its data directory, ` +
       `start it again, before the mesh retires it if it is disposable, and repeat the departure. ${remedy}`
     )
   }
@@ -327,7 +336,7 @@ export class Saves {
     return this.#parts
   }
 
-  /** @internal Whether a login is under way that is no lent one. */
+  /** @internal Whether the game is loading a save. Lent sessions do not count. */
   get isLoggingIn(): boolean {
     for (const { isLent, isOpening } of this.#sessions.values()) if (isOpening && !isLent) return true
     return false
@@ -374,7 +383,7 @@ export class Saves {
   undoUnasked(departs: boolean): Promise<void> | undefined {
     const { alert, heldByLasting } = this.#parts
     if (heldByLasting) {
-      for (const session of this.#sessions.values()) session.withholdSnapshots()
+      for (const session of this.#sessions.values()) session.blockWrites()
       this.#endWithoutSaves(this.#stopping.signal.reason)
     }
     const toUndo = this.notUndone()
@@ -385,7 +394,7 @@ export class Saves {
       if (keys.length === 0) return
       alert(
         { scopes: keys },
-        `this disposable server stops with moves of ${named(keys)} that it could not undo. Unless their last writes have landed, those items stay doubled or lost`,
+        `this disposable server stops with moves of ${listOfScopes(keys)} that it could not undo. Unless their last writes have landed, those items stay doubled or lost`,
       )
     }
     if (!undoing) return void report()
@@ -396,19 +405,19 @@ export class Saves {
     return undoing.then(awaitLasting).then(report)
   }
 
-  /** @internal The server is about to leave for good. */
+  /** @internal Warns of the saves that stay unreconciled when the server leaves for good. */
   warnOfUnreconciled(): void {
     const keys = this.#parts.log.unreconciled()
     if (keys.length === 0) return
     this.#parts.alert(
       { count: keys.length },
-      `this server leaves with saves that only it could reconcile, so their unsaved moves stay doubled or lost, and without take-over they need the option accept: ${named(keys)}`,
+      `this server leaves with saves that only it could reconcile, so their unsaved moves stay doubled or lost, and without take-over they need the option accept: ${listOfScopes(keys)}`,
     )
   }
 
   /**
-   * @internal Refuses new sessions and closes the open ones, for so long at most. A departure reconciles its stranded saves in the
-   * same time. Returns undefined if there is nothing to wait for.
+   * @internal Refuses new sessions and closes the open ones, within the timeout. A departure reconciles its stranded
+   * saves in the same time. Returns undefined if there is nothing to wait for.
    */
   closeForStop(timeoutMs: number, departs: boolean): Promise<void> | undefined {
     if (this.#stopping.signal.aborted) return this.#closingForStop
@@ -423,7 +432,7 @@ export class Saves {
     return this.#closingForStop
   }
 
-  /** @internal An awaited call of `node.storage()` begins. */
+  /** @internal Warns once if an awaited call of `node.storage()` uses a session's scope outside `session.run()`. */
   awaitedWithScope(call: string, scope: CheckpointScope | readonly CheckpointScope[]): void {
     if (this.#hasWarnedOfRun || this.#sessions.size === 0) return
     const session = this.#sessions.get(scopeKeys(scope)[0]!)
@@ -436,7 +445,7 @@ export class Saves {
     )
   }
 
-  /** @internal A provisional withdrawal with this scope was compensated. */
+  /** @internal Has the scope's session take back the items of a provisional withdrawal that was compensated. */
   compensated(scope: CheckpointScope | readonly CheckpointScope[] | undefined): void {
     if (scope !== undefined) this.#sessions.get(scopeKeys(scope)[0]!)?.collectCompensations()
   }
@@ -446,7 +455,10 @@ export class Saves {
     this.#channel.receive(server, type, tuple)
   }
 
-  /** @internal A new incarnation has dropped the marks of earlier runs, which an open session may have loaded. */
+  /**
+   * @internal Saves all open sessions again, because a new incarnation has dropped the marks of earlier runs, which
+   * they may have loaded.
+   */
   marksLost(): void {
     for (const [scope, session] of this.#sessions) {
       if (!session.isOpen) continue
@@ -454,13 +466,13 @@ export class Saves {
     }
   }
 
-  /** @internal A disposable server has found itself retired, so none of its sessions can save again. */
+  /** @internal Ends all sessions of a disposable server that has found itself retired, since none of them can save again. */
   endAll(reason: Error): void {
     const keys = [...this.#sessions.keys()]
     if (keys.length === 0 || this.#stopping.signal.aborted) return
     this.#parts.alert(
       { scopes: keys },
-      `this disposable server was retired, and ends the sessions of ${named(keys)}. They lose what has happened since their last saves`,
+      `this disposable server was retired, and ends the sessions of ${listOfScopes(keys)}. They lose what has happened since their last saves`,
     )
     this.#endWithoutSaves(reason)
   }
@@ -474,7 +486,10 @@ export class Saves {
     this.#endWithoutSaves(reason)
   }
 
-  /** A server that has admitted players before its first link learns only then that a restore has replaced their store, or that it is a copy. */
+  /**
+   * Ends the sessions whose stores are no longer admitted. A server may learn only at its first link that a restore has
+   * replaced a store, or that it is a copy.
+   */
   #admitStoresAgain(): void {
     const refused: string[] = []
     for (const session of [...this.#sessions.values()]) {
@@ -490,12 +505,12 @@ export class Saves {
     if (refused.length === 0) return
     this.#parts.alert(
       { scopes: refused },
-      `the sessions of ${named(refused)} end, because their store and the mesh are on different sides of a restore, or another server uses another copy of that store. What they have moved may be doubled or lost`,
+      `the sessions of ${listOfScopes(refused)} end, because their store and the mesh are on different sides of a restore, or another server uses another copy of that store. What they have moved may be doubled or lost`,
     )
   }
 
-  #probeStore(): void {
-    for (const session of this.#sessions.values()) if (session.probeStore()) return
+  #testStore(): void {
+    for (const session of this.#sessions.values()) if (session.testStore()) return
   }
 
   #endWithoutSaves(reason: Error): void {
@@ -565,11 +580,11 @@ export class Saves {
     if (keys.length === 0) return
     this.#parts.alert(
       { count: keys.length },
-      `the node stops after ${timeoutMs} ms without the last save of ${named(keys)}, as if it had crashed`,
+      `the node stops after ${timeoutMs} ms without the last save of ${listOfScopes(keys)}, as if it had crashed`,
     )
   }
 
-  /** Every restart has this wait, so it does not count towards the timeout of a login (invariant F14). */
+  /** Waits for the Raft group. Every restart has this wait, so it does not count towards the timeout of a login (invariant F14). */
   async #awaitStrongStore(key: string, signal: AbortSignal | undefined): Promise<void> {
     const { awaitsStrongStore, host, requireAccepted } = this.#parts
     if (this.#loginsAwaitingMajority >= MAX_SESSIONS)
@@ -602,10 +617,11 @@ export class Saves {
       this.#parts.requireAccepted()
       const earlier = this.#sessions.get(key)
       if (!earlier && !this.#owner.isReconciling(key)) return this.#open(key, options, untilMs)
-      const givesWay = options.ifOffline || (options.refuseOnline && !earlier?.isLent)
-      if (givesWay && earlier?.isInUse) throw new SaveInUseError(key, serverId)
-      if (!options.isLent) earlier?.surrender(serverId)
-      // A write of a lent session gets as long as one of this login would, since the player has not asked for it.
+      const refusesIfInUse = options.ifOffline || (options.refuseOnline && !earlier?.isLent)
+      if (refusesIfInUse && earlier?.isInUse) throw new SaveInUseError(key, serverId)
+      if (!options.isLent) earlier?.closeForLogin(serverId)
+      // The timeout is suspended while a lent session writes, for up to `callbackTimeoutMs`, since the player has not
+      // caused that session.
       if (earlier?.isLent && !options.ifOffline && clock.monotonicMs() < lentUntilMs)
         untilMs = clock.monotonicMs() + options.timeoutMs
       if (clock.monotonicMs() >= untilMs)
@@ -630,7 +646,7 @@ export class Saves {
       storeLostSave: () => this.#groups.storeLostSave(),
       saveFailed: () => this.#groups.saveFailed(driver),
       sending: (mark) => this.#owner.noteSent(mark),
-      overwritten: (mark) => this.#abandon(mark),
+      overwritten: (mark) => this.#undoOverwritten(mark),
       takenOver: (mark) => {
         this.#played.delete(driver)
         this.#owner.noteCarried(mark)
@@ -666,7 +682,7 @@ export class Saves {
   }
 
   /** Undoes the operations of a session whose save another server has overwritten, since nobody will ask for that. */
-  #abandon(mark: SaveMark): void {
+  #undoOverwritten(mark: SaveMark): void {
     const { logger, serverId } = this.#parts
     const answer = this.#owner.answer({ step: 'reconcile', mark, offset: 0 }, serverId)
     const fields = { scope: mark.checkpoint.scope, ...('detail' in answer && { here: answer.detail }) }
@@ -674,7 +690,7 @@ export class Saves {
   }
 }
 
-function named(keys: readonly string[]): string {
+function listOfScopes(keys: readonly string[]): string {
   const more = keys.length > MAX_NAMED ? ` and ${keys.length - MAX_NAMED} more` : ''
   return keys.slice(0, MAX_NAMED).join(', ') + more
 }

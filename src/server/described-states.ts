@@ -4,16 +4,16 @@ import { strictJson } from '../base/util/strict-json.js'
 import type { ServerAccess } from '../node/access/server.js'
 import type { MeshNode } from '../node/mesh-node.js'
 import type { SaveDescription } from './description.js'
-import { holdersOf } from './live-inventory.js'
+import { inventoryObjectsOf } from './live-inventory.js'
 
-/** Searching a state costs about as much as serialising it, so only some of the saves during play are searched. */
+/** The interval at which a state is searched for class instances, which costs about as much as serialising it. */
 const SEARCH_EVERY_MS = 1_000
 const MAX_DEPTH = 32
 
 /** Makes the states of a game's players, or of its chunks, as their description says. */
 export class DescribedStates<State> {
   private hasWarned = false
-  /** For each inventory, the save with which it was loaded. It is dropped after the one warning. */
+  /** For each inventory object, the id of the save with which it was loaded. The map is dropped after the first warning. */
   private owners: WeakMap<object, string> | undefined = new WeakMap()
   private searchedAtMs = Number.NEGATIVE_INFINITY
 
@@ -48,11 +48,14 @@ export class DescribedStates<State> {
     return state
   }
 
-  /** What `revive` returns cannot be copied, so `{ ...DEFAULTS, ...saved }` gives all older saves one and the same new inventory. */
+  /**
+   * Warns if two saves have the same inventory object, as `{ ...DEFAULTS, ...saved }` in `revive` causes. Its result
+   * cannot be copied to prevent that.
+   */
   warnOfSharing(id: string, state: State): void {
     const { description, owners, what } = this
     if (!owners || !description.revive) return
-    for (const items of holdersOf(description, state)) {
+    for (const items of inventoryObjectsOf(description, state)) {
       const other = owners.get(items) ?? id
       owners.set(items, id)
       if (other === id) continue
@@ -65,7 +68,7 @@ export class DescribedStates<State> {
     }
   }
 
-  /** A state is about to be saved. */
+  /** Searches a state that is about to be saved for class instances, at most once in `SEARCH_EVERY_MS`. */
   sample(state: State): void {
     const nowMs = this.access.environment.clock.monotonicMs()
     if (nowMs - this.searchedAtMs < SEARCH_EVERY_MS) return

@@ -112,7 +112,7 @@ export function tuningOf(
   }: Pick<SaveDescription<unknown>, PassedOn | 'session'>,
 ): SessionTuning & Pick<SessionOptions<unknown>, PassedOn> {
   const tuning = { ...RECOMMENDED[what], ...session, acceptUpToVersion, identityComponent, version }
-  // The recommended wait for a silent server is a part of take-over, and goes with it.
+  // Turning take-over off also drops the recommended wait for a silent server, which is valid only with it.
   return tuning.takeOverAfterMs === undefined
     ? { ...tuning, takeOverSilentAfterMs: session?.takeOverSilentAfterMs }
     : tuning

@@ -159,8 +159,8 @@ export class GameServer<Player = unknown, Chunk = unknown> implements AsyncDispo
       reconcileAtStart: game.reconcileAtStart !== false,
       defaults: game.defaults !== undefined,
     })
-    this.#guard(this.#playerStates, stores.players)
-    if (this.#chunkStates) this.#guard(this.#chunkStates, stores.chunks!)
+    this.#watchForCopies(this.#playerStates, stores.players)
+    if (this.#chunkStates) this.#watchForCopies(this.#chunkStates, stores.chunks!)
     if (stores.probe) this.#access.awaitDatabase(stores.probe)
   }
 
@@ -222,13 +222,13 @@ export class GameServer<Player = unknown, Chunk = unknown> implements AsyncDispo
     await this.stop()
   }
 
-  #guard({ description, what }: DescribedStates<unknown>, stores: ArchivingSaveStores): void {
+  #watchForCopies({ description, what }: DescribedStates<unknown>, stores: ArchivingSaveStores): void {
     const probed = probedOf(stores)
     if (probed && tuningOf(what, description).onlyMeshStore)
       this.#access.guardStore(what === 'chunk' ? 'world' : what, probed)
   }
 
-  /** The copies get the time that the last saves have left over. */
+  /** Closes the pool, after waiting for pending copies of earlier saves until the deadline of the last saves. */
   async #closeStores(savesEndMs: number): Promise<void> {
     const { close, copiesKept } = this.#stores
     const { clock, scheduler } = this.#access.environment

@@ -57,7 +57,7 @@ export function stacksOf<State>(description: SaveDescription<State>, state: Stat
 }
 
 /** The objects in which a state keeps its items, as far as they are known here. @throws InvalidArgumentError */
-export function holdersOf<State>(description: SaveDescription<State>, state: State): object[] {
+export function inventoryObjectsOf<State>(description: SaveDescription<State>, state: State): object[] {
   const all = description.inventories
     ? Object.values(lookUp('inventories()', () => description.inventories!(state)))
     : [lookUp('inventory()', () => description.inventory!(state))]
@@ -66,7 +66,11 @@ export function holdersOf<State>(description: SaveDescription<State>, state: Sta
   )
 }
 
-/** A field that an older save lacks shows as undefined, or as a TypeError on the way to it. @throws InvalidArgumentError */
+/**
+ * Calls an accessor of the game, and explains the undefined or TypeError that a field missing from an older save
+ * causes.
+ * @throws InvalidArgumentError
+ */
 function lookUp<Found>(callback: string, find: () => Found): Found {
   let found: Found
   try {
@@ -92,7 +96,7 @@ function requireItems(items: Items | undefined, name: string | undefined): Items
   throw new InvalidArgumentError(`${subject} must be a record of counts or a container, not ${found}`)
 }
 
-/** A container that stands for whatever `find` returns at the moment. */
+/** A container that delegates to whatever `find` returns at the moment. */
 function liveContainer(find: () => Items, ofCounts: (counts: ItemCounts) => AnyContainer): AnyContainer {
   const reader = forwardingItemNames()
   let last: { readonly items: Items; readonly container: AnyContainer } | undefined
@@ -104,7 +108,7 @@ function liveContainer(find: () => Items, ofCounts: (counts: ItemCounts) => AnyC
         container:
           typeof items.contents === 'function' ? (items as AnyContainer) : ofCounts(items as ItemCounts),
       }
-      reader.shareWith(last.container)
+      reader.forwardTo(last.container)
     }
     return last.container
   }
@@ -117,9 +121,12 @@ function liveContainer(find: () => Items, ofCounts: (counts: ItemCounts) => AnyC
   })
 }
 
-/** Follows the names in a state whenever a session looks at it. Each name keeps its container for as long as it is there. */
+/**
+ * A map of containers that updates its names from the game's state at each access. A name keeps its container for as
+ * long as it exists.
+ */
 class LiveContainers extends Map<string, AnyContainer> implements CostlyLookup {
-  /** The game's answer, during `withOneLookup`. */
+  /** The cached result of the game's `inventories()`, during `withOneLookup`. */
   private pinned: Readonly<Record<string, Items>> | undefined
 
   constructor(
@@ -150,16 +157,16 @@ class LiveContainers extends Map<string, AnyContainer> implements CostlyLookup {
   }
 
   override keys(): MapIterator<string> {
-    this.follow()
+    this.syncNames()
     return super.keys()
   }
 
   override [Symbol.iterator](): MapIterator<[string, AnyContainer]> {
-    this.follow()
+    this.syncNames()
     return super.entries()
   }
 
-  private follow(): void {
+  private syncNames(): void {
     const named = this.named()
     for (const name of super.keys()) if (!Object.hasOwn(named, name)) this.delete(name)
     for (const name of Object.keys(named)) if (!super.has(name)) this.set(name, this.containerOf(name))

@@ -14,7 +14,7 @@ import { connectionsOf, requireTakeOver, type ServerOptions, settle, splitOption
 
 /** EX_TEMPFAIL of sysexits.h, after which every supervisor restarts a process. */
 const EXIT_RETIRED = 75
-/** Lets the answer to `silo-mesh stop` or `leave` go out. */
+/** The delay before the process exits, in which the answer to `silo-mesh stop` or `leave` is sent. */
 const ANSWER_MS = 250
 
 /**

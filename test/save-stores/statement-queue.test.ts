@@ -84,7 +84,7 @@ t.test('sharing ends only if the database keeps rejecting the shared form alone'
       tablesOf: () => ['players'],
       rowsOf: (id) => [id],
       many: async (calls) =>
-        rejects === 'none' ? calls.map(() => ({ result: 'shared' })) : { spoiltBy: 'rejected' },
+        rejects === 'none' ? calls.map(() => ({ result: 'shared' })) : { batchFailure: 'rejected' },
       one: async () => (rejects === 'both' ? Promise.reject(new Error('a constraint')) : 'plain'),
     }
     const run = (id: string) => queue.run(statement, id, new AbortController().signal)
@@ -114,7 +114,7 @@ t.test('a bad call costs the others of its batch at most three more attempts', a
     rowsOf: (id) => [String(id)],
     async many(ids) {
       for (const id of ids) attempts[id]! += 1
-      return ids.includes(7) ? { spoiltBy: { result: false } } : ids.map(() => ({ result: true }))
+      return ids.includes(7) ? { batchFailure: { result: false } } : ids.map(() => ({ result: true }))
     },
     one: () => Promise.reject(new Error('no call is made alone')),
   }

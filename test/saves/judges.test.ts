@@ -3,10 +3,10 @@ import { judgeWait } from '../../src/saves/core/handover.js'
 import {
   judgeMark,
   judgeScope,
-  type MarkStanding,
+  type MarkLogFacts,
   type ScopeFacts,
 } from '../../src/saves/core/owner-rules.js'
-import { type OpeningFacts, routeOfOpening } from '../../src/saves/core/remote-save.js'
+import { chooseOpenAction, type OpenRequestFacts } from '../../src/saves/core/remote-save.js'
 import { MOVED, makeSaveMark, parseSaveMark, type SaveMark } from '../../src/saves/core/save-mark.js'
 import { judgeStored } from '../../src/saves/core/stored-save.js'
 
@@ -49,7 +49,7 @@ t.test('judgeScope: when an owner must not consult its undo log', async (t) => {
 })
 
 t.test('judgeMark: the next step in the life of a mark', async (t) => {
-  const kept: MarkStanding = {
+  const kept: MarkLogFacts = {
     isClaimable: false,
     hasUnfencedSuccessor: false,
     hasRemoteSession: false,
@@ -82,8 +82,8 @@ t.test('judgeStored: what a stored mark says about the saves of a session', asyn
     ['the loaded save', undefined, loaded.text, [], { kind: 'unchanged' }],
     ['no save', undefined, undefined, [], { kind: 'unchanged' }],
     ['an earlier save of its own', last, open.text, [], { kind: 'unchanged' }],
-    ['the write in doubt', open, open.text, [], { kind: 'landed' }],
-    ['its last save, moved since', last, MOVED + last.text, [], { kind: 'landed' }],
+    ['the write in doubt', open, open.text, [], { kind: 'stored' }],
+    ['its last save, moved since', last, MOVED + last.text, [], { kind: 'stored' }],
     ['an open save, moved since', open, MOVED + open.text, [], { kind: 'moved' }],
     ['nothing after a last save', last, undefined, [], { kind: 'unknown' }],
     ['a foreign save', open, foreign.text, [], { kind: 'overwritten', by: foreign }],
@@ -100,17 +100,17 @@ t.test('judgeStored: what a stored mark says about the saves of a session', asyn
     t.strictSame(judgeStored({ session: '2'.repeat(12), loaded, sent }, text, carried), verdict, stored)
 })
 
-t.test('routeOfOpening: how a node opens the save of a game in another process', async (t) => {
+t.test('chooseOpenAction: how a node opens the save of a game in another process', async (t) => {
   const open = parseSaveMark('save1:804f7e92:open:0123456789ab:mark1:mine:2s:ba9876543210:player:steve')!
   const closed = makeSaveMark({ ...open, isClean: true })
-  const plain: OpeningFacts = {
+  const plain: OpenRequestFacts = {
     mark: closed,
     carriesMarks: false,
     isReconciling: false,
     isOutdated: false,
     equivalent: undefined,
   }
-  const rows: [Partial<OpeningFacts>, string][] = [
+  const rows: [Partial<OpenRequestFacts>, string][] = [
     [{}, 'load-closed'],
     [{ isReconciling: true }, 'wait'],
     [{ mark: undefined }, 'first-login'],
@@ -125,7 +125,7 @@ t.test('routeOfOpening: how a node opens the save of a game in another process',
     [{ isOutdated: true, equivalent: open, claimed: true }, 'load-closed'],
   ]
   t.strictSame(
-    rows.map(([facts]) => routeOfOpening({ ...plain, ...facts }).to),
+    rows.map(([facts]) => chooseOpenAction({ ...plain, ...facts }).to),
     rows.map(([, route]) => route),
   )
 })

@@ -9,7 +9,7 @@ const RELEASED = { takeOverSilentAfterMs: undefined }
 
 t.test('the time until a take-over', async (t) => {
   const limits = { takeOverAfterMs: 2, timeoutMs: 10 }
-  for (const [takeOverSilentAfterMs, hasEnded, waitedMs, withheldMs, isLate, expected] of [
+  for (const [takeOverSilentAfterMs, hasEnded, waitedMs, unresponsiveMs, isLate, expected] of [
     [60, false, 3, 3, false, 57],
     [60, false, 10, 10, true, 50],
     [60, false, 1, 99, false, 1],
@@ -21,7 +21,7 @@ t.test('the time until a take-over', async (t) => {
     [undefined, false, 0, 0, true, 0],
   ] as const)
     t.equal(
-      untilTakeOver({ ...limits, takeOverSilentAfterMs }, { hasEnded, waitedMs, withheldMs, isLate }),
+      untilTakeOver({ ...limits, takeOverSilentAfterMs }, { hasEnded, waitedMs, unresponsiveMs, isLate }),
       expected,
     )
 })

@@ -7,7 +7,11 @@ import {
   type SaveUnverifiableError,
 } from '../../src/index.js'
 import { parseSaveMark } from '../../src/saves/core/save-mark.js'
-import { HeldLogouts, MAX_HELD_CHARACTERS, MAX_HELD_LOGOUTS } from '../../src/saves/writing/held-logouts.js'
+import {
+  MAX_PENDING_CHARACTERS,
+  MAX_PENDING_LOGOUTS,
+  PendingLogouts,
+} from '../../src/saves/writing/pending-logouts.js'
 import { fillDisk } from '../items/fill-disk.js'
 import { EMERALD } from './carrier.js'
 import { type Mode, recommendedNetwork } from './database.js'
@@ -282,14 +286,14 @@ t.test('a stalled write that was given up keeps a login waiting unless that can 
 })
 
 t.test('held logouts are bounded in number and size, and free their places', async (t) => {
-  const held = new HeldLogouts()
-  const free = held.hold(MAX_HELD_CHARACTERS)!
-  t.equal(held.hold(1), undefined)
+  const held = new PendingLogouts()
+  const free = held.reserve(MAX_PENDING_CHARACTERS)!
+  t.equal(held.reserve(1), undefined)
   free()
-  const places = Array.from({ length: MAX_HELD_LOGOUTS + 1 }, () => held.hold(1))
-  t.equal(places.indexOf(undefined), MAX_HELD_LOGOUTS)
+  const places = Array.from({ length: MAX_PENDING_LOGOUTS + 1 }, () => held.reserve(1))
+  t.equal(places.indexOf(undefined), MAX_PENDING_LOGOUTS)
   places[0]!()
-  t.type(held.hold(1), 'function')
+  t.type(held.reserve(1), 'function')
 })
 
 for (const next of ['lobby', 'mine'] as const)

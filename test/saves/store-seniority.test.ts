@@ -1,9 +1,9 @@
 import t from 'tap'
-import { compare, type Sight, type Unheard } from '../../src/saves/core/store-seniority.js'
+import { compare, type MissingReplies, type ProbeResult } from '../../src/saves/core/store-seniority.js'
 
 /** The most senior server comes first. */
-function verdictOf(sights: Sight[], unheard: Partial<Unheard> = {}) {
-  const testimonies = sights.map((sight, sinceMs) => ({ server: `s${sinceMs}`, sinceMs, sight }))
+function verdictOf(sights: ProbeResult[], unheard: Partial<MissingReplies> = {}) {
+  const testimonies = sights.map((result, sinceMs) => ({ server: `s${sinceMs}`, sinceMs, result }))
   return compare({ server: 'own', sinceMs: 9 }, testimonies, { silent: [], ...unheard }).kind
 }
 
@@ -15,6 +15,6 @@ t.test('a server cannot vouch for a store while its senior cannot tell', async (
 })
 
 t.test('an absent opponent counts until another senior agrees', async (t) => {
-  t.equal(verdictOf([], { opponent: 'away' }), 'unchecked')
-  t.equal(verdictOf(['seen'], { opponent: 'away' }), 'agrees')
+  t.equal(verdictOf([], { disagreeingServer: 'away' }), 'unchecked')
+  t.equal(verdictOf(['seen'], { disagreeingServer: 'away' }), 'agrees')
 })

@@ -2,7 +2,7 @@
 import { readFileSync } from 'node:fs'
 import t from 'tap'
 import { markText } from '../../src/durable/checkpoints/mark.js'
-import { makeSaveMark, type SaveMark, twinOf } from '../../src/saves/core/save-mark.js'
+import { alternateMarkOf, makeSaveMark, type SaveMark } from '../../src/saves/core/save-mark.js'
 import { policyOf } from '../../src/saves/core/save-policy.js'
 import { judgeStored } from '../../src/saves/core/stored-save.js'
 import { isWrite, RESTORE_SUSPECTED_AFTER_MS, step } from '../../src/saves/core/write-machine.js'
@@ -31,7 +31,7 @@ const OPEN = Array.from({ length: 16 }, (_, number) => ({ mark: markOf(number, f
 const LAST = { mark: markOf(99, true) }
 const FOREIGN = markOf(0, false, 'b'.repeat(12)).text
 const ORDER = [null, ...OPEN.map(({ mark }) => mark.text), LAST.mark.text, FOREIGN]
-const saveOf = (mark: string | null) => (mark === twinOf(LAST.mark).text ? LAST.mark.text : mark)
+const saveOf = (mark: string | null) => (mark === alternateMarkOf(LAST.mark).text ? LAST.mark.text : mark)
 
 interface Variant {
   readonly swaps: boolean
@@ -123,7 +123,7 @@ class World {
       next = this.handle(this.answer(next))!
     }
     this.outcome = next.kind === 'replaced' ? `replaced: ${next.replacement.kind}` : next.kind
-    this.isOver = this.isClosing ? !['repeat', 'hold'].includes(next.kind) : next.kind === 'replaced'
+    this.isOver = this.isClosing ? !['repeat', 'background'].includes(next.kind) : next.kind === 'replaced'
   }
 
   private answer(call: StoreCall<Marked>): WriteEvent<Marked> {
@@ -219,7 +219,7 @@ t.test('the guess about a restore does not depend on callbackTimeoutMs', async (
 t.test('a session goes on if the twin of the save that it has loaded arrives late', async (t) => {
   const mark = markOf(0, true, 'b'.repeat(12))
   const known = { session: SESSION, loaded: mark, sent: OPEN[0]!.mark }
-  t.same(judgeStored(known, twinOf(mark).text, []), { kind: 'unchanged' })
+  t.same(judgeStored(known, alternateMarkOf(mark).text, []), { kind: 'unchanged' })
 })
 
 t.test('nothing is written back over a session whose saves all share one mark', async (t) => {
@@ -254,10 +254,10 @@ t.test(
       })
     }
     for (const [fate, asker, verdict] of [
-      ['away', 'nobody', 'hold'],
-      ['away', 'here', 'hold'],
+      ['away', 'nobody', 'background'],
+      ['away', 'here', 'background'],
       ['away', 'elsewhere', 'give-up'],
-      ['rejected', 'nobody', 'hold'],
+      ['rejected', 'nobody', 'background'],
       ['rejected', 'here', 'give-up'],
       ['rejected', 'elsewhere', 'give-up'],
     ] as const)

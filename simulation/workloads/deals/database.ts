@@ -1,5 +1,5 @@
 import { settingsOf } from '../../../src/save-stores/creation.js'
-import { memoryShelf } from '../../../src/save-stores/earlier/shelf.js'
+import { memoryHistory } from '../../../src/save-stores/earlier/save-history.js'
 import type { StoreRecords } from '../../../src/save-stores/identity/store-records.js'
 import type { OwnSlot, SerialisedSave } from '../../../src/save-stores/save-slot.js'
 import { saveStores } from '../../../src/save-stores/save-stores.js'
@@ -26,7 +26,7 @@ export class Database {
   /** The identity and the mesh of each table. */
   private readonly records = new Map<string, string>()
   private readonly tokens = new Set<string>()
-  private readonly shelf = memoryShelf()
+  private readonly history = memoryHistory()
 
   constructor(
     private readonly run: Run,
@@ -67,7 +67,7 @@ export class Database {
             [...this.rows]
               .filter(([, row]) => row.table === table)
               .map(([id, { json, mark }]) => ({ id, mark, state: () => JSON.parse(json) })),
-          shelf: this.shelf,
+          history: this.history,
           retention: settingsOf(NAME, options).retention,
         }),
     }

@@ -334,7 +334,7 @@ export const saveOperations = {
     output: {},
     run({ session, surplus = [] }, { node }) {
       const amounts = surplus.map(({ amount, item }) => [item, BigInt(wholeOf(amount, 'amount'))] as const)
-      node.saves.remote.outlived(session, new Map(amounts))
+      node.saves.remote.reportLostSave(session, new Map(amounts))
       return {}
     },
   }),

@@ -94,5 +94,5 @@ async function reconcileOnceConfirmed(core: NodeCore): Promise<void> {
   if (core.saves.unreconciled().length === 0) return
   while (!core.stopping && !(await isLogConfirmed(core)))
     await pause(core.environment.scheduler, LOOK_EVERY_MS)
-  await core.saves.reconciler.reconcileGently()
+  await core.saves.reconciler.reconcileInBackground()
 }

@@ -17,7 +17,7 @@ import { Saves } from '../../saves/saves.js'
 import { KnownStores, type KnownStoresParts } from '../../saves/stores/known-stores.js'
 import { type AdmissionParts, StoreAdmission } from '../../saves/stores/store-admission.js'
 import { StoreTurns } from '../../saves/stores/store-turns.js'
-import { HeldLogouts } from '../../saves/writing/held-logouts.js'
+import { PendingLogouts } from '../../saves/writing/pending-logouts.js'
 import { isBefore, VERSION } from '../../version.js'
 import { isLogConfirmed } from '../access/lend-saves.js'
 import { alertOf } from '../alert.js'
@@ -121,7 +121,7 @@ function saveParts(core: NodeCore, parts: CheckpointParts): SaveParts {
       hasProcessEnded: (server, tag) => links.processes.hasEnded(server, tag),
     }),
     games: new RemoteGames(parts, (client) => durableState.requests.last(client)?.instance),
-    heldLogouts: new HeldLogouts(),
+    pendingLogouts: new PendingLogouts(),
     instanceId: links.instanceId,
     askToBeWatched: () => links.processes.askToBeWatched(),
     freedIds: new FreedIds(parts),
@@ -146,7 +146,7 @@ function saveParts(core: NodeCore, parts: CheckpointParts): SaveParts {
     hasRetiredPast: async (server, limit) =>
       (await hasEverDeparted(core, server, limit)) && !hasUnretiredPast(core, server),
     isLogConfirmed: () => isLogConfirmed(core),
-    standingOf: (server) => {
+    membershipOf: (server) => {
       if (view.hasDeparted(server)) return 'departed'
       return directory.get(server) ? 'member' : 'unknown'
     },

@@ -1,14 +1,17 @@
 /**
- * Replaces several saves in folders at once, by a two-phase commit that anybody can finish or cancel, so that it needs no lock.
+ * Stores a *cut*, which replaces several saves in folders at once, by a two-phase commit that anybody can finish or
+ * cancel, so that it needs no lock.
  *
  * 1. The writer creates a ticket, which lists the directories of the saves.
- * 2. In each of them it makes an attempt as `FileSlot` does, but does not rename it. The attempt's name leads to the ticket.
+ * 2. In each of them it makes an attempt as `FileSlot` does, but does not rename it. The attempt's name leads to the
+ *   ticket.
  * 3. Renaming the ticket commits the cut.
  * 4. The attempts are renamed over their saves, and then the ticket is removed.
  *
- * A writer that meets such an attempt removes the open ticket, so that step 3 fails if it is yet to come. It then completes the
- * attempt if the cut has committed, and deletes it otherwise. Readers only complete. Against a loss of power, the attempts are
- * synced before step 3, the commit before anybody acts on it, and the renames before the ticket goes.
+ * A writer that meets such an attempt removes the open ticket, so that step 3 fails if it is yet to come. It then
+ * completes the attempt if the cut has committed, and deletes it otherwise. Readers only complete. Against a loss of
+ * power, the attempts are synced before step 3, the commit before anybody acts on it, and the renames before the ticket
+ * goes.
  */
 
 import { basename, dirname, join, relative } from 'node:path'
@@ -18,12 +21,12 @@ import { allOver } from '../../base/util/all-over.js'
 import { readTextFile, removeIfThere } from '../../base/util/text-file.js'
 import { WeakValues } from '../../base/util/weak-values.js'
 import type { JointStore, JointSwap } from '../../saves/groups/joint-store.js'
-import { type AttemptOutcome, createDurably, FileSlot, untilUndisturbed } from '../file-slot.js'
+import { type AttemptOutcome, createDurably, FileSlot, retryWhileDisplaced } from '../file-slot.js'
 import { isFound, MAX_STORE_NAME_BYTES, TICKET_NAME, TICKETS, Ticket } from './ticket.js'
 
 const MAX_TICKET_BYTES = 1024 * 1024
 
-/** Each lasts for as long as a store uses it. */
+/** The instance for each parent folder, for as long as a store uses it. */
 const BY_PARENT = new WeakValues<FolderCuts>(1)
 
 /** Stores commit together if their folders lie side by side, because only then can a copy of them find its tickets. */
@@ -36,7 +39,7 @@ export function folderCutsOf(environment: Environment, store: string): FolderCut
 export class FolderCuts implements JointStore<FileSlot> {
   readonly name: string
   readonly needsVersion = '0.8.0'
-  /** One for each store that has had a ticket of this process. It is removed when a cut there fails. */
+  /** The clean-up of old tickets in each store, which runs before this process's first cut there, and again after a failed one. */
   private readonly sweeps = new Map<string, Promise<void>>()
 
   constructor(
@@ -46,7 +49,7 @@ export class FolderCuts implements JointStore<FileSlot> {
     this.name = `a folder in ${withoutPassword(parent)}`
   }
 
-  objectionTo({ directory }: FileSlot): string | undefined {
+  whyUnsupported({ directory }: FileSlot): string | undefined {
     if (Buffer.byteLength(basename(dirname(directory))) <= MAX_STORE_NAME_BYTES) return undefined
     return `the name of its folder has more than ${MAX_STORE_NAME_BYTES} bytes; shorten it`
   }
@@ -56,7 +59,7 @@ export class FolderCuts implements JointStore<FileSlot> {
     try {
       if (!this.sweeps.has(store)) this.sweeps.set(store, this.sweep(store))
       await this.sweeps.get(store)
-      return await untilUndisturbed(this.environment, signal, () => this.attempt(store, swaps))
+      return await retryWhileDisplaced(this.environment, signal, () => this.attempt(store, swaps))
     } catch (error) {
       this.sweeps.delete(store)
       throw error

@@ -3,19 +3,19 @@ import type { JointStore, JointSwap } from '../../saves/groups/joint-store.js'
 import type { Borrower } from '../borrower.js'
 import type { Execute, RunCall } from '../mariadb-pool.js'
 import { bytesOfValues, type TablePart, updateOf } from '../mariadb-statements.js'
-import { spoiltBy } from '../queue/mariadb-outcomes.js'
-import type { Outcome, Spoilt, Statement } from '../queue/statement.js'
-import { byTable, OF_CUTS, type RowAddress } from './rows.js'
+import { classifyBatchError } from '../queue/mariadb-outcomes.js'
+import type { BatchFailure, Outcome, Statement } from '../queue/statement.js'
+import { byTable, CUT_TRAITS, type RowAddress } from './rows.js'
 
 /** A deadlock, and a row that has changed since the statement's snapshot. The statement has had no effect then. */
 const LOST_RACE: ReadonlySet<unknown> = new Set([1213, 1020])
 const MAX_ATTEMPTS = 10
-/** The rest of a packet is left for the ids, the marks and what the deals add. */
-const SHARE_OF_PACKET = 0.75
+/** The fraction of a packet that the states may fill. The rest is left for the ids, the marks and what the deals add. */
+const PACKET_FRACTION = 0.75
 
 export interface MariadbTable {
   readonly name: string
-  /** Names the key on `id`. */
+  /** Returns the index hint for the key on `id`. */
   keyHintOf(execute: Execute): Promise<string>
 }
 
@@ -24,7 +24,10 @@ type Cut = readonly JointSwap<Address>[]
 
 const STORES = new WeakMap<Borrower<RunCall>, MariadbCuts>()
 
-/** The tables of one pool commit together. A cut is one statement, so a server that freezes holds no lock. */
+/**
+ * Returns the pool's writer of *cuts*, which replace several saves atomically. A cut is one statement, so a frozen
+ * server holds no lock.
+ */
 export function mariadbCutsOf(borrower: Borrower<RunCall>): JointStore<Address> {
   const store = STORES.get(borrower) ?? new MariadbCuts(borrower)
   STORES.set(borrower, store)
@@ -33,12 +36,12 @@ export function mariadbCutsOf(borrower: Borrower<RunCall>): JointStore<Address> 
 
 class MariadbCuts implements JointStore<Address> {
   readonly name = 'a pool of MariaDB or MySQL'
-  /** It is read for the first cut, and again after a failure. */
+  /** The database's `max_allowed_packet`, which is read for the first cut, and again after a failure. */
   private packetBytes: number | undefined
   maxBytes: number | undefined
 
   private readonly cuts: Statement<Cut, boolean> = {
-    ...OF_CUTS,
+    ...CUT_TRAITS,
     one: (cut, signal) => this.swapOne(cut, signal),
     many: (cuts, signal) => this.swapMany(cuts, signal),
   }
@@ -66,12 +69,12 @@ class MariadbCuts implements JointStore<Address> {
   private async swapMany(
     cuts: readonly Cut[],
     signal: AbortSignal,
-  ): Promise<Outcome<boolean>[] | Spoilt<boolean>> {
+  ): Promise<Outcome<boolean>[] | BatchFailure<boolean>> {
     try {
       const result = await this.swap(cuts.flat(), { waits: false }, signal)
-      return result ? cuts.map(() => ({ result })) : { spoiltBy: { result } }
+      return result ? cuts.map(() => ({ result })) : { batchFailure: { result } }
     } catch (error) {
-      return error instanceof InvalidArgumentError ? { spoiltBy: 'alone' } : spoiltBy(error)
+      return error instanceof InvalidArgumentError ? { batchFailure: 'alone' } : classifyBatchError(error)
     }
   }
 
@@ -94,7 +97,7 @@ class MariadbCuts implements JointStore<Address> {
     const limit =
       this.packetBytes ?? Number((await execute<[[unknown]]>('SELECT @@max_allowed_packet'))[0][0])
     this.packetBytes = limit
-    this.maxBytes = Math.floor(limit * SHARE_OF_PACKET)
+    this.maxBytes = Math.floor(limit * PACKET_FRACTION)
     const bytes = bytesOfValues(values)
     if (bytes > limit)
       throw new InvalidArgumentError(

@@ -4,9 +4,9 @@ import type { JointStore, JointSwap } from '../../saves/groups/joint-store.js'
 import type { Borrower } from '../borrower.js'
 import { AS_TEXT, DURABLY, type PostgresSavesPool } from '../postgres-pool.js'
 import { toAsciiJson } from '../postgres-text.js'
-import { impatience, spoiltBy } from '../queue/postgres-outcomes.js'
+import { classifyBatchError, shortLockTimeoutSql } from '../queue/postgres-outcomes.js'
 import type { Statement } from '../queue/statement.js'
-import { byTable, OF_CUTS, type RowAddress } from './rows.js'
+import { byTable, CUT_TRAITS, type RowAddress } from './rows.js'
 
 /** A failure to serialise and a deadlock, after which the statement has had no effect. */
 const LOST_RACE: ReadonlySet<unknown> = new Set(['40001', '40P01'])
@@ -21,14 +21,14 @@ export interface PostgresTable {
 type Address = RowAddress<PostgresTable>
 type Cut = readonly JointSwap<Address>[]
 
-/** As texts, which are the same on a pool in binary mode. */
-interface Verdict {
+/** The result row of one cut. Its booleans are texts, which look the same on a pool in binary mode. */
+interface CutResult {
   readonly written: 'true' | 'false'
-  /** Whether all its marks matched when the statement began. */
+  /** Whether all saves of the cut had a matching mark (version) when the statement began. */
   readonly matched: 'true' | 'false'
 }
 
-/** How a statement meets locks. */
+/** The SQL that makes a statement wait for locked rows, or skip them. */
 interface Locking {
   readonly condition: string
   readonly clause: string
@@ -38,7 +38,10 @@ const WAITING: Locking = { condition: 'true', clause: '' }
 
 const STORES = new WeakMap<Borrower<PostgresSavesPool>, JointStore<Address>>()
 
-/** The tables of one pool commit together. A cut is one statement, so a server that freezes holds no lock. */
+/**
+ * Returns the pool's writer of *cuts*, which replace several saves atomically. A cut is one statement, so a frozen
+ * server holds no lock.
+ */
 export function postgresCutsOf(borrower: Borrower<PostgresSavesPool>): JointStore<Address> {
   const store = STORES.get(borrower) ?? jointStoreOf(borrower)
   STORES.set(borrower, store)
@@ -46,15 +49,16 @@ export function postgresCutsOf(borrower: Borrower<PostgresSavesPool>): JointStor
 }
 
 function jointStoreOf(borrower: Borrower<PostgresSavesPool>): JointStore<Address> {
-  const skipping: Locking = { condition: impatience(borrower), clause: 'SKIP LOCKED' }
+  const skipping: Locking = { condition: shortLockTimeoutSql(borrower), clause: 'SKIP LOCKED' }
   const run = (cuts: readonly Cut[], locking: Locking, signal: AbortSignal) =>
     borrower.run(signal, (client) => swapEach(client, cuts, locking))
-  const outcomeOf = ({ matched, written }: Verdict) =>
+  const outcomeOf = ({ matched, written }: CutResult) =>
     written === 'false' && matched === 'true' ? 'locked' : { result: written === 'true' }
   const statement: Statement<Cut, boolean> = {
-    ...OF_CUTS,
+    ...CUT_TRAITS,
     one: async (cut, signal) => (await run([cut], WAITING, signal))[0]!.written === 'true',
-    many: (cuts, signal) => run(cuts, skipping, signal).then((verdicts) => verdicts.map(outcomeOf), spoiltBy),
+    many: (cuts, signal) =>
+      run(cuts, skipping, signal).then((results) => results.map(outcomeOf), classifyBatchError),
   }
   return {
     name: 'a pool of PostgreSQL',
@@ -66,7 +70,7 @@ async function swapEach(
   client: PostgresSavesPool,
   cuts: readonly Cut[],
   locking: Locking,
-): Promise<Verdict[]> {
+): Promise<CutResult[]> {
   const numbers = new Map(cuts.flatMap((cut, at) => cut.map((row) => [row, at + 1])))
   const tables = byTable(cuts.flat())
   const values: unknown[][] = [cuts.map((cut) => cut.length)]
@@ -90,7 +94,7 @@ async function swapEach(
   const query = { text: statementOf(names, locking), values, types: AS_TEXT }
   for (let attempt = 1; ; attempt++) {
     try {
-      return (await client.query(query)).rows as Verdict[]
+      return (await client.query(query)).rows as CutResult[]
     } catch (error) {
       if (error instanceof UnconfirmedCommitError) throw new SaveCallbackError(error.message)
       if (attempt === MAX_ATTEMPTS || !LOST_RACE.has((error as { code?: string })?.code)) throw error

@@ -17,8 +17,8 @@ export function byTable<Table extends { readonly name: string }>(
 
 type Cut = readonly JointSwap<RowAddress<{ readonly name: string }>>[]
 
-/** To the queue of a pool, a whole cut is one call. */
-export const OF_CUTS = {
+/** Describes a *cut*, an atomic write of several saves, to the statement queue, which treats it as one call. */
+export const CUT_TRAITS = {
   tablesOf: (cut: Cut) => [...new Set(cut.map(({ address }) => address.table.name))].sort(),
   rowsOf: (cut: Cut) => cut.map(keyOf),
   bytesOf: (cut: Cut) => cut.reduce((sum, { json }) => sum + Buffer.byteLength(json), 0),

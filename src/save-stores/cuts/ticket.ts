@@ -12,7 +12,10 @@ const ATTEMPT_NAME = /^([0-9a-f]{24})\.(.+)\.cut1$/s
 /** With the rest of an attempt's name, this makes the 255 bytes that file systems allow. */
 export const MAX_STORE_NAME_BYTES = 225
 
-/** The file whose rename commits a cut in a folder. `folder-cuts.ts` describes the protocol. */
+/**
+ * The commit record of a *cut*, an atomic write of several saves in folders. Renaming this file commits the cut. An
+ * *attempt* is the temporary file with one new save. `folder-cuts.ts` describes the protocol.
+ */
 export class Ticket {
   readonly folder: string
   readonly open: string
@@ -50,7 +53,7 @@ export class Ticket {
     return this.isCommitted()
   }
 
-  /** Also false once all attempts of a committed cut have become their saves. @throws SaveCallbackError */
+  /** Whether the cut has committed. It is false again once the cut is complete and its ticket removed. @throws SaveCallbackError */
   async isCommitted(): Promise<boolean> {
     const { disk, folder } = this
     if (await isFound(disk.openRead(this.committed).then((file) => file.close()))) {

@@ -1,10 +1,10 @@
 import type { Scheduler } from '../../base/ports/environment.js'
 import { withTimeLimit } from '../../base/util/time-limit.js'
-import { MAX_SHARED_BYTES } from '../queue/lane.js'
+import { MAX_BATCH_BYTES } from '../queue/lane.js'
 import { DELETED, type OwnSlot } from '../save-slot.js'
 import { describeCopy } from './copy-format.js'
 import type { Retention } from './retention.js'
-import { type OwnedCopy, type Shelf, ShelfDeniedError } from './shelf.js'
+import { type CopyOfSave, type SaveHistory, ShelfDeniedError } from './save-history.js'
 import { surplusOf } from './thinning.js'
 
 /** Copies that would take the waiting ones beyond this size are dropped. */
@@ -15,18 +15,21 @@ const BATCH_LIMIT_MS = 5_000
 /** The saves of which copies are made. */
 export interface Originals {
   slotOf(id: string): OwnSlot
-  /** Finds with one statement saves that certainly exist. Any others are read one by one. */
+  /** Returns, with one statement, the ids whose saves certainly exist. The caller reads the others one by one. */
   presentAmong?(ids: readonly string[], signal: AbortSignal): Promise<readonly string[]>
 }
 
 interface Batch {
-  readonly copies: OwnedCopy[]
+  readonly copies: CopyOfSave[]
   bytes: number
-  /** Resolves to the copies that the shelf has rejected, with their errors. */
-  readonly done: Promise<ReadonlyMap<OwnedCopy, unknown>>
+  /** Resolves to the copies that the history has rejected, with their errors. */
+  readonly done: Promise<ReadonlyMap<CopyOfSave, unknown>>
 }
 
-/** Adds copies to a shelf and thins it, one batch at a time, so that a shelf which hangs cannot take the connections of the saves. */
+/**
+ * Adds copies to the history of saves and thins it. It writes one batch at a time, so that a hanging history cannot use
+ * up the connections.
+ */
 export class CopyWriter {
   /** Resolves when all copies that have been asked for are kept or have failed. */
   settled: Promise<void> = Promise.resolve()
@@ -35,12 +38,12 @@ export class CopyWriter {
 
   constructor(
     private readonly scheduler: Scheduler,
-    private readonly shelf: Shelf,
+    private readonly history: SaveHistory,
     private readonly originals: Originals,
     private readonly retention: Retention,
   ) {}
 
-  async keep(copy: OwnedCopy): Promise<void> {
+  async keep(copy: CopyOfSave): Promise<void> {
     if (this.waitingBytes >= MAX_WAITING_BYTES) throw new Error('too many copies are waiting')
     const bytes = Buffer.byteLength(copy.json)
     const batch = this.batchFor(bytes)
@@ -52,9 +55,9 @@ export class CopyWriter {
   }
 
   private batchFor(bytes: number): Batch {
-    const { gathering, shelf } = this
-    const most = shelf.sharesTrips ? MAX_COPIES : 1
-    if (gathering && gathering.copies.length < most && gathering.bytes + bytes <= MAX_SHARED_BYTES)
+    const { gathering, history } = this
+    const most = history.supportsBatches ? MAX_COPIES : 1
+    if (gathering && gathering.copies.length < most && gathering.bytes + bytes <= MAX_BATCH_BYTES)
       return gathering
     const done = this.settled.then(() => {
       if (this.gathering === batch) this.gathering = undefined
@@ -68,26 +71,26 @@ export class CopyWriter {
     return batch
   }
 
-  private async write(copies: readonly OwnedCopy[], signal: AbortSignal): Batch['done'] {
+  private async write(copies: readonly CopyOfSave[], signal: AbortSignal): Batch['done'] {
     const rejected = new Map(await this.add(copies, signal))
-    const newest = new Map(copies.filter((copy) => !rejected.has(copy)).map((copy) => [copy.owner, copy]))
+    const newest = new Map(copies.filter((copy) => !rejected.has(copy)).map((copy) => [copy.saveId, copy]))
     if (newest.size === 0) return rejected
     await this.clearDeleted([...newest.keys()], signal)
-    const listed = await this.shelf.list([...newest.keys()], signal)
-    const surplus = [...newest].flatMap(([owner, added]) =>
-      surplusOf((listed.get(owner) ?? []).map(describeCopy), added, this.retention).map((id) => ({
-        owner,
+    const listed = await this.history.list([...newest.keys()], signal)
+    const surplus = [...newest].flatMap(([saveId, added]) =>
+      surplusOf((listed.get(saveId) ?? []).map(describeCopy), added, this.retention).map((id) => ({
+        saveId,
         id,
       })),
     )
-    if (surplus.length > 0) await this.shelf.remove(surplus, signal)
+    if (surplus.length > 0) await this.history.remove(surplus, signal)
     return rejected
   }
 
   /** Halves a batch that fails, so that a copy which the database rejects costs no other. */
-  private async add(copies: readonly OwnedCopy[], signal: AbortSignal): Promise<[OwnedCopy, unknown][]> {
+  private async add(copies: readonly CopyOfSave[], signal: AbortSignal): Promise<[CopyOfSave, unknown][]> {
     try {
-      await this.shelf.add(copies, signal)
+      await this.history.add(copies, signal)
       return []
     } catch (error) {
       if (copies.length === 1 || signal.aborted || error instanceof ShelfDeniedError)
@@ -100,12 +103,12 @@ export class CopyWriter {
     }
   }
 
-  /** A deletion may have overtaken a copy. */
+  /** Removes the copies of saves that were deleted while those copies were waiting. */
   private async clearDeleted(ids: readonly string[], signal: AbortSignal): Promise<void> {
     const present = new Set(await this.originals.presentAmong?.(ids, signal))
     for (const id of ids.filter((each) => !present.has(each))) {
       const stored = await this.originals.slotOf(id).readRaw(signal)
-      if (!stored || stored.mark === DELETED.mark) await this.shelf.clear(id, signal)
+      if (!stored || stored.mark === DELETED.mark) await this.history.clear(id, signal)
     }
   }
 }

@@ -11,11 +11,11 @@ import type { EarlierSave, RawSave } from '../../saves/writing/save-archive.js'
 import { decodeCopy, encodeCopy, type Original } from './copy-format.js'
 import { CopyWriter, type Originals } from './copy-writer.js'
 import type { Retention } from './retention.js'
-import { type Shelf, ShelfDeniedError } from './shelf.js'
+import { type SaveHistory, ShelfDeniedError } from './save-history.js'
 
-/** As many as a server has sessions. Beyond that, the one that was copied least recently begins its interval anew. */
+/** The most sessions whose interval is tracked. Beyond that, the one that was copied least recently begins its interval anew. */
 const MAX_PLAYING = 65_536
-/** A logout waits so long for its copy, since the game may end its pool or its process next. */
+/** How long a logout waits for its copy, since the game may end its pool or its process next. */
 const LOGOUT_WAIT_MS = 1_000
 const EXPIRE_EVERY_MS = 3_600_000
 const EXPIRE_LIMIT_MS = 600_000
@@ -35,12 +35,12 @@ export class EarlierSaves {
 
   constructor(
     private readonly environment: Environment,
-    private readonly shelf: Shelf,
+    private readonly history: SaveHistory,
     originals: Originals,
     /** Undefined if this store makes no copies. It still reads and deletes those of other servers. */
     private readonly retention: Retention | undefined,
   ) {
-    this.writer = retention && new CopyWriter(environment.scheduler, shelf, originals, retention)
+    this.writer = retention && new CopyWriter(environment.scheduler, history, originals, retention)
   }
 
   /** See `awaitCopiesAtStop`. */
@@ -53,7 +53,7 @@ export class EarlierSaves {
     }
   }
 
-  /** A session has stored a save. It never rejects. */
+  /** Keeps the copies that are due after a session has stored a save. It never rejects. */
   async stored(id: string, save: Save, moment: SaveMoment): Promise<void> {
     const { environment, retention } = this
     if (!retention) return
@@ -100,11 +100,11 @@ export class EarlierSaves {
   async *read(id: string, signal: AbortSignal): AsyncGenerator<EarlierSave> {
     // The copy of a logout that has just resolved may still be on its way.
     if (this.isAwaitedAtStop) await this.writer?.settled
-    const copies = (await this.shelf.list([id], signal)).get(id) ?? []
+    const copies = (await this.history.list([id], signal)).get(id) ?? []
     const listed = copies.toSorted((one, other) => other.timeMs - one.timeMs)
     const ofOneTime: EarlierSave[] = []
     for (const [index, copy] of listed.entries()) {
-      const json = await this.shelf.read(id, copy, signal)
+      const json = await this.history.read(id, copy, signal)
       try {
         if (json !== undefined) ofOneTime.push(decodeCopy({ id: copy.id, timeMs: copy.timeMs, json }))
       } catch (error) {
@@ -114,10 +114,13 @@ export class EarlierSaves {
     }
   }
 
-  /** A store without `keepEarlier` needs no right to the copies, so there a denial is only a warning. */
+  /**
+   * Removes all copies of a save. A store without `keepEarlier` needs no privileges for them, so there a denial is only
+   * a warning.
+   */
   async remove(id: string, signal: AbortSignal): Promise<void> {
     this.playingSinceMs.delete(id)
-    await this.shelf.clear(id, signal).catch((error: unknown) => {
+    await this.history.clear(id, signal).catch((error: unknown) => {
       if (this.retention || !(error instanceof ShelfDeniedError)) throw error
       this.warn(`If keepEarlier has ever been used, the earlier saves of ${id} remain`, error)
     })
@@ -137,7 +140,7 @@ export class EarlierSaves {
   /** Resolves to the id of the copy. */
   private async keep(id: string, original: Original, retention: Retention): Promise<string> {
     const copy = encodeCopy(original)
-    await this.writer!.keep({ ...copy, owner: id })
+    await this.writer!.keep({ ...copy, saveId: id })
     this.expireIfDue(copy.timeMs, retention)
     return copy.id
   }
@@ -146,7 +149,7 @@ export class EarlierSaves {
     if (nowMs - this.expiredAtMs < Math.min(EXPIRE_EVERY_MS, forMs)) return
     this.expiredAtMs = nowMs
     this.expiring = withTimeLimit(this.environment.scheduler, EXPIRE_LIMIT_MS, (signal) =>
-      this.shelf.expire(nowMs - forMs, signal),
+      this.history.expire(nowMs - forMs, signal),
     ).catch((error: unknown) => this.warn('Earlier saves that have expired could not be removed', error))
   }
 

@@ -1,7 +1,7 @@
 import { InvalidArgumentError } from '../../base/model/errors.js'
 import { requireKnownOptions } from '../../base/model/options.js'
 
-/** A player's page reads all copies of a save at once. */
+/** The upper bound of `most`. The dashboard's page of a player reads all copies of a save at once. */
 const MAX_COPIES = 1_000
 
 /** Which earlier saves a store keeps. See `SaveStoresOptions.keepEarlier`. */

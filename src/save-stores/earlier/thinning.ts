@@ -24,7 +24,7 @@ export interface ThinnedCopy {
 }
 
 interface Placed extends ThinnedCopy {
-  /** Its age, on a scale along which the copies should be evenly spaced. */
+  /** The copy's age, on a scale along which the copies should be evenly spaced. */
   readonly position: number
   readonly isExpired: boolean
 }
@@ -68,7 +68,10 @@ function leastNeeded(oldestFirst: readonly Placed[], spared: string): number {
   return least.at
 }
 
-/** The oldest copy is needed more than any in between, because it alone decides how far back a restore can go. */
+/**
+ * Ranks a copy, and the lowest rank is removed first. The oldest outranks those in between, since it decides how far
+ * back a restore can go.
+ */
 function needFor({ fingerprint, isExpired }: Placed, older?: Placed, newer?: Placed): number {
   if (!newer) return 4
   if (isExpired) return 0

@@ -1,3 +1,5 @@
+/** Keeps a folder's *tokens*, the random values that distinguish it from its copies, as empty files. */
+
 import { join } from 'node:path'
 import { FileNotFoundError } from '../../base/model/errors.js'
 import { expiredBefore } from '../../base/model/store-token.js'

@@ -10,7 +10,10 @@ const READ_ONLY = 1290
 
 const errnoOf = (error: unknown) => (error as { errno?: number })?.errno
 
-/** `table` is the quoted name of the table of the records. */
+/**
+ * Keeps a store's *tokens*, the random values that distinguish it from its copies. `table` is the quoted name of the
+ * table of its identity.
+ */
 export function mariadbTokens(borrower: Borrower<RunCall>, table: string): StoreTokens {
   const run = (sql: string, values: string[], signal: AbortSignal) =>
     borrower.run(signal, (runCall) => runCall((execute) => execute(sql, values)))

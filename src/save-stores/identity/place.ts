@@ -1,4 +1,7 @@
-/** Where the stores keep what they record of themselves. A restore renews an identity with `restoredStoreIdentity`. */
+/**
+ * Where a store keeps its own metadata: its *records*, which are its identity and the name of its mesh, and the random
+ * *tokens* that distinguish it from its copies. A restore renews an identity with `restoredStoreIdentity`.
+ */
 
 /** A table of saves has its records in a table `(id, identity)` with this suffix. */
 export const IDENTITY_SUFFIX = '_silo_store'
@@ -13,7 +16,10 @@ export const TOKENS_FOLDER = 'silo-tokens'
 export const FIRST_ROW_OF_TOKENS = 100
 const LAST_SMALLINT = 32_767
 
-/** The rows in which a token may be put, by its random digits. It takes a free one, because a game need not have the right to update. */
+/**
+ * Derives a token's candidate rows from its random digits. It is inserted into a free one, because a game may lack the
+ * UPDATE privilege.
+ */
 export function rowsOfToken(token: string): number[] {
   const numbers = token.slice(-24).match(/.{4}/g)!
   return numbers.map(

@@ -11,7 +11,7 @@ type Query = (text: string, ...values: unknown[]) => Promise<Row | undefined>
  * Finds the table of the records in the schema of the saves, and what the role may do with it. Asking first keeps failed statements out of
  * the database's log, and out of a transaction that the game has open on a single client.
  */
-const SURVEY = `SELECT current_database()::text AS database, name, to_regclass(name)::text AS found,
+const CATALOG_QUERY = `SELECT current_database()::text AS database, name, to_regclass(name)::text AS found,
     has_table_privilege(to_regclass(name), 'SELECT') AS may_read, has_table_privilege(to_regclass(name), 'INSERT') AS may_insert,
     has_schema_privilege(relnamespace, 'CREATE') AS may_create
   FROM pg_class, format('%s.%I', relnamespace::regnamespace, relname || '${IDENTITY_SUFFIX}') AS name WHERE oid = to_regclass($1)`
@@ -32,12 +32,13 @@ export class PostgresRecords implements StoreRecords {
         const statement = { text, values, types: AS_TEXT }
         return (await client.query(statement)).rows[0] as Row | undefined
       }
-      const survey = await this.survey(query)
+      const survey = await this.readCatalog(query)
       if (!survey) return { place: `the table ${this.table}` }
       const text =
         identityTableOf(this.table) &&
         (await this.readOrCreate(query, survey, ROW_OF_RECORD[record], initial))
-      // Elsewhere a statement on a table that has gone could abort a transaction of the game.
+      // Only a pool remembers the table. On a single client, a statement on a dropped table could abort a transaction
+      // of the game.
       if (record === 'identity' && this.borrower.isPool) this.knownTable = text ? survey.name! : undefined
       return { place: this.placeIn(survey.database!), text }
     })
@@ -47,8 +48,8 @@ export class PostgresRecords implements StoreRecords {
     return `the table ${this.table} of the database ${database}`
   }
 
-  private survey(query: Query): ReturnType<Query> {
-    return query(SURVEY, quoteTableName('postgresSaves', this.table, '"'))
+  private readCatalog(query: Query): ReturnType<Query> {
+    return query(CATALOG_QUERY, quoteTableName('postgresSaves', this.table, '"'))
   }
 
   private async readOrCreate(
@@ -67,10 +68,11 @@ export class PostgresRecords implements StoreRecords {
     // Every role may read it, or a role that makes backups would fail on this new table.
     const create = `CREATE TABLE ${name} (id smallint PRIMARY KEY, identity text NOT NULL); GRANT SELECT ON ${name} TO PUBLIC;`
     const insert = `INSERT INTO ${name} VALUES (${id}, '${initial}') ON CONFLICT (id) DO NOTHING;`
-    // Another server may be first, and the database may refuse for reasons of its own. The next survey shows the outcome.
+    // Another server may be first, and the database may refuse for reasons of its own. The next read of the catalog
+    // shows the outcome.
     await query(
       `DO $silo$ BEGIN ${found ? '' : create} ${insert} EXCEPTION WHEN OTHERS THEN NULL; END $silo$`,
     ).catch(() => undefined)
-    return (await this.survey(query))?.may_read === 't' ? read() : undefined
+    return (await this.readCatalog(query))?.may_read === 't' ? read() : undefined
   }
 }

@@ -1,3 +1,5 @@
+/** Keeps a store's *tokens*, the random values that distinguish it from its copies, as rows in the table of its identity. */
+
 import { expiredBefore } from '../../base/model/store-token.js'
 import type { StoreTokens } from '../../saves/core/store-uses.js'
 import type { Borrower } from '../borrower.js'

@@ -1,15 +1,15 @@
 import type { RawSave } from '../../saves/writing/save-archive.js'
 import type { Borrower } from '../borrower.js'
 import { type Execute, NOWAIT, type RunCall } from '../mariadb-pool.js'
-import { bytesOfValues, insertionOf, padded, updateOf, type Written } from '../mariadb-statements.js'
+import { type BoundStatement, bytesOfValues, insertionOf, padded, updateOf } from '../mariadb-statements.js'
 import type { MariadbSaveTable } from '../mariadb-table.js'
 import type { ReadContext } from '../save-slot.js'
-import { spoiltBy } from './mariadb-outcomes.js'
-import { OF_SWAPS, type Outcome, type Spoilt, type Statement, type Swap } from './statement.js'
+import { classifyBatchError } from './mariadb-outcomes.js'
+import { type BatchFailure, type Outcome, type Statement, SWAP_TRAITS, type Swap } from './statement.js'
 
 /**
- * Reads and writes the rows of one table through the queue of its pool. These databases do not say which rows a statement has
- * changed, so a shared write changes all of its rows or none.
+ * Reads and writes the rows of one table through the queue of its pool. These databases do not say which rows a
+ * statement has changed, so a batched write changes all of its rows or none.
  */
 export class MariadbRows {
   private readonly reads: Statement<string, RawSave | undefined>
@@ -22,21 +22,21 @@ export class MariadbRows {
   ) {
     const { name } = table
     const writes = (
-      statementOf: (rows: readonly Swap[], hint: string) => Written,
+      statementOf: (rows: readonly Swap[], hint: string) => BoundStatement,
     ): Statement<Swap, boolean> => ({
-      ...OF_SWAPS,
+      ...SWAP_TRAITS,
       tablesOf: () => [name],
       one: (swap, signal) => table.swap(swap, signal),
       many: (swaps, signal) =>
         table
           .run(signal, (execute, hint) => this.writeAll(execute, swaps, statementOf(swaps, hint)))
-          .catch(spoiltBy),
+          .catch(classifyBatchError),
     })
     this.reads = {
       tablesOf: () => [name],
       rowsOf: (id) => [id],
       one: (id, signal) => table.readRaw(id, signal, true),
-      many: (ids, signal) => this.readMany(ids, signal).catch(spoiltBy),
+      many: (ids, signal) => this.readMany(ids, signal).catch(classifyBatchError),
     }
     this.firstSaves = writes((rows, hint) => insertionOf({ name, hint, rows }))
     this.swaps = writes((rows, hint) =>
@@ -52,7 +52,7 @@ export class MariadbRows {
     return this.borrower.queue.run(swap.expected === null ? this.firstSaves : this.swaps, swap, signal)
   }
 
-  /** With `SKIP LOCKED`, a locked save would look like a missing one. */
+  /** Reads several saves, and fails on a lock. With `SKIP LOCKED`, a locked save would look like a missing one. */
   private async readMany(
     ids: readonly string[],
     signal: AbortSignal,
@@ -74,11 +74,11 @@ export class MariadbRows {
   private async writeAll(
     execute: Execute,
     swaps: readonly Swap[],
-    { sql, values }: Written,
-  ): Promise<Outcome<boolean>[] | Spoilt<boolean>> {
-    if (bytesOfValues(values) > (await this.table.packetBytesOf(execute))) return { spoiltBy: 'alone' }
+    { sql, values }: BoundStatement,
+  ): Promise<Outcome<boolean>[] | BatchFailure<boolean>> {
+    if (bytesOfValues(values) > (await this.table.packetBytesOf(execute))) return { batchFailure: 'alone' }
     const { affectedRows } = await execute<{ affectedRows: number }>(sql, values, { waits: false })
-    if (affectedRows === 0) return { spoiltBy: { result: false } }
+    if (affectedRows === 0) return { batchFailure: { result: false } }
     if (affectedRows !== swaps.length)
       throw new Error(
         `only ${affectedRows} of ${swaps.length} saves have changed; check the triggers of ${this.table.name}`,

@@ -1,21 +1,24 @@
 import type { Borrower } from '../borrower.js'
-import type { Spoilt } from './statement.js'
+import type { BatchFailure } from './statement.js'
 
 const LOCKED = /^(55P03|40P01|40001)$/
 /** The errors that concern the connection or the whole database. After some of them, the statement may have been committed. */
-const OF_OUTAGE = /^(08|25|28|3D|40003|53|57|58|XX)/
+const OUTAGE_STATES = /^(08|25|28|3D|40003|53|57|58|XX)/
 
 /**
  * A condition that is always true, and limits the waits that `SKIP LOCKED` cannot avoid, as in a trigger or on a unique index. It lasts
  * until the end of the transaction, which on anything but a pool may be the game's own.
  */
-export function impatience({ isPool }: Pick<Borrower<unknown>, 'isPool'>): string {
+export function shortLockTimeoutSql({ isPool }: Pick<Borrower<unknown>, 'isPool'>): string {
   return isPool ? "(SELECT set_config('lock_timeout', '50ms', true)) IS NOT NULL" : 'true'
 }
 
-/** @throws the error, unless the database has rolled the statement back for a reason that one row can give */
-export function spoiltBy(error: unknown): Spoilt<never> {
+/**
+ * Classifies the error of a batch that the database has rolled back for a reason that a single row can cause.
+ * @throws any other error
+ */
+export function classifyBatchError(error: unknown): BatchFailure<never> {
   const { code, severity } = (error ?? {}) as { code?: string; severity?: string }
-  if (code === undefined || severity === undefined || OF_OUTAGE.test(code)) throw error
-  return { spoiltBy: LOCKED.test(code) ? 'locked' : 'rejected' }
+  if (code === undefined || severity === undefined || OUTAGE_STATES.test(code)) throw error
+  return { batchFailure: LOCKED.test(code) ? 'locked' : 'rejected' }
 }

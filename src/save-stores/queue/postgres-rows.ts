@@ -5,8 +5,15 @@ import { DURABLY, type PostgresSavesPool } from '../postgres-pool.js'
 import type { PostgresSaveTable, Row } from '../postgres-table.js'
 import { toAsciiJson } from '../postgres-text.js'
 import type { ReadContext } from '../save-slot.js'
-import { impatience, spoiltBy } from './postgres-outcomes.js'
-import { eachAlone, OF_SWAPS, type Outcome, type Spoilt, type Statement, type Swap } from './statement.js'
+import { classifyBatchError, shortLockTimeoutSql } from './postgres-outcomes.js'
+import {
+  type BatchFailure,
+  eachAlone,
+  type Outcome,
+  type Statement,
+  SWAP_TRAITS,
+  type Swap,
+} from './statement.js'
 
 /** A table is missing or denied. */
 const UNREADABLE: ReadonlySet<unknown> = new Set(['42P01', '42501'])
@@ -16,8 +23,8 @@ export class PostgresRows {
   private readonly reads: Statement<string, Row>
   private readonly firstSaves: Statement<Swap, boolean>
   private readonly swaps: Statement<Swap, boolean>
-  /** Whether the table suits the shared statements. It is looked up at first, and after a rejection. */
-  private isOrdinary: boolean | undefined
+  /** Whether the table has the column types that the batched statements need. It is looked up at first, and after a rejection. */
+  private hasStandardSchema: boolean | undefined
 
   constructor(
     private readonly borrower: Borrower<PostgresSavesPool>,
@@ -26,7 +33,7 @@ export class PostgresRows {
   ) {
     const tablesOf = () => [table.name]
     const ofSwaps = {
-      ...OF_SWAPS,
+      ...SWAP_TRAITS,
       tablesOf,
       one: (swap: Swap, signal: AbortSignal) => table.swap(swap, signal),
     }
@@ -34,12 +41,15 @@ export class PostgresRows {
       tablesOf,
       rowsOf: (id) => [id],
       one: (id, signal) => table.select(id, { signal, needsPrimary: true }),
-      many: this.ifOrdinary((ids, signal) => this.readMany(ids, signal)),
+      many: this.ifStandardSchema((ids, signal) => this.readMany(ids, signal)),
     }
-    this.firstSaves = { ...ofSwaps, many: this.ifOrdinary((swaps, signal) => this.insertMany(swaps, signal)) }
+    this.firstSaves = {
+      ...ofSwaps,
+      many: this.ifStandardSchema((swaps, signal) => this.insertMany(swaps, signal)),
+    }
     this.swaps = {
       ...ofSwaps,
-      many: this.ifOrdinary(
+      many: this.ifStandardSchema(
         (swaps, signal) => this.updateMany(swaps, signal),
         (swaps, signal) => this.updateSingly(swaps, signal),
       ),
@@ -58,8 +68,11 @@ export class PostgresRows {
     return this.borrower.queue.run(swap.expected === null ? this.firstSaves : this.swaps, swap, signal)
   }
 
-  /** A game may have made a view, or a table that keeps its ids as `uuid` or its states as `jsonb`. */
-  private ifOrdinary<Call, Result>(
+  /**
+   * Uses `many` only on a plain table of `text` columns. A game may have made a view, or keep its ids as `uuid` or its
+   * states as `jsonb`.
+   */
+  private ifStandardSchema<Call, Result>(
     many: Statement<Call, Result>['many'],
     otherwise: Statement<Call, Result>['many'] = async (calls) => eachAlone(calls),
   ): Statement<Call, Result>['many'] {
@@ -68,17 +81,17 @@ export class PostgresRows {
       AND attname IN ('id', 'mark', 'state') AND atttypid = 'text'::regtype`
     return async (calls, signal) => {
       try {
-        this.isOrdinary ??= (await this.table.run({ text, names: [] }, signal)).length === 3
-        return await (this.isOrdinary ? many : otherwise)(calls, signal)
+        this.hasStandardSchema ??= (await this.table.run({ text, names: [] }, signal)).length === 3
+        return await (this.hasStandardSchema ? many : otherwise)(calls, signal)
       } catch (error) {
-        const spoilt = spoiltBy(error)
-        if (calls.length === 1 && spoilt.spoiltBy === 'rejected') this.isOrdinary = undefined
-        return spoilt
+        const failure = classifyBatchError(error)
+        if (calls.length === 1 && failure.batchFailure === 'rejected') this.hasStandardSchema = undefined
+        return failure
       }
     }
   }
 
-  /** The same statement reads the identity, which every login needs anew. */
+  /** Reads several saves, and in the same statement the store's identity, which every login needs anew. */
   private async readMany(ids: readonly string[], signal: AbortSignal): Promise<Outcome<Row>[]> {
     const { records, table } = this
     const { knownTable } = records
@@ -100,19 +113,22 @@ export class PostgresRows {
     }
   }
 
-  /** A row that exists may have no mark, and is left to the statement that can replace it. */
+  /** Inserts several first saves. An existing row may lack a mark and be replaceable, so its call is repeated alone. */
   private async insertMany(swaps: readonly Swap[], signal: AbortSignal): Promise<Outcome<boolean>[]> {
     const rows = await this.write(
       swaps,
       `silo_written AS (INSERT INTO ${this.table.name} (id, mark, state)
-        SELECT id, mark, state FROM silo_due WHERE ${impatience(this.borrower)} ORDER BY id
+        SELECT id, mark, state FROM silo_due WHERE ${shortLockTimeoutSql(this.borrower)} ORDER BY id
         ON CONFLICT (id) DO NOTHING ${DURABLY}, id)`,
       signal,
     )
     return rows.map(({ written }) => (written === 'true' ? { result: true } : 'alone'))
   }
 
-  /** It skips locked rows, so that it neither waits for one nor deadlocks with the statement of another server. */
+  /**
+   * Swaps several saves. It skips locked rows, so that it neither waits for one nor deadlocks with the statement of
+   * another server.
+   */
   private async updateMany(swaps: readonly Swap[], signal: AbortSignal): Promise<Outcome<boolean>[]> {
     const { name } = this.table
     const unlocked = `SELECT id FROM ${name} WHERE id = ANY (ARRAY(SELECT id FROM silo_due)) FOR NO KEY UPDATE SKIP LOCKED`
@@ -120,7 +136,7 @@ export class PostgresRows {
       swaps,
       `silo_written AS (UPDATE ${name} AS stored SET mark = due.mark, state = due.state FROM silo_due AS due
         WHERE stored.id = due.id AND stored.mark = due.expected AND stored.id = ANY (ARRAY(${unlocked}))
-        AND ${impatience(this.borrower)} ${DURABLY}, due.id)`,
+        AND ${shortLockTimeoutSql(this.borrower)} ${DURABLY}, due.id)`,
       signal,
     )
     return rows.map(({ matched, written }) =>
@@ -132,9 +148,9 @@ export class PostgresRows {
   private async updateSingly(
     swaps: readonly Swap[],
     signal: AbortSignal,
-  ): Promise<Outcome<boolean>[] | Spoilt<boolean>> {
-    if (swaps.length > 1) return { spoiltBy: 'alone' }
-    return [{ result: await this.table.swap(swaps[0]!, signal, impatience(this.borrower)) }]
+  ): Promise<Outcome<boolean>[] | BatchFailure<boolean>> {
+    if (swaps.length > 1) return { batchFailure: 'alone' }
+    return [{ result: await this.table.swap(swaps[0]!, signal, shortLockTimeoutSql(this.borrower)) }]
   }
 
   /** Tells for each swap whether `step` has written it, and whether its mark matched when the statement began. */

@@ -1,6 +1,6 @@
-/** No table has the empty name. */
+/** Stands for the risk of being large, beside the names of tables, none of which is empty. */
 const LARGE = ''
-/** With a quota of one, two busy tables would never be free at once for a cut that spans them. */
+/** With a quota of one, two busy tables would never be free at once for a write that spans them. */
 const SMALLEST_SHARED_QUOTA = 2
 
 /** Limits the connections of statements that could be held up together. */
@@ -11,9 +11,10 @@ export class Quota {
 }
 
 /**
- * A statement has one risk of delay for each of its tables, which may be locked, and one more if it is large. Statements leave as many
- * connections free as they have risks in common. Cuts of players and chunks that wait for the chunks' table thus exhaust the quota of
- * that pair, but not that of the players. A pool of fewer than four connections cannot always leave so many.
+ * A statement has one risk of delay for each of its tables, which may be locked, and one more if it is large.
+ * Statements leave as many connections free as they have risks in common. Joint writes of players and chunks that wait
+ * for the chunks' table thus exhaust the quota of that pair, but not that of the players. A pool of fewer than four
+ * connections cannot always leave so many.
  */
 export class Quotas {
   /** One for each risk, and for each pair of risks that a lane has. */

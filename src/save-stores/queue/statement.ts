@@ -1,16 +1,16 @@
-/** What has become of a call in a shared statement. Unless it has a result, it has had no effect. */
+/** The outcome of one call in a batch. A call without a result has had no effect. */
 export type Outcome<Result> =
   | { readonly result: Result }
-  /** Another transaction has one of its rows. */
+  /** Another transaction has locked one of the call's rows. */
   | 'locked'
-  /** Only `Statement.one` can make it. */
+  /** The call cannot be batched, and needs `Statement.one`. */
   | 'alone'
   /** The database has rejected the statement. `Statement.one` will show whether the call is to blame. */
   | 'rejected'
 
-/** A statement has had no effect at all, because this is the outcome of at least one of its calls. */
-export interface Spoilt<Result> {
-  readonly spoiltBy: Outcome<Result>
+/** A batch that has had no effect at all. At least one of its calls has this outcome, but it is not known which. */
+export interface BatchFailure<Result> {
+  readonly batchFailure: Outcome<Result>
 }
 
 /** One kind of call, such as the reads of one table. */
@@ -21,9 +21,9 @@ export interface Statement<Call, Result> {
   rowsOf(call: Call): readonly string[]
   /** How much the call sends. */
   bytesOf?(call: Call): number
-  /** Does not wait for locked rows. It rejects in an outage, after which any of the calls may have taken effect. */
-  many(calls: readonly Call[], signal: AbortSignal): Promise<Outcome<Result>[] | Spoilt<Result>>
-  /** Works on every table, and waits for locks. */
+  /** Runs a batch without waiting for locked rows. It rejects in an outage, after which any of the calls may have taken effect. */
+  many(calls: readonly Call[], signal: AbortSignal): Promise<Outcome<Result>[] | BatchFailure<Result>>
+  /** Runs a single call. It works on every table, and waits for locks. */
   one(call: Call, signal: AbortSignal): Promise<Result>
 }
 
@@ -35,7 +35,7 @@ export interface Swap {
   readonly json: string
 }
 
-export const OF_SWAPS = {
+export const SWAP_TRAITS = {
   rowsOf: ({ id }: Swap) => [id],
   bytesOf: ({ json }: Swap) => Buffer.byteLength(json),
 }

@@ -1,18 +1,25 @@
 import { type LiveWrite, newProbe, newSeal } from '../../base/model/store-token.js'
 import { bySeniority, NO_SENIORITY } from '../core/store-seniority.js'
-import type { StoreWitness, WitnessParts } from './store-witness.js'
+import type { TokenService, TokenServiceParts } from './token-service.js'
 
 /** No further server is asked after this time, so that an operator's command ends. */
 const SEARCH_MS = 5_000
 
-/** Writes tokens for an operator's commands, whose server need not have any store itself. */
+/**
+ * Has a running server write a random *token* into a store of saves, which distinguishes that store from its earlier
+ * copies. A *probe* is a temporary token, and a *seal* a permanent one. An operator's commands use this, since their
+ * own server may have no store.
+ */
 export class LiveWrites {
   constructor(
-    private readonly parts: WitnessParts,
-    private readonly witness: StoreWitness,
+    private readonly parts: TokenServiceParts,
+    private readonly tokenService: TokenService,
   ) {}
 
-  /** Has the most senior server with each store write a probe, which a backup must then hold. It leaves out a store that none can write to. */
+  /**
+   * Has the longest-running server of each store write a probe, which a backup must then contain. Stores that no server
+   * can write to are left out.
+   */
   async probe(identities: readonly string[]): Promise<LiveWrite[]> {
     if (identities.length === 0) return []
     const { clock, random } = this.parts.environment
@@ -26,14 +33,17 @@ export class LiveWrites {
   /** Removes the probes, and returns those that were still there. A failover may have lost the others. */
   async confirm(writes: readonly LiveWrite[]): Promise<LiveWrite[]> {
     const confirming = writes.map(async (write) => {
-      const found = await this.witness.ask(write.server, { ...write, step: 'find' })
-      await this.witness.ask(write.server, { ...write, step: 'remove' })
-      return found?.sight === 'seen' ? [write] : []
+      const found = await this.tokenService.ask(write.server, { ...write, step: 'find' })
+      await this.tokenService.ask(write.server, { ...write, step: 'remove' })
+      return found?.result === 'seen' ? [write] : []
     })
     return (await Promise.all(confirming)).flat()
   }
 
-  /** Marks the copy that an operator means, which is that of this server if it has one. Returns undefined if no server can. */
+  /**
+   * Writes a seal into the store that an operator has chosen, through this server if it has that store. Returns
+   * undefined if no server can.
+   */
   async seal(identity: string): Promise<string | undefined> {
     const { environment, serverId } = this.parts
     const servers = new Set([serverId, ...(await this.admittingServers())])
@@ -41,9 +51,9 @@ export class LiveWrites {
   }
 
   private async admittingServers(): Promise<string[]> {
-    const answers = await this.witness.greet([this.parts.serverId, ...this.witness.peers])
+    const answers = await this.tokenService.greet([this.parts.serverId, ...this.tokenService.peers])
     return answers
-      .filter(({ sight, sinceMs }) => sight !== 'absent' && sinceMs !== NO_SENIORITY)
+      .filter(({ result, sinceMs }) => result !== 'absent' && sinceMs !== NO_SENIORITY)
       .sort(bySeniority)
       .map(({ server }) => server)
   }
@@ -56,8 +66,8 @@ export class LiveWrites {
     const { clock } = this.parts.environment
     const untilMs = clock.monotonicMs() + SEARCH_MS
     for (const server of servers) {
-      const answer = await this.witness.ask(server, { step: 'write', identity, token })
-      if (answer?.sight === 'seen') return { identity, token, server }
+      const answer = await this.tokenService.ask(server, { step: 'write', identity, token })
+      if (answer?.result === 'seen') return { identity, token, server }
       if (clock.monotonicMs() >= untilMs) break
     }
     return undefined

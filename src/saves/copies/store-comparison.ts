@@ -9,29 +9,35 @@ import {
   compare,
   isDecisive,
   isSenior,
+  type MissingReplies,
   NO_SENIORITY,
-  type Sight,
-  type Testimony,
-  type Unheard,
+  type ProbeReply,
+  type ProbeResult,
 } from '../core/store-seniority.js'
 import type { ProbedStore, SaveKind, StoreLabel } from '../core/store-uses.js'
 import {
   FIRST_VERSION_WITH_TOKENS,
   STORE_LIMIT_MS,
-  type StoreWitness,
-  type WitnessParts,
-} from './store-witness.js'
+  type TokenService,
+  type TokenServiceParts,
+} from './token-service.js'
 
-const LOOK_EVERY_MS = 5_000
+const CHECK_EVERY_MS = 5_000
 const LONGEST_RETRY_MS = 60_000
-/** The nodes of a cluster with several primaries show each other's commits a moment later. */
-const SECOND_LOOK_MS = 500
+/**
+ * The delay before a missing probe is sought again, since the nodes of a cluster with several primaries show commits a
+ * moment late.
+ */
+const SECOND_READ_DELAY_MS = 500
 /** How long after its start a server's loads wait for its first link. */
 const FIRST_LINK_MS = 2_000
-/** How long after a new store or link loads wait for its comparison. That is enough to go past one senior whose store hangs. */
-const AWAITED_MS = STORE_LIMIT_MS + 4_000
+/**
+ * How long loads wait for the comparison that a new store or link causes. It is enough to get past one senior whose
+ * store hangs.
+ */
+const MAX_LOAD_WAIT_MS = STORE_LIMIT_MS + 4_000
 
-export interface ComparisonParts extends WitnessParts {
+export interface ComparisonParts extends TokenServiceParts {
   readonly isStopping: () => boolean
   /** Whether the mesh has other members, and this server has yet to catch up with any. */
   readonly awaitsPeers: () => boolean
@@ -39,9 +45,10 @@ export interface ComparisonParts extends WitnessParts {
 }
 
 /**
- * Finds out whether this server's stores are those of the senior servers, or only have their identities. It writes a probe, has a
- * senior look for it, and removes it. A second probe goes the other way, because a database that is replicated logically shows the
- * writes of its source, and still takes writes of its own. `core/store-seniority.ts` has the rules.
+ * Finds out whether this server uses the same stores of saves as its *seniors*, the servers that started before it, or
+ * only copies with the same identities. It writes a *probe*, which is a random token, has a senior look for it, and
+ * removes it. A second probe goes the other way, because a logical replica shows the writes of its source and still
+ * takes writes of its own. `core/store-seniority.ts` has the rules.
  */
 export class StoreComparison {
   onDisagreement: (() => void) | undefined
@@ -49,8 +56,11 @@ export class StoreComparison {
   private readonly failures = new Map<SaveKind, string>()
   /** The identity of each store when it was last compared or opened. */
   private readonly identities = new Map<SaveKind, string | undefined>()
-  /** The servers that are heard, with undefined for one that has not answered. A new link removes its server. */
-  private readonly greeted = new Map<string, Testimony | undefined>()
+  /**
+   * Each reachable server's reply to the greeting, which tells its seniority, or undefined if it gave none. A new link
+   * removes the entry.
+   */
+  private readonly greeted = new Map<string, ProbeReply | undefined>()
   private readonly newlyLinked = new Set<string>()
   private readonly startedMs: number
   private hasNewStore = false
@@ -64,7 +74,7 @@ export class StoreComparison {
 
   constructor(
     private readonly parts: ComparisonParts,
-    private readonly witness: StoreWitness,
+    private readonly tokenService: TokenService,
   ) {
     this.startedMs = this.nowMs()
   }
@@ -73,174 +83,180 @@ export class StoreComparison {
     return this.disagreements.values().next().value
   }
 
-  /** The checks that could not be made. They refuse nothing. */
+  /** Describes the checks that could not be made. Such a check causes no refusal. */
   get unchecked(): string[] {
-    return [...this.failures.values(), ...this.ofOlderServers()]
+    return [...this.failures.values(), ...this.olderServerWarnings()]
   }
 
-  /** Has a store compared from now on. Its identity is unknown before a login. */
-  guard(holds: SaveKind, store: ProbedStore, identity?: string): void {
-    const { sinceMs } = this.witness
-    this.witness.guard(holds, store, identity)
+  /** Includes a store in all comparisons from now on. Its identity is unknown before a login. */
+  guard(kind: SaveKind, store: ProbedStore, identity?: string): void {
+    const { sinceMs } = this.tokenService
+    this.tokenService.guard(kind, store, identity)
     const isNew =
-      this.witness.sinceMs !== sinceMs ||
-      !this.identities.has(holds) ||
-      this.identities.get(holds) !== identity
+      this.tokenService.sinceMs !== sinceMs ||
+      !this.identities.has(kind) ||
+      this.identities.get(kind) !== identity
     if (isNew) {
       this.hasNewStore = true
-      this.awaitedUntilMs = this.nowMs() + AWAITED_MS
+      this.awaitedUntilMs = this.nowMs() + MAX_LOAD_WAIT_MS
     }
-    this.identities.set(holds, identity)
-    this.look()
+    this.identities.set(kind, identity)
+    this.runIfDue()
   }
 
   linkOpened(server: string): void {
     if (this.identities.size === 0) return
     this.newlyLinked.add(server)
-    this.parts.environment.scheduler.soon(() => this.look())
+    this.parts.environment.scheduler.soon(() => this.runIfDue())
   }
 
   /** Waits, within the limit, for the comparisons that are due. */
   async settled({ signal, timeoutMs }: Limit): Promise<void> {
     const { awaitsPeers, environment } = this.parts
     const isSettled = () => {
-      this.look()
+      this.runIfDue()
       const isDue = (this.isAwaited || this.hasNewStore) && this.nowMs() < this.awaitedUntilMs
       return !isDue && !(awaitsPeers() && this.nowMs() - this.startedMs < FIRST_LINK_MS)
     }
     await holdsWithin(environment, () => signal?.aborted || isSettled(), timeoutMs)
   }
 
-  /** A server that is reached by a route announces itself by no link, so this also runs at an interval. */
-  private look(): void {
+  /**
+   * Starts a comparison if a store or peer is new, or a retry is due. It also runs on a timer, because a routed peer
+   * opens no link.
+   */
+  private runIfDue(): void {
     const { greeted, newlyLinked, parts } = this
     if (parts.isStopping()) return
-    this.timer ??= parts.environment.scheduler.after(LOOK_EVERY_MS, () => {
+    this.timer ??= parts.environment.scheduler.after(CHECK_EVERY_MS, () => {
       this.timer = undefined
-      this.look()
+      this.runIfDue()
     })
     if (this.isRunning) return
     this.warnOfOlderServers()
-    const peers = new Set(this.witness.peers)
+    const peers = new Set(this.tokenService.peers)
     for (const server of greeted.keys())
       if (!peers.has(server) || newlyLinked.has(server)) greeted.delete(server)
     newlyLinked.clear()
     const newcomers = [...peers].filter((server) => !greeted.has(server))
-    if (newcomers.length > 0) this.awaitedUntilMs = this.nowMs() + AWAITED_MS
+    if (newcomers.length > 0) this.awaitedUntilMs = this.nowMs() + MAX_LOAD_WAIT_MS
     const isRetry = this.retry !== undefined && this.nowMs() >= this.retry.atMs
     this.isAwaited = newcomers.length > 0 || (this.hasNewStore && peers.size > 0)
-    const isWhole = this.hasNewStore || isRetry || this.disagreement !== undefined
+    const isFullCheck = this.hasNewStore || isRetry || this.disagreement !== undefined
     this.hasNewStore = false
-    if (this.isAwaited || isRetry) void this.run(isWhole ? [...peers] : newcomers, isWhole)
+    if (this.isAwaited || isRetry) void this.run(isFullCheck ? [...peers] : newcomers, isFullCheck)
   }
 
-  private async run(servers: readonly string[], isWhole: boolean): Promise<void> {
-    const { witness } = this
+  private async run(servers: readonly string[], isFullCheck: boolean): Promise<void> {
+    const { tokenService } = this
     this.isRunning = true
-    const answers = await witness.greet(servers)
+    const answers = await tokenService.greet(servers)
     for (const server of servers) this.greeted.set(server, undefined)
     for (const answer of answers) this.greeted.set(answer.server, answer)
-    // A junior newcomer makes the comparison itself.
+    // A new peer that started later than this server makes the comparison itself.
     if (
-      isWhole ||
+      isFullCheck ||
       answers.length < servers.length ||
-      answers.some((each) => isSenior(each, witness.seniority))
+      answers.some((each) => isSenior(each, tokenService.seniority))
     ) {
-      await Promise.all([...witness.ofMesh].map(([holds, store]) => this.check(holds, store)))
-      const afterMs = Math.min(LONGEST_RETRY_MS, this.retry ? 2 * this.retry.afterMs : LOOK_EVERY_MS)
+      await Promise.all([...tokenService.meshStores].map(([kind, store]) => this.check(kind, store)))
+      const afterMs = Math.min(LONGEST_RETRY_MS, this.retry ? 2 * this.retry.afterMs : CHECK_EVERY_MS)
       const isOpen = this.disagreements.size + this.failures.size > 0
       this.retry = isOpen ? { afterMs, atMs: this.nowMs() + afterMs } : undefined
     }
     this.isRunning = false
     this.isAwaited = false
-    this.look()
+    this.runIfDue()
   }
 
-  private async check(holds: SaveKind, store: ProbedStore): Promise<void> {
-    let label: StoreLabel = { place: `the store of ${holds}s` }
+  private async check(kind: SaveKind, store: ProbedStore): Promise<void> {
+    let label: StoreLabel = { place: `the store of ${kind}s` }
     let comparison: Comparison
     try {
-      label = await this.limited((signal) => store.label(signal))
-      this.identities.set(holds, label.identity)
+      label = await this.withStoreTimeout((signal) => store.label(signal))
+      this.identities.set(kind, label.identity)
       comparison = label.identity
-        ? await this.probe(store, label.identity, this.unheardFor(holds))
+        ? await this.probe(store, label.identity, this.missingRepliesFor(kind))
         : { kind: 'agrees' }
     } catch (error) {
       comparison = { kind: 'unchecked', reason: `it fails with ${String(error)}` }
     }
-    if (!this.parts.isStopping()) this.conclude(holds, label, comparison)
+    if (!this.parts.isStopping()) this.conclude(kind, label, comparison)
   }
 
   /** A server that has disagreed counts until it has left the mesh, since it may be playing on behind a split. */
-  private unheardFor(holds: SaveKind): Unheard {
-    const opponent = this.disagreements.get(holds)?.server
-    const isAway = opponent !== undefined && !this.parts.hasDeparted(opponent) && !this.greeted.get(opponent)
+  private missingRepliesFor(kind: SaveKind): MissingReplies {
+    const disagreeingServer = this.disagreements.get(kind)?.server
+    const isAway =
+      disagreeingServer !== undefined &&
+      !this.parts.hasDeparted(disagreeingServer) &&
+      !this.greeted.get(disagreeingServer)
     return {
       silent: [...this.greeted.keys()].filter((server) => !this.greeted.get(server)),
-      opponent: isAway ? opponent : undefined,
+      disagreeingServer: isAway ? disagreeingServer : undefined,
     }
   }
 
-  private async probe(store: ProbedStore, identity: string, unheard: Unheard): Promise<Comparison> {
+  private async probe(store: ProbedStore, identity: string, missing: MissingReplies): Promise<Comparison> {
     const { tokens } = store
     const { environment, logger } = this.parts
-    const own = this.witness.seniority
+    const own = this.tokenService.seniority
     const seniors = [...this.greeted.values()].flatMap((each) =>
-      each && each.sight !== 'absent' && isSenior(each, own) ? [each] : [],
+      each && each.result !== 'absent' && isSenior(each, own) ? [each] : [],
     )
-    if (seniors.length === 0) return compare(own, [], unheard)
+    if (seniors.length === 0) return compare(own, [], missing)
     const token = newProbe(environment.clock.wallMs(), environment.random)
-    if (!(await this.limited((signal) => tokens.write(token, signal))))
+    if (!(await this.withStoreTimeout((signal) => tokens.write(token, signal))))
       return {
         kind: 'unchecked',
         reason: 'it takes no probe; grant INSERT and DELETE on its table that ends in _silo_store',
       }
     try {
       const [first, ...others] = seniors.sort(bySeniority)
-      const ask = (senior: Testimony) => this.testimonyOf(senior, identity, token)
-      const confirm = async (answer: Testimony): Promise<Testimony> =>
-        answer.sight === 'seen'
-          ? { ...answer, sight: await this.probeBack(answer.server, store, identity) }
+      const ask = (senior: ProbeReply) => this.askToFind(senior, identity, token)
+      const confirm = async (answer: ProbeReply): Promise<ProbeReply> =>
+        answer.result === 'seen'
+          ? { ...answer, result: await this.probeBack(answer.server, store, identity) }
           : answer
-      const testimonies = [await confirm(await ask(first!))]
-      for (const answer of isDecisive(testimonies[0]!, own) ? [] : others.map(ask)) {
-        testimonies.push(await confirm(await answer))
-        if (isDecisive(testimonies.at(-1)!, own)) break
+      const replies = [await confirm(await ask(first!))]
+      for (const answer of isDecisive(replies[0]!, own) ? [] : others.map(ask)) {
+        replies.push(await confirm(await answer))
+        if (isDecisive(replies.at(-1)!, own)) break
       }
-      const comparison = compare(own, testimonies, unheard)
+      const comparison = compare(own, replies, missing)
       const isLost =
-        comparison.kind === 'differs' && !(await this.limited((signal) => tokens.has(token, signal)))
+        comparison.kind === 'differs' && !(await this.withStoreTimeout((signal) => tokens.has(token, signal)))
       return isLost ? { kind: 'unchecked', reason: 'it has lost the probe, as in a failover' } : comparison
     } finally {
-      this.limited((signal) => tokens.remove(token, signal)).catch((error: unknown) =>
+      this.withStoreTimeout((signal) => tokens.remove(token, signal)).catch((error: unknown) =>
         logger.debug({ cause: String(error) }, 'a probe stays in its store until a later check sweeps it'),
       )
     }
   }
 
-  private async testimonyOf(senior: Testimony, identity: string, token: string): Promise<Testimony> {
-    const ask = async (): Promise<Testimony> =>
-      (await this.witness.ask(senior.server, { step: 'find', identity, token })) ?? {
+  private async askToFind(senior: ProbeReply, identity: string, token: string): Promise<ProbeReply> {
+    const ask = async (): Promise<ProbeReply> =>
+      (await this.tokenService.ask(senior.server, { step: 'find', identity, token })) ?? {
         ...senior,
-        sight: 'unknown',
+        result: 'unknown',
       }
     const first = await ask()
-    if (first.sight !== 'unseen') return first
-    await pause(this.parts.environment.scheduler, SECOND_LOOK_MS)
+    if (first.result !== 'unseen') return first
+    await pause(this.parts.environment.scheduler, SECOND_READ_DELAY_MS)
     return ask()
   }
 
   /** Has a senior write a probe, and says whether this server's store shows it. */
-  private async probeBack(senior: string, { tokens }: ProbedStore, identity: string): Promise<Sight> {
+  private async probeBack(senior: string, { tokens }: ProbedStore, identity: string): Promise<ProbeResult> {
     const { clock, random, scheduler } = this.parts.environment
     const token = newProbe(clock.wallMs(), random)
     const ask = async (step: 'write' | 'find' | 'remove') =>
-      (await this.witness.ask(senior, { step, identity, token }))?.sight
-    const isHere = () => this.limited((signal) => tokens.has(token, signal))
+      (await this.tokenService.ask(senior, { step, identity, token }))?.result
+    const isHere = () => this.withStoreTimeout((signal) => tokens.has(token, signal))
     try {
       if ((await ask('write')) !== 'seen') return 'unknown'
       if (await isHere()) return 'seen'
-      await pause(scheduler, SECOND_LOOK_MS)
+      await pause(scheduler, SECOND_READ_DELAY_MS)
       if (await isHere()) return 'seen'
       // A failover may have lost the probe on both sides.
       return (await ask('find')) === 'seen' ? 'unseen' : 'unknown'
@@ -249,18 +265,18 @@ export class StoreComparison {
     }
   }
 
-  private conclude(holds: SaveKind, label: StoreLabel, comparison: Comparison): void {
+  private conclude(kind: SaveKind, label: StoreLabel, comparison: Comparison): void {
     const { environment, logger } = this.parts
     if (comparison.kind === 'unchecked') {
       const failure = `${this.parts.serverId} could not check whether ${label.place} is a copy, because ${comparison.reason}`
-      if (!this.failures.has(holds)) logger.warn({}, `${failure}. This server keeps trying`)
-      this.failures.set(holds, failure)
+      if (!this.failures.has(kind)) logger.warn({}, `${failure}. This server keeps trying`)
+      this.failures.set(kind, failure)
       return
     }
-    this.failures.delete(holds)
-    if (comparison.kind === 'differs') this.disagree(holds, { ...label, server: comparison.server })
-    else if (this.disagreements.delete(holds) && !this.disagreement) {
-      this.witness.sinceMs = Math.floor(environment.clock.wallMs())
+    this.failures.delete(kind)
+    if (comparison.kind === 'differs') this.disagree(kind, { ...label, server: comparison.server })
+    else if (this.disagreements.delete(kind) && !this.disagreement) {
+      this.tokenService.sinceMs = Math.floor(environment.clock.wallMs())
       logger.info(
         {},
         'no server disagrees about the stores of saves any more, so this one admits players again',
@@ -268,17 +284,17 @@ export class StoreComparison {
     }
   }
 
-  private disagree(holds: SaveKind, disagreement: Disagreement): void {
-    const isKnown = this.disagreements.get(holds)?.server === disagreement.server
-    this.disagreements.set(holds, disagreement)
-    this.witness.sinceMs = NO_SENIORITY
+  private disagree(kind: SaveKind, disagreement: Disagreement): void {
+    const isKnown = this.disagreements.get(kind)?.server === disagreement.server
+    this.disagreements.set(kind, disagreement)
+    this.tokenService.sinceMs = NO_SENIORITY
     if (isKnown) return
     const { message, remedy } = refusalOfCopy(disagreement)
     this.parts.logger.error({}, `${message}. ${remedy}`)
     this.onDisagreement?.()
   }
 
-  private ofOlderServers(): string[] {
+  private olderServerWarnings(): string[] {
     const older = this.identities.size > 0 ? this.parts.serversBefore(FIRST_VERSION_WITH_TOKENS) : []
     if (older.length === 0) return []
     return [
@@ -288,13 +304,13 @@ export class StoreComparison {
 
   private warnOfOlderServers(): void {
     if (this.hasWarnedOfOlder) return
-    for (const text of this.ofOlderServers()) {
+    for (const text of this.olderServerWarnings()) {
       this.hasWarnedOfOlder = true
       this.parts.logger.warn({}, text)
     }
   }
 
-  private limited<Result>(work: (signal: AbortSignal) => Promise<Result>): Promise<Result> {
+  private withStoreTimeout<Result>(work: (signal: AbortSignal) => Promise<Result>): Promise<Result> {
     return withTimeLimit(this.parts.environment.scheduler, STORE_LIMIT_MS, work)
   }
 

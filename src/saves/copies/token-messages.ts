@@ -4,7 +4,7 @@ import { MessageType } from '../../base/codec/message-type.js'
 import type { WireTuple } from '../../base/codec/wire-value.js'
 import { FrameError } from '../../base/model/errors.js'
 import { isToken } from '../../base/model/store-token.js'
-import { SIGHTS, type Testimony } from '../core/store-seniority.js'
+import { PROBE_RESULTS, type ProbeReply } from '../core/store-seniority.js'
 
 const MAX_TEXT_LENGTH = 64
 /** The wire carries positions in this list. */
@@ -14,15 +14,15 @@ export type TokenRequest =
   | { readonly step: 'greet' }
   | { readonly step: 'find' | 'write' | 'remove'; readonly identity: string; readonly token: string }
 
-export type TokenAnswer = Omit<Testimony, 'server'>
+export type TokenAnswer = Omit<ProbeReply, 'server'>
 
 export function encodeRequest(id: string, request: TokenRequest): Uint8Array {
   const subject = request.step === 'greet' ? [] : [request.identity, request.token]
   return encodeMessage([MessageType.storeRequest, id, STEPS.indexOf(request.step), ...subject])
 }
 
-export function encodeAnswer(id: string, { sight, sinceMs }: TokenAnswer): Uint8Array {
-  return encodeMessage([MessageType.storeAnswer, id, SIGHTS.indexOf(sight), sinceMs])
+export function encodeAnswer(id: string, { result, sinceMs }: TokenAnswer): Uint8Array {
+  return encodeMessage([MessageType.storeAnswer, id, PROBE_RESULTS.indexOf(result), sinceMs])
 }
 
 /** @throws FrameError */
@@ -43,7 +43,7 @@ export function requestFromTuple(tuple: WireTuple): TokenRequest {
 /** @throws FrameError */
 export function answerFromTuple(tuple: WireTuple): TokenAnswer {
   return {
-    sight: SIGHTS[expectUint(tuple[2], 'store.sight', SIGHTS.length - 1)]!,
+    result: PROBE_RESULTS[expectUint(tuple[2], 'store.sight', PROBE_RESULTS.length - 1)]!,
     sinceMs: expectUint(tuple[3], 'store.since'),
   }
 }

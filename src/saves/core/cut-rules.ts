@@ -1,16 +1,22 @@
-/** When sessions may be tied, and for how long their cut is tried. `ties.ts` explains the terms. */
+/**
+ * Decides whether sessions may make a deal, and for how long a failed cut is retried.
+ *
+ * A *deal* is a call of `together()`, which moves items between several saves. Their sessions form a *group* until
+ * their snapshots are taken. Those snapshots are a *cut*, which one atomic write stores. `ties.ts` has the rules of
+ * order.
+ */
 
 import type { TogetherRefusal } from '../../base/model/errors.js'
 import { isUnavailable } from './store-failures.js'
 import type { Failure } from './write-state.js'
 
-/** A session makes no further deal while one has been unstored for so long. That bounds what a crash takes back. */
+/** A session is refused further deals once one has been unstored for this long, which bounds what a crash takes back. */
 export const MAX_UNSTORED_MS = 2_000
 /** The time that a game has to repair a state which cannot be saved, before its session or its group ends. */
 export const REPAIR_MS = 10_000
-/** A group waits only this long for a game that does not listen for failures, because all its members refuse deals meanwhile. */
+/** Replaces `REPAIR_MS` for a game without `onSaveFailed`, because all members of the group refuse deals meanwhile. */
 export const SHORT_REPAIR_MS = 2_000
-/** The snapshots of a cut are taken in one turn of the game's thread. */
+/** Bounds the pause of the game, since all snapshots of a cut are taken in one turn of the event loop. */
 export const MAX_MEMBERS = 1_000
 /** With the ids, the marks and what a deal adds, this fits into the 16 MiB of MariaDB's default packet. */
 export const MAX_BYTES = 12 * 1024 * 1024
@@ -23,21 +29,24 @@ export interface Refusal {
 
 export interface MemberFacts {
   readonly key: string
-  /** The age of its oldest deal that is not stored, or 0. */
+  /** The age of the session's oldest unstored deal, or 0. */
   readonly unstoredMs: number
-  /** As `SaveLag.problem`. */
+  /** Why the session's saves fail, if they do. */
   readonly problem: string | undefined
 }
 
-/** A session whose saves fail is refused too, because it would keep its partners from being saved. */
-export function objectionToMember({ key, problem, unstoredMs }: MemberFacts): Refusal | undefined {
+/** Refuses a session whose earlier deal is overdue or whose saves fail, because it would keep its partners from being saved. */
+export function refusalForMember({ key, problem, unstoredMs }: MemberFacts): Refusal | undefined {
   if (problem === undefined && unstoredMs < MAX_UNSTORED_MS) return undefined
   const why = problem ?? `a deal has been waiting for ${Math.round(unstoredMs)} ms`
   return { reason: 'unsaved', detail: `earlier changes of ${key} are not stored yet (${why})` }
 }
 
-/** `named` has the bytes of each save that the call names, and `joined` those of the whole group that it would make. */
-export function objectionToSize(
+/**
+ * Refuses a deal whose cut would be too large. `named` has the size in bytes of each save in the deal, and `joined` the
+ * sizes of the whole group that would result.
+ */
+export function refusalForSize(
   named: readonly number[],
   joined: readonly number[],
   storeMaxBytes: number,
@@ -56,7 +65,7 @@ export function objectionToSize(
 export interface CutAttempts {
   /** Since when the store has rejected every attempt although it was available. */
   readonly rejectedSinceMs: number | undefined
-  /** Only a conflict says that an attempt had no effect. */
+  /** Whether any attempt may have taken effect. Only a conflict proves that one has not. */
   readonly mayBeStored: boolean
 }
 
@@ -69,7 +78,10 @@ export function afterFailure(before: CutAttempts, failure: Failure, nowMs: numbe
   }
 }
 
-/** An outage never gives a cut up. A store that is coming back may fail in any way, so only a lasting rejection does. */
-export function isGivenUp({ rejectedSinceMs }: CutAttempts, nowMs: number, patienceMs: number): boolean {
-  return rejectedSinceMs !== undefined && nowMs - rejectedSinceMs >= patienceMs
+/**
+ * Whether the store has rejected the cut for `retryLimitMs`. An outage never counts, and a single rejection is not
+ * enough, because a store that is recovering may fail in any way.
+ */
+export function isGivenUp({ rejectedSinceMs }: CutAttempts, nowMs: number, retryLimitMs: number): boolean {
+  return rejectedSinceMs !== undefined && nowMs - rejectedSinceMs >= retryLimitMs
 }

@@ -2,7 +2,7 @@
 
 export const IF_FIELD_IS_NEW = 'If an older save lacks that field, add it in revive()'
 
-const BY_HAND = {
+const CALLBACK_TERMS = {
   apply: 'apply()',
   correct: 'correct()',
   read: 'read()',
@@ -13,8 +13,8 @@ const BY_HAND = {
     'unless it was restored, write() must resolve only once the save is stored, and read() must not use a cache',
 }
 
-const DESCRIBED: typeof BY_HAND = {
-  ...BY_HAND,
+const DESCRIPTION_TERMS: typeof CALLBACK_TERMS = {
+  ...CALLBACK_TERMS,
   apply: 'create()',
   read: 'a read',
   write: 'a write',
@@ -27,6 +27,6 @@ export function termsOf({
   isDescribed,
 }: {
   readonly isDescribed?: boolean | undefined
-}): Readonly<typeof BY_HAND> {
-  return isDescribed ? DESCRIBED : BY_HAND
+}): Readonly<typeof CALLBACK_TERMS> {
+  return isDescribed ? DESCRIPTION_TERMS : CALLBACK_TERMS
 }

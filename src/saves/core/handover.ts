@@ -1,3 +1,12 @@
+/**
+ * The state machine of a *handover*, in which a server that loads a save has it reconciled.
+ *
+ * A save's *mark* names the server that wrote it, its *owner*, and a position in that server's undo log. The owner
+ * first *fences* its session, so that it writes no more. It then undoes the moves that followed the mark, and returns
+ * *corrections* for the inventory where that is impossible. A *lent* session is one that the library has opened for an
+ * offline player.
+ */
+
 import { assertInvariant } from '../../base/model/errors.js'
 import type { SaveCorrection } from './save-correction.js'
 import type { SaveMark } from './save-mark.js'
@@ -12,13 +21,13 @@ export interface Holder {
  * A request to the owner of a save. Every step is idempotent, so the asker simply repeats it until it is done.
  *
  * - 'fence': end the session that wrote the mark, so that it never writes again.
- * - 'probe': the same as a fence, except that a session of the scope is reported and not ended.
+ * - 'fence-if-unused': the same as a fence, except that a session of the scope is reported and not ended.
  * - 'reconcile': undo the operations since the mark, and return the corrections from `offset` on.
  * - 'release': a newer save contains the corrections, so the owner may free them. It is not answered.
  * - 'notice': the mark's owner sends this to all others before a lent session reads the save; see `LentNotices`.
  */
 export interface HandoverRequest {
-  readonly step: 'fence' | 'probe' | 'reconcile' | 'release' | 'notice'
+  readonly step: 'fence' | 'fence-if-unused' | 'reconcile' | 'release' | 'notice'
   readonly mark: SaveMark
   readonly offset: number
   /** Makes a fence a *recall*, which asks this game to close the session and does not wait for that. */
@@ -29,14 +38,17 @@ export interface Done {
   readonly status: 'done'
   readonly corrections: readonly SaveCorrection[]
   readonly hasMore: boolean
-  /** What the owner has undone, for the game's information. It comes with the last page. */
+  /** The moves that the owner has undone, for the game's information. Only the last page has them. */
   readonly undone: readonly SaveCorrection[]
   /** In the answer to a recall: there is evidence that the session is over. */
   readonly hasEnded?: boolean
 }
 
 export type NotDone =
-  /** `detail` is a clause for an error message, and no decision depends on it. `isLent`: no game plays the save that is in use. */
+  /**
+   * `detail` is a clause for an error message, and no decision depends on it. `isLent` says that only a lent session
+   * uses the save.
+   */
   | { readonly status: 'busy' | 'in-use'; readonly detail: string; readonly isLent?: true }
   /** `isOutdated`: the owner has stored a later save, whereas otherwise it has merely lost its undo log. */
   | { readonly status: 'unverifiable'; readonly detail: string; readonly isOutdated?: boolean }
@@ -44,10 +56,10 @@ export type NotDone =
   | { readonly status: 'unfenced' }
 
 /** 'departed': the server was retired or has left for good. 'unknown': this server has never heard of it. */
-export type Standing = 'member' | 'departed' | 'unknown'
+export type Membership = 'member' | 'departed' | 'unknown'
 
 /** What became of a request. */
-export type Reply = Done | NotDone | { readonly status: 'silent'; readonly standing: Standing }
+export type Reply = Done | NotDone | { readonly status: 'silent'; readonly membership: Membership }
 
 /** Why the last request brought no progress. */
 export interface Obstacle {
@@ -59,7 +71,7 @@ export interface Obstacle {
 export interface PendingHandover {
   readonly state: 'fencing' | 'reconciling'
   readonly mark: SaveMark
-  readonly firstStep: 'fence' | 'probe'
+  readonly firstStep: 'fence' | 'fence-if-unused'
   /** The pages that have arrived so far. */
   readonly corrections: readonly SaveCorrection[]
   readonly obstacle?: Obstacle
@@ -72,7 +84,7 @@ export type FinishedHandover =
       readonly corrections: readonly SaveCorrection[]
       readonly undone: readonly SaveCorrection[]
     }
-  /** Nobody will ever know what followed the mark. */
+  /** The moves that followed the mark can never be determined. */
   | {
       readonly state: 'unverifiable' | 'owner-retired'
       readonly mark: SaveMark
@@ -81,15 +93,18 @@ export type FinishedHandover =
       readonly isOutdated?: boolean | undefined
     }
 
-/** The asker's side of the reconciliation of one mark, be it that of the stored save or one that the save carries. */
+/** The requesting server's state for one mark, which is either the stored save's own or one that it has kept from a take-over. */
 export type Handover = PendingHandover | FinishedHandover
 
-const SILENCE: Readonly<Record<Exclude<Standing, 'departed'>, Obstacle>> = {
+const NO_ANSWER_OBSTACLES: Readonly<Record<Exclude<Membership, 'departed'>, Obstacle>> = {
   member: { reason: 'unreachable', detail: 'it is down or cut off' },
   unknown: { reason: 'unknown', detail: 'this server has not heard of it' },
 }
 
-export function beginHandover(mark: SaveMark, firstStep: 'fence' | 'probe' = 'fence'): PendingHandover {
+export function beginHandover(
+  mark: SaveMark,
+  firstStep: 'fence' | 'fence-if-unused' = 'fence',
+): PendingHandover {
   assertInvariant(!mark.isClean, 'U2', 'a save that was closed cleanly needs no handover')
   return { state: 'fencing', mark, firstStep, corrections: [] }
 }
@@ -133,23 +148,29 @@ export function afterReply(handover: PendingHandover, reply: Reply): Handover {
     case 'unverifiable':
       return { state: 'unverifiable', mark, detail: reply.detail, isOutdated: reply.isOutdated }
     case 'silent':
-      return reply.standing === 'departed'
+      return reply.membership === 'departed'
         ? { state: 'owner-retired', mark, detail: 'it is retired' }
-        : { ...handover, obstacle: SILENCE[reply.standing] }
+        : { ...handover, obstacle: NO_ANSWER_OBSTACLES[reply.membership] }
   }
 }
 
 /** The situation of a login whose handover has met an obstacle. */
-export interface Waiting {
+export interface LoginWait {
   /** Whether the login has used up its `timeoutMs`. */
   readonly isLate: boolean
-  /** See `untilTakeOver`. It is infinite for a save that cannot be taken over. */
+  /**
+   * The time until the login may load the save without the owner's answer. It is infinite if the save does not allow a
+   * take-over.
+   */
   readonly untilTakeOverMs: number
   /** Whether the game has named this save in `accept`, or an operator has accepted it. */
   readonly isAccepted: boolean
 }
 
-export function judgeWait(obstacle: Obstacle, waiting: Waiting): 'wait' | 'take-over' | 'accept' | 'give-up' {
+export function judgeWait(
+  obstacle: Obstacle,
+  waiting: LoginWait,
+): 'wait' | 'take-over' | 'accept' | 'give-up' {
   if (waiting.untilTakeOverMs < 1) return 'take-over'
   if (!waiting.isLate) return 'wait'
   // The save may come from a mesh that no longer exists, where there is no server to retire.

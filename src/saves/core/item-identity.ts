@@ -6,8 +6,9 @@ import type { ItemValue } from '../../base/model/items/item-value.js'
 import { isCompound } from '../../base/model/items/nbt-type.js'
 
 /**
- * The held items that are the owed one in another state: they have its id, and the same value of the identifying component.
- * One that holds other items is left out, because those would be destroyed with it.
+ * Finds the items in an inventory that are the `owed` item with changed data, such as a worn tool. They have its id and
+ * the same value of the identifying `component`. An item that contains other items is left out, because taking it would
+ * destroy those.
  */
 export function otherStatesOf(
   owed: PreparedItem,
@@ -37,8 +38,9 @@ export function holdsItems(held: PreparedItem['components'], owed: PreparedItem[
 }
 
 /**
- * Item data has no type for a stack, so this guesses, and a false alarm only leaves a debt open. What the owed item has too is
- * skipped, since much ordinary data looks like a stack, and so are Minecraft's attribute modifiers.
+ * Guesses whether item data contains stacks, for which it has no type. A false positive only leaves a debt open. Data
+ * that the owed item also has is skipped, since much ordinary data looks like a stack, and so are Minecraft's attribute
+ * modifiers.
  */
 function hasOtherStacks(value: ItemValue, owed: ItemValue | undefined): boolean {
   if (Array.isArray(value))

@@ -1,3 +1,5 @@
+/** Decides for how long the last save of a session is retried, and when it is abandoned so that a waiting login can proceed. */
+
 import type { SavePolicy } from './save-policy.js'
 
 const NEVER = Number.NEGATIVE_INFINITY
@@ -13,7 +15,7 @@ export interface Logout {
   readonly previousAttemptMs: number
   /** When the latest attempt began that found the store unavailable. */
   readonly outageMs: number
-  /** When the first attempt began after whose failure the save could have been given up. */
+  /** When the first failed attempt began that had `mayGiveUp`. The retry limit counts from here. */
   readonly failingSinceMs: number | undefined
 }
 
@@ -27,7 +29,7 @@ export const NO_LOGOUT: Logout = {
   failingSinceMs: undefined,
 }
 
-/** A login on this server or on another is waiting for the save. */
+/** Records that a login, on this server (`isHere`) or another, is waiting for the save. */
 export function afterRequest(policy: SavePolicy, logout: Logout, isHere: boolean, nowMs: number): Logout {
   if (isHere) return { ...logout, askedHereMs: nowMs }
   const beginsSeries = nowMs - logout.askedElsewhereMs > policy.requestGapMs
@@ -40,33 +42,33 @@ export function withNewAttempt(logout: Logout, nowMs: number): Logout {
 }
 
 /**
- * Decides what follows a failed attempt. No later save would make up for the last one, so it is repeated. Beyond the policy's
- * patience it is held, which releases the caller of `close` and takes memory.
+ * Decides what follows a failed attempt. No later save would make up for the last one, so it is repeated. After the
+ * retry limit the verdict is 'background': `close` rejects, and the save stays in memory for further attempts.
  */
 export function afterFailedAttempt(
   policy: SavePolicy,
   before: Logout,
   { isOutage, mayGiveUp }: { readonly isOutage: boolean; readonly mayGiveUp: boolean },
-): { readonly logout: Logout; readonly verdict: 'repeat' | 'hold' | 'give-up' } {
+): { readonly logout: Logout; readonly verdict: 'repeat' | 'background' | 'give-up' } {
   const { attemptMs } = before
   const outageMs = isOutage ? attemptMs : before.outageMs
   if (!mayGiveUp) return { logout: { ...before, outageMs }, verdict: 'repeat' }
   const failingSinceMs = before.failingSinceMs ?? attemptMs
   const logout = { ...before, outageMs, failingSinceMs }
-  if (attemptMs - failingSinceMs < policy.patienceMs) return { logout, verdict: 'repeat' }
-  return { logout, verdict: givesWayToLogin(policy, logout) ? 'give-up' : 'hold' }
+  if (attemptMs - failingSinceMs < policy.retryLimitMs) return { logout, verdict: 'repeat' }
+  return { logout, verdict: shouldAbandonForLogin(policy, logout) ? 'give-up' : 'background' }
 }
 
 /**
- * Whether a session gives its last save up, so that the player can go on from the stored one. It never does while nobody asks.
- * A save that may be taken over need not be given up for another server, whose swap is the best proof that the store works there.
+ * Whether a session abandons its last save, so that a waiting login can load the stored one. A login on another server
+ * does not count if it may take the save over, since it can then proceed without this session.
  */
-function givesWayToLogin({ allowsTakeOver, patienceMs }: SavePolicy, logout: Logout): boolean {
+function shouldAbandonForLogin({ allowsTakeOver, retryLimitMs }: SavePolicy, logout: Logout): boolean {
   const { askedElsewhereMs, askedElsewhereSinceMs, askedHereMs, attemptMs, previousAttemptMs } = logout
   const isAwaitedElsewhere = askedElsewhereMs >= previousAttemptMs && !allowsTakeOver
-  // A store that is coming back may fail a write in any way, so only a lasting rejection counts as one.
-  const isRejected = attemptMs - logout.outageMs >= patienceMs
+  // A store that is recovering may fail a write in any way, so a rejection counts only once it has persisted.
+  const isRejected = attemptMs - logout.outageMs >= retryLimitMs
   if (isRejected) return isAwaitedElsewhere || askedHereMs >= previousAttemptMs
   // A server that asks has just read the store, so after this long the outage concerns only this one.
-  return isAwaitedElsewhere && askedElsewhereMs - askedElsewhereSinceMs >= patienceMs
+  return isAwaitedElsewhere && askedElsewhereMs - askedElsewhereSinceMs >= retryLimitMs
 }

@@ -23,16 +23,16 @@ export interface Opening {
   /** See `replicaTag`. */
   readonly replica: string
   readonly process: string
-  /** How many sessions the save had had with the latest of these. */
+  /** The ordinal number of this process's latest session among all sessions of the save. */
   readonly number: number
-  /** When the first of them began, by that server's clock. */
+  /** When the process's first session began, by its server's clock. */
   readonly sinceMs: number
-  /** When the latest of them ended. Undefined unless it has ended with a last save, after which it can move nothing. */
+  /** When the process's latest session ended. It is set only by a last save, after which the session can move nothing. */
   readonly untilMs: number | undefined
 }
 
 export interface Openings {
-  /** Tells this list from one that was begun after it had been dropped. */
+  /** Distinguishes this list from a new one that was begun after an older version had dropped it. */
   readonly id: string
   readonly entries: readonly Opening[]
 }

@@ -1,3 +1,10 @@
+/**
+ * Decides how the *owner* of a save, the server that wrote it, answers a request to reconcile it.
+ *
+ * The save's *mark* is a position in the owner's undo log for one *scope*, a player or world. The owner undoes the
+ * moves after the mark, and then *seals* it: nothing more is undone, so every later request gets the same corrections.
+ */
+
 import type { NotDone } from './handover.js'
 
 /** What the owner of a save is doing with its scope when a request to reconcile arrives. */
@@ -11,10 +18,10 @@ export interface ScopeFacts {
 }
 
 /** What the owner's undo log says about the mark. */
-export interface MarkStanding {
+export interface MarkLogFacts {
   /** Whether the game's store decides which session has the save, so that no later session needs to be ended here. */
   readonly isClaimable: boolean
-  /** Whether a session has begun after the mark, and after the asker's last fence. */
+  /** Whether a later session has begun since the requesting server last asked to end (fence) the scope's session. */
   readonly hasUnfencedSuccessor: boolean
   readonly hasRemoteSession: boolean
   readonly isDurablySealed: boolean
@@ -23,7 +30,7 @@ export interface MarkStanding {
 
 export const UNDOING = busy('it is undoing the operations since the save')
 
-/** Returns the answer of an owner that must not consult its undo log yet. */
+/** Returns 'busy' if the owner must not consult its undo log yet, and otherwise undefined. */
 export function judgeScope({
   hasSession,
   isCertain,
@@ -38,9 +45,12 @@ export function judgeScope({
   return undefined
 }
 
-/** Decides the next step in the life of a mark, which is kept, then undone and sealed, and at last released. */
-export function judgeMark(mark: MarkStanding): 'undo-and-seal' | 'send-corrections' | NotDone {
-  // The asker's player may have left it and come back here, and this game would keep the moves that are undone.
+/**
+ * Decides whether the mark has yet to be undone and sealed, whether its corrections can be sent, or why neither is
+ * possible now.
+ */
+export function judgeMark(mark: MarkLogFacts): 'undo-and-seal' | 'send-corrections' | NotDone {
+  // The player may have left the requesting server and come back here. This game would then keep the moves that are undone.
   if (mark.hasUnfencedSuccessor && !mark.isClaimable) return { status: 'unfenced' }
   // A game in another process may be opening the same save here. Sealing once more ends its session.
   if (mark.isDurablySealed && (mark.isClaimable || !mark.hasRemoteSession)) return 'send-corrections'

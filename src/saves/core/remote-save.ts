@@ -1,3 +1,11 @@
+/**
+ * Parses the saves of games in other processes, and decides how each is opened.
+ *
+ * A *mark* names a server and a checkpoint in its undo log, and is *clean* if no move has followed it. A save that was
+ * taken over from an absent server *carries* that server's mark until it is reconciled. A game *claims* a save by
+ * giving it a new revision in its store, after which no earlier session can write it.
+ */
+
 import { SaveDamagedError } from '../../base/model/errors.js'
 import { type MarkFacts, parseMark } from '../../durable/checkpoints/mark.js'
 import { makeSaveMark, markOfStored, parseSaveMark, type SaveMark } from './save-mark.js'
@@ -5,7 +13,7 @@ import { makeSaveMark, markOfStored, parseSaveMark, type SaveMark } from './save
 /** What a game in another process has stored beside its state. */
 export interface RemoteSave {
   readonly mark: string
-  /** The highest position among the results that the state contains. */
+  /** The highest position in the undo log among the operations whose results the state contains. */
   readonly position?: number | undefined
   /** Whether the game ended the session at this position with no operation in flight. */
   readonly closed?: boolean | undefined
@@ -37,27 +45,27 @@ export function readSave(
 }
 
 /** What a node knows when a game in another process asks to open a save. */
-export interface OpeningFacts {
+export interface OpenRequestFacts {
   readonly mark: SaveMark | ManualSave | undefined
   readonly carriesMarks: boolean
   readonly isReconciling: boolean
   /** Whether this server knows of a later save. */
   readonly isOutdated: boolean
-  /** The mark of that later save, while reconciling it would make this one right again. */
+  /** The mark of that later save, if undoing back to it would make the storages match the outdated save again. */
   readonly equivalent: SaveMark | undefined
   readonly accept?: boolean | undefined
   readonly claimed?: boolean | undefined
   readonly refuseOutdated?: boolean | undefined
 }
 
-export type OpeningRoute =
+export type OpenAction =
   /** With 'wait', the game asks again. */
   | { readonly to: 'wait' | 'first-login' }
   | { readonly to: 'resume-manual'; readonly mark: ManualSave }
   | { readonly to: 'refuse-outdated' | 'load-closed' | 'reconcile'; readonly mark: SaveMark }
   | { readonly to: 'reconcile-equivalent'; readonly mark: SaveMark; readonly equivalent: SaveMark }
 
-export function routeOfOpening(facts: OpeningFacts): OpeningRoute {
+export function chooseOpenAction(facts: OpenRequestFacts): OpenAction {
   const { equivalent, isOutdated, mark } = facts
   if (facts.isReconciling) return { to: 'wait' }
   if (mark === undefined) return { to: 'first-login' }

@@ -1,3 +1,11 @@
+/**
+ * The format in which a session stores the game's state together with its own data.
+ *
+ * A *mark* is a position in the undo log of the server that wrote a save, its *owner*. A *take-over* loads the save
+ * while the owner is away. Later saves then *carry* the owner's mark, until the owner has undone the moves that
+ * followed it.
+ */
+
 import { InvalidArgumentError, SaveDamagedError, SaveTooNewError } from '../../base/model/errors.js'
 import { type Openings, parseOpenings } from './openings.js'
 import { parseSaveMark, type SaveMark } from './save-mark.js'
@@ -8,7 +16,7 @@ const CARRYING_VERSION = 2
 /** Likewise, 0.8.0 would ignore the version of the game. A save of this format may carry marks too. */
 const WITH_GAME_VERSION = 3
 const DAMAGED_VERSION = 0
-/** A save that carries so many marks, each of another absent server, is not taken over again. */
+/** The most marks, each of another absent server, that a save carries. Beyond that it is not taken over again. */
 export const MAX_CARRIED_MARKS = 16
 const WHOLE_NUMBER = /^-?\d{1,160}$/
 
@@ -44,11 +52,11 @@ export interface SaveEnvelope<State> {
   readonly openedBy?: string
 }
 
-/** What a player's save tells a restore. Version 0.6.0 ignores and drops it. */
+/** The fields that an operator's restore of a player needs. Version 0.6.0 ignores and drops them. */
 export type SupportFacts = Pick<SaveEnvelope<unknown>, 'dealsSince' | 'identityComponent' | 'openedBy'>
 
 export interface TakeOverFacts {
-  /** Only an owner that has set this knows what to do when it finds its mark carried. */
+  /** Whether the owner allows a take-over. Only such an owner can handle finding its mark in another server's save. */
   readonly mayBeTakenOver: boolean
   readonly carried: readonly SaveMark[]
 }
@@ -127,7 +135,7 @@ export function identityComponentOf(stored: unknown): string | undefined {
     : undefined
 }
 
-/** Skips whatever is damaged, since the save's owner may yet replace it. `unwrapState` refuses such an envelope. */
+/** Reads the take-over fields and skips damaged ones, since the owner may yet replace the save. `unwrapState` refuses them. */
 export function takeOverFactsOf(stored: unknown, scope: string): TakeOverFacts {
   if (!isEnvelope(stored)) return { mayBeTakenOver: false, carried: [] }
   const marks = Array.isArray(stored.carried) ? [...new Set(stored.carried)].map(parseSaveMark) : []

@@ -1,9 +1,15 @@
+/**
+ * The format of a *mark*, the string that is stored with each save. It names the server that wrote the save, and the
+ * checkpoint in that server's undo log at which the snapshot was taken. A store that compares and swaps also uses it as
+ * the save's version.
+ */
+
 import { SaveDamagedError } from '../../base/model/errors.js'
 import { contentHash } from '../../base/util/content-hash.js'
 import { MAX_MARK_LENGTH, type MarkFacts, parseMark } from '../../durable/checkpoints/mark.js'
 
 export const SESSION_ID_BYTES = 6
-/** A session id begins with so many digits of its process's instance id. The others are its own. */
+/** A session id begins with this many digits of its process's instance id, and the rest is random. */
 const PROCESS_TAG_DIGITS = 6
 /** Takes the place of the session id in a fenced mark. */
 const NO_SESSION = '0'.repeat(2 * SESSION_ID_BYTES)
@@ -21,7 +27,7 @@ const SAVE_MARK = /^save[123]:([0-9a-f]{8}):((open|closed):([0-9a-f]{12}):(.+))$
 interface MarkOfSave {
   /** The server that wrote the save, and that alone knows what was done after it. */
   readonly owner: string
-  /** Whether the scope was fenced at this mark with nothing left to settle, so that the save needs no reconciliation. */
+  /** Whether the session was closed at this mark with nothing undecided, so that the save needs no reconciliation. */
   readonly isClean: boolean
   readonly checkpoint: MarkFacts
 }
@@ -53,7 +59,10 @@ export function makeSaveMark(mark: EmbeddedMark | RemoteMark): SaveMark {
   return { ...mark, text: `${format}:${checksumOf(body)}:${body}` }
 }
 
-/** Whether a game fences the session of this mark in its store, before it asks any server about the save. */
+/**
+ * Whether a login *claims* this save by replacing its revision, which stops the former session's writes without asking
+ * its server.
+ */
 export function isClaimable(mark: SaveMark): boolean {
   return mark.kind === 'remote' && mark.hasRevision === true
 }
@@ -62,7 +71,7 @@ export function isOfSession(mark: SaveMark, session: string): boolean {
   return mark.kind === 'embedded' && mark.session === session
 }
 
-/** `random` has `SESSION_ID_BYTES`. */
+/** Makes a session id from the id of the process and `SESSION_ID_BYTES` random bytes. */
 export function sessionId(instanceId: string, random: Uint8Array): string {
   return (
     instanceId.slice(0, PROCESS_TAG_DIGITS) + Buffer.from(random).toString('hex').slice(PROCESS_TAG_DIGITS)
@@ -75,18 +84,16 @@ export function processTagOf({ session }: EmbeddedMark): string {
 }
 
 /**
- * The same checkpoint under another text. Once a store that compares and swaps holds it, a write that the ended session left
- * on its way can no longer take effect. Every release reads it as the open mark of a session that is over.
+ * Returns the *fenced* form of an open mark, which has the same checkpoint and no session id. Once that is stored, a
+ * delayed write of the ended session fails its compare-and-swap. Every release reads it as the open mark of a session
+ * that is over.
  */
 export function fenced(mark: SaveMark): SaveMark {
   return mark.kind === 'embedded' && !mark.isClean ? makeSaveMark({ ...mark, session: NO_SESSION }) : mark
 }
 
-/**
- * The mark of the same save under another text, for a store that refuses a write which changes nothing. The twin's twin is the
- * mark itself.
- */
-export function twinOf(mark: SaveMark): SaveMark {
+/** Returns an equivalent mark with another text, for a store that refuses a write which changes nothing. It is its own inverse. */
+export function alternateMarkOf(mark: SaveMark): SaveMark {
   if (mark.kind !== 'embedded') return mark
   const lastDigit = Number.parseInt(mark.session.slice(-1), 16) ^ 1
   return makeSaveMark({ ...mark, session: mark.session.slice(0, -1) + lastDigit.toString(16) })

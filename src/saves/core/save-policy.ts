@@ -1,26 +1,31 @@
-/** The longest that a save which may be taken over waits for a peer to hold its moves. */
-const MOST_REPLICATION_WAIT_MS = 250
-/** Requests for a save belong to one series unless so many times `callbackTimeoutMs` pass between two of them. */
+/** The longest that a save which may be taken over waits for its moves to reach a peer. */
+const MAX_REPLICATION_WAIT_MS = 250
+/** The longest gap between two requests of one waiting login, as a multiple of `callbackTimeoutMs`. */
 const MAX_GAP_OF_SERIES = 10
 
 /** What the options of a session mean for the writing of its saves. */
 export interface SavePolicy {
-  /** Whether the store compares and swaps, so that a write may be repeated while an earlier copy is still on its way. */
-  readonly swaps: boolean
+  /**
+   * Whether a write is conditional on the stored version, so that it may be repeated while an earlier attempt is still
+   * in flight.
+   */
+  readonly comparesAndSwaps: boolean
   /** Whether another server may load the stored save without this server's answer. */
   readonly allowsTakeOver: boolean
   /**
-   * The moves that are saved at once. A correction cannot take back an insertion of items that the stored save lacks. A chunk
-   * is left to its interval all the same, because its machines insert what they have just produced all the time.
+   * Which moves cause a save at once. An insertion is *uncovered* if the stored save lacks its items, so that no
+   * correction could take them back after a crash. A chunk is left to its interval, because its machines constantly
+   * insert what they have just produced.
    */
   readonly savesPromptly: 'every-move' | 'uncovered-insertions' | 'nothing'
-  /** How long a save waits for a peer to hold its moves, if at all. */
+  /** How long a save waits for its moves to reach a peer, if at all. */
   readonly replicationWaitMs: number | undefined
   /**
-   * How long a store may fail before that counts as lasting. A statement whose connection was lost may still commit, so its
-   * write is repeated for this long, but a store that refuses a save for good must not hold its scope for ever.
+   * How long a failing write is retried before the failure counts as permanent. A statement whose connection was lost
+   * may still commit, so it has to be retried, but a store that always refuses a save must not block later logins for
+   * ever.
    */
-  readonly patienceMs: number
+  readonly retryLimitMs: number
   /** The longest pause between two requests of a login that keeps trying. */
   readonly requestGapMs: number
 }
@@ -37,11 +42,11 @@ export function policyOf(options: PolicyOptions, isPlayer: boolean): SavePolicy 
   const allowsTakeOver = takeOverAfterMs !== undefined
   const withoutTakeOver = isPlayer && autosaveMs !== undefined ? 'uncovered-insertions' : 'nothing'
   return {
-    swaps: comparesAndSwaps === true,
+    comparesAndSwaps: comparesAndSwaps === true,
     allowsTakeOver,
     savesPromptly: allowsTakeOver ? 'every-move' : withoutTakeOver,
-    replicationWaitMs: allowsTakeOver ? Math.min(MOST_REPLICATION_WAIT_MS, takeOverAfterMs / 4) : undefined,
-    patienceMs: callbackTimeoutMs,
+    replicationWaitMs: allowsTakeOver ? Math.min(MAX_REPLICATION_WAIT_MS, takeOverAfterMs / 4) : undefined,
+    retryLimitMs: callbackTimeoutMs,
     requestGapMs: MAX_GAP_OF_SERIES * callbackTimeoutMs,
   }
 }

@@ -1,16 +1,17 @@
 /**
  * The life of a save session, and the snapshot that its next save stores.
  *
- * A save and the storages have no common transaction. A session therefore admits moves only while the stored save has one of
- * its marks, back to which the undo log reaches, and holds its scope until none of its writes can land. `SessionState` follows
- * those steps. A session in the node's process also takes the snapshots, and `Session` adds the two cases in which one is
- * taken before its save has its turn: a logout, because the game then discards the state, and the hold of a backup, which
- * needs all sessions from one moment. `advance` only records events, and `nextSave` makes the decision. Its rules are:
+ * A save and the storages have no common transaction. A session therefore admits moves only while the stored save has
+ * one of its *marks*, which are positions in the undo log. It keeps its *scope*, the player or world, locked until none
+ * of its writes can take effect. `SessionState` follows those steps. A session in the node's process also takes the
+ * snapshots, and `Session` adds the two cases in which one is taken before its save has its turn: a logout, because the
+ * game then discards the state, and a *hold*, the pause in which a backup *pins* the snapshots of all sessions at one
+ * moment. `advance` only records events, and `nextSave` makes the decision. Its rules are:
  *
  * 1. Snapshots reach the store in the order in which they were taken.
- * 2. During a hold, only what the hold has fixed reaches the store.
+ * 2. During a hold, only the pinned snapshot reaches the store.
  * 3. Once the last snapshot is taken, the live state is never read again.
- * 4. A session that is tied to others (`ties.ts`) stores by itself only what it had taken before.
+ * 4. A session that is *tied* to others by an unstored deal (`ties.ts`) stores by itself only what it had taken before.
  */
 
 import { assertInvariant } from '../../base/model/errors.js'
@@ -19,13 +20,14 @@ import { assertInvariant } from '../../base/model/errors.js'
  * The states of a save session, whether its game runs in this process or uses the game API. docs/internals/saves.md has
  * the diagram.
  *
- * - 'loading': the stored save is being handed over by its owner.
- * - 'claiming': the owner has not handed the save over, and the session is writing it back unchanged to fence that owner.
+ * - 'loading': the stored save is being handed over by its owner, the server that wrote it.
+ * - 'claiming': the owner has not handed the save over, and the session is writing it back unchanged to fence that
+ *   owner.
  * - 'opening': the game has the state, but no save of that state is stored, so a crash could not undo a move.
  * - 'open': the stored save names this session. Moves are admitted.
  * - 'overdue': a move has been unsaved for too long, so further moves are refused.
  * - 'closing': the last save is being written.
- * - 'draining': the session is over, but holds its scope while one of its callbacks can still take effect.
+ * - 'draining': the session is over, but keeps its scope locked while one of its callbacks can still take effect.
  * - 'ended': another session may have the scope.
  */
 export type SessionState =
@@ -95,16 +97,19 @@ export function isOver(state: SessionState): boolean {
 export type LogoutState<Snapshot, Save> =
   /** An operation is in flight, or the session has no inventory, so the snapshot waits for the last save's turn. */
   | { readonly kind: 'due'; readonly snapshot?: undefined }
-  /** The snapshot needs a mark. The scope has been fenced since, so no operation can lie between the two. */
+  /** The snapshot has no mark yet. The scope refuses operations by now, so none can fall between the snapshot and its mark. */
   | { readonly kind: 'taken'; readonly snapshot: Snapshot }
   | { readonly kind: 'marked'; readonly snapshot: Snapshot; readonly save: Save }
-  /** With a snapshot, only the mark has failed. */
+  /** If `snapshot` is set, taking it has succeeded, and only making its mark has failed. */
   | { readonly kind: 'failed'; readonly snapshot: Snapshot | undefined; readonly error: unknown }
 
-/** What the holds of backups have fixed. A slow store can leave the snapshot of one hold waiting when the next finds a logout. */
-export interface HoldState<Save> {
-  /** A snapshot that the save `by` stores in place of one of its own. */
-  readonly fixed: { readonly save: Save; readonly by: object } | undefined
+/**
+ * What backups have pinned. Both fields can be set, if a slow store leaves one backup's snapshot waiting until the next
+ * finds a logout.
+ */
+export interface BackupState<Save> {
+  /** A snapshot that the save request `by` stores instead of taking a new one. */
+  readonly pinned: { readonly save: Save; readonly by: object } | undefined
   /** Whether the backup needs the logout, and so must not delay it. */
   readonly includesLogout: boolean
 }
@@ -113,25 +118,25 @@ export interface Session<Snapshot, Save> {
   readonly state: SessionState
   /** Undefined until the session is closed. */
   readonly logout: LogoutState<Snapshot, Save> | undefined
-  readonly hold: HoldState<Save>
+  readonly hold: BackupState<Save>
 }
 
 export const NEW_SESSION: Session<never, never> = {
   state: 'loading',
   logout: undefined,
-  hold: { fixed: undefined, includesLogout: false },
+  hold: { pinned: undefined, includesLogout: false },
 }
 
 export type SavingEvent<Snapshot, Save> =
   | { readonly kind: SessionEvent }
-  /** This also withdraws the mark that the snapshot has had. */
+  /** The last snapshot is taken. If it already had a mark, that mark is discarded. */
   | { readonly kind: 'last-taken'; readonly snapshot: Snapshot }
   | { readonly kind: 'last-marked'; readonly save: Save }
   | { readonly kind: 'last-failed'; readonly error: unknown }
-  | { readonly kind: 'fixed'; readonly save: Save; readonly by: object }
-  /** That save has taken the fixed snapshot, or has failed before it could. */
-  | { readonly kind: 'unfixed'; readonly by: object }
-  | { readonly kind: 'logout-fixed' }
+  | { readonly kind: 'pinned'; readonly save: Save; readonly by: object }
+  /** The save request `by` has picked up the pinned snapshot, or has failed before it could. */
+  | { readonly kind: 'unpinned'; readonly by: object }
+  | { readonly kind: 'logout-pinned' }
 
 /** @throws InvariantViolation if the event cannot happen in that state */
 export function advance<Snapshot, Save>(
@@ -150,11 +155,11 @@ export function advance<Snapshot, Save>(
       return { ...session, logout: { kind: 'marked', snapshot: logout.snapshot, save: event.save } }
     case 'last-failed':
       return { ...session, logout: { kind: 'failed', snapshot: logout?.snapshot, error: event.error } }
-    case 'fixed':
-      return { ...session, hold: { ...hold, fixed: { save: event.save, by: event.by } } }
-    case 'unfixed':
-      return hold.fixed?.by === event.by ? { ...session, hold: { ...hold, fixed: undefined } } : session
-    case 'logout-fixed':
+    case 'pinned':
+      return { ...session, hold: { ...hold, pinned: { save: event.save, by: event.by } } }
+    case 'unpinned':
+      return hold.pinned?.by === event.by ? { ...session, hold: { ...hold, pinned: undefined } } : session
+    case 'logout-pinned':
       return { ...session, hold: { ...hold, includesLogout: true } }
     default:
       return { ...session, state: nextState(state, event.kind) }
@@ -162,14 +167,14 @@ export function advance<Snapshot, Save>(
 }
 
 export type NextSave<Save> =
-  /** It waits for the release of a hold. */
+  /** The save waits for the end of a backup's hold. */
   | { readonly kind: 'held' }
-  | { readonly kind: 'fixed'; readonly save: Save; readonly by: object }
-  /** It leaves the snapshot to the session's group. */
+  | { readonly kind: 'pinned'; readonly save: Save; readonly by: object }
+  /** The save is left to the group of sessions to which this one is tied. */
   | { readonly kind: 'tied' }
-  /** It takes an ordinary snapshot. */
+  /** The save takes an ordinary snapshot of the live state. */
   | { readonly kind: 'live' }
-  /** It first takes the last snapshot, or marks it. */
+  /** The last snapshot has yet to be taken or marked. */
   | { readonly kind: 'due' }
   | { readonly kind: 'marked'; readonly save: Save }
   | { readonly kind: 'failed'; readonly error: unknown }
@@ -183,7 +188,7 @@ export function nextSave<Save>(
     isTied,
   }: { readonly isTied: boolean; readonly isGateClosed: boolean; readonly isLast: boolean },
 ): NextSave<Save> {
-  if (hold.fixed) return { kind: 'fixed', ...hold.fixed }
+  if (hold.pinned) return { kind: 'pinned', ...hold.pinned }
   if (isTied) return { kind: 'tied' }
   if (isGateClosed && !hold.includesLogout) return { kind: 'held' }
   if (logout === undefined || (logout.kind === 'due' && !isLast)) return { kind: 'live' }

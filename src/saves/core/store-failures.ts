@@ -1,4 +1,7 @@
-/** What the error of a write says about the store. Single saves and cuts both go by this, so that they sit out the same troubles. */
+/**
+ * Classifies the error of a write. The writers of single saves and of *cuts*, which store several saves at once, use
+ * the same rules.
+ */
 
 import { ConflictError, DiskError, InvalidArgumentError, SaveCallbackError } from '../../base/model/errors.js'
 import type { Failure } from './write-state.js'
@@ -24,7 +27,7 @@ const UNAVAILABLE_NUMBERS: ReadonlySet<unknown> = new Set([
 /** Bad data, a violated constraint and an exceeded limit, as when a `jsonb` column meets a NUL. */
 const CONTENT_STATES = /^(22|23|54)/
 
-/** It has the SQLSTATE of a lost connection, but the same save would cause it again. */
+/** This error has the SQLSTATE of a lost connection, but the same save would cause it again. */
 const ER_NET_PACKET_TOO_LARGE = 1153
 
 export function failureOf(error: unknown): Failure {
@@ -33,7 +36,7 @@ export function failureOf(error: unknown): Failure {
   return { kind: error instanceof ConflictError ? 'conflict' : 'rejection', error }
 }
 
-/** Whether the failure says nothing about the save, so that no patience runs out over it. */
+/** Whether the store is at fault and not the save. Such a failure does not count towards a retry limit. */
 export function isUnavailable({ kind }: Failure): boolean {
   return kind === 'outage' || kind === 'disk' || kind === 'stall'
 }

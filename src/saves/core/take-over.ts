@@ -1,3 +1,5 @@
+/** Decides when a login may *take a save over*, which is to load it without the answer of its *owner*, the server that wrote it. */
+
 /** How long the owner of a save that may be taken over can keep it. See `SessionOptions`. */
 export interface TakeOverLimits {
   readonly takeOverAfterMs: number
@@ -10,10 +12,10 @@ export interface TakeOverLimits {
 export interface OwnerFacts {
   /** Whether there is evidence that the session which held the inventory has ended. */
   readonly hasEnded: boolean
-  /** How long this login has waited for the stored mark. */
+  /** How long this login has waited since the stored save last changed. */
   readonly waitedMs: number
   /** How long the owner has been silent, or has kept logins waiting, without storing another save. */
-  readonly withheldMs: number
+  readonly unresponsiveMs: number
   /** Whether the login has waited for `timeoutMs`, which is at least `takeOverAfterMs`. */
   readonly isLate: boolean
 }
@@ -28,7 +30,7 @@ export interface OwnerFacts {
 export function untilTakeOver(limits: TakeOverLimits, owner: OwnerFacts): number {
   const { takeOverAfterMs, takeOverSilentAfterMs, timeoutMs } = limits
   if (owner.isLate && takeOverSilentAfterMs === undefined) return 0
-  const silentMs = Math.max(owner.withheldMs, owner.waitedMs)
+  const silentMs = Math.max(owner.unresponsiveMs, owner.waitedMs)
   const forSilenceMs = owner.hasEnded ? 0 : (takeOverSilentAfterMs ?? timeoutMs) - silentMs
   return Math.max(0, forSilenceMs, owner.isLate ? 0 : takeOverAfterMs - owner.waitedMs)
 }

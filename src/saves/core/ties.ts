@@ -13,13 +13,13 @@
  * could keep it from ever being stored.
  */
 
-/** Each has a mark, and a scope keeps only so many. */
+/** The most unstored cuts of one session. Each uses one of the few marks (checkpoints) that the undo log keeps for that session. */
 const MAX_CUTS_OF_MEMBER = 2
 
 /** A group or a cut. */
 export interface Tie<Member> {
   readonly members: ReadonlySet<Member>
-  /** The monotonic time of its first deal. */
+  /** The monotonic time of the tie's first deal. */
   readonly sinceMs: number
   /** How many cuts had been taken before that deal. */
   readonly cutsBefore: number
@@ -28,7 +28,7 @@ export interface Tie<Member> {
 }
 
 export class Ties<Member> {
-  /** Each is removed when it is cut or merged, or its members end. */
+  /** The groups that await their cut. A group is removed when it is cut or merged, or its members end. */
   readonly groups = new Set<Tie<Member>>()
   /** The cuts of each tied member, oldest first, and then its group. A member is removed with its last tie. */
   private readonly byMember = new Map<Member, readonly Tie<Member>[]>()
@@ -74,17 +74,17 @@ export class Ties<Member> {
     return [...cut.members].every((member) => this.of(member)[0] === cut)
   }
 
-  /** The tie, and all that cannot be stored before it. */
-  from(tie: Tie<Member>): Tie<Member>[] {
+  /** Returns the tie together with all ties that cannot be stored before it. */
+  withDependents(tie: Tie<Member>): Tie<Member>[] {
     return this.reach([tie], (all, reached) => all.slice(all.indexOf(reached) + 1))
   }
 
-  /** The ties that break if the member ends. */
+  /** Returns the ties that can no longer be stored if the member ends. */
   connectedWith(member: Member): Tie<Member>[] {
     return this.reach(this.of(member), (all) => all)
   }
 
-  /** Makes one group of the ties. No store may have been given any of them, and no other tie may follow them. */
+  /** Makes one group of the ties. None of them may have been sent to a store, and no other tie may follow them. */
   merge(ties: readonly Tie<Member>[]): void {
     for (const tie of ties) this.remove(tie)
     this.add({
@@ -113,7 +113,10 @@ export class Ties<Member> {
     return [...new Set(members.flatMap((member) => this.groupOf(member) ?? []))]
   }
 
-  /** `follow` chooses among all ties of a member, given the one through which the search has reached that member. */
+  /**
+   * Searches the ties that are connected through common members. `follow` gets all ties of a member and the one through
+   * which the search has reached it, and returns those with which to continue.
+   */
   private reach(
     first: readonly Tie<Member>[],
     follow: (all: readonly Tie<Member>[], reached: Tie<Member>) => readonly Tie<Member>[],

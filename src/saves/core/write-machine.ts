@@ -1,25 +1,28 @@
 /**
- * Decides how the saves of one session get into the game's store, and which of them is stored.
+ * Decides how the saves of one session get into the game's store, and which of them is stored. A save's *mark* serves
+ * as its version in the store, and is *clean* after a logout. A write is *in doubt* until its outcome is known, and has
+ * *stalled* if it has timed out.
  *
- * A time limit cannot stop a write. If a stalled write took effect after a later save, or after an undo, the stored state would
- * no longer match the storages. So no other save is written, and the session holds its scope, until that write has settled. A
- * store that compares and swaps need not wait: the same save is written again, and whichever copy arrives first replaces the mark
- * that all the others require.
+ * A time limit cannot stop a write. If a stalled write took effect after a later save, or after an undo, the stored
+ * state would no longer match the storages. So no other save is written, and the session blocks other logins, until
+ * that write has finished. A store that compares and swaps need not wait: the same save is written again, and whichever
+ * attempt arrives first replaces the mark that all the others require.
  *
- * Such a store may also show a write that a failover will lose, because its wait for a standby was cut short. A read therefore
- * proves nothing until a further write has been acknowledged, which the standby can only have received after the first.
+ * Such a store may also show a write that a failover will lose, because its wait for a standby was cut short. A read
+ * therefore proves nothing until a further write has been acknowledged, which the standby can only have received after
+ * the first.
  *
- * That write stores the save that was just read, with `replaces` equal to its own mark. It does so even for
- * the save of the player's next session, unless that runs through the game API, where all saves of a session
- * share one mark. A ConflictError under an unchanged mark is taken for a store that refuses writes which
- * change nothing, and the read is believed. After any other error, a last save is written once more under a
- * slightly different mark, and any other is repeated for `callbackTimeoutMs`. If that fails too, an open
- * session lets its next save confirm this one, and a logout keeps retrying.
+ * That write stores the save that was just read, with `replaces` equal to its own mark. It does so even for the save of
+ * the player's next session, unless that runs through the game API, where all saves of a session share one mark. A
+ * ConflictError under an unchanged mark is taken for a store that refuses writes which change nothing, and the read is
+ * believed. After any other error, a last save is written once more under a slightly different mark, and any other is
+ * repeated for `callbackTimeoutMs`. If that fails too, an open session lets its next save confirm this one, and a
+ * logout keeps retrying.
  */
 
 import { assertInvariant } from '../../base/model/errors.js'
 import { afterFailedAttempt, afterRequest, withNewAttempt } from './last-save-rules.js'
-import { parseSaveMark, twinOf } from './save-mark.js'
+import { alternateMarkOf, parseSaveMark } from './save-mark.js'
 import { isUnavailable } from './store-failures.js'
 import { judgeStored, type Replacement, type StoreVerdict } from './stored-save.js'
 import type {
@@ -58,7 +61,8 @@ export function step<Save extends Marked>(state: WriteState<Save>, event: WriteE
       assertInvariant(doubt === undefined, 'U13', 'a cut must follow the earlier writes of its members')
       return { state: { ...state, saved: event.save.mark, unproven: undefined }, stored: event.save }
     case 'cut-failed': {
-      // The group decides when a rejection lasts, so for the logout every failure is an outage.
+      // The group of a cut, which stores several saves at once, has its own retry limit. For the logout, every failure
+      // is therefore an outage.
       const after = afterFailedAttempt(policy, withNewAttempt(logout, nowMs), {
         isOutage: true,
         mayGiveUp: true,
@@ -74,7 +78,7 @@ export function step<Save extends Marked>(state: WriteState<Save>, event: WriteE
   }
 
   assertInvariant(call !== undefined, 'U2', `the answer ${event.kind} belongs to no call of the store`)
-  // A stalled copy was acknowledged during this call, whose answer may therefore describe the save before it.
+  // A stalled attempt was acknowledged during this call, whose answer may therefore describe the previous save.
   if (isStored(state, call.save)) return proceed(state)
   if (isWrite(call))
     return event.kind === 'failed' ? afterFailedWrite(state, call, event.failure) : confirm(state)
@@ -86,7 +90,7 @@ export function step<Save extends Marked>(state: WriteState<Save>, event: WriteE
 }
 
 /** Whether the previous write may still replace the stored save. */
-export function mayLand({ doubt, nowMs }: WriteState<Marked>): boolean {
+export function mayTakeEffect({ doubt, nowMs }: WriteState<Marked>): boolean {
   return doubt !== undefined && (doubt.isStalled || nowMs < doubt.repeatsUntilMs)
 }
 
@@ -97,15 +101,17 @@ export function isWrite<Save>(call: StoreCall<Save>): call is StoreWrite<Save> {
 /** Resolves the doubt about the previous write, and then stores the requested save. */
 function proceed<Save extends Marked>(state: WriteState<Save>): WriteStep<Save> {
   const { doubt, policy, request } = state
-  if (doubt && !mayLand(state)) return calling(state, { kind: 'settle', save: doubt.save })
+  if (doubt && !mayTakeEffect(state)) return startCall(state, { kind: 'resolve', save: doubt.save })
   if (doubt)
-    return policy.swaps ? calling(state, { kind: 'check', save: doubt.save }) : fail(state, { kind: 'stall' })
+    return policy.comparesAndSwaps
+      ? startCall(state, { kind: 'check', save: doubt.save })
+      : fail(state, { kind: 'stall' })
   const save = request?.save
-  if (!save || isStored(state, save)) return ending(state, { kind: 'done' })
-  // A swap checks the stored mark by itself. But if a clean save were sent before its session knew of a foreign one, that would
-  // pass for the proof that this one was stored.
-  if (policy.swaps && !save.mark.isClean) return send(state, save, expectedMark(state), true)
-  return calling(state, { kind: 'check', save })
+  if (!save || isStored(state, save)) return finishRequest(state, { kind: 'done' })
+  // A compare-and-swap needs no read before it, except for a clean save. Another session's save that was already there
+  // would later be mistaken for proof that the clean one had been stored and loaded.
+  if (policy.comparesAndSwaps && !save.mark.isClean) return send(state, save, expectedMark(state), true)
+  return startCall(state, { kind: 'check', save })
 }
 
 function send<Save extends Marked>(
@@ -115,11 +121,11 @@ function send<Save extends Marked>(
   isBlind: boolean,
 ): WriteStep<Save> {
   const { nowMs, policy, saved } = state
-  // A first write that lands late is harmless, since no operation has followed it.
-  const repeatsUntilMs = policy.swaps && saved ? nowMs + policy.patienceMs : 0
+  // A first write that takes effect late is harmless, since no operation has followed it.
+  const repeatsUntilMs = policy.comparesAndSwaps && saved ? nowMs + policy.retryLimitMs : 0
   const doubt = state.doubt ?? { save, isStalled: false, repeatsUntilMs }
-  const unrefusedCleanCopies = state.unrefusedCleanCopies + Number(save.mark.isClean)
-  return calling({ ...state, doubt, unrefusedCleanCopies }, { kind: 'send', save, replaces, isBlind })
+  const unrefusedCleanAttempts = state.unrefusedCleanAttempts + Number(save.mark.isClean)
+  return startCall({ ...state, doubt, unrefusedCleanAttempts }, { kind: 'send', save, replaces, isBlind })
 }
 
 function afterFailedWrite<Save extends Marked>(
@@ -131,19 +137,19 @@ function afterFailedWrite<Save extends Marked>(
   const state = afterRefusal(before, write, failure)
   const needsRead = write.kind === 'send' ? write.isBlind : !isUnavailable(failure)
   return needsRead
-    ? calling(state, { kind: 'explain', save: write.save, write, failure })
+    ? startCall(state, { kind: 'explain', save: write.save, write, failure })
     : fail(state, failure)
 }
 
-/** Only a store that compares and swaps may refuse a write that can still take effect. */
+/** Records that the store has answered a write with an error. Without compare-and-swap, that write can no longer take effect. */
 function afterRefusal<Save extends Marked>(
   state: WriteState<Save>,
   { kind, save }: StoreWrite<Save>,
   failure: Failure,
 ): WriteState<Save> {
-  if (!state.policy.swaps) return state.doubt?.save === save ? withStall(state, false) : state
-  const isRefusedCopy = kind === 'send' && save.mark.isClean && failure.kind === 'conflict'
-  return { ...state, unrefusedCleanCopies: state.unrefusedCleanCopies - Number(isRefusedCopy) }
+  if (!state.policy.comparesAndSwaps) return state.doubt?.save === save ? withStall(state, false) : state
+  const isRefusedAttempt = kind === 'send' && save.mark.isClean && failure.kind === 'conflict'
+  return { ...state, unrefusedCleanAttempts: state.unrefusedCleanAttempts - Number(isRefusedAttempt) }
 }
 
 function afterRead<Save extends Marked>(
@@ -153,67 +159,75 @@ function afterRead<Save extends Marked>(
   judged: StoreVerdict,
 ): WriteStep<Save> {
   const { doubt, missingSinceMs, nowMs, saved, unproven } = state
-  const verdict: StoreVerdict = leavesFateOpen(state, judged) ? { kind: 'unknown' } : judged
-  if (verdict.kind === 'landed' || verdict.kind === 'followed')
-    return afterSighting(state, read, found!, verdict.kind)
+  const verdict: StoreVerdict = isOutcomeUnknown(state, judged) ? { kind: 'unknown' } : judged
+  if (verdict.kind === 'stored' || verdict.kind === 'followed')
+    return afterSaveFound(state, read, found!, verdict.kind)
   if (verdict.kind !== 'unchanged') return replaced(state, verdict)
   const noted = doubt?.save.mark.isClean ? { ...state, missingSinceMs: missingSinceMs ?? nowMs } : state
   const hasLostSave = saved !== undefined && found !== saved.text && found !== unproven?.text
   return { ...afterUnchanged(noted, read, found), hasLostSave }
 }
 
-/** Whether a foreign save leaves the fate of the last save open, so that the session may neither report success nor undo. */
-function leavesFateOpen(state: WriteState<Marked>, { kind }: StoreVerdict): boolean {
-  const { missingSinceMs, nowMs, policy, unrefusedCleanCopies } = state
-  // A copy that a read has shown missing may have landed since, with the very moves that an undo would take back.
-  if (kind === 'overwritten') return policy.swaps && unrefusedCleanCopies > 0
+/**
+ * Whether another session's save leaves it unknown if the last save was stored. This session may then neither report
+ * success nor undo.
+ */
+function isOutcomeUnknown(state: WriteState<Marked>, { kind }: StoreVerdict): boolean {
+  const { missingSinceMs, nowMs, policy, unrefusedCleanAttempts } = state
+  // An attempt may have taken effect after the read that missed it, with the very moves that an undo would take back.
+  if (kind === 'overwritten') return policy.comparesAndSwaps && unrefusedCleanAttempts > 0
   if (kind !== 'followed') return false
-  // If every copy was refused, the other server has dropped our mark, because this server is retired or its clone has
-  // answered. That is still not certain, since a game's `write` may retry by itself.
-  if (unrefusedCleanCopies === 0) return true
+  // If every attempt was refused, the other server has dropped this session's mark, because this server is retired or
+  // its clone has answered. That is still not certain, since a game's `write` may retry by itself.
+  if (unrefusedCleanAttempts === 0) return true
   return missingSinceMs !== undefined && nowMs - missingSinceMs >= RESTORE_SUSPECTED_AFTER_MS
 }
 
-/** The store holds a save that this session may replace, and not the one in doubt. */
+/** Continues after a read has found a save that this session may replace, and not the one in doubt. */
 function afterUnchanged<Save extends Marked>(
   state: WriteState<Save>,
   read: StoreRead<Save>,
   found: string | null,
 ): WriteStep<Save> {
-  if (read.kind === 'settle') return proceed({ ...state, doubt: undefined })
+  if (read.kind === 'resolve') return proceed({ ...state, doubt: undefined })
   if (read.kind === 'explain' && (read.write.kind === 'write-back' || found === read.write.replaces))
     return fail(state, read.failure)
   return send(state, read.save, found, false)
 }
 
-/** The store shows the save in doubt, or a foreign one that has followed it. */
-function afterSighting<Save extends Marked>(
+/**
+ * Continues after a read has found the save in doubt, or a later session's. Where possible, a write-back then proves it
+ * durable.
+ */
+function afterSaveFound<Save extends Marked>(
   before: WriteState<Save>,
   read: StoreRead<Save>,
   found: string,
-  sighting: 'landed' | 'followed',
+  verdict: 'stored' | 'followed',
 ): WriteStep<Save> {
   const { save } = read
   const mark = parseSaveMark(found)
   // Writing back could replace the next session's save if the store does not swap, or if all saves of that session share a mark.
   // A save that has moved has no intact mark, and is in another store by now.
-  if (!before.policy.swaps || mark?.kind !== 'embedded') return confirm(before)
-  // The mark that the other copies require is gone, and one of them has landed whatever the store has answered.
-  const unrefusedCleanCopies = Math.max(before.unrefusedCleanCopies, Number(save.mark.isClean))
-  const state = { ...withStall(before, false), missingSinceMs: undefined, unrefusedCleanCopies }
+  if (!before.policy.comparesAndSwaps || mark?.kind !== 'embedded') return confirm(before)
+  // One attempt has taken effect, whatever the store has answered. The others no longer can, since the mark that they
+  // expect is gone.
+  const unrefusedCleanAttempts = Math.max(before.unrefusedCleanAttempts, Number(save.mark.isClean))
+  const state = { ...withStall(before, false), missingSinceMs: undefined, unrefusedCleanAttempts }
   if (read.kind !== 'explain' || read.write.kind === 'send')
-    return calling(state, { kind: 'write-back', save, replaces: found, mark: found })
+    return startCall(state, { kind: 'write-back', save, replaces: found, mark: found })
   if (found !== read.write.replaces) return fail(state, read.failure)
 
-  // Some stores refuse a write that changes nothing. A conflict says so, whereas any other error may have cut a wait short.
+  // Some stores refuse a write that changes nothing, and report a conflict. Any other error may be an interrupted wait
+  // for a standby.
   if (read.failure.kind === 'conflict') return confirm(state)
-  // No later save can be the further write of a last one, so it is written under another text.
-  if (sighting === 'landed' && save.mark.isClean && read.write.mark === found)
-    return calling(state, { kind: 'write-back', save, replaces: found, mark: twinOf(mark).text })
-  if (mayLand(state)) return fail(state, read.failure)
-  if (sighting === 'followed') return replaced(state, { kind: 'unknown' })
+  // No later save can prove a last one durable, so it is written again under an equivalent mark.
+  if (verdict === 'stored' && save.mark.isClean && read.write.mark === found)
+    return startCall(state, { kind: 'write-back', save, replaces: found, mark: alternateMarkOf(mark).text })
+  if (mayTakeEffect(state)) return fail(state, read.failure)
+  if (verdict === 'followed') return replaced(state, { kind: 'unknown' })
   if (save.mark.isClean || save === state.request?.save) return fail(state, read.failure)
-  // The next save, which has another mark, will be the further write.
+  // The acknowledgement of the next save, which has another mark, will prove this one durable.
   return proceed({ ...state, doubt: undefined, unproven: save.mark })
 }
 
@@ -222,28 +236,31 @@ function confirm<Save extends Marked>(state: WriteState<Save>): WriteStep<Save> 
 }
 
 function replaced<Save>(state: WriteState<Save>, replacement: Replacement): WriteStep<Save> {
-  return ending({ ...state, doubt: undefined }, { kind: 'replaced', replacement, inDoubt: state.doubt?.save })
+  return finishRequest(
+    { ...state, doubt: undefined },
+    { kind: 'replaced', replacement, inDoubt: state.doubt?.save },
+  )
 }
 
 function fail<Save extends Marked>(state: WriteState<Save>, failure: Failure): WriteStep<Save> {
   const { doubt, policy, request } = state
   const hasStalled = request?.wasStalled === true || doubt?.isStalled === true
-  const maySwapAgain = policy.swaps && doubt !== undefined
+  const maySwapAgain = policy.comparesAndSwaps && doubt !== undefined
   if (!request?.isLast || !(hasStalled || maySwapAgain || failure.kind === 'outage'))
-    return ending(state, { kind: 'failed', failure })
+    return finishRequest(state, { kind: 'failed', failure })
   const { logout, verdict } = afterFailedAttempt(policy, state.logout, {
     isOutage: hasStalled || isUnavailable(failure),
-    // Nothing can fence a stalled write of a store that does not swap, so its session holds on whatever it costs.
+    // Without compare-and-swap nothing can stop a stalled write, so the session must wait for it, however long that takes.
     mayGiveUp: !hasStalled || maySwapAgain,
   })
-  return ending({ ...state, logout }, { kind: verdict, failure, hasStalled })
+  return finishRequest({ ...state, logout }, { kind: verdict, failure, hasStalled })
 }
 
-function calling<Save>(state: WriteState<Save>, call: StoreCall<Save>): WriteStep<Save> {
+function startCall<Save>(state: WriteState<Save>, call: StoreCall<Save>): WriteStep<Save> {
   return { state: { ...state, call }, next: call }
 }
 
-function ending<Save>(state: WriteState<Save>, outcome: WriteOutcome<Save>): WriteStep<Save> {
+function finishRequest<Save>(state: WriteState<Save>, outcome: WriteOutcome<Save>): WriteStep<Save> {
   return { state: { ...state, request: undefined, call: undefined }, next: outcome }
 }
 

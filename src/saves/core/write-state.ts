@@ -1,3 +1,10 @@
+/**
+ * The state, events and effects of `write-machine.ts`.
+ *
+ * A save's *mark* serves as its version in the store, and is *clean* after a logout. A *cut* stores the saves of
+ * several sessions in one atomic write, which bypasses this machine and is only reported to it.
+ */
+
 import { type Logout, NO_LOGOUT } from './last-save-rules.js'
 import type { SaveMark } from './save-mark.js'
 import type { SavePolicy } from './save-policy.js'
@@ -17,7 +24,7 @@ export interface Failure {
    * - 'rejection': any other error, which a store may give for good.
    */
   readonly kind: 'stall' | 'outage' | 'disk' | 'conflict' | 'rejection'
-  /** The machine only passes it on. */
+  /** The store's own error, which the machine passes on without inspecting it. */
   readonly error?: unknown
 }
 
@@ -35,9 +42,9 @@ export type StoreWrite<Save> =
 
 /** A read of the store on behalf of `save`. */
 export type StoreRead<Save> =
-  /** 'check' precedes a write. 'settle' tells what became of a write that can no longer land. */
-  | { readonly kind: 'check' | 'settle'; readonly save: Save }
-  /** A store rejects a lost swap like any other failure, and only its content tells the two apart. */
+  /** 'check' precedes a write. 'resolve' finds out the outcome of a write that can no longer take effect. */
+  | { readonly kind: 'check' | 'resolve'; readonly save: Save }
+  /** Follows a failed write. A store may report a conflict like any other failure, so only a read tells the two apart. */
   | {
       readonly kind: 'explain'
       readonly save: Save
@@ -47,12 +54,16 @@ export type StoreRead<Save> =
 
 export type StoreCall<Save> = StoreRead<Save> | StoreWrite<Save>
 
-/** How a request ends. Only an attempt to store the last save ends with 'repeat', 'hold' or 'give-up'. */
+/** How a request ends. Only an attempt to store the last save ends with 'repeat', 'background' or 'give-up'. */
 export type WriteOutcome<Save> =
   | { readonly kind: 'done' }
   | { readonly kind: 'replaced'; readonly replacement: Replacement; readonly inDoubt: Save | undefined }
   | { readonly kind: 'failed'; readonly failure: Failure }
-  | { readonly kind: 'repeat' | 'hold' | 'give-up'; readonly failure: Failure; readonly hasStalled: boolean }
+  | {
+      readonly kind: 'repeat' | 'background' | 'give-up'
+      readonly failure: Failure
+      readonly hasStalled: boolean
+    }
 
 /** Begins a request, of which there is one at a time. Without a save, it only establishes what became of the previous write. */
 export interface WriteRequest<Save> {
@@ -78,15 +89,18 @@ export type WriteEvent<Save> =
   | { readonly kind: 'cut-failed'; readonly failure: Failure }
   /** A login is waiting for the save. */
   | { readonly kind: 'wanted'; readonly isHere: boolean }
-  /** The last save is no longer repeated. Should a copy still land, it does so before the next login has fenced the mark, or not at all. */
+  /**
+   * The last save is no longer retried. An attempt in flight can take effect only until the next login replaces the
+   * stored mark.
+   */
   | { readonly kind: 'abandoned' }
 
 /** A write that was sent to the store and is not known to be stored. */
-export interface Doubt<Save> {
+export interface InDoubtWrite<Save> {
   readonly save: Save
-  /** Whether a copy has run out of time and can still take effect. */
+  /** Whether an attempt has timed out and can still take effect. */
   readonly isStalled: boolean
-  /** Until when the write is repeated although every copy has been answered. */
+  /** Until when the write is repeated although every attempt has been answered. */
   readonly repeatsUntilMs: number
 }
 
@@ -100,12 +114,12 @@ export interface WriteState<Save> {
   readonly saved: SaveMark | undefined
   /** A later mark that a read has shown, and that the next save has to replace although it never counted as stored. */
   readonly unproven: SaveMark | undefined
-  readonly doubt: Doubt<Save> | undefined
+  readonly doubt: InDoubtWrite<Save> | undefined
   /** The request that is under way, with whether a write had stalled when it began, and the call that it waits for. */
   readonly request: (WriteRequest<Save> & { readonly wasStalled: boolean }) | undefined
   readonly call: StoreCall<Save> | undefined
-  /** The copies of a clean last save that were sent, less those that the store has refused as a conflict. */
-  readonly unrefusedCleanCopies: number
+  /** The number of attempts to write a clean last save, less those that the store has refused as a conflict. */
+  readonly unrefusedCleanAttempts: number
   /** Since when reads have shown that the store lacks a clean last save which was sent. */
   readonly missingSinceMs: number | undefined
   readonly logout: Logout
@@ -132,7 +146,7 @@ export function initialWriteState<Save>(policy: SavePolicy, session: string): Wr
     doubt: undefined,
     request: undefined,
     call: undefined,
-    unrefusedCleanCopies: 0,
+    unrefusedCleanAttempts: 0,
     missingSinceMs: undefined,
     logout: NO_LOGOUT,
   }

@@ -11,48 +11,52 @@ import { failureOf, isRefusedContent } from '../core/store-failures.js'
 import type { Failure } from '../core/write-state.js'
 import { movesReplicated, type SaveParts } from '../save-parts.js'
 import { RETRY_MS } from '../writing/save-schedule.js'
-import type { Piece } from './group-member.js'
+import type { CutSave } from './group-member.js'
 
 /**
- * Stores one cut. A cut in doubt is repeated until the store answers, and needs no read for that, because each row may hold
- * its old mark or its new one. A copy that lands after its sessions have ended needs no care either: a cut has only open
- * marks, and every login swaps an open mark first, which defeats the whole cut.
+ * Stores one *cut*: the saves of several sessions, its *members*, which have exchanged items and must be stored
+ * atomically.
+ *
+ * Each save is compared and swapped by its *mark*, which serves as its version. A row may have the old mark or the new
+ * one, so a cut with an unknown outcome is simply repeated. An attempt that arrives after its sessions have ended is
+ * harmless too. A cut leaves its saves open, and every login first replaces the mark of an open save, which makes the
+ * whole cut fail.
  */
 export class CutWriter {
   /** Whether the store has been given the cut. */
   wasSent = false
   private attempts = NO_ATTEMPTS
   private readonly cancelled = new AbortController()
-  /** The marks that a store holds after it has lost acknowledged saves. */
-  private readonly older = new Map<Piece, string>()
-  private turnHasCome = () => {}
-  private readonly turn = new Promise<void>((resolve) => {
-    this.turnHasCome = resolve
+  /** The marks to expect instead of the latest ones, after the store has lost acknowledged saves. */
+  private readonly rolledBackMarks = new Map<CutSave, string>()
+  private allowSending = () => {}
+  private readonly sendingAllowed = new Promise<void>((resolve) => {
+    this.allowSending = resolve
   })
 
   constructor(
     private readonly parts: SaveParts,
-    readonly pieces: readonly Piece[],
+    readonly cutSaves: readonly CutSave[],
   ) {}
 
   get isCancelled(): boolean {
     return this.cancelled.signal.aborted
   }
 
-  /** The earlier cuts of its members are stored. */
+  /** Allows the cut to be sent. It is called once the earlier cuts of its members are stored. */
   proceed(): void {
-    this.turnHasCome()
+    this.allowSending()
   }
 
   cancel(): void {
     this.cancelled.abort()
-    this.turnHasCome()
+    this.allowSending()
   }
 
   /** Waits for the journal and for a peer, as a single save does. @throws DiskFullError, JournalFailedError */
   async prepare(): Promise<void> {
-    await Promise.all(this.pieces.map(({ save }) => save.durable()))
-    const sessions = this.pieces.map(({ member }) => member.session)
+    await Promise.all(this.cutSaves.map(({ save }) => save.durable()))
+    const sessions = this.cutSaves.map(({ member }) => member.session)
     // What a chunk has taken from a storage may now be in the save of a player, so all members wait if one has to.
     const waitMs = Math.max(...sessions.map(({ policy }) => policy.replicationWaitMs ?? 0))
     if (waitMs === 0 || this.parts.heldByLasting) return
@@ -60,37 +64,40 @@ export class CutWriter {
     await Promise.all(sessions.map(({ key }) => movesReplicated(this.parts, key, waitMs, inBeat)))
   }
 
-  /** Resolves when the cut is stored or cancelled. `failed` hears of each attempt before that. @throws why it is given up */
-  async write(failed: (error: unknown) => void): Promise<void> {
+  /**
+   * Resolves when the cut is stored or cancelled. Each failure before that goes to `onAttemptFailed`.
+   * @throws why it is given up
+   */
+  async write(onAttemptFailed: (error: unknown) => void): Promise<void> {
     const { clock, scheduler } = this.parts.host.environment
-    await this.turn
+    await this.sendingAllowed
     while (!this.isCancelled) {
-      // What precedes or follows the swap says nothing about whether the store would take the cut.
+      // An error before or after the swap does not show that the store rejects the cut, so it counts as an outage.
       const failure = await this.attempt().catch((error: unknown): Failure => ({ kind: 'outage', error }))
       if (!failure || this.isCancelled) return
       this.attempts = afterFailure(this.attempts, failure, clock.monotonicMs())
-      if (isGivenUp(this.attempts, clock.monotonicMs(), this.patienceWith(failure))) throw failure.error
-      failed(failure.error)
+      if (isGivenUp(this.attempts, clock.monotonicMs(), this.retryLimitFor(failure))) throw failure.error
+      onAttemptFailed(failure.error)
       await pause(scheduler, RETRY_MS, this.cancelled.signal)
     }
   }
 
-  private patienceWith({ error }: Failure): number {
-    const members = this.pieces.map(({ member }) => member)
-    const patienceMs = Math.max(...members.map(({ session }) => session.policy.patienceMs))
-    if (!isRefusedContent(error)) return patienceMs
-    return Math.min(patienceMs, ...members.map(({ contentPatienceMs }) => contentPatienceMs))
+  private retryLimitFor({ error }: Failure): number {
+    const members = this.cutSaves.map(({ member }) => member)
+    const retryLimitMs = Math.max(...members.map(({ session }) => session.policy.retryLimitMs))
+    if (!isRefusedContent(error)) return retryLimitMs
+    return Math.min(retryLimitMs, ...members.map(({ contentRetryLimitMs }) => contentRetryLimitMs))
   }
 
   private async attempt(): Promise<Failure | undefined> {
-    const { pieces } = this
-    if (!this.wasSent) await allOver(pieces.map(({ member }) => member.session.settleOwnSaves()))
+    const { cutSaves } = this
+    if (!this.wasSent) await allOver(cutSaves.map(({ member }) => member.session.flushOwnSaves()))
     const failure = await this.parts.storeTurns.take(() => this.swap(), this.cancelled.signal)
     // A driver reports a lost connection like any other error, and only a read tells an outage from a rejection.
-    if (failure?.kind === 'rejection') await pieces[0]!.member.session.writer.inspect(pieces[0]!.save)
+    if (failure?.kind === 'rejection') await cutSaves[0]!.member.session.writer.inspect(cutSaves[0]!.save)
     if (failure?.kind !== 'conflict') return failure
     const missing: string[] = []
-    await allOver(pieces.map((piece) => this.explain(piece, missing)))
+    await allOver(cutSaves.map((cutSave) => this.diagnoseConflict(cutSave, missing)))
     if (missing.length === 0) return failure
     const error = new ConflictError(
       `the store has lost the save of ${missing[0]}, without which its deals cannot be stored`,
@@ -99,23 +106,23 @@ export class CutWriter {
   }
 
   private async swap(): Promise<Failure | undefined> {
-    const { cancelled, pieces } = this
-    const { joint, session } = pieces[0]!.member
+    const { cancelled, cutSaves } = this
+    const { joint, session } = cutSaves[0]!.member
     cancelled.signal.throwIfAborted()
-    const swaps = pieces.map((piece) => {
-      const { json, member, save } = piece
+    const swaps = cutSaves.map((cutSave) => {
+      const { json, member, save } = cutSave
       member.session.sending(save)
-      const expected = this.older.get(piece) ?? member.session.writer.expected!
+      const expected = this.rolledBackMarks.get(cutSave) ?? member.session.writer.expected!
       return { address: member.joint.address, expected, mark: save.mark.text, json }
     })
     this.wasSent = true
-    const what = `the ${pieces.length} saves that are stored together with that of ${session.key}`
+    const what = `the ${cutSaves.length} saves that are stored together with that of ${session.key}`
     const stalled = () =>
       new SaveWriteStalledError(
         `the store has not answered for ${what} within ${session.options.callbackTimeoutMs} ms`,
       )
     try {
-      const isStored = await session.game.limited(
+      const isStored = await session.game.withTimeout(
         ({ signal }) => joint.store.swapAll(swaps, signal),
         stalled,
         cancelled.signal,
@@ -133,16 +140,24 @@ export class CutWriter {
     }
   }
 
-  /** Ends the member, and so the cut, if another session has its save. Adds it to `missing` if the store has none. */
-  private async explain(piece: Piece, missing: string[]): Promise<void> {
-    const { session } = piece.member
-    const { found, verdict } = await session.writer.inspect(piece.save)
-    if (verdict.kind === 'landed' || verdict.kind === 'followed') return
+  /**
+   * Reads one member's save after a conflict. If another session has replaced it, the member ends, and with it the cut.
+   * If the store has no such save, its scope is added to `missing`.
+   */
+  private async diagnoseConflict(cutSave: CutSave, missing: string[]): Promise<void> {
+    const { session } = cutSave.member
+    const { found, verdict } = await session.writer.inspect(cutSave.save)
+    if (verdict.kind === 'stored' || verdict.kind === 'followed') return
     if (verdict.kind !== 'unchanged') return session.replacedInCut(verdict, this.attempts.mayBeStored)
     // A save that is missing leaves the cut refused. Writing it back alone could store its half of a lost deal.
     if (!found) missing.push(session.key)
-    if (this.isCancelled || !found || found === (this.older.get(piece) ?? session.writer.expected)) return
-    this.older.set(piece, found)
+    if (
+      this.isCancelled ||
+      !found ||
+      found === (this.rolledBackMarks.get(cutSave) ?? session.writer.expected)
+    )
+      return
+    this.rolledBackMarks.set(cutSave, found)
     session.writer.lostSave()
   }
 }

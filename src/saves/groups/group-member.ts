@@ -1,3 +1,9 @@
+/**
+ * A *deal* moves items between the saves of several sessions, which are then *tied* until it is stored. Tied sessions
+ * form a *group* until their snapshots are taken. Those snapshots are a *cut*, which is stored atomically, and a *tie*
+ * is either a group or a cut. Each snapshot gets a *mark*, its position in the undo log.
+ */
+
 import {
   DiskFullError,
   NoLastingServerError,
@@ -17,7 +23,7 @@ import type { JointSave } from './joint-store.js'
 import { MachineAllowance } from './machine-allowance.js'
 
 /** One session's save in a cut. */
-export interface Piece {
+export interface CutSave {
   readonly member: GroupMember
   readonly save: Capture
   readonly json: string
@@ -26,23 +32,23 @@ export interface Piece {
 }
 
 /** A snapshot for a cut. The marks follow once all members have one, so that a failed attempt leaves none behind. */
-export interface PreparedPiece {
+export interface PreparedCutSave {
   readonly member: GroupMember
-  /** Whether a callback of the game has moved items of the session since, or closed it. */
+  /** Whether a callback of the game has moved the session's items, or closed the session, since this snapshot. */
   isOutdated(): boolean
-  mark(): Piece
+  mark(): CutSave
 }
 
 /** What a member knows of the server's groups. */
 export interface MemberHost {
   readonly ties: Ties<GroupMember>
-  /** Somebody waits for a group, which should therefore not wait for a beat. */
+  /** Takes the pending cuts without waiting for the next group commit, because a caller is waiting for one. */
   hurry(): void
   /** Returns the function that ends the member's partners, if it has any. */
   ended(member: GroupMember, reason: unknown): (() => void) | undefined
 }
 
-interface Waiting {
+interface Deferred {
   readonly promise: Promise<void>
   resolve(): void
   reject(error: unknown): void
@@ -50,21 +56,21 @@ interface Waiting {
 
 /** A session's side of its groups and cuts. The session gets it with its first deal, and keeps it. */
 export class GroupMember {
-  /** The size of its save when it joined its group. */
+  /** The size of the session's save when it joined its group. */
   bytes = 0
-  /** Whether its group is waiting for the next attempt. */
+  /** Whether the member's group is waiting to retry after a failure. */
   isPaused = false
-  /** Why its ties can never be stored. The session ends in the turn in which this is set. */
-  broken: Error | undefined
-  /** Its saves in the cuts that are not stored yet, oldest first. */
-  private pieces: readonly Piece[] = []
-  /** The callers that wait for each of its ties, at the same index. */
-  private readonly waiting: (Waiting | undefined)[] = []
+  /** Why the member's ties can never be stored. The session ends in the turn in which this is set. */
+  abortError: Error | undefined
+  /** The session's saves in the cuts that are not stored yet, oldest first. */
+  private cutSaves: readonly CutSave[] = []
+  /** The promises of `whenStored`, each at the index of its tie in `Ties.of`. */
+  private readonly waiting: (Deferred | undefined)[] = []
   private unsaveableSinceMs: number | undefined
   private busySinceMs: number | undefined
-  /** Whether an operation has followed its latest snapshot for a cut. */
+  /** Whether an operation has followed the session's latest snapshot for a cut. */
   private hasMoved = false
-  /** One for each save that may be the stored one. */
+  /** What the session's machines may put into storages, for each save that may be the stored one. */
   private allowances: readonly MachineAllowance[] = []
 
   constructor(
@@ -77,23 +83,26 @@ export class GroupMember {
   }
 
   get isTied(): boolean {
-    return this.broken !== undefined || this.host.ties.of(this).length > 0
+    return this.abortError !== undefined || this.host.ties.of(this).length > 0
   }
 
   get isInGroup(): boolean {
-    return this.broken !== undefined || this.host.ties.groupOf(this) !== undefined
+    return this.abortError !== undefined || this.host.ties.groupOf(this) !== undefined
   }
 
-  /** The time of the oldest move in its cuts. */
+  /** The time of the session's oldest move in an unstored cut. */
   get movedMs(): number | undefined {
-    return this.pieces.find(({ movedMs }) => movedMs !== undefined)?.movedMs
+    return this.cutSaves.find(({ movedMs }) => movedMs !== undefined)?.movedMs
   }
 
-  /** Resolves when all its present ties are stored. It rejects when an attempt fails, although further ones follow. */
+  /**
+   * Resolves when all present ties of the member are stored. It rejects when an attempt fails, although further
+   * attempts follow.
+   */
   whenStored(): Promise<void> {
-    if (this.broken) return Promise.reject(this.broken)
+    if (this.abortError) return Promise.reject(this.abortError)
     const last = this.host.ties.of(this).length - 1
-    this.waiting[last] ??= newWaiting()
+    this.waiting[last] ??= newDeferred()
     return this.waiting[last].promise
   }
 
@@ -102,26 +111,27 @@ export class GroupMember {
   }
 
   /**
-   * Delays a logout until its ties are stored, by the rules for a last save. `delayed` releases the caller of `close`.
-   * @throws why they are not
+   * Delays a logout until the member's ties are stored, by the retry rules of a last save. In a long wait it calls
+   * `onDelayed`, which makes `close` reject while the attempts go on.
+   * @throws why the ties cannot be stored
    */
-  async outlast(delayed: (error: unknown) => void): Promise<void> {
+  async waitUntilUntied(onDelayed: (error: unknown) => void): Promise<void> {
     while (this.isTied) {
       try {
         await this.whenStored()
       } catch (error) {
-        if (this.broken) throw error
+        if (this.abortError) throw error
         const verdict = this.session.writer.cutFailed(error)
         if (verdict === 'give-up') throw error
         const isLong = [SaveWriteStalledError, NoLastingServerError, DiskFullError].some(
           (kind) => error instanceof kind,
         )
-        if (verdict === 'hold' || isLong) delayed(error)
+        if (verdict === 'background' || isLong) onDelayed(error)
       }
     }
   }
 
-  /** Looks at its gate, and returns whether a `run` has kept its group waiting for as long as a save of its own would wait. */
+  /** Notes whether a `session.run()` is in flight, and returns whether that has blocked the group's snapshots for `timeoutMs`. */
   isStuck(nowMs: number): boolean {
     this.busySinceMs = this.session.isInsideRun ? (this.busySinceMs ?? nowMs) : undefined
     return this.busySinceMs !== undefined && nowMs - this.busySinceMs >= this.session.options.timeoutMs
@@ -133,8 +143,8 @@ export class GroupMember {
     )
   }
 
-  /** Takes its snapshot for a cut. @throws why the state cannot be saved */
-  prepare(): PreparedPiece {
+  /** Takes the session's snapshot for a cut. @throws why the state cannot be saved */
+  prepare(): PreparedCutSave {
     const { session } = this
     const { state } = session
     const snapshot = session.machine.logout ? this.lastSnapshot() : session.takeSnapshot(false)
@@ -151,7 +161,10 @@ export class GroupMember {
     }
   }
 
-  /** Its snapshot has failed. Returns whether the game still has time to repair the state, which a failed logout has had already. */
+  /**
+   * Records a failed snapshot, and returns whether the game still has time to repair the state. A failed logout gets no
+   * more time.
+   */
   awaitsRepair(nowMs: number): boolean {
     this.unsaveableSinceMs ??= nowMs
     const { isInsideRun, machine, options } = this.session
@@ -160,49 +173,55 @@ export class GroupMember {
     return machine.logout?.kind !== 'failed' && nowMs - this.unsaveableSinceMs < repairMs
   }
 
-  /** How long its cut is repeated while the store refuses what that contains. No repair of a state can change a cut. */
-  get contentPatienceMs(): number {
+  /**
+   * How long a cut is retried while the store refuses its content, which no repair of the live state can change. A
+   * session with a *share*, unsaved insertions that nobody else may take, must not lock those items for long.
+   */
+  get contentRetryLimitMs(): number {
     if (this.session.options.endsGroupSoon) return SHORT_REPAIR_MS
     return this.session.hasShare ? REPAIR_MS : Number.POSITIVE_INFINITY
   }
 
-  cut(piece: Piece): void {
+  onCutTaken(cutSave: CutSave): void {
     this.unsaveableSinceMs = undefined
-    this.pieces = [...this.pieces, piece]
+    this.cutSaves = [...this.cutSaves, cutSave]
     this.session.schedule.capturedInCut()
   }
 
-  /** The journal has refused the mark of a cut, so its later cuts have become a group again. */
-  reopened(error: unknown): void {
-    this.pieces = this.pieces.slice(0, this.host.ties.of(this).length - 1)
+  /** The journal has refused the marks of a cut, so that cut and the later ones have become a group again. */
+  onCutReopened(error: unknown): void {
+    this.cutSaves = this.cutSaves.slice(0, this.host.ties.of(this).length - 1)
     if (this.session.machine.logout?.snapshot) this.session.handle({ kind: 'last-failed', error })
   }
 
-  stored({ json, save }: Piece): void {
+  onCutStored({ json, save }: CutSave): void {
     const { session } = this
-    this.pieces = this.pieces.slice(1)
+    this.cutSaves = this.cutSaves.slice(1)
     session.writer.handle({ kind: 'stored-in-cut', save })
     const { logout } = session.machine
     if (!this.isTied && !logout) session.snapshots.caughtUp(save)
-    // The clean save follows alone, and needs a mark that is later than this one.
+    // A cut leaves the save open. The logout's closed save follows by itself, and needs a later mark.
     if (logout?.kind === 'marked' && logout.save === save && logout.snapshot.isClean)
       session.handle({ kind: 'last-taken', snapshot: logout.snapshot })
     void this.joint.stored({ json, mark: save.mark.text, state: save.state }, save.moment!)
     this.waiting.shift()?.resolve()
   }
 
-  /** An attempt to store one of its ties has failed. */
-  failed(error: unknown): void {
+  /** Reports a failed attempt at one of the member's ties to the session and to all waiting callers. */
+  onAttemptFailed(error: unknown): void {
     if (!isOver(this.session.state)) this.session.saveFailed(error)
     for (const waiting of this.waiting.splice(0)) waiting?.reject(error)
   }
 
-  /** The session has ended, whether it is tied or not. Its signal should fire before the returned function ends its partners. */
+  /**
+   * Handles the end of the session, whether or not it is tied. Fire its signal first, and then call the returned
+   * function to end its partners.
+   */
   ended(reason: unknown): (() => void) | undefined {
     const endPartners = this.host.ended(this, reason)
-    this.session.gate.letPass()
-    this.pieces = []
-    if (this.broken) this.failed(endPartners ? reason : this.broken)
+    this.session.gate.resumeOperations()
+    this.cutSaves = []
+    if (this.abortError) this.onAttemptFailed(endPartners ? reason : this.abortError)
     return endPartners
   }
 
@@ -216,7 +235,7 @@ export class GroupMember {
     if (!this.isTied) return Number.POSITIVE_INFINITY
     const { stored, unconfirmed } = this.session.snapshots
     // The marks that a full journal has refused may have pushed a cut in doubt out of `unconfirmed`.
-    const saves = [stored!, ...this.pieces.map(({ save }) => save), ...unconfirmed]
+    const saves = [stored!, ...this.cutSaves.map(({ save }) => save), ...unconfirmed]
     this.allowances = [...new Map(saves.map(({ holdings, mark }) => [mark, holdings]))].map(
       ([mark, holdings]) =>
         this.allowances.find((known) => known.mark === mark) ??
@@ -225,7 +244,7 @@ export class GroupMember {
     return Math.min(...this.allowances.map((allowance) => allowance.of(by, item)))
   }
 
-  /** A snapshot whose mark has failed can get another only if nothing can have been logged since. */
+  /** Returns the logout's snapshot. One whose mark has failed is usable only if no operation can have been logged since. */
   private lastSnapshot(): Snapshot {
     const { session } = this
     if (session.machine.logout?.kind === 'due') session.captureLast()
@@ -243,8 +262,8 @@ export class GroupMember {
   }
 }
 
-function newWaiting(): Waiting {
-  let settlers!: Omit<Waiting, 'promise'>
+function newDeferred(): Deferred {
+  let settlers!: Omit<Deferred, 'promise'>
   const promise = new Promise<void>((resolve, reject) => {
     settlers = { resolve, reject }
   })

@@ -1,3 +1,8 @@
+/**
+ * What a store must offer to write a *cut*, the saves of several sessions that are stored atomically. Each save is
+ * compared and swapped by its *mark*, which serves as its version.
+ */
+
 import type { NewSave, SaveMoment } from '../save-options.js'
 
 /** One save's part of a cut. */
@@ -8,16 +13,19 @@ export interface JointSwap<Address> {
   readonly json: string
 }
 
-/** A database, a folder or a memory in which several saves can be replaced at once. Saves share one if it is the same object. */
+/**
+ * A database, folder or in-memory table that can replace several saves at once. Two saves can join a cut if they have
+ * the same instance.
+ */
 export interface JointStore<Address = unknown> {
   /** For messages, such as "a pool of PostgreSQL". It has no secrets. */
   readonly name: string
   /** The most bytes of JSON in one call of `swapAll`, if the store has a limit of its own. */
   readonly maxBytes?: number | undefined
-  /** The first version whose servers can share the store with cuts, if earlier ones would tear them. */
+  /** The earliest version that other servers must run, if older ones could read half of a cut. */
   readonly needsVersion?: string | undefined
-  /** Why this save cannot take part after all, with the remedy. */
-  objectionTo?(address: Address): string | undefined
+  /** Returns why this particular save cannot be part of a cut, with the remedy, or undefined if it can. */
+  whyUnsupported?(address: Address): string | undefined
   /**
    * Durably stores all the saves if each stored one has the expected mark or the new one, and otherwise stores none and returns
    * false. A repetition is therefore harmless, and it must be a real write, which standbys confirm.

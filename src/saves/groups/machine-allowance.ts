@@ -5,10 +5,12 @@ import type { SavedStock } from '../inventory/saved-stock.js'
 import type { SaveParts } from '../save-parts.js'
 
 /**
- * What the machines of a tied session may put into storages: the items that one of its saves has in them. That save may be
- * the stored one. Any others may have
- * come with a deal that a crash takes back, and would then be in the storage and with their giver. Each stored cut renews the
- * allowance, so the machines of a chunk that is always tied keep working.
+ * Limits what a session's machines may put into storages while it has an unstored *deal*, an exchange of items with
+ * other saves.
+ *
+ * The machines may deposit only the items that they had in one save, which `mark` identifies and which may be the
+ * stored one. Other items may have come with a deal that a crash takes back, and would then be both in the storage and
+ * with their giver. Each stored save renews the allowance, so the machines of a chunk with constant deals keep working.
  */
 export class MachineAllowance {
   /** What has been deposited since that save, by container and item. */

@@ -19,19 +19,25 @@ export interface DealingPlayer {
   readonly key: string
   readonly inventory: SessionInventory
   hasEnded(): boolean
-  /** The lines of a deal will be missing or wrong. */
+  /** Reports that the ledger's lines for a deal will be missing or wrong. */
   miscounted(): void
 }
 
 /**
- * Counts one player's items around each deal, and sums the changes until the next mark. Every earlier save has a mark, so no sum
- * spans one. Chunks are not counted, because they are large and no restore needs their side.
+ * Records in the ledger what one player gains and loses in *deals*, the calls of `together()`.
+ *
+ * It counts the items before and after each deal, and sums the changes until the next *mark*, the checkpoint of a
+ * snapshot. No sum therefore spans a save that an operator could restore. Chunks are not counted, because they are
+ * large and no restore needs their side.
  */
 export class PlayerDeals {
   /** The partners in each running callback of `together`. A change belongs to the innermost. */
   private readonly running: (readonly string[])[] = []
   private last: Count | undefined
-  /** By mark and partners, until a later mark is in the journal. A session whose deals wait for two seconds is refused further ones. */
+  /**
+   * The sums by mark and partners, until a later mark is in the journal. They stay few, since deals are refused after
+   * two unstored seconds.
+   */
   private readonly unwritten = new Map<string, SummedDeals>()
 
   constructor(
@@ -40,7 +46,7 @@ export class PlayerDeals {
     private readonly player: DealingPlayer,
   ) {}
 
-  /** `scopes` are those of all sessions in the deal. */
+  /** Begins to count a deal. `scopes` are the players and worlds of all its sessions. */
   begin(scopes: readonly string[]): void {
     this.recount()
     const others = scopes.slice(0, MAX_PARTNERS + 1).filter((scope) => scope !== this.player.key)
@@ -52,7 +58,10 @@ export class PlayerDeals {
     this.running.pop()
   }
 
-  /** A mark is about to be made. Returns the function that writes the lines of the deals before it, if there are any. */
+  /**
+   * Is called before a mark is made. Returns the function that writes the ledger's lines for the deals so far, if there
+   * are any.
+   */
   beforeMark(): (() => void) | undefined {
     const { player, recorder, running, unwritten } = this
     // A game may ask for a copy in the middle of a deal, such as the drop at a death.
@@ -60,13 +69,13 @@ export class PlayerDeals {
     if (unwritten.size === 0) return undefined
     const due = [...unwritten]
     return () => {
-      // Its save will not be sent, and the reconciliation may have read the ledger already.
+      // The save of an ended session will not be sent, and its reconciliation may have read the ledger already.
       if (player.hasEnded()) return
       for (const [key, deals] of due) if (unwritten.delete(key)) recorder.record(deals)
     }
   }
 
-  /** Books the changes since the last count to the running deal. */
+  /** Counts the inventory, and attributes the changes since the last count to the running deal. */
   private recount(): void {
     const { last, parts, player } = this
     const partners = this.running.at(-1)
@@ -76,7 +85,7 @@ export class PlayerDeals {
         debts: player.inventory.debts(),
         at: parts.log.nextNumber,
       }
-      if (last && partners) this.book(this.sumWith(partners), last, this.last)
+      if (last && partners) this.addChanges(this.sumWith(partners), last, this.last)
     } catch (error) {
       // The game's callback must run and return as it would without a ledger.
       this.last = undefined
@@ -103,7 +112,7 @@ export class PlayerDeals {
     return sum
   }
 
-  private book({ gains, scope }: SummedDeals, before: Count, after: Count): void {
+  private addChanges({ gains, scope }: SummedDeals, before: Count, after: Count): void {
     const { describeItem, log, prepare, renamed } = this.parts
     const add = (named: PreparedItem, change: bigint) => {
       const item = renamed(named)
@@ -117,7 +126,7 @@ export class PlayerDeals {
       for (const { gain, item } of to.since(from)) add(item, gain)
       if (losesCount(from, to) || losesCount(to, from)) this.player.miscounted()
     }
-    // The callback may also settle debts, and move items through storages, which has lines of its own.
+    // The callback may also settle debts or move items through storages. Neither is part of the deal, so both are subtracted.
     for (const { amount, text } of before.debts) add(prepare(text), -amount)
     for (const { amount, text } of after.debts) add(prepare(text), amount)
     if (after.at === before.at) return

@@ -4,28 +4,34 @@ import type { SaveParts } from '../save-parts.js'
 import type { SessionDriver } from '../session/session-driver.js'
 import { RETRY_MS } from '../writing/save-schedule.js'
 import { CutWriter } from './cut-writer.js'
-import { GroupMember, type MemberHost, type Piece, type PreparedPiece } from './group-member.js'
+import { type CutSave, GroupMember, type MemberHost, type PreparedCutSave } from './group-member.js'
 import type { JointSave } from './joint-store.js'
 
 /**
- * A group holds back new operations for as long as it has waited so far, within these bounds, and then lets them pass. One that
- * it holds back may be part of another member's `run`, for which it would otherwise wait in vain.
+ * A group that waits for its snapshots pauses new operations for as long as it has waited so far, within these bounds.
+ * The pause must end, because a paused operation may be part of another member's `run`, which would deadlock the group.
  */
-const MIN_HOLD_BACK_MS = 100
-const MAX_HOLD_BACK_MS = 5_000
+const MIN_PAUSE_MS = 100
+const MAX_PAUSE_MS = 5_000
 
 type Group = Tie<GroupMember>
 
-/** Drives `core/ties.ts` for the sessions of one server: it cuts their groups, has the cuts stored, and ends those that cannot be. */
+/**
+ * Drives `core/ties.ts` for the sessions of one server.
+ *
+ * A *deal* moves items between saves, and *ties* their sessions into a *group*. This class takes the group's snapshots
+ * in one turn, which makes a *cut*, and has the cut stored atomically. If that is impossible, it ends all the sessions.
+ * A busy server takes its cuts at the next *beat*, its delayed group commit.
+ */
 export class SaveGroups implements MemberHost {
   readonly ties = new Ties<GroupMember>()
   /** Whether the snapshots of a cut are being taken. */
   isCapturing = false
-  /** One for each cut, until that is stored, reopened or broken. */
+  /** The writer of each cut, until the cut is stored, reopened or aborted. */
   private readonly writers = new Map<Group, CutWriter>()
   /** The sessions that have made a deal, until they end. */
   private readonly members = new Set<GroupMember>()
-  private readonly plannedReviews = new Set<'turn' | 'beat'>()
+  private readonly scheduled = new Set<'turn' | 'beat'>()
   private resavedAtMs = Number.NEGATIVE_INFINITY
   private isEndingAll = false
   /** Whether the game has ever asked this process for a deal. */
@@ -49,21 +55,24 @@ export class SaveGroups implements MemberHost {
   tie(members: readonly GroupMember[]): void {
     this.ties.tie(members, this.nowMs())
     this.parts.beat.playerMoved()
-    this.reviewInBeat()
+    this.scheduleCutsAtBeat()
   }
 
   hurry(): void {
-    this.planReview('turn', (review) => this.parts.host.environment.scheduler.soon(review))
+    this.scheduleCuts('turn', (review) => this.parts.host.environment.scheduler.soon(review))
   }
 
-  /** The session's deals are refused until a save succeeds, and its next autosave may be half a minute away. A cut repeats itself. */
+  /**
+   * Retries a failed save promptly, because the session's deals are refused until one succeeds. A tied session's cut
+   * has its own retries.
+   */
   saveFailed({ isOpen, member, schedule }: SessionDriver): void {
     if (this.isUsed && isOpen && !member?.isTied) schedule.saveSoon()
   }
 
-  /** The save that a store has lost may have been part of a cut, whose other saves must then follow it back into the store. */
+  /** Saves all members again. The save that the store has lost may have been part of a cut, whose other saves are then lost too. */
   storeLostSave(): void {
-    // Each of those saves reports the same loss.
+    // Each of the new saves may report the same loss, which must not cause yet another round.
     if (this.nowMs() < this.resavedAtMs + RETRY_MS) return
     this.resavedAtMs = this.nowMs()
     for (const { session } of this.members) if (session.isOpen) session.schedule.saveSoon()
@@ -81,25 +90,25 @@ export class SaveGroups implements MemberHost {
 
   ended(member: GroupMember, reason: unknown): (() => void) | undefined {
     this.members.delete(member)
-    return member.isTied && !member.broken ? this.sever(member, 'partner-ended', reason) : undefined
+    return member.isTied && !member.abortError ? this.abortTies(member, 'partner-ended', reason) : undefined
   }
 
-  private reviewInBeat(): void {
+  private scheduleCutsAtBeat(): void {
     const { beat } = this.parts
-    if (beat.isBusy) this.planReview('beat', (review) => void beat.next('own').then(review))
+    if (beat.isBusy) this.scheduleCuts('beat', (review) => void beat.next('own').then(review))
     else this.hurry()
   }
 
-  private planReview(when: 'turn' | 'beat', plan: (review: () => void) => void): void {
-    if (this.plannedReviews.has(when)) return
-    this.plannedReviews.add(when)
+  private scheduleCuts(when: 'turn' | 'beat', plan: (review: () => void) => void): void {
+    if (this.scheduled.has(when)) return
+    this.scheduled.add(when)
     plan(() => {
-      this.plannedReviews.delete(when)
-      for (const group of this.ties.groups) this.review(group)
+      this.scheduled.delete(when)
+      for (const group of this.ties.groups) this.cutIfReady(group)
     })
   }
 
-  private review(group: Group): void {
+  private cutIfReady(group: Group): void {
     const members = [...group.members]
     const nowMs = this.nowMs()
     if (!this.ties.mayCut(group)) return
@@ -109,28 +118,28 @@ export class SaveGroups implements MemberHost {
     if (this.parts.moveGate.isClosed) this.pause(group)
     else if (members.every(({ session }) => session.gate.allowsSnapshot)) this.cut(group)
     else {
-      const limitMs = Math.min(Math.max(nowMs - group.sinceMs, MIN_HOLD_BACK_MS), MAX_HOLD_BACK_MS)
-      for (const { session } of members) session.gate.holdBack(limitMs, () => this.hurry())
+      const limitMs = Math.min(Math.max(nowMs - group.sinceMs, MIN_PAUSE_MS), MAX_PAUSE_MS)
+      for (const { session } of members) session.gate.pauseOperations(limitMs, () => this.hurry())
       if (stuck) this.cannotSave(group, stuck, stuck.stuckError())
     }
   }
 
   private cut(group: Group): void {
-    for (const { session } of group.members) session.gate.letPass()
-    const pieces = this.capture(group)
-    if (!pieces) return
+    for (const { session } of group.members) session.gate.resumeOperations()
+    const cutSaves = this.capture(group)
+    if (!cutSaves) return
     const cut = this.ties.cut(group)
-    for (const piece of pieces) piece.member.cut(piece)
-    const writer = new CutWriter(this.parts, pieces)
+    for (const cutSave of cutSaves) cutSave.member.onCutTaken(cutSave)
+    const writer = new CutWriter(this.parts, cutSaves)
     this.writers.set(cut, writer)
     if (this.ties.maySend(cut)) writer.proceed()
-    this.store(cut, writer).catch((error: unknown) => this.break(pieces[0]!.member, 'rejected', error))
+    this.store(cut, writer).catch((error: unknown) => this.abortGroup(cutSaves[0]!.member, 'rejected', error))
   }
 
-  private capture(group: Group): Piece[] | undefined {
+  private capture(group: Group): CutSave[] | undefined {
     const prepared = this.prepare(group)
-    if ('culprit' in prepared) {
-      this.cannotSave(group, prepared.culprit, prepared.error)
+    if ('failedMember' in prepared) {
+      this.cannotSave(group, prepared.failedMember, prepared.error)
       return undefined
     }
     try {
@@ -142,24 +151,24 @@ export class SaveGroups implements MemberHost {
     }
   }
 
-  private prepare({ members }: Group): PreparedPiece[] | { culprit: GroupMember; error: unknown } {
-    const prepared: PreparedPiece[] = []
+  private prepare({ members }: Group): PreparedCutSave[] | { failedMember: GroupMember; error: unknown } {
+    const prepared: PreparedCutSave[] = []
     for (const member of members) {
       this.isCapturing = true
       try {
         prepared.push(member.prepare())
       } catch (error) {
-        return { culprit: member, error }
+        return { failedMember: member, error }
       } finally {
         this.isCapturing = false
       }
     }
-    const culprit = prepared.find(({ isOutdated }) => isOutdated())?.member
-    if (!culprit) return prepared
+    const failedMember = prepared.find(({ isOutdated }) => isOutdated())?.member
+    if (!failedMember) return prepared
     const error = new ConflictError(
-      `saving a state must not move items of ${culprit.session.key}, or close that session`,
+      `saving a state must not move items of ${failedMember.session.key}, or close that session`,
     )
-    return { culprit, error }
+    return { failedMember, error }
   }
 
   private async store(cut: Group, writer: CutWriter): Promise<void> {
@@ -169,46 +178,46 @@ export class SaveGroups implements MemberHost {
       if (!writer.isCancelled) this.reopen(cut, error)
       return
     }
-    await writer.write((error) => this.fail(this.ties.from(cut), error))
+    await writer.write((error) => this.fail(this.ties.withDependents(cut), error))
     if (writer.isCancelled) return
     this.writers.delete(cut)
     this.ties.remove(cut)
-    for (const piece of writer.pieces) piece.member.stored(piece)
+    for (const cutSave of writer.cutSaves) cutSave.member.onCutStored(cutSave)
     for (const next of new Set([...cut.members].flatMap((member) => this.ties.of(member)[0] ?? [])))
       if (this.ties.maySend(next)) this.writers.get(next)?.proceed()
     const following = membersOf([...this.ties.groups])
     if ([...following].some(({ session }) => session.isSaveAwaited)) this.hurry()
-    else if (following.size > 0) this.reviewInBeat()
+    else if (following.size > 0) this.scheduleCutsAtBeat()
   }
 
-  /** The marks of a cut are not in the journal, so it has to be taken again, together with all that has followed it. */
+  /** Turns a cut and all later ones back into one group, because the journal could not record the checkpoints of its snapshots. */
   private reopen(cut: Group, error: unknown): void {
-    const ties = this.ties.from(cut)
+    const ties = this.ties.withDependents(cut)
     for (const tie of ties) this.cancel(tie)
     this.ties.merge(ties)
-    for (const member of membersOf(ties)) member.reopened(error)
+    for (const member of membersOf(ties)) member.onCutReopened(error)
     this.fail(ties, error)
     this.pause(cut)
   }
 
-  private cannotSave(group: Group, culprit: GroupMember, cause: unknown): void {
-    if (!culprit.awaitsRepair(this.nowMs())) {
-      this.break(culprit, 'unsaveable', cause)
+  private cannotSave(group: Group, failedMember: GroupMember, cause: unknown): void {
+    if (!failedMember.awaitsRepair(this.nowMs())) {
+      this.abortGroup(failedMember, 'unsaveable', cause)
       return
     }
     const error = new SaveCallbackError(
-      `not saved yet, because a deal ties this save to that of ${culprit.session.key}, which fails with ${String(cause)}`,
+      `not saved yet, because a deal ties this save to that of ${failedMember.session.key}, which fails with ${String(cause)}`,
       { cause },
     )
-    this.alertOnce([culprit], cause)
-    for (const member of group.members) member.failed(member === culprit ? cause : error)
+    this.alertOnce([failedMember], cause)
+    for (const member of group.members) member.onAttemptFailed(member === failedMember ? cause : error)
     this.pause(group)
   }
 
   private fail(ties: readonly Group[], error: unknown): void {
     const members = [...membersOf(ties)]
     this.alertOnce(members, error)
-    for (const member of members) member.failed(error)
+    for (const member of members) member.onAttemptFailed(error)
   }
 
   private alertOnce(members: readonly GroupMember[], error: unknown): void {
@@ -226,12 +235,12 @@ export class SaveGroups implements MemberHost {
   }
 
   /** Ends all sessions that are connected with the origin. For their saves, that is a crash of this server. */
-  private break(origin: GroupMember, reason: SaveGroupEndedError['reason'], cause: unknown): void {
-    this.sever(origin, reason, cause)()
+  private abortGroup(origin: GroupMember, reason: SaveGroupEndedError['reason'], cause: unknown): void {
+    this.abortTies(origin, reason, cause)()
   }
 
-  /** Gives up the ties of those sessions, and returns the function that ends them. */
-  private sever(origin: GroupMember, reason: SaveGroupEndedError['reason'], cause: unknown): () => void {
+  /** Discards the ties of all sessions that are connected with the origin, and returns the function that ends those sessions. */
+  private abortTies(origin: GroupMember, reason: SaveGroupEndedError['reason'], cause: unknown): () => void {
     const ties = this.ties.connectedWith(origin)
     const members = [...membersOf(ties)]
     const scopes = members.map(({ session }) => session.key)
@@ -239,9 +248,9 @@ export class SaveGroups implements MemberHost {
       ? (cause as Error)
       : new SaveGroupEndedError(reason, origin.session.key, cause)
     // The game reacts to the end of one session while the others are still open, and must not get to save or tie those.
-    for (const member of members) member.broken = error
+    for (const member of members) member.abortError = error
     for (const tie of ties) {
-      if (this.writers.get(tie)?.wasSent) for (const { session } of tie.members) session.leftWriteBehind()
+      if (this.writers.get(tie)?.wasSent) for (const { session } of tie.members) session.onWriteAbandoned()
       this.cancel(tie)
       this.ties.remove(tie)
     }

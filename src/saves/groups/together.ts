@@ -1,8 +1,12 @@
-/** The call that ties sessions. Everything that can refuse it comes before the game's callback. */
+/**
+ * Implements a *deal*, in which the game moves items between the states of several sessions. It *ties* the sessions
+ * into a group, whose saves are then stored atomically. Every check that can refuse the deal comes before the game's
+ * callback.
+ */
 
 import { ConflictError, InvalidArgumentError, TogetherRefusedError } from '../../base/model/errors.js'
 import { isThenable } from '../../base/util/host-callback.js'
-import { objectionToMember, objectionToSize, type Refusal } from '../core/cut-rules.js'
+import { type Refusal, refusalForMember, refusalForSize } from '../core/cut-rules.js'
 import type { SaveParts } from '../save-parts.js'
 import type { SessionDriver } from '../session/session-driver.js'
 import type { GroupMember } from './group-member.js'
@@ -62,30 +66,30 @@ function admit(parts: SaveParts, groups: SaveGroups, sessions: readonly SessionD
   requireCommonStore(parts, members)
   requireAvailable(parts)
   for (const member of members) if (!member.isInGroup) trySnapshot(member)
-  // The snapshots have run code of the game.
+  // The trial snapshots have run the game's code, which may have closed a session.
   requireOpen(sessions)
   const nowMs = parts.host.environment.clock.monotonicMs()
   for (const member of members) {
     const { key, lag } = member.session
     const unstoredMs = nowMs - Math.min(nowMs, ...groups.ties.of(member).map(({ sinceMs }) => sinceMs))
-    const objection = objectionToMember({ key, problem: lag.problem, unstoredMs })
-    if (objection) refuse(objection)
+    const refusal = refusalForMember({ key, problem: lag.problem, unstoredMs })
+    if (refusal) refuse(refusal)
   }
   const sizesOf = (some: Iterable<GroupMember>) => [...some].map(({ bytes }) => bytes)
   const { maxBytes = Number.POSITIVE_INFINITY } = members[0]!.joint.store
-  const objection = objectionToSize(sizesOf(members), sizesOf(groups.ties.joined(members)), maxBytes)
-  return objection ? refuse(objection) : members
+  const refusal = refusalForSize(sizesOf(members), sizesOf(groups.ties.joined(members)), maxBytes)
+  return refusal ? refuse(refusal) : members
 }
 
 function requireOpen(sessions: readonly SessionDriver[]): void {
-  const ended = sessions.find(({ isOpen, member }) => !isOpen || member?.broken)
+  const ended = sessions.find(({ isOpen, member }) => !isOpen || member?.abortError)
   if (ended) refuse({ reason: 'ended', detail: `the session of ${ended.key} has ended` })
 }
 
 function requireJointSave({ key, options, policy }: SessionDriver): JointSave {
-  const joint = policy.swaps ? jointSaveOf(options.write) : undefined
+  const joint = policy.comparesAndSwaps ? jointSaveOf(options.write) : undefined
   const why = joint
-    ? joint.store.objectionTo?.(joint.address)
+    ? joint.store.whyUnsupported?.(joint.address)
     : 'its write() is not that of postgresSaves, mariadbSaves, folderSaves or memorySaves; use one of these without wrapping it'
   if (joint && why === undefined) return joint
   return refuse({ reason: 'stores', detail: `the save of ${key} cannot be stored with others: ${why}` })
@@ -119,7 +123,10 @@ function requireAvailable({ host, moveGate, requireAccepted }: SaveParts): void 
   }
 }
 
-/** It settles no debt, because the game may have counted the items before its call. */
+/**
+ * Checks that the state can be saved, and records its size. Unlike a real snapshot it settles no debt, because the game
+ * may have counted the items before its call.
+ */
 function trySnapshot(member: GroupMember): void {
   const { key, snapshots } = member.session
   try {

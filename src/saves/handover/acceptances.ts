@@ -17,20 +17,24 @@ const CONSISTENT_KEY = 'consistent-restore'
 const PREFIX = 'accepted-save/'
 /** Takes the place of a scope, whose key begins with `player:` or `world:`. */
 const ALL_OF_SERVER = 'server:'
-/** The key of the decision about a restored store. With the name of a server added, it is the key of that server's cut. */
+/** The key of the decision about a restored store. With the name of a server added, it is the key of that server's cutoff. */
 const RESTORED_STORE = `${PREFIX}store:`
 
 interface Acceptance {
   readonly untilMs: number
-  /** The mark that has used it. That login may fail and be repeated, but a later save needs a new decision. */
+  /** The mark of the save that has used this acceptance. Its login may be repeated, but a later save needs a new decision. */
   readonly mark?: string
-  /** In a cut, the running time of its server when the restored store was accepted. Marks have no other time. */
+  /** A server's *cutoff*: its running time when the restored store was accepted. Marks are dated only by running time. */
   readonly cutMs?: number
 }
 
-/** The saves that operators allow to load as they are, on any server, if nobody can reconcile them. */
+/**
+ * Records which saves an operator has *accepted*: they may load as they are, on any server, if nobody can reconcile
+ * them. A save is identified by its *mark*, which names its player or world (the *scope*), the server that wrote it
+ * (the *owner*) and the time.
+ */
 export class Acceptances {
-  private isPublishingCut = false
+  private isPublishingCutoff = false
 
   constructor(
     private readonly store: StrongStore,
@@ -38,7 +42,7 @@ export class Acceptances {
     private readonly parts: Pick<CheckpointParts, 'latestRestore' | 'log' | 'runningTime' | 'serverId'>,
     private readonly logger: Logger,
   ) {
-    store.watch(RESTORED_STORE, () => this.publishCut())
+    store.watch(RESTORED_STORE, () => this.publishCutoff())
   }
 
   /** Whether the mesh was restored, and the saves from before that are not accepted. */
@@ -104,7 +108,7 @@ export class Acceptances {
     await this.write(PREFIX + scope, { untilMs: this.clock.wallMs() + VALID_MS }, options, expired)
   }
 
-  /** Accepting all saves of a server does not cover one that is known to be an outdated copy. */
+  /** Whether any acceptance applies to the save. Accepting all saves of a server does not cover a known outdated copy. */
   covers(mark: MarkFacts, { isOutdated = false } = {}): boolean {
     if (!isOutdated && this.valid(PREFIX + ALL_OF_SERVER + parseMark(mark.text)?.serverId)) return true
     if (this.isOfRestoredStore(mark)) return true
@@ -130,55 +134,60 @@ export class Acceptances {
   }
 
   /**
-   * A copy that has become outdated since the decision is a new fault. Either its mark is later than its owner's cut, or
-   * this server has stored a later save since its own. A server without a cut is taken to have been away since the
-   * decision, which is a guess: it may also run an earlier version.
+   * Whether the acceptance of a restored store covers the save. It does not if the save has become outdated since:
+   * either its mark is later than its owner's cutoff, or this server has stored a later save since its own cutoff. An
+   * owner without a cutoff is assumed to have been away since the decision, although it may also run an earlier
+   * version.
    */
   private isOfRestoredStore({ madeMs, scope, text }: MarkFacts): boolean {
     const decision = this.valid(RESTORED_STORE)
     if (!decision) return false
-    this.publishCut()
+    this.publishCutoff()
     const { log, serverId } = this.parts
     const owner = parseMark(text)?.serverId
-    const ownCutMs = this.ownCut(decision)
-    const cutMs = owner === serverId ? ownCutMs : this.publishedCut(owner, decision)
-    return madeMs <= (cutMs ?? madeMs) && !log.hasLaterSave({ madeMs: ownCutMs, scope, text })
+    const ownCutoffMs = this.ownCutoff(decision)
+    const cutMs = owner === serverId ? ownCutoffMs : this.publishedCutoff(owner, decision)
+    return madeMs <= (cutMs ?? madeMs) && !log.hasLaterSave({ madeMs: ownCutoffMs, scope, text })
   }
 
-  private publishedCut(server: string | undefined, { untilMs }: Acceptance): number | undefined {
+  private publishedCutoff(server: string | undefined, { untilMs }: Acceptance): number | undefined {
     const found = this.valid(RESTORED_STORE + server)
     return found?.untilMs === untilMs ? found.cutMs : undefined
   }
 
   /**
-   * A server may learn of the decision late. If it has started since, a crash may also have set its running time back to
-   * before its published cut, and all marks from its start on are later than the decision.
+   * Computes this server's running time at the decision, of which it may learn late. If it has restarted since, a crash
+   * may have set its running time back to before the published cutoff, and all marks from that start on are later than
+   * the decision.
    */
-  private ownCut(decision: Acceptance): number {
+  private ownCutoff(decision: Acceptance): number {
     const { runningTime, serverId } = this.parts
-    const published = this.publishedCut(serverId, decision)
+    const published = this.publishedCutoff(serverId, decision)
     const ageMs = Math.max(0, this.clock.wallMs() - (decision.untilMs - VALID_MS))
     const [nowMs, sinceStartMs] = [runningTime.nowMs(), runningTime.sinceStartMs()]
     if (ageMs < sinceStartMs) return published ?? Math.floor(nowMs - ageMs)
     return Math.min(published ?? nowMs, Math.ceil(nowMs - sinceStartMs) - 1)
   }
 
-  /** A write that fails is repeated when a key of the decision changes, and when a save is judged. */
-  private publishCut(): void {
+  /**
+   * Writes this server's cutoff to the strong store. After a failure, the next change of the decision or check of a
+   * save tries again.
+   */
+  private publishCutoff(): void {
     const { serverId } = this.parts
     const decision = this.valid(RESTORED_STORE)
-    if (!decision || this.isPublishingCut) return
-    const cutMs = this.ownCut(decision)
-    if (cutMs === this.publishedCut(serverId, decision)) return
-    this.isPublishingCut = true
+    if (!decision || this.isPublishingCutoff) return
+    const cutMs = this.ownCutoff(decision)
+    if (cutMs === this.publishedCutoff(serverId, decision)) return
+    this.isPublishingCutoff = true
     this.write(RESTORED_STORE + serverId, { ...decision, cutMs }, {}).then(
       () => {
-        this.isPublishingCut = false
+        this.isPublishingCutoff = false
         // The decision may have been renewed meanwhile.
-        if (this.valid(RESTORED_STORE)?.untilMs !== decision.untilMs) this.publishCut()
+        if (this.valid(RESTORED_STORE)?.untilMs !== decision.untilMs) this.publishCutoff()
       },
       () => {
-        this.isPublishingCut = false
+        this.isPublishingCutoff = false
       },
     )
   }

@@ -1,3 +1,8 @@
+/**
+ * A save that was taken over from an absent server, its *owner*, *carries* that server's *mark*, a position in its undo
+ * log. This file has the owner undo the moves after that mark once it is back, while the player is already playing.
+ */
+
 import { pause } from '../../base/util/deadline.js'
 import {
   beginHandover,

@@ -20,12 +20,13 @@ interface FreeingWrite {
 }
 
 /**
- * Keeps a player from overtaking the undo of their own operations (invariant U3). A server that lacks the undo still
- * holds the ids, and would answer a repeated operation with a success that moves no items.
+ * Keeps a player from reaching another server before the undo of their operations does (invariant U3). An undo frees
+ * the operations' idempotency keys. A server that lacks it would still answer a repeated operation with a success that
+ * moves no items.
  *
- * Normally every host has the undo within moments, and nothing is tracked for long. Until then its position travels with
- * each handover, the server that opens the save waits for it, and no save of the scope counts as closed cleanly, because
- * such a save is opened without a handover.
+ * Normally every host has the undo within moments. Until then its position travels with each *handover*, the exchange
+ * in which the next server has a save reconciled, and that server waits for it. Meanwhile no save of that player or
+ * world (the *scope*) counts as closed cleanly, because such a save is opened without a handover.
  */
 export class FreedIds {
   /**
@@ -118,7 +119,10 @@ export class FreedIds {
     await Promise.allSettled(checks)
   }
 
-  /** A replica is released once every host holds its fold. No server reports its position after that. */
+  /**
+   * Whether every host has merged the writing replica into its successor, and so has the write. No server reports its
+   * position after that.
+   */
   private isFolded({ position }: FreeingWrite): boolean {
     return (
       position !== undefined &&

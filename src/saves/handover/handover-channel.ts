@@ -24,12 +24,15 @@ import {
 } from './handover-messages.js'
 import type { SaveOwner } from './save-owner.js'
 
-/** How long one copy of a request waits for its answer. */
+/** How long one attempt at a request waits for its answer. */
 const ANSWER_TIMEOUT_MS = 1_000
 /** Larger answers use the bulk queue of the link, so that they neither delay heartbeats nor overflow the control queue. */
 const MAX_CONTROL_ANSWER_BYTES = 4_096
 
-/** Carries handover requests to the owner of a save, which may be this server, and serves the requests of others. */
+/**
+ * Sends and serves the requests of *handovers*. In a handover, a server that loads a save asks its *owner*, the server
+ * that wrote it, to end its session and undo the moves after the save's *mark*. The owner may be this server.
+ */
 export class HandoverChannel {
   readonly notices: LentNotices
   private readonly requests: PeerRequests<HandoverAnswer>
@@ -44,12 +47,12 @@ export class HandoverChannel {
 
   /** Sends the next request of a handover, and returns the state to which the answer, or its absence, leads. */
   async advance(handover: PendingHandover, limit: Partial<Limit>): Promise<Handover> {
-    const { freedIds, standingOf } = this.parts
+    const { freedIds, membershipOf } = this.parts
     const { checkpoint, owner } = handover.mark
     const answer = await this.ask(nextRequest(handover), limit)
     if (answer?.status !== 'done')
       return this.unlessRestored(
-        afterReply(handover, answer ?? { status: 'silent', standing: standingOf(owner) }),
+        afterReply(handover, answer ?? { status: 'silent', membership: membershipOf(owner) }),
       )
     const lagging = freedIds.lagging(answer.awaited)
     if (lagging !== undefined) {
@@ -61,7 +64,10 @@ export class HandoverChannel {
     return afterReply(handover, answer)
   }
 
-  /** No server knows the marks of a restored mesh, but a consistent backup has left nothing to reconcile. */
+  /**
+   * Counts a failed handover as reconciled if the save is from a consistent backup. No server knows its mark, but no
+   * move has followed it.
+   */
   private unlessRestored(handover: Handover): Handover {
     if (isPending(handover) || isOfOutdatedSave(handover)) return handover
     const { mark } = handover
@@ -78,7 +84,7 @@ export class HandoverChannel {
       return { status: 'busy', detail: 'it has gone back to a version before 0.3.0; upgrade it again' }
     if (isClaimable(request.mark) && predates(request.mark.owner, '0.4.0'))
       return { status: 'busy', detail: 'it has gone back to a version before 0.4.0; upgrade it again' }
-    if (request.step === 'probe' && predates(request.mark.owner, '0.4.0'))
+    if (request.step === 'fence-if-unused' && predates(request.mark.owner, '0.4.0'))
       return {
         status: 'busy',
         detail: 'a version before 0.4.0 cannot tell whether the save is in use; upgrade it',

@@ -28,7 +28,7 @@ export const MAX_PAGE_CORRECTIONS = 256
 const MAX_DETAIL_LENGTH = 512
 
 /** The wire carries positions in these lists. */
-const STEPS = ['fence', 'reconcile', 'release', 'probe', 'notice'] as const
+const STEPS = ['fence', 'reconcile', 'release', 'fence-if-unused', 'notice'] as const
 const STATUSES = ['done', 'busy', 'unverifiable', 'in-use'] as const
 /** The wire has no status for 'unfenced'. Every version sends it as 'busy' with exactly this detail. */
 const UNFENCED_DETAIL = 'the save has been opened there since this login began'

@@ -25,9 +25,12 @@ export interface InheritingSession {
 }
 
 /**
- * The marks of earlier sessions that a session is responsible for. A mark is *carried* in every save until its owner has
- * reconciled it. It leaves in the turn in which its corrections enter the live state, so each save has exactly one of the
- * two (invariant U4). The owner and the game hear of that only once such a save is stored, because until then another
+ * The marks of earlier sessions that a session is responsible for. A *mark* is a position in the undo log of its
+ * *owner*, the server that wrote a save.
+ *
+ * After a take-over, every save *carries* the former mark until its owner has undone the moves that followed it. The
+ * mark is dropped in the turn in which the owner's corrections enter the live state, so each save has exactly one of
+ * the two (invariant U4). The owner and the game are told only once such a save is stored, because until then another
  * session could still inherit the same mark.
  */
 export class InheritedMarks {
@@ -36,7 +39,7 @@ export class InheritedMarks {
   /** The outcomes that the live state contains and the stored save lacks. */
   unsaved: readonly FinishedHandover[] = []
   /** The reports that wait for the end of the login, or undefined after that. */
-  private heldReports: SaveReconciliation[] | undefined = []
+  private deferredReports: SaveReconciliation[] | undefined = []
 
   constructor(
     private readonly parts: SaveParts,
@@ -75,7 +78,7 @@ export class InheritedMarks {
     })
   }
 
-  /** A save that contains these outcomes is stored. */
+  /** Tells the owners and the game of these outcomes, now that a stored save contains them. */
   stored(outcomes: readonly FinishedHandover[]): void {
     const fresh = this.unsaved.filter((outcome) => outcomes.includes(outcome))
     this.unsaved = this.unsaved.filter((outcome) => !outcomes.includes(outcome))
@@ -85,10 +88,10 @@ export class InheritedMarks {
     }
   }
 
-  /** The login has succeeded, so the game has a player to tell. */
+  /** Delivers the deferred reports, now that the game has a player to tell. */
   loggedIn(): void {
-    const reports = this.heldReports ?? []
-    this.heldReports = undefined
+    const reports = this.deferredReports ?? []
+    this.deferredReports = undefined
     for (const report of reports) this.report(report)
   }
 
@@ -98,7 +101,8 @@ export class InheritedMarks {
       accept: this.options.accept,
       signal,
     })
-    // The owner gives the same answer if a later session has taken this save over and settled the mark. A save shows that.
+    // The owner also answers "outdated" if a later session has taken this save over and reconciled the mark. Saving
+    // would then end this session.
     if (handover && isOfOutdatedSave(handover)) await this.session.save().catch(() => undefined)
     if (!handover || signal.aborted) return
     const { accept, isLent, refuseOutdated } = this.options
@@ -133,7 +137,7 @@ export class InheritedMarks {
     const { onReconciled } = this.options
     const { alert, host } = this.parts
     const scope = this.session.key
-    if (this.heldReports) this.heldReports.push(report)
+    if (this.deferredReports) this.deferredReports.push(report)
     else if (onReconciled)
       host.environment.scheduler.soon(() =>
         callHost(onReconciled, [jsonSafe(report)], (error) =>

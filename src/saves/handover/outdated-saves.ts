@@ -14,10 +14,13 @@ interface Report {
   readonly untilMs: number
 }
 
-/** See `SaveBacklog`. */
+/**
+ * 'outdated': an older copy of a save was presented. 'doubled': a stored save has or lacks items that had left or
+ * arrived outside storages.
+ */
 type Finding = 'outdated' | 'doubled'
 
-interface Succession {
+interface ReplacedSave {
   /** The checkpoint of the save that a session loaded. */
   readonly replaced: string
   /** The mark with which that session began, if it began with exactly the items of that save. */
@@ -25,12 +28,12 @@ interface Succession {
 }
 
 /**
- * Notices an older copy of a closed save. Such a save is loaded without asking anybody, so a server can only go by the
- * later sessions that it has had itself, and by the releases of its own marks. Only its own saves and sessions are in its
- * journal, so a restart forgets the rest.
+ * Detects an older copy of a closed save by its *mark*, the string that identifies each save. A closed save is loaded
+ * without asking any server, so this one knows only of its own later sessions, and of the marks that others have
+ * reported as replaced. Only its own saves and sessions are in its journal, so a restart forgets the rest.
  */
 export class OutdatedSaves {
-  private readonly successions = new Map<string, Succession>()
+  private readonly replacedSaves = new Map<string, ReplacedSave>()
   /** By kind and scope, the latest last. A report is removed after `REPORTED_MS`, or beyond `MAX_REPORTS`. */
   private readonly reports = { outdated: new Map<string, Report>(), doubled: new Map<string, Report>() }
 
@@ -48,25 +51,28 @@ export class OutdatedSaves {
     return `${latest![1].message}. The log has such reports for ${earlier.length} more, the latest for ${named.join(', ')}`
   }
 
-  /** The first save of a session is stored in place of the one that it loaded. */
+  /** Records that the first save of a session has replaced the one that it loaded. */
   replaced(mark: SaveMark, successor?: SaveMark): void {
-    const { successions } = this
-    successions.delete(keyOf(mark))
-    successions.set(keyOf(mark), { replaced: mark.checkpoint.text, successor })
-    if (successions.size > MAX_REMEMBERED) successions.delete(successions.keys().next().value!)
+    const { replacedSaves } = this
+    replacedSaves.delete(keyOf(mark))
+    replacedSaves.set(keyOf(mark), { replaced: mark.checkpoint.text, successor })
+    if (replacedSaves.size > MAX_REMEMBERED) replacedSaves.delete(replacedSaves.keys().next().value!)
   }
 
   has(mark: SaveMark): boolean {
     const { log, serverId } = this.parts
     return (
-      this.successionOf(mark) !== undefined ||
+      this.findReplaced(mark) !== undefined ||
       (mark.isClean && mark.owner === serverId && log.hasLaterSave(mark.checkpoint))
     )
   }
 
-  /** A mark whose reconciliation makes an outdated save right again, which exists until a move after it is confirmed. */
+  /**
+   * Returns a mark back to which an undo makes the storages match the outdated save. It exists only until a later move
+   * is confirmed.
+   */
   equivalentOf(mark: SaveMark): SaveMark | undefined {
-    const successor = this.successionOf(mark)?.successor
+    const successor = this.findReplaced(mark)?.successor
     const isIntact =
       successor?.kind === 'remote' && this.parts.log.retainsFrom(successor.checkpoint, successor.position)
     return isIntact ? successor : undefined
@@ -106,8 +112,8 @@ export class OutdatedSaves {
     this.report('outdated', { scope }, `an outdated copy of the save of ${scope} ${outcome}`)
   }
 
-  private successionOf(mark: SaveMark): Succession | undefined {
-    const found = this.successions.get(keyOf(mark))
+  private findReplaced(mark: SaveMark): ReplacedSave | undefined {
+    const found = this.replacedSaves.get(keyOf(mark))
     return found?.replaced === mark.checkpoint.text ? found : undefined
   }
 
@@ -116,7 +122,7 @@ export class OutdatedSaves {
   }
 }
 
-/** An open save of an embedded session has a place of its own, so that it does not displace the last closed one. */
+/** An open save of a session in this process has its own key, so that it does not displace the last closed one. */
 function keyOf({ checkpoint, isClean, kind }: SaveMark): string {
   return kind === 'embedded' && !isClean ? `open ${checkpoint.scope}` : checkpoint.scope
 }

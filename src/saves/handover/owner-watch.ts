@@ -5,7 +5,7 @@ import { isFenced, processTagOf, type SaveMark } from '../core/save-mark.js'
 
 /** The most saves whose wait is remembered. The one that a login has asked for least recently is forgotten first. */
 const MAX_WAITS = 16_384
-/** The same for owners whose saves were seen to change. */
+/** The most owners whose latest save is remembered. */
 const MAX_OWNERS = 1_024
 
 export interface OwnerPorts {
@@ -25,7 +25,11 @@ interface Wait {
   readonly isClosing: boolean
 }
 
-/** Keeps what outlasts one login about the owners that do not hand their saves over. */
+/**
+ * Measures, across logins, how long an *owner*, the server that wrote a save, has failed to hand it over. That time
+ * decides when a login may take the save over. Each save has a new *mark*, so a changed mark shows that the owner is
+ * still saving.
+ */
 export class OwnerWatch {
   private readonly waits = new Map<string, Wait>()
   /** When each owner was last seen to store a save, which shows that it lives even if it is cut off. */
@@ -36,7 +40,10 @@ export class OwnerWatch {
     this.startedMs = ports.clock.monotonicMs()
   }
 
-  /** A game in another process can outlive its node, so only an embedded session is known to end with the process. */
+  /**
+   * Whether the mark's session is known to be over. A game in another process can outlive its node, so this is never
+   * known of one.
+   */
   hasEnded(mark: SaveMark): boolean {
     return (
       mark.kind === 'embedded' &&
@@ -44,7 +51,7 @@ export class OwnerWatch {
     )
   }
 
-  /** A login has read this mark from the store. */
+  /** Records the mark that a login has read from the store. A new mark restarts the wait. */
   sawStored(scope: string, mark: SaveMark | undefined): void {
     const before = this.waits.get(scope)?.mark
     if (!before || before.text === mark?.text) return
@@ -53,24 +60,30 @@ export class OwnerWatch {
       remember(this.savedMs, mark.owner, this.ports.clock.monotonicMs(), MAX_OWNERS)
   }
 
-  /** The store has refused a take-over too, so the owner was not to blame for the wait. It gets the time to store its last save. */
-  excuse(scope: string): void {
+  /**
+   * Restarts the wait after the store has failed a take-over too. The owner was then not at fault, and gets time to
+   * store its last save.
+   */
+  resetWait(scope: string): void {
     this.waits.delete(scope)
   }
 
   /**
-   * Notes that a request, sent at `askedMs`, has met an obstacle, and returns `OwnerFacts.withheldMs`. With a known owner, a gap of more than
-   * `mostGapMs` between two requests does not count, because the store may have been away for the owner too. It also ends an
-   * unanswered wait, since the owner may never have learnt of that, and the player may have played on.
+   * Records that a request, sent at `askedMs`, has brought no progress, and returns how long the owner has been
+   * unresponsive.
+   *
+   * For a known owner, a gap of more than `maxGapMs` between two requests does not count, because the store may have
+   * been away for the owner too. Such a gap also restarts a wait that the owner has never answered, since the player
+   * may have played on there.
    */
-  withheld(mark: SaveMark, { reason }: Obstacle, askedMs: number, mostGapMs: number): number {
+  recordWait(mark: SaveMark, { reason }: Obstacle, askedMs: number, maxGapMs: number): number {
     const { scope } = mark.checkpoint
     const nowMs = this.ports.clock.monotonicMs()
     const before = this.waits.get(scope)
     const gapMs = askedMs - (before?.lastMs ?? askedMs)
     // Nothing but this wait measures the silence of an unknown server, so a gap counts as silence unless that server has saved in it.
     const hasSaved = (this.savedMs.get(mark.owner) ?? 0) > (before?.lastMs ?? askedMs)
-    const isLongGap = gapMs > mostGapMs && (reason !== 'unknown' || hasSaved)
+    const isLongGap = gapMs > maxGapMs && (reason !== 'unknown' || hasSaved)
     const goesOn = before?.mark.text === mark.text && (before.isClosing || !isLongGap)
     const sinceMs = goesOn ? before.sinceMs + (isLongGap ? gapMs : 0) : askedMs
     const isClosing = reason === 'busy' || (goesOn && before.isClosing)

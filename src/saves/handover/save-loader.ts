@@ -1,3 +1,10 @@
+/**
+ * A save's *mark* names its *owner*, the server that wrote it, and a position in that server's undo log. Unless the
+ * mark is *clean*, as after a logout, a login needs a *handover*: the owner *fences* its session, so that it writes no
+ * more, and undoes the moves after the mark. If the owner does not answer, the login may *take over*, and the save
+ * *carries* the mark until the owner is back.
+ */
+
 import { flagOfScope } from '../../base/model/advised-commands.js'
 import {
   AbortedError,
@@ -22,11 +29,18 @@ import {
   type PendingHandover,
 } from '../core/handover.js'
 import { MAX_CARRIED_MARKS, requireReadable, takeOverFactsOf } from '../core/save-envelope.js'
-import { fenced, isAcceptedBy, isFenced, markOfStored, type SaveMark, twinOf } from '../core/save-mark.js'
+import {
+  alternateMarkOf,
+  fenced,
+  isAcceptedBy,
+  isFenced,
+  markOfStored,
+  type SaveMark,
+} from '../core/save-mark.js'
 import { untilTakeOver } from '../core/take-over.js'
 import type { CheckedSaveOptions, StoredSave } from '../save-options.js'
 import type { SaveParts } from '../save-parts.js'
-import type { GameCallbacks, Remark } from '../session/game-callbacks.js'
+import type { GameCallbacks, SwapMark } from '../session/game-callbacks.js'
 import type { HandoverChannel } from './handover-channel.js'
 
 /** The pause before a request is repeated doubles from the first value to the second. */
@@ -49,7 +63,7 @@ export interface LoadedSave {
 interface LoadingGame extends Pick<GameCallbacks, 'read' | 'stopped'> {
   /** For a game without a signal: resolves once it has shown, after this call, that it still wants the save. */
   confirmWanted?(): Promise<void>
-  readonly remark?: Remark | undefined
+  readonly swapMark?: SwapMark | undefined
 }
 
 /**
@@ -64,12 +78,12 @@ export class SaveLoader {
   private hasAwaitedPeers = false
   /** The fenced mark whose write the store has answered during this login. */
   private provenFence: string | undefined
-  /** The mark that this login is waiting for, and the time at which it looks at its patience again. */
+  /** The mark that this login is waiting for, and when the login next checks whether it may take over. */
   private waiting: { readonly mark: SaveMark; readonly sinceMs: number; decidesAtMs: number } | undefined
   /** When this login began to wait for any owner. */
   private firstWaitMs: number | undefined
-  /** Tells the saves for which this login has stopped waiting. */
-  private isOvertaken: (mark: SaveMark) => boolean = () => false
+  /** Whether this login has decided to take over the save with this mark. */
+  private shouldTakeOver: (mark: SaveMark) => boolean = () => false
 
   constructor(
     private readonly parts: SaveParts,
@@ -101,7 +115,7 @@ export class SaveLoader {
     let handover: Handover | undefined
     let returned: Handover | undefined
     for (;;) {
-      if (this.parts.moveGate.isClosing) await this.outwaitHold()
+      if (this.parts.moveGate.isClosing) await this.waitForHoldEnd()
       const stored = await this.read()
       const mark = markOfStored(stored, this.scope)
       this.parts.owners.sawStored(this.scope, mark)
@@ -112,12 +126,12 @@ export class SaveLoader {
       const usesTakeOver = facts.mayBeTakenOver && takeOverAfterMs !== undefined
       const mayTakeOver =
         usesTakeOver && !ifOffline && mark?.owner !== serverId && carried.length < MAX_CARRIED_MARKS
-      const isTakeOver = mayTakeOver && mark?.isClean === false && this.isOvertaken(mark)
+      const isTakeOver = mayTakeOver && mark?.isClean === false && this.shouldTakeOver(mark)
 
-      handover = continued(
+      handover = continueOrRestart(
         handover,
         mark?.isClean || isTakeOver ? undefined : mark,
-        ifOffline || refusesPlayed ? 'probe' : 'fence',
+        ifOffline || refusesPlayed ? 'fence-if-unused' : 'fence',
       )
       if (handover && isPending(handover)) {
         if (!(await this.fenceStore(stored?.state, handover)))
@@ -131,7 +145,7 @@ export class SaveLoader {
         )
 
       // The commit of a new mark would free the operations that followed this server's carried one.
-      returned = continued(
+      returned = continueOrRestart(
         returned,
         facts.carried.find(({ owner }) => owner === serverId),
       )
@@ -145,8 +159,11 @@ export class SaveLoader {
     }
   }
 
-  /** An owner that a backup holds cannot write its last save, which must not count towards a take-over or a timeout. */
-  private async outwaitHold(): Promise<void> {
+  /**
+   * Waits while a backup pauses all saves. The owner cannot write its last save then, so the time counts towards no
+   * take-over or timeout.
+   */
+  private async waitForHoldEnd(): Promise<void> {
     this.untilMs += await this.parts.moveGate.whenOpen(this.options.signal)
     this.waiting = undefined
   }
@@ -167,23 +184,23 @@ export class SaveLoader {
    * save has to be read again.
    */
   private async fenceStore(state: unknown, { mark, state: step }: PendingHandover): Promise<boolean> {
-    const { remark, stopped } = this.game
+    const { swapMark, stopped } = this.game
     const swapped = fenced(mark)
-    if (!remark || step !== 'reconciling' || !isFenced(swapped) || swapped.text === this.provenFence)
+    if (!swapMark || step !== 'reconciling' || !isFenced(swapped) || swapped.text === this.provenFence)
       return false
     const { signal = stopped } = this.options
     const swapTo = (next: SaveMark) =>
       this.parts.storeTurns
-        .take(() => remark(state, mark, next, signal), signal)
+        .take(() => swapMark(state, mark, next, signal), signal)
         .finally(() => this.requireWanted())
     try {
       await swapTo(swapped)
     } catch (error) {
-      // A store rejects a lost swap like any other failure, and only its content tells the two apart.
+      // A store may report a conflict like any other failure, so only a read tells the two apart.
       if ((await this.read())?.mark !== mark.text) return true
       if (!isFenced(mark) || error instanceof SaveCallbackError) throw error
-      // Some stores refuse a write that changes nothing. The twin fences the ended session just as well.
-      await swapTo(twinOf(mark))
+      // Some stores refuse a write that changes nothing. The alternate mark fences the ended session just as well.
+      await swapTo(alternateMarkOf(mark))
     }
     this.provenFence = swapped.text
     return true
@@ -211,7 +228,8 @@ export class SaveLoader {
     }
 
     this.requireWanted()
-    // A fence ends only the session that wrote this mark, so it cannot hit a game that loads the save after the lent one.
+    // Only the library has the save open, for an offline player, so that session is ended. A fence names one session,
+    // and cannot hit a game that loads the save afterwards.
     if (obstacle.isLent && !this.options.ifOffline) return beginHandover(mark, 'fence')
     if (obstacle.reason === 'in-use') throw new SaveInUseError(this.scope, mark.owner)
     const isLate = this.nowMs() >= this.untilMs
@@ -229,8 +247,8 @@ export class SaveLoader {
       case 'accept':
         return { state: 'unverifiable', mark, detail: obstacle.detail }
       case 'take-over':
-        // A login that has to succeed also overtakes the saves that a cut-off owner goes on writing.
-        this.isOvertaken =
+        // A login that must not fail also takes over any later save that a cut-off owner writes.
+        this.shouldTakeOver =
           isLate && takeOverSilentAfterMs === undefined
             ? ({ owner }) => owner === mark.owner
             : ({ text }) => text === mark.text
@@ -243,7 +261,7 @@ export class SaveLoader {
     }
   }
 
-  /** Fencing a mark in the store does not begin the wait anew, whereas another save of the owner does. */
+  /** Returns the wait for this mark's checkpoint. A new save of the owner restarts it, whereas fencing the stored mark does not. */
   private waitFor(mark: SaveMark): NonNullable<SaveLoader['waiting']> {
     const sinceMs = this.nowMs()
     this.firstWaitMs ??= sinceMs
@@ -277,13 +295,16 @@ export class SaveLoader {
       {
         hasEnded: owners.hasEnded(mark),
         waitedMs: this.nowMs() - sinceMs,
-        withheldMs: owners.withheld(mark, obstacle, askedMs, timeoutMs),
+        unresponsiveMs: owners.recordWait(mark, obstacle, askedMs, timeoutMs),
         isLate,
       },
     )
   }
 
-  /** A new server under the name of a retired one can only say that it does not know the mark. */
+  /**
+   * Whether the handover has failed because its owner was retired. A new server of that name only answers that it does
+   * not know the mark.
+   */
   private async isOfRetired(handover: FinishedHandover): Promise<boolean> {
     if (handover.state === 'reconciled' || isOfOutdatedSave(handover)) return false
     const { signal, timeoutMs } = this.options
@@ -293,7 +314,8 @@ export class SaveLoader {
   }
 
   /**
-   * With take-over or `acceptsRetired`, a mark that nobody can reconcile is dropped without a decision, unless its save is known to be outdated.
+   * Refuses a save that nobody can reconcile, unless the game or an operator has accepted it. With `needsNoDecision`,
+   * only a known outdated copy can be refused.
    * @throws SaveOwnerRetiredError, SaveUnverifiableError
    */
   private requireLoadable(handover: FinishedHandover, needsNoDecision: boolean): void {
@@ -316,7 +338,7 @@ export class SaveLoader {
     )
   }
 
-  /** The timeout is for the owner, so it stands still while the game is awaited. */
+  /** Waits for the game to confirm the login. That time does not count towards the timeout, which is meant for the owner. */
   private async confirmWanted(): Promise<void> {
     if (!this.game.confirmWanted) return
     const sinceMs = this.nowMs()
@@ -325,8 +347,9 @@ export class SaveLoader {
   }
 
   /**
-   * A server that has heard no peer may spend none of its former rights (invariant W7), so it would seal the mark and leave the insertions
-   * in their storages. One that the session has taken back counts too, because the undo of that take returns it first.
+   * Whether this server must hear from a peer before it can undo the save's insertions. Until then it may spend none of
+   * its former rights (invariant W7), so the items would stay in their storages for good. An insertion that the session
+   * has taken back counts too, because the undo of that take returns the items first.
    */
   private needsPeer({ checkpoint, kind }: SaveMark): boolean {
     const { isCertain, log } = this.parts
@@ -353,7 +376,10 @@ export class SaveLoader {
     this.untilMs = this.nowMs() + UNDO_BORROW_MS + this.options.timeoutMs
   }
 
-  /** A server whose peers stay away goes by its own journal in the end, and then still needs time for the undo. */
+  /**
+   * Waits once for peers to confirm this server's journal. If they stay away it proceeds, and extends the deadline for
+   * the undo.
+   */
   private async awaitPeers(): Promise<void> {
     if (this.hasAwaitedPeers || this.parts.isCertain()) return
     this.hasAwaitedPeers = true
@@ -380,7 +406,7 @@ export class SaveLoader {
 }
 
 /** A handover starts over whenever the stored save has another mark. */
-function continued(
+function continueOrRestart(
   handover: Handover | undefined,
   mark: SaveMark | undefined,
   firstStep?: PendingHandover['firstStep'],

@@ -1,3 +1,10 @@
+/**
+ * A save's *mark* is a position in the undo log that its *owner*, the server that wrote it, keeps for each player or
+ * world (the *scope*). In a *handover*, the next server has the owner *fence* (end) its session, undo the moves after
+ * the mark, *seal* the mark against any further undo, and at last *release* it. A save that was taken over without the
+ * owner's answer *carries* the mark until then.
+ */
+
 import {
   assertInvariant,
   CheckpointTooOldError,
@@ -32,16 +39,16 @@ const DONE = { status: 'done', corrections: [], hasMore: false, awaited: [], und
 const IN_USE = { status: 'in-use', detail: 'it has a session of the save' } as const
 
 /** A session as the owner's side of a handover sees it. It counts from the start of `open` until its last write ends. */
-export interface HeldScope {
+export interface LocalSession {
   readonly id: string
   /** Whether somebody is logging in or playing. */
   readonly isInUse: boolean
-  /** Whether the library has opened it through a lent `open`. */
+  /** Whether the library has opened the session for an offline player, through the `open` that the game has lent it. */
   readonly isLent: boolean
-  /** Why the session has not let go of its scope yet. */
-  readonly holdsBecause: string
+  /** Why the session still blocks its scope, as a clause for an error message. */
+  readonly busyReason: string
   /** Closes the session, if it is open, because `server` is opening the same scope. */
-  surrender(server: string): void
+  closeForLogin(server: string): void
 }
 
 /**
@@ -55,19 +62,19 @@ export class SaveOwner {
   /** The scopes whose reconciliation is running. Each is removed when its seal is durable. */
   private readonly running = new Set<string>()
   /** The sealed marks that are known to be durable, and whose freed ids are being tracked, with what was undone. */
-  private readonly settled = new WeakMap<Mark, readonly SaveCorrection[]>()
+  private readonly durablySealed = new WeakMap<Mark, readonly SaveCorrection[]>()
   /** The servers that have fenced a scope while this was its newest mark. */
   private readonly fencedBy = new WeakMap<Mark, Set<string>>()
   /** The marks that sessions have found carried by another save. */
   private readonly carried = new WeakMap<Mark, SaveMark>()
-  /** The newest marks of sessions that have given up a stalled write, which may still land. */
+  /** The newest marks of sessions that have given up a stalled write, which may still take effect. */
   private readonly stalled = new WeakSet<Mark>()
   /** On a disposable server, the last mark of each scope that a store has been given. The oldest beyond `MAX_SCOPES` goes. */
   private readonly sent = new Map<string, MarkFacts>()
 
   constructor(
     private readonly parts: SaveParts,
-    private readonly sessionOf: (scope: string) => HeldScope | undefined,
+    private readonly sessionOf: (scope: string) => LocalSession | undefined,
   ) {}
 
   isReconciling(scope: string): boolean {
@@ -89,9 +96,9 @@ export class SaveOwner {
   }
 
   /**
-   * Undoes operations for a server that may be gone for good before anybody asks: those since the marks that are known to be
-   * `carried`, and those that are `unsent` because they follow the last snapshot which a store has been given. No session may send
-   * another. Returns undefined if there are none.
+   * Undoes operations without a request, on a server that may be gone for good before one comes. `carried` selects
+   * those after the marks that other saves are known to carry. `unsent` selects those after the last snapshot that a
+   * store has been given, so no session may write afterwards. Returns undefined if there is nothing to undo.
    */
   undoUnasked(which: { readonly carried: boolean; readonly unsent: boolean }): Promise<void> | undefined {
     const { host, log, serverId } = this.parts
@@ -123,7 +130,7 @@ export class SaveOwner {
     return finish()
   }
 
-  /** Of a session that ended before this process began, any mark may have been sent. */
+  /** Returns the latest mark that a store may have been given. For a session of an earlier process, that is its newest one. */
   private lastSent(scope: string): MarkFacts | undefined {
     const { log } = this.parts
     const newest = log.newestMark(scope)!
@@ -138,7 +145,10 @@ export class SaveOwner {
     return moves.filter((move) => !isUndone(move)).length
   }
 
-  /** The position keeps the earlier marks, since the stored save may have any of them. */
+  /**
+   * Undoes the moves after a mark. Passing its position to `undoToMark` keeps the earlier marks, of which the stored
+   * save may have any.
+   */
   private async undoUnsent(mark: MarkFacts, untilMs: number): Promise<void> {
     const { host, log, logger } = this.parts
     const { scope } = mark
@@ -162,12 +172,13 @@ export class SaveOwner {
     try {
       if (request.holder) return { ...DONE, hasEnded: this.parts.games.recall(request.mark, request.holder) }
       const { scope } = request.mark.checkpoint
-      // Two lent sessions must not both give way.
+      // A lent session is not reported as in use, or two that announce themselves at once would both give up.
       if (request.step === 'notice')
         return this.isInUse(scope, asker) && !this.sessionOf(scope)?.isLent ? IN_USE : DONE
-      if (request.step === 'probe' && this.isInUse(scope, asker))
+      if (request.step === 'fence-if-unused' && this.isInUse(scope, asker))
         return this.sessionOf(scope)?.isLent ? { ...IN_USE, isLent: true } : IN_USE
-      if (request.step === 'fence' || request.step === 'probe') return this.fence(request.mark, asker)
+      if (request.step === 'fence' || request.step === 'fence-if-unused')
+        return this.fence(request.mark, asker)
       this.parts.host.requireWritable()
       if (request.step === 'release') return this.release(request.mark)
       return this.reconcile(request, asker)
@@ -185,7 +196,7 @@ export class SaveOwner {
    * begin before it has saved, since the same save would undo its operations too.
    * @throws as `undoToMark` and `requirePosition`
    */
-  async goBack(checkpoint: MarkFacts, position: number | undefined): Promise<SaveCorrection[]> {
+  async undoWithoutSealing(checkpoint: MarkFacts, position: number | undefined): Promise<SaveCorrection[]> {
     const { host, log } = this.parts
     const { scope } = checkpoint
     this.running.add(scope)
@@ -221,8 +232,8 @@ export class SaveOwner {
     if (newest) this.fencedBy.set(newest, (this.fencedBy.get(newest) ?? new Set<string>()).add(asker))
     const session = this.sessionOf(checkpoint.scope)
     if (!session || !isOfSession(save, session.id)) return DONE
-    session.surrender(asker)
-    return busy(session.holdsBecause)
+    session.closeForLogin(asker)
+    return busy(session.busyReason)
   }
 
   private reconcile({ mark: save, offset }: HandoverRequest, asker: string): HandoverAnswer {
@@ -241,8 +252,9 @@ export class SaveOwner {
     // Servers up to 0.4.0 ask for the undo without having fenced the mark in the store.
     if (!isFenced(save) && this.stalled.has(log.newestMark(scope)!))
       return busy('a write of the save may still land; log in on an upgraded server, which can fence it')
-    // A copy from just before the close lacks nothing but the flag, until a later save replaces it.
-    // A store with revisions has taken the close before this server hears of it, so its open copy was restored.
+    // An open save from just before the close differs only in its `closed` flag, and is valid until a later save
+    // replaces it. A store with revisions records the close before this server hears of it, so there an open save must
+    // have been restored.
     const mayLackOnlyFlag = save.kind === 'remote' && !save.hasRevision
     if (mayLackOnlyFlag && log.isClosedAt(checkpoint, save.position) && !outdated.has(save)) return DONE
 
@@ -255,7 +267,7 @@ export class SaveOwner {
       isClaimable: isClaimable(save),
       hasUnfencedSuccessor: !!successor && successor !== mark && !this.fencedBy.get(successor)?.has(asker),
       hasRemoteSession: remote !== undefined,
-      isDurablySealed: this.settled.has(mark),
+      isDurablySealed: this.durablySealed.has(mark),
       undecidedWithdrawal: unfinishedWithdrawals(scope).find(({ state }) => isUndecided(state)),
     })
     if (verdict === 'send-corrections') return this.page(scope, mark, offset, asker)
@@ -301,13 +313,13 @@ export class SaveOwner {
     const position = changeMarks(journal, [log.sealing(checkpoint, isClaimable(save))])
     const sealed = log.require(checkpoint)
     const withIds = log.since(scope, sealed).filter(({ operationId }) => operationId !== undefined)
-    const homes = [...new Set(withIds.map((operation) => operation.partition))].flatMap(
+    const partitions = [...new Set(withIds.map((operation) => operation.partition))].flatMap(
       (name) => partition(name) ?? [],
     )
-    await Promise.all([whenDurable(position), freedIds.announce(scope, homes)])
+    await Promise.all([whenDurable(position), freedIds.announce(scope, partitions)])
     // The asker's save will drop this mark, so the undo must not vanish with a disposable server.
     await this.parts.heldByLasting?.({ timeoutMs: UNDO_BORROW_MS })
-    this.settled.set(sealed, undone)
+    this.durablySealed.set(sealed, undone)
   }
 
   private reportInsertions(scope: string, operations: readonly ScopedOperation[]): void {
@@ -318,7 +330,10 @@ export class SaveOwner {
         probe.insertionReconciled({ scope, isUndone: isUndone(operation) })
   }
 
-  /** It must precede `undoToMark`, which drops the later marks. Without one, no save was on its way, and no deal has a line. */
+  /**
+   * Records in the ledger that the player's deals after the stored save are undone. It must precede `undoToMark`, which
+   * drops the later marks. Without a later mark, no deal has reached the ledger.
+   */
   private async undoDeals(stored: MarkFacts): Promise<void> {
     const { log, recorder } = this.parts
     const newestMs = log.newestMark(stored.scope)?.madeMs ?? 0
@@ -337,7 +352,13 @@ export class SaveOwner {
     const changes = netChanges(this.parts.log.since(scope, mark))
     const corrections = this.pageOf(changes.slice(offset))
     const hasMore = offset + corrections.length < changes.length
-    return { status: 'done', corrections, hasMore, awaited, undone: hasMore ? [] : this.settled.get(mark)! }
+    return {
+      status: 'done',
+      corrections,
+      hasMore,
+      awaited,
+      undone: hasMore ? [] : this.durablySealed.get(mark)!,
+    }
   }
 
   /** Describes as many of the first changes as fit into an answer. */

@@ -6,16 +6,19 @@ export interface GameHoldReport {
   readonly id: string
   /** The scopes whose snapshots have been stored since its previous report. */
   readonly stored: readonly string[]
-  /** Whether further ones may follow. */
+  /** Whether the game is still storing further snapshots. */
   readonly isStoring: boolean
 }
 
-/** The part that games in other processes take in one hold. They hold their own moves and saves, and say so when they poll. */
+/**
+ * Tracks the games in other processes during one *hold*, in which a backup pauses all moves and saves. Each game pauses
+ * itself, stores its snapshots, and reports that when it polls.
+ */
 export class HeldGames {
   /** The open sessions that no game has reported yet. */
   private readonly awaited: Set<string>
   private readonly stored = new Set<string>()
-  /** The clients that have taken the hold up and not finished. A node has few clients, and this lasts for one hold. */
+  /** The clients that are still storing their snapshots. The set is small, since a node has few clients. */
   private readonly storing = new Set<string>()
 
   constructor(
@@ -34,7 +37,7 @@ export class HeldGames {
   }
 
   /** Whether waiting any longer would bring no further report. */
-  areSettled(nowMs: number): boolean {
+  haveFinishedReporting(nowMs: number): boolean {
     for (const scope of this.awaited)
       if (this.stored.has(scope) || !this.isOpen(scope)) this.awaited.delete(scope)
     return this.storing.size === 0 && (this.awaited.size === 0 || nowMs - this.beganMs >= ANSWER_MS)

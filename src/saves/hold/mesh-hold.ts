@@ -22,10 +22,10 @@ import type { ServerHold } from './server-hold.js'
 
 const REPEAT_MS = 250
 /** How long a server may leave a request to reconcile, or a release, unanswered. */
-const PATIENCE_MS = 3_000
-/** The shares of a hold's time after which the backup goes on without a server, and without its writes. */
-const HOLDING_SHARE = 0.6
-const CATCHING_UP_SHARE = 0.8
+const ANSWER_TIMEOUT_MS = 3_000
+/** The fractions of a hold's time limit after which the backup stops waiting for a server's answer, and for its writes. */
+const HOLDING_FRACTION = 0.6
+const CATCHING_UP_FRACTION = 0.8
 
 export interface MeshHoldParts {
   readonly serverId: string
@@ -50,12 +50,15 @@ interface Attempt {
   /** The servers that have linked during the hold. */
   readonly late: Set<string>
   held?: readonly Pick<Participation, 'held' | 'server'>[]
-  /** The members that have not answered, and whose standing reports were read before the hold. */
+  /** The stopped members that had left a report of their writes in the strong store before the hold. */
   readonly stopped: Map<string, StoppedMember & { readonly isCopied: boolean }>
   lag?: string
 }
 
-/** Holds the moves of all servers for a backup of this one, and carries the messages of both sides. */
+/**
+ * Coordinates a *hold*, in which all servers pause their moves and saves so that a backup of this one matches the
+ * game's store. It also passes the requests of other coordinators to this server's `ServerHold`.
+ */
 export class MeshHold {
   private readonly requests: PeerRequests<HoldAnswer>
   /** The latest hold that this server has asked for, until its release. */
@@ -65,13 +68,16 @@ export class MeshHold {
     this.requests = new PeerRequests(parts.environment.scheduler)
   }
 
-  /** Has every server reconcile its saves, and yields how many are left until none is. The hold names what has failed. */
+  /**
+   * Has every server reconcile the saves of its offline players, and yields how many are left until none is. The later
+   * hold reports failures.
+   */
   async *reconcile(): AsyncGenerator<number> {
     const { environment, members, requireReady } = this.parts
     requireReady()
     const request = { step: 'reconcile', id: uuidV7(environment), limitMs: 0 } as const
     for (let working = members(); working.length > 0; ) {
-      const untilMs = this.nowMs() + PATIENCE_MS
+      const untilMs = this.nowMs() + ANSWER_TIMEOUT_MS
       const answers = await Promise.all(working.map((server) => this.ask(server, request, untilMs)))
       const counts = answers.map((answer) => (typeof answer === 'string' ? 0 : answer.count))
       working = working.filter((_, index) => counts[index]! > 0)
@@ -98,12 +104,12 @@ export class MeshHold {
     const held = await Promise.all(
       members().map(async (server) => ({
         server,
-        held: await this.ask(server, request, beganMs + HOLDING_SHARE * limitMs),
+        held: await this.ask(server, request, beganMs + HOLDING_FRACTION * limitMs),
       })),
     )
     const reachable = held.filter((each) => each.held !== 'unreachable' && each.held !== 'silent')
     try {
-      const timeoutMs = Math.max(1, Math.ceil(beganMs + CATCHING_UP_SHARE * limitMs - this.nowMs()))
+      const timeoutMs = Math.max(1, Math.ceil(beganMs + CATCHING_UP_FRACTION * limitMs - this.nowMs()))
       await catchUp(
         reachable.map(({ server }) => server),
         timeoutMs,
@@ -121,8 +127,8 @@ export class MeshHold {
   }
 
   /**
-   * Holds a server that has linked since the hold began. The backup still counts it as missed, but its logins must not take
-   * the saves that the others withhold for those of a stalled game.
+   * Extends the hold to a server that has linked since it began. The backup still counts that server as missed, but its
+   * logins must not mistake the paused servers for stalled ones, and take their saves over.
    */
   linkOpened(server: string): void {
     if (!this.attempt) return
@@ -134,7 +140,10 @@ export class MeshHold {
     void this.ask(server, { ...request, limitMs }, untilMs)
   }
 
-  /** Ends the hold, once both copies are fixed. @throws NotFoundError */
+  /**
+   * Ends the hold, once the backup has its snapshots of the journal and the store, and returns whether they match.
+   * @throws NotFoundError
+   */
   async release(id: string): Promise<Verdict> {
     const { members, serverId, stoppedMembers, worldsElsewhere } = this.parts
     const { attempt } = this
@@ -144,9 +153,9 @@ export class MeshHold {
       )
     this.attempt = undefined
     const request = { ...attempt.request, step: 'release' } as const
-    for (const server of attempt.late) void this.ask(server, request, this.nowMs() + PATIENCE_MS)
+    for (const server of attempt.late) void this.ask(server, request, this.nowMs() + ANSWER_TIMEOUT_MS)
     const answers = attempt.held.map(async ({ held, server }) => {
-      const untilMs = this.nowMs() + (held === 'unreachable' ? 0 : PATIENCE_MS)
+      const untilMs = this.nowMs() + (held === 'unreachable' ? 0 : ANSWER_TIMEOUT_MS)
       return { server, held, released: await this.ask(server, request, untilMs) }
     })
     const [reports, answered] = await Promise.all([
@@ -155,8 +164,8 @@ export class MeshHold {
     ])
     const participations = answered.map((each): Participation => {
       const before = attempt.stopped.get(each.server)
-      const hasStood = reports.get(each.server)?.revision === before?.revision
-      return { ...each, stopped: before && { ...before, hasStood } }
+      const hasStayedStopped = reports.get(each.server)?.revision === before?.revision
+      return { ...each, stopped: before && { ...before, hasStayedStopped } }
     })
     const copy = {
       server: serverId,

@@ -11,9 +11,9 @@ import { aboutSaves } from './core/verdict.js'
 import { type GameHoldReport, HeldGames } from './held-games.js'
 
 const POLL_MS = 5
-/** The shares of a hold's time after which a server stops waiting for operations in flight, and for its stores. */
-const DRAINING_SHARE = 0.3
-const STORING_SHARE = 0.5
+/** The fractions of a hold's time limit after which a server stops waiting for operations in flight, and for its stores. */
+const DRAINING_FRACTION = 0.3
+const STORING_FRACTION = 0.5
 
 /** The argument of the node's event `hold`. */
 export interface BackupHold {
@@ -37,7 +37,7 @@ export interface ServerHoldParts {
   /** @internal The published declarations of `Saves` lack these members. */
   readonly saves: Pick<
     Saves,
-    'allowSnapshots' | 'fixSnapshots' | 'playedRemotely' | 'reconciler' | 'remote' | 'unreconciled'
+    'allowSnapshots' | 'snapshotAllForBackup' | 'playedRemotely' | 'reconciler' | 'remote' | 'unreconciled'
   >
   readonly log: CheckpointLog
   /** The scopes with a provisional withdrawal that may yet have to be taken back. One without a scope is named by its id. */
@@ -48,7 +48,7 @@ export interface ServerHoldParts {
 }
 
 /** What a server keeps for the hold that is under way. */
-interface Running {
+interface ActiveHold {
   readonly id: string
   readonly games: HeldGames
   readonly timer: Timer
@@ -57,11 +57,15 @@ interface Running {
   notify: () => void
 }
 
-/** Drives `core/hold-machine.ts`, and answers the server that makes a backup. */
+/**
+ * Performs this server's part of a *hold*, the pause in which a backup copies the mesh and the saves. It drives
+ * `core/hold-machine.ts`: it lets operations finish, blocks further moves, stores all sessions' snapshots, and answers
+ * the server that makes the backup.
+ */
 export class ServerHold {
   private state: HoldState = NO_HOLD
-  private running: Running | undefined
-  /** Those of the latest hold. */
+  private running: ActiveHold | undefined
+  /** What has kept the latest hold from being consistent on this server. */
   private findings: readonly Finding[] = []
   private readonly stopping = new AbortController()
 
@@ -103,7 +107,7 @@ export class ServerHold {
     return { id: current.id, leftMs: Math.ceil(current.untilMs - this.nowMs()) }
   }
 
-  /** The last saves of a server that stops must not wait. */
+  /** Ends any hold and refuses new ones, because the last saves of a stopping server must not wait. */
   stop(): void {
     this.stopping.abort()
     this.handle({ kind: 'stopping' })
@@ -120,7 +124,7 @@ export class ServerHold {
     const { gate, log, logger, saves } = this.parts
     const beganMs = this.nowMs()
     const isOpen = (scope: string) => log.remoteMark(scope)?.stage === 'open'
-    const running: Running = {
+    const running: ActiveHold = {
       id,
       games: new HeldGames(beganMs, () => saves.playedRemotely(), isOpen),
       timer: this.expireAt(untilMs),
@@ -141,7 +145,7 @@ export class ServerHold {
     )
   }
 
-  private end({ ending, id, notify, timer }: Running): void {
+  private end({ ending, id, notify, timer }: ActiveHold): void {
     this.running = undefined
     timer.cancel()
     ending.abort()
@@ -151,7 +155,12 @@ export class ServerHold {
     notify()
   }
 
-  private async prepare(running: Running, jobs: InFlight, beganMs: number, limitMs: number): Promise<void> {
+  private async prepare(
+    running: ActiveHold,
+    jobs: InFlight,
+    beganMs: number,
+    limitMs: number,
+  ): Promise<void> {
     const { announce, environment, gate, logger, publishWrites, saves } = this.parts
     const { games, id } = running
     const { signal } = running.ending
@@ -171,10 +180,12 @@ export class ServerHold {
         )
       },
     })
-    const isDrained = () => gate.isDrained && saves.allowSnapshots && games.areSettled(this.nowMs())
-    // A call that has written in this very turn counts as unanswered only once its promise has moved on.
+    const isDrained = () =>
+      gate.isDrained && saves.allowSnapshots && games.haveFinishedReporting(this.nowMs())
+    // The first pause is unconditional, because a call that has written in this turn is counted as in flight only after
+    // its promise continues.
     do await pause(environment.scheduler, POLL_MS, signal)
-    while (!signal.aborted && !isDrained() && this.nowMs() < beganMs + DRAINING_SHARE * limitMs)
+    while (!signal.aborted && !isDrained() && this.nowMs() < beganMs + DRAINING_FRACTION * limitMs)
     this.handle({ kind: 'drained', id })
     if (signal.aborted) return
 
@@ -182,11 +193,11 @@ export class ServerHold {
     gate.close()
     const hasJobs = !gate.isDrained
     const missedGames = games.missed()
-    const sessions = saves.fixSnapshots()
+    const sessions = saves.snapshotAllForBackup()
     const unsaved = new Set(sessions.map(({ scope }) => scope))
     const storing = sessions.map(async ({ scope, stored }) => (await stored) && unsaved.delete(scope))
     await new Promise((resolve) => {
-      const timeoutMs = Math.max(0, beganMs + STORING_SHARE * limitMs - this.nowMs())
+      const timeoutMs = Math.max(0, beganMs + STORING_FRACTION * limitMs - this.nowMs())
       const disarm = armLimit(environment.scheduler, { timeoutMs, signal }, resolve)
       void Promise.all(storing).finally(disarm).then(resolve)
     })

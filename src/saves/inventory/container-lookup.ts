@@ -4,7 +4,10 @@ export interface CostlyLookup {
   withOneLookup<Result>(read: () => Result): Result
 }
 
-/** Without this, a pass over all containers of such a map would cost the square of their number. */
+/**
+ * Runs `read` with one cached look-up, if the map supports that. A pass over all its containers would otherwise take
+ * quadratic time.
+ */
 export function withOneLookup<Result>(containers: object, read: () => Result): Result {
   return 'withOneLookup' in containers ? (containers as CostlyLookup).withOneLookup(read) : read()
 }

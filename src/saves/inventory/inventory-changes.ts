@@ -16,7 +16,7 @@ export class InventoryChanges {
     private readonly failed: (error: unknown) => void,
   ) {}
 
-  /** The game gets its session now. Earlier changes are part of the state that it sees first. */
+  /** Begins to report changes, when the game gets its session. Earlier changes are part of the state that it sees first. */
   start(): void {
     this.isStarted = true
   }

@@ -20,24 +20,24 @@ export function receivingItemNames(use: (names: ItemNames) => void): object {
   return { [USE_NAMES]: use }
 }
 
-export function shareItemNames(container: object, names: ItemNames): void {
+export function provideItemNames(container: object, names: ItemNames): void {
   const { [USE_NAMES]: use } = container as { [USE_NAMES]?: (names: ItemNames) => void }
   use?.(names)
 }
 
-/** For a container that stands for others: spread `receiver` into it, and call `shareWith` for each of those. */
-export function forwardingItemNames(): { readonly receiver: object; shareWith(container: object): void } {
+/** For a container that delegates to others: spread `receiver` into it, and call `forwardTo` with each delegate. */
+export function forwardingItemNames(): { readonly receiver: object; forwardTo(container: object): void } {
   let names: ItemNames | undefined
   let latest: object | undefined
-  const share = () => names && latest && shareItemNames(latest, names)
+  const forward = () => names && latest && provideItemNames(latest, names)
   return {
     receiver: receivingItemNames((given) => {
       names = given
-      share()
+      forward()
     }),
-    shareWith(container) {
+    forwardTo(container) {
       latest = container
-      share()
+      forward()
     },
   }
 }

@@ -1,3 +1,9 @@
+/**
+ * Tells the operator which items may be doubled or lost when a session ends without its last save. It compares the
+ * inventory with the stored save, and subtracts the moves through storages, which the undo log has from that save's
+ * *mark* on.
+ */
+
 import type { PreparedItem } from '../../base/model/items/item-key.js'
 import { correctionsOf, type FinishedHandover } from '../core/handover.js'
 import type { SaveDebt } from '../core/save-envelope.js'
@@ -19,7 +25,7 @@ interface ItemAmount {
 export interface Holdings {
   readonly stock: SavedStock
   readonly debts: readonly SaveDebt[]
-  /** The reconciliations that it contains, and that no stored save had until then. */
+  /** The reconciliations whose corrections the inventory contains, and that no stored save had until then. */
   readonly outcomes: readonly FinishedHandover[]
 }
 
@@ -38,7 +44,7 @@ export function reportOutflow(
   reportSurplus(parts, mark.checkpoint.scope, outflowSince(parts, mark, saved, now), why)
 }
 
-/** `changes` has, by item, how many more the stored save has than it should. */
+/** Alerts the operator to doubled or lost items. `changes` has, by item, how many more the stored save has than it should. */
 export function reportSurplus(
   parts: SaveParts,
   scope: string,

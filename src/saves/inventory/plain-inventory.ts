@@ -56,7 +56,7 @@ export function plainInventory(
   requireKnownOptions('plainInventory', options, { spaceFor: true, keepsCounts: true })
   const { keepsCounts } = options
   const counts = mapOf(items)
-  /** Parsing a filled box costs far more than a move. Names that are no longer counted are removed in `namesOf`. */
+  /** Caches the key of each name, because parsing a filled box costs far more than a move. `namesOf` removes unused names. */
   const keys = new Map<string, string>()
   let itemNames = DEFAULT_NAMES
   const useNames = (given: ItemNames) => {
@@ -88,7 +88,7 @@ export function plainInventory(
       for (const name of keys.keys()) if (counts.get(name) === undefined) keys.delete(name)
     return names.filter((name) => name === text || keyOf(name) === key)
   }
-  /** The record's other items of the default namespace show whether the game writes that out, and without any its calls do. */
+  /** Spells a new item with or without its namespace, as the record's other items do, or else as the game's calls do. */
   const spell = ({ id, key, text }: PreparedItem) => {
     const namespace = id.slice(0, id.indexOf(':') + 1)
     const short = text.slice(namespace.length)

@@ -14,7 +14,7 @@ export class SavedStock {
     return [...this.tallies.values()].flatMap(({ kinds }) => [...kinds.values()])
   }
 
-  /** The container whose moves are booked under `by`. */
+  /** Returns the key in `tallies` for the container that a move names as `by`. */
   nameOf(by: string | undefined): string | undefined {
     return this.tallies.has(undefined) ? undefined : by
   }
@@ -25,7 +25,7 @@ export class SavedStock {
 
   /** Whether any container has gained or lost items that can be counted exactly. */
   differsFrom(earlier: SavedStock): boolean {
-    return this.hasUnlike(earlier) || earlier.hasUnlike(this)
+    return this.hasCountDifferentFrom(earlier) || earlier.hasCountDifferentFrom(this)
   }
 
   /**
@@ -44,7 +44,7 @@ export class SavedStock {
     })
   }
 
-  private hasUnlike(other: SavedStock): boolean {
+  private hasCountDifferentFrom(other: SavedStock): boolean {
     for (const [name, { kinds }] of this.tallies) {
       const others = other.tallies.get(name)?.kinds
       if (others === kinds) continue

@@ -18,18 +18,19 @@ import type { SessionOptions } from '../save-options.js'
 import type { SaveParts } from '../save-parts.js'
 import { withOneLookup } from './container-lookup.js'
 import { InventoryChanges } from './inventory-changes.js'
-import { hasNamespace, shareItemNames } from './item-names.js'
+import { hasNamespace, provideItemNames } from './item-names.js'
 import { SavedStock } from './saved-stock.js'
 
 /** The game does not report changes of its inventory, so open debts are tried again at this interval. */
 const SETTLE_EVERY_MS = 1_000
 
-/** As `ContainerAudit.storable`, for the container of that name. */
+/** How many of an item the machine with the name `by` may put into storages at present. */
 type MachineLimit = (by: string | undefined, item: PreparedItem) => number
 
 /**
- * The containers of one save, and the debts between them and the storages. A debt counts as part of the inventory: the
- * save holds both, so turning one into the other never involves a storage.
+ * The containers of one save, and their *debts*: items that a correction could not give or take yet. `by` is the name
+ * of a container. A debt counts as part of the inventory. The save has both, so *settling* a debt, which gives or takes
+ * its items, involves no storage.
  */
 export class SessionInventory {
   /** The `by` of moves for which the game names nobody. */
@@ -37,7 +38,7 @@ export class SessionInventory {
   readonly changes: InventoryChanges
   /** One entry for each container and item that a correction has named, until it is settled. */
   private readonly owed = new Map<string, SaveDebt>()
-  /** One for each container, for as long as the game keeps that. */
+  /** The counter of each container, for as long as the game keeps the container. */
   private readonly counters = new WeakMap<Container<Amount>, ContainerCounter>()
   private timer: Timer | undefined
   /** Whether a move is under way, so that a container and its storage may disagree. */
@@ -63,8 +64,8 @@ export class SessionInventory {
     if (!(containers instanceof Map)) requireSynchronous(containers as Container<Amount>)
   }
 
-  /** The game has named a valid item in a move. */
-  named(item: string | ItemKey): void {
+  /** Records whether the game leaves out the namespace when it names items, so that new items can be spelt in the same way. */
+  noteItemSpelling(item: string | ItemKey): void {
     this.omitsNamespace ||= !hasNamespace(typeof item === 'string' ? item : item.id)
   }
 
@@ -89,7 +90,10 @@ export class SessionInventory {
     this.owe({ text: this.parts.prepare(item).text, amount: BigInt(amount), by })
   }
 
-  /** Acknowledges each compensation in the turn in which it becomes a debt, so that a save contains both or neither. */
+  /**
+   * Turns reversed provisional withdrawals into debts. Each is acknowledged in the same turn, so that a save contains
+   * both or neither.
+   */
   collectCompensations(): void {
     const { acknowledge, describeItem, host, unfinishedWithdrawals } = this.parts
     if (!host.isWritable) return
@@ -116,7 +120,7 @@ export class SessionInventory {
     return new SavedStock(this.count())
   }
 
-  /** A single container has the name undefined. */
+  /** Counts the items of each container, by its name. A single container has the name undefined. */
   count(): Map<string | undefined, Tally> {
     return withOneLookup(
       this.containers,
@@ -150,7 +154,10 @@ export class SessionInventory {
     this.machineLimit = limit
   }
 
-  /** The container as its transfers call it. It refuses to move once the game has taken it out of the save. */
+  /**
+   * Wraps a container for the transfers that are attached to it. The wrapper refuses moves once the game has removed
+   * the container from the save.
+   */
   attached(by: string): GuardedContainer {
     const container = this.containerOf(by)
     const name = this.containers instanceof Map ? by : undefined
@@ -205,7 +212,7 @@ export class SessionInventory {
   /** Gives and takes as much of each debt as is possible. Beyond its own container, a debt searches those in `names`, or all. */
   settle(names?: readonly (string | undefined)[]): void {
     if (this.owed.size === 0 || this.isMoving) return
-    this.settleSome(() => true, names ?? this.unlessFailing(() => this.names()) ?? [])
+    this.settleSome(() => true, names ?? this.tryOrAlert(() => this.names()) ?? [])
     this.settleLater(SETTLE_EVERY_MS)
   }
 
@@ -218,25 +225,25 @@ export class SessionInventory {
   }
 
   /**
-   * Removals go first, because they make space. What a debt has not found in its own container, it seeks in the others, since
-   * the game may have moved the items there. It seeks them by their identity last, when every exact match is gone and the items
-   * that were due have arrived.
+   * Settles the debts that `isDue` selects. Removals go first, because they make space. Items that are not in the
+   * debt's own container are sought in `others`, since the game may have moved them. Matching by `identityComponent`
+   * comes last, when every exact match is gone and the items that were due have arrived.
    */
   private settleSome(isDue: (debt: SaveDebt) => boolean, others: readonly (string | undefined)[]): void {
     const { identityComponent } = this.options
     const due = () => [...this.owed.values()].filter(isDue)
     const inOwn = (identity?: string) => {
       for (const debt of due())
-        if (debt.amount < 0n) this.unlessFailing(() => this.settleOne(debt, debt.by, identity))
+        if (debt.amount < 0n) this.tryOrAlert(() => this.settleOne(debt, debt.by, identity))
     }
     const inOthers = (identity?: string) => {
       for (const by of this.payersAmong(others, due()))
         for (const debt of due().filter(this.mayPay(by)))
-          this.unlessFailing(() => this.settleOne(debt, by, identity))
+          this.tryOrAlert(() => this.settleOne(debt, by, identity))
     }
     this.isMoving = true
     inOwn()
-    for (const debt of due()) if (debt.amount > 0n) this.unlessFailing(() => this.deliver(debt))
+    for (const debt of due()) if (debt.amount > 0n) this.tryOrAlert(() => this.deliver(debt))
     inOthers()
     if (identityComponent !== undefined) {
       inOwn(identityComponent)
@@ -258,10 +265,13 @@ export class SessionInventory {
   ): readonly (string | undefined)[] {
     if (names.length <= 1) return names
     const search = () => names.filter((by) => debts.some(this.mayPay(by)))
-    return this.unlessFailing(() => withOneLookup(this.containers, search)) ?? []
+    return this.tryOrAlert(() => withOneLookup(this.containers, search)) ?? []
   }
 
-  /** Tells by at most one count of a container whether it has, in any state, the item that another container owes. */
+  /**
+   * Returns a test of whether this container has an item with the id that another container owes. It counts the
+   * container at most once.
+   */
   private mayPay(by: string | undefined): (debt: SaveDebt) => boolean {
     const { prepare, renamed } = this.parts
     let ids: ReadonlySet<string> | undefined
@@ -273,11 +283,11 @@ export class SessionInventory {
       this.containers instanceof Map &&
       debt.amount < 0n &&
       debt.by !== by &&
-      this.unlessFailing(() => holds(debt)) === true
+      this.tryOrAlert(() => holds(debt)) === true
   }
 
   /** One faulty container must not keep the other debts from being settled. */
-  private unlessFailing<Result>(step: () => Result): Result | undefined {
+  private tryOrAlert<Result>(step: () => Result): Result | undefined {
     try {
       return step()
     } catch (error) {
@@ -348,7 +358,7 @@ export class SessionInventory {
     requireSynchronous(container)
     const reader = { prepare: this.parts.prepare, itemScales: this.parts.settings.itemScales }
     if (!this.counters.has(container))
-      shareItemNames(container, { read: reader.prepare, omitsNamespace: () => this.omitsNamespace })
+      provideItemNames(container, { read: reader.prepare, omitsNamespace: () => this.omitsNamespace })
     const counter = this.counters.get(container) ?? new ContainerCounter(container, reader)
     this.counters.set(container, counter)
     const stranded: ContainerAudit['stranded'] = ({ text }, amount) => {

@@ -93,7 +93,7 @@ export class SessionStorage {
     inventory.require(options.by)
   }
 
-  /** It is looked up for each call, because the server may stop hosting its world and begin again. */
+  /** The storage is looked up for each call, because the server may stop hosting its world and begin again. */
   get #storage(): Storage {
     return this.#parts.storage(this.id, this.world)
   }
@@ -134,7 +134,7 @@ export class SessionStorage {
       sum ??= Receipt.ofNothing(this.#parts.host)
       return isFull ? sum.withShortfall(STORAGE_FULL) : sum
     })
-    return this.#namingLimit(receipt, offered, most)
+    return this.#withLimitShortfall(receipt, offered, most)
   }
 
   /**
@@ -183,9 +183,9 @@ export class SessionStorage {
   async take(item: string | ItemKey, most: Amount, options: WaitOptions = {}): Promise<Receipt> {
     const wanted = this.#parts.prepare(item)
     const limit = this.#count(wanted, most)
-    this.#inventory.named(item)
+    this.#inventory.noteItemSpelling(item)
     while (this.#gate.isHeld)
-      if (!(await this.#gate.outwaitHold(options.signal)))
+      if (!(await this.#gate.waitForHoldEnd(options.signal)))
         return Receipt.ofNothing(this.#parts.host).withShortfall(SESSION_ENDED)
     const space = this.#moving((container) => container.space(wanted, limit))
     if (space > 0) this.#storage.played(wanted, space, this.#ending)
@@ -197,15 +197,15 @@ export class SessionStorage {
       (container, storage) => this.#takeHeld(container, storage, wanted, limit),
     )
     if (!receipt) return Receipt.ofNothing(this.#parts.host).withShortfall(SESSION_ENDED)
-    return this.#namingLimit(receipt, wanted, most)
+    return this.#withLimitShortfall(receipt, wanted, most)
   }
 
-  /** `#count` lowers a limit to what a container can be asked for, and the caller must learn if that has cut the move. */
-  #namingLimit(receipt: Receipt, item: PreparedItem, most: Amount): Receipt {
+  /** Adds a shortfall if the move was truncated to the largest safe integer, which is all that `#count` asks of a container. */
+  #withLimitShortfall(receipt: Receipt, item: PreparedItem, most: Amount): Receipt {
     if (receipt.amount < Number.MAX_SAFE_INTEGER) return receipt
-    const isCut =
+    const isTruncated =
       most === Number.POSITIVE_INFINITY || countOf(this.#parts.settings, item, most) > receipt.amount
-    return isCut ? receipt.withShortfall(MOVE_LIMIT) : receipt
+    return isTruncated ? receipt.withShortfall(MOVE_LIMIT) : receipt
   }
 
   #takeHeld(container: GuardedContainer, storage: Storage, item: PreparedItem, limit: number): Receipt {
@@ -242,8 +242,8 @@ export class SessionStorage {
    */
   async trade(steps: readonly TradeStep[], options: WaitOptions = {}): Promise<Receipt> {
     const trade = new Trade(this.#parts, this.#storage, steps)
-    for (const { item } of steps) this.#inventory.named(item)
-    while (this.#gate.isHeld) await this.#gate.outwaitHold(options.signal)
+    for (const { item } of steps) this.#inventory.noteItemSpelling(item)
+    while (this.#gate.isHeld) await this.#gate.waitForHoldEnd(options.signal)
     this.#moving((container) => trade.requirePayment(container.count()))
     const wanted = { writes: trade.withdrawals, acceptsFewer: false, scope: this.#operation.scope }
     const receipt = await this.#withRights('trade', wanted, options, (container) =>
@@ -297,7 +297,7 @@ export class SessionStorage {
     this.#storage.requestRights(item, most)
   }
 
-  /** An inventory counts in numbers. An empty stack and `Infinity` are natural limits here, unlike in a deposit. */
+  /** Converts a limit to the number in which an inventory counts. Unlike a deposit, it allows 0 and `Infinity`. */
   #count(item: PreparedItem, most: Amount): number {
     const isBoundary = most === 0 || most === 0n || most === Number.POSITIVE_INFINITY
     return Math.min(

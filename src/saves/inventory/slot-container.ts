@@ -31,7 +31,7 @@ export interface SlotMapping<Slot> {
 const SLOTS = Symbol('slots')
 /** The most slots that one move adds to an unlimited list, since a storage may hold more swords than fit into memory. */
 const MAX_NEW_SLOTS = 100_000
-/** `accepts` is asked about so many places beyond the end of the array. */
+/** How many slots beyond the end of the array `accepts` is asked about. */
 const MAX_ASKED_SLOTS = 1_024
 
 /** The array behind a `slotContainer`, and undefined for any other container. */
@@ -44,11 +44,11 @@ interface Change {
   readonly item: PreparedItem
   readonly index: number
   readonly held: number
-  readonly by: number
+  readonly delta: number
 }
 
 /** Where an item can go. */
-interface Openings {
+interface FreeSpace {
   readonly listed: readonly Change[]
   /** How many further slots can be appended. They are only counted, so that no cost depends on `size`. */
   readonly appendable: number
@@ -104,7 +104,7 @@ export function slotContainer<Slot>(
     return stackSize > 0 ? { stackSize, isAcceptedAt } : undefined
   }
   const examinedSlots = () => Math.min(mapping.size, slots.length + (mapping.accepts ? MAX_ASKED_SLOTS : 0))
-  const openingsFor = (item: PreparedItem): Openings => {
+  const freeSpaceFor = (item: PreparedItem): FreeSpace => {
     const rules = rulesFor(item)
     if (!rules) return { listed: [], appendable: 0, stackSize: 0 }
     const { isAcceptedAt, stackSize } = rules
@@ -116,14 +116,14 @@ export function slotContainer<Slot>(
       else if (mapping.empty === 'remove' && index >= slots.length) break
     }
     const beyond = Number.isFinite(mapping.size) ? mapping.size - end : MAX_NEW_SLOTS
-    const listed = places.map((place) => ({ ...place, by: Math.max(0, stackSize - place.held) }))
+    const listed = places.map((place) => ({ ...place, delta: Math.max(0, stackSize - place.held) }))
     return { listed, appendable: mapping.accepts ? 0 : beyond, stackSize }
   }
   const emptyAt = (index: number) => (typeof mapping.empty === 'function' ? mapping.empty(index) : null)
   /** All new slots are made before any is set, so that a mapping which throws leaves the array as it was. */
   const apply = (changes: readonly Change[], sign: 1 | -1) => {
-    const made = changes.map(({ by, held, index, item }) => {
-      const amount = held + sign * by
+    const made = changes.map(({ delta, held, index, item }) => {
+      const amount = held + sign * delta
       if (amount === 0) return emptyAt(index)
       const slot = mapping.make(item, amount, { index, before: held > 0 ? slots[index]! : undefined })
       const stack = slot === undefined || slot === null ? undefined : mapping.read(slot)
@@ -155,9 +155,9 @@ export function slotContainer<Slot>(
         const item = stack && itemIn(stack)
         const due = item && left.get(item.key)
         if (!due) return []
-        const by = Math.min(due, stack.amount)
-        left.set(item.key, due - by)
-        return { item, index, held: stack.amount, by }
+        const delta = Math.min(due, stack.amount)
+        left.set(item.key, due - delta)
+        return { item, index, held: stack.amount, delta }
       })
       apply(changes, -1)
     },
@@ -175,22 +175,22 @@ export function slotContainer<Slot>(
     }),
     contents: () => slots.flatMap((_, index) => stackAt(index) ?? []),
     spaceFor(item) {
-      const { appendable, listed, stackSize } = openingsFor(item)
+      const { appendable, listed, stackSize } = freeSpaceFor(item)
       return Math.min(sumOf(listed) + appendable * stackSize, Number.MAX_SAFE_INTEGER)
     },
     insert(item, most) {
-      const { appendable, listed, stackSize } = openingsFor(item)
+      const { appendable, listed, stackSize } = freeSpaceFor(item)
       const length = Math.min(appendable, Math.ceil((most - sumOf(listed)) / stackSize))
       const appended = Array.from({ length }, (_, at) => ({
         item,
         index: slots.length + at,
         held: 0,
-        by: stackSize,
+        delta: stackSize,
       }))
       return apply(upTo(most, [...listed, ...appended]), 1)
     },
     extract(item, most) {
-      const whole = stacksOf(item).map((stack) => ({ ...stack, by: stack.held }))
+      const whole = stacksOf(item).map((stack) => ({ ...stack, delta: stack.held }))
       return apply(upTo(most, whole), -1)
     },
   })
@@ -202,19 +202,19 @@ function overwrite<Slot>(slots: Slot[], wanted: readonly Slot[]): void {
   if (slots.length > wanted.length) slots.splice(wanted.length)
 }
 
-/** The first of the possible changes, which come to `most` at the most. */
+/** Returns the first of the possible changes, and shortens the last so that their sum does not exceed `most`. */
 function upTo(most: number, possible: readonly Change[]): Change[] {
   let left = most
   return possible.flatMap((change) => {
-    const by = Math.min(left, change.by)
-    if (!(by > 0)) return []
-    left -= by
-    return { ...change, by }
+    const delta = Math.min(left, change.delta)
+    if (!(delta > 0)) return []
+    left -= delta
+    return { ...change, delta }
   })
 }
 
 function sumOf(changes: readonly Change[]): number {
-  return changes.reduce((sum, { by }) => sum + by, 0)
+  return changes.reduce((sum, { delta }) => sum + delta, 0)
 }
 
 function checkSlots<Slot>(slots: unknown, mapping: SlotMapping<Slot>): void {

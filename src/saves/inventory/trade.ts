@@ -47,7 +47,7 @@ export class Trade {
   /** @throws InvalidArgumentError */
   constructor(
     private readonly parts: Pick<SaveParts, 'prepare' | 'renamed' | 'settings' | 'storage'>,
-    private readonly home: Storage,
+    private readonly defaultStorage: Storage,
     steps: readonly TradeStep[],
   ) {
     if (!Array.isArray(steps) || steps.length === 0)
@@ -60,7 +60,7 @@ export class Trade {
       )
     for (const step of steps as readonly TradeStep[]) {
       requireKnownOptions('trade', step, { item: true, insert: true, take: true, storage: true, from: true })
-      const { from, insert, storage = home.id, take } = step
+      const { from, insert, storage = defaultStorage.id, take } = step
       if ((insert === undefined) === (take === undefined))
         throw new InvalidArgumentError('trade: each step has exactly one of insert and take')
       if (from !== undefined && (insert === undefined || from === storage))
@@ -119,7 +119,7 @@ export class Trade {
    * @throws TradeRefusedError, what the container throws, and what a batch throws. Nothing has moved.
    */
   execute(container: GuardedContainer, options: OperationOptions): Receipt {
-    this.home.requireWritable(options)
+    this.defaultStorage.requireWritable(options)
     const before = container.count()
     const payment = this.requirePayment(before)
     const transaction = this.plan(options)
@@ -157,12 +157,12 @@ export class Trade {
 
   /** Extractions come first, because they make the space that an insertion may need. @throws TradeRefusedError */
   private plan(options: OperationOptions): ItemTransaction {
-    const transaction = this.home.transactionFor(options)
+    const transaction = this.defaultStorage.transactionFor(options)
     for (const { amount, item, storage } of this.removals) {
       const missing = BigInt(amount) - transaction.extract(item, amount, { storage })
       if (missing === 0n) continue
       const { loading, locked, message } = this.parts
-        .storage(storage, this.home.world)
+        .storage(storage, this.defaultStorage.world)
         .shortfall(item, options)
       if (loading)
         throw new TradeRefusedError('rights-unreachable', item.key, `${message}; try again`, {
@@ -212,8 +212,8 @@ function requireSpace(container: GuardedContainer, step: Step): void {
 /** @throws TradeRefusedError */
 function requireWhole(method: Method, { amount, item }: Step, possible: number): void {
   if (possible === amount) return
-  const share = `only ${possible} of ${amount} ${item.key}`
+  const portion = `only ${possible} of ${amount} ${item.key}`
   throw method === 'extract'
-    ? new TradeRefusedError('inventory-lacks', item.key, `the inventory gave ${share}`)
-    : new TradeRefusedError('inventory-full', item.key, `the inventory has space for ${share}`)
+    ? new TradeRefusedError('inventory-lacks', item.key, `the inventory gave ${portion}`)
+    : new TradeRefusedError('inventory-full', item.key, `the inventory has space for ${portion}`)
 }

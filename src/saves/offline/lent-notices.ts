@@ -6,14 +6,17 @@ import { makeSaveMark, type SaveMark } from '../core/save-mark.js'
 import type { HandoverChannel } from '../handover/handover-channel.js'
 import type { SaveParts } from '../save-parts.js'
 
-/** Each server opens only a few saves at once, so the oldest of so many notices is long over. */
+/** The most scopes whose notices are kept. Each server opens only a few saves at once, so the oldest notice is long obsolete. */
 const MAX_SCOPES = 4_096
 const POLL_MS = 10
 
 /**
- * Gives logins precedence over the sessions of a lent `open`. Of two sessions that load one save at the same time, the one that
- * writes second fails, and a login cannot start over once it has called `apply`. A lent session therefore gives notice to the other
- * servers before it reads. It gives up if one of them has a session of the save, and a later login there ends it first.
+ * Gives logins precedence over *lent* sessions, which the library opens for offline players through an `open` that the
+ * game has lent it.
+ *
+ * Of two sessions that load one save at the same time, the one that writes second fails, and a login cannot start over
+ * once it has called `apply`. A lent session therefore sends a *notice* to the other servers before it reads. It gives
+ * up if one of them has a session of the save, and a later login there ends the lent session first.
  */
 export class LentNotices {
   /** The latest notice of each server for a scope. The next login here removes them. */
@@ -24,10 +27,15 @@ export class LentNotices {
     private readonly channel: Pick<HandoverChannel, 'ask' | 'send'>,
   ) {}
 
-  /** A server that does not answer is passed over, so that it cannot stop a backup or a restore. @throws SaveInUseError */
-  async give(scope: string, session: string, signal: AbortSignal): Promise<void> {
+  /**
+   * Announces a lent session to all servers. One that does not answer is skipped, so that it cannot stop a backup or a
+   * restore.
+   * @throws SaveInUseError
+   */
+  async broadcast(scope: string, session: string, signal: AbortSignal): Promise<void> {
     const { heardServers, predates, serverId: owner } = this.parts
-    // A fence needs only the scope and the session of a mark, so this one names no checkpoint.
+    // A request names a session by the mark of a save. Ending it needs only the scope and the session id, so the
+    // checkpoint is a dummy.
     const facts = { scope, madeMs: 0 }
     const checkpoint = { ...facts, text: markText(owner, facts, new Uint8Array(MARK_RANDOM_BYTES)) }
     const mark = makeSaveMark({ kind: 'embedded', owner, session, isClean: false, checkpoint })
@@ -50,7 +58,7 @@ export class LentNotices {
   }
 
   /** Ends the lent sessions of a scope on other servers. After `untilMs`, or without an answer, the login goes on regardless. */
-  async recall(scope: string, untilMs: number, signal: AbortSignal): Promise<void> {
+  async endLentSessions(scope: string, untilMs: number, signal: AbortSignal): Promise<void> {
     const { clock, scheduler } = this.parts.host.environment
     const fence = async (mark: SaveMark) => {
       while (!signal.aborted && clock.monotonicMs() < untilMs) {

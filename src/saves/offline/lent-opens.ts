@@ -4,7 +4,7 @@ import type { CheckedSaveOptions } from '../save-options.js'
 import type { SaveParts } from '../save-parts.js'
 
 const LENT_OPTIONS = { ifOffline: true, isLent: true } as const
-/** Only a function that never settles leaves more than a few calls under way. */
+/** The most calls that are tracked. Only a function of the game that never settles leaves more than a few under way. */
 const MAX_CALLS = 1_024
 
 /** A game's way of opening a save whose player is offline. */
@@ -17,17 +17,18 @@ export type LentOpen<Session> = (
 interface Call {
   readonly key: string
   readonly signal: AbortSignal
-  /** Until the function returns its promise, nothing else can call `Saves.open`. */
+  /** Whether the game's function is still running synchronously, so that any call of `Saves.open` must come from it. */
   isOnStack: boolean
   hasArrived: boolean
 }
 
 /**
- * Calls the `open` that a game has lent, and recognises the call of `Saves.open` that it makes. The game should spread the
- * options that say so, but one that passes on only some of them must not turn a backup into a first login.
+ * Calls the `open` that a game has *lent* to the library for the saves of offline players, and recognises the resulting
+ * call of `Saves.open`. The game should pass on the options that identify that call, but one that drops some must not
+ * turn a backup into a first login.
  */
 export class LentOpens {
-  /** Each is removed when the game's function settles, and the oldest beyond `MAX_CALLS`. */
+  /** The calls under way. Each is removed when the game's function settles, or as the oldest beyond `MAX_CALLS`. */
   private readonly calls = new Set<Call>()
   private hasWarned = false
 
@@ -38,7 +39,7 @@ export class LentOpens {
     scope: CheckpointScope,
     aborted?: AbortSignal,
   ): Promise<Session> {
-    // A signal of its own tells this call from those that the game makes with the caller's.
+    // A new signal identifies this call, even if the game uses the caller's signal for other calls too.
     const { release, signal } = eitherSignal(new AbortController().signal, aborted)
     const call: Call = { key: scopeKey(scope), signal, isOnStack: true, hasArrived: false }
     this.calls.add(call)
@@ -56,8 +57,8 @@ export class LentOpens {
   }
 
   /**
-   * Completes the options of a call that a lent `open` makes. With `ifOffline` alone, it could also be a tool of the game
-   * that opens the same save at that instant. Taking that for the lent one cannot double an item.
+   * Adds `LENT_OPTIONS` if this call of `Saves.open` comes from the lent `open`. A call with only `ifOffline` could
+   * also be a tool of the game that opens the same save at that instant, but that mistake cannot double an item.
    */
   complete(key: string, options: CheckedSaveOptions): CheckedSaveOptions {
     const call = [...this.calls].find(

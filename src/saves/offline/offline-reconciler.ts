@@ -4,14 +4,14 @@ import { scopeOfKey } from '../../durable/checkpoints/scope.js'
 import type { SaveParts } from '../save-parts.js'
 import type { LentOpen, LentOpens } from './lent-opens.js'
 
-/** Few enough to leave the store's connections to the players. */
+/** The most saves that are reconciled at once, which leaves most of the store's connections to the players. */
 const SAVES_AT_ONCE = 8
-/** A function of the game that never settles must not keep every later backup waiting. */
+/** The time limit for one save, so that a function of the game that never settles does not block every later backup. */
 const SAVE_LIMIT_MS = 60_000
 
 /** In the background, a thousand saves take about a minute. */
-const GENTLE_PAUSE_MS = 50
-const GENTLE_RETRY_MS = 30_000
+const BACKGROUND_PAUSE_MS = 50
+const BACKGROUND_RETRY_MS = 30_000
 
 export type OpenOffline = LentOpen<{ close(): Promise<void> }>
 
@@ -22,9 +22,13 @@ interface Sessions {
   hasSession(key: string): boolean
 }
 
-/** Opens and closes the saves that this server lists as unreconciled, which undoes the moves that they lack. */
+/**
+ * Opens and closes the *stranded* saves, whose sessions on this server have ended without a last save. That undoes the
+ * moves which they lack. A *pass* does so for all of them, through the `open` that the game has *lent* to the library
+ * for offline players.
+ */
 export class OfflineReconciler {
-  /** Undefined unless the game has lent it. */
+  /** The game's function that opens a save, once the game has lent it. */
   open: OpenOffline | undefined
   /** The scopes of which the latest pass has found no save. */
   readonly missing = new Set<string>()
@@ -70,26 +74,26 @@ export class OfflineReconciler {
     return pass.left
   }
 
-  /** Makes a pass, and waits so long at most for its end. */
+  /** Starts a pass, and waits until it ends or the time is up. */
   async reconcileWithin(timeoutMs: number): Promise<void> {
     this.advance()
     await holdsWithin(this.parts.host.environment, () => this.left === 0, timeoutMs)
   }
 
   /** Reconciles one save at a time, and only while nobody logs in. Those that fail are tried again for as long as the node runs. */
-  async reconcileGently(): Promise<void> {
+  async reconcileInBackground(): Promise<void> {
     const { host, log } = this.parts
     const rest = (ms: number) => pause(host.environment.scheduler, ms, this.stopping)
     const mustWait = () => !this.stopping.aborted && (this.sessions.isLoggingIn || this.left > 0)
     for (let scopes = log.unreconciled(); scopes.length > 0; ) {
       const failed: string[] = []
       for (const scope of scopes) {
-        do await rest(GENTLE_PAUSE_MS)
+        do await rest(BACKGROUND_PAUSE_MS)
         while (mustWait())
         if (this.stopping.aborted || !this.open) return
         if (this.isStranded(scope) && !(await this.reconcile(this.open, scope))) failed.push(scope)
       }
-      if (failed.length > 0) await rest(GENTLE_RETRY_MS)
+      if (failed.length > 0) await rest(BACKGROUND_RETRY_MS)
       scopes = failed
     }
   }
@@ -99,7 +103,10 @@ export class OfflineReconciler {
     if (this.open && !this.stopping.aborted && this.isStranded(scope)) await this.reconcile(this.open, scope)
   }
 
-  /** A session that is logging in or out looks after its save, and that of a game in another process is in that game's store. */
+  /**
+   * A save with a session is not stranded, even during its login or logout. That of a game in another process is out of
+   * reach here.
+   */
   private isStranded(scope: string): boolean {
     const { log } = this.parts
     return log.isUnreconciled(scope) && !this.sessions.hasSession(scope) && !log.remoteMark(scope)

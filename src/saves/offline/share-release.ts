@@ -7,18 +7,24 @@ import type { SaveParts } from '../save-parts.js'
 import type { SessionDriver } from '../session/session-driver.js'
 import type { OfflineReconciler } from './offline-reconciler.js'
 
-/** Few enough to leave the store's connections to the players. */
+/** The most saves that are loaded at once, which leaves most of the store's connections to the players. */
 const LOADS_AT_ONCE = 8
 const RETRY_LOAD_MS = 2_000
 const MAX_RETRY_ABANDONED_MS = 30_000
 const MAX_FAILURES = 4_096
 
 /**
- * Frees the shares that somebody lacks. A session is asked for its save. A save without a session is loaded through the lent `open`, which
- * undoes what it lacks, because its player may never return.
+ * Frees the shares that other callers are waiting for. A session's *share* is the items that it has inserted and not
+ * yet saved, which nobody else may take.
+ *
+ * An open session is asked to save. A save without a session is loaded through the `open` that the game has *lent* to
+ * the library, which undoes the insertions, because its player may never return.
  */
 export class ShareRelease implements ShareSaves {
-  /** Whether the mesh is known to go by the undo log of this server's earlier runs. It is set together with the lent `open`. */
+  /**
+   * Whether the mesh has confirmed that the undo log of this server's earlier runs is still valid. It is set together
+   * with the lent `open`.
+   */
   isLogConfirmed: () => Promise<boolean> = async () => false
   /** At most `LOADS_AT_ONCE` scopes, each removed when its load is over. */
   private readonly loading = new Set<string>()
@@ -44,11 +50,14 @@ export class ShareRelease implements ShareSaves {
         .catch((error: unknown) => this.loadFailed(scope, error))
         .finally(() => this.loading.delete(scope))
     }
-    // The load will most likely take these items out of the storage.
+    // The caller should not wait for these items, because the load will most likely take them out of the storage.
     return false
   }
 
-  /** Undoes the share of a session that has ended although nobody wants it, because a retirement of this server would free it. */
+  /**
+   * Undoes the share of an ended session even if nobody waits for it, because retiring this server would free the items
+   * without an undo.
+   */
   async undoAbandoned(scope: string, stopping: AbortSignal): Promise<void> {
     const { host, log } = this.parts
     if (!log.shares?.has(scope) || this.abandoned.has(scope)) return
@@ -74,7 +83,10 @@ export class ShareRelease implements ShareSaves {
       remember(this.failures, scope, { error, atMs: this.nowMs() }, MAX_FAILURES)
   }
 
-  /** A save that is in use is left out, because its session has it reconciled. */
+  /**
+   * The shares that stay locked because their saves cannot be loaded. A save that is in use is left out, since its
+   * session reconciles it.
+   */
   get locked(): LockedShare[] {
     return [...this.failures]
       .filter(([scope, { error }]) => this.parts.log.shares?.has(scope) && !(error instanceof SaveInUseError))

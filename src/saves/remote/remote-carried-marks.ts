@@ -8,7 +8,7 @@ import type { HandoverChannel } from '../handover/handover-channel.js'
 import type { SaveParts } from '../save-parts.js'
 
 const MAX_HANDOVERS = 65_536
-/** A handover is given up when the game has not asked about it for so long. */
+/** A handover is abandoned when the game has not asked about it for this long. */
 const UNWANTED_MS = 30_000
 
 interface Polled {
@@ -17,8 +17,9 @@ interface Polled {
 }
 
 /**
- * Reconciles the marks that the saves of games in other processes carry. The game keeps the list in its save and polls, and
- * an owner gives the same answer however often it is asked, so nothing here has to outlive a restart.
+ * Reconciles the carried marks of games in other processes. A save that was taken over from an absent server, its
+ * *owner*, *carries* that server's *mark* until the owner has undone the moves after it. The game keeps the list in its
+ * save and polls, and an owner always gives the same answer, so nothing here has to outlive a restart.
  */
 export class RemoteCarriedMarks {
   /** By the text of the mark. At most `MAX_HANDOVERS`, each until `UNWANTED_MS` have passed without a poll. */
@@ -39,7 +40,7 @@ export class RemoteCarriedMarks {
     return known?.outcome
   }
 
-  /** A save that has the outcome in place of the mark is stored. */
+  /** Lets the owner forget the mark, now that a stored save has the outcome in its place. */
   stored(mark: SaveMark, outcome: FinishedHandover['state']): void {
     void this.channel.ask({ step: 'release', mark, offset: 0 })
     const known = this.handovers.get(mark.text)?.outcome

@@ -7,11 +7,11 @@ import type { SaveLag } from '../writing/save-schedule.js'
 
 /** The most recalls that are kept. The one that was repeated least recently is forgotten first. */
 const MAX_RECALLS = 16_384
-/** A game that wakes from a longer stall learns of a take-over from its store. */
+/** How long a recall is kept. A game that wakes from a longer stall learns of the take-over from its store. */
 const RECALL_KEPT_MS = 10 * 60 * 1000
-/** As many as the node remembers clients. */
+/** The most games whose reports are kept, which equals the number of clients that the node remembers. */
 const MAX_GAMES = 64
-/** A game that has not repeated its report for so long has ended, and its failing sessions with it. */
+/** A game that has not repeated its report for this long counts as ended, and so do its failing sessions. */
 const REPORT_KEPT_MS = 30_000
 
 export interface GameReport {
@@ -30,7 +30,7 @@ interface KeptReport {
 }
 
 /** The game that has last opened or saved the session of a scope. */
-interface User {
+interface SessionClient {
   readonly client: string
   readonly instance: string | undefined
   readonly mark: SaveMark
@@ -46,8 +46,12 @@ interface Recall {
 }
 
 /**
- * What a node has to tell the games in other processes, and what they have told it. Such a game cannot be called, so it polls
- * for the sessions that logins elsewhere have *recalled*. Nothing here is journalled, because both sides repeat themselves.
+ * What a node has to tell the games in other processes, and what they have told it. Such a game cannot be called, so it
+ * polls, which the game API calls *attending*. The answer lists the sessions that logins elsewhere have *recalled*, and
+ * that the game has to close.
+ *
+ * A session is identified by its *mark*. That is *claimable* if the game keeps its saves in a store with revisions, and
+ * not if its engine writes them. Nothing here is journalled, because both sides repeat their messages.
  */
 export class RemoteGames {
   /** Whether the server is leaving the mesh, so that all sessions have to end. */
@@ -57,7 +61,7 @@ export class RemoteGames {
   /** By the name of the client. */
   private readonly reports = new Map<string, KeptReport>()
   /** By scope, for this run of the node. At most `MAX_SCOPES`. */
-  private readonly users = new Map<string, User>()
+  private readonly sessionClients = new Map<string, SessionClient>()
   private hasInheritedSessions: boolean | undefined
   private hasEngineSessions = false
 
@@ -81,41 +85,45 @@ export class RemoteGames {
     return (this.instanceOf(client) ?? instance) !== instance
   }
 
-  /** A game has opened, saved or ended a session. The confirmation of its last save may follow the report of its end. */
-  used(mark: SaveMark, client: string, ends = false): void {
+  /**
+   * Records that a game has opened, saved or ended a session. The confirmation of its last save may follow the report
+   * of its end.
+   */
+  noteActivity(mark: SaveMark, client: string, ends = false): void {
     const { scope, text } = mark.checkpoint
     if (this.parts.log.remoteMark(scope)?.text !== text) return
-    const before = this.users.get(scope)
+    const before = this.sessionClients.get(scope)
     const hasEnded = ends || (before?.hasEnded === true && before.mark.checkpoint.text === text)
-    const user = { client, instance: this.instanceOf(client), mark, heardMs: this.nowMs(), hasEnded }
+    const game = { client, instance: this.instanceOf(client), mark, heardMs: this.nowMs(), hasEnded }
     this.hasEngineSessions ||= !isClaimable(mark)
-    remember(this.users, scope, user, MAX_SCOPES)
+    remember(this.sessionClients, scope, game, MAX_SCOPES)
   }
 
-  userOf(scope: string): User | undefined {
-    return this.users.get(scope)
+  clientOf(scope: string): SessionClient | undefined {
+    return this.sessionClients.get(scope)
   }
 
   /**
-   * Whether a game has the session open, as far as this node can tell. A game that attends reports several times a second, and
-   * stores a first save at once. This guesses that its session is over if it does not, which alone takes no save from anybody.
+   * Whether a game has the session open, as far as this node can tell. A game that polls does so several times a
+   * second, and stores a first save at once, so otherwise its session is assumed to be over. A wrong guess alone takes
+   * no save from anybody.
    */
   isPlayed(scope: string): boolean {
-    const user = this.users.get(scope)
+    const game = this.sessionClients.get(scope)
     const mark = this.parts.log.remoteMark(scope)
-    if (!user || user.hasEnded || mark?.text !== user.mark.checkpoint.text || !this.mayBePlayed(scope))
+    if (!game || game.hasEnded || mark?.text !== game.mark.checkpoint.text || !this.mayBePlayed(scope))
       return false
-    if (!this.attends(user) || this.nowMs() - user.heardMs < REPORT_KEPT_MS) return true
-    return mark.stage === 'open' && this.reportOf(user) !== undefined
+    if (!this.attends(game) || this.nowMs() - game.heardMs < REPORT_KEPT_MS) return true
+    return mark.stage === 'open' && this.reportOf(game) !== undefined
   }
 
   private isPlayedWithStore(scope: string): boolean {
-    return this.isPlayed(scope) && isClaimable(this.users.get(scope)!.mark)
+    return this.isPlayed(scope) && isClaimable(this.sessionClients.get(scope)!.mark)
   }
 
   /** Whether the session is open in a game that asks which sessions it has to close. */
   isAttended(scope: string): boolean {
-    return this.isPlayed(scope) && this.attends(this.users.get(scope)!)
+    return this.isPlayed(scope) && this.attends(this.sessionClients.get(scope)!)
   }
 
   /**
@@ -123,8 +131,8 @@ export class RemoteGames {
    * guesses that a session which has not been saved since this node's start has ended with the earlier run.
    */
   mayBePlayed(scope: string): boolean {
-    const user = this.users.get(scope)
-    return user !== undefined && this.instanceOf(user.client) === user.instance
+    const game = this.sessionClients.get(scope)
+    return game !== undefined && this.instanceOf(game.client) === game.instance
   }
 
   /** Takes a game's report, and returns the marks of the sessions that it has to close. */
@@ -138,9 +146,9 @@ export class RemoteGames {
       { instance, failing, hasListed, untilMs: nowMs + REPORT_KEPT_MS },
       MAX_GAMES,
     )
-    for (const mark of open ?? []) this.used(mark, client)
+    for (const mark of open ?? []) this.noteActivity(mark, client)
     for (const mark of ended) {
-      this.used(mark, client, true)
+      this.noteActivity(mark, client, true)
       if (isClaimable(mark)) this.note(mark, holder, true)
     }
     const wanted: string[] = []
@@ -149,7 +157,7 @@ export class RemoteGames {
       else if (!recall.hasEnded && recall.holder.instance === holder.instance) wanted.push(recall.mark.text)
     }
     // A client before 0.9.0 knows nothing of departures, but closes the sessions that are recalled.
-    for (const [scope, { instance: owner, mark }] of this.isDeparting ? this.users : [])
+    for (const [scope, { instance: owner, mark }] of this.isDeparting ? this.sessionClients : [])
       if (owner === instance && this.isPlayedWithStore(scope)) wanted.push(mark.text)
     return wanted
   }
@@ -162,7 +170,7 @@ export class RemoteGames {
     const { log } = this.parts
     this.hasInheritedSessions ??= log
       .unreconciled()
-      .some((scope) => log.remoteMark(scope) && !this.users.has(scope))
+      .some((scope) => log.remoteMark(scope) && !this.sessionClients.has(scope))
     return (this.hasInheritedSessions || this.hasEngineSessions) && !this.hasListed(holder)
   }
 
@@ -172,17 +180,20 @@ export class RemoteGames {
     return [...this.reports.values()].flatMap(({ failing, untilMs }) => (nowMs < untilMs ? failing : []))
   }
 
-  /** A client before 0.9.0 never lists its sessions, and attends only to those with a store. */
-  private attends(user: User): boolean {
-    return isClaimable(user.mark) || this.hasListed(user)
+  /**
+   * Whether the game polls for recalls of this session. A client before 0.9.0 never lists its sessions, and polls only
+   * for claimable ones.
+   */
+  private attends(game: SessionClient): boolean {
+    return isClaimable(game.mark) || this.hasListed(game)
   }
 
-  private hasListed({ client, instance }: Pick<User, 'client' | 'instance'>): boolean {
+  private hasListed({ client, instance }: Pick<SessionClient, 'client' | 'instance'>): boolean {
     const report = this.reports.get(client)
     return report?.hasListed === true && report.instance === instance
   }
 
-  private reportOf({ client, instance }: Pick<User, 'client' | 'instance'>): KeptReport | undefined {
+  private reportOf({ client, instance }: Pick<SessionClient, 'client' | 'instance'>): KeptReport | undefined {
     const report = this.reports.get(client)
     return report && report.instance === instance && this.nowMs() < report.untilMs ? report : undefined
   }

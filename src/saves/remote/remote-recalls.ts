@@ -8,7 +8,7 @@ import type { SaveParts } from '../save-parts.js'
 
 /** The most saves whose wait is remembered. The one that a login has asked for least recently is forgotten first. */
 const MAX_WAITS = 16_384
-/** When a login that has met the hold of a backup asks again. */
+/** The delay after which a login asks again during a *hold*, in which a backup pauses all saves. */
 const HELD_MS = 100
 
 /** A login that has found its save open in a game which closes sessions on request. */
@@ -30,9 +30,12 @@ interface Wait {
 }
 
 /**
- * Decides when a game in another process may claim a save that another such game has open (invariant U5). A game and its node
- * can each outlive the other, so neither the heartbeats nor the end of that node count. The game is silent for as long as its
- * save keeps one revision. Only an operator who retires the server, or makes it leave, declares that its game is gone too.
+ * Decides when a game in another process may *claim* a save, by replacing its revision, while another such game, the
+ * *holder*, has it open (invariant U5). The login first *recalls* the save, which asks the holder to close it.
+ *
+ * A game and its node can each outlive the other, so neither the heartbeats nor the end of that node count. The game is
+ * silent for as long as its save keeps one revision. Only an operator who retires the server, or makes it leave,
+ * declares that its game is gone too.
  */
 export class RemoteRecalls {
   private readonly waits = new Map<string, Wait>()
@@ -69,8 +72,8 @@ export class RemoteRecalls {
     const waitedMs = Math.min(login.waitedMs, unchangedMs)
     const isLate = (wait.wasHeld ? waitedMs : login.waitedMs) >= timeoutMs
     // Only a game with the longer limit saves often enough for an unchanged save to mean silence between two logins.
-    const withheldMs = takeOverSilentAfterMs === undefined ? waitedMs : unchangedMs
-    const leftMs = untilTakeOver(login, { hasEnded: wait.hasEnded, waitedMs, withheldMs, isLate })
+    const unresponsiveMs = takeOverSilentAfterMs === undefined ? waitedMs : unchangedMs
+    const leftMs = untilTakeOver(login, { hasEnded: wait.hasEnded, waitedMs, unresponsiveMs, isLate })
     if (leftMs < 1) return 0
     if (!isLate) return Math.ceil(leftMs)
     throw new SaveOwnerUnavailableError(
@@ -86,6 +89,6 @@ export class RemoteRecalls {
     wait.isAsking = false
     wait.hasEnded ||= answer
       ? answer.status === 'done' && answer.hasEnded === true
-      : this.parts.standingOf(mark.owner) === 'departed'
+      : this.parts.membershipOf(mark.owner) === 'departed'
   }
 }

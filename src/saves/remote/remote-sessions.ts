@@ -1,3 +1,10 @@
+/**
+ * A save's *mark* names its *owner*, the server that wrote it, and a checkpoint in that server's undo log. In a
+ * *handover*, the owner *fences* (ends) its session, undoes the moves that the save lacks, and *seals* the mark against
+ * any further undo. A save that was taken over without the owner's answer *carries* the mark until then. An *embedded*
+ * session is one in the node's own process.
+ */
+
 import {
   AbortedError,
   CheckpointTooOldError,
@@ -21,11 +28,11 @@ import { awaitStartupCheck } from '../../items/checkpoints/startup-wait.js'
 import type { Storage } from '../../items/storage/storage.js'
 import { correctionsOf, type FinishedHandover, type Holder, isOfOutdatedSave } from '../core/handover.js'
 import {
-  type OpeningFacts,
+  chooseOpenAction,
+  type OpenRequestFacts,
   type RemoteSave,
   readCarried,
   readSave,
-  routeOfOpening,
 } from '../core/remote-save.js'
 import type { SaveCorrection } from '../core/save-correction.js'
 import { wrapState } from '../core/save-envelope.js'
@@ -44,13 +51,14 @@ import { RemoteRecalls, type WaitingLogin } from './remote-recalls.js'
 import { StrandedSaves } from './stranded-saves.js'
 
 /** The most saves that games in other processes are opening at once. */
-export const MAX_REMOTE_OPENINGS = 65_536
-/** How long the outcome of an opening waits for a game that has stopped asking for it. */
+export const MAX_PENDING_OPENS = 65_536
+/** How long the outcome of a load waits for a game that has stopped asking for it. */
 const OUTCOME_KEPT_MS = 60_000
 /**
- * The requests of a game that show that it still wants a save after a fence. A client has one request in flight, and collects
- * further calls for the next. The first may have been sent before the fence, and the second may carry calls that were collected
- * before it. A call in the third was made after the game had the answer to the first, which left the node after the fence.
+ * The number of requests by which a game shows that it still wants a save after a fence. A client has one request in
+ * flight, and collects further calls for the next. The first may have been sent before the fence, and the second may
+ * carry calls that were collected before it. A call in the third was made after the game had the answer to the first,
+ * which left the node after the fence.
  */
 const CONFIRMING_REQUESTS = 3
 const DEPARTURE_POLL_MS = 50
@@ -105,7 +113,7 @@ type Loaded = Pick<RemoteSession, 'carried' | 'corrections' | 'isTakeOver' | 'ou
     | { readonly how: 'resumed'; readonly mark: Mark }
   )
 
-interface Opening {
+interface PendingOpen {
   /** The text of the mark that is being loaded. */
   readonly text: string
   /** Returns or throws the outcome, once there is one. */
@@ -114,7 +122,7 @@ interface Opening {
   onAsked?: ((isSame: boolean, request: object) => void) | undefined
 }
 
-interface Neighbours {
+interface SessionRegistry {
   readonly stopped: AbortSignal
   /** Whether `node.saves.open()` has the scope in this process. */
   isEmbedded(scope: string): boolean
@@ -130,10 +138,10 @@ export class RemoteSessions {
   readonly games: RemoteGames
   readonly stranded: StrandedSaves
   /**
-   * An opening is removed when the game fetches its outcome, or a minute after that is known. Beyond
-   * `MAX_REMOTE_OPENINGS`, calls are refused.
+   * The loads under way, by scope. Each is removed when the game fetches its outcome, or a minute after that is known.
+   * Beyond `MAX_PENDING_OPENS`, calls are refused.
    */
-  private readonly openings = new Map<string, Opening>()
+  private readonly pendingOpens = new Map<string, PendingOpen>()
   /**
    * The save that each opening session replaces. A restart forgets it, and leaves its owner to evict the scope. It is
    * removed with the session's first mark.
@@ -141,27 +149,27 @@ export class RemoteSessions {
   private readonly replaced = new WeakMap<Mark, { readonly save: SaveMark; readonly isUnchanged: boolean }>()
   private readonly carried: RemoteCarriedMarks
   private readonly recalls: RemoteRecalls
-  /** Most operations name the same session as the one before. */
+  /** Caches the latest parsed mark, because most operations name the same session as the one before. */
   private lastParsed: SaveMark | undefined
 
   constructor(
     private readonly parts: SaveParts,
     private readonly owner: SaveOwner,
     private readonly channel: HandoverChannel,
-    private readonly neighbours: Neighbours,
+    private readonly registry: SessionRegistry,
   ) {
-    this.carried = new RemoteCarriedMarks(parts, channel, neighbours.stopped)
+    this.carried = new RemoteCarriedMarks(parts, channel, registry.stopped)
     this.recalls = new RemoteRecalls(parts, channel)
     this.games = parts.games
     this.stranded = new StrandedSaves(parts, {
-      ...neighbours,
+      ...registry,
       isReconciling: (scope) => owner.isReconciling(scope),
     })
   }
 
   /**
-   * Has the games close their sessions and reconcile their stranded saves, for so long at most. Returns undefined if there is
-   * nothing to wait for.
+   * Has the games close their sessions and reconcile the saves that crashes have left open, within the timeout. Returns
+   * undefined if there is nothing to wait for.
    */
   closeForDeparture(timeoutMs: number): Promise<unknown> | undefined {
     const { games, host, log } = this.parts
@@ -176,7 +184,7 @@ export class RemoteSessions {
 
   /** See `RemoteRecalls.recall`. @throws InvalidArgumentError too */
   recall(session: string, login: WaitingLogin): number {
-    this.requireStaying()
+    this.requireNotDeparting()
     return this.recalls.recall(this.parse(session), login)
   }
 
@@ -209,9 +217,9 @@ export class RemoteSessions {
     return this.games.isAttended(key) ? 'attended' : 'unattended'
   }
 
-  /** A client has opened or saved this session. @throws InvalidArgumentError */
+  /** Records that a client has opened or saved this session. @throws InvalidArgumentError */
   usedBy(session: string, client: string): void {
-    this.parts.games.used(this.parse(session), client)
+    this.parts.games.noteActivity(this.parse(session), client)
   }
 
   /** @throws InvalidArgumentError */
@@ -220,7 +228,7 @@ export class RemoteSessions {
   }
 
   /** Reports what the stored save of a session that was taken over has or lacks. @throws InvalidArgumentError */
-  outlived(session: string, surplus: ReadonlyMap<string, bigint>): void {
+  reportLostSave(session: string, surplus: ReadonlyMap<string, bigint>): void {
     const { scope } = this.parse(session).checkpoint
     const why =
       "a game here could not store a session's last save, because it was taken over or its snapshot failed"
@@ -248,15 +256,15 @@ export class RemoteSessions {
       )
     this.parts.host.requireWritable()
     this.parts.requireAccepted()
-    if (this.neighbours.isEmbedded(key))
+    if (this.registry.isEmbedded(key))
       throw new ConflictError(`${key} has a session in the process of the node; close that first`)
-    if (!options.ifStranded) this.requireStaying()
+    if (!options.ifStranded) this.requireNotDeparting()
     else if (!this.stranded.has(key)) throw new SaveInUseError(key, this.parts.serverId)
     if (this.parts.moveGate.isClosing || this.parts.awaitsStrongStore()) return undefined
     this.parts.admission.admit(key, [REMOTE_STORE])
     const { outdated } = this.parts
     const isOutdated = mark !== undefined && mark.kind !== 'manual' && outdated.has(mark)
-    const facts: OpeningFacts = {
+    const facts: OpenRequestFacts = {
       ...options,
       mark,
       carriesMarks: carried.length > 0,
@@ -264,7 +272,7 @@ export class RemoteSessions {
       isOutdated,
       equivalent: isOutdated ? outdated.equivalentOf(mark) : undefined,
     }
-    const session = this.follow(key, facts, carried, options)
+    const session = this.performOpen(key, facts, carried, options)
     if (!session || !isOutdated) return session
     outdated.loaded(mark)
     return { ...session, isOutdated }
@@ -272,7 +280,8 @@ export class RemoteSessions {
 
   /**
    * Notes that a save of this session is stored. That frees the operations in it, and lets a new session begin.
-   * @throws InvalidArgumentError, ScopeClosedError; NotRunningError for a first save while a standing report may deny the session
+   * @throws InvalidArgumentError, ScopeClosedError; NotRunningError for a first save while the mesh may still believe
+   * that this server is stopped and has no saves
    */
   confirm(session: string, position: number, isClosed: boolean, settled: readonly SettledMark[] = []): void {
     const { journal, log, outdated } = this.parts
@@ -328,7 +337,8 @@ export class RemoteSessions {
     this.parts.moveGate.requireOpen()
     const scope = scopeOfKey(checkpoint.scope)
     const before = log.nextNumber
-    // The fence is up at all other times, because the game would not count an operation that merely names the scope.
+    // The scope refuses operations at all other times, because the game would not record the position of one that
+    // merely names it.
     const result = log.fence.liftedFor(checkpoint.scope, () => write(scope))
     return { result, position: log.nextNumber === before ? undefined : log.nextNumber }
   }
@@ -338,36 +348,36 @@ export class RemoteSessions {
     return new Trade(this.parts, home, steps)
   }
 
-  private follow(
+  private performOpen(
     scope: string,
-    facts: OpeningFacts,
+    facts: OpenRequestFacts,
     carried: readonly SaveMark[],
     options: RemoteOpenOptions,
   ): RemoteSession | undefined {
-    const route = routeOfOpening(facts)
-    switch (route.to) {
+    const action = chooseOpenAction(facts)
+    switch (action.to) {
       case 'wait':
         return undefined
       case 'first-login':
         return this.begin(scope, { how: 'loaded', corrections: [] }, options)
       case 'load-closed':
-        return this.begin(scope, { how: 'loaded', corrections: [], handedOver: route.mark }, options)
+        return this.begin(scope, { how: 'loaded', corrections: [], handedOver: action.mark }, options)
       case 'refuse-outdated':
         // This throws unless an operator has accepted the save.
-        this.parts.outdated.refuse(route.mark)
-        return this.follow(scope, { ...facts, accept: true }, carried, options)
+        this.parts.outdated.refuse(action.mark)
+        return this.performOpen(scope, { ...facts, accept: true }, carried, options)
       case 'resume-manual':
-        return this.poll(scope, route.mark.text, options, (opening) =>
-          this.loadManual(route.mark, options, opening),
+        return this.poll(scope, action.mark.text, options, (pending) =>
+          this.loadManual(action.mark, options, pending),
         )
       case 'reconcile':
-        return this.poll(scope, route.mark.text, options, (opening) =>
-          this.load(route.mark, carried, options, opening),
+        return this.poll(scope, action.mark.text, options, (pending) =>
+          this.load(action.mark, carried, options, pending),
         )
       case 'reconcile-equivalent':
-        return this.poll(scope, route.mark.text, options, async (opening) => ({
-          ...(await this.handOver(route.equivalent, carried, options, opening)),
-          handedOver: route.mark,
+        return this.poll(scope, action.mark.text, options, async (pending) => ({
+          ...(await this.handOver(action.equivalent, carried, options, pending)),
+          handedOver: action.mark,
         }))
     }
   }
@@ -377,15 +387,15 @@ export class RemoteSessions {
     scope: string,
     text: string,
     options: RemoteOpenOptions,
-    load: (opening: Opening) => Promise<Loaded>,
+    load: (pending: PendingOpen) => Promise<Loaded>,
   ): RemoteSession | undefined {
-    const opening = this.openings.get(scope)
-    if (!opening) this.startOpening(scope, text, load)
-    opening?.onAsked?.(opening.text === text, options.request)
-    if (!opening?.outcome) return undefined
-    this.openings.delete(scope)
-    if (opening.text !== text) return undefined
-    const loaded = opening.outcome()
+    const pending = this.pendingOpens.get(scope)
+    if (!pending) this.startLoad(scope, text, load)
+    pending?.onAsked?.(pending.text === text, options.request)
+    if (!pending?.outcome) return undefined
+    this.pendingOpens.delete(scope)
+    if (pending.text !== text) return undefined
+    const loaded = pending.outcome()
     // Another server has taken the save since this one went back to it, so it has to be loaded anew.
     if (loaded.how === 'resumed' && this.parts.log.newestMark(scope) !== loaded.mark) return undefined
     return this.begin(scope, loaded, options)
@@ -415,17 +425,17 @@ export class RemoteSessions {
     return { ...loaded, mark: text, position: mark.at, isReady: stage === 'open' }
   }
 
-  private startOpening(scope: string, text: string, load: (opening: Opening) => Promise<Loaded>): void {
-    if (this.openings.size >= MAX_REMOTE_OPENINGS)
-      throw new OverloadedError(`${MAX_REMOTE_OPENINGS} saves are being opened; try again`)
-    const opening: Opening = { text }
-    this.openings.set(scope, opening)
+  private startLoad(scope: string, text: string, load: (pending: PendingOpen) => Promise<Loaded>): void {
+    if (this.pendingOpens.size >= MAX_PENDING_OPENS)
+      throw new OverloadedError(`${MAX_PENDING_OPENS} saves are being opened; try again`)
+    const pending: PendingOpen = { text }
+    this.pendingOpens.set(scope, pending)
     const finish = async (outcome: () => Loaded) => {
-      opening.outcome = outcome
-      await pause(this.parts.host.environment.scheduler, OUTCOME_KEPT_MS, this.neighbours.stopped)
-      if (this.openings.get(scope) === opening) this.openings.delete(scope)
+      pending.outcome = outcome
+      await pause(this.parts.host.environment.scheduler, OUTCOME_KEPT_MS, this.registry.stopped)
+      if (this.pendingOpens.get(scope) === pending) this.pendingOpens.delete(scope)
     }
-    load(opening).then(
+    load(pending).then(
       (loaded) => finish(() => loaded),
       (error: unknown) =>
         finish(() => {
@@ -438,7 +448,7 @@ export class RemoteSessions {
     mark: SaveMark,
     carried: readonly SaveMark[],
     options: RemoteOpenOptions,
-    opening: Opening,
+    pending: PendingOpen,
   ): Promise<Loaded> {
     const untilMs = this.deadlineOf(options)
     // A session that has lost a claimable save may still ask about its mark, which is harmless only after a seal.
@@ -449,12 +459,12 @@ export class RemoteSessions {
       carried.length === 0
     ) {
       // The handover refuses, or accepts, a save that this server cannot go back to.
-      const resumed = await this.resume(mark.checkpoint, mark.position, untilMs, opening).catch(
+      const resumed = await this.resume(mark.checkpoint, mark.position, untilMs, pending).catch(
         ignoreUnverifiable,
       )
       if (resumed) return resumed
     }
-    return this.handOver(mark, carried, options, opening, untilMs)
+    return this.handOver(mark, carried, options, pending, untilMs)
   }
 
   /** Presents the save to the library's loader as a store that never changes. */
@@ -462,15 +472,15 @@ export class RemoteSessions {
     mark: SaveMark,
     carried: readonly SaveMark[],
     options: RemoteOpenOptions,
-    opening: Opening,
+    pending: PendingOpen,
     untilMs = this.deadlineOf(options),
   ): Promise<Loaded> {
     const { scope } = mark.checkpoint
     const state = wrapState(null, [], { mayBeTakenOver: isClaimable(mark), carried })
     const game = {
       read: async () => ({ state, mark: mark.text }),
-      stopped: this.neighbours.stopped,
-      ...(!isClaimable(mark) && { confirmWanted: () => this.confirmWanted(scope, opening) }),
+      stopped: this.registry.stopped,
+      ...(!isClaimable(mark) && { confirmWanted: () => this.confirmWanted(scope, pending) }),
     }
     const accept = options.accept ? mark.text : undefined
     const loaded = await new SaveLoader(
@@ -501,24 +511,28 @@ export class RemoteSessions {
    * owner can tell any session of theirs that began later, and spares it.
    * @throws AbortedError if the game has given the login up
    */
-  private async confirmWanted(scope: string, opening: Opening): Promise<void> {
+  private async confirmWanted(scope: string, pending: PendingOpen): Promise<void> {
     const answered = new AbortController()
     const requests = new Set<object>()
-    opening.onAsked = (isSame, request) => {
+    pending.onAsked = (isSame, request) => {
       if (!isSame || requests.add(request).size === CONFIRMING_REQUESTS) answered.abort()
     }
-    const unlisten = onAbort(this.neighbours.stopped, () => answered.abort())
+    const unlisten = onAbort(this.registry.stopped, () => answered.abort())
     await pause(this.parts.host.environment.scheduler, OUTCOME_KEPT_MS, answered.signal)
     unlisten()
-    opening.onAsked = undefined
+    pending.onAsked = undefined
     if (requests.size >= CONFIRMING_REQUESTS) return
-    this.openings.delete(scope)
+    this.pendingOpens.delete(scope)
     throw new AbortedError(`the game no longer asks for the save of ${scope}`)
   }
 
-  private async loadManual(facts: MarkFacts, options: RemoteOpenOptions, opening: Opening): Promise<Loaded> {
+  private async loadManual(
+    facts: MarkFacts,
+    options: RemoteOpenOptions,
+    pending: PendingOpen,
+  ): Promise<Loaded> {
     const untilMs = this.deadlineOf(options)
-    const resumed = await this.resume(facts, undefined, untilMs, opening).catch(ignoreUnverifiable)
+    const resumed = await this.resume(facts, undefined, untilMs, pending).catch(ignoreUnverifiable)
     if (resumed) return resumed
     const save = { scope: facts.scope, serverId: parseMark(facts.text)!.serverId, mark: facts.text }
     if (!options.accept && !this.parts.acceptances.use(facts))
@@ -527,26 +541,29 @@ export class RemoteSessions {
     return { how: 'loaded', corrections: [] }
   }
 
-  /** Resolves with undefined if the save has been, or is being, handed over. */
+  /**
+   * Undoes the moves after a save of this server without a handover. Resolves with undefined if the save has been, or
+   * is being, handed over.
+   */
   private async resume(
     facts: MarkFacts,
     position: number | undefined,
     untilMs: number,
-    opening: Opening,
+    pending: PendingOpen,
   ): Promise<Loaded | undefined> {
     const { log, runningTime } = this.parts
     log.require(facts)
     await awaitStartupCheck(this.parts, untilMs)
     // The later session may be that of another game on this node, to which the player has gone since this request was sent.
-    if (log.newestMark(facts.scope)?.text !== facts.text) await this.confirmWanted(facts.scope, opening)
-    const isTaken = this.owner.isReconciling(facts.scope) || this.neighbours.isEmbedded(facts.scope)
+    if (log.newestMark(facts.scope)?.text !== facts.text) await this.confirmWanted(facts.scope, pending)
+    const isTaken = this.owner.isReconciling(facts.scope) || this.registry.isEmbedded(facts.scope)
     if (isTaken || log.requireKept(facts, runningTime.nowMs()).kind === 'sealed') return undefined
-    const corrections = await this.owner.goBack(facts, position)
+    const corrections = await this.owner.undoWithoutSealing(facts, position)
     const resumed = log.require(facts)
     return { how: 'resumed', mark: resumed, corrections, handedOver: this.replaced.get(resumed)?.save }
   }
 
-  private requireStaying(): void {
+  private requireNotDeparting(): void {
     if (this.games.isDeparting)
       throw new ScopeClosedError('this server is leaving the mesh; log in on another one')
   }
@@ -559,7 +576,7 @@ export class RemoteSessions {
 
   private requireLive({ scope, text }: MarkFacts): Mark {
     const mark = this.parts.log.remoteMark(scope)
-    if (mark?.text === text && !this.owner.isReconciling(scope) && !this.neighbours.isEmbedded(scope))
+    if (mark?.text === text && !this.owner.isReconciling(scope) && !this.registry.isEmbedded(scope))
       return mark
     throw new ScopeClosedError(
       `the save session of ${scope} has ended: it was closed, or the save was opened again`,

@@ -10,10 +10,10 @@ import { isClaimable, parseSaveMark } from '../core/save-mark.js'
 import type { SaveParts } from '../save-parts.js'
 
 /** The most saves that one answer names. */
-const MAX_NAMED = 32
-/** A game that has not asked for so long no longer lends its store. */
-const LENT_MS = 30_000
-/** A pass ends when no save has been dealt with for so long, which is more than a game waits for a login that has claimed one. */
+const MAX_SAVES_PER_ANSWER = 32
+/** A game that has not polled for this long no longer counts as a lender. */
+const LENDER_TIMEOUT_MS = 30_000
+/** A pass ends after this long without progress. That is longer than a game waits for a login that has claimed a save. */
 const STALLED_MS = 45_000
 /** The time that an engine gets to confirm the last save of a session before `doctor` names it. */
 const LAST_SAVE_MS = 30_000
@@ -40,7 +40,10 @@ export interface SkippedSave {
 interface NamedSave {
   readonly scope: string
   readonly checkpoint: string
-  /** A save that neither has, carries nor has replaced one of these checkpoints may be in an old copy of the store. */
+  /**
+   * The checkpoints that this server still keeps. A save that does not descend from one of them may be in an old copy
+   * of the store.
+   */
   readonly expected: string[] | undefined
   /** The session that was reported as having the save in use, if its server has departed. */
   readonly ended: string | undefined
@@ -49,36 +52,39 @@ interface NamedSave {
 interface Lender {
   readonly instance: string
   readonly untilMs: number
-  /** By scope, while it is stranded. */
+  /** The saves that this game has left as they are, by scope, for as long as they are stranded. */
   readonly skipped: Map<string, SkippedSave & { readonly retryAtMs: number }>
 }
 
-interface Neighbours {
+interface SessionRegistry {
   isEmbedded(scope: string): boolean
   isReconciling(scope: string): boolean
 }
 
 /**
- * The saves of games in other processes that need this server, and that nobody is known to play. The node cannot reach their
- * store, so it names them to the games that lend one, and those open and close them. The journal does not say whose a session
- * was, so after a restart every lender hears of every such save, and goes by the holder that its store has.
+ * Tracks the *stranded* saves of games in other processes: their sessions seem to have ended without a last save, so
+ * this server's undo log still has their *marks* (checkpoints) and the moves after them.
+ *
+ * The node cannot reach their store. It therefore names them to the *lenders*, the games that offer to reconcile saves
+ * by opening and closing them. The journal does not record which game had a session, so after a restart every lender is
+ * told of every such save, and decides by the game that the stored save names.
  */
 export class StrandedSaves {
   /** By the name of the client. */
   private readonly lenders = new Map<string, Lender>()
-  /** A backup or a departure is waiting for the lenders. */
+  /** Set while a backup or a departure waits for the lenders to go through all saves. `fewest` is the lowest number left so far. */
   private pass: { readonly id: string | undefined; fewest: number; untilMs: number } | undefined
 
   constructor(
     private readonly parts: SaveParts,
-    private readonly neighbours: Neighbours,
+    private readonly registry: SessionRegistry,
   ) {}
 
   has(scope: string): boolean {
     const { games, log } = this.parts
-    if (!log.isUnreconciled(scope) || games.isPlayed(scope) || this.neighbours.isEmbedded(scope)) return false
-    // A sealed mark no longer shows what kind of session has made it.
-    return log.remoteMark(scope) !== undefined || games.userOf(scope) !== undefined || this.lenders.size > 0
+    if (!log.isUnreconciled(scope) || games.isPlayed(scope) || this.registry.isEmbedded(scope)) return false
+    // A mark whose undo is complete (sealed) no longer shows what kind of session has made it.
+    return log.remoteMark(scope) !== undefined || games.clientOf(scope) !== undefined || this.lenders.size > 0
   }
 
   /** Takes a lender's report, and returns the next saves that it should reconcile. @throws as `readMark` */
@@ -88,7 +94,12 @@ export class StrandedSaves {
     const before = this.lenders.get(client)
     // A restarted game may lend another store, or a repaired one.
     const skipped: Lender['skipped'] = before?.instance === instance ? before.skipped : new Map()
-    remember(this.lenders, client, { instance, skipped, untilMs: nowMs + LENT_MS }, MAX_REQUEST_CLIENTS)
+    remember(
+      this.lenders,
+      client,
+      { instance, skipped, untilMs: nowMs + LENDER_TIMEOUT_MS },
+      MAX_REQUEST_CLIENTS,
+    )
     for (const skip of reported) {
       const { scope } = readMark(skip.checkpoint, serverId)
       remember(skipped, scope, { ...skip, retryAtMs: nowMs + RETRY_MS[skip.reason] }, MAX_SCOPES)
@@ -105,7 +116,7 @@ export class StrandedSaves {
       return !skip || nowMs >= skip.retryAtMs || this.endedSession(skip) !== undefined
     })
     const movesFirst = new Set([...due.filter((scope) => log.hasMoves(scope)), ...due])
-    const named = [...movesFirst].slice(0, MAX_NAMED).map((scope) => ({
+    const named = [...movesFirst].slice(0, MAX_SAVES_PER_ANSWER).map((scope) => ({
       scope,
       checkpoint: log.newestMark(scope)!.text,
       expected: this.expectedOf(scope),
@@ -115,8 +126,9 @@ export class StrandedSaves {
   }
 
   /**
-   * Frees the marks up to a checkpoint that `next` has named. The game has since read a save which a session of another server
-   * has written, which is as `expected`, and which carries no mark of this one. That server's release has been lost.
+   * Frees the marks up to a checkpoint that `next` has named, if the message that should have freed them was lost. The
+   * game calls this after it has read a save of another server that descends from an `expected` checkpoint and needs
+   * nothing from this one.
    * @throws as `readMark` and `changeMarks`
    */
   release(checkpoint: string): void {
@@ -124,7 +136,7 @@ export class StrandedSaves {
     const { scope } = readMark(checkpoint, serverId)
     const newest = log.newestMark(scope)
     host.requireWritable()
-    if (newest?.text !== checkpoint || !this.has(scope) || this.neighbours.isReconciling(scope)) return
+    if (newest?.text !== checkpoint || !this.has(scope) || this.registry.isReconciling(scope)) return
     // Unlike a closed mark, a sealed one says nothing about the position at which its session has ended.
     changeMarks(journal, [{ scope, marks: [{ ...newest, kind: 'sealed', stage: undefined, isKept: false }] }])
   }
@@ -152,7 +164,7 @@ export class StrandedSaves {
     return this.isAwaited ? size : 0
   }
 
-  /** Makes a pass, and waits so long at most for its end. */
+  /** Starts a pass, and waits until it ends or the time is up. */
   async reconcileWithin(timeoutMs: number): Promise<void> {
     this.advance()
     await holdsWithin(this.parts.host.environment, () => this.left() === 0, timeoutMs, POLL_MS)
@@ -163,8 +175,8 @@ export class StrandedSaves {
     const { games, log } = this.parts
     const pending = this.pending()
     const mayBeSaving = (scope: string) => {
-      const user = games.userOf(scope)
-      return user?.hasEnded === true && this.nowMs() - user.heardMs < LAST_SAVE_MS
+      const game = games.clientOf(scope)
+      return game?.hasEnded === true && this.nowMs() - game.heardMs < LAST_SAVE_MS
     }
     const scopes = this.all().filter(
       (scope) => log.hasOpenMoves(scope) && !pending.has(scope) && !mayBeSaving(scope),
@@ -176,7 +188,7 @@ export class StrandedSaves {
   remedy(scopes: readonly string[] = this.all()): string | undefined {
     const stranded = scopes.filter((scope) => this.has(scope))
     if (stranded.length === 0) return undefined
-    const lenders = this.present()
+    const lenders = this.activeLenders()
     const skips = lenders.flatMap(([, { skipped }]) => stranded.flatMap((scope) => skipped.get(scope) ?? []))
     const failed = skips.find(({ reason }) => reason === 'failed')
     if (failed) return `The game cannot reconcile them in its store: ${failed.problem ?? 'see its log'}`
@@ -192,7 +204,10 @@ export class StrandedSaves {
       : `${ofEngine}. A Java game with a store reconciles its saves by itself while it runs, if it calls lendStore`
   }
 
-  /** The first save of an opening session may never have been stored, and an operator who settles a save vouches for it. */
+  /**
+   * Returns `NamedSave.expected`, or undefined if any save will do: a first save may never have been stored, or an
+   * operator has settled the moves.
+   */
   private expectedOf(scope: string): string[] | undefined {
     const { log } = this.parts
     const marks = log.keptMarks(scope)
@@ -203,7 +218,7 @@ export class StrandedSaves {
 
   private endedSession(skip: SkippedSave | undefined): string | undefined {
     const mark = parseSaveMark(skip?.session)
-    return mark && this.parts.standingOf(mark.owner) === 'departed' ? mark.text : undefined
+    return mark && this.parts.membershipOf(mark.owner) === 'departed' ? mark.text : undefined
   }
 
   private all(): string[] {
@@ -212,15 +227,15 @@ export class StrandedSaves {
 
   private scopesOf(client: string): string[] {
     return this.all().filter((scope) => {
-      const user = this.parts.games.userOf(scope)
-      return !user || (user.client === client && isClaimable(user.mark))
+      const game = this.parts.games.clientOf(scope)
+      return !game || (game.client === client && isClaimable(game.mark))
     })
   }
 
   /** The saves that a lender has yet to look at, or will reconcile unless the login that has claimed them does. */
   private pending(): Set<string> {
     return new Set(
-      this.present().flatMap(([client, { skipped }]) =>
+      this.activeLenders().flatMap(([client, { skipped }]) =>
         this.scopesOf(client).filter((scope) => {
           const skip = skipped.get(scope)
           return !skip || skip.reason === 'claimed' || this.endedSession(skip) !== undefined
@@ -229,7 +244,7 @@ export class StrandedSaves {
     )
   }
 
-  private present(): [string, Lender][] {
+  private activeLenders(): [string, Lender][] {
     return [...this.lenders].filter(
       ([client, { instance, untilMs }]) =>
         this.nowMs() < untilMs && !this.parts.games.isReplaced({ client, instance }),

@@ -2,7 +2,7 @@ import { SaveCallbackError, SaveWriteStalledError, SiloMeshError } from '../../b
 import type { Clock } from '../../base/ports/environment.js'
 import type { SaveKind } from '../core/store-uses.js'
 
-/** Only a load shows that loads work again, and a quiet server may not get one for hours. */
+/** How long failures are reported. Only a successful load clears them earlier, and a quiet server may not get one for hours. */
 const REMEMBERED_MS = 300_000
 
 interface Streak {

@@ -6,7 +6,7 @@ import type { SaveMark } from '../core/save-mark.js'
 import type { OpenedStore } from '../core/store-uses.js'
 import type { CheckedSaveOptions, LoginReadContext, SaveCallContext, StoredSave } from '../save-options.js'
 
-export type Remark = (state: unknown, from: SaveMark, to: SaveMark, aborted: AbortSignal) => Promise<void>
+export type SwapMark = (state: unknown, from: SaveMark, to: SaveMark, aborted: AbortSignal) => Promise<void>
 
 /** Calls the asynchronous callbacks of one session, each with a signal and a time limit. */
 export class GameCallbacks {
@@ -53,17 +53,17 @@ export class GameCallbacks {
         throw new SaveCallbackError(`the save of ${scope} is out of reach: ${detail}; try again`, { cause })
       }
     }
-    return this.limited(read, () => this.tooSlow('read'), signal)
+    return this.withTimeout(read, () => this.timeoutError('read'), signal)
   }
 
-  /** Writes a stored save back under another mark. Only a store that compares and swaps can do that safely. */
-  get remark(): Remark | undefined {
+  /** The function that rewrites a stored save under another mark (version), or undefined unless the store compares and swaps. */
+  get swapMark(): SwapMark | undefined {
     const { options } = this
     if (!options.comparesAndSwaps) return undefined
     return async (state, from, to, aborted) => {
       const write = ({ signal }: SaveCallContext) =>
         options.write({ state, mark: to.text }, { replaces: from.text, signal })
-      await this.limited(write, () => this.tooSlow('write'), aborted)
+      await this.withTimeout(write, () => this.timeoutError('write'), aborted)
     }
   }
 
@@ -77,11 +77,11 @@ export class GameCallbacks {
         this.isApplying = false
       }
     }
-    return this.limited(applying, () => this.tooSlow(name))
+    return this.withTimeout(applying, () => this.timeoutError(name))
   }
 
   /** Settles as the callback does, unless the time is up or the signal fires first. The callback may then still run. */
-  limited<Result>(
+  withTimeout<Result>(
     callback: (context: SaveCallContext) => Result | Promise<Result>,
     timeoutError: () => Error,
     signal: AbortSignal = this.stopped,
@@ -100,7 +100,7 @@ export class GameCallbacks {
     })
   }
 
-  private tooSlow(name: 'apply' | 'correct' | 'read' | 'write'): SaveCallbackError {
+  private timeoutError(name: 'apply' | 'correct' | 'read' | 'write'): SaveCallbackError {
     return new SaveCallbackError(
       `${termsOf(this.options)[name]} of ${this.scope} did not finish within ${this.options.callbackTimeoutMs} ms; try again, or raise callbackTimeoutMs`,
     )

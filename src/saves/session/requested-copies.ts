@@ -2,7 +2,10 @@ import { InvalidArgumentError, SiloMeshError } from '../../base/model/errors.js'
 import type { Logger } from '../../base/model/logger.js'
 import type { RequestedCopy } from '../save-options.js'
 
-/** Each has a mark. A scope keeps only so many, and these must not push out that of a save which is on its way to the store. */
+/**
+ * The most copies that wait for a save. Each uses one of the few marks (checkpoints) that the undo log keeps for a
+ * session, and they must not evict the mark of a save in flight.
+ */
 const MAX_WAITING = 4
 const MAX_REASON_LENGTH = 100
 
@@ -10,20 +13,21 @@ const MAX_REASON_LENGTH = 100
 export interface CopyingSession {
   readonly key: string
   readonly keepsEarlier: boolean
-  /** Why a snapshot of this moment might not match a mark of it. */
+  /** Why no consistent snapshot can be taken at this moment, or undefined if one can. */
   readonly obstacleToCopy: string | undefined
   captureCopy(): Omit<RequestedCopy, 'reason'>
 }
 
-/** A reason may hold what players have typed, so a long one is cut rather than refused. */
+/** A reason may hold what players have typed, so a long one is truncated rather than refused. */
 export function boundedReason(reason: string): string {
   if (reason.length <= MAX_REASON_LENGTH) return reason
   return `${reason.slice(0, MAX_REASON_LENGTH - 1).replace(/\p{Surrogate}$/u, '')}…`
 }
 
 /**
- * The copies that a game has asked for. They go to the store with a later save, because only that makes the moves before them
- * final. A copy that was stored by itself could contain moves which a crash then undoes.
+ * The snapshots that a game has asked to keep with `keepCopy()`. They go to the store with a later save, because only
+ * that makes the moves before them final. A copy that was stored by itself could contain moves which a crash then
+ * undoes.
  */
 export class RequestedCopies {
   /** Oldest first. The list is replaced at each change, so a save can hold on to it. */
@@ -56,7 +60,7 @@ export class RequestedCopies {
     }
   }
 
-  /** A save with these copies is stored. */
+  /** Forgets the copies that a stored save has included. */
   stored(copies: readonly RequestedCopy[] = []): void {
     this.hasWarned = false
     if (copies.length > 0) this.waiting = this.waiting.filter((copy) => !copies.includes(copy))

@@ -55,7 +55,10 @@ export class SaveSession implements AsyncDisposable {
     return this.#driver.inherited.carried.map(({ owner }) => owner)
   }
 
-  /** @internal One of this session's containers as the session calls it, and the name under which its moves are booked. */
+  /**
+   * @internal Wraps one of this session's containers for transfers, and returns it with the name under which its moves
+   * are recorded.
+   */
   guard(container: Container<Amount>): { by: string; guarded: GuardedContainer } {
     const inventory = this.#inventory('containers.attach')
     const by = inventory.nameOf(container)

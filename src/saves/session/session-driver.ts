@@ -1,3 +1,16 @@
+/**
+ * The terms of this file:
+ *
+ * - The *scope* is the session's player or world. While it is *fenced*, it refuses operations.
+ * - A *mark* is a snapshot's position in the undo log, and its version in the store. A session that takes the save over
+ *   from this one *carries* its last mark.
+ * - A *deal* moves items between saves, and *ties* their sessions into a *group* until a *cut* has stored them
+ *   atomically.
+ * - A *hold* is the pause of all moves and saves in which a backup *pins* a snapshot of each session.
+ * - The *share* is the session's unsaved insertions, which nobody else may take.
+ * - A *lent* session is one that the library has opened for an offline player.
+ */
+
 import {
   assertInvariant,
   DiskFullError,
@@ -32,13 +45,13 @@ import type { Replacement } from '../core/stored-save.js'
 import type { GroupMember } from '../groups/group-member.js'
 import type { HandoverChannel } from '../handover/handover-channel.js'
 import { InheritedMarks, type InheritingSession } from '../handover/inherited-marks.js'
-import type { HeldScope } from '../handover/save-owner.js'
+import type { LocalSession } from '../handover/save-owner.js'
 import { SessionGate } from '../hold/session-gate.js'
 import { SessionInventory } from '../inventory/session-inventory.js'
 import type { CheckedSaveOptions } from '../save-options.js'
 import type { SaveParts } from '../save-parts.js'
-import { charactersOf } from '../writing/held-logouts.js'
-import { LastingWait } from '../writing/lasting-wait.js'
+import { LastingServerWait } from '../writing/lasting-server-wait.js'
+import { charactersOf } from '../writing/pending-logouts.js'
 import { RefusedState } from '../writing/refused-state.js'
 import { ReplicationWait } from '../writing/replication-wait.js'
 import type { SaveOutage } from '../writing/save-outage.js'
@@ -55,7 +68,7 @@ export interface SessionEvents {
   readonly stopped: AbortSignal
   /** The session has ended and none of its writes can take effect any more. */
   ended(): void
-  /** The session has given up a write that may still land, and no take-over will fence it. */
+  /** The session has given up a write that may still take effect, and no take-over will fence it. */
   stalled(): void
   /** Another session has overwritten the save, so no save contains the operations since `lastSaved`. */
   overwritten(lastSaved: SaveMark): void
@@ -71,7 +84,7 @@ export interface SessionEvents {
 }
 
 /** The snapshot of a session that a backup will find in the store. */
-export interface FixedSnapshot {
+export interface BackupSnapshot {
   readonly scope: string
   readonly carriesMarks: boolean
   /** Resolves to false if the stored save does not match the storages. */
@@ -82,7 +95,7 @@ export interface FixedSnapshot {
 export class SessionDriver
   implements
     CopyingSession,
-    HeldScope,
+    LocalSession,
     InheritingSession,
     OpeningSession,
     ScheduledSession,
@@ -103,14 +116,14 @@ export class SessionDriver
   member: GroupMember | undefined
   machine: Session<Snapshot, Capture> = NEW_SESSION
   /** Undefined unless the server is disposable. */
-  private readonly lasting: LastingWait | undefined
+  private readonly lastingServer: LastingServerWait | undefined
   private readonly replication: ReplicationWait
   private readonly ending = new AbortController()
   private readonly copies: RequestedCopies
   private readonly refused = new RefusedState()
-  private isSuspect = false
-  /** Whether the moves after the last snapshot that the store has got are being undone, so that it must get no other. */
-  private isWithheld = false
+  private suspectsTakeOver = false
+  /** Set once a stopping server undoes the moves after the last snapshot that it has sent. The store must then get no later one. */
+  private areWritesBlocked = false
   /** Whether the saves fail or are overdue, as far as `SaveOutage` has heard. */
   private isBehind = false
   /** Whether a save with the game's state has gone to the writer, and so may reach the store. */
@@ -119,7 +132,7 @@ export class SessionDriver
   private tail: Promise<unknown> = Promise.resolve()
   /** A save that has not taken its snapshot yet, so that further callers can share it. */
   private queued: Promise<void> | undefined
-  /** Set during the callback of `together`, with the reason of a logout in it. */
+  /** Set during the callback of `together`. `closed` is the reason if the callback has closed the session. */
   private change: { closed?: Error } | undefined
   /** What every call of `close` returns. */
   private closing: Promise<void> | undefined
@@ -145,7 +158,8 @@ export class SessionDriver
       (stores, signal = events.stopped) => parts.admission.admitLogin(key, stores, { ...options, signal }),
     )
     this.writer = new SaveWriter(parts, this, this.game, options, this.policy)
-    this.lasting = parts.heldByLasting && new LastingWait(parts.heldByLasting, () => this.requireNotEnded())
+    this.lastingServer =
+      parts.heldByLasting && new LastingServerWait(parts.heldByLasting, () => this.requireNotEnded())
     this.replication = new ReplicationWait(parts, key)
     this.snapshots = new SessionSnapshots(parts, this, options)
     this.schedule = new SaveSchedule(parts, this, options)
@@ -196,12 +210,12 @@ export class SessionDriver
     return this.member?.isTied === true
   }
 
-  /** Whether it withholds the rights to unsaved insertions. */
+  /** Whether the session has unsaved insertions that nobody else may take. */
   get hasShare(): boolean {
     return this.parts.log.shares?.has(this.key) === true
   }
 
-  /** Whether its saves fail or are overdue. */
+  /** Whether the session's saves fail or are overdue. */
   get isFailing(): boolean {
     return this.isOpen ? this.schedule.isFailing || this.state === 'overdue' : this.isBehind
   }
@@ -210,12 +224,12 @@ export class SessionDriver
     return !this.gate.isIdle
   }
 
-  /** The error that explains why the scope is held, if its store is the reason. */
+  /** The error that explains why the session still blocks other logins, if its store is the reason. */
   get stalledError(): Error | undefined {
     return this.writer.isStalled ? this.writer.stalledError() : this.writer.outage
   }
 
-  get holdsBecause(): string {
+  get busyReason(): string {
     return this.stalledError?.message ?? 'it is writing the last save of its session'
   }
 
@@ -223,7 +237,7 @@ export class SessionDriver
   async open(untilMs: number): Promise<void> {
     const { key, options, parts } = this
     // A server that could not save must not take the save away from one that can.
-    if (this.lasting) await this.lasting.require(options.signal)
+    if (this.lastingServer) await this.lastingServer.require(options.signal)
     const loaded = await new SessionLogin(parts, this.channel, this, options).run(untilMs)
     // The scope stays fenced until the stored save names this server as its owner.
     await this.write()
@@ -241,7 +255,10 @@ export class SessionDriver
     this.schedule.saveSoon()
   }
 
-  /** The next owner of a save that is taken over cannot wait for an id to be freed, or for a withdrawal to be decided. */
+  /**
+   * Throws unless an operation may use the scope now. A session that allows take-over refuses operation ids and
+   * provisional withdrawals, because the next server could not wait for this one to free or decide them.
+   */
   admit({ mayBeProvisional, operationId }: OperationTraits): void {
     if (this.policy.allowsTakeOver && (mayBeProvisional || operationId !== undefined)) {
       const what = mayBeProvisional ? 'a provisional withdrawal' : 'an operationId'
@@ -254,25 +271,26 @@ export class SessionDriver
     if (this.state === 'overdue') throw this.schedule.overdueError()
     const refusal = this.events.outage?.refusal
     if (!refusal) return
-    // The saves that have failed may be of players who have left since, or fail for reasons of their own.
+    // A successful save of this session ends the refusal. The failed ones may be of players who have left, or have
+    // causes of their own.
     this.schedule.saveSoon()
     throw refusal
   }
 
   /** Saves although nothing has changed, to show whether the store works. Returns false if this session could not tell. */
-  probeStore(): boolean {
+  testStore(): boolean {
     if (!this.isOpen || this.isBehind) return false
     this.schedule.saveSoon()
     return true
   }
 
-  /** A write has failed, or a move has been unsaved for too long. */
+  /** Records that a write has failed, or that a move has been unsaved for too long. */
   fellBehind(problem: string): void {
     if (isOver(this.state)) return
     const { outage } = this.events
     const isNews = !this.isBehind
     this.isBehind = true
-    if (this.lasting?.isLacking) outage?.lacksLastingServer()
+    if (this.lastingServer?.isLacking) outage?.lacksLastingServer()
     else if (isNews) outage?.beganToFail(this.key, problem)
   }
 
@@ -288,7 +306,10 @@ export class SessionDriver
       this.schedule.saveSoon()
   }
 
-  /** Somebody lacks its share. A session that is logging out is saving already. Returns whether the save can be counted on. */
+  /**
+   * Saves early because a caller is waiting for the share, and returns whether that save is likely to succeed soon. A
+   * closing session is saving already.
+   */
   hasten(isUrgent: boolean): boolean {
     if (!this.isOpen) return false
     this.schedule.hasten({ isChunk: 'world' in this.scope, isUrgent })
@@ -301,13 +322,16 @@ export class SessionDriver
   }
 
   sending({ mark }: CapturedSave): void {
-    if (this.isWithheld) throw this.signal.reason
+    if (this.areWritesBlocked) throw this.signal.reason
     this.events.sending(mark)
   }
 
-  /** Lets the store have no further write. What has left the inventory outside storages can be told only before the undo. */
-  withholdSnapshots(): void {
-    this.isWithheld = true
+  /**
+   * Blocks all further writes, before an undo. Items that have left outside storages are reported now, since the undo
+   * would hide them.
+   */
+  blockWrites(): void {
+    this.areWritesBlocked = true
     if (!isOver(this.state)) this.reportOutflow('the node has stopped without a last save')
   }
 
@@ -346,7 +370,7 @@ export class SessionDriver
     const writing = this.enqueue(() =>
       this.write().finally(() => {
         if (this.queued === saving) this.queued = undefined
-        this.handle({ kind: 'unfixed', by: saving })
+        this.handle({ kind: 'unpinned', by: saving })
       }),
     )
     writing.catch((error: unknown) => this.isOpen && this.saveFailed(error))
@@ -359,7 +383,10 @@ export class SessionDriver
     return saving
   }
 
-  /** The snapshot of a cut is older than this call, whereas that of a group has yet to be taken. */
+  /**
+   * Saves a tied session. A group has yet to take its snapshots, so waiting for it is enough. A cut is older than this
+   * call, so another save follows.
+   */
   private async saveTied(member: GroupMember): Promise<void> {
     const { isInGroup } = member
     if (member.isTied) await member.whenStored()
@@ -370,31 +397,31 @@ export class SessionDriver
     if (this.isOpen) this.schedule.failed(error, false)
     this.fellBehind(`saving fails with ${String(error)}`)
     this.events.saveFailed()
-    // A group ends by its own rules.
+    // For a tied session, `SaveGroups` decides when failures end it.
     if (this.isOpen && !this.isTied) this.endIfRefused(error)
   }
 
   private endIfRefused(error: unknown): void {
     const verdict = this.judgeRefusal(error)
-    // A game may keep such a session, but not while that locks items for everybody else.
+    // A game may keep a session whose state cannot be saved, but not while its share locks items for everybody else.
     if (!this.options.endsIfRefused && !this.hasShare) return
     if (verdict === 'repairable') this.schedule.saveSoon()
-    else if (verdict === 'lasting') void this.closeUnattended(new SaveStateRefusedError(this.key, error))
+    else if (verdict === 'permanent') void this.closeUnattended(new SaveStateRefusedError(this.key, error))
   }
 
-  givesUpLast(error: unknown): boolean {
-    return this.hasShare && this.judgeRefusal(error) === 'lasting'
+  shouldAbandonLastSave(error: unknown): boolean {
+    return this.hasShare && this.judgeRefusal(error) === 'permanent'
   }
 
   private judgeRefusal(error: unknown): ReturnType<RefusedState['judge']> {
     return this.refused.judge(error, this.parts.host.environment.clock.monotonicMs(), this.hasShare)
   }
 
-  /** Resolves when a cut may follow the saves that the session has captured by itself. @throws as `save` */
-  settleOwnSaves(): Promise<void> {
+  /** Resolves when the session's earlier writes are over and none is in doubt, so that a cut may follow them. @throws as `save` */
+  flushOwnSaves(): Promise<void> {
     return this.enqueue(async () => {
       if (this.writer.isInDoubt) await this.writer.resolveDoubt()
-      await this.lasting?.require()
+      await this.lastingServer?.require()
     })
   }
 
@@ -402,8 +429,8 @@ export class SessionDriver
     if (this.member) this.events.storeLostSave()
   }
 
-  /** A write that may still land has been given up. */
-  leftWriteBehind(): void {
+  /** Reports an abandoned write that may still take effect. */
+  onWriteAbandoned(): void {
     if (!this.policy.allowsTakeOver) this.events.stalled()
   }
 
@@ -433,9 +460,9 @@ export class SessionDriver
    * Takes the snapshot of a backup's hold, and stores it ahead of all later ones, which wait for the release. A session that
    * is logging in has no moves, so either of its saves will do.
    */
-  fixSnapshot(): FixedSnapshot | undefined {
+  snapshotForBackup(): BackupSnapshot | undefined {
     if (!this.isOpen && this.state !== 'closing') return undefined
-    const saving = this.gate.allowsSnapshot && !this.isTied ? this.storeFixed() : Promise.reject()
+    const saving = this.gate.allowsSnapshot && !this.isTied ? this.storeForBackup() : Promise.reject()
     const stored = saving.then(
       () => true,
       () => false,
@@ -443,20 +470,20 @@ export class SessionDriver
     return { scope: this.key, carriesMarks: this.inherited.carried.length > 0, stored }
   }
 
-  private async storeFixed(): Promise<void> {
+  private async storeForBackup(): Promise<void> {
     if (this.closing) {
       if (this.machine.logout?.kind === 'due') this.captureLast()
-      this.handle({ kind: 'logout-fixed' })
+      this.handle({ kind: 'logout-pinned' })
       return this.closing
     }
     if (this.isSaved()) return
-    // A scope keeps only so many marks, so a store that fails gets none beyond those of its own attempts.
-    if (this.machine.hold.fixed || (this.writer.isInDoubt && this.schedule.isFailing))
+    // The undo log keeps few marks for a scope, so no further one is made while the store is failing.
+    if (this.machine.hold.pinned || (this.writer.isInDoubt && this.schedule.isFailing))
       throw new SaveWriteStalledError(`an earlier save of ${this.key} is not stored yet`)
     const by = this.save()
-    this.handle({ kind: 'fixed', save: this.mark(this.takeSnapshot(false)), by })
+    this.handle({ kind: 'pinned', save: this.mark(this.takeSnapshot(false)), by })
     await by.catch((error: unknown) => {
-      // An earlier write that was in flight may have passed for this one.
+      // The success of an earlier write may have cleared the request for a prompt save, so it is made again.
       this.schedule.saveSoon()
       throw error
     })
@@ -474,8 +501,10 @@ export class SessionDriver
         this.end(error)
         throw error
       }
-      // A cut takes its turn among the session's saves, so the last one must not wait for it in their queue.
-      const saving = this.member?.isTied ? this.member.outlast(reject).then(writeLast, giveUp) : writeLast()
+      // A cut waits in the session's queue of saves, so the last save would deadlock if it waited for the cut inside that queue.
+      const saving = this.member?.isTied
+        ? this.member.waitUntilUntied(reject).then(writeLast, giveUp)
+        : writeLast()
       saving.then(resolve, reject)
     })
     this.closing.catch((error: unknown) => this.schedule.failed(error, true))
@@ -484,7 +513,7 @@ export class SessionDriver
     return this.closing
   }
 
-  /** The game is in the middle of a change. A logout takes its snapshot, and fires the signal, once the returned function is called. */
+  /** Defers a logout's snapshot and signal until the returned function is called, because the game is in the middle of a deal. */
   deferLogout(): () => void {
     if (this.change) return () => {}
     const change: { closed?: Error } = {}
@@ -495,7 +524,7 @@ export class SessionDriver
     }
   }
 
-  /** A game reacts to the end of a session by discarding the player, which a later snapshot would save as empty. */
+  /** Takes the last snapshot if possible, and only then fires the signal, at which the game discards the player's state. */
   private announceLogout(closed: Error): void {
     if (this.inventory?.isMoving === false && this.gate.isIdle) this.captureLast()
     this.ending.abort(closed)
@@ -515,7 +544,10 @@ export class SessionDriver
     }
   }
 
-  /** One value that cannot be stored would cost the player everything since the last save, so the game may repair it. */
+  /**
+   * Retries a failed last snapshot once after `onSaveFailed`, in which the game may repair the state. The player would
+   * otherwise lose everything since the last save.
+   */
   private takeLastSnapshot(): Snapshot {
     try {
       return this.takeSnapshot(true)
@@ -526,10 +558,10 @@ export class SessionDriver
     }
   }
 
-  surrender(server: string): void {
+  closeForLogin(server: string): void {
     // An admin's tool that waits for an absent owner must not keep the player waiting too.
-    const givesWay = this.isLent ? !this.hasWritten : this.state === 'loading' && this.options.ifOffline
-    if (givesWay) this.end(new SaveInUseError(this.key, server))
+    const endsAtOnce = this.isLent ? !this.hasWritten : this.state === 'loading' && this.options.ifOffline
+    if (endsAtOnce) this.end(new SaveInUseError(this.key, server))
     if (this.isOpen) void this.closeUnattended(this.closedError(`${server} is opening the same save`))
     this.writer.handle({ kind: 'wanted', isHere: server === this.parts.serverId })
   }
@@ -555,7 +587,10 @@ export class SessionDriver
     endPartners?.()
   }
 
-  /** If the cut `mayBeStored`, nobody knows how far to undo until a load has fenced the stored mark. */
+  /**
+   * Ends the session after a cut has found its save replaced. If the cut `mayBeStored`, the undo is left to the next
+   * load, which knows how far to go.
+   */
   replacedInCut(replacement: Replacement, mayBeStored: boolean): void {
     if (!isOver(this.state)) this.replaced(replacement, undefined, !mayBeStored)
     else if (replacement.kind === 'taken-over') this.events.takenOver(replacement.carried)
@@ -606,18 +641,22 @@ export class SessionDriver
     return error
   }
 
-  /** `loaded` is the save with which the player goes on, unless that is the last one which the store has acknowledged. */
+  /**
+   * Reports the items that have left or arrived outside storages since the save with which the player goes on. That is
+   * `loaded`, or by default the last acknowledged one.
+   */
   private reportOutflow(why: string, loaded?: CapturedSave): void {
-    // What has left a tied session in a deal is not doubled, and the inventory cannot tell it from what is.
+    // Items that have left in an unstored deal are not doubled, and a count cannot distinguish them from those that are.
     if (!this.isTied) this.snapshots.reportOutflow(why, this.machine.logout?.snapshot, loaded)
   }
 
   /** Lets other sessions have the scope, at once unless a callback may still replace the save or the live state. */
   private async releaseScope(): Promise<void> {
     const { stopped } = this.events
-    // The state of a lent session is no part of the running game, and a described one only once its login has succeeded.
+    // A late `apply` is harmless in a lent session, whose state the game never uses, and under `startServer`, which
+    // hands it out only after a successful login.
     const isApplying = () => this.game.isApplying && !this.isLent && !this.options.isDescribed
-    while ((this.writer.mayLand || isApplying()) && !stopped.aborted) {
+    while ((this.writer.mayTakeEffect || isApplying()) && !stopped.aborted) {
       await pause(this.parts.host.environment.scheduler, RETRY_MS, stopped)
       // The failure that ended the session has been reported, and only the end of the stall matters here.
       await this.writer.resolveDoubt().catch(() => undefined)
@@ -628,11 +667,11 @@ export class SessionDriver
 
   /** Makes the next autosave write although nothing has changed, since only a write shows that the save has been taken over. */
   suspectTakeOver(): void {
-    if (this.policy.allowsTakeOver) this.isSuspect = true
+    if (this.policy.allowsTakeOver) this.suspectsTakeOver = true
   }
 
   isSaved(): boolean {
-    return !this.isTied && !this.isInsideRun && !this.isSuspect && this.snapshots.isUnchanged()
+    return !this.isTied && !this.isInsideRun && !this.suspectsTakeOver && this.snapshots.isUnchanged()
   }
 
   recovered(): void {
@@ -646,36 +685,36 @@ export class SessionDriver
   }
 
   private async write(): Promise<'stored' | 'tied'> {
-    // A scope keeps only so many marks. New ones must not push out that of a save which may be the stored one.
+    // The undo log keeps few marks for a scope. A new one must not evict that of a save which may be the stored one.
     if (this.writer.isInDoubt) await this.writer.resolveDoubt()
-    if (this.lasting) await this.lasting.beforeCapture()
+    if (this.lastingServer) await this.lastingServer.beforeCapture()
     const save = await this.captureDurably(false)
     if (save === 'tied') return 'tied'
-    if (this.lasting) await this.lasting.require()
+    if (this.lastingServer) await this.lastingServer.require()
     this.requireNotEnded()
     this.hasWritten = true
     await this.writer.write(save)
-    if (!this.machine.hold.fixed && !this.isTied) this.snapshots.caughtUp(save)
+    if (!this.machine.hold.pinned && !this.isTied) this.snapshots.caughtUp(save)
     return 'stored'
   }
 
-  /** `giveUp` releases the caller of `close` from waiting for a store that stalls or stays away. */
-  private async writeLast(giveUp: (error: unknown) => void): Promise<void> {
+  /** Writes the last save. If the store stalls or stays away, `onDelayed` makes `close` reject while the attempts go on. */
+  private async writeLast(onDelayed: (error: unknown) => void): Promise<void> {
     const { events, key, parts } = this
     let isDelayed = false
     const delayed = (error: unknown) => {
       isDelayed = true
-      giveUp(error)
+      onDelayed(error)
     }
     try {
       const save = await this.captureLastDurably(delayed)
-      if (this.lasting) await this.lasting.outlast(delayed)
+      if (this.lastingServer) await this.lastingServer.waitWithoutLimit(delayed)
       await this.writer.writeLast(save, () => save.json?.length ?? charactersOf(save.state), delayed)
     } catch (error) {
-      if (events.stopped.aborted && !this.isWithheld)
+      if (events.stopped.aborted && !this.areWritesBlocked)
         this.reportOutflow('the node has stopped without a last save')
       if (isOver(this.state)) throw error
-      if (this.writer.hasLeftStall) this.leftWriteBehind()
+      if (this.writer.hasAbandonedStalledWrite) this.onWriteAbandoned()
       if (isDelayed)
         parts.alert({ scope: key, error }, `the last save of ${key} is given up: ${String(error)}`)
       if (this.machine.logout?.snapshot) this.reportOutflow('a last save has failed')
@@ -683,9 +722,9 @@ export class SessionDriver
     }
   }
 
-  /** A mark needs the journal, so a last save waits for a full disk as it does for a store that is away. */
-  private async captureLastDurably(giveUp: (error: unknown) => void): Promise<Capture> {
-    let freePlace: (() => void) | undefined
+  /** Captures the last save. Its mark needs the journal, so a full disk is waited out like a store that is away. */
+  private async captureLastDurably(onDelayed: (error: unknown) => void): Promise<Capture> {
+    let releaseReservation: (() => void) | undefined
     try {
       for (;;) {
         try {
@@ -695,16 +734,16 @@ export class SessionDriver
         } catch (error) {
           const snapshot = this.machine.logout?.snapshot
           if (!(error instanceof DiskFullError && snapshot?.json && snapshot.isSettled)) throw error
-          freePlace ??= this.parts.heldLogouts.hold(snapshot.json.length)
-          if (!freePlace) throw error
-          giveUp(error)
+          releaseReservation ??= this.parts.pendingLogouts.reserve(snapshot.json.length)
+          if (!releaseReservation) throw error
+          onDelayed(error)
           this.handle({ kind: 'last-taken', snapshot })
         }
         await pause(this.parts.host.environment.scheduler, RETRY_MS, this.events.stopped)
         this.requireNotEnded()
       }
     } finally {
-      freePlace?.()
+      releaseReservation?.()
     }
   }
 
@@ -714,7 +753,7 @@ export class SessionDriver
       if (this.nextSave(isLast).kind === 'held') await this.parts.moveGate.whenOpen()
       const { kind } = this.nextSave(isLast)
       save =
-        kind === 'fixed' || kind === 'tied'
+        kind === 'pinned' || kind === 'tied'
           ? this.captureNext(isLast)
           : await this.gate.whenIdle(() => this.captureNext(isLast), this.options.timeoutMs)
     }
@@ -722,7 +761,7 @@ export class SessionDriver
     // After a power cut the storages must not be older than the save.
     await save.durable()
     const { replicationWaitMs } = this.policy
-    if (replicationWaitMs !== undefined && !this.lasting)
+    if (replicationWaitMs !== undefined && !this.lastingServer)
       await this.replication.wait(replicationWaitMs, !this.isSaveAwaited)
     this.requireNotEnded()
     return save
@@ -744,8 +783,8 @@ export class SessionDriver
         return undefined
       case 'tied':
         return 'tied'
-      case 'fixed':
-        this.handle({ kind: 'unfixed', by: next.by })
+      case 'pinned':
+        this.handle({ kind: 'unpinned', by: next.by })
         return next.save
       case 'live':
         return this.mark(this.takeSnapshot(false))
@@ -762,7 +801,7 @@ export class SessionDriver
   takeSnapshot(isLast: boolean): Snapshot {
     this.requireNotEnded()
     this.queued = undefined
-    this.isSuspect = false
+    this.suspectsTakeOver = false
     this.collectCompensations()
     const copies = this.copies.waiting
     try {
@@ -776,7 +815,10 @@ export class SessionDriver
     }
   }
 
-  /** No operation may fall between a snapshot and its mark, so both belong into one turn unless the scope is fenced. */
+  /**
+   * Gives a snapshot its mark. No operation may fall between the two, so call this in the snapshot's turn unless the
+   * scope is fenced.
+   */
   mark(snapshot: Snapshot): Capture {
     const save = this.snapshots.mark(snapshot)
     this.schedule.captured()

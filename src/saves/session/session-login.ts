@@ -48,7 +48,13 @@ export interface OpeningSession {
   requireNotEnded(): void
 }
 
-/** Takes a session from 'loading' to 'opening': it gets the stored save from its owner, or takes it over, and hands it to the game. */
+/**
+ * Takes a session from 'loading' to 'opening', and hands the stored save to the game.
+ *
+ * The save's *mark* names its *owner*, the server that wrote it, which first undoes the moves that the save lacks. If
+ * the owner is away, the login *takes over*, and the save *carries* the mark for later. A *lent* session is one that
+ * the library opens for an offline player.
+ */
 export class SessionLogin {
   constructor(
     private readonly parts: SaveParts,
@@ -61,7 +67,7 @@ export class SessionLogin {
   async run(untilMs: number): Promise<LoadedSave> {
     const { options, parts } = this
     const { key } = this.session
-    // Reading and applying each take their turn, because a store answers many reads at once.
+    // Reading and applying are paced separately, because a store answers many reads at once.
     await parts.pacer.admit()
     const { contents, loaded } = await this.load(untilMs)
     await parts.pacer.admit()
@@ -79,7 +85,7 @@ export class SessionLogin {
     const { release, signal } = eitherSignal(this.session.signal, options.signal)
     try {
       const waitedMs =
-        options.isLent || channel.notices.has(key) ? await this.settlePrecedence(untilMs, signal) : 0
+        options.isLent || channel.notices.has(key) ? await this.giveLoginsPrecedence(untilMs, signal) : 0
       const loader = new SaveLoader(parts, channel, key, game, { ...options, signal }, untilMs + waitedMs)
       for (let claims = 1; ; claims++) {
         const loaded = await loader.load()
@@ -110,8 +116,9 @@ export class SessionLogin {
   }
 
   /**
-   * A crash can keep this server from learning that a logout was stored. The next server loads that clean save without asking, so the
-   * share would stay locked for as long as it is played there. Nobody will ask for an undo once a foreign save carries no mark of this server.
+   * Makes this server's unsaved moves final if the stored save has no mark of this server, since nobody will ask for
+   * their undo then. That happens when a crash hides that a logout was stored, and another server loads the save. The
+   * inserted items (the *share*) would otherwise stay locked for as long as the player stays there.
    */
   private async settleIfSuperseded(signal: AbortSignal): Promise<void> {
     const { host, journal, log, serverId, storeTurns } = this.parts
@@ -128,12 +135,12 @@ export class SessionLogin {
   }
 
   /** Lets a login go before the sessions of a lent `open`, and returns how long that took. @throws SaveInUseError */
-  private async settlePrecedence(untilMs: number, signal: AbortSignal): Promise<number> {
+  private async giveLoginsPrecedence(untilMs: number, signal: AbortSignal): Promise<number> {
     const { notices } = this.channel
     const { clock } = this.parts.host.environment
     const sinceMs = clock.monotonicMs()
-    if (this.options.isLent) await notices.give(this.session.key, this.session.id, signal)
-    else if (!this.options.ifOffline) await notices.recall(this.session.key, untilMs, signal)
+    if (this.options.isLent) await notices.broadcast(this.session.key, this.session.id, signal)
+    else if (!this.options.ifOffline) await notices.endLentSessions(this.session.key, untilMs, signal)
     return clock.monotonicMs() - sinceMs
   }
 
@@ -176,13 +183,13 @@ export class SessionLogin {
     await save.durable()
     try {
       await this.session.writer.write(save).catch(async (error: unknown) => {
-        // A store rejects a lost swap like any other failure, and only its content tells the two apart.
+        // A store may report a conflict like any other failure, so only a read tells the two apart.
         await this.session.writer.resolveDoubt()
         if (!this.session.writer.saved) throw error
       })
     } catch (error) {
       if (this.session.state === 'loading' && mayRepeat) return false
-      this.parts.owners.excuse(this.session.key)
+      this.parts.owners.resetWait(this.session.key)
       throw error
     }
     this.parts.logger.info(

@@ -1,3 +1,9 @@
+/**
+ * A snapshot becomes a save when it gets a *mark*, its position in the undo log of its player or world (the *scope*). A
+ * *fenced* scope refuses operations. A *cut* stores the saves of several sessions atomically, after a *deal* has moved
+ * items between them.
+ */
+
 import { InvalidArgumentError } from '../../base/model/errors.js'
 import { contentHash } from '../../base/util/content-hash.js'
 import { isThenable } from '../../base/util/host-callback.js'
@@ -20,7 +26,7 @@ import type { SaveParts } from '../save-parts.js'
 import type { CapturedSave } from '../writing/save-writer.js'
 import { SupportNotes } from './support-notes.js'
 
-/** A write of the session's own, the snapshot of a hold, two cuts and a logout can be under way at once. */
+/** The most saves that can be under way at once: an ordinary one, that of a backup, two cuts and a logout. */
 const MAX_UNCONFIRMED = 5
 
 type MarkedSave = Pick<CapturedSave, 'holdings' | 'mark'>
@@ -32,9 +38,12 @@ export interface Snapshot {
   readonly json: string | undefined
   readonly holdings: Holdings | undefined
   readonly moment: SaveMoment
-  /** Otherwise a compensation could still be logged after it, even in a fenced scope. */
+  /**
+   * Whether all provisional withdrawals are finished. Otherwise a compensation could still be logged later, even in a
+   * fenced scope.
+   */
   readonly isSettled: boolean
-  /** Whether it is a last one that any server may load without asking this one. */
+  /** Whether this is a last snapshot that any server may load without asking this one. */
   readonly isClean: boolean
 }
 
@@ -56,8 +65,8 @@ export interface CapturedSession {
 }
 
 /**
- * A last snapshot as it joins a cut. A clean save loads without asking this server, and the next server's first write would
- * then defeat the repetition of a cut in doubt, which ends all its members.
+ * Turns a last snapshot into an open one for a cut. Another server could load a clean save without asking, and its
+ * first write would make a retry of the cut fail, which ends all the cut's sessions.
  */
 export function leftOpen(last: Snapshot): Snapshot {
   return last.isClean ? { ...last, isClean: false, moment: { ...last.moment, isLast: false } } : last
@@ -88,7 +97,7 @@ export class SessionSnapshots {
       'player' in session.scope ? new SupportNotes(parts, session.id, options.identityComponent) : undefined
   }
 
-  /** Returns what counts the session's deals for the ledger. Only a player with an inventory has that. */
+  /** Returns the recorder of the session's deals for the ledger, or undefined unless this is a player with an inventory. */
   countDeals(): PlayerDeals | undefined {
     const { notes, parts, session } = this
     if (!notes || !parts.recorder || !session.inventory) return undefined
@@ -101,7 +110,7 @@ export class SessionSnapshots {
     return this.deals
   }
 
-  /** A last snapshot also fences the scope. @throws what the game's `snapshot` throws; InvalidArgumentError */
+  /** Takes a snapshot. A last one also fences the scope. @throws what the game's `snapshot` throws; InvalidArgumentError */
   take(occasion: Omit<SaveMoment, 'timeMs'>): Snapshot {
     const { freedIds, host, log, unfinishedWithdrawals } = this.parts
     const { inventory, key, scope } = this.session
@@ -138,7 +147,10 @@ export class SessionSnapshots {
     return this.marked(this.envelope(state, debts, version), undefined, false)
   }
 
-  /** The mark only orders the ledger's lines. It is never committed, and is durable before that of the next save is. */
+  /**
+   * Takes a snapshot for `keepCopy()`. Its mark only orders the ledger's lines, is never committed, and is durable
+   * before the next save's.
+   */
   copy(): Omit<RequestedCopy, 'reason'> {
     const { json, state } = this.serialise()
     const copied: unknown = JSON.parse(json ?? strictJson(state))
@@ -154,7 +166,7 @@ export class SessionSnapshots {
     return Buffer.byteLength(json ?? strictJson(state))
   }
 
-  /** This save is stored, and no later snapshot has been taken. */
+  /** Records that this save is stored, and that no later snapshot has been taken. */
   caughtUp({ json }: Capture): void {
     this.savedJson = json
   }
@@ -223,7 +235,8 @@ export class SessionSnapshots {
     debts: readonly SaveDebt[],
     version = this.options.version,
   ): SaveEnvelope<unknown> {
-    // Only a handover passes on the ids that the undo of an earlier session, without this option, has freed.
+    // A take-over would not wait for operation ids that the undo of an earlier session has freed, so all hosts must
+    // know of that first.
     const mayBeTakenOver =
       this.session.policy.allowsTakeOver && this.parts.freedIds.areKnownEverywhere(this.session.key)
     return wrapState(
@@ -252,7 +265,10 @@ export class SessionSnapshots {
     }
   }
 
-  /** Saving a state that ignores the inventory would make the storages' side of its moves final, and double or lose them. */
+  /**
+   * Throws if the inventory has changed and the state has not. Saving such a state would make only the storages' side
+   * of its moves final.
+   */
   private requireInventoryIn(state: unknown, inventory: SessionInventory): void {
     const now = { state: contentHash(JSON.stringify(state)), stock: inventory.stock() }
     if (now.state === this.previous?.state && now.stock.differsFrom(this.previous.stock))

@@ -3,7 +3,10 @@ import { dealsSinceOf, openingsOf, type SupportFacts } from '../core/save-envelo
 import type { LoadedSave } from '../handover/save-loader.js'
 import type { SaveParts } from '../save-parts.js'
 
-/** What one session of a player writes into its saves for the support desk. */
+/**
+ * Maintains the fields of a player's save that an operator's restore needs: which servers have opened it, and since
+ * when the ledger has all its deals.
+ */
 export class SupportNotes {
   facts: SupportFacts = {}
   private openings: Openings | undefined
@@ -26,18 +29,18 @@ export class SupportNotes {
     this.note(openings)
   }
 
-  /** The ledger will lack a deal of this session. */
+  /** Records that the ledger will lack a deal of this session. */
   missedDeal(): void {
     this.dealsSince = undefined
     if (this.openings) this.note(this.openings)
   }
 
-  /** The session has made its last move. */
+  /** Records the time of the logout, after which the session moves nothing. */
   ended(): void {
     if (this.openings) this.note(withLogout(this.openings, this.parts.host.environment.clock.wallMs()))
   }
 
-  /** The list comes last, so that a store can leave it out when it compares two saves. */
+  /** Rebuilds `facts`. `openedBy` comes last, so that a store can leave it out when it compares two saves. */
   private note(openings: Openings): void {
     const { dealsSince, identityComponent } = this
     this.openings = openings

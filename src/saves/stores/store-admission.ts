@@ -10,7 +10,7 @@ import type { StrongOptions } from '../../consensus/group/strong-store.js'
 import { scopeOfKey } from '../../durable/checkpoints/scope.js'
 import { LiveWrites } from '../copies/live-writes.js'
 import { type ComparisonParts, StoreComparison } from '../copies/store-comparison.js'
-import { StoreWitness } from '../copies/store-witness.js'
+import { TokenService } from '../copies/token-service.js'
 import {
   judgeLoad,
   type Learnt,
@@ -45,7 +45,7 @@ type Wait = { readonly signal: AbortSignal; readonly timeoutMs: number }
 
 /** Drives `../core/store-admission.ts`: it finds out and does what that asks for, and acts on the verdict. */
 export class StoreAdmission {
-  readonly witness: StoreWitness
+  readonly witness: TokenService
   readonly comparison: StoreComparison
   readonly liveWrites: LiveWrites
   /** By kind, the latest load if it was refused, and what had been learnt for it. */
@@ -64,7 +64,7 @@ export class StoreAdmission {
     private readonly known: KnownStores,
   ) {
     // A server that has played may have saves that a sealed copy lacks, so it goes on speaking for its store until it stops.
-    this.witness = new StoreWitness(parts, (holds) =>
+    this.witness = new TokenService(parts, (holds) =>
       this.admitted.has(holds) ? undefined : known.choiceOf(holds),
     )
     this.comparison = new StoreComparison(parts, this.witness)

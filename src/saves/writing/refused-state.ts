@@ -2,7 +2,10 @@ import { InvalidArgumentError } from '../../base/model/errors.js'
 import { REPAIR_MS } from '../core/cut-rules.js'
 import { isRefusedContent } from '../core/store-failures.js'
 
-/** Tells the saves that fail for a session's own state from those that fail for its store or its server, and times the former. */
+/**
+ * Distinguishes the saves that fail because of the game's state from those that fail because of the store or server,
+ * and times the former.
+ */
 export class RefusedState {
   private snapshotFailure: { readonly error: unknown } | undefined
   private sinceMs: number | undefined
@@ -16,15 +19,18 @@ export class RefusedState {
     this.sinceMs = undefined
   }
 
-  /** A session that `hasShare` locks items for others, so for it the database's own objections to the state count too. */
-  judge(error: unknown, nowMs: number, hasShare: boolean): 'not-its-fault' | 'repairable' | 'lasting' {
+  /**
+   * Classifies a failed save. `hasShare` says that the session's unsaved insertions lock items for others. The
+   * database's rejections of the content then count as faults of the state too.
+   */
+  judge(error: unknown, nowMs: number, hasShare: boolean): 'other-cause' | 'repairable' | 'permanent' {
     // A store of the package throws InvalidArgumentError for a state that it can never hold, such as one that is too large.
     const isOwn =
       error instanceof InvalidArgumentError ||
       (hasShare && isRefusedContent(error)) ||
       (this.snapshotFailure && error === this.snapshotFailure.error)
     this.sinceMs = isOwn ? (this.sinceMs ?? nowMs) : undefined
-    if (this.sinceMs === undefined) return 'not-its-fault'
-    return nowMs - this.sinceMs < REPAIR_MS ? 'repairable' : 'lasting'
+    if (this.sinceMs === undefined) return 'other-cause'
+    return nowMs - this.sinceMs < REPAIR_MS ? 'repairable' : 'permanent'
   }
 }

@@ -1,6 +1,9 @@
 import { movesReplicated, type SaveParts } from '../save-parts.js'
 
-/** Lets the saves of one session wait for a peer to hold their moves. Only a save that somebody awaits cuts the peers' beats short. */
+/**
+ * Lets the saves of one session wait for their moves to reach a peer. A busy peer acknowledges at its next *beat*
+ * (delayed group commit), and is asked to do so at once only if a caller awaits the save.
+ */
 export class ReplicationWait {
   /** The calls of `SaveSession.save` that have not settled. */
   private callers = 0
@@ -22,12 +25,12 @@ export class ReplicationWait {
     saving.then(over, over)
   }
 
-  /** A caller now waits behind a save that may have begun unawaited. */
+  /** Asks the peers to acknowledge at once, because a caller now waits behind a save that began in the background. */
   hurry(): void {
     if (this.waiting) this.waiting.endHurry ??= this.parts.hurryPeers()
   }
 
-  /** One save waits at a time. */
+  /** Waits for a peer, or for the timeout. Only one call may be under way at a time. */
   async wait(timeoutMs: number, inBeat: boolean): Promise<void> {
     this.waiting = {}
     await movesReplicated(this.parts, this.scope, timeoutMs, inBeat)

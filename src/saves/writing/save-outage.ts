@@ -1,19 +1,20 @@
 import { SaveOverdueError } from '../../base/model/errors.js'
 
-/** The saves of so many players must have begun to fail, with none stored in between, before the fault counts as the store's. */
-const SEVERAL = 2
+/** How many players' saves must begin to fail, with none stored in between, before the fault counts as the store's. */
+const MIN_FAILING_SCOPES = 2
 
 /**
- * Tells when a disposable server can save nobody (invariant F12). Its unsaved moves may vanish with its undo log, so each session
- * must not get an allowance of its own, long after the outage has begun.
+ * Detects that a disposable server cannot store any save, so that all its sessions refuse moves at once (invariant
+ * F12). Unsaved moves may vanish with such a server, so a session must not begin its own `maxUnsavedMs` long after the
+ * outage has begun.
  */
 export class SaveOutage {
-  /** The scopes whose saves have begun to fail since the last one that was stored, up to `SEVERAL`. */
+  /** The scopes whose saves have begun to fail since the last one that was stored, up to `MIN_FAILING_SCOPES`. */
   private readonly failing = new Set<string>()
   private cause: string | undefined
 
-  /** `probe` has a session save whose latest save has not failed. */
-  constructor(private readonly probe: () => void) {}
+  /** `testStore` triggers a save in some session whose latest save has not failed. */
+  constructor(private readonly testStore: () => void) {}
 
   stored(): void {
     this.failing.clear()
@@ -27,10 +28,10 @@ export class SaveOutage {
   beganToFail(scope: string, problem: string): void {
     if (this.cause !== undefined) return
     this.failing.add(scope)
-    if (this.failing.size >= SEVERAL)
+    if (this.failing.size >= MIN_FAILING_SCOPES)
       this.cause = `the saves of several players fail, and for ${scope} ${problem}`
     // Another player's save shows whose fault it is before that player has a move at stake.
-    else this.probe()
+    else this.testStore()
   }
 
   lacksLastingServer(): void {

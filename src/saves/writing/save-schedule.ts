@@ -9,10 +9,10 @@ import type { SaveParts } from '../save-parts.js'
 
 /** The pause before a session tries its store again. */
 export const RETRY_MS = 500
-/** A chunk's machines insert all the time, so even callers that wait for those items have it saved only this often. */
-const CHUNK_HASTE_MS = 1_000
-/** Machines and pollers have a session saved once its latest snapshot is this old. The storage buffers their items meanwhile. */
-const MACHINE_HASTE_MS = 5_000
+/** The shortest interval between the saves of a chunk that waiting callers can cause. Its machines insert all the time. */
+const CHUNK_SAVE_GAP_MS = 1_000
+/** Machines and pollers that want a session's unsaved items cause a save only once its latest snapshot is this old. */
+const NON_URGENT_SAVE_GAP_MS = 5_000
 /** A wanted save that takes longer than this may have stalled, as on a locked row. */
 const SLOW_SAVE_MS = 500
 
@@ -42,7 +42,7 @@ export interface SaveBacklog {
 export interface ScheduledSession {
   readonly key: string
   readonly signal: AbortSignal
-  /** Saves without hurrying the beats of other servers. */
+  /** Saves without asking the peers to acknowledge early. */
   saveUnawaited(): Promise<void>
   /** Whether the stored save is known to equal the live state. */
   isSaved(): boolean
@@ -51,11 +51,15 @@ export interface ScheduledSession {
   recovered(): void
 }
 
-/** Makes the saves that the game has not asked for, and watches how long a move stays unsaved. */
+/**
+ * Makes the saves that the game has not asked for, and watches how long a move stays unsaved. A busy node saves at its
+ * *beat*, the next delayed group commit. A *cut* stores the saves of several sessions atomically, and has its own
+ * retries.
+ */
 export class SaveSchedule {
   /** The monotonic time of the oldest move that the stored save lacks. */
   private unsavedSinceMs: number | undefined
-  /** The same for the latest snapshot. */
+  /** The monotonic time of the oldest move that the latest snapshot lacks. */
   uncapturedSinceMs: number | undefined
   private timers: Timer[] = []
   private hasAlerted = false
@@ -120,7 +124,10 @@ export class SaveSchedule {
     this.urgent = 'none'
   }
 
-  /** `inCutsSinceMs` is the time of the oldest move in the cuts that follow the stored save. */
+  /**
+   * Resets the timers after a save is stored. `inCutsSinceMs` is the time of the oldest move in the cuts that are still
+   * unstored.
+   */
   stored(inCutsSinceMs: number | undefined): void {
     this.recovered()
     this.wantedSinceMs = undefined
@@ -142,7 +149,10 @@ export class SaveSchedule {
     if (!this.isSavingPromptly) void this.savePromptly()
   }
 
-  /** Somebody lacks the session's share. That caller keeps asking, so a request that comes too early needs no timer. */
+  /**
+   * Saves early because a caller wants items that the session has inserted and not saved. That caller keeps asking, so
+   * a request that comes too early is simply dropped.
+   */
   hasten({ isChunk, isUrgent }: { readonly isChunk: boolean; readonly isUrgent: boolean }): void {
     const nowMs = this.nowMs()
     const isUnderWay =
@@ -151,8 +161,8 @@ export class SaveSchedule {
       this.wantedSinceMs ??= nowMs
       return
     }
-    if (isChunk && nowMs - this.hastenedMs < CHUNK_HASTE_MS) return
-    if (!isUrgent && nowMs - this.capturedMs < MACHINE_HASTE_MS) return
+    if (isChunk && nowMs - this.hastenedMs < CHUNK_SAVE_GAP_MS) return
+    if (!isUrgent && nowMs - this.capturedMs < NON_URGENT_SAVE_GAP_MS) return
     this.hastenedMs = nowMs
     this.saveSoon()
   }
@@ -178,7 +188,10 @@ export class SaveSchedule {
       )
   }
 
-  /** The session ends without a further attempt. The game learns that from its signal. */
+  /**
+   * Records why the session ends without a further attempt. `onSaveFailed` is not called, since the session's signal
+   * tells the game.
+   */
   gaveUp(cause: unknown): void {
     this.cancelReport()
     this.failure = { cause, count: this.failure?.count ?? 0 }
@@ -207,7 +220,10 @@ export class SaveSchedule {
     this.session.recovered()
   }
 
-  /** A timer and not the clock makes a session overdue, so that the answer cannot change between a move's two sides. */
+  /**
+   * Sets the timers of `maxUnsavedMs`. A timer makes the session overdue, and not the clock, so that this cannot happen
+   * in the middle of a move.
+   */
   private watch(unsavedSinceMs: number | undefined): void {
     const { session } = this
     const limitMs = this.options.maxUnsavedMs

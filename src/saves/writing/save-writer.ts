@@ -15,7 +15,7 @@ import type { SaveMark } from '../core/save-mark.js'
 import type { SavePolicy } from '../core/save-policy.js'
 import { failureOf } from '../core/store-failures.js'
 import { judgeStored, type Replacement, type StoreVerdict } from '../core/stored-save.js'
-import { expectedMark, isWrite, mayLand, step } from '../core/write-machine.js'
+import { expectedMark, isWrite, mayTakeEffect, step } from '../core/write-machine.js'
 import {
   type Failure,
   initialWriteState,
@@ -31,7 +31,7 @@ import type { SaveParts } from '../save-parts.js'
 import type { GameCallbacks } from '../session/game-callbacks.js'
 import { RETRY_MS } from './save-schedule.js'
 
-/** A snapshot with the mark of the same moment. */
+/** A snapshot with its *mark*, which is its position in the undo log and its version in the store. */
 export interface CapturedSave {
   readonly state: unknown
   readonly mark: SaveMark
@@ -49,11 +49,11 @@ export interface WritingSession {
   readonly key: string
   /** An attempt to write the last save has failed. */
   fellBehind(problem: string): void
-  /** Whether the last save must not be repeated after this error, because it would lock a share for good. */
-  givesUpLast(error: unknown): boolean
+  /** Whether the last save must not be retried after this error, because its unsaved insertions would stay locked for ever. */
+  shouldAbandonLastSave(error: unknown): boolean
   /** Another session has replaced the save. Returns the error with which the write fails. */
   replaced(replacement: Replacement, inDoubt: CapturedSave | undefined): Error
-  /** The store is about to get this save, which may land from then on. @throws if it must not */
+  /** The store is about to get this save, which may take effect from then on. @throws if it must not */
   sending(save: CapturedSave): void
   stored(save: CapturedSave): void
   storeLostSave(): void
@@ -69,7 +69,7 @@ export class SaveWriter {
   /** Why the latest attempt to write the last save has failed, if the store was unavailable. */
   outage: Error | undefined
   /** Whether the last save was given up while a write had stalled. */
-  hasLeftStall = false
+  hasAbandonedStalledWrite = false
   private state: WriteState<CapturedSave>
   private hasAlerted = false
 
@@ -100,8 +100,8 @@ export class SaveWriter {
     return this.state.doubt?.isStalled === true
   }
 
-  get mayLand(): boolean {
-    return mayLand(this.presentState())
+  get mayTakeEffect(): boolean {
+    return mayTakeEffect(this.presentState())
   }
 
   /** Whether the outcome of the previous write is unknown. */
@@ -132,17 +132,17 @@ export class SaveWriter {
   }
 
   /**
-   * Repeats the last save until it is stored or given up. `characters` gives its length as JSON, and `delayed` releases the
-   * caller of `close` while the attempts go on.
+   * Repeats the last save until it is stored or given up. `characters` gives its length as JSON, and `onDelayed` makes
+   * `close` reject while the attempts go on.
    * @throws as `write`
    */
   async writeLast(
     save: CapturedSave,
     characters: () => number,
-    delayed: (error: unknown) => void,
+    onDelayed: (error: unknown) => void,
   ): Promise<void> {
-    const { heldLogouts, host, logger } = this.parts
-    let freePlace: (() => void) | undefined
+    const { pendingLogouts, host, logger } = this.parts
+    let releaseReservation: (() => void) | undefined
     try {
       for (;;) {
         const outcome = await this.request(save, true)
@@ -151,29 +151,32 @@ export class SaveWriter {
         this.session.fellBehind(`saving fails with ${String(error)}`)
         if (outcome.kind === 'failed') throw error
         this.outage = error instanceof SaveCallbackError ? error : undefined
-        if (outcome.hasStalled) delayed(this.isStalled ? this.stalledError() : error)
-        if (outcome.kind === 'hold') freePlace ??= heldLogouts.hold(characters())
-        const lacksPlace = outcome.kind === 'hold' && !freePlace
-        if (outcome.kind === 'give-up' || lacksPlace || this.session.givesUpLast(error)) {
-          this.hasLeftStall = this.isStalled
+        if (outcome.hasStalled) onDelayed(this.isStalled ? this.stalledError() : error)
+        if (outcome.kind === 'background') releaseReservation ??= pendingLogouts.reserve(characters())
+        const isOverLimit = outcome.kind === 'background' && !releaseReservation
+        if (outcome.kind === 'give-up' || isOverLimit || this.session.shouldAbandonLastSave(error)) {
+          this.hasAbandonedStalledWrite = this.isStalled
           this.handle({ kind: 'abandoned' })
           throw error
         }
-        if (outcome.kind === 'hold') delayed(error)
+        if (outcome.kind === 'background') onDelayed(error)
         await pause(host.environment.scheduler, RETRY_MS, this.game.stopped)
         this.session.requireNotEnded()
       }
-      if (freePlace) logger.info({ scope: this.session.key }, 'a delayed last save is stored')
+      if (releaseReservation) logger.info({ scope: this.session.key }, 'a delayed last save is stored')
     } finally {
-      freePlace?.()
+      releaseReservation?.()
     }
   }
 
-  /** Decides what a logout does after a failed attempt at the cut that it waits for. */
-  cutFailed(error: unknown): 'repeat' | 'hold' | 'give-up' {
+  /**
+   * Decides what a logout does after a failed attempt at the *cut* that it waits for, an atomic write of several
+   * sessions' saves.
+   */
+  cutFailed(error: unknown): 'repeat' | 'background' | 'give-up' {
     this.outage = error instanceof SaveCallbackError ? error : undefined
     const { kind } = this.handle({ kind: 'cut-failed', failure: failureOf(error) })!
-    return kind === 'hold' || kind === 'give-up' ? kind : 'repeat'
+    return kind === 'background' || kind === 'give-up' ? kind : 'repeat'
   }
 
   /** Reads the store after a cut with this save has failed. `found` is the stored mark, if there is one. @throws SaveCallbackError */
@@ -207,14 +210,14 @@ export class SaveWriter {
   private request(save: CapturedSave | undefined, isLast: boolean): Promise<Outcome> {
     const exchange = async (): Promise<Outcome> => {
       let event: Event = { kind: 'write', save, isLast }
-      let shown: StoredSave<unknown> | undefined
+      let lastRead: StoredSave<unknown> | undefined
       for (;;) {
         const next: NonNullable<WriteStep<CapturedSave>['next']> = this.handle(event)!
         if (next.kind === 'replaced') throw this.session.replaced(next.replacement, next.inDoubt)
         if (!('save' in next)) return next
         try {
-          if (isWrite(next)) event = await this.send(next, shown)
-          else ({ event, shown } = await this.read())
+          if (isWrite(next)) event = await this.send(next, lastRead)
+          else ({ event, lastRead } = await this.read())
         } catch (error) {
           if (this.game.stopped.aborted) throw error
           event = { kind: 'failed', failure: failureOf(error) }
@@ -226,33 +229,37 @@ export class SaveWriter {
   }
 
   /** @throws SaveCallbackError */
-  private async read(): Promise<{ event: Event; shown: StoredSave<unknown> | undefined }> {
+  private async read(): Promise<{ event: Event; lastRead: StoredSave<unknown> | undefined }> {
     const scope = this.session.key
-    let shown: StoredSave<unknown> | undefined
+    let lastRead: StoredSave<unknown> | undefined
     try {
-      shown = await this.game.read()
+      lastRead = await this.game.read()
     } catch (error) {
       if (!(error instanceof SaveDamagedError)) throw error
       this.parts.logger.warn({ scope, error }, 'the stored save is damaged and will be replaced')
-      return { event: { kind: 'read-damaged' }, shown }
+      return { event: { kind: 'read-damaged' }, lastRead }
     }
-    const { carried } = takeOverFactsOf(shown?.state, scope)
-    return { event: { kind: 'read', mark: shown?.mark, carried }, shown }
+    const { carried } = takeOverFactsOf(lastRead?.state, scope)
+    return { event: { kind: 'read', mark: lastRead?.mark, carried }, lastRead }
   }
 
-  /** `shown` is what the previous read has returned. */
+  /**
+   * Makes one write, and returns its outcome as an event. A write-back of another session's save takes its state from
+   * `lastRead`.
+   */
   private async send(
     write: StoreWrite<CapturedSave>,
-    shown: StoredSave<unknown> | undefined,
+    lastRead: StoredSave<unknown> | undefined,
   ): Promise<Event> {
     const { replaces, save } = write
     this.session.sending(save)
     const mark = write.kind === 'send' ? save.mark.text : write.mark
     const isOwn = write.kind === 'send' || replaces === save.mark.text
-    const written = { state: isOwn ? save.state : shown?.state, mark }
+    const written = { state: isOwn ? save.state : lastRead?.state, mark }
     const call = async (context: SaveCallContext): Promise<Event> => {
-      // A driver may reject at the signal while its query still runs, which only a fence can make up for.
-      const signal = this.state.policy.swaps ? context.signal : this.game.stopped
+      // A driver may reject at the signal while its query still runs. That is safe only with compare-and-swap, so other
+      // stores get no timeout.
+      const signal = this.state.policy.comparesAndSwaps ? context.signal : this.game.stopped
       let failure: Failure | undefined
       try {
         await this.options.write(written, { replaces, signal, moment: isOwn ? save.moment : undefined })
@@ -263,7 +270,7 @@ export class SaveWriter {
       return failure ? { kind: 'failed', failure } : { kind: 'acknowledged' }
     }
     return this.game
-      .limited(call, () => this.stalledError())
+      .withTimeout(call, () => this.stalledError())
       .catch((error: unknown) => {
         if (!(error instanceof SaveWriteStalledError)) throw error
         return { kind: 'failed', failure: { kind: 'stall' } }
@@ -278,7 +285,7 @@ export class SaveWriter {
     return step(this.state, { kind: 'time', nowMs: this.parts.host.environment.clock.monotonicMs() }).state
   }
 
-  /** The store holds an older save than the one that it has acknowledged. */
+  /** Reports that the store has an older save than the one that it has acknowledged. */
   lostSave(): void {
     this.session.storeLostSave()
     if (this.hasAlerted) return

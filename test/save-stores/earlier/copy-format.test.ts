@@ -2,7 +2,7 @@ import { readFileSync } from 'node:fs'
 import t from 'tap'
 import { contentHash } from '../../../src/base/util/content-hash.js'
 import { decodeCopy, describeCopy, encodeCopy } from '../../../src/save-stores/earlier/copy-format.js'
-import type { Copy } from '../../../src/save-stores/earlier/shelf.js'
+import type { Copy } from '../../../src/save-stores/earlier/save-history.js'
 
 const FIXTURE: Copy[] = JSON.parse(readFileSync('test/save-stores/earlier/copies-version-2.json', 'utf8'))
 

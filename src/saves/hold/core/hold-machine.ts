@@ -1,12 +1,13 @@
 /**
- * One server's side of a hold, in which a backup copies the mesh and the game's saves at one moment.
+ * One server's side of a *hold*, the pause of all moves and saves in which a backup copies the mesh and the game's
+ * saves at one moment.
  *
  * - 'draining': new logins and asynchronous operations of sessions wait, while those in flight finish.
  * - 'storing': moves are held, and the snapshots that all sessions took in one turn are being stored.
  * - 'held': the stored saves match this server's writes, and neither changes.
  *
- * The asker sends its release only after both copies are fixed. A hold that is still 'held' when the release arrives has
- * therefore covered both, and no clocks need to agree (invariant U11).
+ * The backup sends its release only after it has the snapshots of both. A hold that is still 'held' when the release
+ * arrives has therefore covered both, and no clocks need to agree (invariant U11).
  */
 
 /** How many ended holds are remembered, so that a late copy of a request cannot begin one again. */
@@ -16,7 +17,7 @@ export type HoldStage = 'draining' | 'storing' | 'held'
 
 export interface HoldState {
   readonly current: { readonly id: string; readonly stage: HoldStage; readonly untilMs: number } | undefined
-  /** The latest last. */
+  /** The holds that have ended, oldest first. */
   readonly ended: readonly { readonly id: string; readonly hasLasted: boolean }[]
 }
 
@@ -25,7 +26,10 @@ export type HoldEvent =
   | { readonly kind: 'drained' | 'stored' | 'released'; readonly id: string }
   | { readonly kind: 'time' | 'stopping' }
 
-/** 'busy': another hold is under way. 'lapsed': the hold has ended before its release, or was never complete. */
+/**
+ * 'lasted': the hold was complete until its release. 'lapsed': it has ended early, or was never complete. 'busy':
+ * another hold is under way.
+ */
 export const HOLD_STANDINGS = ['pending', 'held', 'lasted', 'lapsed', 'busy'] as const
 export type HoldStanding = (typeof HOLD_STANDINGS)[number]
 
@@ -54,7 +58,7 @@ export function stepHold(before: HoldState, event: HoldEvent, nowMs: number): Ho
   }
 }
 
-/** Undefined if a request with this id would begin a hold. */
+/** Returns the status of the hold with this id, or undefined if a request would begin it. */
 export function standingOf({ current, ended }: HoldState, id: string): HoldStanding | undefined {
   const past = ended.find((hold) => hold.id === id)
   if (past) return past.hasLasted ? 'lasted' : 'lapsed'

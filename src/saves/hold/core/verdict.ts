@@ -1,3 +1,9 @@
+/**
+ * Decides whether a backup is consistent, from what each server has answered to its *hold*, the pause of all moves and
+ * saves. A cleanly stopped server cannot answer, but may have left a *standing report* of its writes in the strong
+ * store.
+ */
+
 import { type Finding, type HoldAnswer, MAX_NAMED } from './hold-messages.js'
 
 /** Why a server has given no answer. */
@@ -9,17 +15,17 @@ export interface Participation {
   readonly held: HoldAnswer | Absence
   readonly released: HoldAnswer | Absence
   /** Set if the server had a standing report before the hold. */
-  readonly stopped?: StandIn | undefined
+  readonly stopped?: StoppedServerFacts | undefined
 }
 
 /** What a standing report shows in place of its member's answers. */
-export interface StandIn {
-  /** See `Closing.unsettled`. */
+export interface StoppedServerFacts {
+  /** How many unreconciled saves and undecided withdrawals the server had when it stopped. */
   readonly unsettled: number
   /** Whether the copied server had all that the member holds before its copy began. */
   readonly isCopied: boolean
   /** Whether the same report was found after the hold, so that nobody has logged in there. */
-  readonly hasStood: boolean
+  readonly hasStayedStopped: boolean
 }
 
 export interface Gap extends Finding {
@@ -96,8 +102,9 @@ function findingsOf({ held, released, stopped }: Participation): readonly Findin
   ]
 }
 
-function findingsOfReport({ hasStood, isCopied, unsettled }: StandIn): Finding[] {
-  if (!hasStood) return [missed('has started during the hold, or no majority confirmed that it stayed off')]
+function findingsOfReport({ hasStayedStopped, isCopied, unsettled }: StoppedServerFacts): Finding[] {
+  if (!hasStayedStopped)
+    return [missed('has started during the hold, or no majority confirmed that it stayed off')]
   if (unsettled > 0)
     return [
       {

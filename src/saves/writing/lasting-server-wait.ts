@@ -1,11 +1,14 @@
 import { NoLastingServerError } from '../../base/model/errors.js'
 import type { SaveParts } from '../save-parts.js'
 
-/** After this time the caller of a login, a save or a logout hears why it has not happened. */
+/** How long a login, save or logout waits before its caller gets a NoLastingServerError. */
 const WAIT_MS = 5_000
 
-/** Holds the saves of one session on a disposable server back until a lasting server has their moves (invariant F12). */
-export class LastingWait {
+/**
+ * Delays the saves of one session on a *disposable* server, which may vanish with its disk, until a *lasting* server,
+ * whose disk is permanent, has their moves (invariant F12).
+ */
+export class LastingServerWait {
   /** Whether the latest wait is still under way, or has failed. */
   isLacking = false
 
@@ -23,19 +26,22 @@ export class LastingWait {
     this.requireNotEnded()
   }
 
-  /** A scope keeps only so many marks, and those of snapshots that cannot be stored must not push out the stored one's. */
+  /**
+   * Delays the next snapshot while no lasting server answers. Each uses one of the undo log's few checkpoints, and
+   * could evict the stored save's.
+   */
   async beforeCapture(): Promise<void> {
     if (this.isLacking) await this.require()
   }
 
-  /** Waits for as long as the session lasts, since a last save has no later attempt. `giveUp` releases the caller of `close`. */
-  async outlast(giveUp: (error: unknown) => void): Promise<void> {
+  /** Waits for as long as the session lasts, since no save follows the last one. `onDelayed` makes `close` reject meanwhile. */
+  async waitWithoutLimit(onDelayed: (error: unknown) => void): Promise<void> {
     for (;;) {
       try {
         return await this.require()
       } catch (error) {
         if (!(error instanceof NoLastingServerError)) throw error
-        giveUp(error)
+        onDelayed(error)
         this.requireNotEnded()
       }
     }

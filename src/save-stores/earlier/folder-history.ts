@@ -4,24 +4,24 @@ import type { Environment } from '../../base/ports/environment.js'
 import { grouped } from '../../base/util/grouped.js'
 import { removeIfThere, writeTextFile } from '../../base/util/text-file.js'
 import { encodeSaveFile, readSaveFile } from '../save-format.js'
-import type { CopyKey, ListedCopy, OwnedCopy, Shelf } from './shelf.js'
+import type { CopyKey, CopyOfSave, ListedCopy, SaveHistory } from './save-history.js'
 
 /** Also matches the temporary file that a crash has left, so that it expires and is deleted with the copies. */
 const FILE_NAME = /^(\d+)-([0-9a-f]+)\.json(.*)$/
 const fileNameOf = ({ id, timeMs }: ListedCopy) => `${timeMs}-${id}.json`
 
 /** Keeps each copy in a file `<time>-<id>.json`, in one directory for each save. */
-export class FolderShelf implements Shelf {
+export class FolderHistory implements SaveHistory {
   constructor(
     private readonly environment: Pick<Environment, 'disk'>,
     private readonly root: string,
     private readonly directoryNameOf: (id: string) => string,
   ) {}
 
-  async add(copies: readonly OwnedCopy[]): Promise<void> {
+  async add(copies: readonly CopyOfSave[]): Promise<void> {
     const { disk } = this.environment
     for (const copy of copies) {
-      const [directory, name] = [this.directoryOf(copy.owner), fileNameOf(copy)]
+      const [directory, name] = [this.directoryOf(copy.saveId), fileNameOf(copy)]
       await disk.makeDirectory(directory)
       await writeTextFile(disk, { directory, name }, encodeSaveFile(copy.json, join(directory, name)))
     }
@@ -37,8 +37,8 @@ export class FolderShelf implements Shelf {
   }
 
   async remove(copies: readonly CopyKey[]): Promise<void> {
-    for (const [owner, surplus] of grouped(copies, (copy) => copy.owner))
-      await this.removeWhere(owner, (copy) => surplus.some(({ id }) => id === copy.id))
+    for (const [saveId, surplus] of grouped(copies, (copy) => copy.saveId))
+      await this.removeWhere(saveId, (copy) => surplus.some(({ id }) => id === copy.id))
   }
 
   clear(id: string): Promise<void> {

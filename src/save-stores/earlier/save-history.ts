@@ -11,24 +11,24 @@ export interface Copy extends ListedCopy {
 }
 
 /** A copy with the id of its save. */
-export interface OwnedCopy extends Copy {
-  readonly owner: string
+export interface CopyOfSave extends Copy {
+  readonly saveId: string
 }
 
-export type CopyKey = Pick<OwnedCopy, 'id' | 'owner'>
+export type CopyKey = Pick<CopyOfSave, 'id' | 'saveId'>
 
-/** The database denies the place of the copies, and does not say whether that exists. */
+/** The database denies access to the table of earlier saves, and does not say whether that table exists. */
 export class ShelfDeniedError extends SaveCallbackError {}
 
-/** The place where a kind of store keeps its earlier saves. Until the first `add`, that place may not exist. */
-export interface Shelf {
+/** The table, folder or map in which a store keeps the earlier copies of its saves. It may not exist until the first `add`. */
+export interface SaveHistory {
   /** Whether a call for many copies takes hardly longer than one for a single copy. */
-  readonly sharesTrips?: true
+  readonly supportsBatches?: true
   /** Skips a copy if its save already has one with that id. */
-  add(copies: readonly OwnedCopy[], signal: AbortSignal): Promise<void>
-  /** By save, in any order, and without reading the copies. */
+  add(copies: readonly CopyOfSave[], signal: AbortSignal): Promise<void>
+  /** Lists the copies of each save, in any order and without reading their content. */
   list(ids: readonly string[], signal: AbortSignal): Promise<ReadonlyMap<string, readonly ListedCopy[]>>
-  /** There is at least one. */
+  /** Removes these copies. The list must not be empty. */
   remove(copies: readonly CopyKey[], signal: AbortSignal): Promise<void>
   /** Removes all copies of a save. */
   clear(id: string, signal: AbortSignal): Promise<void>
@@ -41,21 +41,21 @@ export interface Shelf {
 /** The most copies that one statement removes, which bounds the rows that it locks and the time for which it does. */
 export const EXPIRED_AT_ONCE = 500
 
-export function memoryShelf(): Shelf {
+export function memoryHistory(): SaveHistory {
   /** One entry for each save that has copies, until they are removed or expire. */
   const copies = new Map<string, Copy[]>()
   const set = (id: string, kept: Copy[]) => void (kept.length > 0 ? copies.set(id, kept) : copies.delete(id))
   const of = (id: string) => copies.get(id) ?? []
   return {
     async add(added) {
-      for (const { owner, ...copy } of added)
-        if (!of(owner).some((each) => each.id === copy.id)) set(owner, [copy, ...of(owner)])
+      for (const { saveId, ...copy } of added)
+        if (!of(saveId).some((each) => each.id === copy.id)) set(saveId, [copy, ...of(saveId)])
     },
     list: async (ids) => new Map(ids.map((id) => [id, of(id)])),
     async remove(surplus) {
-      for (const { id, owner } of surplus) {
-        const kept = of(owner).filter((copy) => copy.id !== id)
-        set(owner, kept)
+      for (const { id, saveId } of surplus) {
+        const kept = of(saveId).filter((copy) => copy.id !== id)
+        set(saveId, kept)
       }
     },
     clear: async (id) => set(id, []),

@@ -7,7 +7,7 @@ import { remember } from '../../base/util/remember.js'
 import { withTimeLimit } from '../../base/util/time-limit.js'
 import { PeerRequests } from '../../mesh/link/peer-requests.js'
 import type { StoreChoice } from '../core/store-admission.js'
-import type { Seniority, Sight, Testimony } from '../core/store-seniority.js'
+import type { ProbeReply, ProbeResult, Seniority } from '../core/store-seniority.js'
 import type { ProbedStore, SaveKind } from '../core/store-uses.js'
 import {
   answerFromTuple,
@@ -19,15 +19,15 @@ import {
 } from './token-messages.js'
 
 export const FIRST_VERSION_WITH_TOKENS = '0.8.0'
-/** A distant database may need a new connection. */
+/** The timeout of one call of a store. It allows for a new connection to a distant database. */
 export const STORE_LIMIT_MS = 5_000
 const GREETING_MS = 1_000
 const ANY_STORE = '*'
 const MAX_OPENED = 64
-/** Further requests get no answer, and their checks are repeated. */
+/** The most requests that are served at once. Further ones get no answer, and their senders try again. */
 const MAX_ANSWERING = 256
 
-export interface WitnessParts {
+export interface TokenServiceParts {
   readonly serverId: string
   readonly instanceId: string
   readonly environment: Pick<Environment, 'clock' | 'random' | 'scheduler'>
@@ -37,23 +37,27 @@ export interface WitnessParts {
   readonly serversBefore: (version: string) => string[]
 }
 
-/** Writes and looks for tokens in this server's stores when a server asks for that, and asks the others in turn. */
-export class StoreWitness {
-  /** See `Seniority`. */
+/**
+ * Serves and sends the requests to write, find and remove *tokens*, the random values that distinguish a store of saves
+ * from its copies. A *probe* is a temporary token. A *seal* is a permanent one, in the store that an operator has
+ * chosen.
+ */
+export class TokenService {
+  /** When this server started, which decides its seniority. Of two servers on different copies, the later one is refused. */
   sinceMs: number
   /** The stores of `onlyMeshStore`. Those of `silo-mesh/server` are here before any login. */
-  readonly ofMesh = new Map<SaveKind, ProbedStore>()
+  readonly meshStores = new Map<SaveKind, ProbedStore>()
   /** The stores of the latest loads, by identity. */
   private readonly opened = new Map<string, ProbedStore>()
   /** The identities of which this server has said that it has no such store. */
-  private readonly denied = new Map<string, true>()
-  private readonly requests: PeerRequests<Testimony>
+  private readonly reportedAbsent = new Map<string, true>()
+  private readonly requests: PeerRequests<ProbeReply>
   private asked = 0
   private answering = 0
 
   constructor(
-    private readonly parts: WitnessParts,
-    private readonly choiceOf: (holds: SaveKind) => StoreChoice | undefined,
+    private readonly parts: TokenServiceParts,
+    private readonly choiceOf: (kind: SaveKind) => StoreChoice | undefined,
   ) {
     this.sinceMs = Math.floor(parts.environment.clock.wallMs())
     this.requests = new PeerRequests(parts.environment.scheduler)
@@ -69,27 +73,31 @@ export class StoreWitness {
     return this.parts.heardServers().filter((server) => !older.has(server))
   }
 
-  /** Nobody has compared a store that this server has denied having, so it becomes the junior, whose job that is. */
-  guard(holds: SaveKind, store: ProbedStore, identity: string | undefined): void {
-    this.ofMesh.set(holds, store)
-    const wasDenied = [ANY_STORE, identity ?? ANY_STORE]
-      .map((each) => this.denied.delete(each))
+  /**
+   * Registers a store of `onlyMeshStore`. If this server has reported it as absent, no peer has compared it. The server
+   * then resets its seniority, because the later of two servers makes the comparison.
+   */
+  guard(kind: SaveKind, store: ProbedStore, identity: string | undefined): void {
+    this.meshStores.set(kind, store)
+    const wasReportedAbsent = [ANY_STORE, identity ?? ANY_STORE]
+      .map((each) => this.reportedAbsent.delete(each))
       .includes(true)
-    if (wasDenied) this.sinceMs = Math.max(this.sinceMs, Math.floor(this.parts.environment.clock.wallMs()))
+    if (wasReportedAbsent)
+      this.sinceMs = Math.max(this.sinceMs, Math.floor(this.parts.environment.clock.wallMs()))
   }
 
   noteOpened(identity: string, store: ProbedStore): void {
     remember(this.opened, identity, store, MAX_OPENED)
   }
 
-  /** Returns the answers of those that give one. A server without any store says 'absent'. */
-  async greet(servers: readonly string[]): Promise<Testimony[]> {
+  /** Asks the servers for their seniority, and returns the replies that arrive. A server without any store says 'absent'. */
+  async greet(servers: readonly string[]): Promise<ProbeReply[]> {
     const answers = await Promise.all(servers.map((server) => this.ask(server, { step: 'greet' })))
     return answers.filter((answer) => answer !== undefined)
   }
 
   /** Resolves to undefined if the server, which may be this one, does not answer. */
-  async ask(server: string, request: TokenRequest): Promise<Testimony | undefined> {
+  async ask(server: string, request: TokenRequest): Promise<ProbeReply | undefined> {
     const { instanceId, linkTo, serverId } = this.parts
     if (server === serverId) return this.answer(request)
     const key = `${instanceId.slice(0, 12)}${this.asked++}`
@@ -113,28 +121,28 @@ export class StoreWitness {
     this.parts.linkTo(server)?.sendControl(encodeAnswer(id, answer))
   }
 
-  private async answer(request: TokenRequest): Promise<Testimony> {
+  private async answer(request: TokenRequest): Promise<ProbeReply> {
     const { environment, logger } = this.parts
-    const sight = await withTimeLimit(environment.scheduler, STORE_LIMIT_MS, (signal) =>
+    const result = await withTimeLimit(environment.scheduler, STORE_LIMIT_MS, (signal) =>
       this.perform(request, signal),
-    ).catch((error: unknown): Sight => {
+    ).catch((error: unknown): ProbeResult => {
       logger.info(
         { step: request.step, cause: String(error) },
         'a store of saves has not answered a check for copies',
       )
       return 'unknown'
     })
-    if (sight === 'absent')
-      remember(this.denied, request.step === 'greet' ? ANY_STORE : request.identity, true, MAX_OPENED)
-    return { ...this.seniority, sight }
+    if (result === 'absent')
+      remember(this.reportedAbsent, request.step === 'greet' ? ANY_STORE : request.identity, true, MAX_OPENED)
+    return { ...this.seniority, result }
   }
 
-  private async perform(request: TokenRequest, signal: AbortSignal): Promise<Sight> {
-    if (request.step === 'greet') return this.ofMesh.size + this.opened.size > 0 ? 'unknown' : 'absent'
+  private async perform(request: TokenRequest, signal: AbortSignal): Promise<ProbeResult> {
+    if (request.step === 'greet') return this.meshStores.size + this.opened.size > 0 ? 'unknown' : 'absent'
     const { identity, step, token } = request
     const tokens = (await this.storeOf(identity, signal))?.tokens
     if (!tokens) return 'absent'
-    // The mesh refuses a store that lacks its seal, so such a store must not speak against the right one.
+    // The mesh refuses a store that lacks the seal, so a reply from that store must not get the right one refused.
     const seal = step === 'remove' || isSeal(token) ? undefined : this.sealOf(identity)
     if (seal !== undefined && !(await tokens.has(seal, signal))) return 'absent'
     if (step === 'write') return (await tokens.write(token, signal)) ? 'seen' : 'unknown'
@@ -144,12 +152,13 @@ export class StoreWitness {
   }
 
   private sealOf(identity: string): string | undefined {
-    return [...this.ofMesh.keys()].map(this.choiceOf).find((choice) => choice?.identity === identity)?.seal
+    return [...this.meshStores.keys()].map(this.choiceOf).find((choice) => choice?.identity === identity)
+      ?.seal
   }
 
   /** The identity is read anew, because a pool may lead to another database by now. */
   private async storeOf(identity: string, signal: AbortSignal): Promise<ProbedStore | undefined> {
-    for (const store of new Set([this.opened.get(identity), ...this.ofMesh.values()]))
+    for (const store of new Set([this.opened.get(identity), ...this.meshStores.values()]))
       if (store && (await store.label(signal)).identity === identity) return store
     return undefined
   }

@@ -4,12 +4,12 @@ import type { Execute, RunCall } from '../mariadb-pool.js'
 import { padded } from '../mariadb-statements.js'
 import {
   type CopyKey,
+  type CopyOfSave,
   EXPIRED_AT_ONCE,
   type ListedCopy,
-  type OwnedCopy,
-  type Shelf,
+  type SaveHistory,
   ShelfDeniedError,
-} from './shelf.js'
+} from './save-history.js'
 
 const NO_SUCH_TABLE = 1146
 /** A user whose grants name single tables gets this for any other table, whether or not it exists. */
@@ -24,8 +24,8 @@ const errnoOf = (error: unknown) => (error as { errno?: number })?.errno
  * Keeps the copies in a table beside that of the saves. No value may stand in the text of a statement, because each text stays
  * prepared on its connection, and the database limits their number for all clients together.
  */
-export class MariadbShelf implements Shelf {
-  readonly sharesTrips = true
+export class MariadbHistory implements SaveHistory {
+  readonly supportsBatches = true
 
   constructor(
     private readonly borrower: Borrower<RunCall>,
@@ -33,10 +33,10 @@ export class MariadbShelf implements Shelf {
     private readonly mayCreate: boolean,
   ) {}
 
-  add(copies: readonly OwnedCopy[], signal: AbortSignal): Promise<void> {
+  add(copies: readonly CopyOfSave[], signal: AbortSignal): Promise<void> {
     // A filler has the key of an earlier row, and is skipped like any duplicate.
     const rows = padded(copies, { ...copies[0]!, json: '' })
-    const values = rows.flatMap(({ id, json, owner, timeMs }) => [owner, id, String(timeMs), json])
+    const values = rows.flatMap(({ id, json, saveId, timeMs }) => [saveId, id, String(timeMs), json])
     const sql = `INSERT INTO ${this.name} (id, copy, time_ms, save) VALUES ${rows.map(() => '(?, ?, CAST(? AS SIGNED), ?)')}
       ON DUPLICATE KEY UPDATE copy = copy`
     return this.run(signal, async (execute) => {
@@ -52,7 +52,7 @@ export class MariadbShelf implements Shelf {
   }
 
   async list(ids: readonly string[], signal: AbortSignal): Promise<Map<string, (CopyKey & ListedCopy)[]>> {
-    return grouped(await this.run(signal, (execute) => this.select(execute, ids)), ({ owner }) => owner)
+    return grouped(await this.run(signal, (execute) => this.select(execute, ids)), ({ saveId }) => saveId)
   }
 
   remove(copies: readonly CopyKey[], signal: AbortSignal): Promise<void> {
@@ -62,7 +62,7 @@ export class MariadbShelf implements Shelf {
     return this.run(signal, async (execute) => {
       for (let from = 0; from < copies.length; from += REMOVED_AT_ONCE) {
         const keys = places.map((_, at) => copies[from + at] ?? copies[from]!)
-        const values = keys.flatMap(({ id, owner }) => [owner, id])
+        const values = keys.flatMap(({ id, saveId }) => [saveId, id])
         await execute(sql, values)
       }
     })
@@ -95,8 +95,8 @@ export class MariadbShelf implements Shelf {
       if (errnoOf(error) === NO_SUCH_TABLE) return []
       throw error
     })
-    return rows.map(([owner, copy, time]) => ({
-      owner: `${owner}`,
+    return rows.map(([saveId, copy, time]) => ({
+      saveId: `${saveId}`,
       id: `${copy}`,
       timeMs: Number(`${time}`),
     }))

@@ -4,28 +4,28 @@ import { AS_TEXT, CREATED_BY_ANOTHER, type PostgresSavesPool } from '../postgres
 import { escapeText, isAscii, toAsciiJson, unescapeText } from '../postgres-text.js'
 import {
   type CopyKey,
+  type CopyOfSave,
   EXPIRED_AT_ONCE,
   type ListedCopy,
-  type OwnedCopy,
-  type Shelf,
+  type SaveHistory,
   ShelfDeniedError,
-} from './shelf.js'
+} from './save-history.js'
 
 type Query = (text: string, ...values: unknown[]) => Promise<Readonly<Record<string, string | null>>[]>
 
 const INSUFFICIENT_PRIVILEGE = '42501'
 const HAS_TIME_INDEX = `SELECT 1 FROM pg_index JOIN pg_attribute ON attrelid = indrelid AND attnum = indkey[0]
   WHERE indrelid = to_regclass($1) AND attname = 'time_ms' AND indisvalid`
-const LACKS_RIGHTS = `SELECT 1 WHERE NOT (has_table_privilege(to_regclass($1), 'SELECT') AND has_table_privilege(to_regclass($1), 'DELETE'))`
+const LACKS_PRIVILEGES = `SELECT 1 WHERE NOT (has_table_privilege(to_regclass($1), 'SELECT') AND has_table_privilege(to_regclass($1), 'DELETE'))`
 
 const codeOf = (error: unknown) => (error as { code?: string })?.code
 
-/** Every encoding of a database has ASCII. */
+/** Escapes an id to ASCII, which every encoding of a database can store. */
 const keyOf = (id: string) => (isAscii(id) ? id : escapeText(id))
 
 /** Keeps the copies in a table beside that of the saves. */
-export class PostgresShelf implements Shelf {
-  readonly sharesTrips = true
+export class PostgresHistory implements SaveHistory {
+  readonly supportsBatches = true
   private hasTable = false
 
   constructor(
@@ -34,10 +34,10 @@ export class PostgresShelf implements Shelf {
     private readonly mayCreate: boolean,
   ) {}
 
-  add(copies: readonly OwnedCopy[], signal: AbortSignal): Promise<void> {
+  add(copies: readonly CopyOfSave[], signal: AbortSignal): Promise<void> {
     const rows = copies.map((_, at) => `(${[1, 2, 3, 4].map((column) => `$${4 * at + column}`)})`)
-    const values = copies.flatMap(({ id, json, owner, timeMs }) => [
-      keyOf(owner),
+    const values = copies.flatMap(({ id, json, saveId, timeMs }) => [
+      keyOf(saveId),
       id,
       String(timeMs),
       toAsciiJson(json),
@@ -55,24 +55,24 @@ export class PostgresShelf implements Shelf {
     const select = `SELECT id, copy, time_ms::text FROM ${this.name} WHERE id = ANY ($1)`
     const rows = await this.ifExists(signal, select, ids.map(keyOf))
     const copies = rows.map((row) => ({
-      owner: unescapeText(row.id!),
+      saveId: unescapeText(row.id!),
       id: row.copy!,
       timeMs: Number(row.time_ms),
     }))
-    return grouped(copies, ({ owner }) => owner)
+    return grouped(copies, ({ saveId }) => saveId)
   }
 
   async remove(copies: readonly CopyKey[], signal: AbortSignal): Promise<void> {
     const sql = `DELETE FROM ${this.name} WHERE (id, copy) IN (SELECT * FROM unnest($1::text[], $2::text[]))`
-    const [owners, ids] = [copies.map(({ owner }) => keyOf(owner)), copies.map(({ id }) => id)]
-    await this.run(signal, (query) => query(sql, owners, ids))
+    const [saveIds, ids] = [copies.map(({ saveId }) => keyOf(saveId)), copies.map(({ id }) => id)]
+    await this.run(signal, (query) => query(sql, saveIds, ids))
   }
 
   clear(id: string, signal: AbortSignal): Promise<void> {
     return this.run(signal, async (query) => {
       if (!(await this.exists(query))) return
       // The deletion of a save may go on without its copies, which a denied statement would prevent inside a transaction.
-      if ((await query(LACKS_RIGHTS, this.name)).length > 0) throw this.deniedError()
+      if ((await query(LACKS_PRIVILEGES, this.name)).length > 0) throw this.deniedError()
       await query(`DELETE FROM ${this.name} WHERE id = $1`, keyOf(id))
     })
   }
