@@ -21,6 +21,7 @@ import {
 import { UNDO_BORROW_MS } from '../base/model/timings.js'
 import { eitherSignal } from '../base/util/abort.js'
 import { pause } from '../base/util/deadline.js'
+import { firstFew } from '../base/util/first-few.js'
 import { type CheckpointScope, scopeKey, scopeKeys, scopeOfKey } from '../durable/checkpoints/scope.js'
 import { nextMark } from '../items/checkpoints/marking.js'
 import type { SaveMark } from './core/save-mark.js'
@@ -50,7 +51,7 @@ export const MAX_SESSIONS = 65_536
 const POLL_MS = 10
 /** The interval at which a login looks whether this start has reached a majority. */
 const MAJORITY_POLL_MS = 50
-/** The most scopes that a warning names. */
+/** The most failing scopes that the status names. */
 const MAX_NAMED = 10
 
 /** A save that no other server can load without this one. */
@@ -311,7 +312,7 @@ export class Saves {
       this.reconciler.remedy ??
       'It opens and closes those saves once their store answers'
     return (
-      `the stored saves of ${listOfScopes(keys)} may lack moves that only this server can undo. Keep its data directory, ` +
+      `the stored saves of ${firstFew(keys)} may lack moves that only this server can undo. Keep its data directory, ` +
       `start it again, before the mesh retires it if it is disposable, and repeat the departure. ${remedy}`
     )
   }
@@ -394,7 +395,7 @@ export class Saves {
       if (keys.length === 0) return
       alert(
         { scopes: keys },
-        `this disposable server stops with moves of ${listOfScopes(keys)} that it could not undo. Unless their last writes have landed, those items stay doubled or lost`,
+        `this disposable server stops with moves of ${firstFew(keys)} that it could not undo. Unless their last writes have landed, those items stay doubled or lost`,
       )
     }
     if (!undoing) return void report()
@@ -411,7 +412,7 @@ export class Saves {
     if (keys.length === 0) return
     this.#parts.alert(
       { count: keys.length },
-      `this server leaves with saves that only it could reconcile, so their unsaved moves stay doubled or lost, and without take-over they need the option accept: ${listOfScopes(keys)}`,
+      `this server leaves with saves that only it could reconcile, so their unsaved moves stay doubled or lost, and without take-over they need the option accept: ${firstFew(keys)}`,
     )
   }
 
@@ -472,7 +473,7 @@ export class Saves {
     if (keys.length === 0 || this.#stopping.signal.aborted) return
     this.#parts.alert(
       { scopes: keys },
-      `this disposable server was retired, and ends the sessions of ${listOfScopes(keys)}. They lose what has happened since their last saves`,
+      `this disposable server was retired, and ends the sessions of ${firstFew(keys)}. They lose what has happened since their last saves`,
     )
     this.#endWithoutSaves(reason)
   }
@@ -505,7 +506,7 @@ export class Saves {
     if (refused.length === 0) return
     this.#parts.alert(
       { scopes: refused },
-      `the sessions of ${listOfScopes(refused)} end, because their store and the mesh are on different sides of a restore, or another server uses another copy of that store. What they have moved may be doubled or lost`,
+      `the sessions of ${firstFew(refused)} end, because their store and the mesh are on different sides of a restore, or another server uses another copy of that store. What they have moved may be doubled or lost`,
     )
   }
 
@@ -580,7 +581,7 @@ export class Saves {
     if (keys.length === 0) return
     this.#parts.alert(
       { count: keys.length },
-      `the node stops after ${timeoutMs} ms without the last save of ${listOfScopes(keys)}, as if it had crashed`,
+      `the node stops after ${timeoutMs} ms without the last save of ${firstFew(keys)}, as if it had crashed`,
     )
   }
 
@@ -688,9 +689,4 @@ export class Saves {
     const fields = { scope: mark.checkpoint.scope, ...('detail' in answer && { here: answer.detail }) }
     logger.error(fields, 'two servers had one save open at once; items may be doubled or lost')
   }
-}
-
-function listOfScopes(keys: readonly string[]): string {
-  const more = keys.length > MAX_NAMED ? ` and ${keys.length - MAX_NAMED} more` : ''
-  return keys.slice(0, MAX_NAMED).join(', ') + more
 }

@@ -4,7 +4,8 @@
  * store.
  */
 
-import { type Finding, type HoldAnswer, MAX_NAMED } from './hold-messages.js'
+import { firstFew } from '../../../base/util/first-few.js'
+import type { Finding, HoldAnswer } from './hold-messages.js'
 
 /** Why a server has given no answer. */
 export type Absence = 'older' | 'unreachable' | 'silent'
@@ -130,6 +131,5 @@ export function aboutSaves(
   describe: (names: string) => string,
 ): Finding[] {
   if (scopes.length === 0) return []
-  const more = scopes.length > MAX_NAMED ? ` and ${scopes.length - MAX_NAMED} more` : ''
-  return [{ kind, detail: describe(scopes.slice(0, MAX_NAMED).join(', ') + more) }]
+  return [{ kind, detail: describe(firstFew(scopes)) }]
 }
