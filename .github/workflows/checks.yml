@@ -10,6 +10,9 @@ on:
       arguments:
         type: string
         default: ""
+      node:
+        type: string
+        default: "20"
 
 jobs:
   checks:
@@ -19,16 +22,16 @@ jobs:
     # the programs must be in this container. The NAT test creates network namespaces, which needs --privileged, and
     # --init reaps the processes that tests kill.
     container:
-      image: node:20-bookworm
+      image: node:${{ inputs.node }}-bookworm
       options: --privileged --init
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v6
         with:
           # The tests build earlier releases from the history.
           fetch-depth: 0
 
       # Minestom needs 25. The last version is the default, on which the client is tested.
-      - uses: actions/setup-java@v4
+      - uses: actions/setup-java@v5
         with:
           distribution: temurin
           java-version: |
@@ -72,7 +75,7 @@ jobs:
         if: failure()
         run: cd /tmp && tar --ignore-failed-read -czf "$GITHUB_WORKSPACE/failures.tgz" silo-mesh-ci.* silo-mesh-test-*
 
-      - uses: actions/upload-artifact@v4
+      - uses: actions/upload-artifact@v7
         if: failure()
         with:
           name: failures-${{ inputs.name }}

@@ -14,9 +14,15 @@ concurrency:
 
 jobs:
   gate:
+    strategy:
+      fail-fast: false
+      matrix:
+        # The oldest supported version, and the one with long-term support that the jars bundle.
+        node: ["20", "24"]
     uses: ./.github/workflows/checks.yml
     with:
-      name: gate
+      name: gate-${{ matrix.node }}
+      node: ${{ matrix.node }}
 
   jar:
     strategy:
@@ -26,11 +32,11 @@ jobs:
     runs-on: ${{ matrix.os }}
     timeout-minutes: 20
     steps:
-      - uses: actions/checkout@v4
-      - uses: actions/setup-node@v4
+      - uses: actions/checkout@v6
+      - uses: actions/setup-node@v6
         with:
-          node-version: 22
-      - uses: actions/setup-java@v4
+          node-version: 24
+      - uses: actions/setup-java@v5
         with:
           distribution: temurin
           java-version: 17
@@ -38,7 +44,7 @@ jobs:
       # PowerShell would swallow the separator.
       - run: npm run jar -- --check
         shell: bash
-      - uses: actions/upload-artifact@v4
+      - uses: actions/upload-artifact@v7
         with:
           name: jar-${{ matrix.os }}
           path: integrations/java/build/silo-mesh-*-*-*.jar
