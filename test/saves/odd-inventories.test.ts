@@ -334,3 +334,16 @@ t.test('the guard copes with calls that change further items', async (t) => {
     10,
   )
 })
+
+t.test('two counts differ if any inexact stack does, even where their rounded sums agree', async (t) => {
+  const kindsOf = (...amounts: number[]) => {
+    const container = { contents: () => amounts.map((amount) => ({ item: ORE, amount })) }
+    const counter = new ContainerCounter(container as never, {
+      prepare: (item) => node.item(item),
+      itemScales: new Map(),
+    })
+    return [...counter.count().kinds.values()].map(({ inexact }) => inexact)
+  }
+  t.same(kindsOf(0.5, 0.5), kindsOf(0.5, 0.5))
+  t.notSame(kindsOf(0.5, 0.5), kindsOf(0.5, 1.4))
+})

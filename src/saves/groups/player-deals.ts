@@ -139,9 +139,9 @@ export class PlayerDeals {
 function losesCount(first: Tally, second: Tally): boolean {
   // Stacks whose items cannot be parsed have no keys, so nothing shows that they are still the same ones.
   if (second.unnamed.error !== undefined) return true
-  for (const [key, { count, flaw }] of second.kinds) {
+  for (const [key, { count, inexact }] of second.kinds) {
     const other = first.kinds.get(key)
-    if (flaw !== undefined && (flaw !== other?.flaw || count !== other.count)) return true
+    if (inexact !== undefined && (inexact !== other?.inexact || count !== other.count)) return true
   }
   return false
 }
