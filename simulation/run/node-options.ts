@@ -51,7 +51,10 @@ function ofGameServer(run: Run, server: number): Partial<MeshNodeOptions> {
   const { rest } = splitOptions<
     unknown,
     unknown,
-    Pick<MeshNodeOptions, 'batchContainers' | 'beats' | 'preloadHalf' | 'preloadOnTake' | 'withholdUnsaved'>
+    Pick<
+      MeshNodeOptions,
+      'batchContainers' | 'beats' | 'namesakeStaysOut' | 'preloadHalf' | 'preloadOnTake' | 'withholdUnsaved'
+    >
   >({ ...DEALERS_GAME, defaults: hasCheats(run) ? '0.9' : undefined })
   return { ...rest, ...kindFor({ found: run.options.keepers!.includes(server) }) }
 }

@@ -144,7 +144,7 @@ export class NodeCore implements StorageHost, DurableStateOwner {
   readonly garbageCollector: GarbageCollector
   readonly links: LinkManager
   readonly trust: NodeTrust
-  private readonly swarm: NodeSwarm
+  readonly swarm: NodeSwarm
   readonly readiness: Readiness
   readonly returned: ReturnedServer
   private readonly leave: InterruptedLeave | undefined
@@ -188,6 +188,10 @@ export class NodeCore implements StorageHost, DurableStateOwner {
         return peers.some((peer) => isBound || peer.knows(refuser))
       },
       hasGivenWay: () => this.links.hasGivenWay,
+      yieldsToNamesake: () =>
+        this.backends.some(({ isGuest }) => isGuest) ||
+        (config.namesakeStaysOut && (this.start.hasNeverLoaded || durableState.isCopy)),
+      stayOut: config.namesakeStaysOut ? () => this.links.stayOut() : undefined,
       onRefused: (refuser) =>
         reportUnsentItems(config.serverId, refuser, this.partitions(), alertOf(config.logger, environment)),
     })
@@ -240,7 +244,15 @@ export class NodeCore implements StorageHost, DurableStateOwner {
       },
     })
     this.leave = opened.isLeaving ? new InterruptedLeave(this) : undefined
-    this.backends = createBackends({ ...base, ...opened, onKeysReplaced: () => this.registry.groupEnded() })
+    this.backends = createBackends({
+      ...base,
+      ...opened,
+      directory: this.directory,
+      readiness: this.readiness,
+      links: () => this.links,
+      onAdmitted: () => this.overlay.membersChanged(),
+      onKeysReplaced: () => this.registry.groupEnded(),
+    })
     this.links = this.buildLinks(opened)
     this.overlay = this.buildOverlay()
     this.presence = this.buildPresence(opened)
@@ -480,6 +492,7 @@ export class NodeCore implements StorageHost, DurableStateOwner {
       // A server that stops no longer follows the retirements.
       areNamesStale: () => Boolean(this.stopping) || !this.groups.knowsRetirements || mayYetJoinGroup(),
       refusedBy: () => this.readiness.refusedBy,
+      holdsName: () => this.readiness.standing === 'ready',
       isInFirstLoad: () => this.start.hasNeverLoaded && this.startupCheck.stage !== 'loaded',
       hasReplacedStores: () => this.saves.stores.restored.length > 0,
       knowsOfGroup: () => this.groups.hasHeardOfGroup,
@@ -503,7 +516,13 @@ export class NodeCore implements StorageHost, DurableStateOwner {
       gossip,
       links,
       maxVoters: config.raft.maxVoters,
-      allAddresses: () => [...view.addresses(config.peers, this.backends), ...this.swarm.addresses()],
+      allAddresses: () => [
+        ...view.addresses(
+          config.peers,
+          this.backends.filter(({ isGuest }) => !isGuest),
+        ),
+        ...this.swarm.addresses(),
+      ],
       isObserver: (server) => view.isObserver(server),
       mayVote: (server) => view.roleOf(server) === 'voter',
       voters: () => this.strong.voters.map(serverOfReplica),

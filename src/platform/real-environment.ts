@@ -1,4 +1,5 @@
 import { randomBytes } from 'node:crypto'
+import { hostname } from 'node:os'
 import type { Environment, Scheduler, Timer } from '../base/ports/environment.js'
 import { createRealClock } from './real-clock.js'
 import { createRealCompressor } from './real-compressor.js'
@@ -27,6 +28,7 @@ export function createRealEnvironment(): Environment {
     disk: createRealDisk(),
     compressor: createRealCompressor(),
     signer: realSigner,
+    processName: `pid ${process.pid} on ${hostname()}`,
     machineMemory: createRealMachineMemory(),
     warn: (message) => process.emitWarning(message, 'SiloMeshWarning'),
     keepProcessAlive: () => {

@@ -36,6 +36,10 @@ export const BETTER_DEFAULTS = {
   },
   endsGroupsSoon: { since: '0.9', without: 'one state that cannot be saved closes a chest for ten seconds' },
   keepsDeals: { since: '0.9', without: 'a restore gives back what a player has put into a chest' },
+  keepsNamesakesOut: {
+    since: '0.9',
+    without: "a refused clone takes its original's place at the next restart",
+  },
 } as const satisfies Record<string, { readonly since: DefaultsVersion; readonly without: string }>
 
 export type BetterDefault = keyof typeof BETTER_DEFAULTS

@@ -85,6 +85,7 @@ export function splitOptions<Player, Chunk, Rest extends Omit<NodeSettings, 'log
       ...rest,
       ...forBusyServers,
       withholdUnsaved,
+      namesakeStaysOut: rest.namesakeStaysOut ?? hasDefault(defaults, 'keepsNamesakesOut'),
       ...(ledger !== false && { ledger: ledger as LedgerConfigOptions }),
     },
   }
@@ -179,8 +180,12 @@ async function withMarkedSaves(
   { disk }: Environment,
 ): Promise<Variables> {
   const { [`${BYTE_ORDER_MARK}SILO_MESH_SAVES`]: marked, ...others } = variables
-  if (!marked || others.SILO_MESH_SAVES || isDatabase(fallback) || (await hasFolder(disk, fallback)))
-    return variables
+  if (!marked || others.SILO_MESH_SAVES || isDatabase(fallback)) return variables
+  if (await hasFolder(disk, fallback)) {
+    // The variable may name a folder within the other, which an earlier start has then made.
+    const entries = await disk.list(fallback)
+    if (entries.length !== 1 || !marked.endsWith(`${fallback}/${entries[0]}`)) return variables
+  }
   return { ...others, SILO_MESH_SAVES: marked }
 }
 

@@ -23,6 +23,10 @@ t.test('no option is dropped in silence', async (t) => {
   t.match((await silo(['members', '-d', '/nonexistent', 'retire', 'c'])).stderr, '/nonexistent')
 })
 
+t.test('a data directory that does not exist is named as such', async (t) => {
+  t.match((await silo(['status', '-d', '/nonexistent'])).stderr, 'because that directory does not exist')
+})
+
 t.test('an empty range of time is named', async (t) => {
   const { stderr } = await silo([
     'ledger',

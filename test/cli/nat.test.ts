@@ -1,13 +1,16 @@
-import { execFileSync } from 'node:child_process'
+import { execFileSync, spawn } from 'node:child_process'
+import { once } from 'node:events'
+import { fileURLToPath } from 'node:url'
 import t, { type Test } from 'tap'
 import { until } from '../until.js'
 import { silo, temporaryDirectory } from './harness.js'
+import type { Order } from './home-server.js'
 import { Running } from './running.js'
 
-/** Namespaces of this run: a machine on the internet, and two homes, each behind a router. */
+/** Namespaces of this run: a machine on the internet, and three homes, each behind a router. */
 const NAME = `silo${process.pid}`
 const INTERNET = `${NAME}i`
-const HOMES = [1, 2].map((number) => ({ number, router: `${NAME}r${number}`, host: `${NAME}h${number}` }))
+const HOMES = [1, 2, 3].map((number) => ({ number, router: `${NAME}r${number}`, host: `${NAME}h${number}` }))
 const PUBLIC = '10.93.0'
 
 function ip(...words: string[]): void {
@@ -69,6 +72,7 @@ function removeNetwork(): void {
 function reasonToSkip(): string | false {
   try {
     layNetwork()
+    removeNetwork()
     return false
   } catch (error) {
     removeNetwork()
@@ -76,32 +80,136 @@ function reasonToSkip(): string | false {
   }
 }
 
-function inside(t: Test, namespace: string, words: readonly string[], stdin = ''): Running {
-  return new Running(t, [...words, '--json'], {}, stdin, ['ip', 'netns', 'exec', namespace])
+function inside(t: Test, namespace: string, words: readonly string[], stdin = '', variables = {}): Running {
+  return new Running(t, [...words, '--json'], variables, stdin, ['ip', 'netns', 'exec', namespace])
 }
 
-t.test(
-  'two servers, each behind a NAT of its own, link over the swarm',
+/** Starts a DHT, and a keeper in the third home. */
+async function startKeeper(t: Test) {
+  t.teardown(removeNetwork)
+  layNetwork()
+  const root = await temporaryDirectory(t)
+  const directory = ['--data-dir', `${root}/keeper`]
+  const dht = inside(t, INTERNET, ['dht', '--host', `${PUBLIC}.1`])
+  const { addresses } = await dht.next()
+  const swarm = ['--swarm', ...(addresses as string[]).flatMap((address) => ['--dht', address])]
+  const init = ['init', '--cluster', 'friends', '--server', 'keeper', ...swarm, ...directory]
+  t.equal(await inside(t, HOMES[2]!.host, init).exit, 0)
+  const keeper = inside(t, HOMES[2]!.host, ['up', ...directory], '', {
+    SILO_MESH_KIND: 'keeper',
+    SILO_MESH_NAMESAKE_STAYS_OUT: 'true',
+  })
+  await keeper.next()
+  const invite = await silo(['invite', '--role', 'member', '--uses', '2', '--json', ...directory])
+  return { root, directory, dht, keeper, token: JSON.parse(invite.stdout).token as string }
+}
+
+async function startHome(t: Test, home: number, root: string, token = '') {
+  const program = fileURLToPath(new URL('home-server.js', import.meta.url))
+  const words = [
+    'netns',
+    'exec',
+    HOMES[home]!.host,
+    process.execPath,
+    program,
+    `home-${home}`,
+    `${root}/${home}`,
+  ]
+  const child = spawn('ip', words, {
+    stdio: ['ignore', 'ignore', 'pipe', 'ipc'],
+    env: { ...process.env, INVITE: token },
+  })
+  t.teardown(() => child.kill('SIGKILL'))
+  let log = ''
+  child.stderr!.on('data', (text) => {
+    log += text
+  })
+  const exit = once(child, 'exit')
+  const answer = async () =>
+    (await Promise.race([once(child, 'message'), exit.then(() => Promise.reject(new Error(log)))]))[0]
+  await answer()
+  const order = (what: Order) => {
+    child.send(what)
+    return answer()
+  }
+  return { order, kill: (signal: NodeJS.Signals) => child.kill(signal) && exit }
+}
+
+/** Removing the old address also ends the router's translations. */
+function changeAddress({ number, router }: (typeof HOMES)[number]): void {
+  ip('-n', router, 'addr', 'del', `10.93.${number}.2/24`, 'dev', 'out')
+  ip('-n', router, 'addr', 'add', `10.93.${number}.3/24`, 'dev', 'out')
+  ip('-n', router, 'route', 'replace', 'default', 'via', `10.93.${number}.1`)
+}
+
+await t.test(
+  'two servers behind NATs link over the swarm, and doctor names NATs that allow no link',
   { skip: reasonToSkip() },
   async (t) => {
-    t.teardown(removeNetwork)
-    const root = await temporaryDirectory(t)
-    const [one, two] = ['one', 'two'].map((name) => ['--data-dir', `${root}/${name}`]) as [string[], string[]]
-    const dht = inside(t, INTERNET, ['dht', '--host', `${PUBLIC}.1`])
-    const { addresses } = await dht.next()
-    const swarm = ['--swarm', '--dht', (addresses as string[])[0]!]
-    const init = await silo(['init', '--cluster', 'sky', '--server', 'one', ...swarm, ...one])
-    t.match(init, { exitCode: 0, stderr: /No DHT node answers/ }, 'this machine is not on that network')
-    const first = inside(t, HOMES[0]!.host, ['join', ...one])
-    await first.next()
-    const { token } = JSON.parse((await silo(['invite', '--json', ...one])).stdout)
+    const { dht, keeper, root, token } = await startKeeper(t)
+    const two = ['--data-dir', `${root}/two`]
     const second = inside(t, HOMES[1]!.host, ['join', '-', '--server', 'two', ...two], `${token}\n`)
     await second.next()
     const links = async () => JSON.parse((await silo(['status', '--json', ...two])).stdout).links
     await until(async () => await links(), { is: 1, stepMs: 200 })
     const deposit = ['storage', 'deposit', 'vault', 'diamond', '3', '--level', 'STRONG', ...two]
     t.match(await silo(deposit), { exitCode: 0, stdout: /now holds 3/ })
-    for (const running of [first, second, dht]) running.child.kill('SIGTERM')
-    t.same(await Promise.all([first.exit, second.exit, dht.exit]), [0, 0, 0])
+    const doctor = async () => (await silo(['doctor', ...two])).stdout
+    t.notMatch(await doctor(), /NAT/)
+    second.child.kill('SIGTERM')
+    t.equal(await second.exit, 0)
+
+    const withRandomPorts = [
+      '-t',
+      'nat',
+      '-R',
+      'POSTROUTING',
+      '1',
+      '-o',
+      'out',
+      '-j',
+      'MASQUERADE',
+      '--random',
+    ]
+    for (const { router } of HOMES) ip('netns', 'exec', router, 'iptables', ...withRandomPorts)
+    inside(t, HOMES[1]!.host, ['up', ...two])
+    await until(async () => /finds keeper in the DHT, but NAT/.test(await doctor()), { stepMs: 1_000 })
+    for (const running of [keeper, dht]) running.child.kill('SIGTERM')
+    t.same(await Promise.all([keeper.exit, dht.exit]), [0, 0])
+  },
+)
+
+await t.test(
+  'the recipe for friends keeps every item through a kill and a change of address',
+  { skip: reasonToSkip() },
+  async (t) => {
+    const { root, token } = await startKeeper(t)
+    let [north, south] = await Promise.all([startHome(t, 0, root, token), startHome(t, 1, root, token)])
+    const both = (order: Order) => Promise.all([north.order(order), south.order(order)])
+    const playOn = async () => {
+      const before = await both('look')
+      await until(async () => (await both('look')).every(({ moves }, at) => moves >= before[at].moves + 20))
+    }
+    await north.order('bank')
+    await both('play')
+    await playOn()
+    await south.kill('SIGKILL')
+    south = await startHome(t, 1, root)
+    await south.order('play')
+    await playOn()
+    changeAddress(HOMES[0]!)
+    await playOn()
+    await both('rest')
+
+    await north.order('sell')
+    await until(async () => (await south.order('buy')).bag >= 124, { stepMs: 500 })
+    await until(async () => (await north.order('look')).market, { is: 0 })
+    t.has(await both('look'), [
+      { bag: 0, vault: 4, market: 0, debts: 0 },
+      { bag: 124, vault: 0, market: 0, debts: 0 },
+    ])
+    await south.order('sell')
+    await south.kill('SIGTERM')
+    await until(async () => (await north.order('buy')).bag, { is: 124, stepMs: 500 })
   },
 )

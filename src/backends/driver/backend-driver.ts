@@ -1,13 +1,19 @@
 import type { Logger } from '../../base/model/logger.js'
 import { LAST_OFFER_MS } from '../../base/model/timings.js'
-import { type Backend, MAX_MESSAGES_SENT, type ServerMessage } from '../../base/ports/backend.js'
+import {
+  type Backend,
+  type BackendSession,
+  MAX_MESSAGES_SENT,
+  type ServerMessage,
+} from '../../base/ports/backend.js'
 import type { Environment, Timer } from '../../base/ports/environment.js'
-import { pause } from '../../base/util/deadline.js'
+import { holdsWithin, pause } from '../../base/util/deadline.js'
 import type { GroupRecord } from '../../consensus/group/raft-records.js'
 import type { Home } from '../../consensus/home/core/home.js'
 import type { StoreHost } from '../../consensus/home/store-host.js'
 import type { Replicator } from '../../mesh/gossip/core/replicator.js'
 import type { Relay, RelayStatus } from '../../mesh/link/link-manager-options.js'
+import type { BackendAdmission } from '../../mesh/membership/backend-admission.js'
 import type { Partition } from '../../state/partition/partition.js'
 import { CellExchange } from './cell-exchange.js'
 import { BackendStore, type BackendStoreOptions } from './keys/backend-store.js'
@@ -21,6 +27,8 @@ import { requireOwnStore } from './store-mark.js'
 /** The most messages queued for the backend. Further ones are dropped, and their protocols resend them. */
 export const MAX_MESSAGES_QUEUED = 8192
 const STOP_STEP_MS = 10
+/** How long the start of a node waits for the verdict on its name. */
+const GUEST_START_MS = 10_000
 
 export interface BackendDriverOptions {
   readonly backend: Backend
@@ -38,6 +46,7 @@ export interface BackendDriverOptions {
   readonly checksumIntervalMs: number
   /** Whether large pieces are compressed. */
   readonly compression: boolean
+  readonly admission: BackendAdmission
   readonly replicator: Replicator
   readonly partitions: ReadonlyMap<string, Partition>
   /** Whether no local write is still waiting to reach the partitions. */
@@ -56,6 +65,10 @@ export class BackendDriver implements Relay, StoreHost {
   /** The strong keys of the cluster, if the backend holds them. */
   private store: BackendStore | undefined
   private isStarted = false
+  private isStopping = false
+  private hasCheckedName = false
+  /** The name of this server's mailbox while it is a guest. */
+  private alias: string | undefined
   private readonly seal: Seal
   private readonly keeper: SessionKeeper
   private readonly cells: CellExchange
@@ -71,14 +84,17 @@ export class BackendDriver implements Relay, StoreHost {
     const seal = new Seal(secret, clusterId)
     const keeper = new SessionKeeper({
       ...options,
-      admit: (session) => requireOwnStore(session, seal.mark),
+      alias: () => this.alias,
+      admit: async (session) => {
+        await Promise.all([requireOwnStore(session, seal.mark), this.checkName(session)])
+      },
       onNews: (what) => {
         if (what === undefined) this.look()
         else if (what === 'messages') this.tasks.receiving.ask()
         else this.cells.arrived(what)
       },
       onUp: ({ identity }, wasAway) => {
-        this.store?.up(identity, wasAway)
+        if (!this.isGuest) this.store?.up(identity, wasAway)
         this.cells.up()
         this.look()
       },
@@ -100,10 +116,13 @@ export class BackendDriver implements Relay, StoreHost {
       environment,
       scheme,
       serverId,
+      alias: () => this.alias,
       post: (message) => this.post(message),
     })
     this.tasks = {
-      cells: new OneAtATime(scheduler, () => keeper.use((call) => this.cells.exchange(call))),
+      cells: new OneAtATime(scheduler, () =>
+        keeper.use((call) => (this.isGuest ? this.askForName(call) : this.cells.exchange(call))),
+      ),
       keys: new OneAtATime(scheduler, () => this.withKeys((store, call) => store.exchange(call))),
       checking: new OneAtATime(scheduler, () => this.withKeys((store, call) => store.check(call))),
       sending: new OneAtATime(scheduler, () => this.send()),
@@ -117,6 +136,25 @@ export class BackendDriver implements Relay, StoreHost {
     this.store?.start()
     this.poll()
     await this.keeper.start()
+    if (!this.isGuest) return
+    // A program may write and stop without awaiting `ready`, and a guest could pass nothing on.
+    const { admission, environment } = this.options
+    const isDecided = () => admission.wasRefused || this.keeper.isAway || (!this.isGuest && this.keeper.isUp)
+    await holdsWithin(environment, isDecided, GUEST_START_MS)
+  }
+
+  /** See `BackendAdmission`. */
+  get isGuest(): boolean {
+    return this.alias !== undefined
+  }
+
+  /** Lets a guest use the backend under its server's name. */
+  admit(): void {
+    if (!this.isGuest) return
+    this.network.reset('this server moves to its own mailbox')
+    this.alias = undefined
+    this.keeper.reconnect()
+    this.options.admission.admitted()
   }
 
   firstGroup(home: Home, start: LogEnd): GroupRecord {
@@ -129,7 +167,7 @@ export class BackendDriver implements Relay, StoreHost {
     const onWork = () => this.tasks.keys.ask()
     const store = new BackendStore({ ...options, ...options.keys, home, seal, scheduler, onWork })
     this.store = store
-    if (keeper.isUp) store.up(keeper.store.identity)
+    if (keeper.isUp && !this.isGuest) store.up(keeper.store.identity)
     if (this.isStarted) store.start()
     return store
   }
@@ -169,15 +207,35 @@ export class BackendDriver implements Relay, StoreHost {
     const { clock, scheduler } = this.options.environment
     const endMs = clock.monotonicMs() + LAST_OFFER_MS
     const { cells, keeper, outbox } = this
+    this.isStopping = true
     // A new server numbers its writes once it has seen the backend.
     const hasOffered = () => this.options.isWritten() && cells.isDone && outbox.length === 0
-    const isDone = () => keeper.isAway || (keeper.isUp && hasOffered())
+    const isDone = () => keeper.isAway || this.isGuest || (keeper.isUp && hasOffered())
     while (!isDone() && clock.monotonicMs() < endMs) await pause(scheduler, STOP_STEP_MS)
     this.network.stop()
     this.store?.stop()
     this.timer?.cancel()
     await this.keeper.stop()
     this.cells.down()
+  }
+
+  private async checkName({ cells }: BackendSession): Promise<void> {
+    if (this.hasCheckedName) return
+    const { admission, environment } = this.options
+    const positions = await cells.positions('')
+    // The answer to an attempt that has timed out may arrive after a later one.
+    if (this.hasCheckedName) return
+    this.hasCheckedName = true
+    if (admission.mayBeNamesake(positions))
+      this.alias = `guest-${Buffer.from(environment.random.bytes(8)).toString('hex')}`
+  }
+
+  private async askForName(call: Call): Promise<void> {
+    await this.cells.readShared(call)
+    if (!(await this.options.admission.isNameFree())) return
+    // The holder's silence means nothing unless the session has lasted, and the dials were not aborted.
+    await call(({ cells }) => cells.positions(''))
+    if (!this.isStopping) this.admit()
   }
 
   private poll(): void {
@@ -195,7 +253,7 @@ export class BackendDriver implements Relay, StoreHost {
 
   private async withKeys(work: (store: BackendStore, call: Call) => Promise<void>): Promise<void> {
     const { store } = this
-    if (!store) return
+    if (!store || this.isGuest) return
     const requireHome = () => {
       if (this.store !== store) throw new HomeLeft()
     }

@@ -172,6 +172,14 @@ export class CellExchange implements PeerLink {
     }
   }
 
+  /** Reads the shared partition, which has the member cells. The replicator gets no digest, and so offers nothing. @throws BackendCallError */
+  async readShared(call: Call): Promise<void> {
+    const { peer } = this
+    const shared = this.options.partitions.get('')!
+    const positions = await call(({ cells }) => cells.positions(shared.name))
+    if (peer && this.peer === peer) await this.read(call, peer, shared, positions)
+  }
+
   /** Returns whether a piece was refused. */
   private async offer(call: Call, peer: Peer): Promise<boolean> {
     for (let queuedAtFirst = this.offers.length; this.offers.length > 0; ) {

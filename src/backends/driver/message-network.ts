@@ -36,6 +36,8 @@ export const MAX_CONVERSATIONS = 256
 export interface MessageNetworkOptions {
   readonly environment: Pick<Environment, 'clock' | 'network' | 'random' | 'scheduler'>
   readonly serverId: string
+  /** The name of this server's mailbox while it is not `serverId`. */
+  readonly alias?: () => string | undefined
   /** How its addresses begin; default: as those of the first backend. */
   readonly scheme?: string
   /** Gives a message to the backend. It may be lost. */
@@ -133,9 +135,14 @@ export class MessageNetwork implements Network {
   /** Ends what is still open, without a word to the other side. */
   stop(): void {
     this.listening = undefined
-    for (const dial of [...this.dials.values()]) dial.refused()
-    for (const channel of [...this.channels.values()]) channel.destroy('the backend is no longer used')
+    this.reset('the backend is no longer used')
     this.timer?.cancel()
+  }
+
+  /** Ends all dials and channels. */
+  reset(reason: string): void {
+    for (const dial of [...this.dials.values()]) dial.refused()
+    for (const channel of [...this.channels.values()]) channel.destroy(reason)
   }
 
   private take({ from, conversation, packet }: Envelope): MessageChannel | undefined {
@@ -204,7 +211,8 @@ export class MessageNetwork implements Network {
   }
 
   private post(to: string, conversation: Uint8Array, packet: Packet): void {
-    this.options.post({ to, bytes: encodeEnvelope({ from: this.options.serverId, conversation, packet }) })
+    const from = this.options.alias?.() ?? this.options.serverId
+    this.options.post({ to, bytes: encodeEnvelope({ from, conversation, packet }) })
   }
 }
 

@@ -23,6 +23,8 @@ export interface SessionKeeperOptions {
   readonly logger: Logger
   readonly clusterId: string
   readonly serverId: string
+  /** The name of the mailbox while it is not `serverId`. If `admit` changes it, the keeper connects once more. */
+  readonly alias?: () => string | undefined
   /** Called in a turn of its own. */
   readonly onNews: BackendConnectOptions['onNews']
   /** Whether this server may use the store. Rejects if not. */
@@ -117,8 +119,17 @@ export class SessionKeeper {
     }
   }
 
+  /** Replaces the session, because the alias has changed. */
+  reconnect(): void {
+    if (this.session) this.replace(this.session)
+  }
+
+  private get mailbox(): string {
+    return this.options.alias?.() ?? this.options.serverId
+  }
+
   private async connect(onTried?: () => void): Promise<void> {
-    const { admit, backend, clusterId, environment, logger, onNews, onUp, serverId } = this.options
+    const { admit, backend, clusterId, environment, logger, onNews, onUp } = this.options
     const { clock, scheduler } = environment
     const { signal } = this.stopping
     for (; !signal.aborted; this.attempts++) {
@@ -126,7 +137,7 @@ export class SessionKeeper {
       if (signal.aborted) return
       const options: BackendConnectOptions = {
         clusterId,
-        serverId,
+        serverId: this.mailbox,
         onNews: (what) => scheduler.soon(() => onNews(what)),
       }
       let opened: BackendSession | undefined
@@ -137,6 +148,10 @@ export class SessionKeeper {
         if (signal.aborted) {
           await this.limited(session.close())
           return
+        }
+        if (options.serverId !== this.mailbox) {
+          await this.limited(session.close())
+          return this.connect(onTried)
         }
         logger.info({ backend: backend.name }, 'the backend is there')
         for (const warning of session.warnings ?? []) this.warnOnce(warning)
@@ -173,15 +188,19 @@ export class SessionKeeper {
 
   private lost(session: BackendSession, error: Error): void {
     if (this.session !== session) return
-    const { backend, environment, logger, onDown } = this.options
-    this.session = undefined
+    const { backend, environment, logger } = this.options
     this.problem = error
     // Always pause before reconnecting, so that all servers do not hit a recovering store at once.
     const hasLasted = this.forMs >= STEADY_MS
     this.sinceMs = environment.clock.monotonicMs()
     this.attempts = hasLasted ? 1 : this.attempts + 1
     logger.warn({ backend: backend.name, error: error.message }, 'the backend is away')
-    onDown()
+    this.replace(session)
+  }
+
+  private replace(session: BackendSession): void {
+    this.session = undefined
+    this.options.onDown()
     for (const fail of this.calls) fail(new BackendCallError('the session is over'))
     this.limited(session.close()).catch(() => undefined)
     void this.connect()

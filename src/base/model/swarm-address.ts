@@ -12,3 +12,6 @@ export function keyAtSwarm(address: string): Uint8Array | undefined {
   if (!ADDRESS.test(address)) return undefined
   return Uint8Array.from(Buffer.from(address.slice(SWARM_SCHEME.length), 'hex'))
 }
+
+/** The `cause` of a DialError if the server has answered through the DHT, and no hole could be punched to it. */
+export const FAILED_PUNCH = 'hole punching has failed'

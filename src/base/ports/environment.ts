@@ -29,6 +29,8 @@ export interface Environment {
   readonly probe?: Probe
   /** @internal Thresholds that differ from those of production. */
   readonly tuning?: Partial<Tuning> | undefined
+  /** @internal How an operator finds this process, such as 'pid 4711 on zone-1'. */
+  readonly processName?: string
   /** Storage that outlives a process but not a reboot. */
   readonly machineMemory: MachineMemory
   /**

@@ -38,12 +38,14 @@ async function serve(context: CommandContext, { dht = [], host, json, port }: Dh
         `warning: no DHT node answers at ${dht.join(', ')}, so these nodes have not joined them yet\n`,
       )
     const nodes = await startDhtNodes({ host, port, others: dht })
-    const [first] = nodes.addresses
+    // Behind a router without NAT loopback the nodes cannot reach each other, so none can introduce the others.
+    const flags = nodes.addresses.map((address) => `--dht ${address}`).join(' ')
     if (json) printJson(context.stdout, { addresses: nodes.addresses, process_id: process.pid })
     else
       context.stdout.write(
         `${DHT_NODES} DHT nodes run at ${nodes.addresses.join(', ')}; Ctrl-C stops them.
-On the servers:  silo-mesh init … --swarm --dht ${first}      and then: silo-mesh join <token> --server <name>
+On the servers:  silo-mesh init … --swarm ${flags}
+and then:        silo-mesh join <token> --server <name>
 `,
       )
     await whenAborted(signal)

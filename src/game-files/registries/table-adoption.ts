@@ -8,7 +8,8 @@
  *     adopted/<type>/<table>/dropped/<id>     the table has lost a refused row, whose id belongs to somebody else's entity
  *
  * The names in these keys are hashed, since a refused id may be any text. The record is written last, and creating an entity is
- * idempotent, so an adoption that a crash has interrupted simply runs again.
+ * idempotent, so an adoption that a crash has interrupted simply runs again. A `dropped` key stays for good, since an old file may bring
+ * its row back. Only rows that were refused at the one adoption of their table can get one, which bounds them.
  */
 
 import { ifReadable } from '../../base/codec/readable.js'

@@ -4,6 +4,7 @@ import { sameBytes } from '../../base/util/same-bytes.js'
 import { decideDuplicate, isBetter, type LinkClaim } from './duplicate-rule.js'
 import type { Hello, Refusal } from './hello.js'
 import { PROBE_TIMEOUT_MS } from './link-manager-options.js'
+import { type Claimant, describeProcess, isHolderRunning, refuseNamesake } from './namesakes.js'
 import type { OpenLink } from './open-link.js'
 
 /** Ends the refusal of a name that no timeout will free. It is text because released peers refuse an unknown reason. */
@@ -22,6 +23,9 @@ export const REFUSED_ITSELF =
 export interface AdmissionOptions {
   readonly ownServerId: string
   readonly ownInstanceId: string
+  readonly ownFeatures: readonly string[]
+  /** See `LinkManagerOptions`. */
+  readonly holdsName: () => boolean
   readonly maxLinks: number
   readonly crowdedOut: () => string | undefined
   readonly nameOwner: (serverId: string) => Uint8Array | undefined
@@ -50,6 +54,8 @@ export class Admission {
   stopping = false
   /** This server has yielded its links to another process with the same name. */
   hasGivenWay = false
+  /** This process was refused beside a running one of its name, and links with nobody until it is restarted. */
+  staysOut = false
   /** A peer has refused this server as retired, so what it knows of other servers' keys may be outdated. */
   wasRetired = false
   /** A restored mesh has refused this server, whose writes must not reach it through a new one. */
@@ -71,8 +77,17 @@ export class Admission {
     const isConfirmed = !this.belongsToAnother(hello, channel) || (await this.options.refreshNames())
     const refusal =
       this.refusalByFacts(hello, channel) ?? (await this.refusalByOldLink(hello, channel, newcomer))
-    if (refusal?.reason === 'name-in-use' && !isConfirmed)
-      return { ...refusal, detail: UNCONFIRMED + refusal.detail }
+    if (refusal?.reason === 'name-in-use' && !isHolderRunning(refusal)) {
+      const holder = this.options.links.get(hello.serverId)
+      if (holder && holder.remote.instanceId !== hello.instanceId && (await holder.probe(PROBE_TIMEOUT_MS)))
+        return refuseNamesake(
+          hello.serverId,
+          holder.remote,
+          claimantOf(hello, channel),
+          `. The first has ${this.describeOwner(hello.serverId)}`,
+        )
+      if (!isConfirmed) return { ...refusal, detail: UNCONFIRMED + refusal.detail }
+    }
     if (refusal === undefined && !this.ended.has(claim)) {
       claim.instanceId = hello.instanceId
       this.pending.set(claim, hello.serverId)
@@ -92,7 +107,7 @@ export class Admission {
     const old = this.options.links.get(hello.serverId)
     if (refusal !== undefined || old === undefined) return refusal
     const decision = this.decide(old, { ...claim, instanceId: hello.instanceId })
-    return decision === 'replace' ? undefined : duplicate(old, hello)
+    return decision === 'replace' ? undefined : duplicate(old, hello, channel)
   }
 
   private belongsToAnother({ serverId }: Hello, { remotePublicKey }: Channel): boolean {
@@ -112,9 +127,8 @@ export class Admission {
   private refusalByFacts(hello: Hello, channel: Channel): Refusal | undefined {
     const { ownServerId, ownInstanceId, links, maxLinks } = this.options
     if (hello.instanceId === ownInstanceId) return { reason: 'self', detail: 'this is the same process' }
-    if (hello.serverId === ownServerId) {
-      return { reason: 'name-in-use', detail: `there are two servers named '${ownServerId}'` }
-    }
+    if (this.staysOut) return { reason: 'stopping', detail: 'another process has the name' }
+    if (hello.serverId === ownServerId) return this.refusalOfOwnName(claimantOf(hello, channel))
     if (this.isFromBeforeRestore) return { reason: 'stopping', detail: 'the server was retired' }
     const byLineage = this.options.refusalByLineage(hello, channel)
     if (byLineage) return byLineage
@@ -132,8 +146,7 @@ export class Admission {
       if (this.wasRetired) return { reason: 'stopping', detail: 'the server was retired' }
       if (this.options.areNamesStale())
         return { reason: 'stopping', detail: 'its list of servers is out of date' }
-      const ending = this.options.hasDisk(hello.serverId) ? OWNER_HAS_DISK : ''
-      const detail = `the name '${hello.serverId}' belongs to a server with another key${ending}`
+      const detail = `the name '${hello.serverId}' belongs to a server with ${this.describeOwner(hello.serverId)}`
       return { reason: 'name-in-use', detail }
     }
     if (this.stopping) return { reason: 'stopping', detail: 'the server is stopping' }
@@ -145,6 +158,18 @@ export class Admission {
     }
     const crowdedOut = channel.initiator ? undefined : this.options.crowdedOut()
     return crowdedOut === undefined ? undefined : { reason: 'too-many-links', detail: crowdedOut }
+  }
+
+  private describeOwner(serverId: string): string {
+    return `another key${this.options.hasDisk(serverId) ? OWNER_HAS_DISK : ''}`
+  }
+
+  private refusalOfOwnName(other: Claimant): Refusal {
+    const { holdsName, ownFeatures, ownInstanceId, ownServerId } = this.options
+    const own = { instanceId: ownInstanceId, features: ownFeatures }
+    if (holdsName()) return refuseNamesake(ownServerId, own, other)
+    const detail = `there are two servers named '${ownServerId}': ${describeProcess(own)}, and ${describeProcess(other)}`
+    return { reason: 'name-in-use', detail }
   }
 
   private async refusalByOldLink(
@@ -160,7 +185,7 @@ export class Admission {
     for (let old = links.get(hello.serverId); old !== undefined; old = links.get(hello.serverId)) {
       const decision = this.decide(old, newcomer)
       if (decision === 'replace') return undefined
-      if (decision === 'keep' || (await old.probe(PROBE_TIMEOUT_MS))) return duplicate(old, hello)
+      if (decision === 'keep' || (await old.probe(PROBE_TIMEOUT_MS))) return duplicate(old, hello, channel)
       old.close('no answer to a probe after another connection claimed the same name')
     }
     return this.refusalByFacts(hello, channel)
@@ -180,10 +205,14 @@ export class Admission {
   }
 }
 
-function duplicate(old: OpenLink, newcomer: Hello): Refusal {
+function duplicate(old: OpenLink, newcomer: Hello, channel: Channel): Refusal {
   if (old.remote.instanceId === newcomer.instanceId) {
     return { reason: 'duplicate-link', detail: `there is a link to '${newcomer.serverId}' already` }
   }
-  const detail = `another running server has the name '${newcomer.serverId}': was a data directory copied?`
-  return { reason: 'name-in-use', detail }
+  const second = claimantOf(newcomer, channel)
+  return refuseNamesake(newcomer.serverId, old.remote, second, '. Was a data directory copied?')
+}
+
+function claimantOf({ features, instanceId }: Hello, { remoteAddress }: Channel): Claimant {
+  return { features, instanceId, remoteAddress }
 }

@@ -54,6 +54,8 @@ export interface LinkManagerOptions {
   readonly areNamesStale?: () => boolean
   /** The member that has refused this server's name, if any. This server then links only with those that can check the name too. */
   readonly refusedBy?: () => string | undefined
+  /** Whether the mesh has accepted this process under its name, so that any other process of that name is the second. */
+  readonly holdsName?: () => boolean
   /** Whether the server of that name is known to have a data directory. */
   readonly hasDisk?: (serverId: string) => boolean
   /** Whether the server that writes as this replica was retired, as far as known. */

@@ -38,6 +38,7 @@ import {
   MIN_SECRET_BYTES,
   type RelayStatus,
 } from './link-manager-options.js'
+import { processFeature } from './namesakes.js'
 import { OpenLink } from './open-link.js'
 import { PeerProcesses } from './peer-processes.js'
 import { RefusalLog } from './refusal-log.js'
@@ -85,9 +86,13 @@ export class LinkManager {
         `the mesh secret has ${options.secret.length} bytes; ${MIN_SECRET_BYTES} are needed`,
       )
     }
-    const { clock, scheduler, random } = options.environment
+    const { clock, processName, scheduler, random } = options.environment
     this.instanceId = Buffer.from(random.bytes(INSTANCE_ID_BYTES)).toString('hex')
-    this.features = [...(options.compression === false ? [] : [DEFLATE_FEATURE]), ...(options.features ?? [])]
+    this.features = [
+      ...(options.compression === false ? [] : [DEFLATE_FEATURE]),
+      ...(processName === undefined ? [] : [processFeature(processName)]),
+      ...(options.features ?? []),
+    ]
     requireValidHello(this.hello(replicaId(options.serverId, '0')))
     this.refusals = new RefusalLog(clock)
     this.turns = new Turns(clock, scheduler)
@@ -112,6 +117,8 @@ export class LinkManager {
     this.admission = new Admission({
       ownServerId: options.serverId,
       ownInstanceId: this.instanceId,
+      ownFeatures: this.features,
+      holdsName: () => options.holdsName?.() ?? false,
       maxLinks: options.maxLinks ?? MAX_LINKS,
       crowdedOut: () => options.crowdedOut?.(),
       nameOwner: (serverId) => options.nameOwner?.(serverId),
@@ -129,6 +136,11 @@ export class LinkManager {
   /** Open links by server id. A live view. */
   get links(): ReadonlyMap<string, Link> {
     return this.open
+  }
+
+  /** See `stayOut`. */
+  get staysOut(): boolean {
+    return this.admission.staysOut
   }
 
   /** See `giveWay`. */
@@ -218,6 +230,12 @@ export class LinkManager {
     })
   }
 
+  /** Closes and refuses all links from now on. The server keeps dialling, so that its peers can keep reporting it. */
+  stayOut(): void {
+    this.admission.staysOut = true
+    for (const link of [...this.open.values()]) link.close('another process has this name')
+  }
+
   /** For a server that is about to stop: its open links send without waiting for their peers to catch up. */
   stopPacing(): void {
     for (const link of this.open.values()) link.stopPacing()
@@ -242,21 +260,22 @@ export class LinkManager {
     await Promise.all(this.ways.relays.map(({ relay }) => relay.stop()))
   }
 
-  private connect(address: string): Promise<Channel> {
+  private connect(address: string, timeoutMs?: number): Promise<Channel> {
     const { handshakeTimeoutMs, network } = this.ways.to(address)
     return network.dial({
       address,
       keyPair: this.options.keyPair,
-      handshakeTimeoutMs,
+      handshakeTimeoutMs: timeoutMs ?? handshakeTimeoutMs,
       signal: this.stopping.signal,
     })
   }
 
-  private async dial(address: string): Promise<DialOutcome> {
+  /** Dials once, whether or not the address is a target. */
+  async dial(address: string, handshakeTimeoutMs?: number): Promise<DialOutcome> {
     const { logger } = this.options
     let channel: Channel
     try {
-      channel = await this.connect(address)
+      channel = await this.connect(address, handshakeTimeoutMs)
     } catch (error) {
       const isLasting = error instanceof CertificateError
       logger[isLasting ? 'warn' : 'debug']({ address, error: (error as Error).message }, 'dial failed')

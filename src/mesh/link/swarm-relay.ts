@@ -1,6 +1,9 @@
+import { DialError } from '../../base/model/errors.js'
 import type { Logger } from '../../base/model/logger.js'
-import { SWARM_SCHEME } from '../../base/model/swarm-address.js'
+import { FAILED_PUNCH, SWARM_SCHEME } from '../../base/model/swarm-address.js'
 import type {
+  Channel,
+  DialOptions,
   Environment,
   KeyPair,
   ListenOptions,
@@ -9,6 +12,7 @@ import type {
   Timer,
 } from '../../base/ports/environment.js'
 import { contentHash } from '../../base/util/content-hash.js'
+import { remember } from '../../base/util/remember.js'
 import type { Relay, RelayStatus } from './link-manager-options.js'
 
 /** Time for the DHT lookup and the handshake. The swarm adds the time for hole punching if a dial needs it. */
@@ -26,6 +30,9 @@ const ANSWER_MS = 30_000
 const LOG_AGAIN_MS = 600_000
 /** Addresses taken from one look at the topic. Anybody who knows the topic can announce there. */
 export const MAX_SWARM_ADDRESSES = 256
+
+/** One attempt at hole punching may fail by chance. */
+const FAILED_PUNCHES = 2
 
 export interface SwarmRelayOptions {
   readonly swarm: Swarm
@@ -48,6 +55,8 @@ export class SwarmRelay implements Relay {
    * `MAX_SWARM_ADDRESSES`, further ones are ignored.
    */
   private found = new Map<string, number>()
+  /** The failed attempts at hole punching in a row, for at most `MAX_SWARM_ADDRESSES` addresses. Any other outcome removes one. */
+  private readonly failedPunches = new Map<string, number>()
   private hasMet = false
   private pauseMs = MEET_MIN_MS
   private timer: Timer | undefined
@@ -59,7 +68,7 @@ export class SwarmRelay implements Relay {
     const { network } = options.swarm
     this.network = {
       keyPair: (seed) => network.keyPair(seed),
-      dial: (dial) => network.dial(dial),
+      dial: (dial) => this.dial(dial),
       listen: (listen) => this.listen(listen),
     }
   }
@@ -74,6 +83,11 @@ export class SwarmRelay implements Relay {
     if (!this.hasMet) return [SWARM_SCHEME]
     const nowMs = this.options.environment.clock.monotonicMs()
     return [...this.found].filter(([, foundMs]) => nowMs - foundMs < ANSWER_MS).map(([address]) => address)
+  }
+
+  /** The announced addresses whose servers answer through the DHT, and to which no hole can be punched. */
+  get blockedByNat(): string[] {
+    return this.addresses.filter((address) => (this.failedPunches.get(address) ?? 0) >= FAILED_PUNCHES)
   }
 
   get status(): RelayStatus {
@@ -95,6 +109,20 @@ export class SwarmRelay implements Relay {
   linkLost(): void {
     this.pauseMs = MEET_MIN_MS
     if (!this.isMeeting) this.meetLater()
+  }
+
+  private async dial(options: DialOptions): Promise<Channel> {
+    const { address } = options
+    try {
+      const channel = await this.options.swarm.network.dial(options)
+      this.failedPunches.delete(address)
+      return channel
+    } catch (error) {
+      const failures = (this.failedPunches.get(address) ?? 0) + 1
+      if (isFailedPunch(error)) remember(this.failedPunches, address, failures, MAX_SWARM_ADDRESSES)
+      else this.failedPunches.delete(address)
+      throw error
+    }
   }
 
   /** Listens in the background, so that the server starts at once even if no DHT node answers. */
@@ -159,6 +187,10 @@ export class SwarmRelay implements Relay {
     if (isNews) this.lastFailure = { message: error.message, atMs: nowMs }
     if (isNews) logger.warn({ error }, 'the swarm cannot discover servers; links by address are unaffected')
   }
+}
+
+function isFailedPunch(error: unknown): boolean {
+  return error instanceof DialError && error.cause === FAILED_PUNCH
 }
 
 /** The DHT topic of a mesh. It is a hash that does not reveal the mesh, and it is unaffected by secret rotation. */

@@ -236,6 +236,19 @@ export class MemberDirectory {
     })
   }
 
+  /** The record of the latest replica of this server apart from its present one. */
+  predecessor(): MemberRecord | undefined {
+    const { folds, ownReplica, table } = this.shared
+    const self = serverOfReplica(ownReplica.replica)
+    const entry = table.findNamespace(CellKind.member, '')?.entries.get(self)
+    const latest = (entry === undefined ? [] : [...table.cellsOf(entry)])
+      .flatMap((cell) => this.parse(self, table.objectValue(cell)) ?? [])
+      .filter(({ replica }) => replica !== ownReplica.replica)
+      .sort((one, other) => (isUpTo(one.replica, other.replica) ? -1 : 1))
+      .at(-1)
+    return latest && { ...latest, departed: latest.departed || folds.gone.has(latest.replica) }
+  }
+
   /** Marks newly retired servers as departed. A start drops the cells of retired ones before anybody listens for changes. */
   refresh(): void {
     const { shared } = this

@@ -1,11 +1,16 @@
 import { BackendDriver } from '../../backends/driver/backend-driver.js'
-import type { Environment } from '../../base/ports/environment.js'
+import type { Environment, KeyPair } from '../../base/ports/environment.js'
 import type { BackendAdvertisement } from '../../consensus/group/core/group-advertisement.js'
 import { PLACE_NAME } from '../../consensus/home/core/home.js'
 import type { DurableState } from '../../durable/commit/durable-state.js'
 import type { GossipDriver } from '../../mesh/gossip/gossip-driver.js'
 import { BACKEND_SCHEMES, backendAddress } from '../../mesh/link/backend-address.js'
+import type { LinkManager } from '../../mesh/link/link-manager.js'
+import { BackendAdmission } from '../../mesh/membership/backend-admission.js'
+import type { MemberDirectory } from '../../mesh/membership/members.js'
 import type { NodeConfig } from '../config/config.js'
+import type { Readiness } from '../lifecycle/readiness.js'
+import type { NodeEmitter } from '../node-events.js'
 
 export interface NodeBackendOptions {
   readonly config: NodeConfig
@@ -13,6 +18,13 @@ export interface NodeBackendOptions {
   readonly durableState: DurableState
   readonly gossip: GossipDriver
   readonly secret: Uint8Array
+  readonly keyPair: KeyPair
+  readonly directory: MemberDirectory
+  readonly emitter: NodeEmitter
+  readonly readiness: Readiness
+  readonly links: () => LinkManager
+  /** Called when a guest may use a backend under its name. */
+  readonly onAdmitted: () => void
   /** Called when the strong keys were replaced, so that this server has lost its locks and transfers. */
   readonly onKeysReplaced: () => void
 }
@@ -26,7 +38,7 @@ export function createBackends(options: NodeBackendOptions): BackendDriver[] {
     whenDurable: (position: Parameters<DurableState['whenDurable']>[0]) => durableState.whenDurable(position),
     onReplaced: onKeysReplaced,
   }
-  return [config.backend, config.secondBackend]
+  const drivers = [config.backend, config.secondBackend]
     .filter((backend) => backend !== undefined)
     .map(
       (backend, place) =>
@@ -37,11 +49,32 @@ export function createBackends(options: NodeBackendOptions): BackendDriver[] {
           environment,
           secret,
           keys,
+          admission: createAdmission(BACKEND_SCHEMES[place]!, options),
           replicator: gossip.replicator,
           partitions: durableState.partitions.byName,
           isWritten: () => durableState.committer.isIdle,
         }),
     )
+  // A peer that has accepted this server passes its writes on anyway.
+  for (const driver of drivers) options.emitter.on('linkUp', () => driver.admit())
+  return drivers
+}
+
+function createAdmission(scheme: string, options: NodeBackendOptions): BackendAdmission {
+  const { config, directory, durableState, environment, keyPair, links, onAdmitted, readiness } = options
+  return new BackendAdmission(scheme, {
+    serverId: config.serverId,
+    publicKey: keyPair.publicKey,
+    clock: environment.clock,
+    directory,
+    links,
+    isCopy: () => durableState.isCopy,
+    refusedBy: () => readiness.refusedBy,
+    onFree: () => {
+      readiness.forgetRefusal()
+      onAdmitted()
+    },
+  })
 }
 
 /** Describes this server's backends for its heartbeats. */

@@ -2,6 +2,7 @@ import { ConfigError } from '../../base/model/errors.js'
 import { swarmAddress } from '../../base/model/swarm-address.js'
 import type { Environment, KeyPair, Swarm } from '../../base/ports/environment.js'
 import type { DurableState } from '../../durable/commit/durable-state.js'
+import type { Link } from '../../mesh/link/link.js'
 import { SwarmRelay } from '../../mesh/link/swarm-relay.js'
 import type { MemberDirectory } from '../../mesh/membership/members.js'
 import type { MeshView } from '../../mesh/membership/mesh-view.js'
@@ -51,6 +52,16 @@ export class NodeSwarm {
     const live = view.liveServers().filter((server) => server !== config.serverId)
     const keys = live.flatMap((server) => directory.get(server)?.publicKey ?? [])
     return [...new Set([...this.relay.addresses, ...keys.map(swarmAddress)])]
+  }
+
+  /** Names the servers that NAT keeps from linking with this one. A server that is no known member is named by its address. */
+  blockedByNat(links: Iterable<Link>): string[] {
+    const blocked = new Set(this.relay?.blockedByNat)
+    if (blocked.size === 0) return []
+    for (const { remote } of links) blocked.delete(swarmAddress(remote.publicKey))
+    const members = [...this.options.directory.members()]
+    const names = new Map(members.map(([server, { publicKey }]) => [swarmAddress(publicKey), server]))
+    return [...blocked].map((address) => names.get(address) ?? address)
   }
 
   /** Returns the servers in the swarm that a founder must ask before it founds a strong group. */

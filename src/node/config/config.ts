@@ -225,6 +225,11 @@ export interface MeshNodeOptions {
    */
   readonly withholdUnsaved?: boolean
   /**
+   * If this process is refused because a running server has its name, it stays out until it is restarted, instead of taking that server's
+   * place at its next stop. Default false; `defaults: '0.9'` of `silo-mesh/server` turns it on.
+   */
+  readonly namesakeStaysOut?: boolean
+  /**
    * Keeps a ledger of the operations on this server (`node.ledger`). It is in the data directory; without
    * one, the last 10,000 lines are in memory. Default: no ledger.
    */

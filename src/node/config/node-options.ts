@@ -498,6 +498,12 @@ export const NODE_OPTIONS = {
     meaning:
       "whether only its own session can take an insertion until that is saved; defaults: '0.9' of silo-mesh/server turns it on",
   },
+  namesakeStaysOut: {
+    schema: v.boolean(),
+    default: false,
+    meaning:
+      "whether a process that is refused beside a running server of its name stays out until it is restarted; defaults: '0.9' of silo-mesh/server turns it on",
+  },
   ledger: {
     fields: LEDGER_OPTIONS,
     inFile: true,

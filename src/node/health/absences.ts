@@ -1,3 +1,4 @@
+import { isHolderRunning } from '../../mesh/link/namesakes.js'
 import { SILENCE } from '../../mesh/link/open-link.js'
 import type { LastingReason, LastingRefusal } from '../../mesh/link/refusal-log.js'
 import type { HealthFacts, PeerFacts } from './health-facts.js'
@@ -34,6 +35,9 @@ const REMEDIES: Readonly<Record<LastingReason, string>> = {
     'Renew the certificate of the proxy at that address, or name its authority in NODE_EXTRA_CA_CERTS on this server.',
 }
 
+const REMEDY_OF_NAMESAKE =
+  'Stop the process that was started by mistake, which is the first if it got in while its original was off. A further server needs its own name and a new data directory. This finding ends a minute later.'
+
 /** What becomes of a disposable server that is away. */
 export const comingRetirement = (serverId: string): string =>
   `${serverId} is disposable, so the mesh retires it unless it returns with its data directory, by default after two minutes. If that is gone for good, \`silo-mesh members retire ${serverId}\` shortens the wait.`
@@ -54,7 +58,7 @@ export function refusalsOf({ refusals, servers }: HealthFacts): KnownRefusal[] {
       )
       return { ...refusal, member }
     })
-    .filter(({ member }) => !member?.linked)
+    .filter((refusal) => !refusal.member?.linked || isHolderRunning(refusal))
 }
 
 /** A new container often has the name of a lost one. Nothing has to be mended then. */
@@ -66,6 +70,8 @@ export function describeRefusal(refusal: KnownRefusal): {
   readonly remedy: string
 } {
   const { by, detail, dialled, member, reason, serverId } = refusal
+  if (by === 'local' && isHolderRunning(refusal))
+    return { message: `this server refuses a process, because ${detail}`, remedy: REMEDY_OF_NAMESAKE }
   const peer =
     serverId || member?.serverId || (dialled ? `the server at ${dialled}` : 'a server that dials it')
   const who = by === 'remote' ? `${peer} refuses this server` : `this server refuses ${peer}`
@@ -89,6 +95,8 @@ export function explainAbsence(facts: HealthFacts, server: PeerFacts): string | 
     return 'Mend the refused link, which may be all that keeps them apart.'
   if (server.address === '' && [backend, secondBackend, swarm].some((relay) => relay?.connected === false))
     return 'Bring back the backend or the DHT, by which the servers reach each other.'
+  if (facts.blockedByNat?.includes(server.serverId))
+    return `${server.serverId} is running, so mend the NAT between the two servers.`
   if (server.hasSilentLink)
     return `The link to ${server.serverId} is still open, so check whether its process is frozen.`
   // A process that ends closes its links. After a long time, a machine that is gone becomes the likelier cause.

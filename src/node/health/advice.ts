@@ -44,7 +44,7 @@ export function adviseStores(groups: readonly StoreGroup[]): Advice[] {
       topic: 'saves',
       message: `servers keep their players in different stores, so a player has another save on each: ${described.join('; ')}${more}`,
       remedy:
-        'Unless that is intended, give all servers the same table or the same folder on one machine, and restart them. Then run `silo-mesh saves forget-store <id>` for the wrong store.',
+        'Unless that is intended, as among friends who host at home, give all servers the same table or the same folder on one machine, and restart them. Then run `silo-mesh saves forget-store <id>` for the wrong store.',
     },
   ]
 }

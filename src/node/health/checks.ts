@@ -139,6 +139,11 @@ export const CHECKS = {
     const { crowdedOut, nameRefused } = facts.status
     if (crowdedOut !== undefined)
       yield failure(crowdedOut, 'See "Large meshes" in docs/operations/running.md.')
+    if (facts.blockedByNat?.length)
+      yield warning(
+        `this server finds ${facts.blockedByNat.join(', ')} in the DHT, but NAT or a firewall keeps them from linking`,
+        'With a DHT of your own, give every server all the addresses that `silo-mesh dht` prints. Otherwise both routers may change their ports: forward a TCP port to one of the two servers, and set its `listen` and `advertise`.',
+      )
     // A refusal that costs the majority is the cause of that failure, and has to be listed before it.
     const { voters, writers } = lostMajorities(facts)
     for (const refusal of refusalsOf(facts)) {

@@ -46,6 +46,8 @@ export interface HealthFacts {
   /** See `PeerProcesses.unwatchable`. */
   readonly unwatchable?: readonly string[]
   readonly refusals: readonly LastingRefusal[]
+  /** See `NodeSwarm.blockedByNat`. */
+  readonly blockedByNat?: readonly string[]
   readonly settingSkews: readonly SettingSkew[]
   /** By server, the number of items whose rights lie with a replica of it that writes no more. */
   readonly locked: ReadonlyMap<string, bigint>

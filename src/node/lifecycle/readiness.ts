@@ -4,6 +4,7 @@ import type { Clock } from '../../base/ports/environment.js'
 import { Milestone } from '../../durable/commit/write-group.js'
 import { OWNER_HAS_DISK } from '../../mesh/link/admission.js'
 import { RECONNECT_MAX_MS } from '../../mesh/link/link-manager-options.js'
+import { isHolderRunning } from '../../mesh/link/namesakes.js'
 import type { NodeEmitter } from '../node-events.js'
 
 /** A full server that has not refused this one again for so long is no longer there. */
@@ -29,6 +30,10 @@ export interface ReadinessPorts {
   isAcceptedDespite(refuser: string): boolean
   /** Whether it has yielded its links to another process of its name. */
   hasGivenWay(): boolean
+  /** Whether a running process of its name has the better claim. That is never so for a member in its own directory, which a clone may have displaced. */
+  yieldsToNamesake(): boolean
+  /** Keeps this process out of the mesh for good. It is undefined without the option `namesakeStaysOut`. */
+  readonly stayOut: (() => void) | undefined
   /** Called when the standing has become 'refused'. */
   onRefused(refuser: string): void
 }
@@ -44,6 +49,7 @@ export class Readiness extends Milestone<undefined> {
   /** Whether that was the verdict of a member. A second process of the same name refuses the rightful one too. */
   private isRefusedByMember = false
   private refusedSinceMs: number | undefined
+  private staysOut = false
   /**
    * The peers that had no link left for this server, with the times of their first and last refusals. Each is removed
    * after `REFUSAL_LASTS_MS`, or when this server is ready.
@@ -61,25 +67,39 @@ export class Readiness extends Milestone<undefined> {
     emitter.on('linkRefused', ({ peer, reason, detail, by }) => {
       if (by !== 'remote') return
       if (reason === 'too-many-links') this.refusedAsFull(peer)
-      if (reason !== 'name-in-use') return
-      this.nameRefused = `${peer}: ${detail}`
-      this.refuser = peer
-      this.refusedSinceMs ??= ports.clock.monotonicMs()
-      const isLasting =
-        ports.hasDisk ||
-        detail.endsWith(OWNER_HAS_DISK) ||
-        ports.clock.monotonicMs() - this.refusedSinceMs >= ports.nameFreedMs
-      if (
-        !this.isRefusedByMember &&
-        isLasting &&
-        !ports.isAcceptedDespite(peer) &&
-        (peer !== ports.serverId || ports.hasGivenWay())
-      ) {
+      if (reason === 'name-in-use') this.refusedByName(peer, detail)
+    })
+  }
+
+  private refusedByName(peer: string, detail: string): void {
+    const { ports } = this
+    const isByNamesake = peer === ports.serverId
+    const isSecond = isHolderRunning({ detail }) && !this.reached && ports.yieldsToNamesake()
+    const mustStayOut = isSecond && ports.stayOut !== undefined
+    if (!this.staysOut) this.nameRefused = `${peer}: ${detail}`
+    // A member's refusal outlasts that of the namesake, which ends with its process.
+    if (!isByNamesake || !this.isRefusedByMember) this.refuser = peer
+    this.refusedSinceMs ??= ports.clock.monotonicMs()
+    const isLasting =
+      mustStayOut ||
+      ports.hasDisk ||
+      detail.endsWith(OWNER_HAS_DISK) ||
+      ports.clock.monotonicMs() - this.refusedSinceMs >= ports.nameFreedMs
+    if (isLasting && !ports.isAcceptedDespite(peer) && (!isByNamesake || isSecond || ports.hasGivenWay())) {
+      if (mustStayOut) this.stayOut()
+      if (!this.isRefusedByMember) {
         this.isRefusedByMember = true
         ports.onRefused(peer)
       }
-      this.fail(new LinkRefusedError(reason, this.nameRefused + this.ifFormerIsLost), false)
-    })
+    }
+    this.fail(new LinkRefusedError('name-in-use', this.nameRefused + this.ifFormerIsLost), false)
+  }
+
+  private stayOut(): void {
+    if (this.staysOut) return
+    this.staysOut = true
+    this.nameRefused += ' (the second stays out until it is restarted)'
+    this.ports.stayOut?.()
   }
 
   /** A digest shows which servers its sender knows. */
@@ -90,12 +110,13 @@ export class Readiness extends Milestone<undefined> {
   /** A refusal does not say whether the name's owner is disposable, but the successor of such a server usually is so itself. */
   private get ifFormerIsLost(): string {
     const { isDisposable, serverId } = this.ports
-    return isDisposable
+    return isDisposable && !this.staysOut
       ? `. If a lost disposable server had the name, just wait: the mesh retires it, by default after two minutes, and then admits this one. \`silo-mesh members retire ${serverId}\` on another server shortens the wait`
       : ''
   }
 
-  private forgetRefusal(): void {
+  forgetRefusal(): void {
+    if (this.staysOut) return
     this.nameRefused = undefined
     this.isRefusedByMember = false
     this.refusedSinceMs = undefined

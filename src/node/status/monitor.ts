@@ -82,6 +82,7 @@ export class Monitor {
       unfinishedJournals: core.returned.unfinishedJournals(),
       unwatchable: core.links.processes.unwatchable(),
       refusals: core.links.refusals.current(),
+      blockedByNat: core.swarm.blockedByNat(core.links.links.values()),
       settingSkews: findSettingSkews(core.directory.members()),
       locked: this.census?.locked ?? new Map(),
       servers: this.servers(),

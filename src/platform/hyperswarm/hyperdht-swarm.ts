@@ -1,7 +1,7 @@
 import type HyperDHT from 'hyperdht'
 import type { DhtServer, DhtStream } from 'hyperdht'
 import { AddressInUseError, DialError, SwarmError } from '../../base/model/errors.js'
-import { keyAtSwarm, swarmAddress } from '../../base/model/swarm-address.js'
+import { FAILED_PUNCH, keyAtSwarm, swarmAddress } from '../../base/model/swarm-address.js'
 import type {
   Channel,
   DialOptions,
@@ -163,7 +163,12 @@ class HyperdhtSwarm implements Swarm {
   private dial({ address, keyPair, handshakeTimeoutMs, signal }: DialOptions): Promise<Channel> {
     return new Promise((resolve, reject) => {
       const publicKey = keyAtSwarm(address)
-      const refuse = (reason: string) => reject(new DialError(`${address}: ${reason}`))
+      let isPunching = false
+      const refuse = (reason: string) => {
+        // hyperdht gives up before it calls `holepunch` if it knows that the two routers allow none.
+        const isOfNat = isPunching || /HOLEPUNCH|REMOTE_ABORTED/.test(reason)
+        reject(new DialError(`${address}: ${reason}`, isOfNat ? { cause: FAILED_PUNCH } : undefined))
+      }
       if (!publicKey) return refuse('not a swarm:// address')
       if (signal?.aborted || this.closing) return refuse('dial aborted')
       let timer: NodeJS.Timeout | undefined
@@ -173,6 +178,7 @@ class HyperdhtSwarm implements Swarm {
       }
       // Called when the other server has answered, and a hole must be punched to reach it.
       const holepunch = () => {
+        isPunching = true
         giveUpAfter(handshakeTimeoutMs + HOLE_PUNCH_MS)
         return true
       }

@@ -179,7 +179,8 @@ function refusalOfForeign(
     message: `this server loads no ${what} from ${place}, because ${reason}`,
     remedy: known.isRehearsal
       ? REMEDY_OF_REHEARSAL
-      : `Correct where it keeps its saves. To move the mesh to this store on purpose, make sure that no other mesh uses it any more, and run \`silo-mesh saves use-store ${identity} --for ${what}\`.`,
+      : `Correct where it keeps its saves. If each server is to have ${what} of its own, as among friends who host at home, give all of them \`session: { onlyMeshStore: false }\`, and ids that name their server (docs/guide/friends.md). ` +
+        `To move the whole mesh to this store, which locks out every server that uses another, make sure that no other mesh uses it any more, and run \`silo-mesh saves use-store ${identity} --for ${what}\`.`,
   }
 }
 

@@ -59,9 +59,9 @@ export class CellTable implements EntryRows {
   readonly storages = new StorageNames()
   /** Gives a dormant storage its rows, or returns undefined if no such storage sleeps. `Sleepers` sets it. */
   wake: (storage: string) => Namespace | undefined = () => undefined
-  /** By their indexes. One that is named after a storage is removed when that storage falls asleep. */
   /** The namespaces of items in transit, which never sleep. Each is removed when it is dropped. */
   readonly inTransit = new Set<Namespace>()
+  /** By their indexes. One that is named after a storage is removed when that storage falls asleep. */
   private readonly namespaces: (Namespace | undefined)[] = []
   private readonly freeNamespaces: number[] = []
   /** By ordinal, the index of an awake storage's namespace plus 1. */

@@ -39,6 +39,7 @@ const REPLACED: ReadonlySet<string> = new Set<keyof ServerOptions>([
   'role',
   'saves',
   'savesConnections',
+  'secondBackend',
   'secret',
   'secretFile',
   'serverId',

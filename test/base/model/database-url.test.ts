@@ -33,6 +33,8 @@ t.test('a mistyped URL is told from a folder', async (t) => {
   }
   for (const [kind, texts] of Object.entries(kinds))
     for (const text of texts) t.equal(placeOfSaves(text).kind, kind, text)
+  t.equal(withoutPassword("PGPASSWORD='se same' psql -p5432"), 'PGPASSWORD=*** psql -p5432')
+  t.equal(withoutPassword('mysql -h db -psesame game'), 'mysql -h db -p*** game')
   t.equal(withoutPassword('/srv/jdbc:mysql:/game:se@s/ame@db/game'), '/srv/jdbc:***@db/game')
   t.equal(withoutPassword('/srv/PGPASSWORD=sesame psql -h db'), '/srv/PGPASSWORD=*** psql -h db')
   const hosts = ['localhost', '10.0.0.5', 'db.internal/game', 'game@db', 'postgres']

@@ -18,6 +18,8 @@ function admission(options: Partial<AdmissionOptions>): Admission {
   return new Admission({
     ownServerId: 'a',
     ownInstanceId: 'a'.repeat(32),
+    ownFeatures: [],
+    holdsName: () => true,
     maxLinks: 8,
     crowdedOut: () => undefined,
     nameOwner: () => undefined,

@@ -64,19 +64,20 @@ t.test('PostgreSQL that insists on TLS says so', { skip: withoutPostgresServer }
 })
 
 t.test('a variable behind a byte order mark is read, unless that would abandon saves', async (t) => {
-  const root = t.testdir({ played: {} })
+  const root = t.testdir({ played: {}, outer: { realm: {} } })
   const warnings: string[] = []
   const logger = { ...silentLogger, warn: (_: object, message: string) => void warnings.push(message) }
-  const savesWith = async (folder: string) =>
+  const savesWith = async (folder: string, marked = 'shared') =>
     (
       await settle(
         { logger, dataDir: root },
         join(root, folder),
-        { '\ufeffSILO_MESH_SAVES': 'shared' },
+        { '\ufeffSILO_MESH_SAVES': marked },
         environment,
       )
     ).saves
   t.same([await savesWith('new'), warnings], ['shared', []])
+  t.equal(await savesWith('outer', `${root}/outer/realm`), `${root}/outer/realm`)
   t.equal(await savesWith('played'), join(root, 'played'))
   t.match(warnings, [/SILO_MESH_SAVES has no effect.*byte order mark/])
 })

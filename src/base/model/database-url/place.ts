@@ -26,6 +26,9 @@ const MISTAKES: readonly (readonly [RegExp, string])[] = [
   [/^\s*\w[\w.-]*@\w[\w.-]*\/[^/\\]+$/, 'it looks like a URL without its scheme'],
 ]
 
+/** A password as the clients of the databases take it. */
+const ON_COMMAND_LINE = /(PGPASSWORD=|MYSQL_PWD=|(?<=(?:mysql|mariadb)\b.*) -p)(?:'[^']*'|"[^"]*"|\S+)/
+
 /** Whether the name of a folder could as well be that of a host, perhaps with a user or a database. */
 export function mayBeHost(folder: string): boolean {
   return /^\s*(localhost|postgres(ql)?|mariadb|mysql|db|database|[\w-]+([.@][\w-]+)+)(\/[^/\\]*)?\s*$/i.test(
@@ -46,8 +49,8 @@ export function placeOfSaves(text: string): PlaceOfSaves {
  * For the path of a folder that was made of a mistyped URL, or a text that quotes that path. The colon of a drive begins no password.
  */
 export function withoutPassword(path: string, text = path): string {
-  const assigned = /(?:PGPASSWORD|MYSQL_PWD)=\S+/.exec(path)?.[0]
-  if (assigned) return text.replaceAll(assigned, assigned.replace(/=.*/, '=***'))
+  const [assigned, name] = ON_COMMAND_LINE.exec(path) ?? []
+  const rest = assigned ? text.replaceAll(assigned, `${name}***`) : text
   const credentials = /(?<!^[a-z]):.*@/is.exec(path)?.[0]
-  return credentials ? text.replaceAll(credentials, ':***@') : text
+  return credentials ? rest.replaceAll(credentials, ':***@') : rest
 }
