@@ -10,6 +10,7 @@ import { SYNC_OPTIONS } from '../../src/node/provider/sync-config.js'
 import { layerPathOf, ROOT, sourceFiles } from '../project.js'
 import { commandSections, exitCodeTable } from './command-line.js'
 import { FOLDER_PAGES } from './pages.js'
+import { serverTables } from './server-options.js'
 import { holdTables, table } from './tables.js'
 
 const read = (path: string) => readFileSync(join(ROOT, path), 'utf8')
@@ -189,6 +190,8 @@ t.test('every package that a user installs is explained', async (t) => {
     [...names!.matchAll(/`([^`]+)`/g)].map(([, name]) => name),
   )
   t.same(shown.sort(), Object.keys({ ...dependencies, ...optionalDependencies }).sort())
+  for (const [name, version] of Object.entries<string>({ ...dependencies, ...optionalDependencies }))
+    if (!version.startsWith('^')) t.match(ARCHITECTURE, new RegExp(`\`${name}\`.* pinned,? because`))
 })
 
 t.test('the index of the manual, or that of the internals, lists every page', async (t) => {
@@ -233,8 +236,9 @@ function isOfSecondBackend(name: string): boolean {
   return /^second_?backend\./i.test(name)
 }
 
-t.test('the options of a node are described as they are', async (t) => {
+t.test('the options of a server and a node are described as they are', async (t) => {
   holdTables(t, 'docs/reference/options.md', {
+    ...serverTables(),
     options: optionTable(NODE_OPTIONS),
     provider: optionTable(SYNC_OPTIONS),
   })
