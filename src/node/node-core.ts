@@ -342,7 +342,7 @@ export class NodeCore implements StorageHost, DurableStateOwner {
       onBorrowMessage: (server, type, tuple) => this.settlements.receive(server, type, tuple),
       onAuditMessage: (server, type, tuple) => this.auditor.receive(server, type, tuple),
       onSaveMessage: (server, type, tuple) => this.saves.receive(server, type, tuple),
-      onStoreMessage: (server, type, tuple) => this.saves.admission.witness.receive(server, type, tuple),
+      onStoreMessage: (server, type, tuple) => this.saves.admission.tokenService.receive(server, type, tuple),
       onHoldMessage: (server, type, tuple) => this.meshHold.receive(server, type, tuple),
       knownServers: (partition) => this.view.knownServers(partition),
       admissionOf: (server) => this.view.admissionOf(server),

@@ -17,7 +17,7 @@ import type { OwnerWatch } from './handover/owner-watch.js'
 import type { RemoteGames } from './remote/remote-games.js'
 import type { KnownStores } from './stores/known-stores.js'
 import type { StoreAdmission } from './stores/store-admission.js'
-import type { StoreTurns } from './stores/store-turns.js'
+import type { StoreLimiter } from './stores/store-limiter.js'
 import type { PendingLogouts } from './writing/pending-logouts.js'
 
 /** The parts of a node that save sessions depend on. */
@@ -62,7 +62,7 @@ export interface SaveParts extends CheckpointParts {
    * function is called.
    */
   readonly hurryPeers: () => () => void
-  readonly storeTurns: StoreTurns
+  readonly storeLimiter: StoreLimiter
   /** Spreads a rush of logins or autosaves over several turns. */
   readonly pacer: Pacer
   readonly linkTo: (server: string) => PeerLink | undefined

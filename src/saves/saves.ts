@@ -565,7 +565,7 @@ export class Saves {
   async #closeWithin(timeoutMs: number, needsSecondPass: boolean): Promise<void> {
     const { clock, scheduler } = this.#parts.host.environment
     const untilMs = clock.monotonicMs() + timeoutMs
-    this.#parts.storeTurns.preferPlayers()
+    this.#parts.storeLimiter.preferPlayers()
     const isWorld = ({ scope }: SessionDriver) => Number('world' in scope)
     for (const session of [...this.#sessions.values()].sort((one, other) => isWorld(one) - isWorld(other)))
       if (session.isOpen) void session.closeUnattended(this.#stopping.signal.reason)

@@ -99,7 +99,7 @@ export interface GameStores {
   /** Ends the pool of the database, once the node has stopped. */
   readonly close?: () => Promise<void>
   /** Rejects unless the database answers. It creates no table, because a restore needs an empty database. */
-  readonly probe?: (signal: AbortSignal) => Promise<unknown>
+  readonly ping?: (signal: AbortSignal) => Promise<unknown>
 }
 
 interface Loaded<State> extends LoggedIn<State> {
@@ -161,7 +161,7 @@ export class GameServer<Player = unknown, Chunk = unknown> implements AsyncDispo
     })
     this.#watchForCopies(this.#playerStates, stores.players)
     if (this.#chunkStates) this.#watchForCopies(this.#chunkStates, stores.chunks!)
-    if (stores.probe) this.#access.awaitDatabase(stores.probe)
+    if (stores.ping) this.#access.awaitDatabase(stores.ping)
   }
 
   /**

@@ -5,7 +5,7 @@ import type { SavePlace } from './places/save-place.js'
 
 /** @throws ConfigError, InvalidArgumentError */
 export function storesIn(
-  { close, defaultNames, open, probe }: SavePlace,
+  { close, defaultNames, open, ping }: SavePlace,
   game: GameOptions<unknown, unknown>,
 ): GameStores {
   const { chunk, keepEarlier = {}, player } = game
@@ -21,6 +21,6 @@ export function storesIn(
     chunks: typeof chunks === 'string' ? open(chunks, {}) : chunks,
     ...(close && { close }),
     ...(close && typeof players === 'string' && { copiesKept: awaitCopiesAtStop(ofPlayers) }),
-    ...(probe && [players, chunks].some((store) => typeof store === 'string') && { probe }),
+    ...(ping && [players, chunks].some((store) => typeof store === 'string') && { ping }),
   }
 }

@@ -121,7 +121,7 @@ export interface Settings {
 }
 
 /** Applies the variables, and fills in what a server needs to run alone. @throws ConfigError, DiskError */
-export async function settle(
+export async function resolveSettings(
   given: Partial<MeshNodeOptions>,
   givenSaves: string | undefined,
   variables: Variables,
@@ -131,7 +131,7 @@ export async function settle(
     SILO_MESH_SAVES: savesVariable,
     SILO_MESH_SAVES_CONNECTIONS: _,
     ...others
-  } = await withMarkedSaves(variables, givenSaves ?? DEFAULT_SAVES, environment)
+  } = await withBomPrefixedSaves(variables, givenSaves ?? DEFAULT_SAVES, environment)
   const saves = savesVariable || (givenSaves ?? DEFAULT_SAVES)
   if (typeof saves !== 'string' || saves.trim() === '')
     throw new ConfigError('saves: the URL of a database, or a folder, expected; is a variable unset?')
@@ -174,19 +174,19 @@ export function connectionsOf(given: number | undefined, variables: Variables): 
 }
 
 /** Reads `SILO_MESH_SAVES` behind a byte order mark, unless players may have been saved in the place that counts without it. */
-async function withMarkedSaves(
+async function withBomPrefixedSaves(
   variables: Variables,
   fallback: string,
   { disk }: Environment,
 ): Promise<Variables> {
-  const { [`${BYTE_ORDER_MARK}SILO_MESH_SAVES`]: marked, ...others } = variables
-  if (!marked || others.SILO_MESH_SAVES || isDatabase(fallback)) return variables
+  const { [`${BYTE_ORDER_MARK}SILO_MESH_SAVES`]: prefixed, ...others } = variables
+  if (!prefixed || others.SILO_MESH_SAVES || isDatabase(fallback)) return variables
   if (await hasFolder(disk, fallback)) {
     // The variable may name a folder within the other, which an earlier start has then made.
     const entries = await disk.list(fallback)
-    if (entries.length !== 1 || !marked.endsWith(`${fallback}/${entries[0]}`)) return variables
+    if (entries.length !== 1 || !prefixed.endsWith(`${fallback}/${entries[0]}`)) return variables
   }
-  return { ...others, SILO_MESH_SAVES: marked }
+  return { ...others, SILO_MESH_SAVES: prefixed }
 }
 
 function isDatabase(saves: string): boolean {
@@ -194,7 +194,7 @@ function isDatabase(saves: string): boolean {
   return kind !== 'folder' && kind !== 'mistyped'
 }
 
-/** Nobody else needs the secret of a server that runs alone. It is kept, so that others can join with it later. */
+/** Creates the secret of a server that runs alone, and returns its path. It is kept, so that others can join with it later. */
 async function localSecret({ disk, random }: Environment, dataDir: string): Promise<string> {
   const path = `${dataDir}/${LOCAL_SECRET_NAME}`
   await disk.makeDirectory(dataDir)

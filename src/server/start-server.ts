@@ -10,7 +10,13 @@ import { loggerFromVariables } from '../terminal/logs.js'
 import { GameServer } from './game-server.js'
 import { storesIn } from './open-stores.js'
 import { openPlace } from './places/open-place.js'
-import { connectionsOf, requireTakeOver, type ServerOptions, settle, splitOptions } from './settings.js'
+import {
+  connectionsOf,
+  requireTakeOver,
+  resolveSettings,
+  type ServerOptions,
+  splitOptions,
+} from './settings.js'
 
 /** EX_TEMPFAIL of sysexits.h, after which every supervisor restarts a process. */
 const EXIT_RETIRED = 75
@@ -40,7 +46,7 @@ export async function startServer<Player, Chunk = never>(
     ...ofNode
   } = rest
   const logger = given === false ? silentLogger : (given ?? (await loggerFromVariables(context)))
-  const settings = await settle(
+  const settings = await resolveSettings(
     { ...ofNode, logger },
     saves,
     context.variables,

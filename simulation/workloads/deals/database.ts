@@ -51,7 +51,7 @@ export class Database {
     const store = this.jointStore(line)
     return {
       defaultNames: FOLDERS,
-      probe: () => line.send(() => undefined),
+      ping: () => line.send(() => undefined),
       open: (table, options) =>
         saveStores({
           environment: line.environment,

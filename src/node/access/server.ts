@@ -11,9 +11,9 @@ import type { NodeCore } from '../node-core.js'
 import { isLogConfirmed, lendSaves } from './lend-saves.js'
 
 const LOOK_EVERY_MS = 1_000
-const PROBE_EVERY_MS = 5_000
+const PING_EVERY_MS = 5_000
 /** A hosted database may need several seconds to wake up. */
-const PROBE_LIMIT_MS = 10_000
+const PING_LIMIT_MS = 10_000
 
 /** What `silo-mesh/server` needs of a node beyond its public API. */
 export interface ServerAccess extends Pick<NodeCore, 'config' | 'environment'> {
@@ -25,7 +25,7 @@ export interface ServerAccess extends Pick<NodeCore, 'config' | 'environment'> {
   /** Resolves at once unless the data directory has never loaded its mesh. @throws NotRunningError, AbortedError, as `ready` */
   awaitFirstLink(limit: Limit): Promise<void>
   /** Probes the database of the saves in the background until it first answers. Meanwhile the server is not ready, and the log and `doctor` say why it does not. */
-  awaitDatabase(probe: (signal: AbortSignal) => Promise<unknown>): void
+  awaitDatabase(ping: (signal: AbortSignal) => Promise<unknown>): void
   /** Has a store compared with those of the other servers, even before its first login. */
   guardStore(holds: SaveKind, store: ProbedStore): void
   /** Lends the game's saves, and may have the stranded ones reconciled in the background. */
@@ -44,7 +44,7 @@ export function serverAccess(node: MeshNode): ServerAccess {
     isVoter: () =>
       core.durableState.raftDisk.configuration.voters.includes(core.durableState.incarnation.replica),
     awaitFirstLink: (limit) => awaitFirstLink(core, limit),
-    awaitDatabase: (probe) => void awaitDatabase(core, probe),
+    awaitDatabase: (ping) => void awaitDatabase(core, ping),
     guardStore: (holds, store) => core.saves.admission.comparison.guard(holds, store),
     lend(open, described) {
       core.saves.described = described
@@ -66,15 +66,12 @@ async function awaitFirstLink(core: NodeCore, limit: Limit): Promise<void> {
   await deadline.wait(core.ready).finally(() => deadline.dispose())
 }
 
-async function awaitDatabase(
-  core: NodeCore,
-  probe: (signal: AbortSignal) => Promise<unknown>,
-): Promise<void> {
+async function awaitDatabase(core: NodeCore, ping: (signal: AbortSignal) => Promise<unknown>): Promise<void> {
   const { config, environment, saves } = core
   saves.unreachedDatabase = {}
   while (!core.stopping) {
     try {
-      await withTimeLimit(environment.scheduler, PROBE_LIMIT_MS, probe)
+      await withTimeLimit(environment.scheduler, PING_LIMIT_MS, ping)
       if (saves.unreachedDatabase?.problem) config.logger.info({}, 'the database of saves answers now')
       saves.unreachedDatabase = undefined
       return
@@ -86,7 +83,7 @@ async function awaitDatabase(
         config.logger.warn({}, `${problem}. ${REMEDY_OF_UNREACHED_DATABASE}`)
       saves.unreachedDatabase = { problem }
     }
-    await pause(environment.scheduler, PROBE_EVERY_MS)
+    await pause(environment.scheduler, PING_EVERY_MS)
   }
 }
 

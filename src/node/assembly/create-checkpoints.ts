@@ -16,7 +16,7 @@ import type { SaveParts } from '../../saves/save-parts.js'
 import { Saves } from '../../saves/saves.js'
 import { KnownStores, type KnownStoresParts } from '../../saves/stores/known-stores.js'
 import { type AdmissionParts, StoreAdmission } from '../../saves/stores/store-admission.js'
-import { StoreTurns } from '../../saves/stores/store-turns.js'
+import { StoreLimiter } from '../../saves/stores/store-limiter.js'
 import { PendingLogouts } from '../../saves/writing/pending-logouts.js'
 import { isBefore, VERSION } from '../../version.js'
 import { isLogConfirmed } from '../access/lend-saves.js'
@@ -91,7 +91,7 @@ function saveParts(core: NodeCore, parts: CheckpointParts): SaveParts {
     moveGate: core.moveGate,
     beat: durableState.beat,
     hurryPeers: () => gossip.replicator.patience.suspend(),
-    storeTurns: new StoreTurns(environment.scheduler),
+    storeLimiter: new StoreLimiter(environment.scheduler),
     pacer: new Pacer(environment.scheduler, SNAPSHOTS_PER_TURN),
     hasDisk: config.dataDir !== undefined,
     dataDir: config.dataDir,

@@ -1,3 +1,8 @@
+/**
+ * The messages in which a server asks another to write, find or remove a *token*, a random value that distinguishes a
+ * store of saves from its copies.
+ */
+
 import { encodeMessage } from '../../base/codec/encode.js'
 import { expectString, expectTuple, expectUint } from '../../base/codec/expect.js'
 import { MessageType } from '../../base/codec/message-type.js'

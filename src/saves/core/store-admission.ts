@@ -1,20 +1,24 @@
 /**
- * Decides whether a session may use its stores. It asks for one fact or action at a time, and is called again with the outcome.
+ * Decides whether a session may use its stores. A store has a random *identity*, which its dumps have too. A restore
+ * renews only the second half, and the first is its *lineage*. `judgeLoad` asks for one fact or action at a time, and
+ * is called again with the outcome.
  *
  * 1. A mesh and its saves must be on the same side of every restore.
- * 2. A server whose store has proved to differ from that of a senior server admits nobody.
- * 3. With `onlyMeshStore`, a mesh has one store for its players and one for its worlds. The first login chooses it in the strong store,
- *    and then writes the mesh's name into it. A store that has a name and is not chosen therefore belongs to another mesh, even if that
- *    has the same name, as a staging network or a mesh before its wipe may.
- * 4. An operator's choice stands whatever name the store has, but only for the store with its seal, and not for that store's original.
- * 5. Saves that are carried over from the store of another mesh leave its storages behind, so that needs an operator's consent.
+ * 2. A server whose store has proved to differ from that of a server that started earlier admits nobody.
+ * 3. With `onlyMeshStore`, a mesh has one store for its players and one for its worlds. The first login chooses it in
+ *   the strong store, and then writes the mesh's name into it. A store that has a name and is not chosen therefore
+ *   belongs to another mesh, even if that has the same name, as a staging network or a mesh before its wipe may.
+ * 4. An operator's choice stands whatever name the store has, but only for the store with its *seal*, a token that the
+ *   choice has written into it, and not for that store's original.
+ * 5. Saves that are carried over from the store of another mesh leave its storages behind, so that needs an operator's
+ *   consent.
  *
  * A store without an identity cannot be told from any other, and is admitted.
  */
 import { lineageOf } from '../../base/model/store-identity.js'
 import {
-  objectionToStores,
   REMEDY_OF_REHEARSAL,
+  refusalAfterRestore,
   type StoreMemory,
   type StoreRefusal,
 } from './store-refusals.js'
@@ -25,7 +29,7 @@ export interface Load {
   /** The store of the session comes last, after the one from which its save moves there, if any. */
   readonly labels: readonly OpenedStore[]
   readonly onlyMeshStore?: boolean | undefined
-  /** Without it, rule 5 only causes a warning. */
+  /** Without this option, rule 5 only causes a warning. */
   readonly refusesForeignFormer?: boolean | undefined
 }
 
@@ -42,11 +46,11 @@ export interface StoreChoice {
 }
 
 /** What a server knows without asking anybody. */
-export interface Knowledge extends StoreMemory {
+export interface LocalFacts extends StoreMemory {
   readonly clusterId: string
-  /** Whether it has a strong store, or is about to found one. */
+  /** Whether the server has a strong store, or is about to found one. */
   readonly hasGroup: boolean
-  /** Whether it has never been part of its mesh before this start. */
+  /** Whether the server has never been part of its mesh before this start. */
   readonly isNew: boolean
   readonly choice: StoreChoice | undefined
   /** The store in which this process has found the name of a mesh, and the seal with which it did. */
@@ -58,13 +62,13 @@ export interface Knowledge extends StoreMemory {
 }
 
 /** The outcomes of the steps so far. */
-export interface Learnt {
+export interface StepResults {
   /** The name of the mesh in the store, or null if it has none. */
   readonly mesh?: string | null
   readonly hasMajority?: boolean
   readonly former?: { readonly identity: string; readonly mesh: string | undefined }
   readonly seal?: { readonly token: string; readonly isLacking: boolean }
-  /** That of the choice which this very load has made. */
+  /** The revision of the choice, if this very load has made it. */
   readonly ownRevision?: number | undefined
   /** The name in the store after this mesh has tried to write its own. */
   readonly claimant?: string
@@ -85,35 +89,35 @@ export type Verdict =
 
 type Identified = OpenedStore & { readonly identity: string }
 
-export function judgeLoad(load: Load, known: Knowledge, learnt: Learnt = {}): Verdict | Step {
+export function judgeLoad(load: Load, known: LocalFacts, results: StepResults = {}): Verdict | Step {
   const { holds, labels, onlyMeshStore } = load
   const { disagreement } = known
-  const ofRestore = objectionToStores(holds, labels, known)
+  const ofRestore = refusalAfterRestore(holds, labels, known)
   if (ofRestore) return { kind: 'replaced', refusal: ofRestore }
   if (disagreement && (onlyMeshStore || labels.some(({ identity }) => identity === disagreement.identity)))
     return { kind: 'copy', refusal: refusalOfCopy(disagreement) }
   const store = labels.at(-1)
   if (!onlyMeshStore || !known.hasGroup) return { kind: 'admit' }
-  // This comes first, so that a mesh which was begun by mistake does not claim the new store.
-  const ofFormer = objectionToFormer(labels.at(-2), known, learnt)
+  // The former store is checked first, so that a mesh which was begun by mistake does not write its name into the new one.
+  const ofFormer = refusalOfFormer(labels.at(-2), known, results)
   if (ofFormer === 'read-former') return ofFormer
   if (ofFormer && load.refusesForeignFormer) return { kind: 'foreign', refusal: ofFormer }
   const next: Verdict | Step = isIdentified(store)
-    ? judgeChoice(holds, store, known, learnt)
+    ? judgeChoice(holds, store, known, results)
     : { kind: 'admit' }
   return ofFormer && typeof next === 'object' && !('refusal' in next) ? { ...next, warning: ofFormer } : next
 }
 
-function objectionToFormer(
+function refusalOfFormer(
   former: OpenedStore | undefined,
-  known: Knowledge,
-  learnt: Learnt,
+  known: LocalFacts,
+  results: StepResults,
 ): StoreRefusal | 'read-former' | undefined {
   if (!isIdentified(former) || isChosen(former.identity, known) || known.isAllowedFormer(former.identity))
     return undefined
   const { identity, place } = former
-  if (learnt.former?.identity !== identity) return 'read-former'
-  const { mesh } = learnt.former
+  if (results.former?.identity !== identity) return 'read-former'
+  const { mesh } = results.former
   if (
     mesh === undefined ||
     (mesh === known.clusterId && known.recorded.some((use) => use.identity === identity))
@@ -127,7 +131,12 @@ function objectionToFormer(
   }
 }
 
-function judgeChoice(holds: SaveKind, store: Identified, known: Knowledge, learnt: Learnt): Verdict | Step {
+function judgeChoice(
+  holds: SaveKind,
+  store: Identified,
+  known: LocalFacts,
+  results: StepResults,
+): Verdict | Step {
   const { choice, claimed, clusterId } = known
   const refuse = (reason: string): Verdict => ({
     kind: 'foreign',
@@ -136,27 +145,27 @@ function judgeChoice(holds: SaveKind, store: Identified, known: Knowledge, learn
 
   if (!isChosen(store.identity, known)) {
     // The name is read first, so that a peer which has just written it has its choice in the strong store.
-    if (learnt.mesh === undefined) return 'read-mesh'
-    if (learnt.hasMajority === undefined) return 'ask-majority'
-    if (!learnt.hasMajority && known.isNew) return { kind: 'needs-majority' }
-    // A guess: a server that was in the mesh before plays on through a split, unless what it knows speaks against the store.
-    const mesh = !learnt.hasMajority && learnt.mesh === clusterId ? null : learnt.mesh
-    const objection = objectionToChoosing(holds, store, mesh, known)
-    if (objection !== undefined) return refuse(objection)
-    return learnt.hasMajority ? 'choose' : { kind: 'admit' }
+    if (results.mesh === undefined) return 'read-mesh'
+    if (results.hasMajority === undefined) return 'ask-majority'
+    if (!results.hasMajority && known.isNew) return { kind: 'needs-majority' }
+    // Without a majority, a server that was in the mesh before assumes that a store with its mesh's name is the right one.
+    const mesh = !results.hasMajority && results.mesh === clusterId ? null : results.mesh
+    const reason = whyNotChoose(holds, store, mesh, known)
+    if (reason !== undefined) return refuse(reason)
+    return results.hasMajority ? 'choose' : { kind: 'admit' }
   }
 
   if (claimed?.identity === store.identity && claimed.seal === choice?.seal) return { kind: 'admit' }
   if (choice?.seal !== undefined && choice.identity === store.identity) {
-    if (learnt.seal?.token !== choice.seal) return 'find-seal'
-    if (learnt.seal.isLacking)
+    if (results.seal?.token !== choice.seal) return 'find-seal'
+    if (results.seal.isLacking)
       return refuse(
         'its mesh was admitted to another copy of that store. This one may be the original, or a newer copy of it',
       )
   }
-  if (learnt.claimant === undefined) return 'claim'
-  // Another mesh has been quicker with a fresh store.
-  return learnt.claimant !== clusterId && learnt.ownRevision === choice?.revision
+  if (results.claimant === undefined) return 'claim'
+  // The choice is withdrawn if another mesh has written its name into the fresh store first.
+  return results.claimant !== clusterId && results.ownRevision === choice?.revision
     ? 'withdraw'
     : { kind: 'admit-claimed' }
 }
@@ -172,7 +181,7 @@ function refusalOfForeign(
   holds: SaveKind,
   { identity, place }: Identified,
   reason: string,
-  known: Knowledge,
+  known: LocalFacts,
 ): StoreRefusal {
   const what = holds === 'player' ? 'players' : 'chunks'
   return {
@@ -188,17 +197,17 @@ function isIdentified(store: OpenedStore | undefined): store is Identified {
   return store?.identity !== undefined
 }
 
-/** A restore's copy takes the place of the chosen store, in the restored mesh alone. */
-function isChosen(identity: string, { choice, restored }: Knowledge): boolean {
+/** Whether this is the chosen store, or the copy with which a restore of this mesh has replaced it. */
+function isChosen(identity: string, { choice, restored }: LocalFacts): boolean {
   if (choice === undefined || lineageOf(choice.identity) !== lineageOf(identity)) return false
   return choice.identity === identity || restored.includes(identity)
 }
 
-function objectionToChoosing(
+function whyNotChoose(
   holds: SaveKind,
   store: Identified,
   mesh: string | null,
-  known: Knowledge,
+  known: LocalFacts,
 ): string | undefined {
   const { choice, clusterId } = known
   const others = known.present().filter((each) => each.identity && each.holds.includes(holds))

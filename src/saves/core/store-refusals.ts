@@ -1,3 +1,9 @@
+/**
+ * Refuses the stores of saves that are on the wrong side of a restore. Each store has a random *identity*. A restore
+ * keeps its first half, the *lineage*, and renews the second. A *rehearsal* is a trial restore apart from the live
+ * mesh.
+ */
+
 import { isReplaced, lineageOf } from '../../base/model/store-identity.js'
 import type { SaveKind, StoreLabel, StoreUse } from './store-uses.js'
 
@@ -10,7 +16,7 @@ export interface StoreRefusal {
 export interface StoreMemory {
   /** The identities that this mesh's restores have given. */
   readonly restored: readonly string[]
-  /** The records of servers that have left count too, since they tell which store is the mesh's. */
+  /** The uses that the mesh has recorded. Those of servers that have left count too, since they show which store is the mesh's. */
   readonly recorded: readonly StoreUse[]
   /** This server's records that the mesh has yet to get. */
   readonly unwritten: readonly StoreUse[]
@@ -26,7 +32,10 @@ export const REMEDY_OF_REHEARSAL =
 export const REMEDY_OF_UNIDENTIFIED =
   'Create its table that ends in _silo_store, and grant SELECT, INSERT and DELETE on it. A folder must be writable and allow hard links (docs/guide/save-stores.md).'
 
-/** Only a table or a folder can be given an identity. The mesh's records tell them by their places alone. */
+/**
+ * Returns a warning for a table or folder without an identity. Other stores cannot have one, and only `place`
+ * distinguishes them.
+ */
 export function describeUnidentified({ identity, place }: StoreLabel): string | undefined {
   if (identity !== undefined || !/^the (table|folder) /.test(place)) return undefined
   return `${place} has no identity, so a server or a backup that uses another store goes unnoticed`
@@ -36,7 +45,7 @@ export function describeUnidentified({ identity, place }: StoreLabel): string | 
  * A mesh and its saves must be on the same side of every restore, or the moves in between are doubled or lost. `labels` has the
  * store of a session, after the one from which its save moves there, if any.
  */
-export function objectionToStores(
+export function refusalAfterRestore(
   holds: SaveKind,
   labels: readonly StoreLabel[],
   { isRehearsal, recorded, restored, unwritten }: StoreMemory,
@@ -79,12 +88,18 @@ export function objectionToStores(
   )
 }
 
-/** A restore leaves a record without a process for each of its stores, which the first use replaces. `uses` are of one kind. */
+/**
+ * Finds a restored store that no server has opened, among `uses` of one kind. A restore leaves a record without a
+ * process for each store.
+ */
 export function findUnopened(uses: readonly StoreUse[]): StoreUse | undefined {
   return uses.find(({ identity }) => !uses.some((use) => use.identity === identity && use.process))
 }
 
-/** Only a restore gives a second identity to a lineage, and this mesh has a record of its own restores. */
+/**
+ * Whether another mesh's restore has made this store: its lineage is known here, but neither a use nor a restore has
+ * its identity.
+ */
 export function isOfOtherRestore(
   identity: string,
   restored: readonly string[],

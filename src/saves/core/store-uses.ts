@@ -2,19 +2,19 @@ import { contentHash } from '../../base/util/content-hash.js'
 
 /** What a store says of itself when a login reads it. */
 export interface StoreLabel {
-  /** Absent from a game's own store, and from one whose rights do not allow an identity. */
+  /** The store's random id. It is absent from a game's own store, and if the database's privileges do not allow one. */
   readonly identity?: string | undefined
   /** For people, such as `table player_saves of the database game`. */
   readonly place: string
 }
 
-/** See `base/model/store-token.ts`. */
+/** Writes and finds *tokens*, the random values that distinguish a store from its copies. A *probe* is a temporary token. */
 export interface StoreTokens {
-  /** Resolves to false if the store's rights do not allow it, or if it has no room. */
+  /** Resolves to false if the privileges do not allow it, or if it has no room. */
   write(token: string, signal: AbortSignal): Promise<boolean>
   /** Rejects where an absence proves nothing, as on a replica. */
   has(token: string, signal: AbortSignal): Promise<boolean>
-  /** Also removes the expired probes, as far as the rights allow. */
+  /** Also removes the expired probes, as far as the privileges allow. */
   remove(probe: string, signal: AbortSignal): Promise<void>
 }
 
@@ -69,7 +69,7 @@ export function idOfStore({ identity, place }: StoreLabel): string {
   return identity ?? `unidentified-${contentHash(place).slice(0, 8)}`
 }
 
-/** `uses` is oldest first, so that each store gets the place at which it was seen last. */
+/** Groups the uses by store. They must be oldest first, so that each store gets the place at which it was seen last. */
 export function storesOf(uses: readonly StoreUse[]): KnownStore[] {
   const stores = new Map<string, KnownStore>()
   const latest = new Set(ofLatestProcesses(uses))
@@ -88,7 +88,7 @@ export function storesOf(uses: readonly StoreUse[]): KnownStore[] {
   return [...stores.values()]
 }
 
-/** A mistake in a server's settings arrives with a restart, and so does the correction. `uses` is oldest first. */
+/** Keeps the uses of each server's latest process, since a restart may have changed its settings. `uses` is oldest first. */
 export function ofLatestProcesses(uses: readonly StoreUse[]): StoreUse[] {
   const ofProcesses = uses.filter(({ process }) => process !== undefined)
   const latest = new Map(ofProcesses.map(({ holds, process, serverId }) => [`${holds} ${serverId}`, process]))

@@ -1,3 +1,8 @@
+/**
+ * The messages of a *handover*, in which a server has a save reconciled by the one that wrote it. `core/handover.ts`
+ * explains the steps.
+ */
+
 import { encodeMessage } from '../../base/codec/encode.js'
 import {
   bigintToWire,
@@ -42,7 +47,7 @@ export function encodeRequest({ holder, mark, offset, step }: HandoverRequest): 
   return encodeMessage([MessageType.saveRequest, STEPS.indexOf(step), mark.text, offset, ...recall])
 }
 
-/** An answer repeats its request in place of an id, since an answer to an earlier copy of the request is just as good. */
+/** An answer repeats its request in place of an id, since an answer to an earlier attempt at the request is just as good. */
 export function encodeAnswer({ mark, offset, step }: HandoverRequest, answer: HandoverAnswer): Uint8Array {
   const head = [MessageType.saveAnswer, STEPS.indexOf(step), mark.text, offset] as const
   return encodeMessage([...head, ...answerToWire(answer)], MAX_PARTED_BYTES)

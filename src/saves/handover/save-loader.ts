@@ -172,7 +172,7 @@ export class SaveLoader {
     this.requireWanted()
     // Reading has no side effects, so an abort need not wait for a store that hangs.
     const { signal = this.game.stopped } = this.options
-    return this.parts.storeTurns
+    return this.parts.storeLimiter
       .take(() => this.game.read(signal), signal)
       .finally(() => this.requireWanted())
   }
@@ -190,7 +190,7 @@ export class SaveLoader {
       return false
     const { signal = stopped } = this.options
     const swapTo = (next: SaveMark) =>
-      this.parts.storeTurns
+      this.parts.storeLimiter
         .take(() => swapMark(state, mark, next, signal), signal)
         .finally(() => this.requireWanted())
     try {

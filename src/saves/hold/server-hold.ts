@@ -5,7 +5,7 @@ import type { CheckpointLog } from '../../durable/checkpoints/checkpoint-log.js'
 import type { InFlight } from '../../items/gate/in-flight.js'
 import type { MoveGate } from '../../items/gate/move-gate.js'
 import type { Saves } from '../saves.js'
-import { type HoldEvent, type HoldState, NO_HOLD, standingOf, stepHold } from './core/hold-machine.js'
+import { type HoldEvent, type HoldState, NO_HOLD, statusOf, stepHold } from './core/hold-machine.js'
 import { type Finding, type HoldAnswer, type HoldRequest, MAX_NAMED } from './core/hold-messages.js'
 import { aboutSaves } from './core/verdict.js'
 import { type GameHoldReport, HeldGames } from './held-games.js'
@@ -77,19 +77,19 @@ export class ServerHold {
     if (step === 'reconcile') {
       const { reconciler, remote } = this.parts.saves
       const count = this.stopping.signal.aborted ? 0 : reconciler.advance(id) + remote.stranded.advance(id)
-      reply({ instance, standing: count > 0 ? 'pending' : 'lasted', count, names: [], findings: [] })
+      reply({ instance, status: count > 0 ? 'pending' : 'lasted', count, names: [], findings: [] })
       return
     }
     const notify = () => {
-      const standing = standingOf(this.state, id)!
-      if (standing === 'pending') return
-      const { count, names } = standing === 'lasted' ? gate.unheld : { count: 0, names: [] }
+      const status = statusOf(this.state, id)!
+      if (status === 'pending') return
+      const { count, names } = status === 'lasted' ? gate.unheld : { count: 0, names: [] }
       reply({
         instance,
-        standing,
+        status,
         count,
         names: [...names].slice(0, MAX_NAMED),
-        findings: standing === 'held' ? this.findings : [],
+        findings: status === 'held' ? this.findings : [],
       })
     }
     const isWanted = step === 'hold' && !this.stopping.signal.aborted
@@ -150,7 +150,7 @@ export class ServerHold {
     timer.cancel()
     ending.abort()
     this.parts.gate.open()
-    if (standingOf(this.state, id) === 'lasted') return
+    if (statusOf(this.state, id) === 'lasted') return
     this.parts.logger.warn({}, 'the hold of a backup has ended before that backup was complete')
     notify()
   }

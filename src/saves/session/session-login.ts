@@ -121,9 +121,9 @@ export class SessionLogin {
    * inserted items (the *share*) would otherwise stay locked for as long as the player stays there.
    */
   private async settleIfSuperseded(signal: AbortSignal): Promise<void> {
-    const { host, journal, log, serverId, storeTurns } = this.parts
+    const { host, journal, log, serverId, storeLimiter } = this.parts
     const { game, key } = this.session
-    const stored = await storeTurns
+    const stored = await storeLimiter
       .take(() => game.read(signal), signal)
       .finally(() => this.session.requireNotEnded())
     const mark = markOfStored(stored, key)

@@ -8,6 +8,9 @@
  *     save-store/seal/<player or world>                             that identity and the seal of an operator's choice, with a space between
  *     save-store/former/<lineage>                                   present if an operator lets saves be carried over from that store
  *
+ * A store has a random *identity*, whose first half, the *lineage*, survives a restore. A *seal* is a token that an
+ * operator's choice leaves in one copy of a store. A *rehearsal* is a trial restore apart from the live mesh.
+ *
  * A login never waits for its record, because players must be able to log in without a majority.
  */
 
@@ -34,7 +37,10 @@ import {
   storesOf,
 } from '../core/store-uses.js'
 
-/** In a hello, it tells a new server that its logins must wait for the strong store, which will refuse some stores. */
+/**
+ * A link's hello names this feature to tell a new server that its logins must wait for the strong store, which refuses
+ * some stores.
+ */
 export const REPLACED_STORES_FEATURE = 'replaced-stores'
 /** The most records of one server. Its further stores share one record, which no backup can check. */
 export const MAX_USES_OF_SERVER = 64
@@ -130,7 +136,7 @@ export class KnownStores {
     return storesOf(this.presentUses())
   }
 
-  /** The members that tell the mesh of no store. */
+  /** The members whose version is too old to record its stores. */
   get olderServers(): string[] {
     return this.parts.serversBefore(FIRST_VERSION)
   }
@@ -163,7 +169,10 @@ export class KnownStores {
     for (const label of labels.length > 0 ? labels : [GAMES_OWN_STORE]) this.remember(holds, label)
   }
 
-  /** A server that still has a session in the store records it again. @throws NotFoundError, and as a strong write */
+  /**
+   * Removes the records of a store. A server that still has a session there records it again.
+   * @throws NotFoundError, and as a strong write
+   */
   async forget(id: string, options: StrongOptions): Promise<void> {
     await this.parts.store.barrier(options)
     const uses = this.storedUses().filter((use) => idOfStore(use) === id)
@@ -199,7 +208,10 @@ export class KnownStores {
     await this.write([...operations.values(), ...outdated.map(removalOf)], options)
   }
 
-  /** The choice of a first login. Returns its revision, unless it was no longer due. @throws as a strong write */
+  /**
+   * Chooses the mesh's store at a first login, and returns the revision of that choice, or undefined unless `isDue`.
+   * @throws as a strong write
+   */
   async chooseFirst(
     holds: SaveKind,
     identity: string,
@@ -222,7 +234,10 @@ export class KnownStores {
     await store.transact({ comparisons: [unchanged(store, key)], success: [remove(key)] }, options)
   }
 
-  /** An operator's choice, after which saves may be carried over from the previous one. @throws InvalidArgumentError, and as a strong write */
+  /**
+   * Records an operator's choice of a store, and allows saves to be carried over from the previous one.
+   * @throws InvalidArgumentError, and as a strong write
+   */
   async choose(
     holds: SaveKind,
     identity: string,
@@ -320,7 +335,7 @@ export class KnownStores {
     this.isWriting = false
   }
 
-  /** Also removes records that no longer count, unless a new server of the same name has just renewed one. */
+  /** Writes the pending records, and removes obsolete ones. Returns false if one of those has changed meanwhile. */
   private async tryToWriteUses(): Promise<boolean> {
     const { hasLeft, store } = this.parts
     // A server that lives for one match writes only once, and would otherwise do so before it has seen any record.
@@ -356,7 +371,7 @@ export class KnownStores {
       await this.parts.store.transact({ success: operations.slice(from, from + KEYS_AT_ONCE) }, options)
   }
 
-  /** Oldest first. */
+  /** Returns all records of the mesh, oldest first. */
   private storedUses(): StoreUse[] {
     return this.parts.store
       .list(USE_PREFIX)

@@ -13,10 +13,10 @@ import { type ComparisonParts, StoreComparison } from '../copies/store-compariso
 import { TokenService } from '../copies/token-service.js'
 import {
   judgeLoad,
-  type Learnt,
   type Load,
   refusalOfCopy,
   type Step,
+  type StepResults,
   type StoreChoice,
   type Verdict,
 } from '../core/store-admission.js'
@@ -33,9 +33,9 @@ export interface AdmissionParts extends ComparisonParts {
   readonly clusterId: string
   /** Whether this server has a strong store, or is about to found one. */
   readonly expectsGroup: () => boolean
-  /** Whether it has a strong store to write to. */
+  /** Whether this server has a strong store to write to. */
   readonly canWrite: () => boolean
-  /** Whether it has never been part of its mesh before this start. */
+  /** Whether this server has never been part of its mesh before this start. */
   readonly isNew: boolean
   readonly hasLinkWithFeature: (feature: string) => boolean
 }
@@ -43,16 +43,19 @@ export interface AdmissionParts extends ComparisonParts {
 type Warning = `${'former' | 'unidentified'} ${SaveKind}`
 type Wait = { readonly signal: AbortSignal; readonly timeoutMs: number }
 
-/** Drives `../core/store-admission.ts`: it finds out and does what that asks for, and acts on the verdict. */
+/**
+ * Admits or refuses the stores of each load. It performs the steps that `../core/store-admission.ts` asks for, and acts
+ * on the verdict. A *seal* is a token that an operator's choice leaves in a store, and that its other copies lack.
+ */
 export class StoreAdmission {
-  readonly witness: TokenService
+  readonly tokenService: TokenService
   readonly comparison: StoreComparison
   readonly liveWrites: LiveWrites
-  /** By kind, the latest load if it was refused, and what had been learnt for it. */
-  private readonly refused = new Map<SaveKind, { readonly load: Load; readonly learnt: Learnt }>()
+  /** By kind, the latest load if it was refused, with the results of its steps. */
+  private readonly refused = new Map<SaveKind, { readonly load: Load; readonly results: StepResults }>()
   private readonly claimed = new Map<SaveKind, StoreChoice>()
-  /** The inquiries under way, by kind and store. Each belongs to a load. */
-  private readonly inquiries = new Map<string, Promise<Learnt>>()
+  /** The runs of steps that are under way, by kind and store. Each belongs to one load. */
+  private readonly inquiries = new Map<string, Promise<StepResults>>()
   private readonly admitted = new Set<SaveKind>()
   private readonly warned = new Set<Warning>()
   private hasAwaitedGroup = false
@@ -63,20 +66,20 @@ export class StoreAdmission {
     private readonly parts: AdmissionParts,
     private readonly known: KnownStores,
   ) {
-    // A server that has played may have saves that a sealed copy lacks, so it goes on speaking for its store until it stops.
-    this.witness = new TokenService(parts, (holds) =>
+    // A server that has admitted players may have saves that a sealed copy lacks, so it ignores the seal when it answers probes.
+    this.tokenService = new TokenService(parts, (holds) =>
       this.admitted.has(holds) ? undefined : known.choiceOf(holds),
     )
-    this.comparison = new StoreComparison(parts, this.witness)
-    this.liveWrites = new LiveWrites(parts, this.witness)
+    this.comparison = new StoreComparison(parts, this.tokenService)
+    this.liveWrites = new LiveWrites(parts, this.tokenService)
   }
 
   /** Why this server refuses logins or chunks for their stores, as far as that still holds. */
   get refusals(): StoreRefusal[] {
     const { disagreement } = this.comparison
     if (disagreement) return [refusalOfCopy(disagreement)]
-    return [...this.refused.values()].flatMap(({ learnt, load }) => {
-      const next = this.judge(load, learnt)
+    return [...this.refused.values()].flatMap(({ results, load }) => {
+      const next = this.judge(load, results)
       return typeof next === 'object' && 'refusal' in next ? [next.refusal] : []
     })
   }
@@ -96,26 +99,26 @@ export class StoreAdmission {
     const { onlyMeshStore, refusesForeignFormer, signal, timeoutMs } = options
     const load = { holds: kindOf(scope), labels, onlyMeshStore, refusesForeignFormer }
     const wait = { signal, timeoutMs }
-    if (labels.some(({ identity }) => identity)) await this.awaitKnowledge(scope, load, wait)
+    if (labels.some(({ identity }) => identity)) await this.awaitLocalFacts(scope, load, wait)
     const key = `${load.holds} ${labels.at(-1)?.identity}`
-    for (let learnt: Learnt = {}; ; ) {
+    for (let results: StepResults = {}; ; ) {
       // Loads that overlap share one inquiry, or they would rely on a choice that is yet to be withdrawn.
       const pending = this.inquiries.get(key)
       if (pending) {
         // An error belongs to the load that began the inquiry, which may just have been aborted.
-        learnt = await pending.catch(() => ({}))
+        results = await pending.catch(() => ({}))
         continue
       }
-      const next = this.judge(load, learnt)
+      const next = this.judge(load, results)
       if (typeof next === 'object') {
-        this.conclude(scope, load, learnt, next)
+        this.conclude(scope, load, results, next)
         return this.reportLeftBehind(scope, labels)
       }
-      const inquiry: Promise<Learnt> = this.inquire(load, learnt, wait).finally(() =>
+      const inquiry: Promise<StepResults> = this.inquire(load, results, wait).finally(() =>
         this.inquiries.delete(key),
       )
       this.inquiries.set(key, inquiry)
-      learnt = await inquiry
+      results = await inquiry
     }
   }
 
@@ -126,7 +129,7 @@ export class StoreAdmission {
     this.conclude(scope, load, {}, this.judge(load, {}) as Verdict)
   }
 
-  /** An operator's choice. Resolves to whether this call has bound it to one copy of the store. @throws as `KnownStores.choose` */
+  /** Records an operator's choice of a store, and resolves to whether a seal was written. @throws as `KnownStores.choose` */
   async choose(holds: SaveKind, identity: string, options: StrongOptions): Promise<boolean> {
     let seal: string | undefined
     await this.known.choose(holds, identity, options, async () => {
@@ -136,9 +139,9 @@ export class StoreAdmission {
     return seal !== undefined
   }
 
-  private judge(load: Load, learnt: Learnt): Verdict | Step {
+  private judge(load: Load, results: StepResults): Verdict | Step {
     const { known, parts } = this
-    const knowledge = {
+    const facts = {
       ...known.memory,
       clusterId: parts.clusterId,
       hasGroup: parts.expectsGroup(),
@@ -149,11 +152,14 @@ export class StoreAdmission {
       isAllowedFormer: (identity: string) => known.isAllowedFormer(identity),
       present: () => known.list(),
     }
-    return judgeLoad(load, knowledge, learnt)
+    return judgeLoad(load, facts, results)
   }
 
-  /** A server with an empty directory knows nothing by which to judge a store. @throws SaveCallbackError */
-  private async awaitKnowledge(
+  /**
+   * Waits for the mesh's records of its stores, which a new server lacks, and for the check for copies.
+   * @throws SaveCallbackError
+   */
+  private async awaitLocalFacts(
     scope: string,
     { holds, labels, onlyMeshStore }: Load,
     wait: Wait,
@@ -178,20 +184,20 @@ export class StoreAdmission {
     }
     const { identity, probed } = labels.at(-1)!
     if (!identity || !probed) return
-    this.witness.noteOpened(identity, probed)
+    this.tokenService.noteOpened(identity, probed)
     if (!onlyMeshStore) return
     this.comparison.guard(holds, probed, identity)
     await this.comparison.settled(wait)
   }
 
-  private async inquire(load: Load, before: Learnt, wait: Wait): Promise<Learnt> {
-    let learnt = before
-    for (let next = this.judge(load, learnt); typeof next === 'string'; next = this.judge(load, learnt))
-      learnt = { ...learnt, ...(await this.take(next, load, learnt, wait)) }
-    return learnt
+  private async inquire(load: Load, before: StepResults, wait: Wait): Promise<StepResults> {
+    let results = before
+    for (let next = this.judge(load, results); typeof next === 'string'; next = this.judge(load, results))
+      results = { ...results, ...(await this.performStep(next, load, results, wait)) }
+    return results
   }
 
-  private async take(step: Step, load: Load, learnt: Learnt, wait: Wait): Promise<Learnt> {
+  private async performStep(step: Step, load: Load, results: StepResults, wait: Wait): Promise<StepResults> {
     const { known } = this
     const { clusterId } = this.parts
     const { holds } = load
@@ -202,12 +208,12 @@ export class StoreAdmission {
         return {
           former: {
             identity: former.identity!,
-            mesh: await reach(former, former.meshOf?.(undefined, wait.signal)),
+            mesh: await callStore(former, former.meshOf?.(undefined, wait.signal)),
           },
         }
       }
       case 'read-mesh':
-        return { mesh: (await reach(store, store.meshOf?.(undefined, wait.signal))) ?? null }
+        return { mesh: (await callStore(store, store.meshOf?.(undefined, wait.signal))) ?? null }
       case 'ask-majority': {
         const timeoutMs = this.lacksMajority ? Math.min(wait.timeoutMs, MAJORITY_MS) : wait.timeoutMs
         this.lacksMajority = !(await known.catchUp({ ...wait, timeoutMs }))
@@ -215,7 +221,7 @@ export class StoreAdmission {
       }
       case 'choose':
         try {
-          const isStillDue = () => this.judge(load, learnt) === 'choose'
+          const isStillDue = () => this.judge(load, results) === 'choose'
           return { ownRevision: await known.chooseFirst(holds, store.identity!, isStillDue, wait) }
         } catch (error) {
           if (error instanceof NoQuorumError) return { hasMajority: false }
@@ -226,19 +232,19 @@ export class StoreAdmission {
         return {
           seal: {
             token,
-            isLacking: (await reach(store, store.probed?.tokens.has(token, wait.signal))) === false,
+            isLacking: (await callStore(store, store.probed?.tokens.has(token, wait.signal))) === false,
           },
         }
       }
       case 'claim':
-        return { claimant: (await reach(store, store.meshOf?.(clusterId, wait.signal))) ?? clusterId }
+        return { claimant: (await callStore(store, store.meshOf?.(clusterId, wait.signal))) ?? clusterId }
       case 'withdraw':
         await known.withdraw(holds, wait)
-        return { mesh: learnt.claimant!, ownRevision: undefined }
+        return { mesh: results.claimant!, ownRevision: undefined }
     }
   }
 
-  private conclude(scope: string, load: Load, learnt: Learnt, verdict: Verdict): void {
+  private conclude(scope: string, load: Load, results: StepResults, verdict: Verdict): void {
     const { holds, labels } = load
     const store = labels.at(-1)
     if (verdict.kind === 'needs-majority')
@@ -246,7 +252,7 @@ export class StoreAdmission {
         `this new server cannot tell whether ${store!.place} is that of its mesh until a majority of the keepers answers; try again`,
       )
     if ('refusal' in verdict) {
-      this.refused.set(holds, { load, learnt })
+      this.refused.set(holds, { load, results })
       const text = `${verdict.refusal.message}. ${verdict.refusal.remedy}`
       throw verdict.kind === 'replaced'
         ? new SaveStoreReplacedError(`the save of ${scope} is refused: ${text}`)
@@ -262,7 +268,10 @@ export class StoreAdmission {
     if (message) this.warnOnce(`unidentified ${holds}`, { message, remedy: REMEDY_OF_UNIDENTIFIED })
   }
 
-  /** After a merge of two realms, a player may have a save in each, and only the one here is loaded. Other logins are spared the read. */
+  /**
+   * Warns if the former store has a second save of this id, as after a merge of two meshes. It reads that store only
+   * after such a merge.
+   */
   private async reportLeftBehind(scope: string, labels: readonly OpenedStore[]): Promise<void> {
     const { environment, logger } = this.parts
     const findUnmoved = labels.length === 1 ? labels[0]!.findUnmoved : undefined
@@ -290,7 +299,7 @@ export class StoreAdmission {
 
 const kindOf = (scope: string): SaveKind => ('player' in scopeOfKey(scope) ? 'player' : 'world')
 
-async function reach<Result>(
+async function callStore<Result>(
   { place }: OpenedStore,
   call: Promise<Result> | undefined,
 ): Promise<Result | undefined> {

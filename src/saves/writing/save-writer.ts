@@ -184,7 +184,7 @@ export class SaveWriter {
     verdict: StoreVerdict
     found?: string | null | undefined
   }> {
-    const { event } = await this.parts.storeTurns.take(() => this.read(), this.game.stopped)
+    const { event } = await this.parts.storeLimiter.take(() => this.read(), this.game.stopped)
     if (event.kind !== 'read') return { verdict: { kind: 'unchanged' } }
     const known = { session: this.session.id, loaded: this.loaded, sent }
     return {
@@ -225,7 +225,7 @@ export class SaveWriter {
       }
     }
     const isLastOfWorld = isLast && 'world' in scopeOfKey(this.session.key)
-    return this.parts.storeTurns.take(exchange, this.game.stopped, { isLastOfWorld })
+    return this.parts.storeLimiter.take(exchange, this.game.stopped, { isLastOfWorld })
   }
 
   /** @throws SaveCallbackError */

@@ -1,6 +1,6 @@
 import type { Disk } from '../../base/ports/environment.js'
 
-/** A name that is no valid path here has no folder either. */
+/** Whether the folder exists. An invalid path counts as missing. */
 export function hasFolder(disk: Disk, path: string): Promise<boolean> {
   return disk.list(path).then(
     () => true,

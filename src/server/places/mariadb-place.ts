@@ -19,13 +19,17 @@ import {
 } from './save-place.js'
 
 const MAX_PEM_BYTES = 4 * 1024 * 1024
-/** Beside other options, the driver takes only those of a connection from a URL. */
+/** The pool's own options, which the driver ignores in a URL when it is given other options too. */
 const OF_POOL = ['connectionLimit', 'maxIdle', 'idleTimeout', 'queueLimit']
 const ER_ACCESS_DENIED = 1045
 const ER_SECURE_TRANSPORT_REQUIRED = 3159
 const NO_TLS: ReadonlySet<unknown> = new Set(['HANDSHAKE_NO_SSL_SUPPORT', 'HANDSHAKE_SSL_ERROR'])
 
-/** The driver reads all of the URL but its wishes for TLS, so that it alone decides which database that names. @throws ConfigError */
+/**
+ * Opens a pool. The driver parses all of the URL except its TLS parameters, so that it alone decides which database is
+ * meant.
+ * @throws ConfigError
+ */
 export async function mariadbPlace(
   url: string,
   { connections, environment, logger }: PlaceOptions,
@@ -55,7 +59,7 @@ export async function mariadbPlace(
         )
       return mariadbSaves(pool, name, options)
     },
-    probe: (signal) =>
+    ping: (signal) =>
       borrowerOf(pool)
         .run(signal, (runCall) => runCall((execute) => execute('SELECT 1')))
         .catch((error: Error) => {
@@ -65,7 +69,7 @@ export async function mariadbPlace(
   }
 }
 
-/** The driver's own errors would carry the URL, or name no cause. */
+/** Checks the URL's syntax, because the driver's own errors would reveal the password or name no cause. */
 function requireReadable(url: string): void {
   if (!URL.canParse(url))
     throw new ConfigError(
@@ -121,7 +125,7 @@ function verifyName(pool: Pool): void {
   Object.assign(settings, dialling(settings), { ssl: { ...(settings.ssl as object), verifyIdentity: true } })
 }
 
-/** The driver either insists on TLS or does not offer it. */
+/** Retries without TLS if the server offers none. The driver has no such mode: it either insists on TLS or does not offer it. */
 function fallBackToClearText(pool: Pool, logger: Logger): void {
   const settings = settingsOf(pool)
   const connect = pool.getConnection.bind(pool)
@@ -140,7 +144,8 @@ function fallBackToClearText(pool: Pool, logger: Logger): void {
       delete settings.ssl
       return await connect()
     } finally {
-      // A handshake in clear text that found this setting would take its link for safe, and send the password.
+      // TLS is restored only after all handshakes. One in clear text would take the setting for a secure link, and send
+      // the password.
       if (--connecting === 0) settings.ssl = ssl
     }
   }

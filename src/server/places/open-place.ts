@@ -29,7 +29,7 @@ export async function openPlace(saves: string, options: PlaceOptions): Promise<S
   return { defaultNames: FOLDERS, open: (name, more) => folderSaves(`${saves}/${name}`, more) }
 }
 
-/** A folder that exists may hold the only saves of its players. */
+/** Refuses what looks like a mistyped URL, unless a folder of that name exists, which may have the only saves of its players. */
 async function requireFolder(
   path: string,
   mistake: string,

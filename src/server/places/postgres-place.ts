@@ -11,7 +11,7 @@ import {
 } from './save-place.js'
 
 const UNKNOWN_DATABASE = '3D000'
-/** The words of PostgreSQL, of its versions before 14, and of the proxies that hosts put before it. */
+/** How PostgreSQL, its versions before 14 and the proxies of hosting providers say that they require TLS. */
 const LACKS_TLS = /no encryption|SSL off|connection is insecure|SSL.* required/i
 
 /** @throws ConfigError */
@@ -33,7 +33,7 @@ export async function postgresPlace(
   return {
     defaultNames: TABLES,
     open: (name, options) => postgresSaves(pool, name, options),
-    probe: (signal) =>
+    ping: (signal) =>
       borrowerOf(pool)
         .run(signal, requirePrimary)
         .catch((error: Error) => {
@@ -54,7 +54,7 @@ function withAdvice(cause: Error & { readonly code?: string }, url: string): Err
   return cause
 }
 
-/** Hosts print the URL of a replica beside that of the primary, and no login can work there. */
+/** Refuses a read-only replica, whose URL hosting providers show beside that of the primary. */
 async function requirePrimary(client: PostgresSavesPool): Promise<void> {
   const query = { text: "SELECT 1 WHERE current_setting('transaction_read_only') = 'off'", values: [] }
   if ((await client.query(query)).rows.length > 0) return

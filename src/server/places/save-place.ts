@@ -9,17 +9,17 @@ export interface SavePlace {
   readonly defaultNames: { readonly players: string; readonly chunks: string }
   open(name: string, options: SaveStoresOptions): ArchivingSaveStores
   readonly close?: () => Promise<void>
-  readonly probe?: GameStores['probe']
+  readonly ping?: GameStores['ping']
 }
 
 export interface PlaceOptions {
   readonly environment: Pick<Environment, 'disk' | 'scheduler'>
   readonly logger: Logger
-  /** The most connections to a database, if the owner has set that. */
+  /** The most connections to a database, if the operator has set that. */
   readonly connections?: number | undefined
 }
 
-/** Twenty servers then fit into the hundred that PostgreSQL allows by default. */
+/** With this many connections each, twenty servers fit into the hundred that PostgreSQL allows by default. */
 export const DEFAULT_CONNECTIONS = 4
 /** A new connection costs several round trips, so one is kept through a lull. */
 export const IDLE_CONNECTION_MS = 60_000

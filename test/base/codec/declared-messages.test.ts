@@ -226,7 +226,7 @@ t.test('the messages of a hold keep their bytes', async (t) => {
   const write = (answer: hold.HoldAnswer) => hold.answerToTuple(HOLD, answer)
   checkTuples(t, write, hold.answerFromTuple, [
     [
-      { instance: 'i', standing: 'lasted', count: 3, names: ['n'], findings: [{ kind: 'k', detail: 'd' }] },
+      { instance: 'i', status: 'lasted', count: 3, names: ['n'], findings: [{ kind: 'k', detail: 'd' }] },
       '89182e016168096169020381616e8182616b6164',
     ],
   ])

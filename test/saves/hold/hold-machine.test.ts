@@ -1,5 +1,5 @@
 import t from 'tap'
-import { type HoldEvent, NO_HOLD, standingOf, stepHold } from '../../../src/saves/hold/core/hold-machine.js'
+import { type HoldEvent, NO_HOLD, statusOf, stepHold } from '../../../src/saves/hold/core/hold-machine.js'
 import type { HoldAnswer } from '../../../src/saves/hold/core/hold-messages.js'
 import { type Absence, judgeHold } from '../../../src/saves/hold/core/verdict.js'
 
@@ -12,11 +12,11 @@ const after = (events: readonly HoldEvent[], state = NO_HOLD, nowMs = 0) =>
 
 t.test('a hold has lasted only if it was complete, and its release came in time', async (t) => {
   const held = after(COMPLETE)
-  t.equal(standingOf(held, id), 'held')
-  t.equal(standingOf(after([RELEASED, RELEASED], held, 99), id), 'lasted')
-  t.equal(standingOf(after([RELEASED], held, 100), id), 'lapsed', 'although no timer has fired')
-  t.equal(standingOf(after([{ kind: 'stopping' }, RELEASED], held), id), 'lapsed')
-  t.equal(standingOf(after([ASKED, { kind: 'stored', id }, RELEASED]), id), 'lapsed')
+  t.equal(statusOf(held, id), 'held')
+  t.equal(statusOf(after([RELEASED, RELEASED], held, 99), id), 'lasted')
+  t.equal(statusOf(after([RELEASED], held, 100), id), 'lapsed', 'although no timer has fired')
+  t.equal(statusOf(after([{ kind: 'stopping' }, RELEASED], held), id), 'lapsed')
+  t.equal(statusOf(after([ASKED, { kind: 'stored', id }, RELEASED]), id), 'lapsed')
 })
 
 t.test('repeated and late requests neither extend a hold nor begin it again', async (t) => {
@@ -24,15 +24,15 @@ t.test('repeated and late requests neither extend a hold nor begin it again', as
   t.equal(after([...COMPLETE, RELEASED, ASKED]).current, undefined)
   t.equal(after([RELEASED, ASKED]).current, undefined)
   const second = after([...COMPLETE, { kind: 'asked', id: 'b', limitMs: 100 }])
-  t.equal(standingOf(second, 'b'), 'busy')
-  t.equal(standingOf(after([{ kind: 'released', id: 'b' }], second), id), 'held')
+  t.equal(statusOf(second, 'b'), 'busy')
+  t.equal(statusOf(after([{ kind: 'released', id: 'b' }], second), id), 'held')
   const many = after(Array.from({ length: 100 }, (_, number) => ({ kind: 'released', id: `${number}` })))
   t.equal(many.ended.length, 16)
 })
 
 t.test('a verdict names every server that may not have held', async (t) => {
-  const answer = (standing: HoldAnswer['standing'], instance = 'first'): HoldAnswer => ({
-    standing,
+  const answer = (status: HoldAnswer['status'], instance = 'first'): HoldAnswer => ({
+    status,
     instance,
     count: 0,
     names: [],

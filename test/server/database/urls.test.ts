@@ -11,7 +11,7 @@ import { createRealEnvironment } from '../../../src/platform/real-environment.js
 import { userInsteadOfRoot } from '../../../src/platform/server-program.js'
 import { openPlace } from '../../../src/server/places/open-place.js'
 import type { SavePlace } from '../../../src/server/places/save-place.js'
-import { settle } from '../../../src/server/settings.js'
+import { resolveSettings } from '../../../src/server/settings.js'
 import { SHARED_URL, withoutPostgres } from '../../backends/sql/postgres-server.js'
 import { PrivateMaria, withoutMariaServer } from '../../backends/sql/private-mariadb.js'
 import { PrivatePostgres, withoutPostgresServer } from '../../backends/sql/private-postgres.js'
@@ -40,7 +40,7 @@ async function causeOf(url: string): Promise<string> {
   try {
     place = await openPlace(url, { environment, logger: silentLogger })
     place.open('saves', {})
-    await place.probe!(new AbortController().signal)
+    await place.ping!(new AbortController().signal)
     return 'none'
   } catch (error) {
     return String(error)
@@ -69,7 +69,7 @@ t.test('a variable behind a byte order mark is read, unless that would abandon s
   const logger = { ...silentLogger, warn: (_: object, message: string) => void warnings.push(message) }
   const savesWith = async (folder: string, marked = 'shared') =>
     (
-      await settle(
+      await resolveSettings(
         { logger, dataDir: root },
         join(root, folder),
         { '\ufeffSILO_MESH_SAVES': marked },
@@ -146,5 +146,5 @@ t.test('a read-only PostgreSQL does not count as reached', { skip: withoutPostgr
   const url = withParameter(SHARED_URL, 'options', '-c default_transaction_read_only=on')
   const place = await openPlace(url, { environment, logger: silentLogger })
   t.teardown(place.close!)
-  await t.rejects(place.probe!(new AbortController().signal), /must lead to the primary/)
+  await t.rejects(place.ping!(new AbortController().signal), /must lead to the primary/)
 })

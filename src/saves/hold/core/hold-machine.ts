@@ -30,8 +30,8 @@ export type HoldEvent =
  * 'lasted': the hold was complete until its release. 'lapsed': it has ended early, or was never complete. 'busy':
  * another hold is under way.
  */
-export const HOLD_STANDINGS = ['pending', 'held', 'lasted', 'lapsed', 'busy'] as const
-export type HoldStanding = (typeof HOLD_STANDINGS)[number]
+export const HOLD_STATUSES = ['pending', 'held', 'lasted', 'lapsed', 'busy'] as const
+export type HoldStatus = (typeof HOLD_STATUSES)[number]
 
 export const NO_HOLD: HoldState = { current: undefined, ended: [] }
 
@@ -45,7 +45,7 @@ export function stepHold(before: HoldState, event: HoldEvent, nowMs: number): Ho
     case 'stopping':
       return current ? ended(state, false) : state
     case 'asked':
-      if (standingOf(state, event.id) !== undefined) return state
+      if (statusOf(state, event.id) !== undefined) return state
       return { ...state, current: { id: event.id, stage: 'draining', untilMs: nowMs + event.limitMs } }
     case 'drained':
       return advanced(state, event.id, 'draining', 'storing')
@@ -59,7 +59,7 @@ export function stepHold(before: HoldState, event: HoldEvent, nowMs: number): Ho
 }
 
 /** Returns the status of the hold with this id, or undefined if a request would begin it. */
-export function standingOf({ current, ended }: HoldState, id: string): HoldStanding | undefined {
+export function statusOf({ current, ended }: HoldState, id: string): HoldStatus | undefined {
   const past = ended.find((hold) => hold.id === id)
   if (past) return past.hasLasted ? 'lasted' : 'lapsed'
   if (!current) return undefined

@@ -1,8 +1,10 @@
+/** The messages of a *hold*, in which a backup pauses the moves and saves of all servers. */
+
 import * as field from '../../../base/codec/fields.js'
 import { record } from '../../../base/codec/layouts.js'
 import { MessageType } from '../../../base/codec/message-type.js'
 import type { WireTuple } from '../../../base/codec/wire-value.js'
-import { HOLD_STANDINGS, type HoldStanding } from './hold-machine.js'
+import { HOLD_STATUSES, type HoldStatus } from './hold-machine.js'
 
 /** The longest hold. A server that has not been held takes a silent owner's saves over after a minute. */
 export const MAX_HOLD_MS = 60_000
@@ -33,8 +35,8 @@ export interface Finding {
 export interface HoldAnswer {
   /** Names the process, because one that has restarted could take a late request for a new hold. */
   readonly instance: string
-  /** A reconciliation is 'pending', and then 'lasted'. */
-  readonly standing: HoldStanding
+  /** For the step 'reconcile', this is 'pending' while saves are left, and then 'lasted'. */
+  readonly status: HoldStatus
   /** The saves that a reconciliation has yet to open, or the writes that a hold has let through. */
   readonly count: number
   /** The first few actors or storages of those writes. */
@@ -55,7 +57,7 @@ const FINDING = record<Finding>('holdAnswer.finding', {
 
 const ANSWER = record<HoldAnswer>('holdAnswer', {
   instance: field.string('holdAnswer.instance', MAX_ID_LENGTH),
-  standing: field.choice('holdAnswer.standing', HOLD_STANDINGS),
+  status: field.choice('holdAnswer.standing', HOLD_STATUSES),
   count: field.uint('holdAnswer.count'),
   names: field.list('holdAnswer.names', MAX_NAMED, field.string('holdAnswer.name', MAX_TEXT_LENGTH)),
   findings: field.list('holdAnswer.findings', MAX_FINDINGS, FINDING),
@@ -74,7 +76,7 @@ export function answerToTuple(request: HoldRequest, answer: HoldAnswer): WireTup
   return [MessageType.holdAnswer, ...REQUEST.write(request), ...ANSWER.write(answer)]
 }
 
-/** A cut may split a surrogate pair, which UTF-8 cannot carry. */
+/** Truncates a text. That may split a surrogate pair, whose halves UTF-8 cannot carry. */
 function shortened(text: string): string {
   return text.slice(0, MAX_TEXT_LENGTH).replace(/\p{Surrogate}/gu, '?')
 }

@@ -91,12 +91,12 @@ export function judgeHold(participations: readonly Participation[], copy: CopyFa
 
 function findingsOf({ held, released, stopped }: Participation): readonly Finding[] {
   if (typeof held === 'string') return stopped ? findingsOfReport(stopped) : [missed(...ABSENCES[held])]
-  if (held.standing === 'busy') return [missed('was held for another backup')]
-  if (held.standing !== 'held') return [missed('could not store its saves and writes in time', MORE_TIME)]
+  if (held.status === 'busy') return [missed('was held for another backup')]
+  if (held.status !== 'held') return [missed('could not store its saves and writes in time', MORE_TIME)]
   if (typeof released === 'string')
     return [...held.findings, lapsed('did not confirm that its hold had lasted')]
   if (released.instance !== held.instance) return [...held.findings, lapsed('restarted during the hold')]
-  if (released.standing === 'lasted') return held.findings
+  if (released.status === 'lasted') return held.findings
   return [
     ...held.findings,
     lapsed('ended its hold early, because its time was up or it was stopped', MORE_TIME),

@@ -1,10 +1,10 @@
 import t from 'tap'
 import { createRealEnvironment } from '../../src/platform/real-environment.js'
-import { MAX_STORE_TURNS, StoreTurns } from '../../src/saves/stores/store-turns.js'
+import { MAX_CONCURRENT_STORE_CALLS, StoreLimiter } from '../../src/saves/stores/store-limiter.js'
 
 for (const isStopping of [false, true])
   t.test(`a player ${isStopping ? 'overtakes chunks at a stop' : 'waits in turn during play'}`, async (t) => {
-    const turns = new StoreTurns(createRealEnvironment().scheduler)
+    const turns = new StoreLimiter(createRealEnvironment().scheduler)
     if (isStopping) turns.preferPlayers()
     const served: string[] = []
     const take = (kind: string) =>
@@ -12,5 +12,5 @@ for (const isStopping of [false, true])
         isLastOfWorld: kind === 'chunk',
       })
     await Promise.all([...Array.from({ length: 200 }, () => take('chunk')), take('player')])
-    t.equal(served.indexOf('player'), isStopping ? MAX_STORE_TURNS : 200)
+    t.equal(served.indexOf('player'), isStopping ? MAX_CONCURRENT_STORE_CALLS : 200)
   })

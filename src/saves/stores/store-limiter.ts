@@ -1,0 +1,86 @@
+import type { Scheduler, Timer } from '../../base/ports/environment.js'
+import { onAbort } from '../../base/util/abort.js'
+
+/** The most sessions of a node that use their stores at once, apart from those whose calls hang. */
+export const MAX_CONCURRENT_STORE_CALLS = 64
+/** If no permit is returned for this long while others wait, the present ones stop counting towards the limit. */
+const HANG_TIMEOUT_MS = 1_000
+
+/**
+ * A semaphore that limits how many sessions of a node use their stores at once. A shutdown saves thousands of them at
+ * once. If they all queued inside the disk or a connection pool, their time limits would run there, and healthy writes
+ * would count as stalled.
+ */
+export class StoreLimiter {
+  /** The permits that count towards the limit. Each is removed when its work ends or seems to hang. */
+  private readonly running = new Set<object>()
+  /** The waiting calls, oldest first and at most one for each session. Each is removed when it begins or its signal fires. */
+  private readonly waiting = new Set<() => void>()
+  /** The waiting calls of low priority. */
+  private readonly lowPriority = new Set<() => void>()
+  private isStopping = false
+  private timer: Timer | undefined
+
+  constructor(private readonly scheduler: Scheduler) {}
+
+  /**
+   * Gives the last saves of worlds low priority from now on, since only players have to wait for this server if theirs
+   * is missing.
+   */
+  preferPlayers(): void {
+    this.isStopping = true
+  }
+
+  /** Runs `work` with a permit, synchronously if one is free. @throws what `work` throws, or the signal's reason */
+  async take<Result>(
+    work: () => Promise<Result>,
+    signal: AbortSignal,
+    { isLastOfWorld = false } = {},
+  ): Promise<Result> {
+    const permit = {}
+    if (this.running.size < MAX_CONCURRENT_STORE_CALLS) this.running.add(permit)
+    else
+      await this.waitFor(permit, isLastOfWorld && this.isStopping ? this.lowPriority : this.waiting, signal)
+    try {
+      return await work()
+    } finally {
+      if (this.running.delete(permit)) this.admit()
+    }
+  }
+
+  private waitFor(permit: object, queue: Set<() => void>, signal: AbortSignal): Promise<void> {
+    return new Promise((resolve, reject) => {
+      const begin = () => {
+        unlisten()
+        this.running.add(permit)
+        resolve()
+      }
+      queue.add(begin)
+      const unlisten = onAbort(signal, () => {
+        queue.delete(begin)
+        reject(signal.reason)
+      })
+      this.watchForHangs()
+    })
+  }
+
+  private admit(): void {
+    for (const queue of [this.waiting, this.lowPriority])
+      for (const begin of queue) {
+        if (this.running.size >= MAX_CONCURRENT_STORE_CALLS) break
+        queue.delete(begin)
+        begin()
+      }
+    this.timer?.cancel()
+    this.timer = undefined
+    if (this.waiting.size + this.lowPriority.size > 0) this.watchForHangs()
+  }
+
+  /** One store that hangs must not keep the sessions of other stores waiting for its whole time limit. */
+  private watchForHangs(): void {
+    this.timer ??= this.scheduler.after(HANG_TIMEOUT_MS, () => {
+      this.running.clear()
+      this.admit()
+    })
+  }
+}
