@@ -1,4 +1,5 @@
 import { flagOfScope } from '../../base/model/advised-commands.js'
+import { firstFew } from '../../base/util/first-few.js'
 import { describeSpan } from '../../base/util/span.js'
 import { REMEDY_OF_UNREACHED_DATABASE } from '../../saves/core/store-refusals.js'
 import { describeSkew, type SettingSkew } from '../config/mesh-settings.js'
@@ -18,7 +19,6 @@ import type { HealthFacts, PeerFacts } from './health-facts.js'
 
 const MIB = 1024 * 1024
 const MAX_REMEDIES = 3
-const MAX_NAMED_SAVES = 10
 
 /** Where each measurement becomes a finding. docs/operations/monitoring.md lists them. */
 export const THRESHOLDS = {
@@ -360,9 +360,8 @@ export const CHECKS = {
     }
     if (strandedSaves) {
       const { remedy, scopes } = strandedSaves
-      const more = scopes.length > MAX_NAMED_SAVES ? ` and ${scopes.length - MAX_NAMED_SAVES} more` : ''
       yield warning(
-        `the saves of ${scopes.slice(0, MAX_NAMED_SAVES).join(', ')}${more} may lack moves, and no game is known to have them open, so no backup with saves is consistent`,
+        `the saves of ${firstFew(scopes)} may lack moves, and no game is known to have them open, so no backup with saves is consistent`,
         `${remedy}. If a save is gone for good, \`silo-mesh saves settle ${flagOfScope(scopes[0]!)}\` makes its moves final.`,
       )
     }

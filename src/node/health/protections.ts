@@ -1,8 +1,7 @@
 import { silentLogger } from '../../base/model/logger.js'
+import { firstFew } from '../../base/util/first-few.js'
 import type { NodeCore } from '../node-core.js'
 import type { Advice } from './advice.js'
-
-const MAX_NAMED = 10
 
 const ofSessions = (option: string, byHand = `\`${option}\``) =>
   [`Pass ${byHand} to the sessions`, `Remove \`${option}\` from \`player.session\``] as const
@@ -114,8 +113,7 @@ export function adviseProtections(servers: ReadonlyMap<string, Protections>): Ad
         has[name] === false && (has.isDescribed ?? false) === isDescribed ? [server] : [],
       )
       if (lacking.length === 0) return []
-      const more = lacking.length > MAX_NAMED ? ` and ${lacking.length - MAX_NAMED} more` : ''
-      const names = lacking.slice(0, MAX_NAMED).join(', ') + more
+      const names = firstFew(lacking)
       const message = `unlike other servers, ${names} ${lacking.length > 1 ? 'run' : 'runs'} without ${what}`
       return [{ topic: 'protections', message, remedy }]
     }
