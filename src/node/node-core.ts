@@ -493,6 +493,7 @@ export class NodeCore implements StorageHost, DurableStateOwner {
       areNamesStale: () => Boolean(this.stopping) || !this.groups.knowsRetirements || mayYetJoinGroup(),
       refusedBy: () => this.readiness.refusedBy,
       holdsName: () => this.readiness.standing === 'ready',
+      isGuest: () => this.backends.some(({ isGuest }) => isGuest),
       isInFirstLoad: () => this.start.hasNeverLoaded && this.startupCheck.stage !== 'loaded',
       hasReplacedStores: () => this.saves.stores.restored.length > 0,
       knowsOfGroup: () => this.groups.hasHeardOfGroup,

@@ -16,6 +16,9 @@ export const UNCONFIRMED = 'as far as is known without a majority, '
 /** In a hello, it says that the server has never loaded its mesh, and so cannot know whose a name is. */
 export const FIRST_LOAD_FEATURE = 'first-load'
 
+/** In a hello, it says that the server asks for its name before it writes to a backend. See `BackendAdmission`. */
+export const GUEST_FEATURE = 'guest'
+
 /** The detail with which a refused server turns such a server away. */
 export const REFUSED_ITSELF =
   'the mesh refuses the name of that peer, so nobody can join through it: give this server another peer, or release that name'
@@ -28,7 +31,7 @@ export interface AdmissionOptions {
   readonly holdsName: () => boolean
   readonly maxLinks: number
   readonly crowdedOut: () => string | undefined
-  readonly nameOwner: (serverId: string) => Uint8Array | undefined
+  readonly nameOwner: (serverId: string, isGuest: boolean) => Uint8Array | undefined
   /** See `LinkManagerOptions`. */
   readonly refreshNames: () => Promise<boolean>
   readonly areNamesStale: () => boolean
@@ -110,8 +113,8 @@ export class Admission {
     return decision === 'replace' ? undefined : duplicate(old, hello, channel)
   }
 
-  private belongsToAnother({ serverId }: Hello, { remotePublicKey }: Channel): boolean {
-    const owner = this.options.nameOwner(serverId)
+  private belongsToAnother({ features, serverId }: Hello, { remotePublicKey }: Channel): boolean {
+    const owner = this.options.nameOwner(serverId, features.includes(GUEST_FEATURE))
     return owner !== undefined && !sameBytes(owner, remotePublicKey)
   }
 

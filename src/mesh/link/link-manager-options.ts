@@ -47,7 +47,7 @@ export interface LinkManagerOptions {
    */
   readonly crowdedOut?: () => string | undefined
   /** The public key to which a server id belongs, as far as known; another key under that id is refused. */
-  readonly nameOwner?: (serverId: string) => Uint8Array | undefined
+  readonly nameOwner?: (serverId: string, isGuest: boolean) => Uint8Array | undefined
   /** Brings `nameOwner` up to date before a name is refused. Resolves to false if that takes over `PROBE_TIMEOUT_MS`. */
   readonly refreshNames?: () => Promise<boolean>
   /** Whether `nameOwner` is known to lag, so that a refusal of a name would mislead. The peer then simply dials again. */

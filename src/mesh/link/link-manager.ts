@@ -121,7 +121,7 @@ export class LinkManager {
       holdsName: () => options.holdsName?.() ?? false,
       maxLinks: options.maxLinks ?? MAX_LINKS,
       crowdedOut: () => options.crowdedOut?.(),
-      nameOwner: (serverId) => options.nameOwner?.(serverId),
+      nameOwner: (serverId, isGuest) => options.nameOwner?.(serverId, isGuest),
       refreshNames: async () => options.refreshNames?.() ?? true,
       areNamesStale: () => options.areNamesStale?.() ?? false,
       refusedBy: () => options.refusedBy?.(),
