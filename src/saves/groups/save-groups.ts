@@ -25,7 +25,7 @@ type Group = Tie<GroupMember>
  */
 export class SaveGroups implements MemberHost {
   readonly ties = new Ties<GroupMember>()
-  /** Whether the snapshots of a cut are being taken. */
+  /** Whether the snapshots of a cut are being taken, during which `together` refuses deals. */
   isCapturing = false
   /** The writer of each cut, until the cut is stored, reopened or aborted. */
   private readonly writers = new Map<Group, CutWriter>()
@@ -137,7 +137,7 @@ export class SaveGroups implements MemberHost {
   }
 
   private capture(group: Group): CutSave[] | undefined {
-    const prepared = this.prepare(group)
+    const prepared = this.takeSnapshots(group)
     if ('failedMember' in prepared) {
       this.cannotSave(group, prepared.failedMember, prepared.error)
       return undefined
@@ -151,7 +151,8 @@ export class SaveGroups implements MemberHost {
     }
   }
 
-  private prepare({ members }: Group): PreparedCutSave[] | { failedMember: GroupMember; error: unknown } {
+  /** Calls the game's `snapshot` for every member. Nothing is recorded yet, so a failure needs no cleanup. */
+  private takeSnapshots({ members }: Group): PreparedCutSave[] | { failedMember: GroupMember; error: unknown } {
     const prepared: PreparedCutSave[] = []
     for (const member of members) {
       this.isCapturing = true
@@ -163,6 +164,7 @@ export class SaveGroups implements MemberHost {
         this.isCapturing = false
       }
     }
+    // The callback of a later member may have changed an earlier one.
     const failedMember = prepared.find(({ isOutdated }) => isOutdated())?.member
     if (!failedMember) return prepared
     const error = new ConflictError(

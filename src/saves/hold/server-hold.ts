@@ -132,7 +132,8 @@ export class ServerHold {
       notify: () => {},
     }
     this.running = running
-    this.prepare(running, gate.beginClosing(), beganMs, untilMs - beganMs).catch((error: unknown) => {
+    const jobs = gate.beginClosing()
+    this.prepare(running, jobs, beganMs, untilMs - beganMs).catch((error: unknown) => {
       logger.warn({ error }, 'this server could not hold its moves for a backup')
       this.handle({ kind: 'released', id })
     })

@@ -80,7 +80,10 @@ export class OfflineReconciler {
     await holdsWithin(this.parts.host.environment, () => this.left === 0, timeoutMs)
   }
 
-  /** Reconciles one save at a time, and only while nobody logs in. Those that fail are tried again for as long as the node runs. */
+  /**
+   * Runs once after a start, for the saves that the last run has left open. It reconciles one at a time, and only while
+   * nobody logs in. Those that fail are tried again for as long as the node runs.
+   */
   async reconcileInBackground(): Promise<void> {
     const { host, log } = this.parts
     const rest = (ms: number) => pause(host.environment.scheduler, ms, this.stopping)
@@ -91,7 +94,7 @@ export class OfflineReconciler {
         do await rest(BACKGROUND_PAUSE_MS)
         while (mustWait())
         if (this.stopping.aborted || !this.open) return
-        if (this.isStranded(scope) && !(await this.reconcile(this.open, scope))) failed.push(scope)
+        if (this.isStranded(scope) && (await this.reconcile(this.open, scope)) === 'retry') failed.push(scope)
       }
       if (failed.length > 0) await rest(BACKGROUND_RETRY_MS)
       scopes = failed
@@ -112,8 +115,8 @@ export class OfflineReconciler {
     return log.isUnreconciled(scope) && !this.sessions.hasSession(scope) && !log.remoteMark(scope)
   }
 
-  /** Resolves to false if a later attempt may do better. */
-  private async reconcile(open: OpenOffline, scope: string): Promise<boolean> {
+  /** A save that is missing, or that a session has, counts as 'done' too, since no later attempt could do more. */
+  private async reconcile(open: OpenOffline, scope: string): Promise<'done' | 'retry'> {
     const deadline = new Deadline({
       environment: this.parts.host.environment,
       timeoutMs: SAVE_LIMIT_MS,
@@ -125,19 +128,19 @@ export class OfflineReconciler {
       (await this.sessions.lent.call(open, scopeOfKey(scope), over.signal)).close()
     try {
       await deadline.wait(openAndClose())
-      return true
+      return 'done'
     } catch (error) {
       this.sessions.shareRelease.loadFailed(scope, error)
       // The session that has the save reconciles it.
-      if (error instanceof SaveInUseError || this.stopping.aborted) return true
+      if (error instanceof SaveInUseError || this.stopping.aborted) return 'done'
       if (error instanceof NotFoundError) {
         this.missing.add(scope)
-        return true
+        return 'done'
       }
       if (this.failure === undefined)
         this.parts.logger.warn({ scope, error }, 'a save could not be reconciled through the lent open')
       this.failure = error
-      return false
+      return 'retry'
     } finally {
       over.abort()
       deadline.dispose()

@@ -5,8 +5,9 @@ import type { SaveOwner } from '../handover/save-owner.js'
 import type { SaveParts } from '../save-parts.js'
 
 /**
- * Makes the moves since a save final, and returns their number. They stay in the undo log, so a save that returns gets them
- * as corrections, exactly as if their items had been gone.
+ * Lets an operator give up on a save that cannot be loaded, whose key is `scope`. All of its moves that the undo log still
+ * has become final, and their number is returned. If the save is loaded after all, the storages stay as they are, and its
+ * inventory is corrected by those moves instead.
  * @throws NotFoundError, ConflictError, NotRunningError, DiskFullError, JournalFailedError
  */
 export async function settleSave(parts: SaveParts, owner: SaveOwner, scope: string): Promise<number> {

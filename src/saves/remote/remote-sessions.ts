@@ -169,13 +169,15 @@ export class RemoteSessions {
 
   /**
    * Has the games close their sessions and reconcile the saves that crashes have left open, within the timeout. Returns
-   * undefined if there is nothing to wait for.
+   * undefined if there is nothing to wait for, so that the node can then stop within this turn.
    */
   closeForDeparture(timeoutMs: number): Promise<unknown> | undefined {
     const { games, host, log } = this.parts
+    // The games poll the node, and learn of the departure from its next answer.
     games.isDeparting = true
+    const leftToReconcile = this.stranded.advance()
     const areClosed = () => !log.unreconciled().some((scope) => games.isAttended(scope))
-    if (this.stranded.advance() === 0 && areClosed()) return undefined
+    if (leftToReconcile === 0 && areClosed()) return undefined
     const untilMs = host.environment.clock.monotonicMs() + timeoutMs
     return holdsWithin(host.environment, areClosed, timeoutMs, DEPARTURE_POLL_MS).then(() =>
       this.stranded.reconcileWithin(untilMs - host.environment.clock.monotonicMs()),
