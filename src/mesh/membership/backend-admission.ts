@@ -34,6 +34,8 @@ export class BackendAdmission {
   private askAgainAtMs = Number.NEGATIVE_INFINITY
   /** A copy has the replica of its original, so its predecessor is an earlier one, and says nothing about the holder. */
   private sharesReplica = false
+  /** The servers with positions in the backend at the start, the busiest first. */
+  private writers: readonly string[] = []
 
   constructor(
     private readonly scheme: string,
@@ -49,9 +51,11 @@ export class BackendAdmission {
     const { directory, isCopy, links, serverId } = this.ports
     if (links().links.size > 0) return false
     const { known, replica: own } = directory.shared.ownReplica
-    const ofName = positions.filter(
-      ({ replica }) => isReplicaId(replica) && serverOfReplica(replica) === serverId,
-    )
+    const valid = positions
+      .filter(({ replica }) => isReplicaId(replica))
+      .sort((one, other) => other.to - one.to)
+    const ofName = valid.filter(({ replica }) => serverOfReplica(replica) === serverId)
+    this.writers = valid.map(({ replica }) => serverOfReplica(replica))
     this.sharesReplica = ofName.some(({ replica }) => replica === own)
     const continuesOwn = !isCopy() && ofName.some(({ replica, to }) => replica === own && to <= known)
     return links().staysOut || (ofName.length > 0 && !continuesOwn)
@@ -65,11 +69,10 @@ export class BackendAdmission {
     const { clock, directory, links, refusedBy, serverId } = this.ports
     if (!this.sharesReplica && directory.predecessor()?.departed && !links().staysOut) return true
     if (clock.monotonicMs() < this.askAgainAtMs) return false
-    const outcomes = await Promise.all(
-      [serverId, ...this.membersToAsk()].map((server) =>
-        links().dial(backendAddress(server, this.scheme), ANSWER_MS),
-      ),
-    )
+    const ask = (server: string) => links().dial(backendAddress(server, this.scheme), ANSWER_MS)
+    // The holder comes first, since a member that has no link with it at the moment would accept its clone.
+    const ofHolder = await ask(serverId)
+    const outcomes = isObjection(ofHolder) ? [ofHolder] : await Promise.all(this.membersToAsk().map(ask))
     // Unlike the holder's refusal, that of another member stands while that member is away.
     const isRefusedByMember = ![undefined, serverId].includes(refusedBy())
     if (!outcomes.some(isObjection) && !isRefusedByMember && !links().staysOut) return true
@@ -85,8 +88,12 @@ export class BackendAdmission {
   private membersToAsk(): string[] {
     const { directory, publicKey, refusedBy, serverId } = this.ports
     const former = directory.predecessor()
-    const hasOtherOwner = former?.memoryOnly === false && !sameBytes(former.publicKey, publicKey)
-    const members = hasOtherOwner ? [...directory.keepers().keys(), ...directory.members().keys()] : []
+    const mayHaveOtherOwner = former
+      ? !former.memoryOnly && !sameBytes(former.publicKey, publicKey)
+      : !this.sharesReplica
+    // A server with `standingReport` merges nothing yet, and so knows neither its predecessor nor the members.
+    const known = former ? [...directory.keepers().keys(), ...directory.members().keys()] : this.writers
+    const members = mayHaveOtherOwner ? known : []
     return [...new Set([refusedBy() ?? serverId, ...members])]
       .filter((server) => server !== serverId)
       .slice(0, MAX_MEMBERS_ASKED)

@@ -12,6 +12,9 @@ export type Variables = Readonly<Record<string, string | undefined>>
 /** Node.js makes this mark, with which editors on Windows begin a file, part of the name of an env file's first variable. */
 export const BYTE_ORDER_MARK = '\ufeff'
 
+/** What Node.js makes of that mark in UTF-16, which PowerShell writes. It then cuts the name off after one letter. */
+const UTF16_MARK = '\ufffd\ufffd'
+
 const PREFIX = 'SILO_MESH_'
 const READ_ELSEWHERE = ['DATA_DIR', 'TOKEN', 'LOG_LEVEL', 'LOG_FORMAT', 'BACKEND_PASSWORD']
 const FORMS: Readonly<Record<string, string>> = {
@@ -101,6 +104,8 @@ export function idleVariables(
       return [
         `the variable ${name.slice(1)} has no effect, because its file begins with a byte order mark. Save that file as UTF-8 without one`,
       ]
+    if (name.startsWith(UTF16_MARK))
+      return ['an env file is in UTF-16, so none of its variables has any effect. Save that file as UTF-8']
     const typed = name.slice(PREFIX.length)
     if (!name.startsWith(PREFIX) || known.includes(typed) || READ_ELSEWHERE.includes(typed)) return []
     // No variable holds the secret itself.

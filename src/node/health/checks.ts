@@ -126,7 +126,7 @@ export const CHECKS = {
     if (status.nameRefused !== undefined)
       yield failure(
         `the name of this server is refused by ${status.nameRefused}`,
-        `Stop the other process of that name, or run \`silo-mesh release ${status.serverId}\` on another server. The name of a lost disposable server becomes free by itself.`,
+        `If this process was started by mistake, stop it. If it replaces a lost server, run \`silo-mesh release ${status.serverId}\` on another one. If it is the original, stop its clone. The name of a lost disposable server becomes free by itself.`,
       )
     if (writesRefused !== undefined)
       yield failure(

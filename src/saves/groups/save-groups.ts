@@ -152,7 +152,9 @@ export class SaveGroups implements MemberHost {
   }
 
   /** Calls the game's `snapshot` for every member. Nothing is recorded yet, so a failure needs no cleanup. */
-  private takeSnapshots({ members }: Group): PreparedCutSave[] | { failedMember: GroupMember; error: unknown } {
+  private takeSnapshots({
+    members,
+  }: Group): PreparedCutSave[] | { failedMember: GroupMember; error: unknown } {
     const prepared: PreparedCutSave[] = []
     for (const member of members) {
       this.isCapturing = true

@@ -8,7 +8,11 @@ import { until } from '../../until.js'
 type Way = 'links' | 'a backend'
 
 /** The server `zone` has 64 diamonds. A test's machine `second` starts under that name too. */
-async function network(t: Test, way: Way, { isAlone = false, namesakeStaysOut = true, hasDisk = true } = {}) {
+async function network(
+  t: Test,
+  way: Way,
+  { isAlone = false, namesakeStaysOut = true, hasDisk = true, standingReport = false } = {},
+) {
   const mesh = new TestMesh()
   t.teardown(() => mesh.stop())
   const [startNode, startMachine] = [MeshNode.start, Machine.prototype.start]
@@ -31,7 +35,9 @@ async function network(t: Test, way: Way, { isAlone = false, namesakeStaysOut = 
   const start = (machine: string, asClone = false) => {
     ;[starting, isClone] = [machine, asClone]
     const own =
-      machine === 'hub' || isAlone ? {} : { role: 'member', ...(!hasDisk && { dataDir: undefined }) }
+      machine === 'hub' || isAlone
+        ? {}
+        : { role: 'member', standingReport, ...(!hasDisk && { dataDir: undefined }) }
     return mesh.start(machine, {
       ...shared,
       ...own,
@@ -114,15 +120,19 @@ for (const way of ['links', 'a backend'] as const) {
     t.equal(await standing(second, 'ready'), 'ready')
   })
 
-  t.test(`over ${way}, an empty directory harms no server that is off`, async (t) => {
-    const { mesh, standing, start, takeAll, zone } = await network(t, way)
-    await mesh.passUntil(zone.stop())
-    await standing(await start('second'), 'refused')
-    await mesh.pass(70_000)
-    const again = await start('zone')
-    await mesh.pass(10_000)
-    t.equal(await takeAll(again), 64n)
-  })
+  for (const standingReport of [false, true])
+    t.test(
+      `over ${way}, an empty directory harms no ${standingReport ? 'occasional' : 'ordinary'} server that is off`,
+      async (t) => {
+        const { mesh, standing, start, takeAll, zone } = await network(t, way, { standingReport })
+        await mesh.passUntil(zone.stop())
+        await standing(await start('second'), 'refused')
+        await mesh.pass(70_000)
+        const again = await start('zone')
+        await mesh.pass(10_000)
+        t.equal(await takeAll(again), 64n)
+      },
+    )
 
   t.test(`over ${way}, an original that a clone has displaced gets back in`, async (t) => {
     const { mesh, standing, start, zone } = await network(t, way)

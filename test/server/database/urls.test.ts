@@ -80,6 +80,8 @@ t.test('a variable behind a byte order mark is read, unless that would abandon s
   t.equal(await savesWith('outer', `${root}/outer/realm`), `${root}/outer/realm`)
   t.equal(await savesWith('played'), join(root, 'played'))
   t.match(warnings, [/SILO_MESH_SAVES has no effect.*byte order mark/])
+  await resolveSettings({ logger, dataDir: root }, root, { '\ufffd\ufffdS': '' }, environment)
+  t.match(warnings.at(-1), /an env file is in UTF-16/)
 })
 
 t.test('MariaDB with a self-signed certificate', { skip: withoutMariaServer }, async (t) => {
