@@ -185,7 +185,7 @@ async function confirmLoss(
     )
   if (alive)
     throw new RefusedError(
-      `a server answers at ${alive.address}, the address of ${alive.serverId}, so the mesh is not lost: restore without --whole-mesh`,
+      `a server answers at ${alive.address}, the address of ${alive.serverId}, so the mesh is not lost: restore without --whole-mesh. To take the whole mesh back to this backup, stop all of its servers first`,
     )
   const unknown = keep.find((name) => !others.some(({ serverId }) => serverId === name))
   if (unknown !== undefined)

@@ -194,6 +194,8 @@ t.test(
       'a server leaves while its players trade',
     )
     t.equal(await west.ask('online', west.players[0]!), 'false')
+    await until(() => west.ask('standing'), { is: 'failed' })
+    t.match(await west.ask('doctor'), /no node runs on \S+ restart the game/)
     await west.stop()
     await requireExact(east, 'after the departure')
 

@@ -73,6 +73,7 @@ public final class Market {
             case "node" -> ProcessHandle.current().children().findFirst().orElseThrow().pid();
             case "join" -> game.submit(() -> names.forEach(this::logIn), "joining").get();
             case "online" -> game.submit(() -> names.stream().allMatch(this::isPlaying)).get();
+            case "standing" -> mesh.standing().handle((standing, failure) -> failure == null ? standing : "failed").get();
             case "sales" -> game.submit(() -> sales).get();
             case "close" -> game.submit(this::logOutAll).get().thenApply(done -> "closed").get();
             case "flush" -> mesh.reached(ConsistencyLevel.STRONG, Duration.ofSeconds(30)).thenApply(done -> "flushed").get();

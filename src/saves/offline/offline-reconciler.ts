@@ -45,7 +45,7 @@ export class OfflineReconciler {
   /** What an operator can do about saves that remain unreconciled, if repeating the attempt is not enough. */
   get remedy(): string | undefined {
     if (!this.open)
-      return 'Let the game lend its saves to serveAdmin (in Java, with lendStore), or open and close them'
+      return 'Let the game lend its saves to serveAdmin (in Java, with lendStore, while its store takes writes), or open and close them'
     return this.failure === undefined ? undefined : `Opening fails with ${String(this.failure)}`
   }
 

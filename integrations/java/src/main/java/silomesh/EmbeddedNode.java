@@ -164,6 +164,8 @@ public final class EmbeddedNode implements AutoCloseable {
                 return result;
             }
             Path former = data.finishRestore();
+            SiloMeshException reason = SiloMeshException.refused("SCOPE_CLOSED", "a backup was restored, and the game has to restart");
+            clients.values().forEach(client -> client.sessions().values().forEach(session -> session.closeBecause(reason)));
             close();
             return new CommandResult(0, result.output(), result.remarks()
                     + "\nThe node stays stopped until you restart the game. Its former data is in " + former);
@@ -222,7 +224,7 @@ public final class EmbeddedNode implements AutoCloseable {
             command.closeInput();
             StringBuilder output = new StringBuilder();
             for (String line = command.readLine(); line != null; line = command.readLine()) {
-                output.append(line).append('\n');
+                output.append(NodeSettings.withoutOtherStarts(line)).append('\n');
             }
             return new CommandResult(command.await(), output.toString(), command.remarks());
         } finally {
@@ -334,6 +336,10 @@ public final class EmbeddedNode implements AutoCloseable {
                 long sinceNs = System.nanoTime();
                 if (current().await() == 0) {
                     Workers.LOG.log(Level.WARNING, "an operator has stopped the node; it starts again with the game");
+                    // Their calls would wait for ever. Players who are still online keep their sessions, and so their saves.
+                    clients.values().stream()
+                            .filter(client -> client.sessions().values().stream().noneMatch(InventorySession::isReady))
+                            .forEach(SiloMeshClient::disconnect);
                     return;
                 }
                 boolean hadRun = System.nanoTime() - sinceNs > LONGEST_PAUSE_MS * 1_000_000;

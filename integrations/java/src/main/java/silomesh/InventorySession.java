@@ -255,6 +255,11 @@ public final class InventorySession implements AutoCloseable {
         return saver.ownsSave() ? closed : CompletableFuture.completedFuture(null);
     }
 
+    /** Closes the session so that {@link #ended} fails, which tells the game to kick its player. Any thread may call it. */
+    void closeBecause(SiloMeshException reason) {
+        thread.execute(() -> close(reason));
+    }
+
     private void take(Step step) {
         phase.updateAndGet(before -> before.after(step));
     }

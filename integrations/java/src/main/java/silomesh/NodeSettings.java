@@ -54,6 +54,8 @@ record NodeSettings(Map<String, String> values) {
             #
             # Set this on a server that is often off or thrown away, so that the others never need its vote.
             #role=member
+            # With this too, backups and retirements do not wait for it while it is off. It then cannot start alone.
+            #standing_report=true
             #
             # A Node.js of your own, version 20.19 or later, in place of the one that the jar brings.
             #nodejs=/usr/bin/node
@@ -147,11 +149,15 @@ record NodeSettings(Map<String, String> values) {
                 .replace("start it with --http ", "add this line to " + FILE + ": http=")
                 .replace(" (in Node.js, `node.members.takeOver()`)", "")
                 .replaceAll("this needs saves\\.\\w+, which .* out of reach", "the support desk cannot reach a Java game's saves")
-                .replaceAll("start its game, which needs startServer\\(\\).*`", "restart the game")
                 .replaceAll("silo-mesh up --data-dir .* or start the game that embeds it", "restart the game");
         // EmbeddedNode.command stops the node for a command that needs that.
-        text = text.replace("on one stopped server", "on one server");
+        text = withoutOtherStarts(text).replace("on one stopped server", "on one server");
         return VARIABLE.matcher(text).replaceAll(found -> found.group(1).toLowerCase(Locale.ROOT) + " in " + FILE);
+    }
+
+    /** Only the game can start this node. Unlike the other corrections, this one is safe for a result, which may be JSON. */
+    static String withoutOtherStarts(String text) {
+        return text.replaceAll("start its game, which needs startServer\\(\\)[^`]*`[^`]*`", "restart the game");
     }
 
     /**
