@@ -181,11 +181,10 @@ async function withBomPrefixedSaves(
 ): Promise<Variables> {
   const { [`${BYTE_ORDER_MARK}SILO_MESH_SAVES`]: prefixed, ...others } = variables
   if (!prefixed || others.SILO_MESH_SAVES || isDatabase(fallback)) return variables
-  if (await hasFolder(disk, fallback)) {
-    // The variable may name a folder within the other, which an earlier start has then made.
-    const entries = await disk.list(fallback)
-    if (entries.length !== 1 || !prefixed.endsWith(`${fallback}/${entries[0]}`)) return variables
-  }
+  // A folder within the fallback would create that, and so count for only one start.
+  const isWithin =
+    !isDatabase(prefixed) && prefixed.replaceAll('\\', '/').includes(fallback.replace(/^\.\//, ''))
+  if (isWithin || (await hasFolder(disk, fallback))) return variables
   return { ...others, SILO_MESH_SAVES: prefixed }
 }
 

@@ -231,8 +231,8 @@ export class BackendDriver implements Relay, StoreHost {
   }
 
   private async askForName(call: Call): Promise<void> {
-    await this.cells.readShared(call)
-    if (!(await this.options.admission.isNameFree())) return
+    const positions = await this.cells.readShared(call)
+    if (!(await this.options.admission.isNameFree(positions))) return
     // The holder's silence means nothing unless the session has lasted, and the dials were not aborted.
     await call(({ cells }) => cells.positions(''))
     if (!this.isStopping) this.admit()

@@ -173,11 +173,12 @@ export class CellExchange implements PeerLink {
   }
 
   /** Reads the shared partition, which has the member cells. The replicator gets no digest, and so offers nothing. @throws BackendCallError */
-  async readShared(call: Call): Promise<void> {
+  async readShared(call: Call): Promise<readonly CellPosition[]> {
     const { peer } = this
     const shared = this.options.partitions.get('')!
     const positions = await call(({ cells }) => cells.positions(shared.name))
     if (peer && this.peer === peer) await this.read(call, peer, shared, positions)
+    return positions
   }
 
   /** Returns whether a piece was refused. */

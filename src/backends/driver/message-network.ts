@@ -58,7 +58,7 @@ interface Dial {
 export class MessageNetwork implements Network {
   /** By server and id. A conversation removes itself at its end. Beyond `MAX_CONVERSATIONS`, further ones are refused. */
   private readonly channels = new Map<string, MessageChannel>()
-  /** Removed when the dial ends; at most 8 at once, see `Dialler`. */
+  /** Removed when the dial ends; at most 8 at once for the `Dialler`, or 256 for `BackendAdmission`. */
   private readonly dials = new Map<string, Dial>()
   private listening: ListenOptions | undefined
   private timer: Timer | undefined

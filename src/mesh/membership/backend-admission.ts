@@ -10,7 +10,8 @@ import type { MemberDirectory } from './members.js'
 /** A running server answers a dial through its backend within this time. */
 const ANSWER_MS = 3_000
 const ASK_AGAIN_MS = 10_000
-const MAX_MEMBERS_ASKED = 8
+/** As many as a mesh on a backend may have. */
+const MAX_MEMBERS_ASKED = 256
 
 export interface BackendAdmissionPorts {
   readonly serverId: string
@@ -34,8 +35,6 @@ export class BackendAdmission {
   private askAgainAtMs = Number.NEGATIVE_INFINITY
   /** A copy has the replica of its original, so its predecessor is an earlier one, and says nothing about the holder. */
   private sharesReplica = false
-  /** The servers with positions in the backend at the start, the busiest first. */
-  private writers: readonly string[] = []
 
   constructor(
     private readonly scheme: string,
@@ -51,11 +50,7 @@ export class BackendAdmission {
     const { directory, isCopy, links, serverId } = this.ports
     if (links().links.size > 0) return false
     const { known, replica: own } = directory.shared.ownReplica
-    const valid = positions
-      .filter(({ replica }) => isReplicaId(replica))
-      .sort((one, other) => other.to - one.to)
-    const ofName = valid.filter(({ replica }) => serverOfReplica(replica) === serverId)
-    this.writers = valid.map(({ replica }) => serverOfReplica(replica))
+    const ofName = positions.filter((position) => writerOf(position) === serverId)
     this.sharesReplica = ofName.some(({ replica }) => replica === own)
     const continuesOwn = !isCopy() && ofName.some(({ replica, to }) => replica === own && to <= known)
     return links().staysOut || (ofName.length > 0 && !continuesOwn)
@@ -65,14 +60,16 @@ export class BackendAdmission {
    * Whether a guest that has read the backend's cells may take the name. This guesses that a holder which does not answer has
    * ended. If it returns after all, `NameClaim` decides between the two, and neither spends the other's rights.
    */
-  async isNameFree(): Promise<boolean> {
+  async isNameFree(positions: readonly CellPosition[]): Promise<boolean> {
     const { clock, directory, links, refusedBy, serverId } = this.ports
     if (!this.sharesReplica && directory.predecessor()?.departed && !links().staysOut) return true
     if (clock.monotonicMs() < this.askAgainAtMs) return false
     const ask = (server: string) => links().dial(backendAddress(server, this.scheme), ANSWER_MS)
     // The holder comes first, since a member that has no link with it at the moment would accept its clone.
     const ofHolder = await ask(serverId)
-    const outcomes = isObjection(ofHolder) ? [ofHolder] : await Promise.all(this.membersToAsk().map(ask))
+    const outcomes = isObjection(ofHolder)
+      ? [ofHolder]
+      : await Promise.all(this.membersToAsk(positions).map(ask))
     // Unlike the holder's refusal, that of another member stands while that member is away.
     const isRefusedByMember = ![undefined, serverId].includes(refusedBy())
     if (!outcomes.some(isObjection) && !isRefusedByMember && !links().staysOut) return true
@@ -85,14 +82,16 @@ export class BackendAdmission {
   }
 
   /** A server with a disk keeps its name while it is off, and only the other members can tell whether that was released. */
-  private membersToAsk(): string[] {
+  private membersToAsk(positions: readonly CellPosition[]): string[] {
     const { directory, publicKey, refusedBy, serverId } = this.ports
     const former = directory.predecessor()
     const mayHaveOtherOwner = former
       ? !former.memoryOnly && !sameBytes(former.publicKey, publicKey)
       : !this.sharesReplica
     // A server with `standingReport` merges nothing yet, and so knows neither its predecessor nor the members.
-    const known = former ? [...directory.keepers().keys(), ...directory.members().keys()] : this.writers
+    const known = former
+      ? [...directory.members().keys()]
+      : positions.flatMap((position) => writerOf(position) ?? [])
     const members = mayHaveOtherOwner ? known : []
     return [...new Set([refusedBy() ?? serverId, ...members])]
       .filter((server) => server !== serverId)
@@ -103,4 +102,8 @@ export class BackendAdmission {
 /** A member that has just started, and whose list of names may be outdated, answers 'stopping'. */
 function isObjection(outcome: DialOutcome): boolean {
   return outcome.kind === 'refused' && (outcome.reason === 'name-in-use' || outcome.reason === 'stopping')
+}
+
+function writerOf({ replica }: CellPosition): string | undefined {
+  return isReplicaId(replica) ? serverOfReplica(replica) : undefined
 }

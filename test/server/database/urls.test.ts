@@ -64,7 +64,7 @@ t.test('PostgreSQL that insists on TLS says so', { skip: withoutPostgresServer }
 })
 
 t.test('a variable behind a byte order mark is read, unless that would abandon saves', async (t) => {
-  const root = t.testdir({ played: {}, outer: { realm: {} } })
+  const root = t.testdir({ played: {} })
   const warnings: string[] = []
   const logger = { ...silentLogger, warn: (_: object, message: string) => void warnings.push(message) }
   const savesWith = async (folder: string, marked = 'shared') =>
@@ -77,11 +77,11 @@ t.test('a variable behind a byte order mark is read, unless that would abandon s
       )
     ).saves
   t.same([await savesWith('new'), warnings], ['shared', []])
-  t.equal(await savesWith('outer', `${root}/outer/realm`), `${root}/outer/realm`)
   t.equal(await savesWith('played'), join(root, 'played'))
   t.match(warnings, [/SILO_MESH_SAVES has no effect.*byte order mark/])
   await resolveSettings({ logger, dataDir: root }, root, { '\ufffd\ufffdS': '' }, environment)
   t.match(warnings.at(-1), /an env file is in UTF-16/)
+  t.equal(await savesWith('outer', `${root}/outer/eu/realm/`), join(root, 'outer'), 'as at every later start')
 })
 
 t.test('MariaDB with a self-signed certificate', { skip: withoutMariaServer }, async (t) => {

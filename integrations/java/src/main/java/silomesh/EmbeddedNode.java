@@ -336,10 +336,7 @@ public final class EmbeddedNode implements AutoCloseable {
                 long sinceNs = System.nanoTime();
                 if (current().await() == 0) {
                     Workers.LOG.log(Level.WARNING, "an operator has stopped the node; it starts again with the game");
-                    // Their calls would wait for ever. Players who are still online keep their sessions, and so their saves.
-                    clients.values().stream()
-                            .filter(client -> client.sessions().values().stream().noneMatch(InventorySession::isReady))
-                            .forEach(SiloMeshClient::disconnect);
+                    disconnectOnceIdle();
                     return;
                 }
                 boolean hadRun = System.nanoTime() - sinceNs > LONGEST_PAUSE_MS * 1_000_000;
@@ -355,6 +352,17 @@ public final class EmbeddedNode implements AutoCloseable {
             }
         } catch (InterruptedException closed) {
             // Whoever has ended the supervisor stops the process.
+        }
+    }
+
+    /** Calls to a stopped node would wait for ever. Players who are still online keep their sessions, and so their saves. */
+    private void disconnectOnceIdle() throws InterruptedException {
+        while (clients.values().stream().anyMatch(SiloMeshClient::isConnected)) {
+            clients.values().stream()
+                    .filter(SiloMeshClient::isConnected)
+                    .filter(client -> client.sessions().values().stream().noneMatch(InventorySession::isReady))
+                    .forEach(SiloMeshClient::disconnect);
+            Thread.sleep(FIRST_PAUSE_MS);
         }
     }
 }
