@@ -3,8 +3,8 @@ import type { ReplicaId } from '../../src/base/model/identity.js'
 /** A set of moves, with one bit for each. */
 export type Moves = bigint
 
-/** A provisional withdrawal is an 'overdraw' when it is made, and a 'withdraw' too once it is confirmed. */
-export type MoveKind = 'deposit' | 'withdraw' | 'overdraw' | 'grant'
+/** A provisional withdrawal is an 'overdraw' when it is made, and a 'withdraw' too once it is confirmed, or a 'refund' once it is compensated. */
+export type MoveKind = 'deposit' | 'withdraw' | 'overdraw' | 'refund' | 'grant'
 
 interface Move {
   readonly kind: MoveKind
@@ -75,7 +75,8 @@ export class Books {
   keepOnly(held: Moves): void {
     const lost = ((1n << BigInt(this.moves.length)) - 1n) & ~held & ~this.lost
     this.lost |= lost
-    this.hasLostSeenMoves ||= (lost & this.seen) !== 0n
+    // The next incarnation decides the withdrawal again, so a lost refund leaves the total as it is.
+    this.hasLostSeenMoves ||= (lost & this.seen & ~this.madeBy(() => true, 'refund')) !== 0n
     this.stock +=
       this.sum('withdraw', lost) +
       this.sum('grant', lost & this.seen) -

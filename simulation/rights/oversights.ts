@@ -23,5 +23,11 @@ export function explainedBy(
   const claimed = books.claims
     .filter(({ by }) => oversights.some(({ claimant }) => claimant === by))
     .reduce((sum, { amount }) => sum + amount, 0)
-  return books.sum('withdraw', hidden) + books.sum('grant', hidden) + ofOverdraws + claimed
+  return (
+    books.sum('withdraw', hidden) +
+    books.sum('grant', hidden) +
+    books.sum('refund', hidden) +
+    ofOverdraws +
+    claimed
+  )
 }

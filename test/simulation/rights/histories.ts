@@ -111,6 +111,15 @@ export const HISTORIES: Readonly<Record<string, { steps: string; needs: Circumst
       start a; link a b; link a c; send b a; wait a; commit a; send a b a@2; send a c a@2; commit b; tell b a;
       commit c; tell c a; tick a; seal a`,
   },
+  'only a stranger holds the refund of a withdrawal, which the next incarnation refunds again': {
+    needs: ['unknown-holder'],
+    steps: `deposit a 2; grant a b 1; commit a; send a b; overdraw a 1; commit a; send a c; wipe a;
+      start a; link a b; link a c; commit a; send a b; commit b; tell b a; send a c; commit c;
+      send c a a@1; tell c a; wait a; withdraw b 2; commit b; send b a; settle a; send a c b@1;
+      commit a; start d; link d a; send a d; wipe a; start a; link a b; link a c; send c a c@1;
+      send c a a@1; send c a b@1; send c a a@2; wait a; commit a; send a b a@3; send a c a@3;
+      commit c; tell c a; commit b; tell b a; settle a`,
+  },
   'a withdrawal whose confirmation only an unknown server holds': {
     needs: ['unknown-holder'],
     steps: `deposit a 2; grant a b 1; commit a; send a c; wipe a; start a; link a c; send c a a@1; kill a;
