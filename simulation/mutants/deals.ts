@@ -65,7 +65,7 @@ export const dealMutants: readonly Mutant[] = [
       run.override(TokenService.prototype, 'ask', (ask) => {
         return async function (this: TokenService, server, request) {
           const answer = await ask.call(this, server, request)
-          return answer?.sight === 'unseen' ? { ...answer, result: 'seen' } : answer
+          return answer?.result === 'unseen' ? { ...answer, result: 'seen' } : answer
         }
       }),
   },
