@@ -1,3 +1,4 @@
+import { resolve, sep } from 'node:path'
 import { placeOfSaves } from '../base/model/database-url/place.js'
 import { ConfigError } from '../base/model/errors.js'
 import type { Logger } from '../base/model/logger.js'
@@ -182,8 +183,7 @@ async function withBomPrefixedSaves(
   const { [`${BYTE_ORDER_MARK}SILO_MESH_SAVES`]: prefixed, ...others } = variables
   if (!prefixed || others.SILO_MESH_SAVES || isDatabase(fallback)) return variables
   // A folder within the fallback would create that, and so count for only one start.
-  const isWithin =
-    !isDatabase(prefixed) && prefixed.replaceAll('\\', '/').includes(fallback.replace(/^\.\//, ''))
+  const isWithin = !isDatabase(prefixed) && resolve(prefixed).startsWith(resolve(fallback) + sep)
   if (isWithin || (await hasFolder(disk, fallback))) return variables
   return { ...others, SILO_MESH_SAVES: prefixed }
 }

@@ -125,7 +125,7 @@ const BUILT_INS: Readonly<
     why: 'functions of their arguments',
   },
   'node:path': {
-    where: /^(backup|cli|chaos|data-directory|game-api|game-files|save-stores)\//,
+    where: /^(backup|cli|chaos|data-directory|game-api|game-files|save-stores|server)\//,
     names: /./,
     why: 'functions of their arguments',
   },

@@ -88,10 +88,10 @@ export class BackendAdmission {
     const mayHaveOtherOwner = former
       ? !former.memoryOnly && !sameBytes(former.publicKey, publicKey)
       : !this.sharesReplica
-    // A server with `standingReport` merges nothing yet, and so knows neither its predecessor nor the members.
+    // A server with `standingReport` merges nothing yet, and so knows neither its predecessor nor the members. The busiest writers are likely ones.
     const known = former
       ? [...directory.members().keys()]
-      : positions.flatMap((position) => writerOf(position) ?? [])
+      : positions.toSorted((one, other) => other.to - one.to).flatMap((position) => writerOf(position) ?? [])
     const members = mayHaveOtherOwner ? known : []
     return [...new Set([refusedBy() ?? serverId, ...members])]
       .filter((server) => server !== serverId)

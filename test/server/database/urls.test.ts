@@ -81,6 +81,7 @@ t.test('a variable behind a byte order mark is read, unless that would abandon s
   t.match(warnings, [/SILO_MESH_SAVES has no effect.*byte order mark/])
   await resolveSettings({ logger, dataDir: root }, root, { '\ufffd\ufffdS': '' }, environment)
   t.match(warnings.at(-1), /an env file is in UTF-16/)
+  t.equal(await savesWith('outer', `${root}/outer-eu`), `${root}/outer-eu`)
   t.equal(await savesWith('outer', `${root}/outer/eu/realm/`), join(root, 'outer'), 'as at every later start')
 })
 

@@ -360,7 +360,7 @@ public final class EmbeddedNode implements AutoCloseable {
         while (clients.values().stream().anyMatch(SiloMeshClient::isConnected)) {
             clients.values().stream()
                     .filter(SiloMeshClient::isConnected)
-                    .filter(client -> client.sessions().values().stream().noneMatch(InventorySession::isReady))
+                    .filter(client -> client.sessions().values().stream().allMatch(InventorySession::isOpening))
                     .forEach(SiloMeshClient::disconnect);
             Thread.sleep(FIRST_PAUSE_MS);
         }

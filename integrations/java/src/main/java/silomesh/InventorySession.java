@@ -224,7 +224,11 @@ public final class InventorySession implements AutoCloseable {
 
     /** Whether it is waiting for a {@link SaveStore} or the node, with a player who cannot play yet. */
     boolean isLoggingIn() {
-        return saver.ownsSave() && phase.get() == SessionPhase.OPENING;
+        return saver.ownsSave() && isOpening();
+    }
+
+    boolean isOpening() {
+        return phase.get() == SessionPhase.OPENING;
     }
 
     /** Asks the node about a move that may follow. The future completes on the session's thread. */
