@@ -299,7 +299,7 @@ export class Server {
       decided: ({ amount, id, replica }, state) => {
         this.around.decided(this, replica)
         if (state === 'confirmed') this.moved('withdraw', amount, id)
-        else this.moved('refund', amount)
+        if (state === 'compensated') this.moved('refund', amount)
       },
     })
     settlement.setReachable({

@@ -142,7 +142,7 @@ function changeAddress({ number, router }: (typeof HOMES)[number]): void {
   ip('-n', router, 'route', 'replace', 'default', 'via', `10.93.${number}.1`)
 }
 
-await t.test(
+t.test(
   'two servers behind NATs link over the swarm, and doctor names NATs that allow no link',
   { skip: reasonToSkip() },
   async (t) => {
@@ -179,7 +179,7 @@ await t.test(
   },
 )
 
-await t.test(
+t.test(
   'the recipe for friends keeps every item through a kill and a change of address',
   { skip: reasonToSkip() },
   async (t) => {
