@@ -80,6 +80,8 @@ function reasonToSkip(): string | false {
   }
 }
 
+const skip = reasonToSkip()
+
 function inside(t: Test, namespace: string, words: readonly string[], stdin = '', variables = {}): Running {
   return new Running(t, [...words, '--json'], variables, stdin, ['ip', 'netns', 'exec', namespace])
 }
@@ -144,7 +146,7 @@ function changeAddress({ number, router }: (typeof HOMES)[number]): void {
 
 t.test(
   'two servers behind NATs link over the swarm, and doctor names NATs that allow no link',
-  { skip: reasonToSkip() },
+  { skip },
   async (t) => {
     const { dht, keeper, root, token } = await startKeeper(t)
     const two = ['--data-dir', `${root}/two`]
@@ -181,7 +183,7 @@ t.test(
 
 t.test(
   'the recipe for friends keeps every item through a kill and a change of address',
-  { skip: reasonToSkip() },
+  { skip },
   async (t) => {
     const { root, token } = await startKeeper(t)
     let [north, south] = await Promise.all([startHome(t, 0, root, token), startHome(t, 1, root, token)])
