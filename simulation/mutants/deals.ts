@@ -1,5 +1,6 @@
 import { ScopeClosedError } from '../../src/base/model/errors.js'
 import { DealRecorder } from '../../src/items/storage/deal-recorder.js'
+import { StoreComparison } from '../../src/saves/copies/store-comparison.js'
 import { TokenService } from '../../src/saves/copies/token-service.js'
 import { membersOf, Ties } from '../../src/saves/core/ties.js'
 import type { Failure } from '../../src/saves/core/write-state.js'
@@ -13,6 +14,10 @@ import type { Mutant } from './mutant.js'
 
 interface Swapping {
   swap(): Promise<Failure | undefined>
+}
+
+interface Probing {
+  probeBack(): Promise<string>
 }
 
 interface Aborting {
@@ -61,13 +66,16 @@ export const dealMutants: readonly Mutant[] = [
     ...common,
     invariant: 'U14',
     name: 'an-equal-identity-passes-for-the-same-store',
-    apply: (run) =>
+    apply(run) {
+      // The probe goes both ways, and either would expose the copy.
+      run.override(StoreComparison.prototype as unknown as Probing, 'probeBack', () => async () => 'seen')
       run.override(TokenService.prototype, 'ask', (ask) => {
         return async function (this: TokenService, server, request) {
           const answer = await ask.call(this, server, request)
           return answer?.result === 'unseen' ? { ...answer, result: 'seen' } : answer
         }
-      }),
+      })
+    },
   },
   {
     ...common,

@@ -202,7 +202,9 @@ export const saveMutants: readonly Mutant[] = [
     apply(run) {
       run.override(SessionInventory.prototype, 'settle', (original) => {
         return function (this: SessionInventory) {
-          original.call(Object.assign(this, { identityComponent: undefined }))
+          const { options } = this as unknown as { options: object }
+          Object.assign(this, { options: { ...options, identityComponent: undefined } })
+          original.call(this)
         }
       })
     },
