@@ -308,6 +308,7 @@ export const OWN_PROCESS = [
   'backends/redis/missing-package',
   'platform/odd-file-systems',
   'backends/driver/message-network',
+  'base/codec/leading-bom',
 ]
 
 /** The files of these folders take long, so the slow suite divides them among this many processes. */

@@ -142,7 +142,7 @@ export const CHECKS = {
     if (facts.blockedByNat?.length)
       yield warning(
         `this server finds ${facts.blockedByNat.join(', ')} in the DHT, but NAT or a firewall keeps them from linking`,
-        'With a DHT of your own, give every server all the addresses that `silo-mesh dht` prints. Otherwise both routers may change their ports: forward a TCP port to one of the two servers, and set its `listen` and `advertise`.',
+        'With a DHT of your own, give every server all the addresses that its command has printed. Otherwise both routers may change their ports: forward a TCP port to one of the two servers, and set its `listen` and `advertise`.',
       )
     // A refusal that costs the majority is the cause of that failure, and has to be listed before it.
     const { voters, writers } = lostMajorities(facts)
