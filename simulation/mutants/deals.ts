@@ -92,8 +92,7 @@ export const dealMutants: readonly Mutant[] = [
   {
     ...common,
     name: 'a-cut-overtakes-an-earlier-one',
-    // Only a crowd that is far from its database has two cuts of one session under way.
-    withinSeeds: 60,
+    withinSeeds: 2,
     apply: (run) => run.override(Ties.prototype, 'maySend', () => () => true),
   },
   {

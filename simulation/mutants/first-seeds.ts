@@ -8,7 +8,6 @@ export const FIRST_SEEDS: Readonly<Record<string, number>> = {
   'a-compensation-returns-one-item-more': 11,
   'a-cut-has-the-clean-mark-of-a-logout': 5,
   'a-cut-in-doubt-is-not-repeated': 5,
-  'a-cut-overtakes-an-earlier-one': 39,
   'a-departure-ignores-a-stopped-host': 4,
   'a-fold-asks-nobody': 21,
   'a-fold-misses-dormant-storages': 7,

@@ -27,6 +27,8 @@ export class Database {
   private readonly records = new Map<string, string>()
   private readonly tokens = new Set<string>()
   private readonly history = memoryHistory()
+  /** For each locked row, a promise of its release. */
+  private readonly rowLocks = new Map<string, Promise<void>>()
 
   constructor(
     private readonly run: Run,
@@ -44,6 +46,19 @@ export class Database {
   /** Loads the saves of a copy back. */
   restoreFrom(copy: Database): void {
     for (const [id, row] of copy.rows) this.rows.set(id, row)
+  }
+
+  /** Makes the cuts with this save wait until the returned function is called. */
+  lockAgainstCuts(id: string): () => void {
+    let release = () => {}
+    const released = new Promise<void>((resolve) => {
+      release = resolve
+    })
+    this.rowLocks.set(id, released)
+    return () => {
+      this.rowLocks.delete(id)
+      release()
+    }
   }
 
   /** The database as one process sees it. */
@@ -82,7 +97,7 @@ export class Database {
         requireOpenMarks(run, marks, line.server.number)
         for (const mark of marks) requireDurableMark(run, line.server.number, mark)
         if (this.rejectsCuts) return Promise.reject(gameFailure('the database rejects the cut'))
-        return line.send(() => {
+        const statement = () => {
           const found = swaps.map(({ address }) => rows.get(address.id)?.mark)
           const matches = swaps.every(
             ({ expected, mark }, at) => found[at] === expected || found[at] === mark,
@@ -92,7 +107,9 @@ export class Database {
           else if (found[0] === marks[0]) run.coverage.count('deals', 'cut stored again')
           if (matches) this.commit(line, swaps)
           return matches
-        })
+        }
+        const locks = swaps.flatMap(({ address }) => this.rowLocks.get(address.id) ?? [])
+        return locks.length === 0 ? line.send(statement) : Promise.all(locks).then(() => line.send(statement))
       },
     }
   }

@@ -9,6 +9,7 @@ import { scatter, type Workload } from '../workload.js'
 import { backUp } from './backup.js'
 import { claimLosses } from './desk.js'
 import { attemptHeist, restartAlone } from './heist.js'
+import { overlapCuts } from './overlapping-cuts.js'
 import { takeReleaseBack } from './rolling-update.js'
 import { strayOntoCopy } from './stray-server.js'
 import { Town } from './town.js'
@@ -73,8 +74,8 @@ async function afterStorm(run: Run, town: Town, random: SeededRandom): Promise<v
   await closeAll()
   for (const scene of hasCheats(run)
     ? [attemptHeist, takeReleaseBack, restartAlone]
-    : [claimLosses, strayOntoCopy])
-    await scene(run, town)
+    : [overlapCuts, claimLosses, strayOntoCopy])
+    await scene(run, town, random)
   town.populate()
   await settle()
   await closeAll()
