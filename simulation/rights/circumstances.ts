@@ -58,6 +58,8 @@ export class Circumstances {
   private readonly takeovers = new Map<ReplicaId, { readonly heir: ReplicaId; readonly number: number }>()
   /** One for each claim or fold. */
   private readonly circles = { ofClaimants: [] as Circle[], ofHeirs: [] as Circle[] }
+  /** The replicas that have begun to fold their own past. */
+  private readonly selfFolders = new Set<ReplicaId>()
   private readonly told = new WeakMap<Server, Told>()
 
   constructor(
@@ -120,6 +122,11 @@ export class Circumstances {
     if (serverOfReplica(last) !== at.name) this.findContest(at, last)
     else if (!isHeir && told?.isKnown && told.retirementsAt <= at.store.revision)
       this.claims.push({ by: at.replica, former: last })
+  }
+
+  foldBegun(at: Server, last: ReplicaId): void {
+    if (serverOfReplica(last) === at.name) this.selfFolders.add(at.replica)
+    this.tookOver(at, last)
   }
 
   /** A server has confirmed or compensated a provisional withdrawal that `maker` has made. */
@@ -204,10 +211,19 @@ export class Circumstances {
     this.oversights.push(oversight)
   }
 
-  /** The heir gets the claimed rights too, and settles the former replicas' provisional withdrawals a second time. */
+  /**
+   * The heir gets the claimed rights too, and settles the former replicas' provisional withdrawals a second time.
+   * If the claimant also folds those replicas, both folds carry their loans, which the borrowers then count twice.
+   */
   private overlookedClaim(hole: Circumstance, claimant: ReplicaId): void {
     const isFormer = (by: ReplicaId) => by !== claimant && isUpTo(by, claimant)
-    this.overlooked({ hole, claimant, moves: (books) => books.madeBy(isFormer, 'overdraw') })
+    const foldedLoans = (books: Books) =>
+      this.selfFolders.has(claimant) ? books.madeBy(isFormer, 'grant') : 0n
+    this.overlooked({
+      hole,
+      claimant,
+      moves: (books) => books.madeBy(isFormer, 'overdraw') | foldedLoans(books),
+    })
   }
 
   private findOverlooked(at: Server, last: ReplicaId, isHeir: boolean): void {

@@ -84,7 +84,7 @@ export class Mesh implements Surroundings {
   }
 
   foldBegun(at: Server, last: ReplicaId): void {
-    this.circumstances.tookOver(at, last)
+    this.circumstances.foldBegun(at, last)
   }
 
   foldReleased(at: Server, last: ReplicaId, doneAt: number): void {

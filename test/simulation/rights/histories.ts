@@ -278,6 +278,15 @@ export const HISTORIES: Readonly<Record<string, { steps: string; needs: Circumst
       rewind b; start e; link e b; link e c; apply e; tell e b; wait b; wipe a; retire c a@4;
       apply b; commit b`,
   },
+  'a loan that both a claimant and an heir have folded': {
+    needs: ['unknown-holder'],
+    steps: `deposit a 2; grant a b 1; commit a; start e; link e a; send a c a@1; apply e; wipe a;
+      start a; link a c; link a e; send c a a@1; send a e a@1; wipe a; start a; link a c;
+      commit a; send a c a@3; wipe a; start a; link a e; send e a a@1; wait a; tick a; age a;
+      tick a; commit a; commit a; withdraw a 2; commit a; start d; link d a; send a d;
+      retire c a@3; commit c; apply b; report b; report c; apply b; report b; apply c; tick c;
+      commit c; tick c; commit c; send c b; link d b; send d b`,
+  },
   'a crash during the first load': {
     needs: [],
     steps: `deposit a 2; round; grant a c 1; commit a; send a c; wipe a; start a; link a b; send b a a@1;
