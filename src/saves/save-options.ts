@@ -187,11 +187,11 @@ export interface SessionOptions<State> extends SaveStore<State> {
   /**
    * Lets a player log in while the server that last had the save is away. If its process is known to have ended, `open` loads
    * the stored save after so many milliseconds, and the session reconciles it when the server is back. 2,000 suits players. A
-   * server that is merely silent keeps the save for `takeOverSilentAfterMs`.
+   * server that is merely silent keeps the save for `takeOverSilentAfterMs`, which must not be shorter.
    *
    * It needs an `inventory` and a store that compares and swaps, and applies to saves that were written with this option.
    * The session saves after every move, takes this as the default of `maxUnsavedMs`, and refuses
-   * operation ids and provisional withdrawals.
+   * provisional withdrawals and operation ids. `insert` has no options, and so never takes an id.
    */
   readonly takeOverAfterMs?: number | undefined
   /**
@@ -273,8 +273,8 @@ export interface SessionOptions<State> extends SaveStore<State> {
    */
   readonly timeoutMs?: number | undefined
   /**
-   * How long one call of `read`, `write`, `apply` or `correct` may take, in milliseconds. The default is 30,000, or
-   * `timeoutMs` if that is longer.
+   * How long one read or write of the store, or one call of `create`, `apply` or `correct`, may take, in milliseconds. The
+   * default is 30,000, or `timeoutMs` if that is longer.
    */
   readonly callbackTimeoutMs?: number | undefined
   /** Aborts `open`, for example when the player disconnects. It has no effect on a session that is already open. */

@@ -56,10 +56,11 @@ export interface SaveDescription<State> {
   readonly identityComponent?: string | undefined
   /**
    * The table or subfolder in `saves`, or a store of the package. The defaults are the tables `player_saves` and `chunk_saves`, and
-   * the folders `players` and `chunks`. A game that already has saves names their place here.
+   * the folders `players` and `chunks`. A game whose saves silo-mesh already keeps names their place here. A table with
+   * the game's own columns is no store, so read it in `create` (docs/guide/existing-game.md).
    */
   readonly store?: string | ArchivingSaveStores | undefined
-  /** Returns the former store of a save, from which it moves at its next load. */
+  /** Returns the former store of a save, such as `folderSaves(path).of(id)`, from which it moves at its next load. */
   from?(id: string): SaveStore<unknown>
   /** Replaces the recommended options of a session. Undefined turns one off. */
   readonly session?: SessionTuning | undefined

@@ -40,7 +40,10 @@ export interface GameOptions<Player, Chunk> {
   readonly player: SaveDescription<Player>
   /** The chunks that have machines, if the game has any. */
   readonly chunk?: SaveDescription<Chunk> | undefined
-  /** How many earlier saves of each player are kept, or false for none. */
+  /**
+   * Which earlier saves of each player are kept, as `{ everyMs, forMs, most }`, or false for none. By default a save is kept
+   * every 15 minutes, for a week, and a player has at most 50.
+   */
   readonly keepEarlier?: KeepEarlierOptions | false | undefined
   /** False leaves the saves that a crash has stranded to their next load, a backup or a departure. */
   readonly reconcileAtStart?: boolean | undefined

@@ -5,6 +5,8 @@ import type { Logger } from '../base/model/logger.js'
 import type { Environment } from '../base/ports/environment.js'
 import { findSecrets, writeSecrets } from '../mesh/trust/key-files.js'
 import type { LedgerConfigOptions, MeshNodeOptions } from '../node/config/config.js'
+import { NODE_OPTIONS } from '../node/config/node-options.js'
+import { describeUnknown } from '../node/config/option-table.js'
 import { readOptionVariables, requireNames } from '../node/config/options-from-variables.js'
 import { BYTE_ORDER_MARK, type Variables } from '../node/config/variables.js'
 import { checkDefaults, hasDefault } from './defaults.js'
@@ -49,7 +51,7 @@ export interface ServerOptions<Player = unknown, Chunk = unknown>
   readonly savesConnections?: number | undefined
   /** The `host:port` for `/livez`, `/readyz`, `/metrics` and the dashboard. By default no port is opened. */
   readonly http?: string | undefined
-  /** As `AdminOptions.metricItems`. */
+  /** The ids of up to 100 items whose totals `/metrics` shows, to anyone who can reach the port. By default it shows none. */
   readonly metricItems?: readonly string[] | undefined
   /** False opens neither the control socket, through which the `silo-mesh` command reaches the server, nor `http`. */
   readonly control?: boolean | undefined
@@ -62,6 +64,29 @@ export interface ServerOptions<Player = unknown, Chunk = unknown>
    * is lost or moves remain to be undone, and with 75 if the server was retired and needs a restart. The default is `process.exit`.
    */
   readonly exit?: ((code: number) => unknown) | undefined
+}
+
+const OWN_OPTIONS: Record<Exclude<keyof ServerOptions, keyof NodeSettings>, true> = {
+  defaults: true,
+  player: true,
+  chunk: true,
+  keepEarlier: true,
+  reconcileAtStart: true,
+  saves: true,
+  savesConnections: true,
+  http: true,
+  metricItems: true,
+  control: true,
+  variables: true,
+  stopOnSignal: true,
+  exit: true,
+}
+
+/** The node would refuse an unknown option too, but could suggest only its own. @throws ConfigError */
+export function requireServerOptions(options: object): void {
+  const names = Object.keys({ ...OWN_OPTIONS, ...NODE_OPTIONS })
+  const unknown = Object.keys(options).find((name) => !names.includes(name))
+  if (unknown !== undefined) throw new ConfigError(`${unknown}: ${describeUnknown(unknown, names)}`)
 }
 
 /** Takes a game's description out of its options, and turns the node's protections on. @throws ConfigError */

@@ -12,6 +12,7 @@ import { storesIn } from './open-stores.js'
 import { openPlace } from './places/open-place.js'
 import {
   connectionsOf,
+  requireServerOptions,
   requireTakeOver,
   resolveSettings,
   type ServerOptions,
@@ -45,6 +46,7 @@ export async function startServer<Player, Chunk = never>(
     variables: _,
     ...ofNode
   } = rest
+  requireServerOptions(options)
   const logger = given === false ? silentLogger : (given ?? (await loggerFromVariables(context)))
   const settings = await resolveSettings(
     { ...ofNode, logger },

@@ -29,6 +29,7 @@ t.test('an operator retires a lost server, and takes another one out', async (t)
   const retired = await silo(['members', 'retire', 'c', '-d', dirA])
   t.equal(retired.exitCode, 0, retired.stderr)
   await until(() => a.status().retiring.length, { is: 0 })
+  t.match(await silo(['members', 'retire', 'c', '-d', dirA]), { exitCode: 0, stdout: /^c is retired\n$/ })
   const steve = await new Login(b, new SaveFile()).open()
   steve.isFailing = true
   await t.rejects(steve.session.close())

@@ -55,6 +55,16 @@ t.test('a copied project works again after the commands of its log, as they are 
   await again.stop()
 })
 
+t.test('a mistyped option gets the one that was meant, and leaves no files', async (t) => {
+  const dataDir = await temporaryDirectory(t)
+  const player = { create: () => ({}), inventory: (bag: Record<string, number>) => bag }
+  const startWith = (name: string) => startServer({ player, dataDir, variables: {}, [name]: true })
+  await t.rejects(startWith('save'), { name: 'ConfigError', message: /^save: .*did you mean saves\?/ })
+  await t.rejects(startWith('serverID'), /did you mean serverId\?/)
+  await t.rejects(startWith('xyzzy'), /the options are defaults, player, .*clusterId/)
+  t.strictSame(readdirSync(dataDir), [])
+})
+
 t.test('a variable that names an option is read, or causes a warning', async (t) => {
   const idle = [
     'PRELOAD_ON_TAKE',

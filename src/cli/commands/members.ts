@@ -98,6 +98,10 @@ async function retire(
       `${server_id} is retired, and ${others === '' ? 'is about to be taken over' : what}\n`,
     )
   }
+  // A retirement that is over is no longer listed.
+  for (const server of servers)
+    if (!done.retiring.some(({ server_id }) => server_id === server))
+      context.stdout.write(`${plain(server)} is retired\n`)
 }
 
 /** This precedes the retirement, after which nobody lists such a world. A script only gets the warning. @throws RefusedError */

@@ -117,7 +117,7 @@ function makeSchema(table: Table): v.GenericSchema {
   )
 }
 
-function describeUnknown(typed: string, names: readonly string[]): string {
+export function describeUnknown(typed: string, names: readonly string[]): string {
   const meant = closestName(typed, names)
   return `there is no such option; ${meant ? `did you mean ${meant}?` : `the options are ${names.join(', ')}`}`
 }

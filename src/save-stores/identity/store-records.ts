@@ -9,7 +9,8 @@ export interface StoreRecords {
   /**
    * Reads a record, and first stores `initial` if there is none and the privileges allow that. With `initial`, it is
    * called after a read of a save, when the table exists. Nothing is cached, because a pool may lead to another
-   * database by now. @param initial has only letters, digits and `_.-`
+   * database by now.
+   * @param initial has only letters, digits and `_.-`
    */
   read(name: RecordName, initial: string | undefined, signal: AbortSignal): Promise<FoundRecord>
 }
