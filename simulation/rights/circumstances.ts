@@ -1,6 +1,6 @@
 import { type ReplicaId, serverOfReplica } from '../../src/base/model/identity.js'
 import { isUpTo } from '../../src/state/model/fold.js'
-import type { Books } from './books.js'
+import type { Books, Moves } from './books.js'
 import type { Oversight } from './oversights.js'
 import { Proposals } from './proposals.js'
 import { Redirects } from './redirects.js'
@@ -58,8 +58,8 @@ export class Circumstances {
   private readonly takeovers = new Map<ReplicaId, { readonly heir: ReplicaId; readonly number: number }>()
   /** One for each claim or fold. */
   private readonly circles = { ofClaimants: [] as Circle[], ofHeirs: [] as Circle[] }
-  /** The replicas that have begun to fold their own past. */
-  private readonly selfFolders = new Set<ReplicaId>()
+  /** The moves that the folds of each replica carry. */
+  private readonly folded = new Map<ReplicaId, Moves>()
   private readonly told = new WeakMap<Server, Told>()
 
   constructor(
@@ -125,7 +125,10 @@ export class Circumstances {
   }
 
   foldBegun(at: Server, last: ReplicaId): void {
-    if (serverOfReplica(last) === at.name) this.selfFolders.add(at.replica)
+    let moves = this.folded.get(at.replica) ?? 0n
+    for (const { known, replica } of at.partition.replicas())
+      if (isUpTo(replica, last)) moves |= this.books.upTo(replica, known)
+    this.folded.set(at.replica, moves)
     this.tookOver(at, last)
   }
 
@@ -213,12 +216,14 @@ export class Circumstances {
 
   /**
    * The heir gets the claimed rights too, and settles the former replicas' provisional withdrawals a second time.
-   * If the claimant also folds those replicas, both folds carry their loans, which the borrowers then count twice.
+   * If the claimant also folds those replicas, the borrowers count a loan twice that both folds carry.
    */
   private overlookedClaim(hole: Circumstance, claimant: ReplicaId): void {
     const isFormer = (by: ReplicaId) => by !== claimant && isUpTo(by, claimant)
-    const foldedLoans = (books: Books) =>
-      this.selfFolders.has(claimant) ? books.madeBy(isFormer, 'grant') : 0n
+    const foldedLoans = (books: Books) => {
+      const ofHeirs = this.circles.ofHeirs.reduce((all, { by }) => all | (this.folded.get(by) ?? 0n), 0n)
+      return books.madeBy(isFormer, 'grant') & (this.folded.get(claimant) ?? 0n) & ofHeirs
+    }
     this.overlooked({
       hole,
       claimant,

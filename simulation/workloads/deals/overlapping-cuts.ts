@@ -35,7 +35,8 @@ export function overlapCuts(run: Run, town: Town, random: SeededRandom): Promise
     unlockSeller()
     await pauseOf(game.node, CUT_MS)
     unlockSlowPartner()
-    for (const party of parties) await confirm(run, party, 'close')
+    for (const party of parties) await confirm(run, party, 'save')
+    for (const { session } of parties) await session.close()
   }
   return new Promise((resolve) => run.cluster.within(run.cluster.servers[0]!, () => resolve(play())))
 }

@@ -67,6 +67,23 @@ t.test('a hole excuses the items that it has overlooked, and not one more', asyn
   t.equal((await afterMinting(1)).failure?.check, 'doubled')
 })
 
+t.test('two rival folds excuse no loan that was lost with its disk', async (t) => {
+  const steps = HISTORIES['a loan that both a claimant and an heir have folded']!.steps.replace(
+    'deposit a 2',
+    'deposit a 12',
+  ).replace('wipe a', 'grant a c 10; commit a; wipe a')
+  const withOneMinted = await play(
+    function* ({ books }) {
+      yield* parseHistory(steps)
+      books.stock -= 1
+      yield* parseHistory('deposit b 1')
+    },
+    { excuses: EXCUSES },
+  )
+  t.equal((await replay(steps)).failure, undefined)
+  t.equal(withOneMinted.failure?.check, 'doubled')
+})
+
 t.test('a holder under a reused name is unknown only if the takeover was proposed without it', async (t) => {
   const { steps } = HISTORIES['an unknown holder that bears the name of a retired server']!
   const ifMetBefore = async (step: string) => {
