@@ -2,7 +2,7 @@ import { incarnationOfReplica, type ReplicaId, serverOfReplica } from '../../bas
 import type { Partition } from '../../state/partition/partition.js'
 import { isComplete, type ReplicaState } from '../../state/partition/replica-state.js'
 import type { Acknowledgements } from '../gossip/core/acknowledgements.js'
-import type { DigestMessage } from '../gossip/core/messages.js'
+import type { DigestMessage, ReplicaRow } from '../gossip/core/messages.js'
 import type { Holding } from './core/retirement.js'
 import { rowsIn } from './core/retiring.js'
 
@@ -20,8 +20,11 @@ export interface FormerWritesOptions {
   isKnown(server: string, partition: string): boolean
   /** Whether the server seems to be running. */
   isHeard(server: string): boolean
-  /** Whether the server has left the mesh, so that its reports are ignored. */
-  hasLeft(server: string): boolean
+  /**
+   * Whether the server has left the mesh, so that its reports are ignored. That does not hold for a `replica` which has
+   * taken the name since, even while its member cell is on its way.
+   */
+  hasLeft(server: string, replica: ReplicaId | undefined): boolean
   /**
    * Whether this server knows of every retirement that its peers have advertised. If not, another server may be
    * taking over this server's earlier writes.
@@ -57,6 +60,8 @@ export class FormerWritesBarrier {
    * it had. A row is removed when its writes are here, or its server leaves the mesh.
    */
   private readonly knownAtFirst = new Map<string, Map<string, Map<ReplicaId, number>>>()
+  /** The incarnation that has sent each server's latest report on the shared partition. It is removed with that report. */
+  private readonly reporters = new Map<string, ReplicaId>()
   /** The partitions for which somebody has found the barrier closed since the last `takeAwaited`. That call empties it. */
   private readonly wanted = new Set<string>()
   /** The replica of this server that every known host has acknowledged. Those that join later learn of it as they load. */
@@ -86,7 +91,20 @@ export class FormerWritesBarrier {
         report.set(replica, sequence)
       }
       heard.set(server, report)
+      if (partition === this.options.shared.name) this.noteReporter(server, rows)
     }
+  }
+
+  /** A digest has a row for its sender's present replica even before that has written anything. */
+  private noteReporter(server: string, rows: readonly ReplicaRow[]): void {
+    const prefix = `${server}@`
+    for (const { replica } of rows)
+      if (replica.startsWith(prefix) && replica > (this.reporters.get(server) ?? ''))
+        this.reporters.set(server, replica)
+  }
+
+  private hasReporterLeft(server: string): boolean {
+    return this.options.hasLeft(server, this.reporters.get(server))
   }
 
   private othersAtFirst(
@@ -133,12 +151,13 @@ export class FormerWritesBarrier {
       if (this.isLoadingFrom(server) && ++awaited <= MAX_AWAITED_STRANGERS) continue
       heard.delete(server)
       this.knownAtFirst.get(partition)?.delete(server)
+      if (partition === this.options.shared.name) this.reporters.delete(server)
     }
   }
 
   private isLoadingFrom(server: string): boolean {
     const report = this.knownAtFirst.get(this.options.shared.name)?.get(server)
-    return report !== undefined && report.size > 0 && !this.options.hasLeft(server)
+    return report !== undefined && report.size > 0 && !this.hasReporterLeft(server)
   }
 
   /** This server does not host the partition any more. */
@@ -203,7 +222,7 @@ export class FormerWritesBarrier {
     if (!this.isGraceOver || !this.options.knowsRetirements() || this.missing(partition).length > 0)
       return false
     for (const [server, report] of this.heard.get(partition.name) ?? []) {
-      if (this.options.hasLeft(server)) continue
+      if (this.hasReporterLeft(server)) continue
       for (const [replica, number] of report) {
         if (!partition.folds.isReleased(replica) && !isHere(partition, replica, number)) return false
         // Merged writes are never lost again, so this row needs no further check before the next report.
@@ -264,7 +283,7 @@ export class FormerWritesBarrier {
     for (const [server, report] of this.knownAtFirst.get(partition.name) ?? []) {
       for (const [replica, number] of report)
         if (this.isLoaded(partition, replica, number)) report.delete(replica)
-      if (report.size > 0 && !this.options.hasLeft(server) && !this.hasNeverJoined(server, report))
+      if (report.size > 0 && !this.hasReporterLeft(server) && !this.hasNeverJoined(server, report))
         areHere = false
     }
     return areHere
@@ -293,7 +312,7 @@ export class FormerWritesBarrier {
     return (
       partition !== this.options.shared ||
       this.options.isKnown(server, partition.name) ||
-      this.options.hasLeft(server)
+      this.options.hasLeft(server, replica)
     )
   }
 }

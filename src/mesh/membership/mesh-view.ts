@@ -68,7 +68,9 @@ export class MeshView {
       knownServers: (partition) => this.knownServers(partition),
       isKnown: (server, partition) => this.isKnown(server, partition),
       isHeard: (server) => this.isHeard(server),
-      hasLeft: (server) => this.hasDeparted(server) || this.isObserver(server),
+      hasLeft: (server, replica) =>
+        (this.hasDeparted(server) && (replica === undefined || this.isFormer(replica))) ||
+        this.isObserver(server),
       knowsRetirements,
       standingReportOf: (server) => this.confirmedReportOf(server),
     })

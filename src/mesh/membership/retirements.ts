@@ -363,7 +363,18 @@ export class Retirements implements Succession {
         partition !== undefined && (partition.known(replica) >= number || partition.folds.isReleased(replica))
       )
     }
-    const mesh = { ...this.options.mesh(), holdsHere, hostsHere: (name: string) => byName.has(name) }
+    const exceedsHere = (name: string, { number, replica }: HeldRow) => {
+      const partition = byName.get(name)
+      return (
+        partition !== undefined && partition.known(replica) > number && !partition.folds.isReleased(replica)
+      )
+    }
+    const mesh = {
+      ...this.options.mesh(),
+      holdsHere,
+      exceedsHere,
+      hostsHere: (name: string) => byName.has(name),
+    }
     for (const [server, entry] of this.known.entries)
       if (this.writes.isReady(server) && !this.reopens(server)) this.takeStep(server, entry, mesh)
     this.finishDroppedWorlds()

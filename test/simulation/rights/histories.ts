@@ -287,6 +287,20 @@ export const HISTORIES: Readonly<Record<string, { steps: string; needs: Circumst
       retire c a@3; commit c; apply b; report b; report c; apply b; report b; apply c; tick c;
       commit c; tick c; commit c; send c b; link d b; send d b`,
   },
+  'an heir whose only source has merged writes beyond the final number': {
+    needs: [],
+    steps: `deposit b 2; start d; backup c; wipe a; start a; wipe a; start a; link a b; link a c;
+      commit a; send a b; commit b; send b a b@1; send a c; commit c; overdraw a 1; link d a;
+      commit a; send a d; wipe a; retire c a@3; report c; apply b; report b; apply b; report b;
+      wipe b; start b; link b c; apply b; rewind c`,
+  },
+  'a claim that ignores the report of a new server under a retired name': {
+    needs: [],
+    steps: `deposit a 2; commit a; send a c; wipe a; retire c a@1; commit c; apply b; report b;
+      report c; apply b; report b; apply c; tick c; commit c; tick c; commit c; start a;
+      link a c; backup c; withdraw c 2; commit c; send c a; rewind c; link c a; link c b;
+      wait c; link a c; commit c; send c b c@2; commit b; tell b c; tick c`,
+  },
   'a crash during the first load': {
     needs: [],
     steps: `deposit a 2; round; grant a c 1; commit a; send a c; wipe a; start a; link a b; send b a a@1;

@@ -50,6 +50,8 @@ export interface SeenMesh {
   hostsHere?(partition: string): boolean
   /** Whether this server has a replica's writes up to that number, or the fold that has replaced them. */
   holdsHere?(partition: string, row: HeldRow): boolean
+  /** Whether this server has a replica's writes beyond that number, and no fold has replaced them. */
+  exceedsHere?(partition: string, row: HeldRow): boolean
 }
 
 /** The next step that this server takes in another server's retirement. */
@@ -313,14 +315,20 @@ export class Retiring {
   /**
    * Whether a successor may be waiting for writes that this server has reported and no longer holds, because it has dropped the
    * world, or runs from a backup as the same replica. A report may fall once the final numbers are fixed.
+   *
+   * A backup may also have merged later writes from an overlooked server before it learned of the retirement again. It can then
+   * offer only deltas that the successor must refuse, and says so with a report beyond the final number.
    */
   private hasOverstated(server: string, entry: Retirement, mesh: SeenMesh): boolean {
     if (!this.hasReported(server, mesh.self, mesh)) return false
     const { shares } = this.holdings.get(server)!.get(mesh.self)!
     const lacks = (partition: string, row: HeldRow) =>
       numberIn(shares, partition, row.replica) >= row.number && mesh.holdsHere?.(partition, row) === false
+    const exceeds = (partition: string, row: HeldRow) =>
+      numberIn(shares, partition, row.replica) === row.number && mesh.exceedsHere?.(partition, row) === true
     return entry.shares.some(
-      ({ isDone, partition, rows }) => !isDone && rows.some((row) => lacks(partition, row)),
+      ({ isDone, partition, rows }) =>
+        !isDone && rows.some((row) => lacks(partition, row) || exceeds(partition, row)),
     )
   }
 
@@ -329,7 +337,7 @@ export class Retiring {
     const isReported = (partition: string, row: HeldRow) =>
       this.present(server, mesh).some(([member, report]) =>
         // A stopped member cannot lower its report, so its standing one must agree.
-        [report, mesh.members.get(member)?.standing ?? report].every((one) => covers(one, partition, row)),
+        [report, mesh.members.get(member)?.standing ?? report].every((one) => canSupply(one, partition, row)),
       )
     const isLost = (share: Share) => {
       const { isDone, isSettled, partition, rows } = share
@@ -466,6 +474,11 @@ function foldedRows(share: Share, last: ReplicaId, present: readonly Report[], m
 /** Whether a report has a replica's writes up to that number, or the fold that has replaced them. */
 function covers({ shares }: Holding, partition: string, { number, replica }: HeldRow): boolean {
   return hasReleased(shares, partition, replica) || numberIn(shares, partition, replica) >= number
+}
+
+/** Like `covers`, but a holder of later writes does not count, since those have overwritten cells of the final state. */
+function canSupply({ shares }: Holding, partition: string, { number, replica }: HeldRow): boolean {
+  return hasReleased(shares, partition, replica) || numberIn(shares, partition, replica) === number
 }
 
 function hasReleased(shares: readonly HeldShare[], partition: string, replica: ReplicaId): boolean {
