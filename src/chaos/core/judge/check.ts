@@ -1,4 +1,3 @@
-import { firstFew } from '../../../base/util/first-few.js'
 import type { History } from '../history/history.js'
 
 /** 'none' means that the check had nothing to look at, which does not affect the overall verdict. */
@@ -33,8 +32,9 @@ export function failIfAny(name: string, checked: number, findings: readonly Find
 export function named(
   operations: readonly { readonly id: string; readonly type: string; readonly line: number }[],
 ): string {
-  const names = operations.map(({ id, type, line }) => `${id} (${type}, line ${line})`)
-  return firstFew(names, MAX_NAMED)
+  const names = operations.slice(0, MAX_NAMED).map(({ id, type, line }) => `${id} (${type}, line ${line})`)
+  const rest = operations.length - names.length
+  return names.join(', ') + (rest > 0 ? ` and ${rest} more` : '')
 }
 
 export function linesOf(operations: readonly { readonly line: number }[]): number[] {
