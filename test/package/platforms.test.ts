@@ -87,6 +87,7 @@ async function play(
   t.ok(bag === 40 || bag === 33, `the player continues on the other server with ${bag} diamonds`)
   const b = await start(ofB)
   await until(() => b.ask('links'))
+  await until(() => a.ask('awaited'), { is: [], stepMs: 200 })
   await until(() => findingsOfDoctor(project, launchers), { is: [], stepMs: 1_000 })
   await until(() => a.ask('takeAll'), { is: { bag: 64, vault: 0 }, stepMs: 200 })
 

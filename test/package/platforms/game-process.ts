@@ -14,6 +14,7 @@ const vault = () => player.session.storage('vault')
 
 const calls = {
   links: () => server.node.status().links,
+  awaited: () => player.session.awaitedServers,
   count: () => ({
     bag: player.state.bag['minecraft:diamond'] ?? 0,
     vault: Number(server.node.storage('vault').quantity('diamond')),
