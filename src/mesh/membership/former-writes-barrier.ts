@@ -95,7 +95,7 @@ export class FormerWritesBarrier {
     }
   }
 
-  /** A digest has a row for its sender's present replica even before that has written anything. */
+  /** A digest names its sender's present replica, unless it only says that the two version vectors are equal. */
   private noteReporter(server: string, rows: readonly ReplicaRow[]): void {
     const prefix = `${server}@`
     for (const { replica } of rows)
@@ -158,6 +158,17 @@ export class FormerWritesBarrier {
   private isLoadingFrom(server: string): boolean {
     const report = this.knownAtFirst.get(this.options.shared.name)?.get(server)
     return report !== undefined && report.size > 0 && !this.hasReporterLeft(server)
+  }
+
+  /** Drops the reports of retired servers, which would otherwise count for the next servers of their names. */
+  forgetRetired(): void {
+    const { gone } = this.options.shared.folds
+    for (const server of [...(this.heard.get(this.options.shared.name)?.keys() ?? [])]) {
+      const replica = this.reporters.get(server)
+      if (replica === undefined ? !this.hasReporterLeft(server) : !gone.has(replica)) continue
+      for (const reports of [...this.heard.values(), ...this.knownAtFirst.values()]) reports.delete(server)
+      this.reporters.delete(server)
+    }
   }
 
   /** This server does not host the partition any more. */

@@ -25,7 +25,7 @@ import { backendAddress } from '../link/backend-address.js'
 import { KEY_BYTES, type ServerRole } from '../trust/core/entries.js'
 import type { TrustStore } from '../trust/trust-store.js'
 import type { Holding } from './core/retirement.js'
-import type { SeenMember, SeenMesh } from './core/retiring.js'
+import { rowsIn, type SeenMember, type SeenMesh } from './core/retiring.js'
 import { FormerWritesBarrier } from './former-writes-barrier.js'
 import type { MemberDirectory, MemberRecord } from './members.js'
 import type { StoppedMembers } from './stopped-members.js'
@@ -213,13 +213,20 @@ export class MeshView {
   /** A report that names an unknown member does not count, because that member would have to report too. */
   confirmedReportOf(server: string): Holding | undefined {
     const report = this.stopped()?.confirmedReportOf(server)
-    const isKnown = (other: string) => this.directory.get(other) !== undefined || this.hasDeparted(other)
+    // The name of a server that has left may mean a later one, whose writes the report then lists.
+    const hasReturned = (other: string) =>
+      rowsIn(report!.shares, SHARED_PARTITION).some(
+        ({ replica }) => serverOfReplica(replica) === other && !this.isFormer(replica),
+      )
+    const isKnown = (other: string) =>
+      this.hasDeparted(other) ? !hasReturned(other) : this.directory.get(other) !== undefined
     return report?.knows.every(isKnown) ? report : undefined
   }
 
   /** Called when the set of retired servers has changed. */
   refresh(): void {
     this.directory.refresh()
+    this.formerWrites.forgetRetired()
   }
 
   /** The view of the membership that retirement decisions use. */

@@ -301,6 +301,21 @@ export const HISTORIES: Readonly<Record<string, { steps: string; needs: Circumst
       link a c; backup c; withdraw c 2; commit c; send c a; rewind c; link c a; link c b;
       wait c; link a c; commit c; send c b c@2; commit b; tell b c; tick c`,
   },
+  'a claim that takes the report of a retired server for that of its namesake': {
+    needs: [],
+    steps: `start e; calm; deposit c 2; round; round; withdraw c 2; commit c; send c e; commit e;
+      isolate e; wipe c; start c; link c a; link c b; round; round; wipe a; retire c a@1;
+      apply b; start a; link a e; send e a; link a b; send b a; apply a; commit a; send a b a@2;
+      commit b; send b c; isolate a; wipe e; retire c e@1; wait c; round; round; round; round;
+      round; round; tick c`,
+  },
+  'a standing report that names a new server under a retired name': {
+    needs: [],
+    steps: `start e; calm; deposit c 2; round; round; wipe a; retire c a@1; round; round; round;
+      round; round; round; start a; link a e; send e a; apply a; commit a; send a e; commit e;
+      link a c; withdraw c 2; commit c; send c a; commit a; stop e; isolate a; wipe c; start c;
+      link c b; send b c; apply c; wait c; round; round; round; round; round; round; tick c`,
+  },
   'a crash during the first load': {
     needs: [],
     steps: `deposit a 2; round; grant a c 1; commit a; send a c; wipe a; start a; link a b; send b a a@1;
