@@ -659,7 +659,8 @@ export class SessionDriver
     while ((this.writer.mayTakeEffect || isApplying()) && !stopped.aborted) {
       await pause(this.parts.host.environment.scheduler, RETRY_MS, stopped)
       // The failure that ended the session has been reported, and only the end of the stall matters here.
-      await this.writer.resolveDoubt().catch(() => undefined)
+      // A group can end the session in the middle of a write, and the writer serves one request at a time.
+      await this.enqueue(() => this.writer.resolveDoubt()).catch(() => undefined)
     }
     this.handle({ kind: 'drained' })
     this.events.ended()

@@ -29,11 +29,13 @@ export function orderOf(
 ): { follows: boolean; isGuess: boolean } {
   const { timeMs } = line
   const isLater = timeMs >= time.likelyMs
+  const byMark = line.isOfSaver ? followsByMark(line, save.mark) : undefined
+  // A clock that is set to a time before 1970 dates every line and every session alike.
+  if (timeMs === 0) return { follows: byMark ?? isLater, isGuess: byMark === undefined }
   if (timeMs > time.latestMs + SAVE_TIME_SLACK_MS || timeMs < time.earliestMs - SAVE_TIME_SLACK_MS)
     return { follows: isLater, isGuess: false }
-  const byMark = line.isOfSaver ? followsByMark(line, save.mark) : undefined
-  if (!isNear(timeMs, time)) return { follows: byMark ?? isLater, isGuess: byMark === !isLater }
   const known = byMark ?? followsByOpenings(line, save)
+  if (!isNear(timeMs, time)) return { follows: known ?? isLater, isGuess: known === !isLater }
   return { follows: known ?? isLater, isGuess: known === undefined }
 }
 
