@@ -23,7 +23,9 @@ export async function requireNothingToRestore(
     })
     if (deals.length > 0) run.checked('G6')
     // A crash may lose the line of a move that ends as a correction, but not that of a stored deal (G8). Ore leaves a player only in deals.
-    const hasOnlyCrashed = uncovered.every((doubt) => doubt.endsWith('has a gap (crash)'))
+    const hasOnlyCrashed = uncovered.every(
+      (doubt) => doubt.endsWith('has a gap (crash)') && !mayHaveStalled(run, doubt),
+    )
     const wrong = changes.find(({ item }) => uncovered.length === 0 || (item === ORE && hasOnlyCrashed))
     if (wrong)
       run.fail(
@@ -32,4 +34,11 @@ export async function requireNothingToRestore(
         undefined,
       )
   }
+}
+
+/** G8 lets saves pass a stalled ledger, so the gap of a server with a slow disk may also hide a stored deal. */
+function mayHaveStalled({ options }: Run, doubt: string): boolean {
+  return options.faults.some(
+    (fault) => fault.kind === 'slow-disk' && doubt.includes(`server s${fault.server} `),
+  )
 }
