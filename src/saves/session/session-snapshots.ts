@@ -243,7 +243,7 @@ export class SessionSnapshots {
       state,
       debts,
       { mayBeTakenOver, carried: this.session.inherited.carried },
-      this.notes?.facts,
+      this.notes?.currentFacts(),
       version,
     )
   }

@@ -1,4 +1,4 @@
-import { type Openings, printOpenings, withLogin, withLogout } from '../core/openings.js'
+import { type Login, type Openings, printOpenings, withLogin, withLogout } from '../core/openings.js'
 import { dealsSinceOf, openingsOf, type SupportFacts } from '../core/save-envelope.js'
 import type { LoadedSave } from '../handover/save-loader.js'
 import type { SaveParts } from '../save-parts.js'
@@ -11,11 +11,13 @@ const MAX_DRIFT_MS = 250
  * when the ledger has all its deals.
  */
 export class SupportNotes {
-  facts: SupportFacts = {}
+  private facts: SupportFacts = {}
   private openings: Openings | undefined
   private dealsSince: number | undefined
-  /** How far the wall clock was ahead of the monotonic one at the login. */
-  private clockOffsetMs = 0
+  /** What the session's opening was made from, until the logout. */
+  private start: { before: Openings | undefined; login: Login; monotonicMs: number } | undefined
+  /** How far the wall clock has been set back since the login. */
+  private setBackMs = 0
 
   constructor(
     private readonly parts: Pick<SaveParts, 'host' | 'outdated' | 'recorder' | 'replica' | 'serverId'>,
@@ -23,13 +25,20 @@ export class SupportNotes {
     private readonly identityComponent: string | undefined,
   ) {}
 
+  /** Returns the fields for a snapshot that is taken now. */
+  currentFacts(): SupportFacts {
+    this.followClock()
+    return this.facts
+  }
+
   loaded({ mark, state }: LoadedSave): void {
     const { host, outdated, recorder, replica, serverId } = this.parts
     // An older copy of a save knows nothing of the sessions that have followed it.
     const before = mark && outdated.has(mark) ? undefined : openingsOf(state)
-    const nowMs = host.environment.clock.wallMs()
-    this.clockOffsetMs = nowMs - host.environment.clock.monotonicMs()
-    const openings = withLogin(before, { serverId, replica: replica(), session: this.session, nowMs })
+    const { clock } = host.environment
+    const login = { serverId, replica: replica(), session: this.session, nowMs: clock.wallMs() }
+    this.start = { before, login, monotonicMs: clock.monotonicMs() }
+    const openings = withLogin(before, login)
     const inherited = openings.id === before?.id ? dealsSinceOf(state) : undefined
     this.dealsSince = recorder && (inherited ?? openings.entries.at(-1)!.number)
     this.note(openings)
@@ -43,12 +52,26 @@ export class SupportNotes {
 
   /** Records the time of the logout, after which the session moves nothing. */
   ended(): void {
-    if (!this.openings) return
+    this.followClock()
+    this.start = undefined
+    const latestMs = this.parts.host.environment.clock.wallMs() + this.setBackMs
+    if (this.openings) this.note(withLogout(this.openings, latestMs))
+  }
+
+  /**
+   * The session's opening must span the times of all its lines in the ledger. If the clock is set back, the login is therefore
+   * dated anew by that clock, and the logout by the former one. An overlap with an earlier opening begins a new list.
+   */
+  private followClock(): void {
+    if (!this.start) return
+    const { before, login, monotonicMs } = this.start
     const { clock } = this.parts.host.environment
-    const nowMs = clock.wallMs()
-    // If the clock was set back during the session, its lines in the ledger have times later than the present.
-    const byFormerClockMs = clock.monotonicMs() + this.clockOffsetMs
-    this.note(withLogout(this.openings, byFormerClockMs - nowMs > MAX_DRIFT_MS ? byFormerClockMs : nowMs))
+    const loginMs = clock.wallMs() - (clock.monotonicMs() - monotonicMs)
+    if (login.nowMs - loginMs <= this.setBackMs + MAX_DRIFT_MS) return
+    this.setBackMs = login.nowMs - loginMs
+    const openings = withLogin(before, { ...login, nowMs: loginMs })
+    if (openings.id !== this.openings?.id) this.dealsSince &&= openings.entries.at(-1)!.number
+    this.note(openings)
   }
 
   /** Rebuilds `facts`. `openedBy` comes last, so that a store can leave it out when it compares two saves. */

@@ -35,8 +35,10 @@ export function orderOf(
   if (timeMs > time.latestMs + SAVE_TIME_SLACK_MS || timeMs < time.earliestMs - SAVE_TIME_SLACK_MS)
     return { follows: isLater, isGuess: false }
   const known = byMark ?? followsByOpenings(line, save)
-  if (!isNear(timeMs, time)) return { follows: known ?? isLater, isGuess: known === !isLater }
-  return { follows: known ?? isLater, isGuess: known === undefined }
+  if (isNear(timeMs, time)) return { follows: known ?? isLater, isGuess: known === undefined }
+  // A line without marks, such as a compensation, may lie between two sessions, so the openings do not overrule its time.
+  const isAgainstClock = known === !isLater && Boolean(line.marks?.length)
+  return { follows: isAgainstClock ? !isLater : isLater, isGuess: isAgainstClock }
 }
 
 function followsByMark({ marks }: LineToOrder, { madeMs, scope }: MarkFacts): boolean | undefined {
