@@ -1,8 +1,17 @@
+import { Ledger } from '../../src/durable/ledger/ledger.js'
+import { coreOf } from '../../src/node/internals.js'
 import type { MeshNode } from '../../src/node/mesh-node.js'
 import type { LentSaves } from '../../src/node/players/lent-saves.js'
 import { serversAwaitedBy } from '../../src/node/players/stored-player.js'
 import { ORE } from '../run/dealers.js'
 import type { Run } from '../run/run.js'
+
+interface Stalling {
+  readonly options: { readonly environment: unknown }
+  warnOfStall(): void
+}
+
+const stalledServers = new WeakMap<Run, ReadonlySet<number>>()
 
 /**
  * A dealer's items move only in deals and through storages, so a restore that leaves both in place must change nothing (G6). This plans
@@ -24,7 +33,7 @@ export async function requireNothingToRestore(
     if (deals.length > 0) run.checked('G6')
     // A crash may lose the line of a move that ends as a correction, but not that of a stored deal (G8). Ore leaves a player only in deals.
     const hasOnlyCrashed = uncovered.every(
-      (doubt) => doubt.endsWith('has a gap (crash)') && !mayHaveStalled(run, doubt),
+      (doubt) => doubt.endsWith('has a gap (crash)') && !hasStalled(run, doubt),
     )
     const wrong = changes.find(({ item }) => uncovered.length === 0 || (item === ORE && hasOnlyCrashed))
     if (wrong)
@@ -36,9 +45,20 @@ export async function requireNothingToRestore(
   }
 }
 
-/** G8 lets saves pass a stalled ledger, so the gap of a server with a slow disk may also hide a stored deal. */
-function mayHaveStalled({ options }: Run, doubt: string): boolean {
-  return options.faults.some(
-    (fault) => fault.kind === 'slow-disk' && doubt.includes(`server s${fault.server} `),
-  )
+/** Notes the servers whose saves have given up waiting for their ledger, as G8 allows. */
+export function watchLedgerStalls(run: Run): void {
+  const servers = new Set<number>()
+  stalledServers.set(run, servers)
+  run.override(Ledger.prototype as unknown as Stalling, 'warnOfStall', (warn) => {
+    return function (this: Stalling) {
+      for (const { node, number } of run.members)
+        if (node && coreOf(node).environment === this.options.environment) servers.add(number)
+      warn.call(this)
+    }
+  })
+}
+
+/** The gap of such a server may also hide a stored deal. */
+function hasStalled(run: Run, doubt: string): boolean {
+  return [...(stalledServers.get(run) ?? [])].some((server) => doubt.includes(`server s${server} `))
 }

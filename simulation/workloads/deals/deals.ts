@@ -1,4 +1,5 @@
 import type { SeededRandom } from '../../../src/base/util/seeded-random.js'
+import { watchLedgerStalls } from '../../checkers/deals-recorded.js'
 import { whyNotAtRest } from '../../checkers/deals-whole.js'
 import { hasCheats } from '../../run/dealers.js'
 import type { Run } from '../../run/run.js'
@@ -35,6 +36,7 @@ export const deals: Workload = {
     const random = run.cluster.kernel.random.fork('workload-deals')
     const town = new Town(run, random.fork('town'))
     towns.set(run, town)
+    watchLedgerStalls(run)
     town.begin()
     scatter(run, random.fork('strikes'), STRIKES_A_SECOND, (_, draw) => town.strike(draw))
     scatter(run, random.fork('backups'), BACKUPS_A_SECOND, (_, draw) =>

@@ -3,7 +3,7 @@ import { dealsSinceOf, openingsOf, type SupportFacts } from '../core/save-envelo
 import type { LoadedSave } from '../handover/save-loader.js'
 import type { SaveParts } from '../save-parts.js'
 
-/** The wall clock may drift this far behind the monotonic one in a session before it counts as set back. */
+/** The wall clock may drift this far behind the monotonic one between two snapshots before it counts as set back. */
 const MAX_DRIFT_MS = 250
 
 /**
@@ -15,9 +15,11 @@ export class SupportNotes {
   private openings: Openings | undefined
   private dealsSince: number | undefined
   /** What the session's opening was made from, until the logout. */
-  private start: { before: Openings | undefined; login: Login; monotonicMs: number } | undefined
-  /** How far the wall clock has been set back since the login. */
-  private setBackMs = 0
+  private start: { before: Openings | undefined; login: Login } | undefined
+  /** Both clocks at the latest snapshot, or else at the login. */
+  private reading = { wallMs: 0, monotonicMs: 0 }
+  /** The logout is dated no earlier than this, because lines from before a step back may have such times. */
+  private latestMs = 0
 
   constructor(
     private readonly parts: Pick<SaveParts, 'host' | 'outdated' | 'recorder' | 'replica' | 'serverId'>,
@@ -37,7 +39,8 @@ export class SupportNotes {
     const before = mark && outdated.has(mark) ? undefined : openingsOf(state)
     const { clock } = host.environment
     const login = { serverId, replica: replica(), session: this.session, nowMs: clock.wallMs() }
-    this.start = { before, login, monotonicMs: clock.monotonicMs() }
+    this.start = { before, login }
+    this.reading = { wallMs: login.nowMs, monotonicMs: clock.monotonicMs() }
     const openings = withLogin(before, login)
     const inherited = openings.id === before?.id ? dealsSinceOf(state) : undefined
     this.dealsSince = recorder && (inherited ?? openings.entries.at(-1)!.number)
@@ -54,22 +57,27 @@ export class SupportNotes {
   ended(): void {
     this.followClock()
     this.start = undefined
-    const latestMs = this.parts.host.environment.clock.wallMs() + this.setBackMs
-    if (this.openings) this.note(withLogout(this.openings, latestMs))
+    this.latestMs = Math.max(this.latestMs, this.parts.host.environment.clock.wallMs())
+    if (this.openings) this.note(withLogout(this.openings, this.latestMs))
   }
 
   /**
-   * The session's opening must span the times of all its lines in the ledger. If the clock is set back, the login is therefore
-   * dated anew by that clock, and the logout by the former one. An overlap with an earlier opening begins a new list.
+   * The session's opening must span the times of all its lines in the ledger, so it widens if the clock has been set back since
+   * the previous reading. An overlap with an earlier opening begins a new list.
    */
   private followClock(): void {
-    if (!this.start) return
-    const { before, login, monotonicMs } = this.start
+    const { reading: previous, start } = this
+    if (!start) return
     const { clock } = this.parts.host.environment
-    const loginMs = clock.wallMs() - (clock.monotonicMs() - monotonicMs)
-    if (login.nowMs - loginMs <= this.setBackMs + MAX_DRIFT_MS) return
-    this.setBackMs = login.nowMs - loginMs
-    const openings = withLogin(before, { ...login, nowMs: loginMs })
+    // With the clocks read in this order, a stall between two reads cannot look like a step back.
+    const elapsedMs = clock.monotonicMs() - previous.monotonicMs
+    this.reading = { wallMs: clock.wallMs(), monotonicMs: clock.monotonicMs() }
+    const earliestMs = this.reading.wallMs - elapsedMs
+    if (previous.wallMs - earliestMs <= MAX_DRIFT_MS) return
+    this.latestMs = Math.max(this.latestMs, previous.wallMs + elapsedMs)
+    if (earliestMs >= start.login.nowMs) return
+    start.login = { ...start.login, nowMs: earliestMs }
+    const openings = withLogin(start.before, start.login)
     if (openings.id !== this.openings?.id) this.dealsSince &&= openings.entries.at(-1)!.number
     this.note(openings)
   }
