@@ -1,15 +1,8 @@
-import { Ledger } from '../../src/durable/ledger/ledger.js'
-import { coreOf } from '../../src/node/internals.js'
 import type { MeshNode } from '../../src/node/mesh-node.js'
 import type { LentSaves } from '../../src/node/players/lent-saves.js'
 import { serversAwaitedBy } from '../../src/node/players/stored-player.js'
 import { ORE } from '../run/dealers.js'
 import type { Run } from '../run/run.js'
-
-interface Stalling {
-  readonly options: { readonly environment: unknown }
-  warnOfStall(): void
-}
 
 const stalledServers = new WeakMap<Run, ReadonlySet<number>>()
 
@@ -49,13 +42,7 @@ export async function requireNothingToRestore(
 export function watchLedgerStalls(run: Run): void {
   const servers = new Set<number>()
   stalledServers.set(run, servers)
-  run.override(Ledger.prototype as unknown as Stalling, 'warnOfStall', (warn) => {
-    return function (this: Stalling) {
-      for (const { node, number } of run.members)
-        if (node && coreOf(node).environment === this.options.environment) servers.add(number)
-      warn.call(this)
-    }
-  })
+  run.probes.on('ledgerStalled', (_, server) => void servers.add(server))
 }
 
 /** The gap of such a server may also hide a stored deal. */

@@ -229,6 +229,7 @@ export const EXPECTED = {
     timeCorrected: 'must occur',
     foldBegun: 'must occur',
     foldReleased: 'must occur',
+    ledgerStalled: 'must occur',
     markBegun: 'must occur',
     journalSnapshotWritten: 'must occur',
     packingAtStop: 'must occur',
