@@ -19,6 +19,8 @@ const NEWCOMER_ROUNDS = 4
 export interface PeerQueryPorts
   extends Pick<ReplicatorPorts, 'serverId' | 'partitions' | 'digestHeard' | 'ownWritesLost' | 'uniform'> {
   readonly acknowledgements: Acknowledgements
+  /** The servers with an open link to this one, even a silent link. */
+  readonly peers: ReadonlyMap<string, Contact>
   /** Undefined for a server that cannot be reached. */
   linkTo(server: string): PeerLink | undefined
   /** The servers that host the partition, observers included. */
@@ -112,6 +114,11 @@ export class PeerQueries {
     const name = expectString(fields[2], MAX_PARTITION_LENGTH, 'report_request.partition')
     const partition = this.ports.partitions.get(name)
     if (partition === undefined) return
+    // A request that was routed around an open link may come from a successor of the process at that link's other end. TCP can
+    // still deliver that process's last writes, which the report would omit (F3). The link soon recovers or closes, and the
+    // asker repeats its request.
+    const direct = this.ports.peers.get(server)
+    if (direct && direct.link !== link) return
     const isEqual = vectorSum(partition) === expectInteger(fields[3], 'report_request.sum')
     const rows = partition
       .replicas()

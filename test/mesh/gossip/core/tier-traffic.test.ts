@@ -104,6 +104,7 @@ t.test('a writer asks a newcomer for its acknowledgement later than a server tha
     serverId: 'w',
     partitions: writer.partitions,
     acknowledgements,
+    peers: new Map(),
     digestHeard: () => undefined,
     ownWritesLost: () => undefined,
     uniform: () => 0,
@@ -129,6 +130,7 @@ t.test('a server asks for the acknowledgements of its former replica, which its 
     serverId: 'w',
     partitions: writer.partitions,
     acknowledgements,
+    peers: new Map(),
     digestHeard: () => undefined,
     ownWritesLost: () => undefined,
     uniform: () => 0,
@@ -140,6 +142,31 @@ t.test('a server asks for the acknowledgements of its former replica, which its 
     [...others.values()].map(({ sent }) => sent),
     [[], [[MessageType.acknowledgeRequest, '', replica]]],
   )
+})
+
+t.test('a routed request gets no report while a link to its name can still deliver writes', async (t) => {
+  const [direct, routed] = [recorded('asker'), recorded('asker')]
+  const peers = new Map([['asker', direct.peer]])
+  const peerQueries = new PeerQueries({
+    serverId: 'w',
+    partitions: new Server('w', ['']).partitions,
+    acknowledgements: new Acknowledgements(() => true),
+    peers,
+    digestHeard: () => undefined,
+    ownWritesLost: () => undefined,
+    uniform: () => 0,
+    linkTo: () => undefined,
+    holders: () => [],
+    awaitedReports: () => [],
+  })
+  const answersTo = ({ peer, sent }: typeof direct) => {
+    peerQueries.onReportRequest(peer, [MessageType.reportRequest, 1, '', 0])
+    return sent.splice(0).map(([type]) => type)
+  }
+  t.same(answersTo(routed), [])
+  t.same(answersTo(direct), [MessageType.report])
+  peers.clear()
+  t.same(answersTo(routed), [MessageType.report])
 })
 
 t.test('a hash of the checksums is answered only if it differs', async (t) => {
