@@ -4,7 +4,7 @@ import { serversAwaitedBy } from '../../src/node/players/stored-player.js'
 import { ORE } from '../run/dealers.js'
 import type { Run } from '../run/run.js'
 
-const stalledServers = new WeakMap<Run, ReadonlySet<number>>()
+const stalledServers = new WeakMap<Run, ReadonlySet<string>>()
 
 /**
  * A dealer's items move only in deals and through storages, so a restore that leaves both in place must change nothing (G6). This plans
@@ -40,12 +40,12 @@ export async function requireNothingToRestore(
 
 /** Notes the servers whose saves have given up waiting for their ledger, as G8 allows. */
 export function watchLedgerStalls(run: Run): void {
-  const servers = new Set<number>()
+  const servers = new Set<string>()
   stalledServers.set(run, servers)
-  run.probes.on('ledgerStalled', (_, server) => void servers.add(server))
+  run.probes.on('ledgerStalled', (_, server) => void servers.add(run.serverId(server)))
 }
 
 /** The gap of such a server may also hide a stored deal. */
 function hasStalled(run: Run, doubt: string): boolean {
-  return [...(stalledServers.get(run) ?? [])].some((server) => doubt.includes(`server s${server} `))
+  return [...(stalledServers.get(run) ?? [])].some((server) => doubt.includes(`server ${server} `))
 }

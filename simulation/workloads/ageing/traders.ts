@@ -5,7 +5,7 @@ import type { MeshNode } from '../../../src/node/mesh-node.js'
 import type { ArchivingSaveStores, SaveStores } from '../../../src/save-stores/save-stores.js'
 import { PLAYER_OPTIONS } from '../../../src/saves/save-options.js'
 import { inventoryOf, stacksOf } from '../../../src/server/live-inventory.js'
-import { requireNothingToRestore } from '../../checkers/deals-recorded.js'
+import { requireNothingToRestore, watchLedgerStalls } from '../../checkers/deals-recorded.js'
 import { whyNotAtRest } from '../../checkers/deals-whole.js'
 import { DEALERS_GAME, type DealerState, newPlayer } from '../../run/dealers.js'
 import type { Run } from '../../run/run.js'
@@ -34,6 +34,7 @@ export class Traders {
     private readonly operator: Operator,
   ) {
     this.database = new Database(run)
+    watchLedgerStalls(run)
   }
 
   /** Resolves to the error that has cut the meeting short, if any has. */

@@ -12,6 +12,8 @@ import { contentHash } from '../../base/util/content-hash.js'
 
 /** Every save carries the list, and each entry takes about 45 bytes. */
 export const MAX_OPENINGS = 32
+/** Openings order a replica's lines across a step of its clock up to this size. */
+export const MAX_CLOCK_STEP_MS = 5 * 60_000
 const VERSION = '1'
 const TAG_DIGITS = 6
 const ENTRY =
@@ -66,6 +68,16 @@ export function withLogin(before: Openings | undefined, login: Login): Openings 
     untilMs: undefined,
   }
   return { id, entries: [...entries.filter((entry) => entry !== own), opening].slice(-MAX_OPENINGS) }
+}
+
+/**
+ * Returns the earliest time that the session's logout may be given. After a step back, the lines of the replica's earlier sessions
+ * may be dated later than the login, and would otherwise seem to follow this session.
+ */
+export function earliestLogoutMs(before: Openings | undefined, { nowMs, replica }: Login): number {
+  const tag = replicaTag(replica)
+  const untilMs = before?.entries.findLast((entry) => entry.replica === tag)?.untilMs ?? 0
+  return untilMs - nowMs <= MAX_CLOCK_STEP_MS ? untilMs : 0
 }
 
 export function withLogout({ entries, id }: Openings, nowMs: number): Openings {

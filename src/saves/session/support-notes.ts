@@ -1,4 +1,11 @@
-import { type Login, type Openings, printOpenings, withLogin, withLogout } from '../core/openings.js'
+import {
+  earliestLogoutMs,
+  type Login,
+  type Openings,
+  printOpenings,
+  withLogin,
+  withLogout,
+} from '../core/openings.js'
 import { dealsSinceOf, openingsOf, type SupportFacts } from '../core/save-envelope.js'
 import type { LoadedSave } from '../handover/save-loader.js'
 import type { SaveParts } from '../save-parts.js'
@@ -41,6 +48,7 @@ export class SupportNotes {
     const login = { serverId, replica: replica(), session: this.session, nowMs: clock.wallMs() }
     this.start = { before, login }
     this.reading = { wallMs: login.nowMs, monotonicMs: clock.monotonicMs() }
+    this.latestMs = earliestLogoutMs(before, login)
     const openings = withLogin(before, login)
     const inherited = openings.id === before?.id ? dealsSinceOf(state) : undefined
     this.dealsSince = recorder && (inherited ?? openings.entries.at(-1)!.number)
@@ -73,7 +81,9 @@ export class SupportNotes {
     const elapsedMs = clock.monotonicMs() - previous.monotonicMs
     this.reading = { wallMs: clock.wallMs(), monotonicMs: clock.monotonicMs() }
     const earliestMs = this.reading.wallMs - elapsedMs
-    if (previous.wallMs - earliestMs <= MAX_DRIFT_MS) return
+    // The comparison with the login catches small steps that add up.
+    const stepMs = Math.max(previous.wallMs - earliestMs, start.login.nowMs - this.reading.wallMs)
+    if (stepMs <= MAX_DRIFT_MS) return
     this.latestMs = Math.max(this.latestMs, previous.wallMs + elapsedMs)
     if (earliestMs >= start.login.nowMs) return
     start.login = { ...start.login, nowMs: earliestMs }

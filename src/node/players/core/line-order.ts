@@ -1,11 +1,11 @@
 /** Decides whether a ledger line of a player comes after one of that player's saves. */
 import { type MarkFacts, parseMark } from '../../../durable/checkpoints/mark.js'
 import type { LedgerLine } from '../../../durable/ledger/entry.js'
-import type { Opening } from '../../../saves/core/openings.js'
+import { MAX_CLOCK_STEP_MS, type Opening } from '../../../saves/core/openings.js'
 import { isNear, type SaveTime } from './save-time.js'
 
 /** Within this time of a save, marks order the lines of its replica even against the clock, which may have been set. */
-export const SAVE_TIME_SLACK_MS = 5 * 60_000
+export const SAVE_TIME_SLACK_MS = MAX_CLOCK_STEP_MS
 
 export interface SaveToOrder {
   readonly mark: MarkFacts
