@@ -115,8 +115,8 @@ export class PeerQueries {
     const partition = this.ports.partitions.get(name)
     if (partition === undefined) return
     // A request that was routed around an open link may come from a successor of the process at that link's other end. TCP can
-    // still deliver that process's last writes, which the report would omit (F3). The link soon recovers or closes, and the
-    // asker repeats its request.
+    // still deliver that process's last writes, which the report would omit (F3). The link recovers, or closes after
+    // `silentLinkMs`, and the asker repeats its request.
     const direct = this.ports.peers.get(server)
     if (direct && direct.link !== link) return
     const isEqual = vectorSum(partition) === expectInteger(fields[3], 'report_request.sum')
