@@ -39,6 +39,8 @@ export class CounterWrites {
     const hasFolded = self !== undefined && self.folds.length > 0
     if (takesOver || (hasFolded && (cell.value.granted.length > 0 || cell.value.passed)))
       this.foldWork.add(entry)
+    // The successor's cell may have arrived, and its work have been done, while this write was on its way to the journal.
+    else if (own && !this.folds.isEmpty && this.namesFolded(cell)) this.foldWork.add(entry)
     const hasClaims = own !== undefined && table.counters.grants(row).some(([, amount]) => amount < 0)
     const isPassed = hasPassed(cell.value) || table.counters.hasPassed(row)
     if (isPassed) state.awaitedAt = Math.max(state.awaitedAt, cell.number)
@@ -49,6 +51,14 @@ export class CounterWrites {
       this.countAgain(entry, row, cell, own)
     else if (own) table.setCounter(row, cell.number, cell.value)
     else this.merge(entry, row, cell)
+  }
+
+  private namesFolded({ value: { granted, passed = [] } }: CounterCell): boolean {
+    const { folds } = this
+    return (
+      granted.some(([receiver]) => folds.isFolded(receiver)) ||
+      passed.some(({ receiver }) => folds.isFolded(receiver))
+    )
   }
 
   /**

@@ -316,6 +316,14 @@ export const HISTORIES: Readonly<Record<string, { steps: string; needs: Circumst
       link a c; withdraw c 2; commit c; send c a; commit a; stop e; isolate a; wipe c; start c;
       link c b; send b c; apply c; wait c; round; round; round; round; round; round; tick c`,
   },
+  "a loan that reaches its lender's journal after the borrower's fold": {
+    needs: [],
+    steps: `deposit b 2; grant b a 2; wipe a; start a; link a c; commit a; send a c; start d; link d a;
+      send a d; deposit d 1; grant d a 1; wipe a; propose c a@2; start a; link a c; link a d;
+      commit a; send a c; commit c; send c a c@1; send c a a@1; apply c; report c; send c a b@1;
+      send d a a@2; commit a; apply a; report a; number d; apply b; report b; apply a; report a;
+      apply c; tick c; commit c`,
+  },
   'a crash during the first load': {
     needs: [],
     steps: `deposit a 2; round; grant a c 1; commit a; send a c; wipe a; start a; link a b; send b a a@1;
