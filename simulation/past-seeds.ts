@@ -175,4 +175,5 @@ export const PAST_SEEDS: readonly (readonly [seed: number, workload: string, wha
   [96197103419392, 'deals', 'a clock is set back to a time within an earlier session of the player'],
   [91889087283200, 'deals', 'a server crashes while its saves pass a stalled ledger'],
   [88169172863940, 'mixed', "a stopped server's last frames arrive after a routed report to its successor"],
+  [94941740302336, 'deals', 'a clock that is set back dates undos before their originals'],
 ]

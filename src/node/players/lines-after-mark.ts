@@ -132,11 +132,12 @@ function saverOf(
  */
 function lackedOf(oldestFirst: readonly ServerLine[], follows: (line: ServerLine) => boolean): ServerLine[] {
   const reversals = new Reversals<ServerLine & { readonly reversal: ServerLine }>()
+  const durable = oldestFirst.filter(({ outcome }) => outcome === 'durable').reverse()
+  // The undos go first, because a clock that was set back can date one before its original.
+  const undosFirst = [...durable.filter(({ undoes }) => undoes), ...durable.filter(({ undoes }) => !undoes)]
   const lines: ServerLine[] = []
-  for (const line of oldestFirst.toReversed()) {
-    if (line.outcome !== 'durable') continue
+  for (const line of undosFirst)
     if (!reversals.holds({ ...line, reversal: line }) && follows(line)) lines.push(line)
-  }
   lines.reverse()
   const withdrawals = new Set(lines.map(({ withdrawalId }) => withdrawalId))
   for (const line of oldestFirst)

@@ -15,7 +15,8 @@ export function unrecordedDeals({ earlier, present }: SavedSpan): string[] {
   const [then, now] = [openingsOf(earlier), openingsOf(present)]
   const unknown = `the saves do not show that all deals since have lines, which a session lacks with ${CAUSES}`
   if (present === undefined) return dealsSinceOf(earlier) === undefined ? [unknown] : []
-  if (!then || then.id !== now?.id) return [unknown]
+  if (!then || !now) return [unknown]
+  if (then.id !== now.id) return [`${unknown}; or a server's clock was set back, and moves may be misplaced`]
   const last = then.entries.at(-1)!
   const first = last.number + (last.untilMs === undefined ? 0 : 1)
   const lastUnrecorded = (dealsSinceOf(present) ?? now.entries.at(-1)!.number + 1) - 1
