@@ -133,10 +133,11 @@ function saverOf(
 function lackedOf(oldestFirst: readonly ServerLine[], follows: (line: ServerLine) => boolean): ServerLine[] {
   const reversals = new Reversals<ServerLine & { readonly reversal: ServerLine }>()
   const durable = oldestFirst.filter(({ outcome }) => outcome === 'durable').reverse()
-  // The undos go first, because a clock that was set back can date one before its original.
-  const undosFirst = [...durable.filter(({ undoes }) => undoes), ...durable.filter(({ undoes }) => !undoes)]
+  // A clock that was set back can date an undo before its original, and `Reversals` must still meet the undo first.
+  const isBackdated = ({ timeMs, undoes }: ServerLine) => undoes !== undefined && timeMs <= undoes.timeMs
+  const newestFirst = [...durable.filter(isBackdated), ...durable.filter((line) => !isBackdated(line))]
   const lines: ServerLine[] = []
-  for (const line of undosFirst)
+  for (const line of newestFirst)
     if (!reversals.holds({ ...line, reversal: line }) && follows(line)) lines.push(line)
   lines.reverse()
   const withdrawals = new Set(lines.map(({ withdrawalId }) => withdrawalId))
