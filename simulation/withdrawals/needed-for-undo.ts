@@ -19,6 +19,8 @@ export function neededForUndo(node: NodeInspection, place: Place): { least: bigi
     for (const { deposited, item, storage, withdrawn } of operation.changes) {
       if (storage !== place.storage || !names.includes(item)) continue
       most += BigInt(deposited)
+      // A final operation stays in the log, but no reconciliation undoes it.
+      if (node.isFinal(operation)) continue
       // An operation is listed once for each of its scopes.
       if (operation.undone > 0 || operation === operations[index - 1]) continue
       balance += BigInt(deposited) - BigInt(withdrawn)
