@@ -177,4 +177,9 @@ export const PAST_SEEDS: readonly (readonly [seed: number, workload: string, wha
   [88169172863940, 'mixed', "a stopped server's last frames arrive after a routed report to its successor"],
   [94941740302336, 'deals', 'a clock that is set back dates undos before their originals'],
   [39520943538176, 'cheats', 'a keeper gets the rights to a deposit that a login has made final'],
+  [
+    330264838144,
+    'take-overs',
+    "a login swaps the fenced mark of an older plugin's save, and gets no further",
+  ],
 ]

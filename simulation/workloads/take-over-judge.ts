@@ -1,7 +1,7 @@
 import type { MeshNode } from '../../src/node/mesh-node.js'
 import type { MemberStatus } from '../../src/node/status/member-status.js'
 import { takeOverFactsOf } from '../../src/saves/core/save-envelope.js'
-import { isFenced, parseSaveMark } from '../../src/saves/core/save-mark.js'
+import { alternateMarkOf, isFenced, parseSaveMark } from '../../src/saves/core/save-mark.js'
 import type { StoredSave } from '../../src/saves/save-options.js'
 import type { Server } from '../cluster/server.js'
 import type { Run } from '../run/run.js'
@@ -68,7 +68,9 @@ export class TakeOverJudge {
   stored(save: StoredSave<unknown>, replaced: StoredSave<unknown> | undefined): void {
     const { run, stay } = this
     const before = replaced && provenances.get(replaced)
-    const isSameSave = isFenced(parseSaveMark(save.mark)!)
+    const mark = parseSaveMark(save.mark)!
+    // A login that swaps the mark leaves the state, and with it the writer's consent to a take-over, as it was.
+    const isSameSave = isFenced(mark) || isFenced(alternateMarkOf(mark))
     provenances.set(save, isSameSave && before ? before : { writer: stay, wanted: new Map() })
     if (!before || before.writer === stay) return
     const owner = before.writer.server.name
