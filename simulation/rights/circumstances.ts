@@ -1,8 +1,9 @@
 import { type ReplicaId, serverOfReplica } from '../../src/base/model/identity.js'
+import type { Operation } from '../../src/consensus/kv/commands.js'
 import { isUpTo } from '../../src/state/model/fold.js'
-import type { Books, Moves } from './books.js'
+import type { Books, MoveKind, Moves } from './books.js'
 import type { Oversight } from './oversights.js'
-import { Proposals } from './proposals.js'
+import { Proposals, takeoversIn } from './proposals.js'
 import { Redirects } from './redirects.js'
 import type { Server } from './server.js'
 import type { StrongLog } from './strong-log.js'
@@ -49,7 +50,7 @@ export class Circumstances {
   /** At most a few for each step. */
   readonly oversights: Oversight<Circumstance>[] = []
   readonly redirects = new Redirects()
-  readonly proposals: Proposals
+  private readonly proposals: Proposals
   /** The last replica of each retirement. */
   private readonly fences: ReplicaId[] = []
   /** One for each claim or fold of a server's own past. */
@@ -61,6 +62,8 @@ export class Circumstances {
   /** The moves that the folds of each replica carry. */
   private readonly folded = new Map<ReplicaId, Moves>()
   private readonly told = new WeakMap<Server, Told>()
+  /** The replicas that have ended their first load beside peers which knew no member. There is at most one for each step. */
+  private readonly loadedFromNewcomers = new Set<ReplicaId>()
 
   constructor(
     private readonly servers: () => readonly Server[],
@@ -108,6 +111,18 @@ export class Circumstances {
     told.retirementsAt = Math.max(told.retirementsAt, retirementsAt)
   }
 
+  /** A server has ended its first load. */
+  admitted(at: Server): void {
+    const told = this.told.get(at)
+    if (told && membersIn(told).length === 0) this.loadedFromNewcomers.add(at.replica)
+  }
+
+  /** Such a replica restarts like a lone server, and not like one whose load has broken off, so it needs no report. */
+  started(at: Server): void {
+    if (this.loadedFromNewcomers.has(at.replica) && at.directory.members().size === 1)
+      this.told.set(at, { members: new Map(), vectors: new Map(), retirementsAt: 0 })
+  }
+
   fenced(last: ReplicaId): void {
     this.fences.push(last)
     this.found.add('retirement')
@@ -122,6 +137,13 @@ export class Circumstances {
     if (serverOfReplica(last) !== at.name) this.findContest(at, last)
     else if (!isHeir && told?.isKnown && told.retirementsAt <= at.store.revision)
       this.claims.push({ by: at.replica, former: last })
+  }
+
+  proposed(at: Server, operations: readonly Operation[]): void {
+    this.proposals.note(at, operations)
+    // If no member has reported a write, the takeover ends the retirement without an heir or a fold.
+    for (const { last, phase } of takeoversIn(operations, at))
+      if (phase === 'over') this.findOverlooked(at, last, true)
   }
 
   foldBegun(at: Server, last: ReplicaId): void {
@@ -216,18 +238,19 @@ export class Circumstances {
 
   /**
    * The heir gets the claimed rights too, and settles the former replicas' provisional withdrawals a second time.
-   * If the claimant also folds those replicas, the borrowers count a loan twice that both folds carry.
+   * If the claimant also folds those replicas, a loan or a withdrawal that both folds carry counts twice.
    */
   private overlookedClaim(hole: Circumstance, claimant: ReplicaId): void {
     const isFormer = (by: ReplicaId) => by !== claimant && isUpTo(by, claimant)
-    const foldedLoans = (books: Books) => {
+    const foldedByBoth = (books: Books, kind: MoveKind) => {
       const ofHeirs = this.circles.ofHeirs.reduce((all, { by }) => all | (this.folded.get(by) ?? 0n), 0n)
-      return books.madeBy(isFormer, 'grant') & (this.folded.get(claimant) ?? 0n) & ofHeirs
+      return books.madeBy(isFormer, kind) & (this.folded.get(claimant) ?? 0n) & ofHeirs
     }
     this.overlooked({
       hole,
       claimant,
-      moves: (books) => books.madeBy(isFormer, 'overdraw') | foldedLoans(books),
+      moves: (books) => books.madeBy(isFormer, 'overdraw') | foldedByBoth(books, 'grant'),
+      repeatedWithdrawals: (books) => foldedByBoth(books, 'withdraw'),
     })
   }
 
@@ -250,9 +273,11 @@ export class Circumstances {
     const vector = told.vectors.get(holder.name)
     if (vector)
       return (vector.get(replica) ?? 0) <= at.partition.known(replica) ? 'outdated-report' : undefined
-    // A retired server of the same name says nothing about the holder.
-    const isNamed = membersIn(told).some(
-      (member) => isUpTo(member, holder.replica) && !at.partitions.gone.has(member),
+    const { gone } = at.partitions
+    // A retired peer cannot send the member cells that it had, and a retired server of the same name says nothing about the holder.
+    const isNamed = [...told.members.values()].some(
+      ({ by, known }) =>
+        !gone.has(by) && known.some((member) => isUpTo(member, holder.replica) && !gone.has(member)),
     )
     return isNamed || at.directory.isMember(holder.name) ? undefined : 'unknown-holder'
   }

@@ -8,7 +8,7 @@ export type Excuses = Partial<Record<Circumstance, readonly Check[]>>
 
 const TOO_MANY: readonly Check[] = ['doubled', 'wrong-total']
 
-/** The known holes. Each is a case in docs/reference/limits.md, and a row in docs/internals/explorer.md. */
+/** The known holes. docs/internals/explorer.md has the cases and the condition of each. */
 export const EXCUSES: Excuses = {
   // Two different writes then have one sequence number, which no merge can repair.
   'unnoticed-restore': [...TOO_MANY, 'unequal', 'locked', 'undecided', 'minted'],

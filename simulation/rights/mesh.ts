@@ -43,6 +43,7 @@ export class Mesh implements Surroundings {
     this.remove(serverOfReplica(replica))
     const server = new Server(this, { ...disk, starts })
     this.running.set(server.name, server)
+    this.circumstances.started(server)
     this.countLosses()
     if (server.mayStand)
       server.store.sendSlowly({ success: writeStanding(server.name, encodeStanding({ replica, starts })) })
@@ -79,8 +80,12 @@ export class Mesh implements Surroundings {
     if (this.withDisks.some((other) => other.hasLostWritesOf(at))) this.circumstances.restoredUnnoticed(at)
   }
 
+  admitted(at: Server): void {
+    this.circumstances.admitted(at)
+  }
+
   proposed(at: Server, operations: readonly Operation[]): void {
-    this.circumstances.proposals.note(at, operations)
+    this.circumstances.proposed(at, operations)
   }
 
   foldBegun(at: Server, last: ReplicaId): void {

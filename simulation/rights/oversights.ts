@@ -7,6 +7,8 @@ export interface Oversight<Hole> {
   readonly moves: (books: Books) => Moves
   /** A replica whose claims were hidden too. */
   readonly claimant?: ReplicaId
+  /** The withdrawals that two rival folds both subtract. */
+  readonly repeatedWithdrawals?: (books: Books) => Moves
 }
 
 /** The most items by which these oversights can falsify a count. A move or claim that several of them have hidden counts once. */
@@ -19,7 +21,9 @@ export function explainedBy(
   const ofOverdraws = books.sum('overdraw', hidden)
   // The debt for items that were handed out twice keeps every provisional withdrawal open (W4).
   const undecided = books.stock < 0 ? books.sum('overdraw', ~hidden) : 0
-  if (error === 'deficit') return books.sum('deposit', hidden) + ofOverdraws + undecided
+  const repeated = oversights.reduce((all, each) => all | (each.repeatedWithdrawals?.(books) ?? 0n), 0n)
+  if (error === 'deficit')
+    return books.sum('deposit', hidden) + books.sum('withdraw', repeated) + ofOverdraws + undecided
   const claimed = books.claims
     .filter(({ by }) => oversights.some(({ claimant }) => claimant === by))
     .reduce((sum, { amount }) => sum + amount, 0)

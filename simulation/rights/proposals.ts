@@ -1,6 +1,7 @@
+import { serverOfReplica } from '../../src/base/model/identity.js'
 import type { Operation } from '../../src/consensus/kv/commands.js'
 import { RETIREMENT_PREFIX } from '../../src/consensus/kv/group-keys.js'
-import { decodeRetirement } from '../../src/mesh/membership/core/retirement.js'
+import { decodeRetirement, type Retirement } from '../../src/mesh/membership/core/retirement.js'
 import { NAMES } from './history.js'
 import type { Server } from './server.js'
 import type { StrongLog } from './strong-log.js'
@@ -19,12 +20,12 @@ export class Proposals {
   constructor(private readonly log: StrongLog) {}
 
   note(at: Server, operations: readonly Operation[]): void {
-    for (const operation of operations) {
-      if (operation.kind !== 'put' || !operation.key.startsWith(RETIREMENT_PREFIX)) continue
-      const server = operation.key.slice(RETIREMENT_PREFIX.length)
-      if (at.records.get(server)?.phase === 'fenced' && decodeRetirement(operation.value).phase === 'taken')
-        this.byEntry.set(operations, { server, departed: NAMES.filter((name) => knowsOnlyRetired(at, name)) })
-    }
+    for (const { last, phase } of takeoversIn(operations, at))
+      if (phase === 'taken')
+        this.byEntry.set(operations, {
+          server: serverOfReplica(last),
+          departed: NAMES.filter((name) => knowsOnlyRetired(at, name)),
+        })
   }
 
   /** Returns the proposal of the latest takeover of `server` that this heir has applied. */
@@ -34,6 +35,16 @@ export class Proposals {
       .map((entry) => this.byEntry.get(entry))
       .findLast((proposal) => proposal?.server === server)
   }
+}
+
+/** Returns the entries with which a proposal moves retirements on from the phase 'fenced'. */
+export function takeoversIn(operations: readonly Operation[], { records }: Server): Retirement[] {
+  return operations.flatMap((operation) => {
+    if (operation.kind !== 'put' || !operation.key.startsWith(RETIREMENT_PREFIX)) return []
+    if (records.get(operation.key.slice(RETIREMENT_PREFIX.length))?.phase !== 'fenced') return []
+    const entry = decodeRetirement(operation.value)
+    return entry.phase === 'fenced' ? [] : [entry]
+  })
 }
 
 /** This does not ask the server's view of the members, or a defect there would excuse itself. */

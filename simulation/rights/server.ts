@@ -48,6 +48,7 @@ export interface Surroundings {
   readonly books: Books
   readonly log: StrongLog
   verified(at: Server): void
+  admitted(at: Server): void
   proposed(at: Server, operations: readonly Operation[]): void
   foldBegun(at: Server, last: ReplicaId): void
   foldReleased(at: Server, last: ReplicaId, doneAt: number): void
@@ -168,7 +169,9 @@ export class Server {
 
   /** Stands in for the admission, which follows the load. */
   join(): void {
-    if (this.directory.get(this.name)?.admission === 'loading' && !this.isLoading) this.announce()
+    if (this.directory.get(this.name)?.admission !== 'loading' || this.isLoading) return
+    this.announce()
+    this.around.admitted(this)
   }
 
   private announce(): void {

@@ -111,6 +111,27 @@ t.test('a holder under a reused name is unknown only if the takeover was propose
   )
 })
 
+t.test('one meeting with a member closes the holes of newcomers', async (t) => {
+  const holesOf = async (name: string, step: string, instead: string) => {
+    const { circumstances, failure } = await replay(HISTORIES[name]!.steps.replace(step, instead))
+    return [failure?.message, circumstances.filter((circumstance) => circumstance in EXCUSES)]
+  }
+  for (const [name, step, instead] of [
+    [
+      'a replacement that has loaded from an empty newcomer, and restarts alone',
+      'link a d',
+      'link a c; link a d',
+    ],
+    [
+      'a retired server of which only an unknown holder has writes',
+      'wipe d',
+      'tell c e; commit e; send e c e@1; wipe d',
+    ],
+    ['a holder that only a retired peer has known', 'backup b', 'send a c d@1; backup b'],
+  ] as const)
+    t.strictSame(await holesOf(name, step, instead), [undefined, []], name)
+})
+
 t.test('a restore that leaves the copies equal excuses no endless retirement', async (t) => {
   t.teardown(override(Retiring.prototype, 'mayEnd', () => () => false))
   const { circumstances, failure } =

@@ -324,6 +324,29 @@ export const HISTORIES: Readonly<Record<string, { steps: string; needs: Circumst
       send d a a@2; commit a; apply a; report a; number d; apply b; report b; apply a; report a;
       apply c; tick c; commit c`,
   },
+  'a replacement that has loaded from an empty newcomer, and restarts alone': {
+    needs: ['only-newcomers'],
+    steps: `deposit b 2; grant b a 2; commit b; send b a; withdraw a 2; commit a; send a c; wipe a;
+      commit c; start d; propose b a@1; apply b; report b; apply c; report c; apply b;
+      report b; apply c; tick c; start a; link a d; link a c; commit a; commit c;
+      send c a a@1; kill a; tick a; age a; tick a; commit a; commit a; tick a; commit a`,
+  },
+  'a retired server of which only an unknown holder has writes': {
+    needs: ['unknown-holder'],
+    steps: `start e; wipe a; link c e; apply e; start a; link a e; start d; link d a; deposit d 1;
+      commit d; send d a d@1; send a e; wipe d; wipe a; start a; wipe a; start a; link a e;
+      send e a d@1; retire a d@1; apply c; report c; wipe a; start a; link a b; commit a;
+      send a b a@5; apply b; report b; apply a; report a`,
+  },
+  'a holder that only a retired peer has known': {
+    needs: ['unknown-holder'],
+    steps: `deposit a 2; grant a b 1; commit a; send a b; send a c; start d; wipe a; start a;
+      wipe a; start a; wipe a; start a; link a c; link a d; commit a; send a c; commit d;
+      send d a d@1; backup b; link b d; grant b c 1; commit b; send b d; rewind b; link b d;
+      link b a; link b c; wipe a; retire c a@4; commit c; send c b; wait b; apply b; commit b;
+      send b c; report c; commit c; tell c b; report b; apply b; report b; tick b; apply c;
+      tick c; commit c; tick c; commit c; send c b; link d c; send d c`,
+  },
   'a crash during the first load': {
     needs: [],
     steps: `deposit a 2; round; grant a c 1; commit a; send a c; wipe a; start a; link a b; send b a a@1;
