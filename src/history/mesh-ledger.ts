@@ -76,7 +76,8 @@ export function readReply(
 
 /**
  * Makes one page of the servers' answers. It takes entries from the end of each answer, so that one position for each
- * server separates this page from the next even if times repeat or a clock has stepped back. `runs` has the id of each entry's run.
+ * server separates this page from the next even if times repeat or a clock has stepped back. `runs` has the id of each entry's run,
+ * in the order in which the entries were taken.
  */
 export function mergeLedgers(
   ledgers: readonly ServerLedger[],

@@ -12,7 +12,7 @@ export type ReadEntry = MeshLedgerEntry & { readonly run: string | undefined }
 
 /**
  * Reads the matching entries of all ledgers and copies, oldest first, and says what is missing. It asks for no older page once it
- * has `enough` entries.
+ * has `enough` entries. `asWritten` has the same entries in the order of their ledgers, which no step of a clock disturbs.
  * @throws AbortedError, DiskError
  */
 export async function readLines(
@@ -20,19 +20,25 @@ export async function readLines(
   filter: LedgerFilter,
   limit: Limit,
   enough = Number.POSITIVE_INFINITY,
-): Promise<{ entries: ReadEntry[]; shortfalls: LedgerShortfall[]; hasOlder: boolean }> {
+): Promise<{
+  entries: ReadEntry[]
+  asWritten: ReadEntry[]
+  shortfalls: LedgerShortfall[]
+  hasOlder: boolean
+}> {
   const search = { ...filter, limit: MAX_LINES_ASKED }
-  const entries: ReadEntry[] = []
+  const asWritten: ReadEntry[] = []
   const shortfalls = new Map<string, LedgerShortfall>()
   let before: string | undefined
   do {
     const { cursor, describe, ledgers } = await searchAll(core, search, readCursor(before), limit)
     const page = mergeLedgers(ledgers, search.limit, cursor)
-    entries.unshift(...page.entries.map((entry) => ({ ...entry, run: page.runs.get(entry) })))
+    asWritten.unshift(...[...page.runs].reverse().map(([entry, run]) => ({ ...entry, run })))
     before = page.next
     // The next page continues an answer that was cut for its size.
     for (const shortfall of describe(page.servers).shortfalls)
       if (shortfall.cause !== 'truncated' || !before) shortfalls.set(shortfall.message, shortfall)
-  } while (before && entries.length < enough)
-  return { entries, shortfalls: [...shortfalls.values()], hasOlder: before !== undefined }
+  } while (before && asWritten.length < enough)
+  const entries = asWritten.toSorted((left, right) => left.timeMs - right.timeMs)
+  return { entries, asWritten, shortfalls: [...shortfalls.values()], hasOlder: before !== undefined }
 }

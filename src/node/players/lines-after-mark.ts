@@ -67,7 +67,7 @@ export async function linesAfterMark(
   const timeOn = (serverId: string): SaveTime =>
     saveTimeBy(offsets.get(serverId) ?? unknown, ofSaver, savedAtMs)
   const firstMs = Math.min(...['', ...offsets.keys()].map((serverId) => timeOn(serverId).earliestMs))
-  const { entries, shortfalls } = await readLines(
+  const { asWritten, entries, shortfalls } = await readLines(
     core,
     { scope, deals: true, sinceMs: firstMs - SAVE_TIME_SLACK_MS },
     limit,
@@ -90,7 +90,7 @@ export async function linesAfterMark(
     if (order.isGuess) byClock.push(line)
     return order.follows
   }
-  const all = entries.filter((entry) => entry.type !== 'gap')
+  const all = asWritten.filter((entry) => entry.type !== 'gap')
   const servers = [...new Set(all.map((line) => line.serverId))]
   const lines = servers.flatMap((serverId) =>
     lackedOf(
@@ -98,7 +98,7 @@ export async function linesAfterMark(
       follows,
     ),
   )
-  const deals = standingDeals(all).filter(follows)
+  const deals = standingDeals(entries).filter(follows)
 
   const gaps = entries.filter((entry) => entry.type === 'gap')
   const sinceMsOn = (serverId: string) => timeOn(serverId).earliestMs
@@ -130,18 +130,15 @@ function saverOf(
  * Selects what a save lacks among the lines of one server. An undo counts with its original, which no save contains. A
  * compensation also counts by itself, since it takes back what a save may contain.
  */
-function lackedOf(oldestFirst: readonly ServerLine[], follows: (line: ServerLine) => boolean): ServerLine[] {
+function lackedOf(asWritten: readonly ServerLine[], follows: (line: ServerLine) => boolean): ServerLine[] {
   const reversals = new Reversals<ServerLine & { readonly reversal: ServerLine }>()
-  const durable = oldestFirst.filter(({ outcome }) => outcome === 'durable').reverse()
-  // A clock that was set back can date an undo before its original, and `Reversals` must still meet the undo first.
-  const isBackdated = ({ timeMs, undoes }: ServerLine) => undoes !== undefined && timeMs <= undoes.timeMs
-  const newestFirst = [...durable.filter(isBackdated), ...durable.filter((line) => !isBackdated(line))]
+  const newestFirst = asWritten.filter(({ outcome }) => outcome === 'durable').reverse()
   const lines: ServerLine[] = []
   for (const line of newestFirst)
     if (!reversals.holds({ ...line, reversal: line }) && follows(line)) lines.push(line)
   lines.reverse()
   const withdrawals = new Set(lines.map(({ withdrawalId }) => withdrawalId))
-  for (const line of oldestFirst)
+  for (const line of asWritten)
     if (line.outcome === 'compensated' && (withdrawals.has(line.withdrawalId) || follows(line)))
       lines.push(line)
   // A paired undo has the time and the marks of its original, but it names the item as of its own time.

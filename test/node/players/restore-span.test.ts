@@ -210,6 +210,8 @@ t.test('a clock that is set back between two sessions puts no move before the sa
   await play(mover, bank(30))
   await play(mover, lose)
   await t.rejects(restore(to), /clocks cannot tell/)
+  const { dealsUncovered } = await restore(to, { acceptDoubling: true })
+  t.match(dealsUncovered, [/a server's clock was set back/])
 })
 
 for (const loss of ['its directory is put back from a copy', 'its ledger is deleted'])
