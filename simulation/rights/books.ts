@@ -6,12 +6,17 @@ export type Moves = bigint
 /** A provisional withdrawal is an 'overdraw' when it is made, and a 'withdraw' too once it is confirmed, or a 'refund' once it is compensated. */
 export type MoveKind = 'deposit' | 'withdraw' | 'overdraw' | 'refund' | 'grant'
 
-interface Move {
+interface Move extends MoveDetails {
   readonly kind: MoveKind
   readonly by: ReplicaId
   readonly amount: number
   readonly bit: Moves
-  readonly id: string | undefined
+}
+
+export interface MoveDetails {
+  /** A withdrawal that two incarnations confirm has one id, and counts once. */
+  readonly id?: string | undefined
+  readonly borrower?: ReplicaId | undefined
 }
 
 /** Counts the items of one history without reading any cell. A move that no disk holds any more is forgiven, as the manual says. */
@@ -39,12 +44,11 @@ export class Books {
     return this.sum('grant', this.lost & this.seen)
   }
 
-  /** A withdrawal that two incarnations confirm has one `id`, and counts once. */
-  add(by: ReplicaId, kind: MoveKind, amount: number, id?: string): Moves {
+  add(by: ReplicaId, kind: MoveKind, amount: number, { borrower, id }: MoveDetails = {}): Moves {
     const same = id && this.moves.find((move) => move.id === id && !(move.bit & this.lost))
     if (same) return same.bit
     const bit = 1n << BigInt(this.moves.length)
-    this.moves.push({ by, kind, amount, bit, id })
+    this.moves.push({ by, kind, amount, bit, borrower, id })
     if (kind === 'deposit') this.stock += amount
     if (kind === 'withdraw') this.stock -= amount
     return bit
@@ -62,6 +66,13 @@ export class Books {
     return this.moves
       .filter((move) => isMaker(move.by) && (kind === undefined || move.kind === kind))
       .reduce((all, { bit }) => all | bit, 0n)
+  }
+
+  /** The grants to these replicas that have left their lenders, and that some disk still holds. */
+  lentTo(isBorrower: (replica: ReplicaId) => boolean): Moves {
+    return this.moves
+      .filter(({ borrower }) => borrower !== undefined && isBorrower(borrower))
+      .reduce((all, { bit }) => all | (bit & this.seen & ~this.lost), 0n)
   }
 
   sum(kind: MoveKind, among: Moves): number {

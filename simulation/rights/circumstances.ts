@@ -62,7 +62,7 @@ export class Circumstances {
   /** The moves that the folds of each replica carry. */
   private readonly folded = new Map<ReplicaId, Moves>()
   private readonly told = new WeakMap<Server, Told>()
-  /** The replicas that have ended their first load beside peers which knew no member. There is at most one for each step. */
+  /** The replicas that have ended their first load without hearing of another member. There is at most one for each step. */
   private readonly loadedFromNewcomers = new Set<ReplicaId>()
 
   constructor(
@@ -114,12 +114,16 @@ export class Circumstances {
   /** A server has ended its first load. */
   admitted(at: Server): void {
     const told = this.told.get(at)
-    if (told && membersIn(told).length === 0) this.loadedFromNewcomers.add(at.replica)
+    // Without a report, former writes mean that an earlier load has broken off.
+    const seemsAlone = told
+      ? membersIn(told).every((member) => serverOfReplica(member) === at.name)
+      : at.partition.replicas().every(({ replica }) => replica === at.replica)
+    if (seemsAlone) this.loadedFromNewcomers.add(at.replica)
   }
 
   /** Such a replica restarts like a lone server, and not like one whose load has broken off, so it needs no report. */
   started(at: Server): void {
-    if (this.loadedFromNewcomers.has(at.replica) && at.directory.members().size === 1)
+    if (at.wasAdmitted && this.loadedFromNewcomers.has(at.replica) && at.directory.members().size === 1)
       this.told.set(at, { members: new Map(), vectors: new Map(), retirementsAt: 0 })
   }
 
@@ -143,7 +147,8 @@ export class Circumstances {
     this.proposals.note(at, operations)
     // If no member has reported a write, the takeover ends the retirement without an heir or a fold.
     for (const { last, phase } of takeoversIn(operations, at))
-      if (phase === 'over') this.findOverlooked(at, last, true)
+      if (phase === 'over')
+        this.findOverlooked(at, last, true, this.proposals.strangersTo(at, last, this.servers()))
   }
 
   foldBegun(at: Server, last: ReplicaId): void {
@@ -238,7 +243,8 @@ export class Circumstances {
 
   /**
    * The heir gets the claimed rights too, and settles the former replicas' provisional withdrawals a second time.
-   * If the claimant also folds those replicas, a loan or a withdrawal that both folds carry counts twice.
+   * If the claimant also folds those replicas, a loan or a withdrawal that both folds carry counts twice,
+   * and both servers inherit what those replicas had borrowed.
    */
   private overlookedClaim(hole: Circumstance, claimant: ReplicaId): void {
     const isFormer = (by: ReplicaId) => by !== claimant && isUpTo(by, claimant)
@@ -246,17 +252,18 @@ export class Circumstances {
       const ofHeirs = this.circles.ofHeirs.reduce((all, { by }) => all | (this.folded.get(by) ?? 0n), 0n)
       return books.madeBy(isFormer, kind) & (this.folded.get(claimant) ?? 0n) & ofHeirs
     }
+    const borrowed = (books: Books) => (this.folded.has(claimant) ? books.lentTo(isFormer) : 0n)
     this.overlooked({
       hole,
       claimant,
-      moves: (books) => books.madeBy(isFormer, 'overdraw') | foldedByBoth(books, 'grant'),
+      moves: (books) => books.madeBy(isFormer, 'overdraw') | foldedByBoth(books, 'grant') | borrowed(books),
       repeatedWithdrawals: (books) => foldedByBoth(books, 'withdraw'),
     })
   }
 
-  private findOverlooked(at: Server, last: ReplicaId, isHeir: boolean): void {
+  private findOverlooked(at: Server, last: ReplicaId, isHeir: boolean, holders = this.servers()): void {
     const { partition } = at
-    for (const holder of this.servers()) {
+    for (const holder of holders) {
       for (const { known, replica } of holder.partition.replicas()) {
         if (!isUpTo(replica, last)) continue
         if (known <= partition.known(replica) || partition.folds.isReleased(replica)) continue

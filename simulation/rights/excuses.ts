@@ -31,6 +31,10 @@ export function excuseFor(
   excuses: Excuses,
 ): Circumstance | undefined {
   const holes = [...circumstances.found].filter((circumstance) => excuses[circumstance]?.includes(check))
+  // A withdrawal that counts twice can leave a debt, which keeps provisional withdrawals open (W4).
+  if (check === 'undecided')
+    for (const { hole, repeatedWithdrawals: repeated } of circumstances.oversights)
+      if (excuses[hole] && repeated && books.stock < books.sum('withdraw', repeated(books))) return hole
   if (surplus === undefined) return holes[0]
   const oversights = circumstances.oversights.filter(({ hole }) => holes.includes(hole))
   return Math.abs(surplus) <= explainedBy(oversights, books, surplus > 0 ? 'surplus' : 'deficit')

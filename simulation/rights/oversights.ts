@@ -19,9 +19,9 @@ export function explainedBy(
 ): number {
   const hidden = oversights.reduce((all, { moves }) => all | moves(books), 0n)
   const ofOverdraws = books.sum('overdraw', hidden)
-  // The debt for items that were handed out twice keeps every provisional withdrawal open (W4).
-  const undecided = books.stock < 0 ? books.sum('overdraw', ~hidden) : 0
   const repeated = oversights.reduce((all, each) => all | (each.repeatedWithdrawals?.(books) ?? 0n), 0n)
+  // The debt for items that were handed out or subtracted twice keeps every provisional withdrawal open (W4).
+  const undecided = books.stock < books.sum('withdraw', repeated) ? books.sum('overdraw', ~hidden) : 0
   if (error === 'deficit')
     return books.sum('deposit', hidden) + books.sum('withdraw', repeated) + ofOverdraws + undecided
   const claimed = books.claims

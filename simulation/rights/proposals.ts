@@ -1,6 +1,6 @@
-import { serverOfReplica } from '../../src/base/model/identity.js'
+import { type ReplicaId, serverOfReplica } from '../../src/base/model/identity.js'
 import type { Operation } from '../../src/consensus/kv/commands.js'
-import { RETIREMENT_PREFIX } from '../../src/consensus/kv/group-keys.js'
+import { REPORTED_PREFIX, RETIREMENT_PREFIX } from '../../src/consensus/kv/group-keys.js'
 import { decodeRetirement, type Retirement } from '../../src/mesh/membership/core/retirement.js'
 import { NAMES } from './history.js'
 import type { Server } from './server.js'
@@ -16,16 +16,32 @@ interface Proposal {
 /** Remembers what the proposer of each takeover knew, since that moment fixes the writes which the heir awaits. */
 export class Proposals {
   private readonly byEntry = new WeakMap<readonly Operation[], Proposal>()
+  /** By retired name and reporter, the member cells that it had at its first report. There is at most one for each step. */
+  private readonly metBefore = new Map<string, readonly ReplicaId[]>()
 
   constructor(private readonly log: StrongLog) {}
 
   note(at: Server, operations: readonly Operation[]): void {
+    for (const name of NAMES) {
+      const isReport = operations.some((each) => each.kind === 'put' && each.key === REPORTED_PREFIX + name)
+      const key = `${name} ${at.replica}`
+      if (isReport && !this.metBefore.has(key)) this.metBefore.set(key, metBy(at))
+    }
     for (const { last, phase } of takeoversIn(operations, at))
       if (phase === 'taken')
         this.byEntry.set(operations, {
           server: serverOfReplica(last),
           departed: NAMES.filter((name) => knowsOnlyRetired(at, name)),
         })
+  }
+
+  /** Goes by member cells, or a report that omits a member would excuse itself. */
+  strangersTo(proposer: Server, last: ReplicaId, servers: readonly Server[]): Server[] {
+    const name = serverOfReplica(last)
+    const reports = [...(proposer.records.reports.get(name)?.values() ?? [])]
+    const met = reports.flatMap(({ replica }) => this.metBefore.get(`${name} ${replica}`) ?? [])
+    met.push(...metBy(proposer))
+    return servers.filter(({ replica }) => !met.includes(replica))
   }
 
   /** Returns the proposal of the latest takeover of `server` that this heir has applied. */
@@ -45,6 +61,10 @@ export function takeoversIn(operations: readonly Operation[], { records }: Serve
     const entry = decodeRetirement(operation.value)
     return entry.phase === 'fenced' ? [] : [entry]
   })
+}
+
+function metBy({ directory }: Server): ReplicaId[] {
+  return NAMES.flatMap((name) => directory.get(name)?.replica ?? [])
 }
 
 /** This does not ask the server's view of the members, or a defect there would excuse itself. */

@@ -20,7 +20,7 @@ import { StoppedMembers } from '../../src/mesh/membership/stopped-members.js'
 import { CellKind } from '../../src/state/model/cell.js'
 import type { Quantity } from '../../src/state/model/rights.js'
 import type { EntryRow } from '../../src/state/model/rows.js'
-import type { Books, MoveKind } from './books.js'
+import type { Books, MoveDetails, MoveKind } from './books.js'
 import { OCCASIONAL, VOTERS } from './history.js'
 import { type Disk, Journal } from './journal.js'
 import { ManualTimers } from './manual-timers.js'
@@ -85,6 +85,8 @@ export class Server {
   readonly startup: StartupCheck
   readonly settlement: Settlement
   readonly start: StartKind
+  /** Whether the journal had the admission of this replica at the start. */
+  readonly wasAdmitted: boolean
   nowMs = 0
   /** The settlement has its own clock, so that its retries do not end a grace period. */
   settlementMs = 0
@@ -111,6 +113,8 @@ export class Server {
     this.store.applyUpTo(this.journal.revision)
     this.records = new RetirementRecords(this.store, logger)
     this.directory = new MemberDirectory(this.partition, logger)
+    const stored = this.directory.get(this.name)
+    this.wasAdmitted = stored?.replica === this.replica && stored.admission !== 'loading'
     this.start = kindOfStart(disk.starts, this.directory, [this.partition])
     this.view = this.buildView()
     this.startup = this.buildStartupCheck()
@@ -156,8 +160,8 @@ export class Server {
     return this.partition.known(replica) > partition.ownReplica.known
   }
 
-  moved(kind: MoveKind, amount: Quantity, id?: string): void {
-    if (amount > 0) this.journal.wrote(this.around.books.add(this.replica, kind, Number(amount), id))
+  moved(kind: MoveKind, amount: Quantity, details?: MoveDetails): void {
+    if (amount > 0) this.journal.wrote(this.around.books.add(this.replica, kind, Number(amount), details))
   }
 
   private get isLoading(): boolean {
@@ -298,10 +302,10 @@ export class Server {
       isCertain: () => this.isVerified,
     }
     const settlement = new Settlement(partition, undefined, conditions, {
-      granted: (_to, _place, _wanted, amount) => this.moved('grant', amount),
+      granted: (borrower, _place, _wanted, amount) => this.moved('grant', amount, { borrower }),
       decided: ({ amount, id, replica }, state) => {
         this.around.decided(this, replica)
-        if (state === 'confirmed') this.moved('withdraw', amount, id)
+        if (state === 'confirmed') this.moved('withdraw', amount, { id })
         if (state === 'compensated') this.moved('refund', amount)
       },
     })

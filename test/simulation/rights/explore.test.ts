@@ -6,6 +6,7 @@ import { historyText, parseHistory, VOTERS } from '../../../simulation/rights/hi
 import type { Mesh } from '../../../simulation/rights/mesh.js'
 import { play } from '../../../simulation/rights/play.js'
 import { Retiring } from '../../../src/mesh/membership/core/retiring.js'
+import { FormerWritesBarrier } from '../../../src/mesh/membership/former-writes-barrier.js'
 import { MeshView } from '../../../src/mesh/membership/mesh-view.js'
 import { HISTORIES } from './histories.js'
 
@@ -111,7 +112,7 @@ t.test('a holder under a reused name is unknown only if the takeover was propose
   )
 })
 
-t.test('one meeting with a member closes the holes of newcomers', async (t) => {
+t.test('the holes of newcomers excuse nothing if word of a member arrives in time', async (t) => {
   const holesOf = async (name: string, step: string, instead: string) => {
     const { circumstances, failure } = await replay(HISTORIES[name]!.steps.replace(step, instead))
     return [failure?.message, circumstances.filter((circumstance) => circumstance in EXCUSES)]
@@ -130,6 +131,30 @@ t.test('one meeting with a member closes the holes of newcomers', async (t) => {
     ['a holder that only a retired peer has known', 'backup b', 'send a c d@1; backup b'],
   ] as const)
     t.strictSame(await holesOf(name, step, instead), [undefined, []], name)
+})
+
+t.test('an admission that a crash has lost is no excuse for a claim', async (t) => {
+  t.teardown(override(FormerWritesBarrier.prototype, 'refreshStranded', () => () => false))
+  const { failure } = await replay(`deposit a 2; round; grant a c 1; commit a; send a c; wipe a; start a;
+    start d; link a d; link a b; send b a a@1; kill a; tick a`)
+  t.equal(failure?.check, 'doubled')
+})
+
+t.test('reports that omit a known holder are no excuse for a takeover without its writes', async (t) => {
+  for (const method of ['missing', 'toName'] as const)
+    t.teardown(
+      override(
+        Retiring.prototype,
+        method,
+        (original) =>
+          function (server, mesh) {
+            return original.call(this, server, mesh).filter((member: string) => VOTERS.includes(member))
+          },
+      ),
+    )
+  const { steps } = HISTORIES['a retired server of which only an unknown holder has writes']!
+  const { failure } = await replay(steps.replace('wipe d', 'tell c e; commit e; send e c e@1; wipe d'))
+  t.equal(failure?.check, 'wrong-total')
 })
 
 t.test('a restore that leaves the copies equal excuses no endless retirement', async (t) => {

@@ -324,6 +324,32 @@ export const HISTORIES: Readonly<Record<string, { steps: string; needs: Circumst
       send d a a@2; commit a; apply a; report a; number d; apply b; report b; apply a; report a;
       apply c; tick c; commit c`,
   },
+  'a restart after a load from a newcomer that knows only the lost server': {
+    needs: ['unknown-holder'],
+    steps: `deposit a 2; round; start d; link a d; send a d a@1; grant a c 1; commit a; send a c;
+      wipe a; start a; link a d; send d a a@1; kill d; link a d; wait a; wait d; tell d a;
+      commit a; kill a; tick a`,
+  },
+  'a restart after a first load that has ended without peers': {
+    needs: ['unknown-holder'],
+    steps: `deposit a 2; round; grant a c 1; commit a; send a c; wipe a; start a; kill a; commit a;
+      link a b; send b a a@1; kill a; tick a`,
+  },
+  'a loan to a lost server that two rival folds inherit': {
+    needs: ['only-newcomers'],
+    steps: `deposit b 2; grant b a 2; deposit a 1; commit a; send a c; wipe a; commit c; start d;
+      propose b a@1; apply b; report b; apply c; report c; apply b; report b; apply c; tick c;
+      start a; link a d; link a c; commit a; commit c; send c a a@1; kill a; tick a; age a;
+      tick a; commit a; commit a`,
+  },
+  'a provisional withdrawal behind one that two rival folds subtract': {
+    needs: ['only-newcomers'],
+    steps: `deposit b 2; grant b a 2; commit b; send b a; withdraw a 2; commit a; send a c; wipe a;
+      start d; propose b a@1; apply b; report b; apply c; commit c; report c; apply b;
+      report b; apply c; tick c; start a; link a d; link a c; commit a; overdraw b 1;
+      commit c; send c a a@1; kill a; tick a; age a; tick a; commit a; commit a; tick a;
+      commit a`,
+  },
   'a replacement that has loaded from an empty newcomer, and restarts alone': {
     needs: ['only-newcomers'],
     steps: `deposit b 2; grant b a 2; commit b; send b a; withdraw a 2; commit a; send a c; wipe a;
@@ -342,7 +368,7 @@ export const HISTORIES: Readonly<Record<string, { steps: string; needs: Circumst
     needs: ['unknown-holder'],
     steps: `deposit a 2; grant a b 1; commit a; send a b; send a c; start d; wipe a; start a;
       wipe a; start a; wipe a; start a; link a c; link a d; commit a; send a c; commit d;
-      send d a d@1; backup b; link b d; grant b c 1; commit b; send b d; rewind b; link b d;
+      send d a d@1; backup b; link b d; grant b c 1; commit b; send b d; restore b;
       link b a; link b c; wipe a; retire c a@4; commit c; send c b; wait b; apply b; commit b;
       send b c; report c; commit c; tell c b; report b; apply b; report b; tick b; apply c;
       tick c; commit c; tick c; commit c; send c b; link d c; send d c`,
