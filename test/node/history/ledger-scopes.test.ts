@@ -86,6 +86,24 @@ t.test('the lines after a mark come from all servers, with what is missing', asy
   t.match((await after()).doubts, [{ serverId: 'c' }])
 })
 
+t.test('an undo that a clock step has dated before its original is paired with it', async (t) => {
+  const { mesh, a, b } = await playersWithBags(t)
+  const scope = { player: 'steve' }
+  const { mark } = b.checkpoints.begin(scope)
+  const { clock } = coreOf(b).environment
+  const wallMs = clock.wallMs.bind(clock)
+  const saved = { isDatedByOwner: true, mark, savedAtMs: wallMs() }
+  b.storage('guild').deposit(DIAMOND, 2, { scope })
+  clock.wallMs = () => wallMs() - 5_000
+  await mesh.passUntil(b.checkpoints.reconcile({ scope, mark }, 'undo'))
+  await mesh.pass(200)
+  const { lines } = await mesh.passUntil(linesAfterMark(coreOf(a), saved, LIMIT))
+  t.same(
+    lines.map(({ amount, type }) => `${type} ${amount}`),
+    ['withdraw 2', 'deposit 2'],
+  )
+})
+
 t.test('a server that knows no scopes does not pass for one without such lines', async (t) => {
   const details = {
     positions: [],
