@@ -12,7 +12,7 @@ export type ReadEntry = MeshLedgerEntry & { readonly run: string | undefined }
 
 /**
  * Reads the matching entries of all ledgers and copies, oldest first, and says what is missing. It asks for no older page once it
- * has `enough` entries. `asWritten` has the same entries in the order of their ledgers, which no step of a clock disturbs.
+ * has `enough` entries. `asWritten` has the same entries with those of each ledger in their written order, even if its clock was set back.
  * @throws AbortedError, DiskError
  */
 export async function readLines(

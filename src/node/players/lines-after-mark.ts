@@ -1,5 +1,6 @@
 import { InvalidArgumentError } from '../../base/model/errors.js'
 import type { Limit } from '../../base/util/deadline.js'
+import { grouped } from '../../base/util/grouped.js'
 import { parseMark } from '../../durable/checkpoints/mark.js'
 import { type DealLine, standingDeals } from '../../durable/ledger/core/deals.js'
 import { Reversals } from '../../durable/ledger/core/reversals.js'
@@ -15,6 +16,7 @@ import { type SaveTime, saveTimeBy } from './core/save-time.js'
 import { doubtsAbout, type Evidence, type LedgerDoubt } from './ledger-doubts.js'
 
 type ServerLine = Extract<ReadEntry, LedgerLine>
+type PairedUndo = ServerLine & { readonly reversal: ServerLine }
 
 /** What the ledgers of all servers say about a scope since one of its saves. */
 export interface LinesAfterMark {
@@ -131,19 +133,29 @@ function saverOf(
  * compensation also counts by itself, since it takes back what a save may contain.
  */
 function lackedOf(asWritten: readonly ServerLine[], follows: (line: ServerLine) => boolean): ServerLine[] {
-  const reversals = new Reversals<ServerLine & { readonly reversal: ServerLine }>()
-  const newestFirst = asWritten.filter(({ outcome }) => outcome === 'durable').reverse()
-  const lines: ServerLine[] = []
-  for (const line of newestFirst)
-    if (!reversals.holds({ ...line, reversal: line }) && follows(line)) lines.push(line)
-  lines.reverse()
+  const durable = asWritten.filter(({ outcome }) => outcome === 'durable')
+  const lines = durable.filter((line) => !line.undoes && follows(line))
   const withdrawals = new Set(lines.map(({ withdrawalId }) => withdrawalId))
   for (const line of asWritten)
     if (line.outcome === 'compensated' && (withdrawals.has(line.withdrawalId) || follows(line)))
       lines.push(line)
   // A paired undo has the time and the marks of its original, but it names the item as of its own time.
-  for (const paired of reversals.paired()) if (follows(paired)) lines.push(paired.reversal)
+  for (const paired of pairedUndos(durable)) if (follows(paired)) lines.push(paired.reversal)
   return lines
+}
+
+/**
+ * Pairs the undos of one server with their originals. Its runs may have come from different sources, such as its own ledger
+ * and a keeper's copies, which only a clock orders. An original may therefore be any move of another run.
+ */
+function* pairedUndos(asWritten: readonly ServerLine[]): Iterable<PairedUndo> {
+  for (const [run, ofRun] of grouped(asWritten, (line) => line.run)) {
+    if (!ofRun.some(({ undoes }) => undoes)) continue
+    const reversals = new Reversals<PairedUndo>()
+    const ofOtherRuns = asWritten.filter((line) => line.run !== run && !line.undoes)
+    for (const line of [...ofOtherRuns, ...ofRun].reverse()) reversals.holds({ ...line, reversal: line })
+    yield* reversals.paired()
+  }
 }
 
 /** The offsets of a server say how far its clock is ahead of this one's now, and how far it was in the spans that keepers have copied. */
