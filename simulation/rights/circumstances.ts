@@ -61,6 +61,8 @@ export class Circumstances {
   private readonly circles = { ofClaimants: [] as Circle[], ofHeirs: [] as Circle[] }
   /** The moves that the folds of each replica carry. */
   private readonly folded = new Map<ReplicaId, Moves>()
+  /** The replicas whose cells those folds have taken in. */
+  private readonly foldedReplicas = new Map<ReplicaId, ReplicaId[]>()
   private readonly told = new WeakMap<Server, Told>()
   /** The replicas that have ended their first load without hearing of another member. There is at most one for each step. */
   private readonly loadedFromNewcomers = new Set<ReplicaId>()
@@ -156,6 +158,8 @@ export class Circumstances {
     for (const { known, replica } of at.partition.replicas())
       if (isUpTo(replica, last)) moves |= this.books.upTo(replica, known)
     this.folded.set(at.replica, moves)
+    const taken = at.partition.replicas().flatMap(({ replica }) => (isUpTo(replica, last) ? replica : []))
+    this.foldedReplicas.set(at.replica, [...(this.foldedReplicas.get(at.replica) ?? []), ...taken])
     this.tookOver(at, last)
   }
 
@@ -252,7 +256,16 @@ export class Circumstances {
       const ofHeirs = this.circles.ofHeirs.reduce((all, { by }) => all | (this.folded.get(by) ?? 0n), 0n)
       return books.madeBy(isFormer, kind) & (this.folded.get(claimant) ?? 0n) & ofHeirs
     }
-    const borrowed = (books: Books) => (this.folded.has(claimant) ? books.lentTo(isFormer) : 0n)
+    // An earlier retirement, of which the claimant has folded nothing, has passed its loans to another name.
+    const isPassedOn = (borrower: ReplicaId) =>
+      this.circles.ofHeirs.some(
+        ({ by, last }) =>
+          isUpTo(borrower, last) &&
+          !isFormer(by) &&
+          !this.foldedReplicas.get(claimant)?.some((replica) => isUpTo(replica, last)),
+      )
+    const borrowed = (books: Books) =>
+      this.folded.has(claimant) ? books.lentTo((to) => isFormer(to) && !isPassedOn(to)) : 0n
     this.overlooked({
       hole,
       claimant,
