@@ -177,6 +177,7 @@ export const PAST_SEEDS: readonly (readonly [seed: number, workload: string, wha
   [88169172863940, 'mixed', "a stopped server's last frames arrive after a routed report to its successor"],
   [94941740302336, 'deals', 'a clock that is set back dates undos before their originals'],
   [39520943538176, 'cheats', 'a keeper gets the rights to a deposit that a login has made final'],
+  [57182104977408, 'ageing', 'a feeder that lags names the former leader to a candidate'],
   [
     330264838144,
     'take-overs',

@@ -17,7 +17,7 @@ import type { Clock, Scheduler, Timer } from '../../base/ports/environment.js'
 import type { FollowerPosition } from '../raft/following.js'
 import { messageFromTuple, messageToTuple } from '../raft/message-codec.js'
 import type { Message } from '../raft/messages.js'
-import { MAX_NODE_ID_LENGTH } from '../raft/types.js'
+import { MAX_NODE_ID_LENGTH, type Term } from '../raft/types.js'
 import { MAX_GROUP_ID_LENGTH } from './core/group-advertisement.js'
 import type { RaftDriver } from './raft-driver.js'
 import type { RaftGroup } from './raft-records.js'
@@ -59,6 +59,8 @@ export class LogFeed {
   /** The server that this one asks, and the one whose messages it took last. The latter is '' for the leader itself. */
   private feeder: string | undefined
   private source = ''
+  /** The latest term in which a feeder has named the leader, until the leader of that term is heard itself. */
+  private fedTerm: Term | undefined
 
   constructor(private readonly ports: LogFeedPorts) {}
 
@@ -68,9 +70,15 @@ export class LogFeed {
   }
 
   /** Call before a message that the leader itself has sent is handed to the core. */
-  heardFromLeader(): void {
+  heardFromLeader({ from, term }: Message): void {
     this.leaderHeardMs = this.ports.clock.monotonicMs()
     this.takeFrom('')
+    if (term !== this.fedTerm) return
+    this.fedTerm = undefined
+    // A feeder that lags names its own leader with this server's later term. The real leader would then pass for a second one.
+    const driver = this.ports.driver()
+    if (driver?.leader !== undefined && driver.leader !== from && driver.position().term === term)
+      driver.linkLost(driver.leader)
   }
 
   /** Call several times in each election timeout. The feeder's answers keep the leader known here. */
@@ -125,6 +133,7 @@ export class LogFeed {
     const before = this.ports.driver()?.position()
     take({ groupId, epoch, message })
     const after = this.ports.driver()?.position()
+    if (message.term === after?.term) this.fedTerm = message.term
     if (this.ports.group().groupId === groupId) this.unanswered = 0
     if (after?.commit === before?.commit && after?.offset === before?.offset) return
     const { isWaiting, scheduler } = this.ports

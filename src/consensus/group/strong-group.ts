@@ -268,7 +268,8 @@ export class StrongGroup extends LoggedStore implements RaftOwner {
         this.run()
       })
     }
-    if (!isFed && FROM_LEADER.has(message.type) && message.to === this.node) this.feed.heardFromLeader()
+    if (!isFed && FROM_LEADER.has(message.type) && message.to === this.node)
+      this.feed.heardFromLeader(message)
     const reason = this.driver.receive(message)
     // A feeder speaks in the leader's name, so its messages never close a link.
     if (reason !== undefined) this.rejected.take(message, reason, isFed ? '' : server)
