@@ -149,11 +149,13 @@ function lackedOf(asWritten: readonly ServerLine[], follows: (line: ServerLine) 
  * and a keeper's copies, which only a clock orders. An original may therefore be any move of another run.
  */
 function* pairedUndos(asWritten: readonly ServerLine[]): Iterable<PairedUndo> {
-  for (const [run, ofRun] of grouped(asWritten, (line) => line.run)) {
+  const newestFirst = asWritten.map((line) => ({ ...line, reversal: line })).reverse()
+  const moves = newestFirst.filter(({ undoes }) => !undoes)
+  for (const [run, ofRun] of grouped(newestFirst, (line) => line.run)) {
     if (!ofRun.some(({ undoes }) => undoes)) continue
     const reversals = new Reversals<PairedUndo>()
-    const ofOtherRuns = asWritten.filter((line) => line.run !== run && !line.undoes)
-    for (const line of [...ofOtherRuns, ...ofRun].reverse()) reversals.holds({ ...line, reversal: line })
+    for (const line of ofRun) reversals.holds(line)
+    for (const move of moves) if (move.run !== run) reversals.holds(move)
     yield* reversals.paired()
   }
 }
