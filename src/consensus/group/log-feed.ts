@@ -157,6 +157,7 @@ export class LogFeed {
   /** Call when this member leaves its group, to which the positions of the waiting followers belong, or stops. */
   reset(): void {
     this.waiting.clear()
+    this.fedTerm = undefined
     this.endPause()
   }
 
