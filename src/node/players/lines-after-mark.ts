@@ -3,7 +3,7 @@ import type { Limit } from '../../base/util/deadline.js'
 import { grouped } from '../../base/util/grouped.js'
 import { parseMark } from '../../durable/checkpoints/mark.js'
 import { type DealLine, standingDeals } from '../../durable/ledger/core/deals.js'
-import { Reversals } from '../../durable/ledger/core/reversals.js'
+import { LINE_LAG_MS, Reversals, withdrawalOf } from '../../durable/ledger/core/reversals.js'
 import { serverOfRun } from '../../durable/ledger/core/spans.js'
 import type { LedgerLine } from '../../durable/ledger/entry.js'
 import { measureOffsetMs, offsetOfCopyMs, offsetOfMeshMs } from '../../history/clock-offsets.js'
@@ -152,12 +152,23 @@ function* pairedUndos(asWritten: readonly ServerLine[]): Iterable<PairedUndo> {
   const newestFirst = asWritten.map((line) => ({ ...line, reversal: line })).reverse()
   const moves = newestFirst.filter(({ undoes }) => !undoes)
   for (const [run, ofRun] of grouped(newestFirst, (line) => line.run)) {
-    if (!ofRun.some(({ undoes }) => undoes)) continue
+    const undos = ofRun.filter(({ undoes }) => undoes)
+    if (undos.length === 0) continue
     const reversals = new Reversals<PairedUndo>()
     for (const line of ofRun) reversals.holds(line)
-    for (const move of moves) if (move.run !== run) reversals.holds(move)
+    for (const move of possibleOriginals(undos, moves)) if (move.run !== run) reversals.holds(move)
     yield* reversals.paired()
   }
+}
+
+/** Spares each run the keys of all moves of a long history. */
+function possibleOriginals(undos: readonly ServerLine[], moves: readonly PairedUndo[]): PairedUndo[] {
+  const times = undos.map(({ undoes }) => undoes!.timeMs).sort((left, right) => left - right)
+  const [sinceMs, untilMs] = [times[0]!, times.at(-1)! + LINE_LAG_MS]
+  const withdrawals = new Set(undos.map(withdrawalOf))
+  return moves.filter(
+    ({ timeMs, withdrawalId }) => (sinceMs <= timeMs && timeMs <= untilMs) || withdrawals.has(withdrawalId),
+  )
 }
 
 /** The offsets of a server say how far its clock is ahead of this one's now, and how far it was in the spans that keepers have copied. */

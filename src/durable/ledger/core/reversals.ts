@@ -62,7 +62,7 @@ export class Reversals<Line extends StoredLine = StoredLine> {
 }
 
 /** The undo of a withdrawal, or of its compensation, bears the withdrawal's id in its actor. */
-function withdrawalOf({ by, undoes, withdrawalId }: LedgerLine): string | undefined {
+export function withdrawalOf({ by, undoes, withdrawalId }: LedgerLine): string | undefined {
   return undoes ? by?.slice(UNDO_BY.length) : withdrawalId
 }
 
