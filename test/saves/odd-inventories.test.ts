@@ -342,7 +342,7 @@ t.test('two counts differ if any inexact stack does, even where their rounded su
       prepare: (item) => node.item(item),
       itemScales: new Map(),
     })
-    return [...counter.count().kinds.values()].map(({ inexact }) => inexact)
+    return [...counter.count().kinds.values()].map(({ inexactAmounts }) => inexactAmounts)
   }
   t.same(kindsOf(0.5, 0.5), kindsOf(0.5, 0.5))
   t.notSame(kindsOf(0.5, 0.5), kindsOf(0.5, 1.4))

@@ -95,10 +95,10 @@ export class SaveReader {
     let hasUnreadable = false
     for (const [by, { kinds, unnamed }] of tallies) {
       hasUnreadable ||= unnamed.error !== undefined
-      for (const { count, flaw, inexact, item } of kinds.values()) {
+      for (const { count, flaw, inexactAmounts, item } of kinds.values()) {
         if (flaw !== undefined) {
           uncounted.push(this.parts.renamed(item).key)
-          flaws.push(`${by} ${item.key} ${count} ${inexact}`)
+          flaws.push(`${by} ${item.key} ${count} ${inexactAmounts}`)
         } else if (count) items.push(held(item, count, by))
       }
     }

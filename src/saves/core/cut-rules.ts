@@ -79,8 +79,9 @@ export function afterFailure(before: CutAttempts, failure: Failure, nowMs: numbe
 }
 
 /**
- * Whether the store has rejected the cut for `retryLimitMs`. An outage never counts, and a single rejection is not
- * enough, because a store that is recovering may fail in any way.
+ * Whether the store has rejected the cut for `retryLimitMs`, which comes from the save policies of its members. A cut that
+ * is given up ends its group. An outage restarts the count, and a single rejection is not enough, because a store that is
+ * recovering may fail in any way.
  */
 export function isGivenUp({ rejectedSinceMs }: CutAttempts, nowMs: number, retryLimitMs: number): boolean {
   return rejectedSinceMs !== undefined && nowMs - rejectedSinceMs >= retryLimitMs

@@ -77,7 +77,11 @@ export function chooseOpenAction(facts: OpenRequestFacts): OpenAction {
   return { to: mark.isClean && !facts.carriesMarks ? 'load-closed' : 'reconcile', mark }
 }
 
-/** @throws SaveDamagedError */
+/**
+ * Parses a mark that the save of `scope` carries from a server from which it was taken over. A clean mark needs no
+ * reconciliation, so it is never carried.
+ * @throws SaveDamagedError
+ */
 export function readCarried(scope: string, text: string): SaveMark {
   const mark = parseSaveMark(text)
   if (mark?.checkpoint.scope === scope && !mark.isClean) return mark

@@ -103,7 +103,10 @@ export function isFenced(mark: SaveMark): boolean {
   return isOfSession(mark, NO_SESSION)
 }
 
-/** Whether the option `accept` names this save, which may have been fenced since. */
+/**
+ * Whether `SessionOptions.accept`, which lets one save be loaded without reconciliation, names this save. The save may have
+ * been fenced since.
+ */
 export function isAcceptedBy(accept: string | undefined, mark: SaveMark): boolean {
   const named = parseSaveMark(accept)
   return named !== undefined && fenced(named).text === fenced(mark).text

@@ -124,7 +124,7 @@ export class PlayerDeals {
       const [from, to] = [before.tallies.get(name) ?? EMPTY_TALLY, after.tallies.get(name) ?? EMPTY_TALLY]
       if (from === to) continue
       for (const { gain, item } of to.since(from)) add(item, gain)
-      if (losesCount(from, to) || losesCount(to, from)) this.player.miscounted()
+      if (mayHideChange(from, to) || mayHideChange(to, from)) this.player.miscounted()
     }
     // The callback may also settle debts or move items through storages. Neither is part of the deal, so both are subtracted.
     for (const { amount, text } of before.debts) add(prepare(text), -amount)
@@ -136,12 +136,13 @@ export class PlayerDeals {
 }
 
 /** Whether the second tally has something that cannot be counted exactly, and that may differ in the first. */
-function losesCount(first: Tally, second: Tally): boolean {
+function mayHideChange(first: Tally, second: Tally): boolean {
   // Stacks whose items cannot be parsed have no keys, so nothing shows that they are still the same ones.
   if (second.unnamed.error !== undefined) return true
-  for (const [key, { count, inexact }] of second.kinds) {
+  for (const [key, { count, inexactAmounts }] of second.kinds) {
     const other = first.kinds.get(key)
-    if (inexact !== undefined && (inexact !== other?.inexact || count !== other.count)) return true
+    if (inexactAmounts !== undefined && (inexactAmounts !== other?.inexactAmounts || count !== other.count))
+      return true
   }
   return false
 }

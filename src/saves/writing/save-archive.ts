@@ -63,7 +63,10 @@ export interface SaveArchive {
 
 type ReadEarlier = (...call: Parameters<SaveArchive['earlier']>) => AsyncIterable<EarlierSave>
 
-/** The key of the streaming reader. It is a property of the function `earlier` itself, so that a game's wrapper is not bypassed. */
+/**
+ * The key of the streaming reader. It is a property of the function `earlier` itself, so that a game which replaces that
+ * method has its own version called.
+ */
 const ONE_AT_A_TIME = Symbol.for('silo-mesh.each-earlier-save')
 
 /** Makes the method `earlier` of a store that can read its copies one at a time. */
