@@ -183,4 +183,5 @@ export const PAST_SEEDS: readonly (readonly [seed: number, workload: string, wha
     'take-overs',
     "a login swaps the fenced mark of an older plugin's save, and gets no further",
   ],
+  [8124222734336, 'cheats', 'a crash hides a stored logout, and the player plays elsewhere during a backup'],
 ]

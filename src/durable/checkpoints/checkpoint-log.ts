@@ -110,6 +110,8 @@ export class CheckpointLog {
   private readonly scopes = new Map<string, Followed>()
   /** Those of `scopes` that retain no mark, in the same order. Each is removed by its next mark or its eviction. */
   private readonly released = new Set<string>()
+  /** The newest marks of the scopes whose stored saves no longer depend on this log. */
+  private readonly superseded = new WeakSet<Mark>()
   private next = 1
   private changes = 0
   private interner = new OperationInterner()
@@ -378,10 +380,19 @@ export class CheckpointLog {
 
   /**
    * Whether a stored save of the scope may lack moves. Without any, it matches the storages whichever of its marks is stored.
-   * Settled moves count, since the save lacks them too.
+   * Settled moves count, since the save lacks them too, unless it has superseded their marks.
    */
   hasMoves(scope: string): boolean {
+    if (this.superseded.has(this.newestMark(scope)!)) return false
     return this.since(scope, { at: 0 }).some((move) => !isUndone(move))
+  }
+
+  /**
+   * Notes that another server has replaced the scope's stored save, and that the new one carries none of these marks. That
+   * is not journalled, and holds until the marks change.
+   */
+  noteSuperseded(scope: string): void {
+    this.superseded.add(this.newestMark(scope)!)
   }
 
   /** Whether the scope has exactly this mark, and no operation has followed it. */

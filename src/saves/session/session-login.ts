@@ -108,7 +108,7 @@ export class SessionLogin {
     } catch (error) {
       this.session.requireNotEnded()
       const staysElsewhere = error instanceof SaveInUseError || error instanceof SaveTooNewError
-      if (staysElsewhere && parts.log.shares?.has(key)) await this.settleIfSuperseded(signal)
+      if (staysElsewhere) await this.settleIfSuperseded(signal)
       throw error
     } finally {
       release()
@@ -117,21 +117,25 @@ export class SessionLogin {
 
   /**
    * Makes this server's unsaved moves final if the stored save has no mark of this server, since nobody will ask for
-   * their undo then. That happens when a crash hides that a logout was stored, and another server loads the save. The
-   * inserted items (the *share*) would otherwise stay locked for as long as the player stays there.
+   * their undo then. That happens when a crash hides that a logout was stored, and another server loads the save. For
+   * as long as the player stays there, the inserted items (the *share*) would otherwise stay locked, no backup would be
+   * consistent, and this server could not leave.
    */
   private async settleIfSuperseded(signal: AbortSignal): Promise<void> {
     const { host, journal, log, serverId, storeLimiter } = this.parts
     const { game, key } = this.session
+    if (!log.isUnreconciled(key) || !log.hasMoves(key) || log.remoteMark(key)) return
+    const newest = log.newestMark(key)
     const stored = await storeLimiter
       .take(() => game.read(signal), signal)
       .finally(() => this.session.requireNotEnded())
     const mark = markOfStored(stored, key)
     // A game in another process keeps its carried marks outside the state.
-    if (mark?.kind !== 'embedded' || !log.shares?.has(key)) return
+    if (mark?.kind !== 'embedded' || log.newestMark(key) !== newest) return
     if ([mark, ...takeOverFactsOf(stored?.state, key).carried].some(({ owner }) => owner === serverId)) return
     host.requireWritable()
     changeMarks(journal, [log.settling(key)])
+    log.noteSuperseded(key)
   }
 
   /** Lets a login go before the sessions of a lent `open`, and returns how long that took. @throws SaveInUseError */

@@ -101,6 +101,12 @@ export async function guild(t: Test, ofZone?: Options, ofTown?: Options) {
 
 export const logOf = ({ node }: Server) => coreOf(node).durableState.checkpoints
 
+export async function gapsOfBackup({ node }: Server) {
+  const { meshHold } = coreOf(node)
+  for await (const _ of meshHold.reconcile());
+  return (await meshHold.release(await meshHold.begin(10_000))).gaps
+}
+
 /** What `doctor` would find about the saves of a server. */
 export function findingsOf({ node }: Server) {
   const monitor = new Monitor(coreOf(node))

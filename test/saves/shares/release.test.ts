@@ -1,6 +1,6 @@
 import t from 'tap'
 import { InvalidArgumentError } from '../../../src/index.js'
-import { bankNew, COIN, cheat, findingsOf, guild, guildOf, logOf, network } from './guild.js'
+import { bankNew, COIN, cheat, findingsOf, gapsOfBackup, guild, guildOf, logOf, network } from './guild.js'
 
 const REFUSALS = {
   'its snapshot': undefined,
@@ -79,6 +79,33 @@ t.test('a logout whose answer a crash has lost locks nothing while the player pl
   t.equal((await take(far, 10)).amount, 10n)
   t.same([moved.session.signal.aborted, moved.session.debts], [false, []])
 })
+
+for (const defaults of ['0.8', '0.9'] as const)
+  for (const move of ['an insertion', 'a take'])
+    t.test(
+      `under ${defaults}, ${move} before such a logout hinders neither a backup nor a departure`,
+      async (t) => {
+        const { database, logIn, mesh, mule, start, take, town, until, zone } = await guild(
+          t,
+          { defaults },
+          { defaults },
+        )
+        zone.node.storage('guild').deposit(COIN, 10)
+        database.unanswered.add('mule')
+        if (move === 'a take') await take(mule, 10)
+        else bankNew(mule, 10)
+        mule.session.close().catch(() => undefined)
+        await mesh.pass(1_000)
+        mesh.crash('zone')
+        database.unanswered.clear()
+        const moved = await logIn(town, 'mule')
+        t.same(moved.session.awaitedServers, [])
+        const restarted = await start('zone', { defaults })
+        t.same(await until(gapsOfBackup(town)), [])
+        t.equal(restarted.node.saves.whyNotLeave(), undefined)
+        t.notOk(moved.session.signal.aborted)
+      },
+    )
 
 t.test('doctor names a share whose save cannot be loaded, and settling frees it', async (t) => {
   const { database, far, mesh, mule, take, until, zone } = await guild(t)
