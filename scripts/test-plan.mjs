@@ -228,6 +228,7 @@ const HISTORIES = [
   'node/players/consent-in-a-week',
   'node/players/restore',
   'node/players/restore-span',
+  'node/players/restore-split-run',
   'node/provider/sync-config',
   'node/replication/join-traffic',
   'node/replication/tiers',

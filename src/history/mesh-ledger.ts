@@ -1,5 +1,5 @@
 import { inSlices, type Pacing } from '../base/util/slices.js'
-import { originIn, serverOfRun } from '../durable/ledger/core/spans.js'
+import { type Origin, originIn, serverOfRun } from '../durable/ledger/core/spans.js'
 import type { LedgerGroup, LedgerSum } from '../durable/ledger/entry.js'
 import { type LedgerEntry, passes, type StoredEntry, shownEntry } from '../durable/ledger/entry.js'
 import { decodeLine, linesIn } from '../durable/ledger/lines.js'
@@ -76,27 +76,24 @@ export function readReply(
 
 /**
  * Makes one page of the servers' answers. It takes entries from the end of each answer, so that one position for each
- * server separates this page from the next even if times repeat or a clock has stepped back. `runs` has the id of each entry's run,
- * in the order in which the entries were taken.
+ * server separates this page from the next even if times repeat or a clock has stepped back. `origins` has each entry's
+ * run and position, in the order in which the entries were taken.
  */
 export function mergeLedgers(
   ledgers: readonly ServerLedger[],
   limit: number,
   before: PageCursor,
-): Omit<MeshLedger, 'shortfalls'> & { readonly runs: ReadonlyMap<MeshLedgerEntry, string | undefined> } {
+): Omit<MeshLedger, 'shortfalls'> & { readonly origins: ReadonlyMap<MeshLedgerEntry, Origin | undefined> } {
   const piles = ledgers.map((ledger) => ({ ...ledger, left: ledger.entries.length }))
   const topMs = ({ entries, left }: (typeof piles)[number]) =>
     entries[left - 1]?.timeMs ?? Number.NEGATIVE_INFINITY
-  const runs = new Map<MeshLedgerEntry, string | undefined>()
-  while (runs.size < limit) {
+  const origins = new Map<MeshLedgerEntry, Origin | undefined>()
+  while (origins.size < limit) {
     const pile = piles.reduce((newest, each) => (topMs(each) >= topMs(newest) ? each : newest))
     if (pile.left === 0) break
     const entry = pile.entries[--pile.left]!
     const origin = entry.origin ?? originIn(pile.details?.runs ?? [], pile.details?.positions[pile.left] ?? 0)
-    runs.set(
-      { ...shownEntry(entry), serverId: origin ? serverOfRun(origin.run) : pile.serverId },
-      origin?.run,
-    )
+    origins.set({ ...shownEntry(entry), serverId: origin ? serverOfRun(origin.run) : pile.serverId }, origin)
     // That server's next line may be newer than all that are left here.
     if (pile.left === 0 && pile.details?.hasOlder) break
   }
@@ -112,8 +109,8 @@ export function mergeLedgers(
   const hasOlder = piles.some(({ details, left }) => details && (left > 0 || details.hasOlder))
   return {
     // The sort is stable, so lines of one server with equal times keep their order.
-    entries: [...runs.keys()].reverse().sort((left, right) => left.timeMs - right.timeMs),
-    runs,
+    entries: [...origins.keys()].reverse().sort((left, right) => left.timeMs - right.timeMs),
+    origins,
     servers,
     next: hasOlder ? writeCursor(cursor) : undefined,
   }

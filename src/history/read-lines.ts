@@ -7,8 +7,8 @@ import type { HistoryParts } from './history-parts.js'
 import { type MeshLedgerEntry, mergeLedgers } from './mesh-ledger.js'
 import { searchAll } from './search-all.js'
 
-/** An entry with the id of the run that wrote it, unless a version before 0.6.0 did. */
-export type ReadEntry = MeshLedgerEntry & { readonly run: string | undefined }
+/** An entry with the id of the run that wrote it and its position there, unless a version before 0.6.0 wrote it. */
+export type ReadEntry = MeshLedgerEntry & { readonly run: string | undefined; readonly position: number }
 
 /**
  * Reads the matching entries of all ledgers and copies, oldest first, and says what is missing. It asks for no older page once it
@@ -33,7 +33,12 @@ export async function readLines(
   do {
     const { cursor, describe, ledgers } = await searchAll(core, search, readCursor(before), limit)
     const page = mergeLedgers(ledgers, search.limit, cursor)
-    asWritten.unshift(...[...page.runs].reverse().map(([entry, run]) => ({ ...entry, run })))
+    const taken = [...page.origins].map(([entry, origin]) => ({
+      ...entry,
+      run: origin?.run,
+      position: origin?.position ?? 0,
+    }))
+    asWritten.unshift(...taken.reverse())
     before = page.next
     // The next page continues an answer that was cut for its size.
     for (const shortfall of describe(page.servers).shortfalls)

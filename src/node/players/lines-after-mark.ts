@@ -155,7 +155,8 @@ function* pairedUndos(asWritten: readonly ServerLine[]): Iterable<PairedUndo> {
     const undos = ofRun.filter(({ undoes }) => undoes)
     if (undos.length === 0) continue
     const reversals = new Reversals<PairedUndo>()
-    for (const line of ofRun) reversals.holds(line)
+    // Even one run may have come from several sources, but its positions order it.
+    for (const line of ofRun.toSorted((left, right) => right.position - left.position)) reversals.holds(line)
     for (const move of possibleOriginals(undos, moves)) if (move.run !== run) reversals.holds(move)
     yield* reversals.paired()
   }

@@ -106,7 +106,7 @@ export async function playerPage(
   const deals = sums
     .slice(-LATEST_MOVES)
     .reverse()
-    .map(({ run: _, ...line }) => jsonSafe(line))
+    .map(({ position: _position, run: _run, ...line }) => jsonSafe(line))
   const { debts, hasUnreadable, items } = current
   if (hasUnreadable) notes.push('the save also has items whose texts cannot be read')
   return { status, serverId: mark?.owner, items, debts, awaitedServers, earlier, moves, deals, notes }
