@@ -14,6 +14,7 @@ import { MessageType } from '../../base/codec/message-type.js'
 import type { WireTuple } from '../../base/codec/wire-value.js'
 import { serverOfReplica } from '../../base/model/identity.js'
 import type { Clock, Scheduler, Timer } from '../../base/ports/environment.js'
+import { FROM_LEADER } from '../raft/admission.js'
 import type { FollowerPosition } from '../raft/following.js'
 import { messageFromTuple, messageToTuple } from '../raft/message-codec.js'
 import type { Message } from '../raft/messages.js'
@@ -69,8 +70,9 @@ export class LogFeed {
     return this.source !== ''
   }
 
-  /** Call before a message that the leader itself has sent is handed to the core. */
-  heardFromLeader({ from, term }: Message): void {
+  /** Call before the core gets a message that has not come from a feeder. */
+  heardDirectly({ from, term, type }: Message): void {
+    if (!FROM_LEADER.has(type)) return
     this.leaderHeardMs = this.ports.clock.monotonicMs()
     this.takeFrom('')
     if (term !== this.fedTerm) return

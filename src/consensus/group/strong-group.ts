@@ -73,8 +73,8 @@ const NO_GROUP =
 const NO_GROUP_ANY_MORE =
   'nothing was done, because this server belongs to no Raft group any more. `silo-mesh doctor` says how it gets one'
 
-/** The message types that only a leader sends. A server without a group treats them as an invitation to join. */
-const FROM_LEADER: ReadonlySet<RaftMessageType> = new Set<RaftMessageType>([
+/** The messages of a leader that a server without a group treats as an invitation to join. */
+const INVITATIONS: ReadonlySet<RaftMessageType> = new Set<RaftMessageType>([
   'append',
   'heartbeat',
   'snapshot',
@@ -261,15 +261,14 @@ export class StrongGroup extends LoggedStore implements RaftOwner {
     const { groupId, epoch, message } = received
     if (groupId !== disk.group.groupId || epoch !== disk.group.epoch) {
       if (homeOfGroup(groupId) !== this.home) return
-      if (!disk.mayEnter(received) || message.to !== this.node || !FROM_LEADER.has(message.type)) return
+      if (!disk.mayEnter(received) || message.to !== this.node || !INVITATIONS.has(message.type)) return
       this.options.logger.info({ groupId, epoch }, 'added to the raft group')
       this.orFail(() => {
         this.enter({ groupId, epoch, node: this.node, start: joining().snapshot })
         this.run()
       })
     }
-    if (!isFed && FROM_LEADER.has(message.type) && message.to === this.node)
-      this.feed.heardFromLeader(message)
+    if (!isFed && message.to === this.node) this.feed.heardDirectly(message)
     const reason = this.driver.receive(message)
     // A feeder speaks in the leader's name, so its messages never close a link.
     if (reason !== undefined) this.rejected.take(message, reason, isFed ? '' : server)

@@ -38,7 +38,8 @@ export function isViolation(reason: RejectionReason): boolean {
 /** The highest term accepted from a peer, chosen so that later increments stay exact. */
 export const MAX_TERM = 2 ** 48
 
-const FROM_LEADER: ReadonlySet<MessageType> = new Set<MessageType>([
+/** The message types that only a leader sends. */
+export const FROM_LEADER: ReadonlySet<MessageType> = new Set<MessageType>([
   'append',
   'heartbeat',
   'commit',
