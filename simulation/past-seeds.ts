@@ -184,4 +184,5 @@ export const PAST_SEEDS: readonly (readonly [seed: number, workload: string, wha
     "a login swaps the fenced mark of an older plugin's save, and gets no further",
   ],
   [8124222734336, 'cheats', 'a crash hides a stored logout, and the player plays elsewhere during a backup'],
+  [91818643095552, 'cheats', 'such a player returns during the backup'],
 ]

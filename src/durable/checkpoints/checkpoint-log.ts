@@ -78,6 +78,8 @@ interface Followed {
   pinned: Set<string> | undefined
   /** Whether a game in another process has made the newest mark, which loses its stage when that session ends. */
   isRemote: boolean
+  /** The stored save needs no undo of the operations below this number. It is not journalled, since the store can tell again. */
+  supersededBelow?: number
 }
 
 interface Kept {
@@ -110,8 +112,6 @@ export class CheckpointLog {
   private readonly scopes = new Map<string, Followed>()
   /** Those of `scopes` that retain no mark, in the same order. Each is removed by its next mark or its eviction. */
   private readonly released = new Set<string>()
-  /** The newest marks of the scopes whose stored saves no longer depend on this log. */
-  private readonly superseded = new WeakSet<Mark>()
   private next = 1
   private changes = 0
   private interner = new OperationInterner()
@@ -383,16 +383,13 @@ export class CheckpointLog {
    * Settled moves count, since the save lacks them too, unless it has superseded their marks.
    */
   hasMoves(scope: string): boolean {
-    if (this.superseded.has(this.newestMark(scope)!)) return false
-    return this.since(scope, { at: 0 }).some((move) => !isUndone(move))
+    const at = this.scopes.get(scope)?.supersededBelow ?? 0
+    return this.since(scope, { at }).some((move) => !isUndone(move))
   }
 
-  /**
-   * Notes that another server has replaced the scope's stored save, and that the new one carries none of these marks. That
-   * is not journalled, and holds until the marks change.
-   */
+  /** Notes that another server has replaced the scope's stored save with one that carries none of the marks so far. */
   noteSuperseded(scope: string): void {
-    this.superseded.add(this.newestMark(scope)!)
+    this.scopes.get(scope)!.supersededBelow = this.next
   }
 
   /** Whether the scope has exactly this mark, and no operation has followed it. */

@@ -104,6 +104,13 @@ for (const defaults of ['0.8', '0.9'] as const)
         t.same(await until(gapsOfBackup(town)), [])
         t.equal(restarted.node.saves.whyNotLeave(), undefined)
         t.notOk(moved.session.signal.aborted)
+
+        await until(moved.session.close())
+        database.unanswered.add('mule')
+        restarted.logIn('mule').catch(() => undefined)
+        await mesh.pass(500)
+        t.same(await until(gapsOfBackup(town)), [], 'also while the player returns')
+        database.unanswered.clear()
       },
     )
 
