@@ -171,6 +171,21 @@ t.test('addresses: in use, free ports, refused, aborted', async (t) => {
   await t.rejects(bench.outcome(bench.dial()), /refused/)
 })
 
+t.test('a message on a slowed link arrives once, in order and soon after the repair', async (t) => {
+  const bench = new Bench({ bandwidthBytesPerUs: 1 })
+  const { near, far } = await bench.connected()
+  bench.conditions.slow(0, 1, 10_000)
+  const texts = ['first', 'x'.repeat(10_000), 'last']
+  for (const text of texts) near.channel.send(bytes(text))
+  await bench.pass(2_000)
+  t.same(far.heard, ['first'])
+  bench.conditions.restore(0, 1)
+  await bench.pass(500)
+  t.same(far.heard, texts)
+  await bench.pass(200_000)
+  t.same(far.heard, texts)
+})
+
 t.test('a slow link fills the sender, a paused reader stops it, both drain', async (t) => {
   const bench = new Bench({ bandwidthBytesPerUs: 0.1 })
   const { near, far } = await bench.connected()

@@ -42,6 +42,7 @@ export class NetworkConditions {
   /** By pair, the cuts of the paths that have any. */
   readonly #cuts = new Map<number, number>()
   readonly #changed: ((from: number, to: number) => void)[] = []
+  readonly #restored: ((from: number, to: number) => void)[] = []
 
   constructor(
     readonly profile: NetworkProfile,
@@ -50,6 +51,10 @@ export class NetworkConditions {
 
   onChange(listener: (from: number, to: number) => void): void {
     this.#changed.push(listener)
+  }
+
+  onRestore(listener: (from: number, to: number) => void): void {
+    this.#restored.push(listener)
   }
 
   isCut(from: number, to: number): boolean {
@@ -79,6 +84,7 @@ export class NetworkConditions {
     const pair = pairOf(from, to)
     const path = this.#paths.get(pair)
     if (path) path.slowdown = 1
+    for (const listener of this.#restored) listener(from, to)
     if (this.#cuts.delete(pair)) this.#notify(from, to)
   }
 

@@ -37,6 +37,10 @@ export class VirtualNetwork {
     readonly observe?: MessageObserver,
   ) {
     conditions.onChange((from, to) => this.#pathChanged(from, to))
+    conditions.onRestore((from, to) => {
+      for (const { pipes } of this.#between.get(endsOf(from, to)) ?? [])
+        for (const pipe of pipes) pipe.speedUp()
+    })
   }
 
   get connectionCount(): number {

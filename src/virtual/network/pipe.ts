@@ -22,6 +22,12 @@ interface InFlight {
   readonly sentUs: number
 }
 
+interface Transmission {
+  readonly leaving: InFlight
+  readonly arrival: KernelEvent
+  readonly previousArrivalUs: number
+}
+
 /**
  * One direction of a connection, as TCP treats it: in order; queued at the sender when the link is slow or
  * the receiver does not read; stuck, not lost, while the path is cut; given up by the sender when nothing
@@ -34,6 +40,8 @@ export class Pipe {
   #unacknowledgedBytes = 0
   #transmitFreeUs = 0
   #lastArrivalUs = 0
+  /** The message whose transmission began last, until it arrives. Only that one can still occupy the path for long. */
+  #latest: Transmission | undefined
   #departure: KernelEvent | undefined
   #timeout: KernelEvent | undefined
   #stuck: InFlight[] = []
@@ -113,6 +121,27 @@ export class Pipe {
     this.#pump()
   }
 
+  /** Sends the latest message anew if the path's present speed gets it there sooner, so that a slowdown does not outlast its repair. */
+  speedUp(): void {
+    if (this.#dead || this.#endSent || !this.#latest) return
+    const { arrival, leaving, previousArrivalUs } = this.#latest
+    const { nowUs } = this.kernel
+    const anewUs = this.conditions.transmissionUs(
+      this.source.server,
+      this.target.server,
+      leaving.message.length,
+    )
+    if (this.#transmitFreeUs <= nowUs + anewUs + BURST_US) return
+    arrival.cancel()
+    this.#departure?.cancel()
+    this.#departure = undefined
+    this.#transmitFreeUs = nowUs
+    this.#lastArrivalUs = previousArrivalUs
+    this.#windowBytes -= leaving.message.length
+    this.#transmit(leaving)
+    this.#pump()
+  }
+
   #forwardCut(): boolean {
     return this.conditions.isCut(this.source.server, this.target.server)
   }
@@ -160,8 +189,10 @@ export class Pipe {
   #transmit(leaving: InFlight): void {
     const { length } = leaving.message
     this.#windowBytes += length
+    const previousArrivalUs = this.#lastArrivalUs
     const delayUs = this.#arrivalTime(length) - this.kernel.nowUs
-    this.kernel.schedule(delayUs, EventKind.network, () => this.#arrive(leaving))
+    const arrival = this.kernel.schedule(delayUs, EventKind.network, () => this.#arrive(leaving))
+    this.#latest = { leaving, arrival, previousArrivalUs }
   }
 
   #transmitEnd(): void {
@@ -183,6 +214,7 @@ export class Pipe {
   }
 
   #arrive(arriving: InFlight): void {
+    if (this.#latest?.leaving === arriving) this.#latest = undefined
     if (this.#severed) return
     if (this.#forwardCut() || this.#stuck.length > 0 || this.target.vanished) {
       this.#stuck.push(arriving)
