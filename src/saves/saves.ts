@@ -298,7 +298,7 @@ export class Saves {
   /** @internal The scopes with moves that their stored saves may lack, and that are neither undone for the whole mesh nor final. */
   notUndone(): string[] {
     const { log } = this.#parts
-    const open = log.unreconciled().filter((key) => log.hasOpenMoves(key))
+    const open = log.unreconciled().filter((key) => log.hasOpenMoves(key) && log.hasMoves(key))
     return [...new Set([...open, ...this.#undoneOnlyHere])]
   }
 

@@ -392,6 +392,11 @@ export class CheckpointLog {
     this.scopes.get(scope)!.supersededBelow = this.next
   }
 
+  /** Drops that note, since a failover may have brought a save with one of those marks back. */
+  forgetSuperseded(scope: string): void {
+    delete this.scopes.get(scope)?.supersededBelow
+  }
+
   /** Whether the scope has exactly this mark, and no operation has followed it. */
   isUnchangedSince({ scope, text }: MarkFacts): boolean {
     const { marks, operations } = this.scopes.get(scope) ?? {}

@@ -259,6 +259,7 @@ export class SaveOwner {
     if (mayLackOnlyFlag && log.isClosedAt(checkpoint, save.position) && !outdated.has(save)) return DONE
 
     const mark = log.requireKept(checkpoint, runningTime.nowMs())
+    log.forgetSuperseded(scope)
     const advance = save.kind === 'remote' ? log.advancing(checkpoint, save.position) : undefined
     const remote = log.remoteMark(scope)
     // An embedded session makes later marks by itself. After a remote one, any later mark is that of another session.

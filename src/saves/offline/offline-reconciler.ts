@@ -117,6 +117,7 @@ export class OfflineReconciler {
 
   /** A save that is missing, or that a session has, counts as 'done' too, since no later attempt could do more. */
   private async reconcile(open: OpenOffline, scope: string): Promise<'done' | 'retry'> {
+    this.parts.log.forgetSuperseded(scope)
     const deadline = new Deadline({
       environment: this.parts.host.environment,
       timeoutMs: SAVE_LIMIT_MS,

@@ -108,7 +108,8 @@ export class SessionLogin {
     } catch (error) {
       this.session.requireNotEnded()
       const staysElsewhere = error instanceof SaveInUseError || error instanceof SaveTooNewError
-      if (staysElsewhere) await this.settleIfSuperseded(signal)
+      if (staysElsewhere && (options.isLent || parts.log.shares?.has(key)))
+        await this.checkIfSuperseded(signal)
       throw error
     } finally {
       release()
@@ -116,12 +117,12 @@ export class SessionLogin {
   }
 
   /**
-   * Makes this server's unsaved moves final if the stored save has no mark of this server, since nobody will ask for
-   * their undo then. That happens when a crash hides that a logout was stored, and another server loads the save. For
-   * as long as the player stays there, the inserted items (the *share*) would otherwise stay locked, no backup would be
-   * consistent, and this server could not leave.
+   * Finds out whether the stored save has no mark of this server, so that nobody will ask for the undo of its moves. That
+   * happens when a crash hides that a logout was stored, and another server loads the save. For as long as the player stays
+   * there, the inserted items (the *share*) would otherwise stay locked, no backup would be consistent, and this server
+   * could not leave.
    */
-  private async settleIfSuperseded(signal: AbortSignal): Promise<void> {
+  private async checkIfSuperseded(signal: AbortSignal): Promise<void> {
     const { host, journal, log, serverId, storeLimiter } = this.parts
     const { game, key } = this.session
     if (!log.isUnreconciled(key) || !log.hasMoves(key) || log.remoteMark(key)) return
@@ -133,8 +134,11 @@ export class SessionLogin {
     // A game in another process keeps its carried marks outside the state.
     if (mark?.kind !== 'embedded' || log.newestMark(key) !== newest) return
     if ([mark, ...takeOverFactsOf(stored?.state, key).carried].some(({ owner }) => owner === serverId)) return
-    host.requireWritable()
-    changeMarks(journal, [log.settling(key)])
+    // A failover may yet lose the save that was read, so the moves become final only if that frees a share.
+    if (log.shares?.has(key)) {
+      host.requireWritable()
+      changeMarks(journal, [log.settling(key)])
+    }
     log.noteSuperseded(key)
   }
 

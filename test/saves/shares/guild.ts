@@ -85,7 +85,7 @@ export function network(t: Test) {
   const take = (party: LoggedIn<State>, most: number) =>
     mesh.passUntil(guildOf(party).take(COIN, most, { timeoutMs: 60_000 }), { timeoutMs: 1_500 })
   const logIn = (server: Server, id: string, options?: LoadOptions) => until(server.logIn(id, options))
-  return { database, hopper, launch, logIn, mesh, start, take, until }
+  return { database, hopper, launch, logIn, mesh, players: game.player.store, start, take, until }
 }
 
 /** `mule` and `near` play on `zone`, and `far` on `town`. The mule's game keeps a session whose saves fail. */

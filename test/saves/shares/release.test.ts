@@ -114,6 +114,35 @@ for (const defaults of ['0.8', '0.9'] as const)
       },
     )
 
+t.test('such a take is still undone if a failover loses the logout and the next login', async (t) => {
+  const { database, logIn, mesh, mule, players, start, take, town, until, zone } = await guild(t)
+  const [row, context] = [players.of('mule'), { signal: new AbortController().signal }]
+  zone.node.storage('guild').deposit(COIN, 10)
+  const acknowledged = (await row.read(context))!
+  database.unanswered.add('mule')
+  await take(mule, 10)
+  mule.session.close().catch(() => undefined)
+  await mesh.pass(1_000)
+  mesh.crash('zone')
+  town.logIn('mule').catch(() => undefined)
+  await mesh.pass(200)
+  const restarted = await start('zone')
+  await mesh.pass(3_000)
+  t.notOk(logOf(restarted).hasMoves('player:mule'), 'the save looks superseded')
+
+  mesh.crash('town')
+  database.unanswered.clear()
+  await row.write(acknowledged as never, { ...context, replaces: (await row.read(context))!.mark } as never)
+  database.writeErrors.set('mule', new Error('read-only after the failover'))
+  const keeper = await start('town')
+  t.match(await until(gapsOfBackup(keeper)), [{ server: 'zone', detail: /player:mule may lack/ }])
+  t.match(restarted.node.saves.whyNotLeave(), /player:mule may lack/)
+  database.writeErrors.clear()
+  t.same((await logIn(keeper, 'mule')).state.bag, {})
+  await mesh.pass(500)
+  t.equal(keeper.node.storage('guild').quantity(COIN), 10n)
+})
+
 t.test('doctor names a share whose save cannot be loaded, and settling frees it', async (t) => {
   const { database, far, mesh, mule, take, until, zone } = await guild(t)
   cheat(mule, 10)
