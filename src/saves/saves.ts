@@ -298,7 +298,7 @@ export class Saves {
   /** @internal The scopes with moves that their stored saves may lack, and that are neither undone for the whole mesh nor final. */
   notUndone(): string[] {
     const { log } = this.#parts
-    const open = log.unreconciled().filter((key) => log.hasOpenMoves(key) && log.hasMoves(key))
+    const open = log.unreconciled().filter((key) => log.hasOpenMoves(key))
     return [...new Set([...open, ...this.#undoneOnlyHere])]
   }
 
@@ -346,6 +346,11 @@ export class Saves {
   /** @internal Whether a session in this process has the save, which may be logging in or out. */
   hasSession(key: string): boolean {
     return this.#sessions.has(key)
+  }
+
+  /** @internal Whether a session in this process is loading the save. */
+  isOpening(key: string): boolean {
+    return this.#sessions.get(key)?.isOpening === true
   }
 
   /** @internal Whether this server has a session of the save, also in another process, or moves that it may yet undo. */

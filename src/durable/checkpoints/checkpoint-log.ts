@@ -380,9 +380,14 @@ export class CheckpointLog {
 
   /**
    * Whether a stored save of the scope may lack moves. Without any, it matches the storages whichever of its marks is stored.
-   * Settled moves count, since the save lacks them too, unless it has superseded their marks.
+   * Settled moves count, since the save lacks them too.
    */
   hasMoves(scope: string): boolean {
+    return this.since(scope, { at: 0 }).some((move) => !isUndone(move))
+  }
+
+  /** As `hasMoves`, but it trusts `noteSuperseded`. A failover can outdate that note, so only a backup, which has just renewed it, may ask. */
+  hasMovesForBackup(scope: string): boolean {
     const at = this.scopes.get(scope)?.supersededBelow ?? 0
     return this.since(scope, { at }).some((move) => !isUndone(move))
   }

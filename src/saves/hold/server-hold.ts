@@ -223,11 +223,10 @@ export class ServerHold {
     const { missing } = reconciler
     const inDoubt = new Set(scopesInDoubt())
     const named = new Set([...found.unsaved, ...found.missedGames])
-    const hasMoves = (scope: string) => log.hasMoves(scope)
     const unreconciled = log
       .unreconciled()
       .filter((scope) => !named.has(scope) && !inDoubt.has(scope))
-      .filter(hasMoves)
+      .filter((scope) => log.hasMovesForBackup(scope))
     return [
       ...aboutSaves(
         'unsaved',
@@ -255,7 +254,7 @@ export class ServerHold {
       ),
       ...aboutSaves(
         'unsaved',
-        log.manual().filter(hasMoves),
+        log.manual().filter((scope) => log.hasMoves(scope)),
         (names) =>
           `has moves since the checkpoints of ${names}, which no session saves during a hold. Use save sessions, or let a Node.js game save them in its listener for the event hold`,
       ),

@@ -8,6 +8,9 @@ import type { LentOpen, LentOpens } from './lent-opens.js'
 const SAVES_AT_ONCE = 8
 /** The time limit for one save, so that a function of the game that never settles does not block every later backup. */
 const SAVE_LIMIT_MS = 60_000
+/** How long the pass of a backup waits, in all, for logins that are in its way. */
+const LOGINS_LIMIT_MS = 5_000
+const LOGINS_RETRY_MS = 200
 
 /** In the background, a thousand saves take about a minute. */
 const BACKGROUND_PAUSE_MS = 50
@@ -20,6 +23,7 @@ interface Sessions {
   readonly isLoggingIn: boolean
   readonly shareRelease: { loadFailed(scope: string, error: unknown): void }
   hasSession(key: string): boolean
+  isOpening(key: string): boolean
 }
 
 /**
@@ -54,19 +58,29 @@ export class OfflineReconciler {
     return this.pass?.left ?? 0
   }
 
-  /** Begins a pass, unless one is under way or this id has had one. Returns how many saves are left. */
+  /** Begins a pass, unless one is under way or the backup with this id has had one. Returns how many saves are left. */
   advance(id?: string): number {
     const { open } = this
     if (!open || this.stopping.aborted) return 0
     if (this.left > 0 || (id !== undefined && this.pass?.id === id)) return this.left
-    const scopes = this.parts.log.unreconciled().filter((scope) => this.isStranded(scope))
+    const { host, log } = this.parts
+    const unreconciled = log.unreconciled()
+    // A backup relies only on what its own pass has read.
+    for (const scope of unreconciled) log.forgetSuperseded(scope)
+    const isForBackup = id !== undefined
+    const scopes = unreconciled.filter(
+      (scope) =>
+        this.isStranded(scope) || (isForBackup && this.sessions.isOpening(scope) && log.hasMoves(scope)),
+    )
+    const untilMs = host.environment.clock.monotonicMs() + LOGINS_LIMIT_MS
     const pass = { id, left: scopes.length }
     this.pass = pass
     this.failure = undefined
     this.missing.clear()
     const work = async () => {
       for (let scope = scopes.pop(); scope; scope = scopes.pop()) {
-        if (!this.stopping.aborted && this.isStranded(scope)) await this.reconcile(open, scope)
+        if (isForBackup) await this.reconcileDespiteLogins(open, scope, untilMs)
+        else if (!this.stopping.aborted && this.isStranded(scope)) await this.reconcile(open, scope)
         pass.left -= 1
       }
     }
@@ -106,6 +120,24 @@ export class OfflineReconciler {
     if (this.open && !this.stopping.aborted && this.isStranded(scope)) await this.reconcile(this.open, scope)
   }
 
+  /** A login, here or on another server, can keep a pass from reading the save. The backup would then report its moves as unsaved. */
+  private async reconcileDespiteLogins(open: OpenOffline, scope: string, untilMs: number): Promise<void> {
+    const { host, log } = this.parts
+    const isDone = async () => {
+      if (this.stopping.aborted) return true
+      const isInUse = this.isStranded(scope)
+        ? (await this.reconcile(open, scope)) === 'in-use'
+        : this.sessions.isOpening(scope)
+      return !isInUse || !log.hasMovesForBackup(scope)
+    }
+    await holdsWithin(
+      host.environment,
+      isDone,
+      untilMs - host.environment.clock.monotonicMs(),
+      LOGINS_RETRY_MS,
+    )
+  }
+
   /**
    * A save with a session is not stranded, even during its login or logout. That of a game in another process is out of
    * reach here.
@@ -115,9 +147,8 @@ export class OfflineReconciler {
     return log.isUnreconciled(scope) && !this.sessions.hasSession(scope) && !log.remoteMark(scope)
   }
 
-  /** A save that is missing, or that a session has, counts as 'done' too, since no later attempt could do more. */
-  private async reconcile(open: OpenOffline, scope: string): Promise<'done' | 'retry'> {
-    this.parts.log.forgetSuperseded(scope)
+  /** A save that is missing counts as 'done' too, since no later attempt could do more. */
+  private async reconcile(open: OpenOffline, scope: string): Promise<'done' | 'in-use' | 'retry'> {
     const deadline = new Deadline({
       environment: this.parts.host.environment,
       timeoutMs: SAVE_LIMIT_MS,
@@ -132,8 +163,9 @@ export class OfflineReconciler {
       return 'done'
     } catch (error) {
       this.sessions.shareRelease.loadFailed(scope, error)
+      if (this.stopping.aborted) return 'done'
       // The session that has the save reconciles it.
-      if (error instanceof SaveInUseError || this.stopping.aborted) return 'done'
+      if (error instanceof SaveInUseError) return 'in-use'
       if (error instanceof NotFoundError) {
         this.missing.add(scope)
         return 'done'

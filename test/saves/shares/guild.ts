@@ -35,6 +35,7 @@ export function network(t: Test) {
     writeErrors: new Map<string, Error>(),
     /** Their writes are stored, and never answered. */
     unanswered: new Set<string>(),
+    beforeWrite: undefined as (() => Promise<void>) | undefined,
   }
 
   function describe() {
@@ -44,6 +45,7 @@ export function network(t: Test) {
       const write: typeof save.write = async (written, context) => {
         database.writes.set(id, (database.writes.get(id) ?? 0) + 1)
         if (database.writeErrors.has(id)) throw database.writeErrors.get(id)
+        if (database.beforeWrite) await database.beforeWrite()
         await save.write(written, context)
         if (database.unanswered.has(id)) await new Promise(() => {})
       }
@@ -101,9 +103,10 @@ export async function guild(t: Test, ofZone?: Options, ofTown?: Options) {
 
 export const logOf = ({ node }: Server) => coreOf(node).durableState.checkpoints
 
-export async function gapsOfBackup({ node }: Server) {
+export async function gapsOfBackup({ node }: Server, beforeHold?: () => Promise<void>) {
   const { meshHold } = coreOf(node)
   for await (const _ of meshHold.reconcile());
+  await beforeHold?.()
   return (await meshHold.release(await meshHold.begin(10_000))).gaps
 }
 

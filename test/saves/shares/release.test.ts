@@ -82,37 +82,61 @@ t.test('a logout whose answer a crash has lost locks nothing while the player pl
 
 for (const defaults of ['0.8', '0.9'] as const)
   for (const move of ['an insertion', 'a take'])
-    t.test(
-      `under ${defaults}, ${move} before such a logout hinders neither a backup nor a departure`,
-      async (t) => {
-        const { database, logIn, mesh, mule, start, take, town, until, zone } = await guild(
-          t,
-          { defaults },
-          { defaults },
-        )
-        zone.node.storage('guild').deposit(COIN, 10)
-        database.unanswered.add('mule')
-        if (move === 'a take') await take(mule, 10)
-        else bankNew(mule, 10)
-        mule.session.close().catch(() => undefined)
-        await mesh.pass(1_000)
-        mesh.crash('zone')
-        database.unanswered.clear()
-        const moved = await logIn(town, 'mule')
-        t.same(moved.session.awaitedServers, [])
-        const restarted = await start('zone', { defaults })
-        t.same(await until(gapsOfBackup(town)), [])
-        t.equal(restarted.node.saves.whyNotLeave(), undefined)
-        t.notOk(moved.session.signal.aborted)
+    t.test(`under ${defaults}, ${move} before such a logout hinders no backup`, async (t) => {
+      const { database, logIn, mesh, mule, start, take, town, until, zone } = await guild(
+        t,
+        { defaults },
+        { defaults },
+      )
+      zone.node.storage('guild').deposit(COIN, 10)
+      database.unanswered.add('mule')
+      if (move === 'a take') await take(mule, 10)
+      else bankNew(mule, 10)
+      mule.session.close().catch(() => undefined)
+      await mesh.pass(1_000)
+      mesh.crash('zone')
+      database.unanswered.clear()
+      const moved = await logIn(town, 'mule')
+      t.same(moved.session.awaitedServers, [])
+      const restarted = await start('zone', { defaults })
+      t.same(await until(gapsOfBackup(town)), [])
+      if (move === 'a take')
+        t.match(restarted.node.saves.whyNotLeave(), /may lack/, 'a departure is for good')
+      t.notOk(moved.session.signal.aborted)
 
-        await until(moved.session.close())
+      const comeBack = async () => {
+        await moved.session.close()
         database.unanswered.add('mule')
         restarted.logIn('mule').catch(() => undefined)
-        await mesh.pass(500)
-        t.same(await until(gapsOfBackup(town)), [], 'also while the player returns')
-        database.unanswered.clear()
-      },
-    )
+        await mesh.sleep('town', 500)
+      }
+      t.same(await until(gapsOfBackup(town, comeBack)), [], 'even if the player returns before the hold')
+      t.match(
+        await until(gapsOfBackup(town)),
+        [{ server: 'zone' }],
+        'a later backup waits for that login in vain',
+      )
+      database.unanswered.clear()
+    })
+
+t.test('a backup waits for a login that is replacing the marks of such a logout', async (t) => {
+  const { database, logIn, mesh, mule, start, town, until } = await guild(t)
+  database.unanswered.add('mule')
+  bankNew(mule, 10)
+  mule.session.close().catch(() => undefined)
+  await mesh.pass(1_000)
+  mesh.crash('zone')
+  database.unanswered.clear()
+  const moved = await logIn(town, 'mule')
+  const restarted = await start('zone')
+  await until(moved.session.close())
+  database.beforeWrite = () => mesh.sleep('zone', 500)
+  const login = restarted.logIn('mule')
+  await mesh.pass(100)
+  t.same(await until(gapsOfBackup(town)), [])
+  await until(login)
+  database.beforeWrite = undefined
+})
 
 t.test('such a take is still undone if a failover loses the logout and the next login', async (t) => {
   const { database, logIn, mesh, mule, players, start, take, town, until, zone } = await guild(t)
@@ -128,7 +152,7 @@ t.test('such a take is still undone if a failover loses the logout and the next 
   await mesh.pass(200)
   const restarted = await start('zone')
   await mesh.pass(3_000)
-  t.notOk(logOf(restarted).hasMoves('player:mule'), 'the save looks superseded')
+  t.notOk(logOf(restarted).hasMovesForBackup('player:mule'), 'the save looks superseded')
 
   mesh.crash('town')
   database.unanswered.clear()
