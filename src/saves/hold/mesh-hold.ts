@@ -60,6 +60,8 @@ interface Attempt {
  * game's store. It also passes the requests of other coordinators to this server's `ServerHold`.
  */
 export class MeshHold {
+  /** The id of the latest `reconcile`. The next hold takes it, so that each server can tell whether it has had that pass. */
+  private passId: string | undefined
   private readonly requests: PeerRequests<HoldAnswer>
   /** The latest hold that this server has asked for, until its release. */
   private attempt: Attempt | undefined
@@ -76,6 +78,7 @@ export class MeshHold {
     const { environment, members, requireReady } = this.parts
     requireReady()
     const request = { step: 'reconcile', id: uuidV7(environment), limitMs: 0 } as const
+    this.passId = request.id
     for (let working = members(); working.length > 0; ) {
       const untilMs = this.nowMs() + ANSWER_TIMEOUT_MS
       const answers = await Promise.all(working.map((server) => this.ask(server, request, untilMs)))
@@ -98,7 +101,8 @@ export class MeshHold {
     const beganMs = this.nowMs()
     if (this.attempt && beganMs < this.attempt.beganMs + this.attempt.request.limitMs)
       throw new OverloadedError('another backup holds the mesh; try again when it has ended')
-    const request = { step: 'hold', id: uuidV7(environment), limitMs } as const
+    const request = { step: 'hold', id: this.passId ?? uuidV7(environment), limitMs } as const
+    this.passId = undefined
     const attempt: Attempt = { request, beganMs, late: new Set(), stopped: new Map() }
     this.attempt = attempt
     const held = await Promise.all(

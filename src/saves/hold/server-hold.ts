@@ -205,13 +205,14 @@ export class ServerHold {
     if (signal.aborted) return
 
     const carrying = sessions.flatMap(({ carriesMarks, scope }) => (carriesMarks ? [scope] : []))
-    this.findings = this.describe({ carrying, hasJobs, jobFailure, missedGames, unsaved: [...unsaved] })
+    this.findings = this.describe({ id, carrying, hasJobs, jobFailure, missedGames, unsaved: [...unsaved] })
     await publishWrites()
     this.handle({ kind: 'stored', id })
     if (!signal.aborted) running.notify()
   }
 
   private describe(found: {
+    readonly id: string
     readonly carrying: readonly string[]
     readonly hasJobs: boolean
     readonly jobFailure: string | undefined
@@ -223,10 +224,11 @@ export class ServerHold {
     const { missing } = reconciler
     const inDoubt = new Set(scopesInDoubt())
     const named = new Set([...found.unsaved, ...found.missedGames])
+    const hasHadPass = reconciler.isLatestPass(found.id)
     const unreconciled = log
       .unreconciled()
       .filter((scope) => !named.has(scope) && !inDoubt.has(scope))
-      .filter((scope) => log.hasMovesForBackup(scope))
+      .filter((scope) => (hasHadPass ? log.hasMovesForBackup(scope) : log.hasMoves(scope)))
     return [
       ...aboutSaves(
         'unsaved',

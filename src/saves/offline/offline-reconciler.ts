@@ -58,6 +58,11 @@ export class OfflineReconciler {
     return this.pass?.left ?? 0
   }
 
+  /** Whether the latest pass was that of the backup with this id. A server that was cut off may have missed it. */
+  isLatestPass(id: string): boolean {
+    return this.pass?.id === id
+  }
+
   /** Begins a pass, unless one is under way or the backup with this id has had one. Returns how many saves are left. */
   advance(id?: string): number {
     const { open } = this
@@ -173,6 +178,7 @@ export class OfflineReconciler {
       if (this.failure === undefined)
         this.parts.logger.warn({ scope, error }, 'a save could not be reconciled through the lent open')
       this.failure = error
+      this.parts.log.forgetSuperseded(scope)
       return 'retry'
     } finally {
       over.abort()

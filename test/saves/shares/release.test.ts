@@ -1,5 +1,6 @@
 import t from 'tap'
 import { InvalidArgumentError } from '../../../src/index.js'
+import { coreOf } from '../../../src/node/internals.js'
 import { bankNew, COIN, cheat, findingsOf, gapsOfBackup, guild, guildOf, logOf, network } from './guild.js'
 
 const REFUSALS = {
@@ -159,6 +160,9 @@ t.test('such a take is still undone if a failover loses the logout and the next 
   await row.write(acknowledged as never, { ...context, replaces: (await row.read(context))!.mark } as never)
   database.writeErrors.set('mule', new Error('read-only after the failover'))
   const keeper = await start('town')
+  const { meshHold } = coreOf(keeper.node)
+  const withoutPass = await until(meshHold.begin(10_000).then((id) => meshHold.release(id)))
+  t.match(withoutPass.gaps, [{ server: 'zone' }], 'a hold trusts no note from before its own pass')
   t.match(await until(gapsOfBackup(keeper)), [{ server: 'zone', detail: /player:mule may lack/ }])
   t.match(restarted.node.saves.whyNotLeave(), /player:mule may lack/)
   database.writeErrors.clear()
