@@ -15,6 +15,8 @@ const YOUNG_LIVES = 20
 const SLACK = 40
 /** Rows that wait to be used again: a fold may just have freed the cells of several replicas. */
 const FREE_ROWS = 120
+/** The failure detector keeps so many heartbeats of each server that stays. A young mesh may have sent fewer. */
+const HEARTBEATS_OF_A_PEER = 64
 
 /** Most entries that a server may keep for each replica that is neither folded nor retired. */
 const FOR_A_REPLICA: Readonly<Record<string, number>> = {
@@ -86,7 +88,12 @@ export function noGrowth(run: Run): Checker {
   const mostOf = (place: string): number => {
     const replicas = FOLDS_FORMER_REPLICAS ? names() : lives()
     const ofThePast = replicas * (FOR_A_REPLICA[place] ?? 0) + names() * (FOR_A_NAME[place] ?? 0)
-    return (young.get(place) ?? 0) + ofThePast + (place === 'FreeRows.chunks[]' ? FREE_ROWS : SLACK)
+    const fullWindows = place === 'ArrivalHistory.gaps' ? HEARTBEATS_OF_A_PEER * (run.members.length - 1) : 0
+    return (
+      Math.max(young.get(place) ?? 0, fullWindows) +
+      ofThePast +
+      (place === 'FreeRows.chunks[]' ? FREE_ROWS : SLACK)
+    )
   }
 
   return {
