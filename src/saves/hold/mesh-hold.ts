@@ -26,6 +26,8 @@ const ANSWER_TIMEOUT_MS = 3_000
 /** The fractions of a hold's time limit after which the backup stops waiting for a server's answer, and for its writes. */
 const HOLDING_FRACTION = 0.6
 const CATCHING_UP_FRACTION = 0.8
+/** A backup only probes the stores between its pass and its hold, so an older pass is that of an abandoned backup. */
+const PASS_VALID_MS = 30_000
 
 export interface MeshHoldParts {
   readonly serverId: string
@@ -60,8 +62,8 @@ interface Attempt {
  * game's store. It also passes the requests of other coordinators to this server's `ServerHold`.
  */
 export class MeshHold {
-  /** The id of the latest `reconcile`. The next hold takes it, so that each server can tell whether it has had that pass. */
-  private passId: string | undefined
+  /** The latest `reconcile`. The hold that follows it takes its id, so that each server can tell whether it has had that pass. */
+  private pass: { readonly id: string; readonly validUntilMs: number } | undefined
   private readonly requests: PeerRequests<HoldAnswer>
   /** The latest hold that this server has asked for, until its release. */
   private attempt: Attempt | undefined
@@ -78,10 +80,10 @@ export class MeshHold {
     const { environment, members, requireReady } = this.parts
     requireReady()
     const request = { step: 'reconcile', id: uuidV7(environment), limitMs: 0 } as const
-    this.passId = request.id
     for (let working = members(); working.length > 0; ) {
       const untilMs = this.nowMs() + ANSWER_TIMEOUT_MS
       const answers = await Promise.all(working.map((server) => this.ask(server, request, untilMs)))
+      this.pass = { id: request.id, validUntilMs: this.nowMs() + PASS_VALID_MS }
       const counts = answers.map((answer) => (typeof answer === 'string' ? 0 : answer.count))
       working = working.filter((_, index) => counts[index]! > 0)
       yield counts.reduce((sum, count) => sum + count, 0)
@@ -101,8 +103,9 @@ export class MeshHold {
     const beganMs = this.nowMs()
     if (this.attempt && beganMs < this.attempt.beganMs + this.attempt.request.limitMs)
       throw new OverloadedError('another backup holds the mesh; try again when it has ended')
-    const request = { step: 'hold', id: this.passId ?? uuidV7(environment), limitMs } as const
-    this.passId = undefined
+    const id = this.pass && beganMs < this.pass.validUntilMs ? this.pass.id : uuidV7(environment)
+    const request = { step: 'hold', id, limitMs } as const
+    this.pass = undefined
     const attempt: Attempt = { request, beganMs, late: new Set(), stopped: new Map() }
     this.attempt = attempt
     const held = await Promise.all(

@@ -1,4 +1,4 @@
-import t from 'tap'
+import t, { type Test } from 'tap'
 import { InvalidArgumentError } from '../../../src/index.js'
 import { coreOf } from '../../../src/node/internals.js'
 import { bankNew, COIN, cheat, findingsOf, gapsOfBackup, guild, guildOf, logOf, network } from './guild.js'
@@ -139,8 +139,10 @@ t.test('a backup waits for a login that is replacing the marks of such a logout'
   database.beforeWrite = undefined
 })
 
-t.test('such a take is still undone if a failover loses the logout and the next login', async (t) => {
-  const { database, logIn, mesh, mule, players, start, take, town, until, zone } = await guild(t)
+/** A crash hides a take's stored logout, and `zone` finds that save superseded. `failOver` brings the save before the take back. */
+async function supersededTake(t: Test) {
+  const scene = await guild(t)
+  const { database, mesh, mule, players, start, take, town, zone } = scene
   const [row, context] = [players.of('mule'), { signal: new AbortController().signal }]
   zone.node.storage('guild').deposit(COIN, 10)
   const acknowledged = (await row.read(context))!
@@ -155,11 +157,32 @@ t.test('such a take is still undone if a failover loses the logout and the next 
   await mesh.pass(3_000)
   t.notOk(logOf(restarted).hasMovesForBackup('player:mule'), 'the save looks superseded')
 
-  mesh.crash('town')
-  database.unanswered.clear()
-  await row.write(acknowledged as never, { ...context, replaces: (await row.read(context))!.mark } as never)
-  database.writeErrors.set('mule', new Error('read-only after the failover'))
-  const keeper = await start('town')
+  async function failOver() {
+    mesh.crash('town')
+    database.unanswered.clear()
+    await row.write(acknowledged as never, { ...context, replaces: (await row.read(context))!.mark } as never)
+    database.writeErrors.set('mule', new Error('read-only after the failover'))
+    return start('town')
+  }
+  return { ...scene, failOver, restarted }
+}
+
+t.test('a hold does not trust the pass of an abandoned backup', async (t) => {
+  const { failOver, mesh, restarted, until } = await supersededTake(t)
+  const { meshHold } = coreOf(restarted.node)
+  const reconcile = async () => {
+    for await (const _ of meshHold.reconcile());
+  }
+  await until(reconcile())
+  await failOver()
+  await mesh.pass(60_000)
+  const { gaps } = await until(meshHold.begin(10_000).then((id) => meshHold.release(id)))
+  t.match(gaps, [{ server: 'zone', detail: /player:mule may lack/ }])
+})
+
+t.test('such a take is still undone if a failover loses the logout and the next login', async (t) => {
+  const { database, failOver, logIn, mesh, restarted, until } = await supersededTake(t)
+  const keeper = await failOver()
   const { meshHold } = coreOf(keeper.node)
   const withoutPass = await until(meshHold.begin(10_000).then((id) => meshHold.release(id)))
   t.match(withoutPass.gaps, [{ server: 'zone' }], 'a hold trusts no note from before its own pass')
