@@ -1,3 +1,4 @@
+import { HEARTBEAT_WINDOW } from '../../src/mesh/gossip/core/failure-detector.js'
 import { coreOf } from '../../src/node/internals.js'
 import type { MeshNode } from '../../src/node/mesh-node.js'
 import { CellKind, type ObjectValue } from '../../src/state/model/cell.js'
@@ -15,8 +16,6 @@ const YOUNG_LIVES = 20
 const SLACK = 40
 /** Rows that wait to be used again: a fold may just have freed the cells of several replicas. */
 const FREE_ROWS = 120
-/** The failure detector keeps so many heartbeats of each server that stays. A young mesh may have sent fewer. */
-const HEARTBEATS_OF_A_PEER = 64
 
 /** Most entries that a server may keep for each replica that is neither folded nor retired. */
 const FOR_A_REPLICA: Readonly<Record<string, number>> = {
@@ -88,7 +87,8 @@ export function noGrowth(run: Run): Checker {
   const mostOf = (place: string): number => {
     const replicas = FOLDS_FORMER_REPLICAS ? names() : lives()
     const ofThePast = replicas * (FOR_A_REPLICA[place] ?? 0) + names() * (FOR_A_NAME[place] ?? 0)
-    const fullWindows = place === 'ArrivalHistory.gaps' ? HEARTBEATS_OF_A_PEER * (run.members.length - 1) : 0
+    // A young mesh may not have filled the failure detector's window for each server that stays.
+    const fullWindows = place === 'ArrivalHistory.gaps' ? HEARTBEAT_WINDOW * (run.members.length - 1) : 0
     return (
       Math.max(young.get(place) ?? 0, fullWindows) +
       ofThePast +

@@ -13,7 +13,7 @@ export interface FailureDetectorOptions {
 }
 
 /** Heartbeats remembered for mean and deviation. */
-const WINDOW = 64
+export const HEARTBEAT_WINDOW = 64
 /**
  * The minimum standard deviation, as a fraction of the expected interval. Without it, perfectly regular heartbeats
  * would make the slightest delay look fatal.
@@ -39,7 +39,7 @@ export class ArrivalHistory {
     if (gap <= 0) return
     // Cap the sample, because one long silence would inflate the mean and make the detector slow.
     this.gaps.push(Math.min(gap, this.options.intervalMs + this.options.acceptablePauseMs))
-    if (this.gaps.length > WINDOW) this.gaps.shift()
+    if (this.gaps.length > HEARTBEAT_WINDOW) this.gaps.shift()
   }
 
   /**
