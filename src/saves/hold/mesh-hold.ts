@@ -63,7 +63,7 @@ interface Attempt {
  */
 export class MeshHold {
   /** The latest `reconcile`. The hold that follows it takes its id, so that each server can tell whether it has had that pass. */
-  private pass: { readonly id: string; readonly validUntilMs: number } | undefined
+  private pass: { readonly id: string; validUntilMs: number } | undefined
   private readonly requests: PeerRequests<HoldAnswer>
   /** The latest hold that this server has asked for, until its release. */
   private attempt: Attempt | undefined
@@ -80,10 +80,13 @@ export class MeshHold {
     const { environment, members, requireReady } = this.parts
     requireReady()
     const request = { step: 'reconcile', id: uuidV7(environment), limitMs: 0 } as const
+    // Later rounds only extend the pass, since an id that one hold has taken must not serve another.
+    const pass = { id: request.id, validUntilMs: 0 }
+    this.pass = pass
     for (let working = members(); working.length > 0; ) {
       const untilMs = this.nowMs() + ANSWER_TIMEOUT_MS
       const answers = await Promise.all(working.map((server) => this.ask(server, request, untilMs)))
-      this.pass = { id: request.id, validUntilMs: this.nowMs() + PASS_VALID_MS }
+      pass.validUntilMs = this.nowMs() + PASS_VALID_MS
       const counts = answers.map((answer) => (typeof answer === 'string' ? 0 : answer.count))
       working = working.filter((_, index) => counts[index]! > 0)
       yield counts.reduce((sum, count) => sum + count, 0)

@@ -180,6 +180,24 @@ t.test('a hold does not trust the pass of an abandoned backup', async (t) => {
   t.match(gaps, [{ server: 'zone', detail: /player:mule may lack/ }])
 })
 
+t.test('a backup succeeds although the hold of another fell into its pass', async (t) => {
+  const { database, mesh, mule, start, take, town, until, zone } = await guild(t, { defaults: '0.8' })
+  zone.node.storage('guild').deposit(COIN, 10)
+  database.writeErrors.set('mule', new Error('down'))
+  await take(mule, 10)
+  await mesh.pass(200)
+  mesh.crash('zone')
+  await start('zone', { defaults: '0.8', reconcileAtStart: false })
+  database.writeErrors.clear()
+  database.beforeWrite = () => mesh.sleep('zone', 3_000)
+  const backup = gapsOfBackup(town)
+  await mesh.pass(400)
+  const { meshHold } = coreOf(town.node)
+  await until(meshHold.begin(2_000).then((id) => meshHold.release(id)))
+  t.same(await until(backup), [])
+  database.beforeWrite = undefined
+})
+
 t.test('such a take is still undone if a failover loses the logout and the next login', async (t) => {
   const { database, failOver, logIn, mesh, restarted, until } = await supersededTake(t)
   const keeper = await failOver()
