@@ -8,7 +8,6 @@ import { gameOn, storedItems } from './game.js'
 const GOLD = 'a:gold'
 const scope = { player: 'steve' }
 const STEP_MS = 25_000
-t.setTimeout(150_000)
 
 /**
  * Steve has saved 100 gold and lost them. He has then taken 30 from the bank on `zone`. `undo` takes that back under a clock
