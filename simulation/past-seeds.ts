@@ -169,6 +169,7 @@ export const PAST_SEEDS: readonly (readonly [seed: number, workload: string, wha
   [31844305905307, 'backups', 'the copied server reads from one whose link is silent but still open'],
   [122729692925059, 'mixed', 'a backup reads unsynced writes, and the server then loses power'],
   [86771270221824, 'storage-mod', 'a refused anchor is adopted among the writes that a recovery gives up'],
+  [139643605221377, 'storage-mod', 'a table without a revision meets a new disk that is catching up'],
   [50308147445760, 'deals', 'a group ends a session whose own write is still under way'],
   [101416169046016, 'deals', 'a clock is set back during a session that precedes the restored save'],
   [132432624746496, 'deals', 'a clock before 1970 gives all lines of a server the same time'],

@@ -25,10 +25,11 @@ export interface StoreFreshnessOptions {
 export class StoreFreshness {
   /** Whether a read barrier has passed since the copy was loaded or has last gone back. A later partition does not clear this. */
   isCurrent = false
+  /** False on a new disk, where the copy passes through all earlier states as it catches up. */
+  readonly hadCopy: boolean
   /** It is at least 1, so that an emptied store always counts as having gone back. */
   private confirmedRevision = 1
   private patienceEndMs: number
-  private readonly hadCopy: boolean
   /** One for each part of the node that follows `isCurrent`. */
   private readonly listeners: (() => void)[] = []
   private isAsking = false

@@ -24,7 +24,7 @@ export interface RegistryMirrorParts<Stored extends Entity>
   extends HostTableParts<Stored>,
     MeshEntitiesParts {
   readonly type: EntityType<Stored>
-  readonly freshness: Pick<StoreFreshness, 'isCurrent' | 'restOfPatienceMs'>
+  readonly freshness: Pick<StoreFreshness, 'hadCopy' | 'isCurrent' | 'restOfPatienceMs'>
   readonly adoption: TableAdoption | undefined
   readonly discardUnknown: boolean
   /** Gets the rows that a comparison keeps and no earlier one has reported. It must not throw. */
@@ -352,8 +352,11 @@ export class RegistryMirror<Stored extends Entity> {
 
   /** A table that is ahead of the copy, or still has rows to adopt, could only lose by this. */
   private async fillFromOwnCopy(): Promise<void> {
-    const { adoption, past, store } = this.parts
-    if (this.table.revision > store.revision || adoption?.hasWork) return
+    const { adoption, freshness, past, store } = this.parts
+    const { ids, revision } = this.table
+    // Without a stored revision this is a guess: rows that are older than the disk may have seen more than its copy.
+    const mayBeAhead = revision > 0 ? revision > store.revision : ids.size > 0 && !freshness.hadCopy
+    if (mayBeAhead || adoption?.hasWork) return
     this.historyId = past.history().id
     for (const entity of this.outdated(this.listChosen(new MeshEntities(this.parts))))
       await this.table.register(entity)

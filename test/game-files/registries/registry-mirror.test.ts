@@ -1,5 +1,6 @@
 import fc from 'fast-check'
 import t from 'tap'
+import { NoQuorumError } from '../../../src/base/model/errors.js'
 import { silentLogger } from '../../../src/base/model/logger.js'
 import { WorldPosition } from '../../../src/base/model/world-position.js'
 import type { Anchor } from '../../../src/consensus/registry/anchor.js'
@@ -52,14 +53,21 @@ class StoringTable extends Table {
   }
 }
 
-function mirrorOf(mesh: RegistryMesh, table: Table, changes: RegistryChange<Anchor>[] = []) {
+const CURRENT = { hadCopy: true, isCurrent: true, restOfPatienceMs: 0 }
+
+function mirrorOf(
+  mesh: RegistryMesh,
+  table: Table,
+  changes: RegistryChange<Anchor>[] = [],
+  freshness = CURRENT,
+) {
   const server = mesh.servers[0]!
   const mirror = new RegistryMirror<Anchor>({
     store: server.store,
     type: ANCHOR,
     tombstones: server.parts.tombstones,
     past: { entries: () => new Map(), history: () => ({ id: 'first', firstRevision: 0 }) },
-    freshness: { isCurrent: true, restOfPatienceMs: 0 },
+    freshness,
     adoption: undefined,
     alert: silentLogger.warn,
     worlds: undefined,
@@ -105,6 +113,30 @@ t.test('a delegate gets the present anchors, each change, and what it missed whi
   t.same([...table.anchors.keys()], [third.id])
   await again.stop()
 })
+
+for (const [which, hadCopy, hasRows, isFilled] of [
+  ['a table with rows gets nothing from the copy on a new disk', false, true, false],
+  ['an empty table gets the copy on a new disk', false, false, true],
+  ['a table with rows gets the copy with which the server has started', true, true, true],
+] as const)
+  t.test(`without a majority and a stored revision, ${which}`, async (t) => {
+    const mesh = new RegistryMesh()
+    const { anchors } = mesh.server('a')
+    const first = await mesh.settle(anchors.create(at(1)))
+    const second = await mesh.settle(anchors.create(at(2)))
+    const table = new Table()
+    if (hasRows) table.anchors.set(first.id, first)
+    const barrier = t.capture(mesh.servers[0]!.store, 'barrier', () =>
+      Promise.reject(new NoQuorumError('the copy is catching up')),
+    )
+    const mirror = mirrorOf(mesh, table, [], { ...CURRENT, hadCopy, isCurrent: false })
+    await mesh.settle(mirror.caughtUp())
+    t.equal(table.anchors.has(second.id), isFilled)
+    barrier.restore()
+    await mesh.settle(mirror.registered(second))
+    t.same([...table.anchors.keys()], [first.id, second.id])
+    await mirror.stop()
+  })
 
 const step = fc.oneof(
   fc.record({ kind: fc.constant('create' as const), x: fc.integer({ min: 0, max: 5 }) }),
