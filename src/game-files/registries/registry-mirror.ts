@@ -354,8 +354,9 @@ export class RegistryMirror<Stored extends Entity> {
   private async fillFromOwnCopy(): Promise<void> {
     const { adoption, freshness, past, store } = this.parts
     const { ids, revision } = this.table
+    const isFirstCatchUp = !freshness.hadCopy && !freshness.isCurrent
     // Without a stored revision this is a guess: rows that are older than the disk may have seen more than its copy.
-    const mayBeAhead = revision > 0 ? revision > store.revision : ids.size > 0 && !freshness.hadCopy
+    const mayBeAhead = revision > 0 ? revision > store.revision : ids.size > 0 && isFirstCatchUp
     if (mayBeAhead || adoption?.hasWork) return
     this.historyId = past.history().id
     for (const entity of this.outdated(this.listChosen(new MeshEntities(this.parts))))

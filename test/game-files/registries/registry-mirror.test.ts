@@ -138,6 +138,21 @@ for (const [which, hadCopy, hasRows, isFilled] of [
     await mirror.stop()
   })
 
+t.test('a copy on a new disk that has been current reaches a table with rows during a split', async (t) => {
+  const mesh = new RegistryMesh()
+  const { anchors } = mesh.server('a')
+  const deleted = await mesh.settle(anchors.create(at(1)))
+  await mesh.settle(anchors.delete(deleted.id))
+  const created = await mesh.settle(anchors.create(at(2)))
+  const table = new Table()
+  table.anchors.set(deleted.id, deleted)
+  t.capture(mesh.servers[0]!.store, 'barrier', () => Promise.reject(new NoQuorumError('the mesh is split')))
+  const mirror = mirrorOf(mesh, table, [], { ...CURRENT, hadCopy: false })
+  await mesh.settle(mirror.caughtUp())
+  t.same([...table.anchors.keys()], [deleted.id, created.id])
+  await mirror.stop()
+})
+
 const step = fc.oneof(
   fc.record({ kind: fc.constant('create' as const), x: fc.integer({ min: 0, max: 5 }) }),
   fc.record({ kind: fc.constant('update' as const), x: fc.integer({ min: 0, max: 5 }) }),
