@@ -6,10 +6,10 @@
 import { ConfigError } from '../base/model/errors.js'
 
 /** The version whose better defaults a game has adopted, together with those of all earlier ones. */
-export type DefaultsVersion = '0.8' | '0.9'
+export type DefaultsVersion = '0.8' | '0.9' | '0.10'
 
-/** Oldest first. */
-const VERSIONS: readonly DefaultsVersion[] = ['0.8', '0.9']
+/** Oldest first. Only this order compares them, because as text '0.10' comes before '0.8'. */
+const VERSIONS: readonly DefaultsVersion[] = ['0.8', '0.9', '0.10']
 
 export const BETTER_DEFAULTS = {
   keepsCounts: {
@@ -51,9 +51,9 @@ export function hasDefault(adopted: DefaultsVersion | undefined, name: BetterDef
 /** @throws ConfigError */
 export function checkDefaults(adopted: DefaultsVersion | undefined): void {
   if (adopted === undefined || VERSIONS.includes(adopted)) return
-  const known = VERSIONS.map((version) => `'${version}'`).join(' or ')
+  const known = VERSIONS.map((version) => `'${version}'`).join(', ')
   throw new ConfigError(
-    `defaults: the text ${known} expected; those of a later version need a later silo-mesh`,
+    `defaults: one of the texts ${known} expected; those of a later version need a later silo-mesh`,
   )
 }
 

@@ -2,8 +2,8 @@ import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import t, { type Test } from 'tap'
 import { memorySaves } from '../../src/index.js'
-import { BETTER_DEFAULTS } from '../../src/server/defaults.js'
-import type { ItemCounts, SaveDescription } from '../../src/server.js'
+import { BETTER_DEFAULTS, type BetterDefault, hasDefault } from '../../src/server/defaults.js'
+import type { DefaultsVersion, ItemCounts, SaveDescription } from '../../src/server.js'
 import { TestMesh, type TestServerOptions } from '../../src/testing.js'
 import { ROOT } from '../project.js'
 
@@ -20,7 +20,7 @@ function network(t: Test) {
   const until = <Value>(promise: Promise<Value>) => mesh.passUntil(promise, { timeoutMs: 120_000 })
   async function start(name: string, options: Partial<TestServerOptions<State, State>> = {}) {
     const server = await mesh.startServer(name, {
-      defaults: '0.9',
+      defaults: '0.10',
       player: GOLD,
       chunk: GOLD,
       logger,
@@ -56,8 +56,20 @@ t.test('the manual has a row for each better default, and a server without them 
   const { logged, start } = network(t)
   await start('hub')
   await start('zone', WITHOUT)
-  t.match(logged(/without defaults/), [/'0\.9', so an emptied count/])
+  t.match(logged(/without defaults/), [/'0\.10', so an emptied count/])
   await t.rejects(start('odd', { defaults: 0.8 as never }), { code: 'CONFIG_INVALID' })
+})
+
+t.test('a version includes the defaults of all earlier ones, and none of a later one', async (t) => {
+  const names = Object.keys(BETTER_DEFAULTS) as BetterDefault[]
+  const sinceOf = (adopted: DefaultsVersion) =>
+    new Set(names.filter((name) => hasDefault(adopted, name)).map((name) => BETTER_DEFAULTS[name].since))
+  t.same([...sinceOf('0.8')], ['0.8'])
+  t.same([...sinceOf('0.9')], ['0.8', '0.9'])
+  t.same(
+    names.filter((name) => !hasDefault('0.10', name)),
+    [],
+  )
 })
 
 t.test(

@@ -9,7 +9,7 @@ import { CHUNK, containersOf, HOPPER_STOCK, HopperChunk, type Hoppers } from './
 import { accepting, containerOf, type LoggedIn, type LoginOptions, type PlayerState } from './log-in.js'
 import type { StoreFaults } from './store-faults.js'
 
-export const LATEST_DEFAULTS: DefaultsVersion = '0.9'
+export const LATEST_DEFAULTS: DefaultsVersion = '0.10'
 
 /** Starts a server as the manual teaches. */
 export async function startDescribedGame(
