@@ -501,6 +501,7 @@ export const NODE_OPTIONS = {
   namesakeStaysOut: {
     schema: v.boolean(),
     default: false,
+    inFile: true,
     meaning:
       "whether a process that is refused beside a running server of its name stays out until it is restarted; defaults: '0.9' of silo-mesh/server turns it on",
   },

@@ -16,8 +16,6 @@ const OPTIONS = {
   beats: { ...NODE_OPTIONS.beats, inFile: true },
   preloadOnTake: { ...NODE_OPTIONS.preloadOnTake, inFile: true },
 } as const
-/** Version 0.7.0 started with any value in the variables of these, so a wrong one is only a warning. */
-const OF_BUSY_SERVERS = ['batchContainers', 'beats', 'preloadOnTake']
 
 /**
  * Reads the options for `MeshNode.start` from the `SILO_MESH_*` variables, such as `SILO_MESH_SERVER_ID` for `serverId`.
@@ -43,15 +41,8 @@ export function readOptionVariables(
   own: OwnVariables = {},
 ): Partial<MeshNodeOptions> {
   // The game passes this one to `serveAdmin` itself.
-  const { SILO_MESH_HTTP: _, ...others }: Record<string, string | undefined> = variables
-  const unreadable = OF_BUSY_SERVERS.map(variableOf).filter(
-    (name) => !/^(true|false|)$/i.test(others[name] ?? ''),
-  )
-  for (const name of unreadable) delete others[name]
-  const warnings = unreadable.map(
-    (name) => `the variable ${name} has no effect, because it is neither true nor false`,
-  )
-  for (const warning of [...warnings, ...idleVariables(OPTIONS, others, own)]) {
+  const { SILO_MESH_HTTP: _, ...others } = variables
+  for (const warning of idleVariables(OPTIONS, others, own)) {
     if (defaults.logger) defaults.logger.warn({}, warning)
     else (defaults.environment ?? createRealEnvironment()).warn?.(warning)
   }

@@ -17,6 +17,8 @@ const UTF16_MARK = '\ufffd\ufffd'
 
 const PREFIX = 'SILO_MESH_'
 const READ_ELSEWHERE = ['DATA_DIR', 'TOKEN', 'LOG_LEVEL', 'LOG_FORMAT', 'BACKEND_PASSWORD']
+/** Earlier releases started with any value in the variables of these options, so a wrong one is only a warning. */
+const ONCE_UNREAD = ['batchContainers', 'beats', 'preloadOnTake', 'namesakeStaysOut'].map(variableOf)
 const FORMS: Readonly<Record<string, string>> = {
   boolean: 'true or false',
   number: 'a number without a unit',
@@ -35,9 +37,14 @@ export function readVariables(table: Table, variables: Variables): Record<string
   return Object.fromEntries(
     rowsInFile(table).flatMap(([name, row]) => {
       const text = variables[variableOf(name)]
-      return text ? [[snakeCase(name), readVariable(name, row, text)]] : []
+      if (!text || isPassedOver(variableOf(name), text)) return []
+      return [[snakeCase(name), readVariable(name, row, text)]]
     }),
   )
+}
+
+function isPassedOver(variable: string, text = ''): boolean {
+  return ONCE_UNREAD.includes(variable) && !/^(true|false|)$/i.test(text)
 }
 
 /** A variable holds what the flag takes, JSON, plain text or a list with commas, whichever the option accepts. */
@@ -107,6 +114,8 @@ export function idleVariables(
     if (name.startsWith(UTF16_MARK))
       return ['an env file is in UTF-16, so none of its variables has any effect. Save that file as UTF-8']
     const typed = name.slice(PREFIX.length)
+    if (known.includes(typed) && isPassedOver(name, variables[name]))
+      return [`the variable ${name} has no effect, because it is neither true nor false`]
     if (!name.startsWith(PREFIX) || known.includes(typed) || READ_ELSEWHERE.includes(typed)) return []
     // No variable holds the secret itself.
     if (typed !== 'SECRET' && unread.has(name))
