@@ -3,7 +3,7 @@ import { type ItemCounts, startServer } from 'silo-mesh/server'
 
 // Describe a player once. Without further settings, the server runs alone and keeps everything in ./data.
 await using server = await startServer({
-  defaults: '0.9',
+  defaults: '0.10',
   player: {
     create: () => ({ level: 1, bag: { 'minecraft:diamond': 64 } as ItemCounts }),
     inventory: (hero) => hero.bag,

@@ -5,7 +5,7 @@ type Hero = { bag: { coin: number } }
 
 // In your project, import these from the game: the options of its startServer, and its own logic.
 const game = {
-  defaults: '0.9',
+  defaults: '0.10',
   player: { create: (): Hero => ({ bag: { coin: 100 } }), inventory: (hero: Hero) => hero.bag },
 } as const
 

@@ -292,7 +292,7 @@ t.test('the examples do what they say', async (t) => {
 t.test('every example of startServer has the better defaults', async (t) => {
   for (const name of readdirSync(EXAMPLES))
     for (const [, next] of readFileSync(join(EXAMPLES, name), 'utf8').matchAll(/startServer\(.*\n(.*)/g))
-      t.equal(next!.trim(), "defaults: '0.9',", name)
+      t.equal(next!.trim(), "defaults: '0.10',", name)
 })
 
 t.test("the README's example says the same when it is run again", async (t) => {

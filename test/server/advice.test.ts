@@ -12,7 +12,7 @@ import { until } from '../until.js'
 async function start(t: Test, folder: string, variables = {}) {
   const { logger, warnings } = warningsOf()
   const server = await startServer({
-    defaults: '0.9',
+    defaults: '0.10',
     player: { create: () => ({ visits: 0, bag: { gold: 64 } }), inventory: (hero) => hero.bag },
     serverId: 'home',
     itemNamespace: 'game',
