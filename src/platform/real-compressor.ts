@@ -2,6 +2,7 @@ import { promisify } from 'node:util'
 import {
   constants,
   deflateRaw,
+  deflateRawSync,
   type InputType,
   inflateRaw,
   inflateRawSync,
@@ -23,6 +24,8 @@ const MAX_PIECE_BYTES = 68 * 1024
 
 /** The most output that is made in the main thread, which takes about 0.2 ms. It holds any usual bulk frame. */
 const SMALL_BYTES = 128 * 1024
+/** The most input that is compressed in the main thread, which takes about 0.5 ms. */
+const SMALL_INPUT_BYTES = 33 * 1024
 
 /** With the option `info` the result says how much of the input was used. */
 interface Inflated {
@@ -42,6 +45,8 @@ const inflateNow = inflateRawSync as unknown as (data: InputType, options: ZlibO
 export function createRealCompressor(): Compressor {
   return {
     compress: (data) => deflate(data, { level: LEVEL }),
+    compressSmall: (data) =>
+      data.length > SMALL_INPUT_BYTES ? undefined : deflateRawSync(data, { level: LEVEL }),
     decompress: async (data, maxBytes) => {
       try {
         const chunkSize = pieceBytes(data)

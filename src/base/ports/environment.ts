@@ -318,6 +318,8 @@ export interface DiskLock {
 export interface Compressor {
   /** Gives the compressed bytes, which only `decompress` needs to understand. */
   compress(data: Uint8Array): Promise<Uint8Array>
+  /** Compresses at once if that takes a fraction of a millisecond. Otherwise it returns undefined, and `compress` is used. */
+  compressSmall?(data: Uint8Array): Uint8Array | undefined
   /** @throws FrameError when damaged or when the result would exceed `maxBytes`. */
   decompress(data: Uint8Array, maxBytes: number): Promise<Uint8Array>
   /**

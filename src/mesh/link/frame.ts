@@ -14,7 +14,7 @@ export const MAX_FRAME_BYTES = 512 * 1024
 export const MAX_MESSAGES_PER_FRAME = 8192
 /**
  * Smaller bodies are sent as they are. That includes the writes of one tick, which are too few to repay
- * the cost of setting up zlib for every link.
+ * the cost of setting up zlib for every link. `FrameCompression` makes an exception for what many links share.
  */
 export const COMPRESS_ABOVE_BYTES = 32 * 1024
 /** What a length adds to its message: MAX_MESSAGE_BYTES takes three bytes. */

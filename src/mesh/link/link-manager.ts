@@ -20,6 +20,7 @@ import { checkAdvertised } from './advertised-address.js'
 import { BACKEND_SCHEMES, serverAtBackend } from './backend-address.js'
 import { Dialler, type DialNeed, type DialOutcome } from './dialler.js'
 import { EventQueue } from './event-queue.js'
+import { FrameCompression } from './frame-compression.js'
 import { Greeting, type GreetingOutcome } from './greeting.js'
 import {
   decodeHello,
@@ -73,6 +74,7 @@ export class LinkManager {
   /** The features of this server's hello on each channel. */
   private readonly sentFeatures = new WeakMap<Channel, readonly string[]>()
   private readonly turns: Turns
+  private readonly compression: FrameCompression | undefined
   private readonly ways: Transports
   private readonly features: readonly string[]
   private readonly stopping = new AbortController()
@@ -86,7 +88,7 @@ export class LinkManager {
         `the mesh secret has ${options.secret.length} bytes; ${MIN_SECRET_BYTES} are needed`,
       )
     }
-    const { clock, processName, scheduler, random } = options.environment
+    const { clock, compressor, processName, scheduler, random } = options.environment
     this.instanceId = Buffer.from(random.bytes(INSTANCE_ID_BYTES)).toString('hex')
     this.features = [
       ...(options.compression === false ? [] : [DEFLATE_FEATURE]),
@@ -96,6 +98,7 @@ export class LinkManager {
     requireValidHello(this.hello(replicaId(options.serverId, '0')))
     this.refusals = new RefusalLog(clock)
     this.turns = new Turns(clock, scheduler)
+    this.compression = options.compression === false ? undefined : new FrameCompression(compressor)
     this.ways = new Transports(options.environment.network, options.relays ?? [])
     const { signal: stopping } = this.stopping
     this.processes = new PeerProcesses({
@@ -422,7 +425,7 @@ export class LinkManager {
       turns: this.turns,
       joinsQueues: this.options.joinsQueues,
       silentLinkMs: this.options.silentLinkMs,
-      compress: this.options.compression !== false && hello.features.includes(DEFLATE_FEATURE),
+      compression: hello.features.includes(DEFLATE_FEATURE) ? this.compression : undefined,
       onDown: (down, reason) => this.onDown(down, reason),
     })
     if (refusal !== undefined) {

@@ -20,6 +20,11 @@ export class MessageQueue {
     return largest
   }
 
+  some(matches: (message: Uint8Array) => boolean): boolean {
+    for (let at = this.head; at < this.items.length; at++) if (matches(this.items[at]!)) return true
+    return false
+  }
+
   push(message: Uint8Array): void {
     this.items.push(message)
     this.bytes += message.length
@@ -27,18 +32,21 @@ export class MessageQueue {
 
   /**
    * Takes from the front as many as fit `maxBytes` (but one at least) and `maxMessages`. Of a message above
-   * `MAX_MESSAGE_BYTES` it takes one part.
+   * `MAX_MESSAGE_BYTES` it takes one part, and a message that `goesAlone` is never taken with another.
    */
-  take(maxBytes: number, maxMessages: number): Uint8Array[] {
+  take(maxBytes: number, maxMessages: number, goesAlone?: (message: Uint8Array) => boolean): Uint8Array[] {
     const first = this.items[this.head]
     if (first !== undefined && first.length > MAX_MESSAGE_BYTES) return [this.takePart(first)]
     let count = 0
     let taken = 0
     while (count < this.length && count < maxMessages) {
-      const size = this.items[this.head + count]!.length
-      if (count > 0 && taken + size > maxBytes) break
-      taken += size
+      const message = this.items[this.head + count]!
+      if (count > 0 && taken + message.length > maxBytes) break
+      const isAlone = goesAlone?.(message) === true
+      if (count > 0 && isAlone) break
+      taken += message.length
       count += 1
+      if (isAlone) break
     }
     const messages = this.items.slice(this.head, this.head + count)
     this.bytes -= taken

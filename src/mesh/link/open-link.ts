@@ -7,6 +7,7 @@ import { FrameError } from '../../base/model/errors.js'
 import { SILENT_LINK_FLOOR_MS } from '../../base/model/timings.js'
 import type { Channel, ChannelHandler, Environment, Timer } from '../../base/ports/environment.js'
 import { armLimit } from '../../base/util/deadline.js'
+import type { FrameCompression } from './frame-compression.js'
 import { Inbound, messageOf } from './inbound.js'
 import {
   BYE,
@@ -44,8 +45,8 @@ export interface OpenLinkOptions {
   readonly way: number
   readonly environment: Environment
   readonly turns: Turns
-  /** Both sides support compression, and it is enabled here. */
-  readonly compress: boolean
+  /** Set if both sides support compression, and it is enabled here. */
+  readonly compression: FrameCompression | undefined
   /** See `Outbound`. */
   readonly joinsQueues?: boolean | undefined
   /** The silence after which the link is closed. */
@@ -101,7 +102,7 @@ export class OpenLink implements Link {
     this.lastHeardMs = this.openedMs
     this.outbound = new Outbound(
       channel,
-      options.compress ? environment.compressor : undefined,
+      options.compression,
       this.counters,
       {
         bulkDrained: () => this.handler?.bulkDrained(),

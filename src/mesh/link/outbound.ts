@@ -1,7 +1,8 @@
 import { MAX_MESSAGE_BYTES, MAX_PARTED_BYTES } from '../../base/codec/wire-value.js'
 import { InvalidArgumentError } from '../../base/model/errors.js'
-import type { Channel, Compressor } from '../../base/ports/environment.js'
-import { COMPRESS_ABOVE_BYTES, compressedFrame, encodeFrame, MAX_MESSAGES_PER_FRAME } from './frame.js'
+import type { Channel } from '../../base/ports/environment.js'
+import { COMPRESS_ABOVE_BYTES, encodeFrame, MAX_MESSAGES_PER_FRAME } from './frame.js'
+import type { FrameCompression, PreparedFrame } from './frame-compression.js'
 import {
   type LinkCounters,
   MAX_BULK_QUEUE_BYTES,
@@ -65,11 +66,13 @@ export class Outbound {
   private flushQueued = false
   private bulkRefused = false
   private closed = false
+  private readonly hasOwnFrame = (message: Uint8Array): boolean =>
+    this.compression?.sharedFrameOf(message) !== undefined
 
   constructor(
     private readonly channel: Channel,
     /** Undefined: this link does not compress. */
-    private readonly compressor: Compressor | undefined,
+    private readonly compression: FrameCompression | undefined,
     private readonly counters: LinkCounters,
     private readonly events: OutboundEvents,
     /** Whether a few control and bulk messages share a frame, as the acknowledgements and the delta of a beat do. */
@@ -105,6 +108,7 @@ export class Outbound {
       return false
     }
     this.bulk.push(message)
+    if (!this.dense.has(message)) this.compression?.queued(message)
     this.queueFlush()
     return true
   }
@@ -171,7 +175,8 @@ export class Outbound {
       control.bytes + bulk.bytes <= COMPRESS_ABOVE_BYTES &&
       control.length + bulk.length <= MAX_MESSAGES_PER_FRAME &&
       this.channel.bufferedBytes < BULK_WINDOW_BYTES &&
-      this.unhandledBytes < MAX_UNHANDLED_BYTES
+      this.unhandledBytes < MAX_UNHANDLED_BYTES &&
+      !bulk.some(this.hasOwnFrame)
     )
   }
 
@@ -223,29 +228,24 @@ export class Outbound {
 
   private prepareBulkFrame(): void {
     const queuedBefore = this.bulk.bytes
-    const messages = this.bulk.take(FRAME_TARGET_BYTES, MAX_MESSAGES_PER_FRAME)
+    const messages = this.bulk.take(FRAME_TARGET_BYTES, MAX_MESSAGES_PER_FRAME, this.hasOwnFrame)
     const queuedBytes = queuedBefore - this.bulk.bytes
-    const plain = encodeFrame(messages)
-    const frame: BulkFrame = { plain, messages: messages.length, queuedBytes, ready: plain }
+    const { plain, ready } = this.compression?.sharedFrameOf(messages[0]!) ?? this.frameOf(messages)
+    const frame: BulkFrame = { plain, messages: messages.length, queuedBytes, ready: undefined }
     this.framesAhead.push(frame)
     this.aheadBytes += queuedBytes
-    const isWorthIt = plain.length > COMPRESS_ABOVE_BYTES && !messages.some((each) => this.dense.has(each))
-    if (this.compressor !== undefined && isWorthIt) this.compress(this.compressor, frame)
+    if (!(ready instanceof Promise)) frame.ready = ready
+    else
+      void ready.then((bytes) => {
+        frame.ready = bytes
+        this.flush()
+      })
   }
 
-  private compress(compressor: Compressor, frame: BulkFrame): void {
-    frame.ready = undefined
-    compressor.compress(frame.plain.subarray(1)).then(
-      (body) => {
-        frame.ready = body.length < frame.plain.length - 1 ? compressedFrame(body) : frame.plain
-        this.flush()
-      },
-      () => {
-        // Compression failed for lack of memory or threads, so send the frame uncompressed.
-        frame.ready = frame.plain
-        this.flush()
-      },
-    )
+  private frameOf(messages: readonly Uint8Array[]): PreparedFrame {
+    const plain = encodeFrame(messages)
+    const isWorthIt = plain.length > COMPRESS_ABOVE_BYTES && !messages.some((each) => this.dense.has(each))
+    return { plain, ready: this.compression && isWorthIt ? this.compression.compress(plain) : plain }
   }
 
   private sendFrame(frame: Uint8Array, messages: number): void {

@@ -6,6 +6,7 @@ import { MAX_MESSAGE_BYTES, MAX_PARTED_BYTES } from '../../../src/base/codec/wir
 import { FrameError, InvalidArgumentError } from '../../../src/base/model/errors.js'
 import { SILENT_LINK_FLOOR_MS } from '../../../src/base/model/timings.js'
 import { compressedFrame, encodeFrame, MAX_FRAME_BYTES } from '../../../src/mesh/link/frame.js'
+import { FrameCompression } from '../../../src/mesh/link/frame-compression.js'
 import {
   MAX_INBOUND_BYTES,
   MAX_MESSAGES_PER_SECOND,
@@ -53,7 +54,7 @@ class End {
       },
       environment: world.environment(),
       turns,
-      compress,
+      compression: compress ? new FrameCompression(world.compressor) : undefined,
       onDown: (_link, reason) => this.downs.push(reason),
     })
     this.link.setHandler({
