@@ -1,7 +1,7 @@
 import { InvalidArgumentError } from '../base/model/errors.js'
 import { requireKnownOptions } from '../base/model/options.js'
 import type { Tuning } from '../base/model/tuning.js'
-import type { Scheduler } from '../base/ports/environment.js'
+import type { Environment, Scheduler } from '../base/ports/environment.js'
 import { pause } from '../base/util/deadline.js'
 import type { MeshNodeOptions } from '../node/config/config.js'
 import { MeshNode } from '../node/mesh-node.js'
@@ -12,8 +12,9 @@ import { FOLDERS, type SavePlace } from '../server/places/save-place.js'
 import { kindFor, type NodeSettings, requireTakeOver, splitOptions } from '../server/settings.js'
 import { DEFAULT_DISK_PROFILE } from '../virtual/disk/store.js'
 import { Machine } from '../virtual/machine.js'
-import { DEFAULT_PROFILE, NetworkConditions } from '../virtual/network/conditions.js'
+import { DEFAULT_PROFILE, NetworkConditions, profileWithRoundTrip } from '../virtual/network/conditions.js'
 import { VirtualNetwork } from '../virtual/network/network.js'
+import type { MessageObserver } from '../virtual/network/pipe.js'
 import { databaseLink } from './test-database.js'
 import { TestTime } from './test-time.js'
 
@@ -30,6 +31,11 @@ export interface TestMeshOptions {
   readonly time?: 'virtual' | 'real'
   /** The time of a round trip to the saves of `startServer`, in milliseconds. Default 0. */
   readonly databaseMs?: number
+  /**
+   * The time of a round trip between any two servers, in milliseconds. Messages also have a little jitter, and keep their order.
+   * By default the servers share a local network, in which each pair has its own round trip of up to 10 ms.
+   */
+  readonly roundTripMs?: number
 }
 
 /** Options of a node in a `TestMesh`; all have defaults. */
@@ -58,6 +64,10 @@ interface TestServer {
 export class TestMesh implements AsyncDisposable {
   /** @internal The tuning of the nodes that start from now on. */
   tuning: Partial<Tuning> = {}
+  /** @internal Replaces ports of the nodes that start from now on. */
+  ports: Partial<Environment> = {}
+  /** @internal Is called for each frame that reaches a server. */
+  onFrame: MessageObserver | undefined
   readonly #time: TestTime
   readonly #network: VirtualNetwork
   readonly #servers = new Map<string, TestServer>()
@@ -66,16 +76,19 @@ export class TestMesh implements AsyncDisposable {
   readonly #databaseMs: number
 
   constructor(options: TestMeshOptions = {}) {
-    requireKnownOptions('TestMesh', options, { seed: true, time: true, databaseMs: true })
-    const { databaseMs = 0, seed = 1, time = 'virtual' } = options
-    if (!Number.isFinite(databaseMs) || databaseMs < 0)
-      throw new InvalidArgumentError('databaseMs: a number from 0 on expected')
-    this.#databaseMs = databaseMs
+    requireKnownOptions('TestMesh', options, { seed: true, time: true, databaseMs: true, roundTripMs: true })
+    const { databaseMs = 0, roundTripMs, seed = 1, time = 'virtual' } = options
+    this.#databaseMs = checkDelay('databaseMs', databaseMs)
+    const profile =
+      roundTripMs === undefined
+        ? DEFAULT_PROFILE
+        : profileWithRoundTrip(checkDelay('roundTripMs', roundTripMs) * 1_000)
     this.#time = new TestTime(seed, time === 'real')
     const { kernel } = this.#time
     this.#network = new VirtualNetwork(
       kernel,
-      new NetworkConditions(DEFAULT_PROFILE, kernel.random.fork('network')),
+      new NetworkConditions(profile, kernel.random.fork('network')),
+      (from, to, sentUs, frame) => this.onFrame?.(from, to, sentUs, frame),
     )
   }
 
@@ -104,7 +117,7 @@ export class TestMesh implements AsyncDisposable {
         found: isFirst,
         ...options,
         serverId,
-        environment: { ...environment, tuning: this.tuning },
+        environment: { ...environment, ...this.ports, tuning: this.tuning },
       }),
     )
     server.node = node
@@ -260,4 +273,11 @@ export class TestMesh implements AsyncDisposable {
     this.#servers.set(serverId, server)
     return server
   }
+}
+
+/** @throws InvalidArgumentError */
+function checkDelay(name: string, ms: number): number {
+  if (!Number.isFinite(ms) || ms < 0)
+    throw new InvalidArgumentError(`${name}: a number from 0 on expected, in milliseconds`)
+  return ms
 }

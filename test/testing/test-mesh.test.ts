@@ -1,7 +1,7 @@
 import { spawnSync } from 'node:child_process'
 import t from 'tap'
 import { AbortedError, InvalidArgumentError, NotRunningError } from '../../src/base/model/errors.js'
-import { TestMesh } from '../../src/testing.js'
+import { TestMesh, type TestMeshOptions } from '../../src/testing.js'
 
 const ITEM = 'minecraft:diamond'
 
@@ -66,6 +66,31 @@ t.test('a wait ends with its promise, or with an error', async (t) => {
   await t.rejects(mesh.passUntil(node.storage('vault').withdraw(ITEM, 1)), NotRunningError)
   t.throws(() => mesh.cut('one', 'two'), InvalidArgumentError)
   t.throws(() => new TestMesh({ sead: 1 } as object), InvalidArgumentError)
+})
+
+/** The virtual time that a withdrawal needs to borrow its rights from the other server. */
+async function borrowingMs(options: TestMeshOptions): Promise<number> {
+  await using mesh = new TestMesh(options)
+  const holder = await mesh.start('holder')
+  const taker = await mesh.start('taker')
+  holder.storage('vault').deposit(ITEM, 10)
+  await mesh.pass(10_000)
+  const startMs = mesh.nowMs
+  await mesh.passUntil(taker.storage('vault').withdraw(ITEM, 10, { mode: 'backed' }))
+  return mesh.nowMs - startMs
+}
+
+t.test('roundTripMs sets the latency between servers', async (t) => {
+  const hundreds = async (options: TestMeshOptions) => Math.floor((await borrowingMs(options)) / 100)
+  t.equal(await hundreds({}), 0)
+  t.equal(await hundreds({ roundTripMs: 0 }), 0)
+  t.equal(await hundreds({ roundTripMs: 100 }), 1)
+  t.equal(await hundreds({ roundTripMs: 300.5 }), 3)
+  for (const roundTripMs of [-1, Number.NaN, Number.POSITIVE_INFINITY, '100', null])
+    t.throws(() => new TestMesh({ roundTripMs } as TestMeshOptions), {
+      name: 'InvalidArgumentError',
+      message: 'roundTripMs: a number from 0 on expected, in milliseconds',
+    })
 })
 
 t.test('in real time any code may await', async (t) => {

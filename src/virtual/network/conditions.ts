@@ -22,6 +22,12 @@ export const DEFAULT_PROFILE: NetworkProfile = {
   unacknowledgedTimeoutUs: 15_000_000,
 }
 
+/** The default wires, except that all pairs of servers are equally far apart. */
+export function profileWithRoundTrip(roundTripUs: number): NetworkProfile {
+  const latencyUs = Math.round(roundTripUs / 2)
+  return { ...DEFAULT_PROFILE, minLatencyUs: latencyUs, maxLatencyUs: latencyUs }
+}
+
 const LOOPBACK_US = 30
 /** Numbers of servers are below this, so that a pair fits in one number. */
 const MAX_SERVERS = 4096
