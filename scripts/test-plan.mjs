@@ -260,6 +260,7 @@ const HISTORIES = [
   'virtual/network',
   // Benchmarks and whole simulations.
   'scripts/bench',
+  'scripts/bench-factory',
   'scripts/busy-counts',
   'simulation/regressions',
   'simulation/rights/mutants',

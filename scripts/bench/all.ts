@@ -2,6 +2,7 @@ import type { Benchmark } from './benchmark.js'
 import { busy } from './busy.js'
 import { core } from './core.js'
 import { crowd } from './crowd.js'
+import { factory } from './factory.js'
 import { gameApi } from './game-api.js'
 import { local } from './local.js'
 import { million } from './million.js'
@@ -24,6 +25,7 @@ export const BENCHMARKS: ReadonlyMap<string, Benchmark> = new Map([
   ['regions', regions],
   ['core', core],
   ['crowd', crowd],
+  ['factory', factory],
   ['game-api', gameApi],
   ['local', local],
   ['million', million],

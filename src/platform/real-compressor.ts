@@ -12,7 +12,7 @@ import { FrameError } from '../base/model/errors.js'
 import type { Compressor } from '../base/ports/environment.js'
 
 /** Cell tuples shrink to about a third already at the cheapest level; higher ones cost several times more. */
-const LEVEL = constants.Z_BEST_SPEED
+export const COMPRESSION_LEVEL = constants.Z_BEST_SPEED
 /**
  * Decompressed cell tuples are three to seven times as large. The output buffer has this many times the size of the
  * input, so they fit one piece and need no copy. Larger output comes in several pieces.
@@ -44,9 +44,9 @@ const inflateNow = inflateRawSync as unknown as (data: InputType, options: ZlibO
 /** Raw deflate (RFC 1951), in the thread pool unless the data is small. */
 export function createRealCompressor(): Compressor {
   return {
-    compress: (data) => deflate(data, { level: LEVEL }),
+    compress: (data) => deflate(data, { level: COMPRESSION_LEVEL }),
     compressSmall: (data) =>
-      data.length > SMALL_INPUT_BYTES ? undefined : deflateRawSync(data, { level: LEVEL }),
+      data.length > SMALL_INPUT_BYTES ? undefined : deflateRawSync(data, { level: COMPRESSION_LEVEL }),
     decompress: async (data, maxBytes) => {
       try {
         const chunkSize = pieceBytes(data)
