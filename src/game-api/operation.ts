@@ -1,4 +1,5 @@
 import * as v from 'valibot'
+import type { BatchWrite } from '../items/storage/batch.js'
 import type { Storage } from '../items/storage/storage.js'
 import type { GameApiAccess } from '../node/access/game-api.js'
 import type { MeshNode } from '../node/mesh-node.js'
@@ -15,6 +16,16 @@ export interface Services {
   readonly containers: RemoteContainers
   /** Returns the storage that an operation names. @throws InvalidArgumentError, WorldNotHostedError */
   storage(place: { readonly storage: string; readonly world?: string }): Storage
+}
+
+/** The deposits and withdrawals of one operation. */
+export interface Changes {
+  readonly storage: Storage
+  readonly writes: readonly BatchWrite[]
+  /** The operation takes what there is. Otherwise it makes all writes or none. */
+  readonly acceptsFewer?: boolean
+  /** How long an operation that borrows may wait. */
+  readonly timeoutMs?: number
 }
 
 type Fields = v.ObjectEntries
@@ -38,8 +49,10 @@ interface Repeatable<In extends Fields, Out extends Fields> extends Description<
 interface Write<In extends Fields, Out extends Fields> extends Description<In, Out> {
   /** The world whose partition `run` writes to, or undefined for the shared one. It is called before `run`. */
   world(input: Input<In>, services: Services): string | undefined
-  /** Waits for rights, and calls `write` in the turn in which the wait ends. `waitedMs` of the timeout are used up. */
-  borrow?(input: Input<In>, services: Services, waitedMs: number, write: () => void): Promise<void>
+  /** Set if the operation first waits for the rights that its `changes` need. */
+  readonly borrows?: true
+  /** What `run` is going to withdraw, or to deposit for later operations to take. It has no effect. */
+  changes?(input: Input<In>, services: Services): Changes
   run(input: Input<In>, services: Services): Output<Out>
 }
 

@@ -12,6 +12,7 @@ import { partitionOfWorld, SHARED_PARTITION } from '../durable/commit/partitions
 import type { JournalledRequest } from '../durable/requests/journalled-request.js'
 import { MAX_REQUEST_OPERATIONS } from '../durable/requests/request-part.js'
 import type { Partition } from '../state/partition/partition.js'
+import { EarlyLoans } from './early-loans.js'
 import { check, clientName, instanceId, integer, level, timeoutMs } from './fields.js'
 import type { Operation, Services } from './operation.js'
 import { inSession } from './operations/saves.js'
@@ -38,6 +39,8 @@ type OfKind<Kind> = Extract<Operation, { kind: Kind }>
 export class RequestRunner {
   /** The end of each client's queue, while it has requests in progress. Beyond `MAX_GAME_REQUESTS`, requests are refused. */
   private readonly queues = new Map<string, Promise<unknown>>()
+
+  private readonly earlyLoans = { count: 0 }
 
   constructor(private readonly services: Services) {}
 
@@ -80,7 +83,9 @@ export class RequestRunner {
         'TOO_LARGE',
         `${operations.length} operations, and a request may have ${MAX_REQUEST_OPERATIONS}; send several requests`,
       )
-    if (client === undefined && sequence === undefined) return new Attempt(this.services, request).run()
+    const loans = new EarlyLoans(this.services, operations, this.earlyLoans)
+    if (client === undefined && sequence === undefined)
+      return new Attempt(this.services, request, loans).run()
     if (client === undefined || sequence === undefined)
       throw new InvalidArgumentError('client and sequence: give both, or neither if the request only reads')
     return this.inTurn(client, () => {
@@ -93,7 +98,7 @@ export class RequestRunner {
         throw new Refusal('SEQUENCE_GAP', `this server does not know request ${sequence - 1}; ${next}`)
       if (sequence < last || (sequence === last && digest !== id.digest))
         throw new Refusal('SEQUENCE_REUSED', `number ${sequence} was used for another request; ${next}`)
-      return new Attempt(this.services, request, requests.open(id), sequence === last).run()
+      return new Attempt(this.services, request, loans, requests.open(id), sequence === last).run()
     })
   }
 
@@ -120,12 +125,22 @@ class Attempt {
   constructor(
     private readonly services: Services,
     private readonly request: GameRequest,
+    private readonly earlyLoans: EarlyLoans,
     /** Undefined for a request without an id, which may not write. */
     private readonly journal?: JournalledRequest,
     private readonly isRepeat = false,
   ) {}
 
   async run(): Promise<string> {
+    const outcomes = await this.applyAll().finally(() => this.earlyLoans.end())
+    await this.journal?.durable()
+    // A game may store a save as soon as it has the answer (invariant G8).
+    if (this.journal) await this.services.core.durableState.ledger?.beforeSave()
+    const reached = this.request.level === undefined ? '' : `,"reached":${await this.reachLevel()}`
+    return `{"results":[${outcomes.join(',')}]${reached}}`
+  }
+
+  private async applyAll(): Promise<string[]> {
     const outcomes: string[] = []
     for (const [index, entry] of this.request.operations.entries()) {
       const step = this.journal?.outcomeOf(index) ?? this.step(index, entry)
@@ -133,11 +148,7 @@ class Attempt {
       outcomes.push(outcome)
       this.answerLength += outcome.length
     }
-    await this.journal?.durable()
-    // A game may store a save as soon as it has the answer (invariant G8).
-    if (this.journal) await this.services.core.durableState.ledger?.beforeSave()
-    const reached = this.request.level === undefined ? '' : `,"reached":${await this.reachLevel()}`
-    return `{"results":[${outcomes.join(',')}]${reached}}`
+    return outcomes
   }
 
   private step(index: number, entry: unknown): string | Promise<string> {
@@ -177,7 +188,7 @@ class Attempt {
       )
     if (operation.kind === 'marking') return this.mark(index, operation, input, journal)
     if (operation.kind === 'strong') return this.changeStrongly(index, operation, input, journal)
-    if (operation.borrow) return this.borrowAndWrite(index, operation, input, journal)
+    if (operation.borrows) return this.borrowAndWrite(index, operation, input, journal)
     return this.write(index, operation, input, journal)
   }
 
@@ -198,9 +209,15 @@ class Attempt {
     input: Input,
     journal: JournalledRequest,
   ): Promise<string> {
+    const changes = operation.changes!(input, this.services)
+    const { acceptsFewer = false, storage, timeoutMs = 0, writes } = changes
+    // A trade may only insert.
+    if (writes.length === 0) return this.write(index, operation, input, journal)
     const { clock } = this.services.core.environment
     const startedMs = clock.monotonicMs()
-    await operation.borrow!(input, this.services, this.borrowedMs, () => {
+    const leftMs = Math.max(0, timeoutMs - this.borrowedMs)
+    if (leftMs > 0) this.earlyLoans.before(index, changes, this.borrowedMs)
+    await storage.withRights({ writes, acceptsFewer }, { timeoutMs: leftMs }, () => {
       this.borrowedMs += clock.monotonicMs() - startedMs
       this.write(index, operation, input, journal)
     })

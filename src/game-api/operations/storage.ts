@@ -25,7 +25,7 @@ import {
   worldId,
 } from '../fields.js'
 import { itemInput, itemOutput, readItem, writeItem } from '../item-json.js'
-import { repeatable, type Services, write } from '../operation.js'
+import { type Changes, repeatable, type Services, write } from '../operation.js'
 import { lockedOutput, shortfallOutput, writeLocked, writeShortfall } from '../shortfall-json.js'
 
 const place = { storage: storageId, world: v.exactOptional(worldId) }
@@ -79,6 +79,7 @@ export const storageOperations = {
     input: move,
     output: moved,
     world,
+    changes: depositOf,
     run(input, { node, storage }) {
       const amount = wholeOf(input.amount)
       storage(input).deposit(readItem(input.item, node), amount, callerOf(input))
@@ -91,6 +92,7 @@ export const storageOperations = {
     input: move,
     output: moved,
     world,
+    changes: depositOf,
     run(input, { node, storage }) {
       const receipt = storage(input).insert(
         readItem(input.item, node),
@@ -107,10 +109,10 @@ export const storageOperations = {
     input: { ...move, timeoutMs },
     output: { ...moved, shortfall: v.optional(shortfallOutput) },
     world,
-    borrow(input, { node, storage }, waitedMs, take) {
+    borrows: true,
+    changes(input, { node, storage }) {
       const writes = [{ item: readItem(input.item, node), withdraw: wholeOf(input.amount) }]
-      const leftMs = Math.max(0, input.timeoutMs - waitedMs)
-      return storage(input).withRights({ writes, acceptsFewer: true }, { timeoutMs: leftMs }, take)
+      return { storage: storage(input), writes, acceptsFewer: true, timeoutMs: input.timeoutMs }
     },
     run(input, { node, storage }) {
       const taken = storage(input).takeHeld(
@@ -161,14 +163,12 @@ export const storageOperations = {
     },
     output: placed,
     world,
-    borrow(input, { node, storage }, waitedMs, apply) {
-      const leftMs = Math.max(0, input.timeoutMs - waitedMs)
-      return storage(input).withRights(
-        { writes: writesOf(input.writes, node), acceptsFewer: false },
-        { timeoutMs: leftMs },
-        apply,
-      )
-    },
+    borrows: true,
+    changes: (input, { node, storage }) => ({
+      storage: storage(input),
+      writes: writesOf(input.writes, node),
+      timeoutMs: input.timeoutMs,
+    }),
     run(input, { node, storage }) {
       storage(input).batch(writesOf(input.writes, node), callerOf(input))
       return {}
@@ -181,11 +181,10 @@ export const storageOperations = {
     input: { ...place, steps: tradeSteps, ...caller, timeoutMs },
     output: placed,
     world,
-    async borrow(input, services, waitedMs, apply) {
+    borrows: true,
+    changes(input, services) {
       const writes = tradeOf(input, services).withdrawals
-      if (writes.length === 0) return apply()
-      const leftMs = Math.max(0, input.timeoutMs - waitedMs)
-      return services.storage(input).withRights({ writes, acceptsFewer: false }, { timeoutMs: leftMs }, apply)
+      return { storage: services.storage(input), writes, timeoutMs: input.timeoutMs }
     },
     run(input, services) {
       tradeOf(input, services).commit(callerOf(input))
@@ -334,6 +333,14 @@ export function describeCompensation(
 /** Picks the attribution out of an operation. The library treats an undefined option as an absent one. */
 export function callerOf({ by, scope }: OperationOptions): OperationOptions {
   return { by, scope } as OperationOptions
+}
+
+function depositOf(
+  input: v.InferOutput<v.StrictObjectSchema<typeof move, undefined>>,
+  { node, storage }: Services,
+): Changes {
+  const writes = [{ item: readItem(input.item, node), deposit: wholeOf(input.amount) }]
+  return { storage: storage(input), writes }
 }
 
 function tradeOf(

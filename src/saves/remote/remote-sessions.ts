@@ -331,10 +331,7 @@ export class RemoteSessions {
   ): { readonly result: Result; readonly position: number | undefined } {
     const { log } = this.parts
     const { checkpoint } = this.parse(session)
-    if (stateOf(this.requireLive(checkpoint)) !== 'open')
-      throw new ConflictError(
-        `no save of ${checkpoint.scope} names this session yet, so a crash could not undo its moves; save, and send saves.confirm`,
-      )
+    this.requireOpen(session)
     this.parts.requireAccepted()
     this.parts.moveGate.requireOpen()
     const scope = scopeOfKey(checkpoint.scope)
@@ -343,6 +340,15 @@ export class RemoteSessions {
     // merely names it.
     const result = log.fence.liftedFor(checkpoint.scope, () => write(scope))
     return { result, position: log.nextNumber === before ? undefined : log.nextNumber }
+  }
+
+  /** @throws InvalidArgumentError, ScopeClosedError, ConflictError before the first save */
+  requireOpen(session: string): void {
+    const { checkpoint } = this.parse(session)
+    if (stateOf(this.requireLive(checkpoint)) !== 'open')
+      throw new ConflictError(
+        `no save of ${checkpoint.scope} names this session yet, so a crash could not undo its moves; save, and send saves.confirm`,
+      )
   }
 
   /** @throws InvalidArgumentError */

@@ -1,0 +1,156 @@
+import { checkAmount } from '../base/model/checks.js'
+import { SiloMeshError } from '../base/model/errors.js'
+import type { Amount } from '../items/storage/amounts.js'
+import type { Storage } from '../items/storage/storage.js'
+import { check, MAX_GAME_WAIT_MS } from './fields.js'
+import { type LoanPlan, type PlannedOperation, planLoans } from './loan-plan.js'
+import type { Changes, Services } from './operation.js'
+import { OPERATIONS } from './operations.js'
+
+/** The early loans of all requests to a node. It is far below `MAX_CLAIMS`, so that they cause no waiting call to be refused. */
+export const MAX_EARLY_LOANS = 4_096
+
+interface StoredItem {
+  readonly storage: Storage
+  readonly key: string
+}
+
+/**
+ * Borrows for the later operations of one request while an earlier one waits, so that they all share a round trip. An early
+ * loan writes nothing. Each operation still borrows for itself in its turn, so a wrong plan can only cost time.
+ */
+export class EarlyLoans {
+  private plan: LoanPlan<StoredItem> | undefined
+  /** One object for each item that the request names, by which the plan recognises it. */
+  private readonly items = new Map<Storage, Map<string, StoredItem>>()
+  /** At most one loan for each item, removed when it ends or the request does. */
+  private readonly loans = new Map<StoredItem, AbortController>()
+
+  constructor(
+    private readonly services: Services,
+    private readonly operations: readonly unknown[],
+    /** Counts the loans of all requests. */
+    private readonly underWay: { count: number },
+  ) {}
+
+  /** The operation at `index` is about to borrow for itself. The request has used up `waitedMs` of its timeouts. */
+  before(index: number, changes: Changes, waitedMs: number): void {
+    if (this.plan === undefined) {
+      if (!this.lacksRights(changes)) return
+      const rest = this.read(index, waitedMs)
+      this.plan = planLoans(rest, ({ key, storage }) => storage.quantity(key))
+      const own = new Set(this.plan.after.get(index)?.map(({ item }) => item))
+      for (const [item, amount] of this.plan.atFirst) if (!own.has(item)) this.borrow(item, amount)
+    }
+    // Claims add up, so the loans must no longer include what this operation is going to claim.
+    for (const { amount, item } of this.plan.after.get(index) ?? []) this.borrow(item, amount)
+  }
+
+  end(): void {
+    for (const item of this.loans.keys()) this.stop(item)
+  }
+
+  /** A request whose rights are all here is spared the cost of a plan. */
+  private lacksRights({ storage: home, writes }: Changes): boolean {
+    return (
+      unlessRefused(() =>
+        writes.some(({ item, storage: other, withdraw }) => {
+          if (withdraw === undefined) return false
+          const storage = this.storageOf(home, other)
+          const here = storage.takeable(item)
+          return here < wholeAmount(withdraw) && here < storage.quantity(item)
+        }),
+      ) === true
+    )
+  }
+
+  /** Reads the operations from `first` on, except those that will be refused or will not wait. */
+  private read(first: number, waitedMs: number): PlannedOperation<StoredItem>[] {
+    const { services } = this
+    const planned: PlannedOperation<StoredItem>[] = []
+    for (let index = first; index < this.operations.length; index++) {
+      const entry = this.operations[index] as { readonly op: string } | null
+      const operation = OPERATIONS.get(entry?.op as string)
+      if (operation?.kind === 'repeatable' && operation.endsWrites) break
+      if (operation?.kind !== 'write') continue
+      unlessRefused(() => {
+        const input = check(operation.schema, entry)
+        const changes = operation.changes?.(input, services)
+        if (!changes || (changes.timeoutMs !== undefined && changes.timeoutMs <= waitedMs)) return
+        if (typeof input.session === 'string') services.node.saves.remote.requireOpen(input.session)
+        planned.push({ index, changes: this.netOf(changes), acceptsFewer: changes.acceptsFewer === true })
+      })
+    }
+    return planned
+  }
+
+  private netOf({ storage: home, writes }: Changes): PlannedOperation<StoredItem>['changes'] {
+    const sums = new Map<StoredItem, bigint>()
+    for (const { deposit, item: given, storage, withdraw } of writes) {
+      const item = this.itemOf(this.storageOf(home, storage), this.services.node.item(given).key)
+      const amount = wholeAmount(withdraw ?? deposit)
+      sums.set(item, (sums.get(item) ?? 0n) + (withdraw === undefined ? amount : -amount))
+    }
+    return Array.from(sums, ([item, amount]) => ({ item, amount }))
+  }
+
+  private storageOf(home: Storage, other: string | undefined): Storage {
+    return other === undefined
+      ? home
+      : this.services.storage({ storage: other, ...(home.world !== undefined && { world: home.world }) })
+  }
+
+  private itemOf(storage: Storage, key: string): StoredItem {
+    const known = this.items.get(storage) ?? new Map<string, StoredItem>()
+    const item = known.get(key) ?? { storage, key }
+    this.items.set(storage, known.set(key, item))
+    return item
+  }
+
+  /** Replaces the item's loan. Requests that are on their way to the holders still count for the new one. */
+  private borrow(item: StoredItem, amount: bigint): void {
+    const { key, storage } = item
+    this.stop(item)
+    if (amount === 0n || this.underWay.count >= MAX_EARLY_LOANS) return
+    if (!unlessRefused(() => storage.takeable(key) < amount)) return
+    const loan = new AbortController()
+    this.loans.set(item, loan)
+    this.underWay.count += 1
+    const wanted = { writes: [{ item: key, withdraw: amount }], acceptsFewer: true }
+    const wait = async () =>
+      storage.withRights(wanted, { timeoutMs: MAX_GAME_WAIT_MS, signal: loan.signal }, () => undefined)
+    wait()
+      .catch((error: unknown) => {
+        // The operation meets any such refusal itself, and reports it.
+        if (error instanceof SiloMeshError) return
+        this.services.core.config.logger.error({ error }, 'borrowing for a request of the game API failed')
+      })
+      .finally(() => {
+        if (this.loans.get(item) === loan) this.forget(item)
+      })
+  }
+
+  private stop(item: StoredItem): void {
+    this.loans.get(item)?.abort()
+    this.forget(item)
+  }
+
+  private forget(item: StoredItem): void {
+    if (this.loans.delete(item)) this.underWay.count -= 1
+  }
+}
+
+/** The game API has no decimals, so an amount is a number or a bigint. @throws InvalidArgumentError */
+function wholeAmount(amount: Amount | undefined): bigint {
+  return BigInt(checkAmount(amount as number | bigint))
+}
+
+/** A refusal belongs to the result of its own operation, which meets it again in its turn. */
+function unlessRefused<Result>(look: () => Result): Result | undefined {
+  try {
+    return look()
+  } catch (error) {
+    if (error instanceof SiloMeshError) return undefined
+    throw error
+  }
+}

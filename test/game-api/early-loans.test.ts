@@ -1,0 +1,113 @@
+import t from 'tap'
+import { TestMesh } from '../../src/testing/test-mesh.js'
+import { gameOf, type Json, move } from './virtual-game.js'
+
+/** The takes of a request may wait for three round trips in all, so waits in a row would leave most of them empty. */
+const WAIT = { timeoutMs: 300 }
+const kinds = Array.from({ length: 50 }, (_, number) => `part_${number}`)
+const amountsOf = (results: Json[]) => results.map(({ amount, error }) => error?.code ?? amount)
+
+async function farFromTheHolder(mesh: TestMesh) {
+  const [mine, factory] = [await mesh.start('mine', { kind: 'keeper' }), await mesh.start('factory')]
+  const vault = mine.storage('vault')
+  for (const item of kinds) vault.deposit(item, 1_000)
+  await mesh.pass(5_000)
+  const game = gameOf(mesh, factory)
+  const request = async (operations: unknown[]) =>
+    game.send({ client: 'game', sequence: (await game.runner.lastSequence('game')) + 1, operations })
+  const heldHere = async (item: string) =>
+    (await mesh.passUntil(factory.storage('vault').list({ items: [item] }))).entries[0]!.available
+  return { ...game, factory, heldHere, request, vault }
+}
+
+t.test('the takes of a request share a round trip, and a repeat takes nothing more', async (t) => {
+  await using mesh = new TestMesh({ roundTripMs: 100 })
+  const { send, vault } = await farFromTheHolder(mesh)
+  const request = {
+    client: 'game',
+    sequence: 1,
+    operations: kinds.map((item) => move('take', item, 20, WAIT)),
+  }
+  const results = await send(request)
+  t.same(amountsOf(results), Array(50).fill('20'))
+  t.same(await send(request), results)
+  await mesh.pass(1_000)
+  t.equal(vault.totals().items, 50n * 980n)
+})
+
+t.test('so do takes of one item, batches and trades, which are applied in order', async (t) => {
+  await using mesh = new TestMesh({ roundTripMs: 100 })
+  const { request } = await farFromTheHolder(mesh)
+  const results = await request([
+    ...Array.from({ length: 12 }, () => move('take', 'part_0', 90, WAIT)),
+    ...kinds
+      .slice(1, 10)
+      .map((item) => ({ op: 'batch', storage: 'vault', writes: [{ item, withdraw: 5 }], ...WAIT })),
+    ...kinds
+      .slice(10, 20)
+      .map((item) => ({ op: 'trade', storage: 'vault', steps: [{ item, take: 5 }], ...WAIT })),
+    move('deposit', 'part_0', 7),
+    move('take', 'part_0', 90, WAIT),
+  ])
+  t.same(amountsOf(results), [...Array(11).fill('90'), '10', ...Array(19).fill(undefined), '7', '7'])
+})
+
+t.test('so do the takes of a session, whose positions keep their order', async (t) => {
+  await using mesh = new TestMesh({ roundTripMs: 100 })
+  const { call, request } = await farFromTheHolder(mesh)
+  const { mark: session, position } = await call({ op: 'saves.open', scope: { world: 'factory' } })
+  const [, ...results] = await request([
+    { op: 'saves.confirm', session, position },
+    ...kinds.map((item) => move('take', item, 20, { ...WAIT, session })),
+  ])
+  t.same(amountsOf(results), Array(50).fill('20'))
+  t.same(
+    results.map((result) => result.position - results[0].position),
+    kinds.map((_, index) => index),
+  )
+})
+
+t.test('nothing is borrowed for what a deposit feeds, or for what will be refused', async (t) => {
+  await using mesh = new TestMesh({ roundTripMs: 100 })
+  const { call, heldHere, request } = await farFromTheHolder(mesh)
+  const { mark: unsaved } = await call({ op: 'saves.open', scope: { player: 'ann' } })
+  const tooMuch = [
+    { item: 'part_3', withdraw: 5 },
+    { item: 'part_4', withdraw: 5_000 },
+  ]
+  const results = await request([
+    move('take', 'part_0', 20),
+    move('deposit', 'part_1', 20),
+    move('take', 'part_1', 20),
+    move('take', 'part_2', 20, { colour: 'red' }),
+    { op: 'batch', storage: 'vault', writes: tooMuch },
+    move('take', 'part_5', 20, { timeoutMs: 0 }),
+    move('take', 'part_6', 20, { session: unsaved }),
+    move('take', 'no such {item', 20),
+    null,
+  ])
+  t.same(amountsOf(results), [
+    ...['20', '20', '20', 'INVALID_ARGUMENT', 'INSUFFICIENT_RIGHTS'],
+    ...['0', 'CONFLICT', 'INVALID_ARGUMENT', 'INVALID_ARGUMENT'],
+  ])
+  for (const item of kinds.slice(1, 6)) t.equal(await heldHere(item), 0n, item)
+})
+
+t.test(
+  'a holder that does not answer costs the other takes nothing, and no loan outlasts its request',
+  async (t) => {
+    await using mesh = new TestMesh({ roundTripMs: 100 })
+    const { heldHere, request } = await farFromTheHolder(mesh)
+    const away = await mesh.start('away')
+    for (const item of ['gem', 'ruby']) away.storage('vault').deposit(item, 50)
+    await mesh.pass(5_000)
+    mesh.cut('away', 'factory')
+    mesh.cut('away', 'mine')
+    const results = await request(['gem', 'ruby', ...kinds].map((item) => move('take', item, 20, WAIT)))
+    t.same(amountsOf(results), ['0', '0', ...Array(50).fill('20')])
+    await mesh.pass(2_000)
+    mesh.heal()
+    await mesh.pass(20_000)
+    t.equal(await heldHere('ruby'), 0n)
+  },
+)
