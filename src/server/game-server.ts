@@ -28,7 +28,8 @@ import type { SaveSession } from '../saves/session/save-session.js'
 import { type DefaultsVersion, describeMissedDefaults, hasDefault } from './defaults.js'
 import { DescribedStates } from './described-states.js'
 import { type SaveDescription, tuningOf } from './description.js'
-import { inventoryOf, stacksOf } from './live-inventory.js'
+import { inventoryOf, type RoundLookup, stacksOf } from './live-inventory.js'
+import { RoundLookups } from './round-lookups.js'
 
 const FIRST_LINK_MS = 10_000
 
@@ -124,6 +125,7 @@ export class GameServer<Player = unknown, Chunk = unknown> implements AsyncDispo
   readonly #access: ServerAccess
   readonly #playerStates: DescribedStates<Player>
   readonly #chunkStates: DescribedStates<Chunk> | undefined
+  readonly #rounds = new RoundLookups<RoundLookup>()
   #stopping: Promise<StopReport> | undefined
 
   /** @internal */
@@ -312,6 +314,7 @@ export class GameServer<Player = unknown, Chunk = unknown> implements AsyncDispo
     let state: State | undefined
     const inventory = inventoryOf(description, () => state, {
       keepsCounts: hasDefault(defaults, 'keepsCounts'),
+      rounds: this.#rounds,
     })
     let failedWrite: { readonly error: unknown } | undefined
     const write: SessionOptions<State>['write'] = (save, context) =>

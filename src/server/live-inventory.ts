@@ -11,13 +11,25 @@ import { forwardingItemNames } from '../saves/inventory/item-names.js'
 import { type ItemCounts, plainInventory } from '../saves/inventory/plain-inventory.js'
 import { slotsOf } from '../saves/inventory/slot-container.js'
 import type { Items, SaveDescription } from './description.js'
+import { RoundLookups } from './round-lookups.js'
 
 type AnyContainer = Container<Amount>
+type NamedItems = Readonly<Record<string, Items>>
+
+/** The `inventories()` of one save that the machines of a round share. */
+export interface RoundLookup {
+  readonly named: NamedItems
+  /** A second result, made at the first move, which shows whether the game hands out copies. */
+  again?: NamedItems
+}
 
 export function inventoryOf<State>(
   description: SaveDescription<State>,
   stateOf: () => State | undefined,
-  { keepsCounts }: { readonly keepsCounts: boolean },
+  {
+    keepsCounts,
+    rounds = new RoundLookups(),
+  }: { readonly keepsCounts: boolean; readonly rounds?: RoundLookups<RoundLookup> },
 ): AnyContainer | ReadonlyMap<string, AnyContainer> {
   const named = () => {
     const state = stateOf()
@@ -40,8 +52,9 @@ export function inventoryOf<State>(
           spaceFor: spaceFor && ((item) => spaceFor(stateOf()!, item, name)),
         }).inventory
       },
+      (items) => containers.changed(name, items),
     )
-  const containers: LiveContainers = new LiveContainers(named, containerOf)
+  const containers: LiveContainers = new LiveContainers(named, containerOf, rounds)
   return description.inventories ? containers : containerOf(undefined)
 }
 
@@ -61,9 +74,11 @@ export function inventoryObjectsOf<State>(description: SaveDescription<State>, s
   const all = description.inventories
     ? Object.values(lookUp('inventories()', () => description.inventories!(state)))
     : [lookUp('inventory()', () => description.inventory!(state))]
-  return all.flatMap((items) =>
-    typeof items === 'object' && items !== null ? [slotsOf(items) ?? items] : [],
-  )
+  return all.flatMap((items) => (typeof items === 'object' && items !== null ? [objectOf(items)] : []))
+}
+
+function objectOf(items: Items): object {
+  return slotsOf(items) ?? items
 }
 
 /**
@@ -97,7 +112,11 @@ function requireItems(items: Items | undefined, name: string | undefined): Items
 }
 
 /** A container that delegates to whatever `find` returns at the moment. */
-function liveContainer(find: () => Items, ofCounts: (counts: ItemCounts) => AnyContainer): AnyContainer {
+function liveContainer(
+  find: () => Items,
+  ofCounts: (counts: ItemCounts) => AnyContainer,
+  changed: (items: Items) => void,
+): AnyContainer {
   const reader = forwardingItemNames()
   let last: { readonly items: Items; readonly container: AnyContainer } | undefined
   const present = () => {
@@ -112,32 +131,74 @@ function liveContainer(find: () => Items, ofCounts: (counts: ItemCounts) => AnyC
     }
     return last.container
   }
+  const changing = <Result>(change: (container: AnyContainer) => Result): Result => {
+    const container = present()
+    const { items } = last!
+    try {
+      return change(container)
+    } finally {
+      changed(items)
+    }
+  }
   return withDirectAccess<AnyContainer>(() => directAccessTo(present()), {
     ...reader.receiver,
     contents: () => present().contents(),
-    extract: (item, most) => present().extract(item, most),
-    insert: (item, most) => present().insert(item, most),
+    extract: (item, most) => changing((container) => container.extract(item, most)),
+    insert: (item, most) => changing((container) => container.insert(item, most)),
     spaceFor: (item) => present().spaceFor?.(item) ?? Number.POSITIVE_INFINITY,
   })
 }
 
 /**
- * A map of containers that updates its names from the game's state at each access. A name keeps its container for as
+ * A map of containers that updates its names from the game's state at each access, or once for a round of machines. A name keeps its container for as
  * long as it exists.
  */
 class LiveContainers extends Map<string, AnyContainer> implements CostlyLookup {
   /** The cached result of the game's `inventories()`, during `withOneLookup`. */
-  private pinned: Readonly<Record<string, Items>> | undefined
+  private pinned: NamedItems | undefined
+  private isVisited = false
 
   constructor(
-    private readonly askGame: () => Readonly<Record<string, Items>>,
+    private readonly askGame: () => NamedItems,
     private readonly containerOf: (name: string) => AnyContainer,
+    private readonly rounds: RoundLookups<RoundLookup>,
   ) {
     super()
   }
 
-  named(): Readonly<Record<string, Items>> {
-    return this.pinned ?? this.askGame()
+  named(): NamedItems {
+    return this.pinned ?? (this.isVisited ? this.ofRound().named : this.askGame())
+  }
+
+  /**
+   * A move has changed these items. The round goes on with its look-ups only if this package has changed the state in place. The
+   * game's own container may have replaced any inventory, and a move into a copy must show up as one that did not happen.
+   */
+  changed(name: string | undefined, items: Items): void {
+    const isOfPackage = typeof items.contents !== 'function' || directAccessTo(items as AnyContainer)
+    const isInPlace = this.isVisited && isOfPackage && name !== undefined && this.isLasting(name, items)
+    if (!isInPlace) this.rounds.drop()
+  }
+
+  private isLasting(name: string, items: Items): boolean {
+    const lookup = this.ofRound()
+    lookup.again ??= this.askGame()
+    const again = lookup.again[name]
+    return typeof again === 'object' && again !== null && objectOf(again) === objectOf(items)
+  }
+
+  private ofRound(): RoundLookup {
+    return this.rounds.of(this, () => ({ named: this.askGame() }))
+  }
+
+  inRound<Result>(visit: () => Result): Result {
+    const outer = this.isVisited
+    this.isVisited = true
+    try {
+      return visit()
+    } finally {
+      this.isVisited = outer
+    }
   }
 
   withOneLookup<Result>(read: () => Result): Result {

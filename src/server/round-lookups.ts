@@ -3,7 +3,7 @@
  * machine would cost the square of a chunk's size.
  *
  * The game may replace its inventories whenever its code runs. A round visits its machines synchronously, so that happens only
- * after the present job, or when a move changes a container of the game's own making. Either drops all results.
+ * after the present job, or within a move of a container of the game's own making. Either drops all results.
  */
 export class RoundLookups<Result> {
   /** At most one result for each loaded save, until the end of the present job. */

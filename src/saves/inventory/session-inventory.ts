@@ -9,14 +9,14 @@ import {
   GuardedContainer,
   type Method,
 } from '../../items/containers/guarded-container.js'
-import { ContainerCounter, forOneMove, type Tally } from '../../items/containers/tally.js'
+import { ContainerCounter, forOneMove, type ItemReader, type Tally } from '../../items/containers/tally.js'
 import type { Amount } from '../../items/storage/amounts.js'
 import { isUndecided } from '../../state/partition/provisional.js'
 import { otherStatesOf } from '../core/item-identity.js'
 import type { SaveDebt } from '../core/save-envelope.js'
 import type { SessionOptions } from '../save-options.js'
 import type { SaveParts } from '../save-parts.js'
-import { withOneLookup } from './container-lookup.js'
+import { asMachine, inRound, withOneLookup } from './container-lookup.js'
 import { InventoryChanges } from './inventory-changes.js'
 import { hasNamespace, provideItemNames } from './item-names.js'
 import { SavedStock } from './saved-stock.js'
@@ -159,22 +159,28 @@ export class SessionInventory {
    * the container from the save.
    */
   attached(by: string): GuardedContainer {
-    const container = this.containerOf(by)
-    const name = this.containers instanceof Map ? by : undefined
-    return this.require(by, (exchange, { item, method }) => {
-      if (this.containerOf(by) !== container)
+    const { containers } = this
+    // This checks the container, and tells it how to read the names of items.
+    this.require(by)
+    const container = this.containerOf(by)!
+    const name = containers instanceof Map ? by : undefined
+    const during: ContainerAudit['during'] = (exchange, { item, method }) => {
+      if (inRound(containers, () => this.containerOf(by)) !== container)
         throw new InvalidArgumentError(
           `the container ${by} is no longer in the inventory of ${this.scope}; detach it`,
         )
       const moved = this.exclusively(exchange)
       this.changes.note(name, item, method === 'insert' ? moved.amount : -moved.amount)
       return moved
-    })
+    }
+    const audit = this.auditOf(by)
+    const settle = () => inRound(containers, audit.settle)
+    return new GuardedContainer(asMachine(containers, container), this.reader(), { ...audit, during, settle })
   }
 
   /** @throws InvalidArgumentError unless `by` selects a container */
-  require(by: string | undefined, during?: ContainerAudit['during']): GuardedContainer {
-    const container = this.find(by, during)
+  require(by: string | undefined): GuardedContainer {
+    const container = this.find(by)
     if (container) return container
     throw new InvalidArgumentError(
       `the inventory of ${this.scope} is a map of containers, and by must be one of its names, not ${String(by)}`,
@@ -348,26 +354,31 @@ export class SessionInventory {
     return containers instanceof Map ? containers.get(by) : (containers as Container<Amount>)
   }
 
-  private find(
-    by: string | undefined,
-    during: ContainerAudit['during'] = (exchange) => exchange(),
-  ): GuardedContainer | undefined {
+  private find(by: string | undefined): GuardedContainer | undefined {
     const container = this.containerOf(by)
     if (!container) return undefined
     checkContainer('inventory', container)
     requireSynchronous(container)
-    const reader = { prepare: this.parts.prepare, itemScales: this.parts.settings.itemScales }
+    const reader = this.reader()
     if (!this.counters.has(container))
       provideItemNames(container, { read: reader.prepare, omitsNamespace: () => this.omitsNamespace })
     const counter = this.counters.get(container) ?? new ContainerCounter(container, reader)
     this.counters.set(container, counter)
+    return new GuardedContainer(container, reader, this.auditOf(by), counter)
+  }
+
+  private reader(): ItemReader {
+    return { prepare: this.parts.prepare, itemScales: this.parts.settings.itemScales }
+  }
+
+  private auditOf(by: string | undefined): ContainerAudit {
     const stranded: ContainerAudit['stranded'] = ({ text }, amount) => {
       this.owe({ text, amount, by })
       this.settleLater(SETTLE_EVERY_MS)
     }
     const settle = () => this.settleMachine(by)
     const storable = (item: PreparedItem) => this.machineLimit?.(by, item) ?? Number.POSITIVE_INFINITY
-    return new GuardedContainer(container, reader, { during, settle, storable, stranded }, counter)
+    return { during: (exchange) => exchange(), settle, storable, stranded }
   }
 }
 
