@@ -109,6 +109,8 @@ const GATE = [
   'node/replication/routing',
   'node/rights/former-rights',
   'node/rights/late-grant',
+  'node/rights/rationing',
+  'node/rights/rationing-safety',
   'node/rights/withdrawals',
   'node/storages/capacity',
   'node/storages/checkpoints',

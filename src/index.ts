@@ -103,7 +103,10 @@ export {
 } from './items/withdrawals/core/resolver.js'
 export type {
   BorrowOptions,
+  MachineOption,
   OperationOptions,
+  TakeOptions,
+  TryWithdrawOptions,
   WithdrawOptions,
 } from './items/withdrawals/withdraw-options.js'
 export type { Withdrawal, WithdrawalCase } from './items/withdrawals/withdrawal.js'

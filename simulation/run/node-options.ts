@@ -53,7 +53,13 @@ function ofGameServer(run: Run, server: number): Partial<MeshNodeOptions> {
     unknown,
     Pick<
       MeshNodeOptions,
-      'batchContainers' | 'beats' | 'namesakeStaysOut' | 'preloadHalf' | 'preloadOnTake' | 'withholdUnsaved'
+      | 'batchContainers'
+      | 'beats'
+      | 'namesakeStaysOut'
+      | 'preloadHalf'
+      | 'preloadOnTake'
+      | 'rationScarceItems'
+      | 'withholdUnsaved'
     >
   >({ ...DEALERS_GAME, defaults: hasCheats(run) ? '0.9' : undefined })
   return { ...rest, ...kindFor({ found: run.options.keepers!.includes(server) }) }

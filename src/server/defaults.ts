@@ -40,6 +40,10 @@ export const BETTER_DEFAULTS = {
     since: '0.9',
     without: "a refused clone takes its original's place at the next restart",
   },
+  rationsScarceItems: {
+    since: '0.10',
+    without: 'a scarce item goes to the machine that is nearest to its producer',
+  },
 } as const satisfies Record<string, { readonly since: DefaultsVersion; readonly without: string }>
 
 export type BetterDefault = keyof typeof BETTER_DEFAULTS

@@ -112,6 +112,7 @@ export function splitOptions<Player, Chunk, Rest extends Omit<NodeSettings, 'log
       ...forBusyServers,
       withholdUnsaved,
       namesakeStaysOut: rest.namesakeStaysOut ?? hasDefault(defaults, 'keepsNamesakesOut'),
+      rationScarceItems: rest.rationScarceItems ?? hasDefault(defaults, 'rationsScarceItems'),
       ...(ledger !== false && { ledger: ledger as LedgerConfigOptions }),
     },
   }

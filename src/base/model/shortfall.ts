@@ -53,6 +53,8 @@ export interface Shortfall {
   readonly loading?: true
   /** Set if the inventory does not accept the item at all, as when the game has removed it. Making space would not help. */
   readonly unaccepted?: true
+  /** Set with 'storage-lacks' if a machine has had its share of a scarce item, and the rest is for others. */
+  readonly rationed?: true
 }
 
 /** Ends the message of an error that a loading server gives in place of items. */
@@ -72,6 +74,12 @@ export const NOT_LOADED = loadingShortfall(
 export const STORAGE_LACKS: Shortfall = Object.freeze({
   reason: 'storage-lacks',
   message: 'the storage has no more',
+})
+
+export const RATIONED: Shortfall = Object.freeze({
+  reason: 'storage-lacks',
+  message: 'the rest is for players and other machines',
+  rationed: true,
 })
 
 export const INVENTORY_FULL: Shortfall = Object.freeze({

@@ -23,6 +23,7 @@ import {
 import type { IdempotentCalls, NamedCall } from './idempotent-calls.js'
 import type { TransactionPorts } from './item-transaction.js'
 import { operationsOf } from './ledger-recorder.js'
+import { namedRationer } from './named-rationer.js'
 import { Receipt } from './receipt.js'
 import { Room } from './room.js'
 import type { PartitionParts } from './storage-parts.js'
@@ -33,6 +34,8 @@ export interface WritesWanted {
   readonly acceptsFewer: boolean
   /** The scope that they will have, whose share they may spend. */
   readonly scope?: OperationOptions['scope']
+  /** The name of the machine that will take the items. It goes only with `acceptsFewer`. */
+  readonly machine?: string | undefined
 }
 
 /** Executes or dry-runs the batches of one storage. */
@@ -107,7 +110,7 @@ export class Batches implements TransactionPorts {
 
   /** Calls `write` in the very turn in which the rights that the writes need are here or out of reach. */
   withRights<Result>(
-    { acceptsFewer, scope, writes }: WritesWanted,
+    { acceptsFewer, machine, scope, writes }: WritesWanted,
     limit: Limit,
     write: () => Result,
   ): Promise<Result> {
@@ -115,8 +118,9 @@ export class Batches implements TransactionPorts {
     const { checkpoints, moveGate } = this.parts
     const borrow = (rest: Limit) => {
       const items = rightsNeeded(this.place, writes, acceptsFewer)
+      const rationer = namedRationer(this.parts, machine, scope)
       return acquisitions.acquire(
-        { items, acceptsFewer, spender: checkpoints.spenderOf(scope) },
+        { items, acceptsFewer, spender: checkpoints.spenderOf(scope), rationer },
         rest,
         () => {
           moveGate.requireOpen()
@@ -182,7 +186,7 @@ export class Batches implements TransactionPorts {
     const noted = this.scoped.noted(prepared, options)
     const batch = call ? [...noted, this.idempotent.record(call)] : noted
     // The deposits are noted first, because the batch's own withdrawals may spend them.
-    for (const { deposited, entry } of prepared) if (deposited) withdrawals.escrow.deposited(entry, deposited)
+    for (const { deposited, entry } of prepared) if (deposited) withdrawals.deposited(entry, deposited)
     partition.own.batch(batch)
     for (const { entry, withdrawn } of prepared) {
       if (withdrawn) withdrawals.escrow.took(entry, withdrawn)

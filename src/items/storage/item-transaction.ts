@@ -8,6 +8,7 @@ import { MAX_BATCH_CHANGES } from '../../state/model/limits.js'
 import { narrowQuantity } from '../../state/model/quantity.js'
 import type { Quantity } from '../../state/model/rights.js'
 import type { EntryRow } from '../../state/model/rows.js'
+import type { Rationer } from '../withdrawals/rationer.js'
 import type { OperationOptions } from '../withdrawals/withdraw-options.js'
 import { type Amount, countOf } from './amounts.js'
 import type { BatchPlace, BatchWrite } from './batch.js'
@@ -60,6 +61,8 @@ export class ItemTransaction implements Disposable {
   readonly #ports: TransactionPorts
   /** The key of the scope whose share it may extract. */
   readonly #spender: string | undefined
+  /** Set if it is a machine's. */
+  readonly #rationer: Rationer | undefined
   /**
    * The net changes by storage and item. Changes that cancel out are removed. A transaction has at most
    * `MAX_BATCH_CHANGES`.
@@ -70,7 +73,8 @@ export class ItemTransaction implements Disposable {
   #isOpen = true
 
   /** @internal */
-  constructor(ports: TransactionPorts, spender?: string) {
+  constructor(ports: TransactionPorts, spender?: string, rationer?: Rationer) {
+    this.#rationer = rationer
     this.#spender = spender
     this.#ports = ports
   }
@@ -88,13 +92,21 @@ export class ItemTransaction implements Disposable {
   extract(item: string | ItemKey, most: Amount, options: StepOptions = {}): bigint {
     const { key, change, entry } = this.#find(item, options)
     const wanted = BigInt(countOf(this.#ports.place, item, most))
-    const rights = entry === undefined ? 0n : BigInt(this.#ports.spendable(entry, this.#spender))
+    const needed = narrowQuantity(wanted - change.net)
+    const rights = entry === undefined ? 0n : BigInt(this.#rightsTo(entry, needed))
     const possible = rights + change.net
     const taken = possible < wanted ? possible : wanted
-    if (taken < wanted && entry !== undefined) this.#ports.lacks(entry, narrowQuantity(wanted - change.net))
+    if (taken < wanted && entry !== undefined && !this.#rationer?.isDealt(entry))
+      this.#ports.lacks(entry, needed)
     if (taken <= 0n) return 0n
     this.#set(key, { ...change, net: change.net - taken })
     return taken
+  }
+
+  #rightsTo(entry: EntryRow, needed: Quantity): Quantity {
+    return this.#rationer && needed > 0
+      ? this.#rationer.allowance(entry, needed, 'undecided')
+      : this.#ports.spendable(entry, this.#spender)
   }
 
   /**
@@ -137,15 +149,24 @@ export class ItemTransaction implements Disposable {
    */
   commit(options: OperationOptions = {}): Receipt {
     this.#requireOpen()
-    if (!this.#ports.isRepeat(options)) this.#requireRoom()
+    const isRepeat = this.#ports.isRepeat(options)
+    if (!isRepeat) this.#requireRoom()
     const writes = [...this.#changes.values()].map(({ storage, item, net, inserted = item }) =>
       net > 0n
         ? { storage, item: definitionHash(item) === undefined ? item : inserted, deposit: net }
         : { storage, item, withdraw: -net },
     )
     const receipt = writes.length > 0 ? this.#ports.write(writes, options) : this.#ports.writeNothing()
+    if (this.#rationer && !isRepeat) this.#reportTaken(this.#rationer)
     this.#isOpen = false
     return receipt
+  }
+
+  #reportTaken(rationer: Rationer): void {
+    for (const { item, net, storage } of this.#changes.values()) {
+      const entry = net < 0n ? this.#find(item, { storage }).entry : undefined
+      if (entry !== undefined) rationer.took(entry, narrowQuantity(-net))
+    }
   }
 
   /** Ends the transaction and discards its steps. It does nothing if the transaction has already ended. */

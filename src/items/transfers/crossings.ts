@@ -15,6 +15,8 @@ export interface CrossingsOptions {
   readonly groupOf: (partition: Partition) => WriteGroup
   /** An own write has changed an entry. */
   readonly changed: (partition: Partition, entry: EntryRow) => void
+  /** Items have come into an entry, of which machines may be waiting for their parts. */
+  readonly produced?: (partition: Partition, entry: EntryRow, amount: Quantity) => void
   readonly probe?: Probe | undefined
 }
 
@@ -35,6 +37,7 @@ export class Crossings {
     ]
     if (from === to) from.own.batch([taken, put])
     else this.options.joined.write(from, [taken], to, put)
+    this.options.produced?.(to, target, amount)
     this.written(from, entry, to, target)
     return target
   }

@@ -12,6 +12,7 @@ import type { EntryRow } from '../../state/model/rows.js'
 import type { Partition } from '../../state/partition/partition.js'
 import { transitName, transitOf } from '../../state/table/namespace.js'
 import { Room } from '../storage/room.js'
+import { transferMachine } from '../withdrawals/rationer.js'
 import type { WithdrawalDriver } from '../withdrawals/withdrawal-driver.js'
 import { AbandonedTransfers } from './abandoned-transfers.js'
 import { type Arrival, Arrivals } from './core/arrivals.js'
@@ -228,6 +229,7 @@ export class TransferRunner {
       partition,
       available: (entry) => withdrawals(partition).escrow.available(entry),
       wanted: (entry, amount) => withdrawals(partition).wanted(entry, amount),
+      rationerOf: (transferId) => withdrawals(partition).rationerFor(transferMachine('anchors', transferId)),
       leads: (item, from, to) => registry.cycles.leads(item, from, to),
       moved: (move, from, to) => {
         this.moved += BigInt(move.amount)
@@ -235,6 +237,7 @@ export class TransferRunner {
         if (!move.circles) withdrawals(partition).escrow.took(from, move.amount)
         this.report(partition, move)
         if (to === undefined) return
+        if (!move.circles) withdrawals(partition).produced(to, move.amount)
         changed(partition, from)
         changed(partition, to)
       },

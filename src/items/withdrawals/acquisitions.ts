@@ -6,6 +6,7 @@ import type { Quantity } from '../../state/model/rights.js'
 import type { EntryRow } from '../../state/model/rows.js'
 import { MAX_CLAIMS } from './core/claims.js'
 import type { Settlement } from './core/settlement.js'
+import type { Rationer } from './rationer.js'
 
 /** The rights that one asynchronous call wants before it writes. */
 export interface RightsWanted {
@@ -16,6 +17,8 @@ export interface RightsWanted {
   readonly waitsForUnreachable?: boolean
   /** The key of the scope whose share the call may spend. */
   readonly spender?: string | undefined
+  /** Set if the caller is a machine. It ranks as a poller, and does not wait for an item that is dealt. */
+  readonly rationer?: Rationer | undefined
 }
 
 /** How long a call goes on waiting for a holder that has gone out of reach, as it does while a frozen hub is replaced. */
@@ -61,6 +64,8 @@ export class Acquisitions {
     return new Promise((resolve, reject) => {
       const aborted = () => new AbortedError('the signal fired while rights were borrowed; nothing was taken')
       if (limit.signal?.aborted) throw aborted()
+      // A machine that has to wait makes its hunger known now, so that its server can leave a standing claim.
+      for (const { amount, entry } of wanted.items) wanted.rationer?.allowance(entry, amount, 'any')
       this.hastenSaves(wanted)
       if (limit.timeoutMs === 0 || this.isOver(wanted)) return resolve(write())
       const { claimsChanged, scheduler } = this.ports
@@ -89,8 +94,9 @@ export class Acquisitions {
         settlement.entries.total(settlement.entries.current(entry)),
       )
       this.waiting.set(owner, { wanted, seen, end, unreachable: this.unreachable(wanted) })
+      const { acceptsFewer, rationer } = wanted
       for (const { amount, entry } of wanted.items)
-        settlement.claim(entry, owner, { amount, acceptsFewer: wanted.acceptsFewer })
+        settlement.claim(entry, owner, { amount, acceptsFewer, isMachine: rationer !== undefined })
       claimsChanged()
     })
   }
@@ -116,14 +122,14 @@ export class Acquisitions {
   }
 
   /** Even a call that does not wait has those saves tried, so that its caller's next attempt can succeed. */
-  private hastenSaves({ items, spender }: RightsWanted): void {
+  private hastenSaves({ items, rationer, spender }: RightsWanted): void {
     const settlement = this.ports.settlement()
     for (const { amount, entry } of items)
       if (settlement.withheld.from(entry, spender) > 0)
         settlement.withheld.hasten(
           entry,
           subtractQuantities(amount, settlement.spendable(entry, spender)),
-          true,
+          !rationer,
           spender,
         )
   }
@@ -140,7 +146,7 @@ export class Acquisitions {
 
   /** Whether further waiting cannot improve the outcome. */
   private isOver(
-    { acceptsFewer, items, spender, waitsForUnreachable }: RightsWanted,
+    { acceptsFewer, items, rationer, spender, waitsForUnreachable }: RightsWanted,
     seen?: readonly Quantity[],
   ): boolean {
     const settlement = this.ports.settlement()
@@ -148,7 +154,7 @@ export class Acquisitions {
     for (const [index, { amount, entry: claimed }] of items.entries()) {
       const entry = settlement.entries.current(claimed)
       const held = settlement.spendable(entry, spender)
-      if (held >= amount) continue
+      if (held >= amount || rationer?.isDealt(entry)) continue
       if (acceptsFewer && !isComplete) continue
       const { amount: unsaved, failing } = settlement.unsaved(entry, spender, this.ports.nowMs())
       if (waitsForUnreachable)

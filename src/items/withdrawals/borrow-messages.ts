@@ -12,23 +12,24 @@ import type { WireTuple } from '../../base/codec/wire-value.js'
 import type { ReplicaId } from '../../base/model/identity.js'
 import { MAX_KEY_LENGTH, MAX_NAMESPACE_LENGTH, MAX_REPLICA_LENGTH } from '../../state/model/limits.js'
 import { narrowQuantity } from '../../state/model/quantity.js'
-import { type BorrowAnswer, type BorrowAsk, MAX_ASKS_PER_EFFECT } from './core/effects.js'
+import { type Appetite, type BorrowAnswer, type BorrowAsk, MAX_ASKS_PER_EFFECT } from './core/effects.js'
 
 /**
  * [type, partition, asker, [[storage, item, target, is urgent, known, is claim, is awaited, is tentative], …], donor].
  * Only claims carry the last three fields. A version that does not know one of them gives the request another rank,
- * which is safe because any grant is.
+ * which is safe because any grant is. A standing claim is a reserve with three further fields: weight, level and batch.
  */
 export function asksToTuple(
   { partition, from, to }: { readonly partition: string; readonly from: ReplicaId; readonly to: ReplicaId },
   asks: readonly BorrowAsk[],
 ): WireTuple {
-  const list = asks.map(({ storage, item, target, purpose, known, ...claimant }) => [
+  const list = asks.map(({ storage, item, target, purpose, known, standing, ...claimant }) => [
     storage,
     item,
     bigintToWire(BigInt(target)),
     purpose !== 'reserve',
     ...(known === undefined ? [] : [known, ...claimField(purpose), ...claimantFields(claimant)]),
+    ...(standing ? [false, false, false, ...appetiteFields(standing)] : []),
   ])
   return [MessageType.borrow, partition, from, list, to]
 }
@@ -50,6 +51,7 @@ export function asksFromTuple(tuple: WireTuple): BorrowAsk[] {
     ...(fields.length > 4 && { known: expectUint(fields[4], 'borrow.known') }),
     ...(fields.length > 6 && { isAwaited: expectBoolean(fields[6], 'borrow.is_awaited') }),
     ...(fields.length > 7 && { isTentative: expectBoolean(fields[7], 'borrow.is_tentative') }),
+    ...(fields.length > 10 && { standing: appetiteOf(fields) }),
   }))
 }
 
@@ -113,6 +115,19 @@ function quantityOf(fields: WireTuple, index = 2): number | bigint {
 function purposeOf(fields: WireTuple): BorrowAsk['purpose'] {
   if (!expectBoolean(fields[3], 'borrow.is_urgent')) return 'reserve'
   return fields.length > 5 && expectBoolean(fields[5], 'borrow.is_claim') ? 'claim' : 'debt'
+}
+
+/** A weight travels in hundredths. */
+function appetiteFields({ batch, level, weight }: Appetite): number[] {
+  return [Math.ceil(100 * weight), level, batch]
+}
+
+function appetiteOf(fields: WireTuple): Appetite {
+  return {
+    weight: expectUint(fields[8], 'borrow.weight') / 100,
+    level: expectUint(fields[9], 'borrow.level'),
+    batch: Math.max(1, expectUint(fields[10], 'borrow.batch')),
+  }
 }
 
 function claimField(purpose: BorrowAsk['purpose']): boolean[] {

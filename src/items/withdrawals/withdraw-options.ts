@@ -47,6 +47,21 @@ export interface BorrowOptions extends OperationOptions {
   readonly signal?: AbortSignal
 }
 
+/** The option by which a game's own loop says that a call is a machine's. */
+export interface MachineOption {
+  /**
+   * Names the machine that takes the items, such as `furnace:12,64,-3`. With `rationScarceItems` it then gets an even share of a
+   * scarce item, after all players. Each machine of a server needs a name of its own, which it keeps from call to call.
+   */
+  readonly machine?: string | undefined
+}
+
+/** Options of `Storage.take()`. */
+export interface TakeOptions extends BorrowOptions, MachineOption {}
+
+/** Options of `Storage.tryWithdraw()`. */
+export interface TryWithdrawOptions extends OperationOptions, MachineOption {}
+
 const DEFAULT_TIMEOUT_MS = 5_000
 
 const WITHDRAW_OPTIONS: OptionNames<WithdrawOptions> = {
@@ -98,6 +113,21 @@ export function checkBorrowOptions(
   if (!(Number.isFinite(timeoutMs) && timeoutMs >= 0))
     throw new InvalidArgumentError(`${call}: timeoutMs must be a finite number of 0 or more`)
   return { limit: { timeoutMs, signal }, operation }
+}
+
+const MAX_MACHINE_LENGTH = 256
+
+/** Separates the name of the machine from the other options, which the caller goes on to check. @throws InvalidArgumentError */
+export function splitMachine<Options extends MachineOption>(
+  options: Options,
+): { machine: string | undefined; others: Omit<Options, 'machine'> } {
+  if (!Object.hasOwn(options ?? {}, 'machine')) return { machine: undefined, others: options }
+  const { machine, ...others } = options
+  const isName = typeof machine === 'string' && machine.length > 0 && machine.length <= MAX_MACHINE_LENGTH
+  if (machine === undefined || isName) return { machine, others }
+  throw new InvalidArgumentError(
+    `machine: a name of 1 to ${MAX_MACHINE_LENGTH} characters expected, like "furnace:12,64,-3"; leave it out for a player`,
+  )
 }
 
 function checkCaller({ by, scope }: ByOption & ScopeOption): void {

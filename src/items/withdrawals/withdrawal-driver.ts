@@ -50,6 +50,7 @@ import type { AlsoWrite } from './core/withdraw-request.js'
 import { dryRun, notBacked, tooFew } from './dry-run.js'
 import { LoadWait } from './load-wait.js'
 import { describeUnsaved, lockedItems, obstacleTo, type Reach } from './locked-items.js'
+import { Rationer, type RationerPorts } from './rationer.js'
 import { ReachWatch } from './reach-watch.js'
 import { reportSettlement } from './report-settlement.js'
 
@@ -70,7 +71,6 @@ type Escrow = Pick<
   Settlement,
   | 'activeItems'
   | 'available'
-  | 'deposited'
   | 'parked'
   | 'reachable'
   | 'spendable'
@@ -94,6 +94,7 @@ export class WithdrawalDriver {
   readonly acquisitions: Acquisitions
   readonly reachWatch: ReachWatch
   readonly load: LoadWait
+  private readonly core: RationerPorts = { settlement: () => this.settlement, nowMs: () => this.nowMs() }
   private timer: Timer | undefined
   private running = false
   private stopped = false
@@ -106,9 +107,8 @@ export class WithdrawalDriver {
     this.load = new LoadWait(options.environment, options)
     this.reachWatch = new ReachWatch(options.partition, () => this.reach)
     this.acquisitions = new Acquisitions({
+      ...this.core,
       scheduler: options.environment.scheduler,
-      nowMs: () => this.nowMs(),
-      settlement: () => this.settlement,
       claimsChanged: () => this.runSoon(),
     })
   }
@@ -121,6 +121,11 @@ export class WithdrawalDriver {
   /** Groups the entries that belong to one item. */
   get entries(): ItemEntries {
     return this.options.entries
+  }
+
+  /** Returns undefined without the option `rationScarceItems`, where a machine is a caller like any other. */
+  rationerFor(machine: string, spender?: string): Rationer | undefined {
+    return this.settlement.rationing && new Rationer(this.core, machine, spender)
   }
 
   /** Starts the driver, or resumes it after `pause`. */
@@ -173,6 +178,20 @@ export class WithdrawalDriver {
   changed(entry: EntryRow): void {
     this.settlement.changed(entry)
     if (!this.options.beats || this.settlement.isAwaited) this.runSoon()
+  }
+
+  /** As `Settlement.deposited`, which says what must not be noted. */
+  deposited(entry: EntryRow, amount: Quantity): void {
+    this.settlement.deposited(entry, amount)
+    this.produced(entry, amount)
+  }
+
+  /** A caller or a transfer has put items into a storage, of which machines may be waiting for their parts. */
+  produced(entry: EntryRow, amount: Quantity): void {
+    const { rationing } = this.settlement
+    if (!rationing?.isActive) return
+    rationing.deposited(entry, amount, this.nowMs())
+    if (rationing.hasWork) this.runSoon()
   }
 
   /** A save has freed rights that somebody has lacked. */
@@ -362,9 +381,10 @@ export class WithdrawalDriver {
     if (askedReplica(tuple) !== this.self) return
     for (const ask of asksFromTuple(tuple)) {
       this.settlement.borrowAsked(from, ask, this.nowMs())
-      if (ask.purpose !== 'reserve') this.options.onNeededElsewhere?.(ask.storage)
+      if (ask.purpose !== 'reserve' || ask.standing?.level) this.options.onNeededElsewhere?.(ask.storage)
     }
     this.carryOut()
+    if (this.settlement.rationing?.hasWork) this.runSoon()
   }
 
   receiveAnswers(from: ReplicaId, tuple: WireTuple): void {

@@ -326,7 +326,14 @@ function createTransfers(
     environment,
     logger: config.logger,
     registry,
-    crossings: new Crossings({ shared, joined, groupOf, changed, probe: environment.probe }),
+    crossings: new Crossings({
+      shared,
+      joined,
+      groupOf,
+      changed,
+      produced: (partition, entry, amount) => options.withdrawals.of(partition).produced(entry, amount),
+      probe: environment.probe,
+    }),
     // A transfer between worlds is atomic only in the journal of the server that runs it.
     run: config.runTransfers && !config.disposable,
     withdrawals: (partition) => options.withdrawals.of(partition),

@@ -47,6 +47,7 @@ function driverOptions(parts: NodeParts, presence: Presence): WithdrawalDriversO
     recorder,
     conditions: (partition: Partition) => ({
       shares: durableState.checkpoints.shares,
+      rationsScarceItems: config.rationScarceItems,
       isCertain: () => !durableState.committer.numberingHeld,
       ...memberConditions(view, partition, acknowledgements),
       knowsNames: parts.knowsRenames,

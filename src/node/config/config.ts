@@ -230,6 +230,11 @@ export interface MeshNodeOptions {
    */
   readonly namesakeStaysOut?: boolean
   /**
+   * Deals a scarce item evenly among the machines of all servers that have this option, after players have been served. Servers that
+   * produce or keep such items need it too. Default false; `defaults: '0.10'` of `silo-mesh/server` turns it on.
+   */
+  readonly rationScarceItems?: boolean
+  /**
    * Keeps a ledger of the operations on this server (`node.ledger`). It is in the data directory; without
    * one, the last 10,000 lines are in memory. Default: no ledger.
    */

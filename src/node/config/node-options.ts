@@ -505,6 +505,13 @@ export const NODE_OPTIONS = {
     meaning:
       "whether a process that is refused beside a running server of its name stays out until it is restarted; defaults: '0.9' of silo-mesh/server turns it on",
   },
+  rationScarceItems: {
+    schema: v.boolean(),
+    default: false,
+    inFile: true,
+    meaning:
+      "whether machines on all servers get even shares of a scarce item; defaults: '0.10' of silo-mesh/server turns it on",
+  },
   ledger: {
     fields: LEDGER_OPTIONS,
     inFile: true,

@@ -5,6 +5,7 @@ import {
   INVENTORY_FULL,
   MOVE_LIMIT,
   NOT_ACCEPTED,
+  RATIONED,
   SESSION_ENDED,
   type Shortfall,
   STORAGE_FULL,
@@ -23,10 +24,13 @@ import type { StorageTotals } from '../../items/storage/room.js'
 import type { Storage } from '../../items/storage/storage.js'
 import type { ItemQuantity } from '../../items/storage/storage-host.js'
 import { whenDurable } from '../../items/storage/when-durable.js'
+import { namedMachine } from '../../items/withdrawals/rationer.js'
 import {
   checkBorrowOptions,
   checkOperationOptions,
+  type MachineOption,
   type OperationOptions,
+  splitMachine,
 } from '../../items/withdrawals/withdraw-options.js'
 import type { SessionGate } from '../hold/session-gate.js'
 import type { SaveParts } from '../save-parts.js'
@@ -176,11 +180,16 @@ export class SessionStorage {
    * Moves up to `most` items from the storage into the inventory: what there is, and what fits. It borrows the rights
    * from other servers if necessary, so only a crash before its save undoes the move. The receipt's `amount` says how many moved. It is 0 if the
    * session ends meanwhile, and items whose rights do not arrive in time stay in the storage. Its `shortfall` says why
-   * fewer than `most` moved.
+   * fewer than `most` moved. A `machine` gets its share of a scarce item at once, or nothing.
    * @throws AbortedError, and as `insert`
    * @throws OutcomeUnknownError with durability 'sync': the items have moved, and the disk has yet to accept that.
    */
-  async take(item: string | ItemKey, most: Amount, options: WaitOptions = {}): Promise<Receipt> {
+  async take(
+    item: string | ItemKey,
+    most: Amount,
+    given: WaitOptions & MachineOption = {},
+  ): Promise<Receipt> {
+    const { machine, others: options } = splitMachine(given)
     const wanted = this.#parts.prepare(item)
     const limit = this.#count(wanted, most)
     this.#inventory.noteItemSpelling(item)
@@ -188,13 +197,13 @@ export class SessionStorage {
       if (!(await this.#gate.waitForHoldEnd(options.signal)))
         return Receipt.ofNothing(this.#parts.host).withShortfall(SESSION_ENDED)
     const space = this.#moving((container) => container.space(wanted, limit))
-    if (space > 0) this.#storage.played(wanted, space, this.#ending)
+    if (space > 0 && machine === undefined) this.#storage.played(wanted, space, this.#ending)
     const writes = space === 0 ? [] : [{ item: wanted, withdraw: space }]
     const receipt = await this.#withRights(
       'take',
-      { writes, acceptsFewer: true, scope: this.#operation.scope },
+      { writes, acceptsFewer: true, scope: this.#operation.scope, machine },
       options,
-      (container, storage) => this.#takeHeld(container, storage, wanted, limit),
+      (container, storage) => this.#takeHeld(container, storage, wanted, limit, machine),
     )
     if (!receipt) return Receipt.ofNothing(this.#parts.host).withShortfall(SESSION_ENDED)
     return this.#withLimitShortfall(receipt, wanted, most)
@@ -208,24 +217,39 @@ export class SessionStorage {
     return isTruncated ? receipt.withShortfall(MOVE_LIMIT) : receipt
   }
 
-  #takeHeld(container: GuardedContainer, storage: Storage, item: PreparedItem, limit: number): Receipt {
+  #takeHeld(
+    container: GuardedContainer,
+    storage: Storage,
+    item: PreparedItem,
+    limit: number,
+    machine: string | undefined,
+  ): Receipt {
     const space = container.space(item, limit)
-    const backed = Math.min(space, Number(storage.takeable(item, this.#operation)))
+    const operation = this.#operation
+    const rationer =
+      machine === undefined
+        ? undefined
+        : storage.rationerFor(namedMachine(machine, operation.scope), operation)
+    const backed =
+      rationer?.allowance(item, space) ?? Math.min(space, Number(storage.takeable(item, operation)))
     const receipt = this.#exchange(
       container,
       { method: 'insert', item, most: backed },
       container.count(),
       (amount) => {
         const withdrawal = storage.tryWithdraw(item, amount, this.#operation)
-        if (withdrawal) return withdrawal
-        throw new TypeError(`insert() added ${amount} ${item.key}, which ${this.id} does not have`)
+        if (!withdrawal)
+          throw new TypeError(`insert() added ${amount} ${item.key}, which ${this.id} does not have`)
+        rationer?.took(item, amount)
+        return withdrawal
       },
     )
     if (receipt.amount >= limit) return receipt
     // A container that cannot predict its space shows that it is full by taking fewer than it was offered.
     const isFull = receipt.amount >= space || receipt.amount < backed
-    if (!isFull || storage.quantity(item) <= 0n)
-      return receipt.withShortfall(storage.shortfall(item, this.#operation))
+    const isEmpty = storage.quantity(item) <= 0n
+    if (!isFull && !isEmpty && rationer?.isDealt(item)) return receipt.withShortfall(RATIONED)
+    if (!isFull || isEmpty) return receipt.withShortfall(storage.shortfall(item, operation))
     return receipt.withShortfall(space === 0 && container.refuses(item) ? NOT_ACCEPTED : INVENTORY_FULL)
   }
 

@@ -49,6 +49,13 @@ export interface Move extends Pick<Route, 'source' | 'sourceWorld' | 'target' | 
   readonly half?: 'taken' | 'put' | undefined
 }
 
+/** As `Rationer` of the withdrawals. */
+export interface TransferRationer {
+  allowance(entry: EntryRow, amount: Quantity, takes: 'any'): Quantity
+  isDealt(entry: EntryRow): boolean
+  took(entry: EntryRow, amount: Quantity): void
+}
+
 export interface MoverPorts {
   readonly partition: Partition
   /** Own rights to a kind of item that no withdrawal under way needs. */
@@ -57,6 +64,8 @@ export interface MoverPorts {
    * Declares demand for rights, which attracts them as withdrawals do. It is repeated for as long as the items wait.
    */
   wanted(entry: EntryRow, amount: Quantity): void
+  /** The transfer's way to its share of scarce items. It is undefined without the option `rationScarceItems`. */
+  rationerOf?(transferId: string): TransferRationer | undefined
   /** Whether transfers lead that kind of item from one storage to another one. */
   leads(item: string, from: StoragePlace, to: StoragePlace): boolean
   /** Items were moved; `from` and `to` are the entries. `to` is undefined when it is in another partition. */
@@ -86,6 +95,8 @@ export class TransferRun {
   moved = 0n
   /** Whether the kind that was looked at last lacked space in the target. */
   isTargetFull = false
+  /** A stock level depends on the whole quantity, of which a due says nothing, so a transfer with one has no rationer. */
+  readonly rationer: TransferRationer | undefined
   private readonly candidates: Candidates
   private readonly budget: TokenBucket
   private readonly backoff = new CycleBackoff()
@@ -102,6 +113,7 @@ export class TransferRun {
   ) {
     const { table } = ports.partition
     this.source = table.namespace(CellKind.counter, route.source)
+    this.rationer = route.leave ? undefined : ports.rationerOf?.(transferId)
     this.candidates = new Candidates(() => this.source.entries.values())
     const rate = budgetRate(route.rate)
     // The bucket starts empty, so that a change of owner allows no extra burst.
@@ -177,9 +189,12 @@ export class TransferRun {
   private take(entry: EntryRow, credit: number, nowUs: number, siblings: ReadonlySet<TransferRun>): number {
     const { available, partition, wanted } = this.ports
     const total = this.surplus(entry)
-    if (total <= 0) return 0
+    if (total <= 0 && !this.rationer) return 0
     const item = partition.table.keyOf(entry)
     if (!this.route.matches(item)) return 0
+    // Even an emptied source is asked, since another machine may be taking all that is produced before this one sees any.
+    const allowed = this.allowance(entry, item, credit)
+    if (total <= 0) return 0
     // The cycle may have been opened while the item was away.
     if (this.backoff.expects(item) && this.circles(item)) {
       this.backoff.hold(entry, item, nowUs)
@@ -190,7 +205,7 @@ export class TransferRun {
     const most = this.route.fits?.(item, due) ?? due
     this.isTargetFull = most < due
     if (this.isTargetFull) this.candidates.wait(entry)
-    const backed = available(entry)
+    const backed = lesser(available(entry), allowed ?? most)
     const amount = backed <= 0 ? 0 : Number(lesser(backed, most))
     if (amount > 0) {
       const circles = this.circles(item)
@@ -201,14 +216,22 @@ export class TransferRun {
         return 0
       }
       this.move(entry, item, amount, circles)
+      this.rationer?.took(entry, amount)
       if (circles && total <= amount) this.backoff.expect(item, nowUs)
     }
     if (amount === due && total > due) this.candidates.mark(entry)
     if (amount < most) {
       this.candidates.wait(entry)
-      wanted(entry, most - amount)
+      if (allowed === undefined || !this.rationer?.isDealt(entry)) wanted(entry, most - amount)
     }
     return amount
+  }
+
+  /** The transfer's due of a kind, or undefined if it is not rationed. Items that only go round need no share. */
+  private allowance(entry: EntryRow, item: string, credit: number): Quantity | undefined {
+    if (!this.rationer || this.circles(item)) return undefined
+    const appetite = this.route.fits?.(item, credit) ?? credit
+    return appetite > 0 ? this.rationer.allowance(entry, appetite, 'any') : 0
   }
 
   /** How many of a kind the source holds beyond what is to stay there. */

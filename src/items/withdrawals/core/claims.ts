@@ -18,6 +18,8 @@ export interface Claim {
   readonly amount: Quantity
   /** The caller can use fewer than `amount`. Otherwise the claim attracts rights only while all of them are in reach. */
   readonly acceptsFewer: boolean
+  /** The caller waits, but is a machine, and so has only the rank of a poller. */
+  readonly isMachine?: boolean
 }
 
 /** The claim of a synchronous call that was refused, and whose caller is expected to ask again. */
@@ -126,8 +128,12 @@ export class Claims {
       return claim?.acceptsFewer || sum <= withinReach ? lesser(sum, withinReach) : target
     }
     const waiting = entries.flatMap((entry) => [...(this.calls.get(entry)?.values() ?? [])])
-    const calls = waiting.reduce(raise, 0)
-    return { calls, all: entries.map((entry) => this.polls.get(entry)).reduce(raise, calls) }
+    const calls = waiting.filter(({ isMachine }) => !isMachine).reduce(raise, 0)
+    const lower = [
+      ...waiting.filter(({ isMachine }) => isMachine),
+      ...entries.map((entry) => this.polls.get(entry)),
+    ]
+    return { calls, all: lower.reduce(raise, calls) }
   }
 }
 

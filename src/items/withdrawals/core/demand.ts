@@ -16,6 +16,8 @@ const MEMORY_MS = 10_000
  * whose rights have since gone elsewhere has no way to show that it can spend again.
  */
 const DOUBTED_MS = 5_000
+/** For this long after an item has run out, its stock is taken to be all that there is to share. */
+const RUN_OUT_MS = 5_000
 
 /**
  * Estimates the local withdrawal rate of one item as an exponentially weighted moving average. The estimate only
@@ -32,6 +34,8 @@ export class Demand {
   /** The time of the most recent demand. */
   private lastMs = Number.NEGATIVE_INFINITY
   private doubtedUntilMs = Number.NEGATIVE_INFINITY
+  /** When the storage was last seen to have none of the item, unless a poller or a transfer has wanted it since. */
+  private ranOutMs = Number.NEGATIVE_INFINITY
 
   constructor(nowMs: number) {
     this.atMs = nowMs
@@ -62,6 +66,16 @@ export class Demand {
     this.decay(nowMs)
     this.perMs = Math.max(this.perMs, (factor * Number(amount)) / RESERVE_MS)
     this.lastMs = this.atMs
+    this.ranOutMs = Number.NEGATIVE_INFINITY
+  }
+
+  /**
+   * Whether the reserve cannot be filled, because the item has just run out and its `stock` is too small for every replica to have
+   * one. The next waiting call would only take such a reserve away again. Pollers and transfers cannot wait, and so keep theirs.
+   */
+  isBeyondSupply(stock: Quantity, replicas: number, nowMs: number): boolean {
+    if (stock <= 0) this.ranOutMs = nowMs
+    return nowMs - this.ranOutMs < RUN_OUT_MS && stock < Number(this.reserve(nowMs)) * replicas
   }
 
   /**

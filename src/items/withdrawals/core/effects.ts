@@ -26,6 +26,18 @@ export interface BorrowAsk extends ItemPlace {
    * which means all writes.
    */
   readonly known?: number
+  /** Makes a reserve a standing claim, which the donor does not answer but serves in turn with others, up to `target`. */
+  readonly standing?: Appetite
+}
+
+/** What the machines of one server want of a scarce item. */
+export interface Appetite {
+  /** As how many hungry machines they count. */
+  readonly weight: number
+  /** The most unspent rights that they can use. */
+  readonly level: number
+  /** The least amount that any of them can use. */
+  readonly batch: number
 }
 
 /** The donor's answer: its cumulative grant, which stays below the target if it has no more to give. */

@@ -8,6 +8,8 @@ import type { ShareView } from '../../../durable/checkpoints/core/share-view.js'
 export interface SettlementConditions {
   /** Undefined without the option `withholdUnsaved`. */
   readonly shares?: ShareView | undefined
+  /** As the option `rationScarceItems`. */
+  readonly rationsScarceItems?: boolean
   /**
    * Whether this server is sure to have all of its own replica's writes. After a restart it may be running on an
    * older copy of its state, in which rights that look unspent were spent and withdrawals that look open were

@@ -47,6 +47,8 @@ import type { ItemState } from './item-state.js'
 import { chooseLosers } from './overdraw.js'
 import { PollerQueue, pollerOf, type RemotePoller } from './poller-queue.js'
 import { ProvisionalIndex } from './provisional-index.js'
+import { Rationing } from './rationing/rationing.js'
+import type { RationingPorts } from './rationing/rationing-ports.js'
 import { cushionOf, fillReserve, spareRights, wantedAtHand } from './reserves.js'
 import { type ConflictResolver, lowerIdResolver, requiresPerson } from './resolver.js'
 import type { Reachable } from './settlement-conditions.js'
@@ -102,6 +104,8 @@ export class Settlement implements RowHolder {
   readonly claims = new Claims()
   readonly withheld: WithheldRights
   private readonly deferred = new DeferredAsks()
+  /** Decides which machines get a scarce item. It is undefined without the option `rationScarceItems`. */
+  readonly rationing: Rationing | undefined
 
   constructor(
     private readonly partition: Partition,
@@ -117,11 +121,36 @@ export class Settlement implements RowHolder {
     this.debts = new Debts(partition, entries, this.index, conditions, this.withheld)
     for (const item of this.index.items()) this.dirty.add(item)
     partition.table.holders.add(this)
+    this.rationing = conditions.rationsScarceItems ? new Rationing(this.rationingPorts()) : undefined
+    if (this.rationing) partition.table.holders.add(this.rationing)
+  }
+
+  private rationingPorts(): RationingPorts {
+    const { conditions, effects, entries, partition, reports, withheld } = this
+    return {
+      partition,
+      entries,
+      withheld,
+      reachable: () => this.reachable,
+      isCertain: () => conditions.isCertain(),
+      unclaimed: (entry, spender) =>
+        subtractQuantities(this.spendable(entry, spender), this.claimed(entry, 'all')),
+      owed: (entry, to, ask) => (this.mayGrant(to, ask) ? this.wantedBy(entry, to, ask) : 0),
+      grant: (entry, to, ask, most) => {
+        const wanted = this.wantedBy(entry, to, ask)
+        const amount = lesser(lesser(most, wanted), this.grantable(entry))
+        if (!(Number.isSafeInteger(most) && amount > 0 && this.mayGrant(to, ask))) return
+        partition.own.grant(entry, to, amount)
+        reports.granted?.(to, ask, wanted, amount)
+      },
+      ask: (to, ask) => effects.ask(to, ask),
+    }
   }
 
   /** Call it when another settlement takes over the partition. */
   abandon(): void {
     this.partition.table.holders.delete(this)
+    if (this.rationing) this.partition.table.holders.delete(this.rationing)
   }
 
   needs(entry: EntryRow): boolean {
@@ -214,7 +243,9 @@ export class Settlement implements RowHolder {
     const entry = this.partition.table
       .awakeNamespace(CellKind.counter, place.storage)
       ?.entries.get(place.item)
-    if (entry !== undefined && this.claims.has(entry)) this.dirty.add(entry)
+    if (entry === undefined) return
+    if (this.claims.has(entry)) this.dirty.add(entry)
+    this.rationing?.freed(entry)
   }
 
   /** The spendable rights that may also go to another server, which fresh deposits may not. */
@@ -240,7 +271,10 @@ export class Settlement implements RowHolder {
       if (isShortage && this.shortages.length < MAX_SHORTAGES_PER_TICK)
         this.shortages.push([found.item, found.withdrawal])
       this.reportIfSettledBefore(found.withdrawal, before)
-    } else if (kind === CellKind.counter && this.concernsAny(entry)) this.dirty.add(entry)
+    } else if (kind === CellKind.counter) {
+      if (this.concernsAny(entry)) this.dirty.add(entry)
+      this.rationing?.changed(entry)
+    }
   }
 
   /** A merged cell may show that a former incarnation had settled a withdrawal. The application may not know yet. */
@@ -255,7 +289,9 @@ export class Settlement implements RowHolder {
 
   /** Whether `run` or `takeEffects` would find anything. */
   get hasWork(): boolean {
-    return this.dirty.size > 0 || this.deferred.areDue || !this.effects.isEmpty
+    return (
+      this.dirty.size > 0 || this.deferred.areDue || !this.effects.isEmpty || this.rationing?.hasWork === true
+    )
   }
 
   /** Whether any caller waits for rights or for an outcome. If not, the work can be left to the next tick. */
@@ -273,7 +309,9 @@ export class Settlement implements RowHolder {
       this.dirty.delete(entry)
       this.evaluate(entry, nowMs)
     }
-    return false
+    // Machines get what the waiting calls, here and elsewhere, have left.
+    this.rationing?.run(nowMs)
+    return this.rationing?.hasWork === true
   }
 
   /** Expires claims, retries requests and refills reserves. A slow sweep does not delay the refill after a withdrawal. */
@@ -285,6 +323,7 @@ export class Settlement implements RowHolder {
     for (const entry of this.claims.entries()) this.dirty.add(entry)
     for (const entry of this.entries.step(NAMES_PER_TICK)) this.dirty.add(entry)
     this.learnFromShortages(nowMs)
+    this.rationing?.tick(nowMs)
     this.items.tick(nowMs, (entry, state) => {
       if (sweepsSlowly && this.conditions.isCertain()) this.refill(entry, state, nowMs)
     })
@@ -297,24 +336,24 @@ export class Settlement implements RowHolder {
   }
 
   private answer(from: ReplicaId, ask: BorrowAsk, nowMs: number): 'done' | 'awaits-save' {
-    const { own, ownReplica } = this.partition
+    const { rationing } = this
     const entry = despiteDamage(() => this.index.itemEntry(ask))
     if (entry === undefined) return 'done'
-    const { known = Number.POSITIVE_INFINITY } = ask
-    const total = () => grantedInAll(this.partition, entry, ownReplica, from, known)
-    const wanted = subtractQuantities(ask.target, total())
+    if (ask.standing && rationing?.claimed(entry, from, ask, ask.standing, nowMs)) return 'done'
+    const wanted = this.wantedBy(entry, from, ask)
     const reserve = this.items.get(entry)?.demand.reserve(nowMs) ?? 0
     const rights = this.grantableFor(ask, entry)
     const claimed = addQuantities(
       this.claimedAgainst(from, ask, entry),
       this.queuedAhead(from, ask, entry, nowMs),
     )
-    const amount = lesser(wanted, spareRights(ask.purpose, { rights, claimed, reserve }))
-    // For a request from before the stable point, the record of what was passed since then may be gone.
-    const isCurrent = known >= ownReplica.stableUpTo
-    const canArrive = () => this.conditions.hasWritten(from) && this.conditions.exchangesDeltasWith(from)
-    const mayGrant = amount > 0 && isCurrent && own.canGrant(from) && canArrive()
-    if (mayGrant) own.grant(entry, from, amount)
+    const spare = lesser(wanted, spareRights(ask.purpose, { rights, claimed, reserve }))
+    const amount = rationing ? lesser(spare, rationing.mostFor(entry, from, ask, wanted, nowMs)) : spare
+    const mayGrant = amount > 0 && this.mayGrant(from, ask)
+    if (mayGrant) {
+      this.partition.own.grant(entry, from, amount)
+      rationing?.lent(entry, from, ask, amount, nowMs)
+    }
     const poller = pollerOf(from, ask)
     if (poller && mayGrant) this.items.get(entry)?.queue?.remove(from)
     if (poller && amount < wanted) this.enqueue(poller, entry, subtractQuantities(wanted, amount), nowMs)
@@ -323,12 +362,39 @@ export class Settlement implements RowHolder {
     const lacking = subtractQuantities(wanted, amount)
     const awaitsSave = lacking > 0 && purpose !== 'debt' && this.withheld.from(entry) > 0
     const note = awaitsSave && purpose === 'claim' && { unsaved: this.withheld.unsaved(entry) }
-    this.effects.answer(from, { storage, item, purpose, target, total: total(), ...note })
+    this.effects.answer(from, {
+      storage,
+      item,
+      purpose,
+      target,
+      total: this.grantedTo(entry, from, ask),
+      ...note,
+    })
     if (!awaitsSave) return 'done'
     // A reserve gets only half of what is free, and needs no save while the other half would do.
     const beyondFree = purpose === 'reserve' ? subtractQuantities(wanted, rights) : lacking
     this.withheld.hasten(entry, beyondFree, ask.isAwaited === true)
     return 'awaits-save'
+  }
+
+  private grantedTo(
+    entry: EntryRow,
+    asker: ReplicaId,
+    { known = Number.POSITIVE_INFINITY }: BorrowAsk,
+  ): Quantity {
+    return grantedInAll(this.partition, entry, this.partition.ownReplica, asker, known)
+  }
+
+  /** How many more rights would meet the request (invariant W15). */
+  private wantedBy(entry: EntryRow, asker: ReplicaId, ask: BorrowAsk): Quantity {
+    return subtractQuantities(ask.target, this.grantedTo(entry, asker, ask))
+  }
+
+  private mayGrant(asker: ReplicaId, { known = Number.POSITIVE_INFINITY }: BorrowAsk): boolean {
+    const { conditions, partition } = this
+    // For a request from before the stable point, the record of what was passed since then may be gone.
+    if (known < partition.ownReplica.stableUpTo || !partition.own.canGrant(asker)) return false
+    return conditions.hasWritten(asker) && conditions.exchangesDeltasWith(asker)
   }
 
   /** A provisional withdrawal has its items already, so its debt gets the shares too, rather than wait for their saves (invariant W9). */
@@ -374,6 +440,7 @@ export class Settlement implements RowHolder {
     this.reports.received?.(from, answer)
     const entry = despiteDamage(() => this.index.itemEntry(answer))
     if (entry === undefined) return
+    this.rationing?.answered(entry, from, answer, nowMs)
     this.items.get(entry)?.borrowing(answer.purpose).answered(from, answer, nowMs)
     if (this.concerns(entry)) this.evaluate(entry, nowMs)
   }
@@ -393,12 +460,14 @@ export class Settlement implements RowHolder {
 
   /** Grantable rights that no waiting call has claimed. */
   available(entry: EntryRow): Quantity {
-    const rights = this.grantable(entry)
-    if (!this.claims.has(entry)) return rights
-    return subtractQuantities(
-      rights,
-      this.claims.targets(this.entriesOf(entry), this.withinReach(entry)).calls,
-    )
+    return subtractQuantities(this.grantable(entry), this.claimed(entry, 'calls'))
+  }
+
+  /** The rights that the waiting calls here have claimed, or those calls and all of a lower rank. */
+  claimed(entry: EntryRow, by: 'calls' | 'all'): Quantity {
+    return this.claims.has(entry)
+      ? this.claims.targets(this.entriesOf(entry), this.withinReach(entry))[by]
+      : 0
   }
 
   /**
@@ -672,6 +741,9 @@ export class Settlement implements RowHolder {
   }
 
   private refill(entry: EntryRow, state: ItemState, nowMs: number): void {
+    if (this.rationing?.isDealt(entry, nowMs)) return
+    if (state.demand.isBeyondSupply(this.entries.total(entry), this.partition.replicas().length, nowMs))
+      return
     const rights = subtractQuantities(this.partition.own.rights(entry), this.withheld.unsaved(entry).failing)
     const held = { rights, cushion: this.cushion(entry, state) }
     fillReserve(held, state, this.reachable, nowMs, this.effects)

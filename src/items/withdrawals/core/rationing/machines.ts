@@ -1,0 +1,251 @@
+import type { Appetite } from '../effects.js'
+import { Dealer, type Turn, wholeBatches } from './dealer.js'
+
+/** What a machine asks for at one visit. */
+export interface Want {
+  /** Tells the machine from the others on its server. */
+  readonly machine: string
+  readonly amount: number
+  /** Whether it takes any part of the amount, only the whole, or decides after it has heard the answer, as a transaction does. */
+  readonly takes: 'any' | 'whole' | 'undecided'
+  /** The key of the scope whose unsaved insertions it may take. */
+  readonly spender?: string | undefined
+  /** As how many machines it counts. The default is 1. */
+  readonly weight?: number
+  /** How long it may leave its due unused, if that is not to follow from its pauses. */
+  readonly patienceMs?: number
+}
+
+/** Keeps all sums of amounts exact. A machine that wants more gets it in several turns. */
+export const MAX_LEVEL = 2 ** 40
+/** A machine is not visited while its storage is empty, so it is remembered for the next deposit. */
+export const REMEMBERED_MS = 600_000
+/** The time constant with which the sum of a machine's takes decays. That sum is therefore four seconds of a steady rate. */
+const RECENT_MS = 4_000
+/**
+ * A machine is dealt at most so many visits ahead, or twice what it has recently taken. Those eight seconds span the saves of a
+ * producer's chunk and the turns of other servers, so a slow machine never runs dry.
+ */
+const AHEAD = { visits: 4, recent: 2 } as const
+/** The time constant with which a machine's highest level decays. It would otherwise begin from nothing after each pause of its supply. */
+const PEAK_MS = 20_000
+/** A machine that has gone short within this time before its latest visit is hungry. */
+const HUNGRY_MS = 6_000
+/** How long a machine may leave its due unused: for two of its pauses between visits, within these limits. */
+const PATIENCE_MS = { least: 6_000, most: 300_000 } as const
+/** A machine that keeps asking and has left its due unused is dealt nothing for this long, in which others find those rights. */
+const PASSED_OVER_MS = 15_000
+/** Questions that follow each other so closely belong to one visit. */
+const VISIT_MS = 20
+/** A pause of this length ends a series of questions. */
+const SERIES_GAP_MS = 3_000
+/** A transaction that declines part of a larger amount than this is taken to be blocked, and not to follow a recipe. */
+const MAX_RECIPE = 256
+
+/** One machine's hunger for one item. */
+export class Machine implements Turn {
+  served = 0
+  credit = 0
+  /** The rights that are set aside for it. */
+  due = 0
+  /** What it has taken, decayed by `RECENT_MS`. */
+  recent = 0
+  /** The highest `recent` at a look, decayed by `PEAK_MS`. */
+  private peak = 0
+  /** It has left its due and stopped asking, so it is full or gone. */
+  private isAbsent = false
+  private passedOverUntilMs = Number.NEGATIVE_INFINITY
+  /** Whether it has been offered a part of its amount and has not taken it so far. */
+  private hasPartOnOffer = false
+  private declinesParts = false
+  private shortMs = Number.NEGATIVE_INFINITY
+  /** Since when it could have spent its due. */
+  private unusedMs: number
+  private seriesMs: number
+  private pausesMs: readonly [number, number] = [0, 0]
+
+  constructor(
+    public want: Want,
+    public askedMs: number,
+  ) {
+    this.unusedMs = this.seriesMs = askedMs
+  }
+
+  /** The least amount that it can use. */
+  get batch(): number {
+    const { amount, takes } = this.want
+    return takes === 'whole' || (this.declinesParts && amount <= MAX_RECIPE) ? amount : 1
+  }
+
+  get isHungry(): boolean {
+    return this.askedMs - this.shortMs < HUNGRY_MS
+  }
+
+  /** For how long it has kept asking, or undefined if it has paused. */
+  askingForMs(nowMs: number): number | undefined {
+    return nowMs - this.askedMs < SERIES_GAP_MS ? nowMs - this.seriesMs : undefined
+  }
+
+  /** The most that may be set aside for it. */
+  levelAt(nowMs: number): number {
+    if (this.isAbsent || this.want.weight === 0 || nowMs < this.passedOverUntilMs) return 0
+    const { batch, peak, recent, want } = this
+    const ahead = Math.min(MAX_LEVEL, Math.ceil(AHEAD.recent * Math.max(recent, peak)))
+    return batch > 1
+      ? Math.max(batch, wholeBatches(ahead, batch))
+      : Math.max(ahead, AHEAD.visits * want.amount)
+  }
+
+  asked(want: Want, nowMs: number): void {
+    if (nowMs - this.askedMs > VISIT_MS) {
+      this.pausesMs = [nowMs - this.askedMs, this.pausesMs[0]]
+      this.declinesParts ||= this.hasPartOnOffer
+    }
+    if (this.askingForMs(nowMs) === undefined) this.seriesMs = nowMs
+    this.want = want
+    this.askedMs = nowMs
+    this.isAbsent = false
+  }
+
+  answered(allowed: number, nowMs: number): void {
+    const { amount, takes } = this.want
+    if (allowed < amount) this.shortMs = nowMs
+    this.hasPartOnOffer = takes === 'undecided' && allowed > 0 && allowed < amount
+    if (this.due < this.batch) this.unusedMs = nowMs
+  }
+
+  /** It lacks another ingredient, which is on its way, and so keeps its due of this one. */
+  waited(nowMs: number): void {
+    if (this.want.takes === 'whole' || this.want.amount <= MAX_RECIPE) this.unusedMs = nowMs
+  }
+
+  took(amount: number, nowMs: number): void {
+    this.recent += amount
+    this.declinesParts &&= amount >= this.want.amount
+    this.hasPartOnOffer = false
+    this.passedOverUntilMs = Number.NEGATIVE_INFINITY
+    this.unusedMs = nowMs
+  }
+
+  dealt(amount: number, nowMs: number): void {
+    if (this.due === 0) this.unusedMs = nowMs
+    this.due += amount
+  }
+
+  age(elapsedMs: number): void {
+    this.recent *= Math.exp(-elapsedMs / RECENT_MS)
+    this.peak = Math.max(this.recent, this.peak * Math.exp(-elapsedMs / PEAK_MS))
+  }
+
+  /** Returns whether it has left its due for too long, and is dealt no more for the time being. */
+  lapses(nowMs: number): boolean {
+    const {
+      patienceMs = Math.min(PATIENCE_MS.most, Math.max(PATIENCE_MS.least, 2 * Math.min(...this.pausesMs))),
+    } = this.want
+    if (this.due === 0 || nowMs - this.unusedMs <= patienceMs) return false
+    if (nowMs - this.askedMs < patienceMs / 2) this.passedOverUntilMs = nowMs + PASSED_OVER_MS
+    else this.isAbsent = true
+    return true
+  }
+}
+
+/** The machines of this server that want one item, and the rights that are set aside for each. */
+export class Machines {
+  /** `age` removes those that have not asked for `REMEMBERED_MS`, and `Rationing` bounds their number. */
+  private readonly all = new Map<string, Machine>()
+  private readonly dealer = new Dealer()
+  /** The sum of the dues. */
+  due = 0
+
+  get size(): number {
+    return this.all.size
+  }
+
+  get(name: string): Machine | undefined {
+    return this.all.get(name)
+  }
+
+  asked(want: Want, nowMs: number): Machine {
+    const machine = this.all.get(want.machine) ?? new Machine(want, nowMs)
+    this.all.set(want.machine, machine)
+    machine.asked(want, nowMs)
+    return machine
+  }
+
+  took(machine: Machine, amount: number, nowMs: number): void {
+    this.lower(machine, amount)
+    machine.took(amount, nowMs)
+  }
+
+  /** The scope that all machines which may be dealt to belong to, if there is one. */
+  soleSpender(nowMs: number): string | undefined {
+    let sole: string | undefined
+    for (const machine of this.all.values()) {
+      if (machine.levelAt(nowMs) === 0) continue
+      const { spender } = machine.want
+      if (spender === undefined || (sole !== undefined && spender !== sole)) return undefined
+      sole = spender
+    }
+    return sole
+  }
+
+  /** A satisfied machine weighs only the part of a hungry one's rate that it uses, or its neighbours would inherit the rest. */
+  appetite(nowMs: number): Appetite {
+    let top = 0
+    for (const { recent } of this.all.values()) top = Math.max(top, recent)
+    let [weight, level, batch] = [0, 0, MAX_LEVEL]
+    for (const machine of this.all.values()) {
+      const itsLevel = machine.levelAt(nowMs)
+      if (itsLevel === 0) continue
+      weight += (machine.want.weight ?? 1) * (machine.isHungry || top === 0 ? 1 : machine.recent / top)
+      level = Math.min(MAX_LEVEL, level + itsLevel)
+      batch = Math.min(batch, machine.batch)
+    }
+    return { weight, level, batch: level === 0 ? 1 : batch }
+  }
+
+  /** Returns what they have no room for. */
+  deal(amount: number, nowMs: number): number {
+    if (amount <= 0) return 0
+    const machines = [...this.all.values()]
+    const hands = machines.map((machine) => ({
+      turn: machine,
+      weight: machine.want.weight ?? 1,
+      batch: machine.batch,
+      held: machine.due,
+      room: machine.levelAt(nowMs) - machine.due,
+    }))
+    const before = this.due
+    for (const [place, given] of this.dealer.deal(hands, amount).entries()) {
+      if (given > 0) machines[place]!.dealt(given, nowMs)
+      this.due += given
+    }
+    return amount - (this.due - before)
+  }
+
+  /** A caller of a higher rank has taken some of the dues, and all machines bear that in proportion. */
+  trimTo(rights: number): void {
+    if (this.due <= rights) return
+    const lost = 1 - rights / this.due
+    for (const machine of this.all.values())
+      this.lower(machine, Math.min(this.due - rights, Math.ceil(lost * machine.due)))
+  }
+
+  /** Returns whether a due has lapsed. */
+  age(elapsedMs: number, nowMs: number): boolean {
+    const before = this.due
+    for (const [name, machine] of this.all) {
+      machine.age(elapsedMs)
+      const isGone = nowMs - machine.askedMs > REMEMBERED_MS
+      if (isGone || machine.lapses(nowMs)) this.lower(machine, machine.due)
+      if (isGone) this.all.delete(name)
+    }
+    return this.due < before
+  }
+
+  private lower(machine: Machine, most: number): void {
+    const amount = Math.min(most, machine.due)
+    machine.due -= amount
+    this.due -= amount
+  }
+}

@@ -1,0 +1,232 @@
+import type { EntryRow } from '../../../../state/model/rows.js'
+import { Dealer, type Turn } from './dealer.js'
+import { type Machine, Machines, type Want } from './machines.js'
+import type { RationingPorts } from './rationing-ports.js'
+import { StandingClaims } from './standing-claims.js'
+import { DRIED_UP_MS, Suppliers } from './suppliers.js'
+
+/** A server gets this much of its share at once, since a grant and a move cost the same whatever their amount. */
+const LUMP_MS = 3_000
+/**
+ * A stock is plentiful only if it exceeds this much of the production. The rights in machines' dues stay well below that. A server
+ * goes on following the item for as long after its latest shortage, since it needs that time to learn the rate of production.
+ */
+const PLENTY_MS = 20_000
+/** A machine that has just asked does not make the server read all cells again. */
+const SURVEY_GAP_MS = 100
+
+/** Divides one item between the machines of this server and the standing claims of others. */
+export class Ration {
+  readonly machines = new Machines()
+  readonly suppliers: Suppliers
+  readonly claims: StandingClaims
+  private readonly dealer = new Dealer()
+  private readonly ownTurn: Turn = { served: 0, credit: 0 }
+  /** Whether a machine here has gone short since the item was last plentiful. */
+  private isShort = false
+  private isPlentiful = false
+  /** What all servers have deposited, decayed by `PLENTY_MS`, and what this one has, decayed by `LUMP_MS`. */
+  private readonly recent = { everywhere: 0, here: 0 }
+  /** This server's deposits that have yet to go round. All other rights here are first of all for its own machines. */
+  private undealt = 0
+  /** The rights for which nobody had room at the latest deal, and which any machine may therefore take. */
+  private rest = 0
+  /** When a machine last went short, or the stock was last too small. */
+  private lackedMs: number
+  private producedMs = Number.NEGATIVE_INFINITY
+  private surveyedMs = Number.NEGATIVE_INFINITY
+  private needsSurvey = false
+  private needsDeal = false
+
+  constructor(
+    private readonly ports: RationingPorts,
+    private readonly entry: EntryRow,
+    private lookedMs: number,
+  ) {
+    this.suppliers = new Suppliers(ports.partition, entry)
+    this.claims = new StandingClaims(ports, entry)
+    this.lackedMs = lookedMs
+  }
+
+  /**
+   * Whether machines get their dues and nothing else, and fetch no rights by themselves. Otherwise they poll like any caller: amid
+   * plenty, where reserves are cheaper; when nothing is produced, so that the remainders come together; and beside a producer that
+   * serves no standing claims.
+   */
+  isDealt(nowMs: number): boolean {
+    if (!this.isProduced(nowMs) && nowMs - this.surveyedMs >= SURVEY_GAP_MS) this.survey(nowMs)
+    if (!this.isProduced(nowMs) || this.isPlentiful || !this.ports.isCertain()) return false
+    return this.isShort ? this.suppliers.areServing(nowMs) : this.claims.size > 0
+  }
+
+  /** Whether the item has been deposited within that time. */
+  isProduced(nowMs: number, withinMs = DRIED_UP_MS): boolean {
+    return nowMs - this.producedMs < withinMs
+  }
+
+  /** Whether a claim should go out before the next round. */
+  get isPressing(): boolean {
+    return this.isShort && this.suppliers.hasNewcomer
+  }
+
+  /** Another server has written to the item. */
+  changed(): void {
+    this.needsSurvey = this.needsDeal = true
+  }
+
+  deposited(amount: number, nowMs: number): void {
+    this.undealt += amount
+    this.recent.here += amount
+    this.produced(amount, nowMs)
+  }
+
+  /**
+   * How many of the `held` rights a machine may take now. It grants nothing, because a grant can close the generation of own writes
+   * between a request's move and the record of its outcome.
+   */
+  allow(want: Want, held: number, nowMs: number): { machine: Machine; allowed: number } {
+    const machine = this.machines.asked(want, nowMs)
+    let allowed = held
+    // The items of a save that fails are of no use to anybody but the machines in that save.
+    if (held > 0 && this.isDealt(nowMs) && !this.ownsFailingShare(want, held)) {
+      const free = this.dealHere(nowMs)
+      allowed = Math.min(held, machine.due + (this.claims.size > 0 ? Math.min(free, this.rest) : free))
+    }
+    machine.answered(allowed, nowMs)
+    if (allowed < want.amount) {
+      this.isShort = this.needsDeal = true
+      this.lackedMs = nowMs
+    }
+    return { machine, allowed }
+  }
+
+  took(machine: Machine, amount: number, nowMs: number): void {
+    this.rest = Math.max(0, this.rest - Math.max(0, amount - machine.due))
+    this.machines.took(machine, amount, nowMs)
+  }
+
+  /** The rights that no machine wants. */
+  spare(nowMs: number): number {
+    const free = this.dealHere(nowMs)
+    return this.claims.size > 0 ? Math.min(free, this.rest) : free
+  }
+
+  /** Deals all free rights, here and to other servers. */
+  deal(nowMs: number): void {
+    const { claims, entry, machines, ports } = this
+    this.needsDeal = false
+    if (!ports.isCertain()) return
+    const free = this.dealHere(nowMs)
+    this.rest = free
+    if (free > 0 && claims.size > 0) {
+      const { batch, level, weight } = machines.appetite(nowMs)
+      const own = { turn: this.ownTurn, weight, batch, held: machines.due, room: level - machines.due }
+      const others = claims.hands(nowMs)
+      const [forOwn = 0, ...forOthers] = this.dealer.deal([own, ...others], free, this.recent.here)
+      this.rest -= forOwn - machines.deal(forOwn, nowMs)
+      for (const [place, amount] of forOthers.entries()) {
+        if (amount > 0) others[place]!.grant(amount)
+        this.rest -= amount
+      }
+      this.undealt = Math.max(0, this.undealt - (free - this.rest))
+    }
+    const unsaved =
+      this.rest === 0 && this.isDealt(nowMs) ? ports.withheld.from(entry, this.spender(nowMs)) : 0
+    if (unsaved <= 0) return
+    ports.withheld.hasten(entry, unsaved, false)
+    // A save that is not yet due has to be asked for again.
+    this.needsDeal = true
+  }
+
+  /** Ages the dues and renews the claims. Returns false once there is nothing left to remember. */
+  look(nowMs: number): boolean {
+    const { claims, entry, machines, ports, recent, suppliers } = this
+    const elapsedMs = nowMs - this.lookedMs
+    this.lookedMs = nowMs
+    recent.everywhere *= Math.exp(-elapsedMs / PLENTY_MS)
+    recent.here *= Math.exp(-elapsedMs / LUMP_MS)
+    const hasLapsed = machines.age(elapsedMs, nowMs)
+    this.survey(nowMs)
+    this.judgeStock(nowMs)
+    claims.expire(this.isPlentiful, nowMs)
+    if (this.isPlentiful) this.isShort = false
+    else if (this.isShort) {
+      if (this.isProduced(nowMs) && ports.entries.total(entry) > 0)
+        suppliers.findIdlers(ports.reachable(), nowMs)
+      this.claim(nowMs)
+    }
+    if (this.needsDeal || hasLapsed) this.deal(nowMs)
+    if (claims.size > 0) return true
+    if (this.isPlentiful) return nowMs - this.lackedMs < PLENTY_MS
+    this.lackedMs = nowMs
+    return machines.size > 0
+  }
+
+  /** Sends the claims that are due. */
+  claim(nowMs: number): void {
+    const { entry, machines, ports, suppliers } = this
+    const { table } = ports.partition
+    for (const [to, ask] of suppliers.claims(machines.appetite(nowMs), ports.reachable(), nowMs))
+      ports.ask(to, {
+        storage: table.namespaceOf(entry).name,
+        item: table.keyOf(entry),
+        purpose: 'reserve',
+        ...ask,
+      })
+  }
+
+  /** Gives the machines here the rights that are theirs, and returns the free ones that remain. */
+  private dealHere(nowMs: number): number {
+    const { claims, entry, machines, ports } = this
+    const spender = this.spender(nowMs)
+    const rights = Math.min(Number.MAX_SAFE_INTEGER, Math.max(0, Number(ports.unclaimed(entry, spender))))
+    machines.trimTo(rights)
+    const free = rights - machines.due
+    const unsaved = Number(ports.withheld.from(entry, spender))
+    this.undealt = Math.min(this.undealt, free + unsaved)
+    const common = claims.size > 0 ? Math.max(0, this.undealt - unsaved) : 0
+    return common + machines.deal(free - common, nowMs)
+  }
+
+  /** Machines that share one save and have no other rival need not wait until it is stored. */
+  private spender(nowMs: number): string | undefined {
+    const mayShare = this.claims.size === 0 && this.ports.withheld.from(this.entry) > 0
+    return mayShare ? this.machines.soleSpender(nowMs) : undefined
+  }
+
+  private ownsFailingShare({ spender }: Want, held: number): boolean {
+    const { entry, ports } = this
+    if (spender === undefined) return false
+    const own =
+      Number(ports.withheld.unsaved(entry).failing) - Number(ports.withheld.unsaved(entry, spender).failing)
+    return own >= held
+  }
+
+  private survey(nowMs: number): void {
+    if (!this.needsSurvey) return
+    this.needsSurvey = false
+    this.surveyedMs = nowMs
+    const produced = this.suppliers.survey(nowMs)
+    if (produced > 0) this.produced(produced, nowMs)
+  }
+
+  private produced(amount: number, nowMs: number): void {
+    const isResumed = !this.isProduced(nowMs)
+    this.recent.everywhere += amount
+    this.producedMs = nowMs
+    if (isResumed) this.judgeStock(nowMs)
+  }
+
+  /**
+   * The stock has to cover every server that is like this one, and also much of the production. The second test gives a server
+   * with few machines the same verdict as one with many.
+   */
+  private judgeStock(nowMs: number): void {
+    const { claims, entry, machines, ports, recent } = this
+    const stock = Number(ports.entries.total(entry))
+    this.isPlentiful =
+      stock > 0 &&
+      stock >= recent.everywhere &&
+      stock >= machines.appetite(nowMs).level * ports.partition.replicas().length + claims.level
+  }
+}

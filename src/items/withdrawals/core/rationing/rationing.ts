@@ -1,0 +1,205 @@
+/**
+ * Borrowing gives a scarce item to whoever asks first, and every loser asks again. Rationing turns that around for machines: a server
+ * whose machines go short leaves a *standing claim* with the item's producers, which deal each deposit among those claims and their
+ * own machines. Each server then sets its part aside as its machines' *dues*. docs/internals/rationing.md describes the rules.
+ */
+
+import type { ReplicaId } from '../../../../base/model/identity.js'
+import type { Quantity } from '../../../../state/model/rights.js'
+import type { EntryRow } from '../../../../state/model/rows.js'
+import type { RowHolder } from '../../../../state/table/row-holders.js'
+import type { Appetite, BorrowAnswer, BorrowAsk } from '../effects.js'
+import { MAX_LEVEL, type Want } from './machines.js'
+import { Ration } from './ration.js'
+import type { RationingPorts } from './rationing-ports.js'
+
+/** The interval at which each item is looked at. */
+const ROUND_MS = 1_000
+/** Further items, and further machines, are not rationed, and borrow like any caller. A machine counts once for each item. */
+export const MAX_RATIONED = { items: 10_000, machines: 100_000 } as const
+const LOOKS_PER_TICK = 1_024
+/** A deal in the turn after its deposit shares that cell's write, so a turn makes many. */
+const DEALS_PER_TURN = 256
+/** A machine keeps its other ingredients while it lacks one that has been deposited within this time. */
+const AWAITED_MS = 60_000
+/** A machine that has lacked an ingredient so lately is taken to lack it still. */
+const WAITING_MS = 3_000
+/**
+ * Nothing is set aside for shorter polling, such as that of a server which is about to leave its standing claim. Pollers ask several
+ * times a second, so they also lose their due after this time.
+ */
+const LASTING_POLLS_MS = 1_500
+
+/** Rations the scarce items of one partition. It is pure, and none of its state has to survive a crash. */
+export class Rationing implements RowHolder {
+  /** The items that machines have lacked. A look removes one that is plentiful again, or that nobody wants any more. */
+  private readonly rations = new Map<EntryRow, Ration>()
+  private machineCount = 0
+  /** The items with new rights or claims, each removed by its deal. */
+  private readonly undealt = new Set<EntryRow>()
+  /** The items whose claims go out at the next tick. */
+  private readonly pressing = new Set<EntryRow>()
+  /** When each machine last lacked an item that is being produced. Each round removes the entries older than `WAITING_MS`. */
+  private readonly waitingSinceMs = new Map<string, number>()
+  /** The items that have yet to be looked at in the present round. */
+  private unlooked: EntryRow[] = []
+  private roundMs = Number.NEGATIVE_INFINITY
+
+  constructor(private readonly ports: RationingPorts) {}
+
+  /** Rights that are set aside must not go to a keeper as idle ones. */
+  needs(entry: EntryRow): boolean {
+    return (this.rations.get(entry)?.machines.due ?? 0) > 0
+  }
+
+  forget(entry: EntryRow): void {
+    this.machineCount -= this.rations.get(entry)?.machines.size ?? 0
+    this.rations.delete(entry)
+    this.undealt.delete(entry)
+    this.pressing.delete(entry)
+  }
+
+  /** Whether rights come to the machines here unasked, so that their polls and reserves would only rob others. */
+  isDealt(entry: EntryRow, nowMs: number): boolean {
+    return this.rations.get(entry)?.isDealt(nowMs) ?? false
+  }
+
+  /** How many of the `held` rights, which the machine could spend and wants, it may take now. */
+  allow(entry: EntryRow, asked: Want, held: number, nowMs: number): number {
+    const ration = held < asked.amount ? this.rationOf(entry, nowMs) : this.rations.get(entry)
+    if (!ration || (asked.amount > MAX_LEVEL && asked.takes === 'whole')) return held
+    if (!ration.machines.get(asked.machine)) {
+      if (this.machineCount >= MAX_RATIONED.machines) return held
+      this.machineCount += 1
+    }
+    const want = asked.amount > MAX_LEVEL ? { ...asked, amount: MAX_LEVEL } : asked
+    const { allowed, machine } = ration.allow(want, held, nowMs)
+    if (allowed < machine.batch && ration.isProduced(nowMs, AWAITED_MS))
+      this.waitingSinceMs.set(want.machine, nowMs)
+    else if (
+      want.takes !== 'any' &&
+      nowMs - (this.waitingSinceMs.get(want.machine) ?? -WAITING_MS) < WAITING_MS
+    )
+      machine.waited(nowMs)
+    if (allowed < want.amount && ration.isDealt(nowMs) && ration.isPressing) this.pressing.add(entry)
+    return allowed
+  }
+
+  took(entry: EntryRow, name: string, amount: number, nowMs: number): void {
+    const ration = this.rations.get(entry)
+    const machine = ration?.machines.get(name)
+    if (machine) ration?.took(machine, amount, nowMs)
+  }
+
+  /**
+   * The most that a request for `wanted` rights may get of an item. Debts and waiting calls go before all machines. The pollers of
+   * another server count as a machine here, so that those without rationing neither starve nor take everything. Such pollers go
+   * round all holders, and so weigh that much less at each. Their first poll may be a player's, and goes first too.
+   */
+  mostFor(entry: EntryRow, from: ReplicaId, ask: BorrowAsk, wanted: Quantity, nowMs: number): Quantity {
+    const ration = this.rations.get(entry)
+    if (ask.purpose === 'debt' || ask.isAwaited || wanted <= 0 || !ration?.isDealt(nowMs)) return wanted
+    if (ask.purpose === 'reserve') return ration.spare(nowMs)
+    const machine = pollersOf(from)
+    const askingForMs = ration.machines.get(machine)?.askingForMs(nowMs)
+    const holders = Math.max(1, this.ports.partition.replicas().length - 1)
+    const weight = (askingForMs ?? 0) < LASTING_POLLS_MS ? 0 : 1 / holders
+    const amount = Math.min(MAX_LEVEL, Number(wanted))
+    const held = Math.max(0, Math.min(amount, Number(this.ports.unclaimed(entry, undefined))))
+    const allowed = this.allow(
+      entry,
+      { machine, amount, takes: 'any', weight, patienceMs: LASTING_POLLS_MS },
+      held,
+      nowMs,
+    )
+    return askingForMs === undefined ? wanted : allowed
+  }
+
+  lent(entry: EntryRow, to: ReplicaId, ask: BorrowAsk, amount: Quantity, nowMs: number): void {
+    if (ask.purpose === 'claim' && !ask.isAwaited) this.took(entry, pollersOf(to), Number(amount), nowMs)
+  }
+
+  /** Returns false if the claim cannot stand here, so that it has to be answered. */
+  claimed(entry: EntryRow, from: ReplicaId, ask: BorrowAsk, appetite: Appetite, nowMs: number): boolean {
+    const ration = appetite.level > 0 ? this.rationOf(entry, nowMs) : this.rations.get(entry)
+    ration?.claims.put(from, ask, appetite, nowMs)
+    if (ration) this.undealt.add(entry)
+    return ration !== undefined || appetite.level === 0
+  }
+
+  answered(entry: EntryRow, from: ReplicaId, answer: BorrowAnswer, nowMs: number): void {
+    this.rations.get(entry)?.suppliers.answered(from, answer, nowMs)
+  }
+
+  deposited(entry: EntryRow, amount: Quantity, nowMs: number): void {
+    this.rations.get(entry)?.deposited(Math.min(MAX_LEVEL, Number(amount)), nowMs)
+    this.freed(entry)
+  }
+
+  /** There may be new rights here. The work is deferred to `run`. */
+  freed(entry: EntryRow): void {
+    if (this.rations.get(entry)?.claims.size) this.undealt.add(entry)
+  }
+
+  /** A merge has changed the entry. */
+  changed(entry: EntryRow): void {
+    this.rations.get(entry)?.changed()
+  }
+
+  /** Whether any item is rationed. Until then, deposits and merges need not be reported. */
+  get isActive(): boolean {
+    return this.rations.size > 0
+  }
+
+  get hasWork(): boolean {
+    return this.undealt.size > 0
+  }
+
+  run(nowMs: number): void {
+    let left = DEALS_PER_TURN
+    for (const entry of this.undealt) {
+      if (left-- === 0) return
+      this.undealt.delete(entry)
+      this.rations.get(entry)?.deal(nowMs)
+    }
+  }
+
+  tick(nowMs: number): void {
+    if (!this.isActive) {
+      this.waitingSinceMs.clear()
+      return
+    }
+    for (const entry of this.pressing) this.rations.get(entry)?.claim(nowMs)
+    this.pressing.clear()
+    if (this.unlooked.length === 0 && Math.floor(nowMs / ROUND_MS) !== Math.floor(this.roundMs / ROUND_MS))
+      this.beginRound(nowMs)
+    for (const entry of this.unlooked.splice(-LOOKS_PER_TICK)) this.look(entry, nowMs)
+  }
+
+  private beginRound(nowMs: number): void {
+    this.roundMs = nowMs
+    this.unlooked = [...this.rations.keys()]
+    for (const [machine, sinceMs] of this.waitingSinceMs)
+      if (nowMs - sinceMs >= WAITING_MS) this.waitingSinceMs.delete(machine)
+  }
+
+  /** After a rename, the machines ask for the item under its new name, and begin anew there. */
+  private look(entry: EntryRow, nowMs: number): void {
+    const ration = this.rations.get(entry)
+    if (!ration) return
+    const before = ration.machines.size
+    const isKept = this.ports.entries.current(entry) === entry && ration.look(nowMs)
+    this.machineCount -= before - ration.machines.size
+    if (!isKept) this.forget(entry)
+  }
+
+  private rationOf(entry: EntryRow, nowMs: number): Ration | undefined {
+    if (!this.rations.has(entry) && this.rations.size < MAX_RATIONED.items)
+      this.rations.set(entry, new Ration(this.ports, entry, nowMs))
+    return this.rations.get(entry)
+  }
+}
+
+function pollersOf(replica: ReplicaId): string {
+  return `pollers ${replica}`
+}
