@@ -91,9 +91,9 @@ export class Machine implements Turn {
     if (this.isAbsent || this.want.weight === 0 || nowMs < this.passedOverUntilMs) return 0
     const { batch, peak, recent, want } = this
     const ahead = Math.min(MAX_LEVEL, Math.ceil(AHEAD.recent * Math.max(recent, peak)))
-    return batch > 1
-      ? Math.max(batch, wholeBatches(ahead, batch))
-      : Math.max(ahead, AHEAD.visits * want.amount)
+    // A satisfied machine with a large batch may be busy for minutes, and needs only its next one.
+    const visits = batch > 1 && !this.isHungry ? 1 : AHEAD.visits
+    return Math.max(visits * want.amount, wholeBatches(ahead, batch))
   }
 
   asked(want: Want, nowMs: number): void {
