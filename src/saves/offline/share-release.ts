@@ -2,7 +2,7 @@ import { ConfigError, NotRunningError, SaveInUseError } from '../../base/model/e
 import { pause } from '../../base/util/deadline.js'
 import { nextTurn } from '../../base/util/next-turn.js'
 import { remember } from '../../base/util/remember.js'
-import type { LockedShare, ShareSaves } from '../../durable/checkpoints/core/share-view.js'
+import type { LockedShare, ShareSaves, Urgency } from '../../durable/checkpoints/core/share-view.js'
 import type { SaveParts } from '../save-parts.js'
 import type { SessionDriver } from '../session/session-driver.js'
 import type { OfflineReconciler } from './offline-reconciler.js'
@@ -41,9 +41,9 @@ export class ShareRelease implements ShareSaves {
     if (parts.log.shares) parts.log.shares.saves = this
   }
 
-  hasten(scope: string, isUrgent: boolean): boolean {
+  hasten(scope: string, urgency: Urgency): boolean {
     const session = this.sessionOf(scope)
-    if (session) return session.hasten(isUrgent)
+    if (session) return session.hasten(urgency)
     if (this.mayLoad(scope)) {
       this.loading.add(scope)
       this.load(scope)
@@ -65,7 +65,7 @@ export class ShareRelease implements ShareSaves {
     for (let delayMs = RETRY_LOAD_MS; ; delayMs = Math.min(2 * delayMs, MAX_RETRY_ABANDONED_MS)) {
       await pause(host.environment.scheduler, delayMs, stopping)
       if (stopping.aborted || !log.shares.has(scope) || this.sessionOf(scope)?.isOpen) break
-      this.hasten(scope, false)
+      this.hasten(scope, 'polled')
     }
     this.abandoned.delete(scope)
   }

@@ -22,6 +22,7 @@ import {
   ScopeClosedError,
 } from '../../base/model/errors.js'
 import { pause } from '../../base/util/deadline.js'
+import type { Urgency } from '../../durable/checkpoints/core/share-view.js'
 import { type CheckpointScope, scopeOfKey } from '../../durable/checkpoints/scope.js'
 import type { OperationTraits, ScopeGuard } from '../../durable/checkpoints/scope-fence.js'
 import type { ScopedOperation } from '../../durable/checkpoints/scoped-operation.js'
@@ -310,9 +311,9 @@ export class SessionDriver
    * Saves early because a caller is waiting for the share, and returns whether that save is likely to succeed soon. A
    * closing session is saving already.
    */
-  hasten(isUrgent: boolean): boolean {
+  hasten(urgency: Urgency): boolean {
     if (!this.isOpen) return false
-    this.schedule.hasten({ isChunk: 'world' in this.scope, isUrgent })
+    this.schedule.hasten({ isChunk: 'world' in this.scope, urgency })
     return !this.isFailing && !this.schedule.isSlow
   }
 

@@ -4,13 +4,20 @@ import { onAbort } from '../../base/util/abort.js'
 import { pause } from '../../base/util/deadline.js'
 import { callHost } from '../../base/util/host-callback.js'
 import { nextTurn } from '../../base/util/next-turn.js'
+import { TokenBucket } from '../../base/util/token-bucket.js'
+import type { Urgency } from '../../durable/checkpoints/core/share-view.js'
 import type { CheckedSaveOptions } from '../save-options.js'
 import type { SaveParts } from '../save-parts.js'
 
 /** The pause before a session tries its store again. */
 export const RETRY_MS = 500
-/** The shortest interval between the saves of a chunk that waiting callers can cause. Its machines insert all the time. */
+/** The shortest interval between the saves of a chunk that machines can cause. Its own machines insert all the time. */
 const CHUNK_SAVE_GAP_MS = 1_000
+/**
+ * The saves of a chunk that waiting calls can cause. Hoppers insert four times a second, so a click never waits for its
+ * turn, however short its timeout, and a loop of takes still cannot have the chunk saved in every tick.
+ */
+const AWAITED_CHUNK_SAVES = { perSecond: 4, burst: 4 }
 /** Machines and pollers that want a session's unsaved items cause a save only once its latest snapshot is this old. */
 const NON_URGENT_SAVE_GAP_MS = 5_000
 /** A wanted save that takes longer than this may have stalled, as on a locked row. */
@@ -71,6 +78,7 @@ export class SaveSchedule {
   private nextBeat: Promise<void> | undefined
   private capturedMs = 0
   private hastenedMs = Number.NEGATIVE_INFINITY
+  private awaitedSaves: TokenBucket | undefined
   /** Since when somebody has waited for the save that is under way. */
   private wantedSinceMs: number | undefined
   /** The wait for the next autosave, while it lasts. */
@@ -153,7 +161,7 @@ export class SaveSchedule {
    * Saves early because a caller wants items that the session has inserted and not saved. That caller keeps asking, so
    * a request that comes too early is simply dropped.
    */
-  hasten({ isChunk, isUrgent }: { readonly isChunk: boolean; readonly isUrgent: boolean }): void {
+  hasten({ isChunk, urgency }: { readonly isChunk: boolean; readonly urgency: Urgency }): void {
     const nowMs = this.nowMs()
     const isUnderWay =
       this.unsavedSinceMs !== undefined && this.uncapturedSinceMs === undefined && !this.failure
@@ -161,10 +169,19 @@ export class SaveSchedule {
       this.wantedSinceMs ??= nowMs
       return
     }
-    if (isChunk && nowMs - this.hastenedMs < CHUNK_SAVE_GAP_MS) return
-    if (!isUrgent && nowMs - this.capturedMs < NON_URGENT_SAVE_GAP_MS) return
+    if (urgency === 'polled' && nowMs - this.capturedMs < NON_URGENT_SAVE_GAP_MS) return
+    if (isChunk && !this.admitsChunkSave(urgency, nowMs)) return
     this.hastenedMs = nowMs
     this.saveSoon()
+  }
+
+  private admitsChunkSave(urgency: Urgency, nowMs: number): boolean {
+    if (urgency !== 'awaited') return nowMs - this.hastenedMs >= CHUNK_SAVE_GAP_MS
+    const nowUs = nowMs * 1_000
+    this.awaitedSaves ??= new TokenBucket({ ...AWAITED_CHUNK_SAVES, nowUs })
+    if (this.awaitedSaves.available(nowUs) < 1) return false
+    this.awaitedSaves.take(1)
+    return true
   }
 
   failed(error: unknown, isLast: boolean): void {

@@ -93,7 +93,7 @@ t.test('hoppers and transfers on any server leave a share alone', async (t) => {
 })
 
 t.test(
-  'a take hastens the save of a chunk at most once a second, and waits only for what it has first seen',
+  'takes hasten the save of a chunk at most four times a second, and waits only for what it has first seen',
   async (t) => {
     const { banked, database, far, hopper, mesh, near, take, zone } = await guild(t)
     const { state } = await hopper(zone, 'input', 100)
@@ -109,7 +109,7 @@ t.test(
       await mesh.pass(50)
     }
     const saves = database.writes.get('input/0')!
-    t.ok(saves >= 5 && saves <= 11, `${saves} saves in ten seconds`)
+    t.ok(saves >= 5 && saves <= 44, `${saves} saves in ten seconds`)
   },
 )
 

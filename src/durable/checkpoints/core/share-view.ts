@@ -16,13 +16,16 @@ export interface ItemShares extends SharePlace {
   isWanted: boolean
 }
 
+/** Who lacks a share: a call that waits, a machine that unsaved items keep out of a full storage, or one that asks again anyway. */
+export type Urgency = 'awaited' | 'blocking' | 'polled'
+
 /** The saves that free shares. */
 export interface ShareSaves {
   /**
-   * Somebody lacks the scope's share, and repeats this call for as long as that lasts. `isUrgent` if a caller or a machine is blocked.
+   * Somebody lacks the scope's share, and repeats this call for as long as that lasts.
    * Returns whether the caller can count on that share, and so need not hasten others in its place.
    */
-  hasten(scope: string, isUrgent: boolean): boolean
+  hasten(scope: string, urgency: Urgency): boolean
   /** Whether the save is known to fail, so that nobody should wait for it. */
   isFailing(scope: string): boolean
 }

@@ -24,14 +24,15 @@ interface OpenAsk {
   /** The sequence number up to which both totals include the donor's writes. */
   readonly known: number
   readonly untilMs: number
+  readonly isAwaited: boolean
 }
 
 /** Tracks the outstanding requests for rights to one item for one purpose. */
 export class Borrowing {
   /** At most one request for each replica, removed by its answer or its timeout. */
   private readonly asked = new Map<ReplicaId, OpenAsk>()
-  /** The replicas that are not asked again for a while, each removed when that time is over. */
-  private readonly pausedUntilMs = new Map<ReplicaId, number>()
+  /** The refused requests, whose donors are not asked again for a while. Each is removed when that time is over. */
+  private readonly paused = new Map<ReplicaId, OpenAsk>()
   /** What each donor has said that it withholds, removed by its next answer or after `DEFERRED_MS`. */
   private readonly withheld = new Map<ReplicaId, Unsaved & { readonly untilMs: number }>()
 
@@ -43,7 +44,7 @@ export class Borrowing {
   ) {}
 
   get isIdle(): boolean {
-    return this.asked.size === 0 && this.pausedUntilMs.size === 0 && this.withheld.size === 0
+    return this.asked.size === 0 && this.paused.size === 0 && this.withheld.size === 0
   }
 
   /** What the reachable donors have lately withheld, as far as they still have those rights. */
@@ -68,12 +69,13 @@ export class Borrowing {
   ): void {
     let missing = subtractQuantities(need, this.underWay(nowMs))
     if (missing <= 0) return
-    for (const [donor, held] of this.donors(reachable, nowMs)) {
+    const isAwaited = claimant.isAwaited === true
+    for (const [donor, held] of this.donors(reachable, isAwaited)) {
       const amount = lesser(held, missing)
       const known = this.knownOf(donor)
       const before = this.grantedBy(donor, known)
       const target = addQuantities(before, amount)
-      this.asked.set(donor, { target, before, known, untilMs: nowMs + BORROW_TIMEOUT_MS })
+      this.asked.set(donor, { target, before, known, untilMs: nowMs + BORROW_TIMEOUT_MS, isAwaited })
       effects.ask(donor, {
         ...this.place,
         target,
@@ -97,7 +99,7 @@ export class Borrowing {
     if (target !== undefined && target < ask.target) return
     this.asked.delete(donor)
     const purpose = total > ask.before && this.purpose === 'reserve' ? 'debt' : this.purpose
-    this.pausedUntilMs.set(donor, nowMs + DONOR_PAUSE_MS[purpose])
+    this.paused.set(donor, { ...ask, untilMs: nowMs + DONOR_PAUSE_MS[purpose] })
   }
 
   /** Drops the requests that were fulfilled or timed out, and the pauses that have ended. */
@@ -106,8 +108,8 @@ export class Borrowing {
     for (const [donor, { known, target, untilMs }] of this.asked) {
       if (untilMs <= nowMs || this.grantedBy(donor, known) >= target) this.asked.delete(donor)
     }
-    for (const [donor, untilMs] of this.pausedUntilMs) {
-      if (untilMs <= nowMs) this.pausedUntilMs.delete(donor)
+    for (const [donor, { untilMs }] of this.paused) {
+      if (untilMs <= nowMs) this.paused.delete(donor)
     }
     for (const [donor, { untilMs }] of this.withheld) {
       if (untilMs <= nowMs) this.withheld.delete(donor)
@@ -123,7 +125,7 @@ export class Borrowing {
     return sum
   }
 
-  private donors(reachable: Reachable, nowMs: number): [ReplicaId, Quantity][] {
+  private donors(reachable: Reachable, isAwaited: boolean): [ReplicaId, Quantity][] {
     const self = this.partition.ownReplica.replica
     const donors = [...this.partition.rightsOf(this.entry)].filter(
       ([replica, held]) =>
@@ -131,9 +133,16 @@ export class Borrowing {
         replica !== self &&
         reachable.has(replica) &&
         !this.asked.has(replica) &&
-        (this.pausedUntilMs.get(replica) ?? 0) <= nowMs,
+        !this.isPaused(replica, isAwaited),
     )
     return donors.sort(([, left], [, right]) => (left > right ? -1 : left < right ? 1 : 0))
+  }
+
+  /** A waiting call ranks above the pollers that were refused, and a refusal is void once a save has let the donor grant after all. */
+  private isPaused(donor: ReplicaId, isAwaited: boolean): boolean {
+    const refused = this.paused.get(donor)
+    if (!refused || !isAwaited) return refused !== undefined
+    return refused.isAwaited && this.grantedBy(donor, refused.known) < refused.target
   }
 
   private knownOf(donor: ReplicaId): number {

@@ -1,4 +1,4 @@
-import type { ItemShares, ShareView } from '../../../durable/checkpoints/core/share-view.js'
+import type { ItemShares, ShareView, Urgency } from '../../../durable/checkpoints/core/share-view.js'
 import { addQuantities, subtractQuantities } from '../../../state/model/quantity.js'
 import { lesser, notNegative, type Quantity } from '../../../state/model/rights.js'
 import type { EntryRow } from '../../../state/model/rows.js'
@@ -51,6 +51,10 @@ export class WithheldRights {
 
   /** Asks for the saves that would free `lacking` rights, oldest first. */
   hasten(entry: EntryRow, lacking: Quantity, isUrgent: boolean, spender?: string): void {
+    this.askSaves(entry, lacking, isUrgent ? 'awaited' : 'polled', spender)
+  }
+
+  private askSaves(entry: EntryRow, lacking: Quantity, urgency: Urgency, spender?: string): void {
     const saves = this.shares?.saves
     if (!saves) return
     let left = lacking
@@ -58,7 +62,7 @@ export class WithheldRights {
       shares.isWanted = true
       for (const [scope, share] of shares.byScope) {
         if (left <= 0) break
-        if (scope !== spender && saves.hasten(scope, isUrgent)) left = subtractQuantities(left, share)
+        if (scope !== spender && saves.hasten(scope, urgency)) left = subtractQuantities(left, share)
       }
     }
   }
@@ -66,7 +70,8 @@ export class WithheldRights {
   /** A machine has found the storage full. If most of the item is unsaved, only its saves let anybody make room. */
   relieve(entry: EntryRow): void {
     const withheld = this.from(entry)
-    if (addQuantities(withheld, withheld) > this.entries.total(entry)) this.hasten(entry, withheld, true)
+    if (addQuantities(withheld, withheld) > this.entries.total(entry))
+      this.askSaves(entry, withheld, 'blocking')
   }
 
   /** There are several only while the storage also has the item in the notation of an earlier version, or a rename is in doubt. */
