@@ -141,6 +141,7 @@ export class WithdrawalDriver {
    * Earlier decisions are still reported, and outstanding requests for rights stay valid.
    */
   pause(): void {
+    this.withdrawStandingClaims()
     this.paused = true
     this.timer?.cancel()
     const error = new NotRunningError('this server is giving up its rights')
@@ -148,11 +149,17 @@ export class WithdrawalDriver {
   }
 
   stop(): void {
+    this.withdrawStandingClaims()
     this.stopped = true
     this.timer?.cancel()
     const error = new NotRunningError('the node stopped')
     for (const calls of [this.load, this.acquisitions]) calls.rejectAll(error)
     for (const milestone of this.milestones.values()) milestone.fail(error, true)
+  }
+
+  /** Producers would otherwise go on granting rights that this server is about to take away with it. */
+  private withdrawStandingClaims(): void {
+    if (this.settlement.rationing?.withdraw(this.nowMs())) this.carryOut()
   }
 
   /** Rebuilds the settlement core from the cells after this server has taken a new incarnation. */

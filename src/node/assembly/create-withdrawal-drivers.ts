@@ -47,7 +47,11 @@ function driverOptions(parts: NodeParts, presence: Presence): WithdrawalDriversO
     recorder,
     conditions: (partition: Partition) => ({
       shares: durableState.checkpoints.shares,
-      rationsScarceItems: config.rationScarceItems,
+      rationing: config.rationScarceItems
+        ? {
+            mayServe: (replica) => parts.canWrite() && view.isKnown(serverOfReplica(replica), partition.name),
+          }
+        : undefined,
       isCertain: () => !durableState.committer.numberingHeld,
       ...memberConditions(view, partition, acknowledgements),
       knowsNames: parts.knowsRenames,

@@ -8,8 +8,8 @@ import type { ShareView } from '../../../durable/checkpoints/core/share-view.js'
 export interface SettlementConditions {
   /** Undefined without the option `withholdUnsaved`. */
   readonly shares?: ShareView | undefined
-  /** As the option `rationScarceItems`. */
-  readonly rationsScarceItems?: boolean
+  /** Undefined without the option `rationScarceItems`. */
+  readonly rationing?: RationingConditions | undefined
   /**
    * Whether this server is sure to have all of its own replica's writes. After a restart it may be running on an
    * older copy of its state, in which rights that look unspent were spent and withdrawals that look open were
@@ -47,6 +47,14 @@ export interface SettlementConditions {
    * have no path even though the request for it has one.
    */
   exchangesDeltasWith(replica: ReplicaId): boolean
+}
+
+export interface RationingConditions {
+  /**
+   * Whether a standing claim of the replica may be served now. It may be minutes old, and the replica's server may have dropped
+   * the world since. Rights must not move either while this server cannot write.
+   */
+  mayServe(replica: ReplicaId): boolean
 }
 
 /** The replicas that can be asked for rights now. It may be a live view. */

@@ -51,7 +51,7 @@ import { Rationing } from './rationing/rationing.js'
 import type { RationingPorts } from './rationing/rationing-ports.js'
 import { cushionOf, fillReserve, spareRights, wantedAtHand } from './reserves.js'
 import { type ConflictResolver, lowerIdResolver, requiresPerson } from './resolver.js'
-import type { Reachable } from './settlement-conditions.js'
+import type { RationingConditions, Reachable } from './settlement-conditions.js'
 import { ALL_CERTAIN, type SettlementConditions } from './settlement-conditions.js'
 import type { AlsoWrite, WithdrawOutcome, WithdrawRequest } from './withdraw-request.js'
 import { type Unsaved, WithheldRights } from './withheld-rights.js'
@@ -121,11 +121,11 @@ export class Settlement implements RowHolder {
     this.debts = new Debts(partition, entries, this.index, conditions, this.withheld)
     for (const item of this.index.items()) this.dirty.add(item)
     partition.table.holders.add(this)
-    this.rationing = conditions.rationsScarceItems ? new Rationing(this.rationingPorts()) : undefined
+    this.rationing = conditions.rationing && new Rationing(this.rationingPorts(conditions.rationing))
     if (this.rationing) partition.table.holders.add(this.rationing)
   }
 
-  private rationingPorts(): RationingPorts {
+  private rationingPorts({ mayServe }: RationingConditions): RationingPorts {
     const { conditions, effects, entries, partition, reports, withheld } = this
     return {
       partition,
@@ -135,7 +135,7 @@ export class Settlement implements RowHolder {
       isCertain: () => conditions.isCertain(),
       unclaimed: (entry, spender) =>
         subtractQuantities(this.spendable(entry, spender), this.claimed(entry, 'all')),
-      owed: (entry, to, ask) => (this.mayGrant(to, ask) ? this.wantedBy(entry, to, ask) : 0),
+      owed: (entry, to, ask) => (mayServe(to) && this.mayGrant(to, ask) ? this.wantedBy(entry, to, ask) : 0),
       grant: (entry, to, ask, most) => {
         const wanted = this.wantedBy(entry, to, ask)
         const amount = lesser(lesser(most, wanted), this.grantable(entry))

@@ -12,6 +12,8 @@ const LUMP_MS = 3_000
  * goes on following the item for as long after its latest shortage, since it needs that time to learn the rate of production.
  */
 const PLENTY_MS = 20_000
+/** How long an item is followed that has run out and was never seen to be deposited. Most such items are unique. */
+const UNPRODUCED_MS = 120_000
 /** A machine that has just asked does not make the server read all cells again. */
 const SURVEY_GAP_MS = 100
 
@@ -62,6 +64,10 @@ export class Ration {
   /** Whether the item has been deposited within that time. */
   isProduced(nowMs: number, withinMs = DRIED_UP_MS): boolean {
     return nowMs - this.producedMs < withinMs
+  }
+
+  get wasEverProduced(): boolean {
+    return this.producedMs > Number.NEGATIVE_INFINITY
   }
 
   /** Whether a claim should go out before the next round. */
@@ -158,15 +164,16 @@ export class Ration {
     if (this.needsDeal || hasLapsed) this.deal(nowMs)
     if (claims.size > 0) return true
     if (this.isPlentiful) return nowMs - this.lackedMs < PLENTY_MS
+    if (!this.wasEverProduced && ports.entries.total(entry) <= 0) return nowMs - this.lackedMs < UNPRODUCED_MS
     this.lackedMs = nowMs
     return machines.size > 0
   }
 
   /** Sends the claims that are due. */
-  claim(nowMs: number): void {
-    const { entry, machines, ports, suppliers } = this
+  claim(nowMs: number, appetite = this.machines.appetite(nowMs)): void {
+    const { entry, ports, suppliers } = this
     const { table } = ports.partition
-    for (const [to, ask] of suppliers.claims(machines.appetite(nowMs), ports.reachable(), nowMs))
+    for (const [to, ask] of suppliers.claims(appetite, ports.reachable(), nowMs))
       ports.ask(to, {
         storage: table.namespaceOf(entry).name,
         item: table.keyOf(entry),

@@ -34,6 +34,8 @@ const LASTING_POLLS_MS = 1_500
 export class Rationing implements RowHolder {
   /** The items that machines have lacked. A look removes one that is plentiful again, or that nobody wants any more. */
   private readonly rations = new Map<EntryRow, Ration>()
+  /** Those that have not been seen to be produced, oldest first. They give way to new items, or unique ones could fill the table. */
+  private readonly unproduced = new Set<EntryRow>()
   private machineCount = 0
   /** The items with new rights or claims, each removed by its deal. */
   private readonly undealt = new Set<EntryRow>()
@@ -57,6 +59,17 @@ export class Rationing implements RowHolder {
     this.rations.delete(entry)
     this.undealt.delete(entry)
     this.pressing.delete(entry)
+    this.unproduced.delete(entry)
+  }
+
+  /** Withdraws this server's standing claims and forgets everything. Returns whether there was anything. */
+  withdraw(nowMs: number): boolean {
+    const wasActive = this.isActive
+    for (const [entry, ration] of this.rations) {
+      ration.claim(nowMs, { weight: 0, level: 0, batch: 1 })
+      this.forget(entry)
+    }
+    return wasActive
   }
 
   /** Whether rights come to the machines here unasked, so that their polls and reserves would only rob others. */
@@ -151,6 +164,11 @@ export class Rationing implements RowHolder {
     return this.rations.size > 0
   }
 
+  /** How many items, and how many machines of all items, are remembered. */
+  get sizes(): { readonly items: number; readonly machines: number } {
+    return { items: this.rations.size, machines: this.machineCount }
+  }
+
   get hasWork(): boolean {
     return this.undealt.size > 0
   }
@@ -190,13 +208,18 @@ export class Rationing implements RowHolder {
     const before = ration.machines.size
     const isKept = this.ports.entries.current(entry) === entry && ration.look(nowMs)
     this.machineCount -= before - ration.machines.size
+    if (ration.wasEverProduced) this.unproduced.delete(entry)
     if (!isKept) this.forget(entry)
   }
 
   private rationOf(entry: EntryRow, nowMs: number): Ration | undefined {
-    if (!this.rations.has(entry) && this.rations.size < MAX_RATIONED.items)
-      this.rations.set(entry, new Ration(this.ports, entry, nowMs))
-    return this.rations.get(entry)
+    const { rations, unproduced } = this
+    if (rations.has(entry)) return rations.get(entry)
+    const [oldest] = rations.size >= MAX_RATIONED.items ? unproduced : []
+    if (oldest !== undefined) this.forget(oldest)
+    if (rations.size >= MAX_RATIONED.items) return undefined
+    unproduced.add(entry)
+    return rations.set(entry, new Ration(this.ports, entry, nowMs)).get(entry)
   }
 }
 
