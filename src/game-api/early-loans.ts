@@ -10,10 +10,15 @@ import { OPERATIONS } from './operations.js'
 /** The early loans of all requests to a node. It is far below `MAX_CLAIMS`, so that they cause no waiting call to be refused. */
 export const MAX_EARLY_LOANS = 4_096
 
+/** An item of a storage, as the players of a request want it, or as its machines do. The two borrow at different ranks. */
 interface StoredItem {
   readonly storage: Storage
   readonly key: string
+  /** The last machine that takes it, in whose name all of them borrow. */
+  taker?: Changes['taker']
 }
+
+type Rank = 'players' | 'machines'
 
 /**
  * Borrows for the later operations of one request while an earlier one waits, so that they all share a round trip. An early
@@ -21,7 +26,7 @@ interface StoredItem {
  */
 export class EarlyLoans {
   private plan: LoanPlan<StoredItem> | undefined
-  /** One object for each item that the request names, by which the plan recognises it. */
+  /** One object for each rank and item that the request names, by which the plan recognises it. */
   private readonly items = new Map<Storage, Map<string, StoredItem>>()
   /** At most one loan for each item, removed when it ends or the request does. */
   private readonly loans = new Map<StoredItem, AbortController>()
@@ -84,12 +89,16 @@ export class EarlyLoans {
     return planned
   }
 
-  private netOf({ storage: home, writes }: Changes): PlannedOperation<StoredItem>['changes'] {
+  private netOf({ storage: home, taker, writes }: Changes): PlannedOperation<StoredItem>['changes'] {
     const sums = new Map<StoredItem, bigint>()
     for (const { deposit, item: given, storage, withdraw } of writes) {
-      const item = this.itemOf(this.storageOf(home, storage), this.services.node.item(given).key)
-      const amount = wholeAmount(withdraw ?? deposit)
-      sums.set(item, (sums.get(item) ?? 0n) + (withdraw === undefined ? amount : -amount))
+      const add = (rank: Rank, amount: bigint) => {
+        const item = this.itemOf(this.storageOf(home, storage), this.services.node.item(given).key, rank)
+        sums.set(item, (sums.get(item) ?? 0n) + amount)
+        item.taker = taker ?? item.taker
+      }
+      if (withdraw !== undefined) add(taker ? 'machines' : 'players', -wholeAmount(withdraw))
+      else for (const rank of ['players', 'machines'] as const) add(rank, wholeAmount(deposit))
     }
     return Array.from(sums, ([item, amount]) => ({ item, amount }))
   }
@@ -100,23 +109,23 @@ export class EarlyLoans {
       : this.services.storage({ storage: other, ...(home.world !== undefined && { world: home.world }) })
   }
 
-  private itemOf(storage: Storage, key: string): StoredItem {
+  private itemOf(storage: Storage, key: string, rank: Rank): StoredItem {
     const known = this.items.get(storage) ?? new Map<string, StoredItem>()
-    const item = known.get(key) ?? { storage, key }
-    this.items.set(storage, known.set(key, item))
+    const item = known.get(`${rank} ${key}`) ?? { storage, key }
+    this.items.set(storage, known.set(`${rank} ${key}`, item))
     return item
   }
 
   /** Replaces the item's loan. Requests that are on their way to the holders still count for the new one. */
   private borrow(item: StoredItem, amount: bigint): void {
-    const { key, storage } = item
+    const { key, storage, taker } = item
     this.stop(item)
     if (amount === 0n || this.underWay.count >= MAX_EARLY_LOANS) return
     if (!unlessRefused(() => storage.takeable(key) < amount)) return
     const loan = new AbortController()
     this.loans.set(item, loan)
     this.underWay.count += 1
-    const wanted = { writes: [{ item: key, withdraw: amount }], acceptsFewer: true }
+    const wanted = { writes: [{ item: key, withdraw: amount }], acceptsFewer: true, ...taker }
     const wait = async () =>
       storage.withRights(wanted, { timeoutMs: MAX_GAME_WAIT_MS, signal: loan.signal }, () => undefined)
     wait()

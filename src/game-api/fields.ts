@@ -8,6 +8,9 @@ import { MAX_SCOPES_OF_OPERATION } from '../durable/checkpoints/scope.js'
 import { MAX_ACTOR_LENGTH } from '../durable/ledger/entry.js'
 import { MAX_CLIENT_NAME_LENGTH, MAX_INSTANCE_LENGTH } from '../durable/requests/request-part.js'
 
+/** As the library's option `machine` allows. */
+const MAX_MACHINE_LENGTH = 256
+
 /** The longest time for which a game may let an operation or a poll wait, in milliseconds. */
 export const MAX_GAME_WAIT_MS = 60_000
 /** The most entries on a page that the game API returns. */
@@ -91,6 +94,14 @@ export const caller = {
     ),
   ),
 }
+
+/** The field by which a take says that it is a machine's. */
+export const machine = v.exactOptional(
+  described(
+    v.pipe(v.string(), v.minLength(1), v.maxLength(MAX_MACHINE_LENGTH)),
+    'Names the machine that takes, uniquely within its session or scope. With ration_scarce_items it gets an even share of a scarce item, after all players.',
+  ),
+)
 
 /** The field that the result of a write with `caller` gains in a session. */
 export const placed = {

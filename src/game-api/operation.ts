@@ -1,5 +1,6 @@
 import * as v from 'valibot'
 import type { BatchWrite } from '../items/storage/batch.js'
+import type { WritesWanted } from '../items/storage/batches.js'
 import type { Storage } from '../items/storage/storage.js'
 import type { GameApiAccess } from '../node/access/game-api.js'
 import type { MeshNode } from '../node/mesh-node.js'
@@ -26,6 +27,8 @@ export interface Changes {
   readonly acceptsFewer?: boolean
   /** How long an operation that borrows may wait. */
   readonly timeoutMs?: number
+  /** Set if a machine takes. Its name is unique only within the scope that the operation has. */
+  readonly taker?: Pick<WritesWanted, 'machine' | 'scope'> | undefined
 }
 
 type Fields = v.ObjectEntries

@@ -210,14 +210,14 @@ class Attempt {
     journal: JournalledRequest,
   ): Promise<string> {
     const changes = operation.changes!(input, this.services)
-    const { acceptsFewer = false, storage, timeoutMs = 0, writes } = changes
+    const { acceptsFewer = false, storage, taker, timeoutMs = 0, writes } = changes
     // A trade may only insert.
     if (writes.length === 0) return this.write(index, operation, input, journal)
     const { clock } = this.services.core.environment
     const startedMs = clock.monotonicMs()
     const leftMs = Math.max(0, timeoutMs - this.borrowedMs)
     if (leftMs > 0) this.earlyLoans.before(index, changes, this.borrowedMs)
-    await storage.withRights({ writes, acceptsFewer }, { timeoutMs: leftMs }, () => {
+    await storage.withRights({ writes, acceptsFewer, ...taker }, { timeoutMs: leftMs }, () => {
       this.borrowedMs += clock.monotonicMs() - startedMs
       this.write(index, operation, input, journal)
     })

@@ -26,6 +26,12 @@ export const shortfallOutput = described(
     loading: v.optional(
       described(v.literal(true), 'The node is still loading, and may have the items later.'),
     ),
+    rationed: v.optional(
+      described(
+        v.literal(true),
+        'The machine has had its share of a scarce item, and the rest is for others.',
+      ),
+    ),
   }),
   'Why fewer items were taken than the amount.',
 )
@@ -48,7 +54,8 @@ export function writeShortfall({
   loading,
   locked,
   message,
+  rationed,
   reason,
 }: Shortfall): v.InferOutput<typeof shortfallOutput> {
-  return { reason, message, locked: locked && writeLocked(locked), loading }
+  return { reason, message, locked: locked && writeLocked(locked), loading, rationed }
 }

@@ -30,6 +30,7 @@ export type TypeChecked = [
   typeof import('../../docs/examples/embed.js'),
   typeof import('../../docs/examples/events.js'),
   typeof import('../../docs/examples/existing-game-server.js'),
+  typeof import('../../docs/examples/factory.js'),
   typeof import('../../docs/examples/friends.js'),
   typeof import('../../docs/examples/game-api.js'),
   typeof import('../../docs/examples/game-update.js'),
@@ -70,6 +71,8 @@ const EXPECTED: Readonly<Record<string, readonly RegExp[]>> = {
   'hopper.ts': [],
   'market.ts': [],
   'storages.ts': [],
+  // test/docs/factory.test.ts plays this one.
+  'factory.ts': [],
   // test/cli/nat.test.ts plays this one.
   'friends.ts': [],
   'backend.ts': [/^mine-1 takes 30n confirmed$/m],

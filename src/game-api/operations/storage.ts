@@ -1,7 +1,8 @@
 import * as v from 'valibot'
+import { scopeOfKey } from '../../durable/checkpoints/scope.js'
 import { worldOfPartition } from '../../durable/commit/partitions.js'
 import type { BatchWrite } from '../../items/storage/batch.js'
-import type { OperationOptions } from '../../items/withdrawals/withdraw-options.js'
+import type { OperationOptions, TryWithdrawOptions } from '../../items/withdrawals/withdraw-options.js'
 import type { WithdrawalCase } from '../../items/withdrawals/withdrawal.js'
 import type { MeshNode } from '../../node/mesh-node.js'
 import type { Trade, TradeStep } from '../../saves/inventory/trade.js'
@@ -13,6 +14,7 @@ import {
   described,
   flag,
   level,
+  machine,
   pageSize,
   patterns,
   placed,
@@ -106,20 +108,17 @@ export const storageOperations = {
   take: write({
     summary:
       'Takes what there is, up to the amount, and borrows the rights for at most timeoutMs. It is final.',
-    input: { ...move, timeoutMs },
+    input: { ...move, machine, timeoutMs },
     output: { ...moved, shortfall: v.optional(shortfallOutput) },
     world,
     borrows: true,
     changes(input, { node, storage }) {
       const writes = [{ item: readItem(input.item, node), withdraw: wholeOf(input.amount) }]
-      return { storage: storage(input), writes, acceptsFewer: true, timeoutMs: input.timeoutMs }
+      const taker = machineOf(input, node)
+      return { storage: storage(input), writes, acceptsFewer: true, timeoutMs: input.timeoutMs, taker }
     },
     run(input, { node, storage }) {
-      const taken = storage(input).takeHeld(
-        readItem(input.item, node),
-        wholeOf(input.amount),
-        callerOf(input),
-      )
+      const taken = storage(input).takeHeld(readItem(input.item, node), wholeOf(input.amount), takerOf(input))
       return { amount: String(taken.amount), shortfall: taken.shortfall && writeShortfall(taken.shortfall) }
     },
   }),
@@ -127,12 +126,12 @@ export const storageOperations = {
   tryWithdraw: write({
     summary:
       'Takes the whole amount if this server holds the rights. Otherwise it takes 0, and fetches them.',
-    input: move,
+    input: { ...move, machine },
     output: moved,
     world,
     run(input, { node, storage }) {
       const amount = wholeOf(input.amount)
-      const taken = storage(input).tryWithdraw(readItem(input.item, node), amount, callerOf(input))
+      const taken = storage(input).tryWithdraw(readItem(input.item, node), amount, takerOf(input))
       return { amount: taken ? String(amount) : '0' }
     },
   }),
@@ -333,6 +332,19 @@ export function describeCompensation(
 /** Picks the attribution out of an operation. The library treats an undefined option as an absent one. */
 export function callerOf({ by, scope }: OperationOptions): OperationOptions {
   return { by, scope } as OperationOptions
+}
+
+function takerOf({ by, machine, scope }: TryWithdrawOptions): TryWithdrawOptions {
+  return { by, machine, scope } as TryWithdrawOptions
+}
+
+/** A wait has to name the machine as its take will, with the scope of the session. */
+function machineOf(
+  { machine, scope, session }: TryWithdrawOptions & { readonly session?: string },
+  { saves }: MeshNode,
+): Changes['taker'] {
+  if (machine === undefined) return undefined
+  return { machine, scope: session === undefined ? scope : scopeOfKey(saves.remote.scopeOf(session)) }
 }
 
 function depositOf(
