@@ -4,7 +4,7 @@
  * `doctor` judges the saves, and `loading` and `ready` set the standing that the client is told. `hold <ms>` begins the hold
  * of a backup and is answered once it is complete, and `release` is answered with its gaps. `reconcile` makes the pass that
  * precedes a backup, and is answered with the saves that still need the node. `forget` restarts the game API, and `leave` makes the
- * second server depart.
+ * second server depart. `machines` is answered with the operations that have named a machine.
  */
 import { createInterface } from 'node:readline'
 import { serveGameApi } from '../src/game-api.js'
@@ -12,7 +12,9 @@ import { MeshNode } from '../src/index.js'
 import { adminAccess } from '../src/node/access/admin.js'
 import { startLossyNode, TEST_MESH } from './play/lossy-node.js'
 
-const { changeToken, node, pretend, stop, tokenFile, url } = await startLossyNode(process.argv[2]!)
+const { changeToken, node, operations, pretend, stop, tokenFile, url } = await startLossyNode(
+  process.argv[2]!,
+)
 console.log(url)
 let second: MeshNode | undefined
 let holdId = ''
@@ -36,6 +38,14 @@ for await (const line of createInterface(process.stdin)) {
     for await (const _left of meshHold.reconcile());
     const scopes = node.saves.unreconciled().map(({ scope }) => scope)
     console.log(JSON.stringify({ scopes, neglected: node.saves.remote.stranded.neglected }))
+    continue
+  }
+  if (line === 'machines') {
+    console.log(
+      operations()
+        .flatMap(({ machine, op }) => (machine ? [`${op} ${machine}`] : []))
+        .join(),
+    )
     continue
   }
   if (line === 'forget') {

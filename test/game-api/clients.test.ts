@@ -31,7 +31,8 @@ async function linesOf(
 
 t.test('the Luanti mod', async (t) => {
   const directory = t.testdir()
-  const { changeToken, node, pretend, stop, url } = await startLossyNode(directory)
+  const { changeToken, node, operations, pretend, refuseMachines, stop, url } =
+    await startLossyNode(directory)
   t.teardown(stop)
   const game = ifInstalled(t, () => luanti('test'))
   if (!game) return
@@ -56,6 +57,7 @@ t.test('the Luanti mod', async (t) => {
     join(directory, 'debt-cases.json'),
   )
   pretend('loading')
+  refuseMachines()
   const lines = await linesOf(await game.install({ directory, url }, true), (line) => {
     if (line.includes('"a loading node"')) pretend('refused')
     if (line.includes('"a refused node"')) pretend('ready')
@@ -67,4 +69,12 @@ t.test('the Luanti mod', async (t) => {
   t.equal(vault.quantity('minecraft:diamond'), 1n)
   const { entries } = await node.ledger.search({ by: 'machine:(5,3,1)' })
   t.match(entries, [{ type: 'withdraw', storage: 'vault:sam' }], 'a refill is a machine in the ledger')
+  const takers = operations().flatMap(({ by, machine, op }) =>
+    op === 'take' ? [`${String(by).split(':')[0]} ${machine}`] : [],
+  )
+  t.same(
+    new Set(takers),
+    new Set(['sam undefined', 'machine refill', 'machine undefined']),
+    'only a refill names a machine, and does without if the node is older',
+  )
 })

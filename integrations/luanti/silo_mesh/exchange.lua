@@ -182,6 +182,8 @@ local function start_exchange(state, meta)
 	local refill = minetest.deserialize(meta:get("refill") or "return nil")
 	if refill and not state.wishes[1] and inventory:is_empty("out") and items.is_native(refill) then
 		state.wishes[1] = take_of(refill, machine)
+		-- Each block has its own session, within which this name is unique even if the block is moved.
+		state.wishes[1].machine = client.knows_machines() and "refill" or nil
 	end
 	for slot, stack in ipairs(inventory:get_list("main")) do
 		local item = items.from_stack(stack)

@@ -161,7 +161,11 @@ public final class InventorySession implements AutoCloseable {
 
     /** The same for a storage that only the hosts of a world have. */
     public SessionStorage storage(String id, String world) {
-        return new SessionStorage(this, Objects.requireNonNull(id), world, null);
+        return new SessionStorage(this, Objects.requireNonNull(id), world, null, null);
+    }
+
+    boolean knowsMachines() {
+        return client.knowsMachines();
     }
 
     /** A handle that runs the container transfer with this id against the inventory. */

@@ -4,6 +4,7 @@ import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Function;
@@ -19,17 +20,24 @@ public final class SessionStorage {
     private final String id;
     private final String world;
     private final String by;
+    private final String machine;
 
-    SessionStorage(InventorySession session, String id, String world, String by) {
+    SessionStorage(InventorySession session, String id, String world, String by, String machine) {
         this.session = session;
         this.id = id;
         this.world = world;
         this.by = by;
+        this.machine = machine;
     }
 
     /** This handle with moves that the ledger attributes to an actor, rather than to the session's scope. */
     public SessionStorage by(String actor) {
-        return new SessionStorage(session, id, world, actor);
+        return new SessionStorage(session, id, world, actor, machine);
+    }
+
+    /** This handle with takes that are those of a machine of this session, as in {@link Storage#machine}. */
+    public SessionStorage machine(String name) {
+        return new SessionStorage(session, id, world, by, Objects.requireNonNull(name));
     }
 
     /**
@@ -121,7 +129,11 @@ public final class SessionStorage {
             if (amount == 0) {
                 return CompletableFuture.completedFuture(answer.apply(new Taken(0, ofInventory)));
             }
-            return session.send(operation("take", item, amount), Map.of(), Map.of(item, amount), result -> {
+            Map<String, Object> operation = operation("take", item, amount);
+            if (machine != null && session.knowsMachines()) {
+                operation.put("machine", machine);
+            }
+            return session.send(operation, Map.of(), Map.of(item, amount), result -> {
                 Taken given = Taken.fromJson(result);
                 Taken taken = given.amount() < amount ? given : new Taken(amount, ofInventory);
                 return new Moved<>(Map.of(item, taken.amount()), answer.apply(taken));

@@ -81,6 +81,7 @@ public final class SiloMeshClient implements SyncProvider, AutoCloseable {
     /** Claims are made one at a time, so that two calls of connect cannot fence each other. */
     private final Semaphore connecting = new Semaphore(1);
     private volatile Connection connection;
+    private volatile boolean knowsMachines;
     /** Null until the game lends it. */
     private SaveStore lentStore;
     private volatile ConsistencyLevel providerLevel = ConsistencyLevel.LOCAL;
@@ -229,7 +230,7 @@ public final class SiloMeshClient implements SyncProvider, AutoCloseable {
 
     /** The storage with this id that only the hosts of a world have. */
     public Storage storage(String id, String world) {
-        return new Storage(this, Objects.requireNonNull(id), world, null, null);
+        return new Storage(this, Objects.requireNonNull(id), world, null, null, null);
     }
 
     /** The blocks that give access to storages. */
@@ -514,7 +515,17 @@ public final class SiloMeshClient implements SyncProvider, AutoCloseable {
             String message = "the node is " + node.serverId() + " of " + node.clusterId() + ", not " + expected;
             throw SiloMeshException.refused("CONFIG_INVALID", message);
         }
+        knowsMachines = knowsMachines((String) answer.get("version"));
         return node;
+    }
+
+    /** Whether the node accepts the name of a machine. An older one rations nothing, so it can do without. */
+    boolean knowsMachines() {
+        return knowsMachines;
+    }
+
+    static boolean knowsMachines(String version) {
+        return version != null && !version.matches("0\\.\\d\\..*");
     }
 
     private void openLanes(ServerIdentity node, int closingsBefore, long endNanos) throws Exception {

@@ -86,27 +86,37 @@ public final class Storage {
     private final String world;
     private final Scope scope;
     private final String by;
+    private final String machine;
     /** The fields that all writes share, already encoded and followed by the closing brace. */
     private final String attribution;
 
-    Storage(SiloMeshClient client, String id, String world, Scope scope, String by) {
+    Storage(SiloMeshClient client, String id, String world, Scope scope, String by, String machine) {
         this.client = client;
         this.id = id;
         this.world = world;
         this.scope = scope;
         this.by = by;
+        this.machine = machine;
         this.attribution =
                 Json.write(Json.fields("storage", id, "world", world, "scope", scope, "by", by)).substring(1);
     }
 
     /** This storage with writes that belong to a save, and are undone if the game goes back to an earlier one. */
     public Storage in(Scope scope) {
-        return new Storage(client, id, world, scope, by);
+        return new Storage(client, id, world, scope, by, machine);
     }
 
     /** This storage with writes that name an actor, for the ledger and for corrections. */
     public Storage by(String actor) {
-        return new Storage(client, id, world, scope, actor);
+        return new Storage(client, id, world, scope, actor, machine);
+    }
+
+    /**
+     * This storage with takes and withdrawals that are those of a machine. A node with {@code ration_scarce_items} gives each machine an
+     * even share of a scarce item, after all players. Each machine of a scope needs a name of its own, which it keeps from call to call.
+     */
+    public Storage machine(String name) {
+        return new Storage(client, id, world, scope, by, Objects.requireNonNull(name));
     }
 
     /** Adds items whatever the capacity, and returns their number. */
@@ -123,17 +133,17 @@ public final class Storage {
      * Takes what there is up to a limit, and returns how many. It waits up to a second for rights from other servers.
      */
     public CompletableFuture<Long> take(Item item, long most) {
-        return move("take", BORROWING, item, most);
+        return move("take", asMachine(BORROWING), item, most);
     }
 
     /** Like {@link #take}, and says why if it takes fewer. */
     public CompletableFuture<Taken> takeWithReason(Item item, long most) {
-        return move("take", BORROWING, item, most, Taken::fromJson);
+        return move("take", asMachine(BORROWING), item, most, Taken::fromJson);
     }
 
     /** Takes the whole amount if this server holds the rights. Otherwise it returns 0, and the node fetches them. */
     public CompletableFuture<Long> tryWithdraw(Item item, long amount) {
-        return move("tryWithdraw", "", item, amount);
+        return move("tryWithdraw", asMachine(""), item, amount);
     }
 
     /** Applies up to 256 changes atomically, or fails with {@code INSUFFICIENT_RIGHTS}. */
@@ -277,6 +287,10 @@ public final class Storage {
                 .toList();
         List<Entry> listed = result.containsKey("incomplete") ? new ListWhileLoading<>(entries) : entries;
         return new Page(listed, (Long) result.get("total"), (String) result.get("next"));
+    }
+
+    private String asMachine(String options) {
+        return machine != null && client.knowsMachines() ? options + "\"machine\":" + Json.write(machine) + "," : options;
     }
 
     private CompletableFuture<Long> move(String name, String options, Item item, long amount) {

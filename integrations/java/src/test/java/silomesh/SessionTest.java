@@ -45,6 +45,21 @@ final class SessionTest extends NodeFixture {
     }
 
     @Test
+    void machines() throws Exception {
+        Storage press = mesh.storage("works").machine("press").by("machine:press");
+        SessionStorage mill = open("works", new Pocket(Map.of())).storage("works").machine("mill").by("machine:mill");
+        await(press.deposit(GOLD, 20));
+        List<Long> moved = List.of(await(press.take(GOLD, 1)), await(press.takeWithReason(GOLD, 2)).amount(),
+                await(press.tryWithdraw(GOLD, 3)), await(mill.take(GOLD, 4)), await(mill.insert(GOLD, 1)),
+                await(mesh.storage("works").take(GOLD, 5)));
+        assertEquals(List.of(1L, 2L, 3L, 4L, 1L, 5L), moved, "a machine moves items like anybody");
+        assertEquals("take press,take press,tryWithdraw press,take mill", command("machines"), "only its takes name it");
+        assertEquals(List.of(false, true, true),
+                List.of("0.9.0", "0.10.0", "1.0.0").stream().map(SiloMeshClient::knowsMachines).toList(),
+                "an older node is not told the name");
+    }
+
+    @Test
     void firstSave() throws Exception {
         Pocket pocket = new Pocket(Map.of(GOLD_KEY, 1L));
         pocket.nextSave = new CompletableFuture<>();
