@@ -22,10 +22,11 @@ type Rank = 'players' | 'machines'
 
 /**
  * Borrows for the later operations of one request while an earlier one waits, so that they all share a round trip. An early
- * loan writes nothing. Each operation still borrows for itself in its turn, so a wrong plan can only cost time.
+ * loan writes nothing. Each operation still checks its rights in its turn, and borrows what it lacks.
  */
 export class EarlyLoans {
   private plan: LoanPlan<StoredItem> | undefined
+  private isPlanCurrent = false
   /** One object for each rank and item that the request names, by which the plan recognises it. */
   private readonly items = new Map<Storage, Map<string, StoredItem>>()
   /** At most one loan for each item, removed when it ends or the request does. */
@@ -41,14 +42,30 @@ export class EarlyLoans {
   /** The operation at `index` is about to borrow for itself. The request has used up `waitedMs` of its timeouts. */
   before(index: number, changes: Changes, waitedMs: number): void {
     if (this.plan === undefined) {
-      if (!this.lacksRights(changes)) return
+      // A server that is still loading does not know the quantities.
+      if (!this.lacksRights(changes) || this.services.core.readiness.standing === 'loading') return
       const rest = this.read(index, waitedMs)
       this.plan = planLoans(rest, ({ key, storage }) => storage.quantity(key))
+      this.isPlanCurrent = true
       const own = new Set(this.plan.after.get(index)?.map(({ item }) => item))
       for (const [item, amount] of this.plan.atFirst) if (!own.has(item)) this.borrow(item, amount)
     }
     // Claims add up, so the loans must no longer include what this operation is going to claim.
     for (const { amount, item } of this.plan.after.get(index) ?? []) this.borrow(item, amount)
+  }
+
+  /**
+   * Whether a take has the rights to all that there was for it when the request began to wait. It then leaves newer items to the
+   * next request. Beside a busy producer, each take would otherwise wait for what has arrived during the previous one's wait.
+   */
+  isServed(index: number, { acceptsFewer }: Changes): boolean {
+    const expected = acceptsFewer && this.isPlanCurrent ? this.plan?.expected.get(index) : undefined
+    return expected?.every(({ amount, item }) => item.storage.takeable(item.key) >= -amount) === true
+  }
+
+  /** The request has waited for something else, such as a fresh read, whose items its later takes have to find. */
+  outdatePlan(): void {
+    this.isPlanCurrent = false
   }
 
   end(): void {

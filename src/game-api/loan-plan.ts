@@ -18,6 +18,8 @@ export interface PlannedOperation<Item> {
 export interface LoanPlan<Item> {
   /** For each item, the rights with which no operation would have to wait. */
   readonly atFirst: ReadonlyMap<Item, bigint>
+  /** By the index of an operation, its changes as far as there are items. A batch that must fail has no entry. */
+  readonly expected: ReadonlyMap<number, readonly PlannedChange<Item>[]>
   /** By the index of an operation, the rights to its items that the later operations need. */
   readonly after: ReadonlyMap<number, readonly PlannedChange<Item>[]>
 }
@@ -29,7 +31,9 @@ export function planLoans<Item>(
 ): LoanPlan<Item> {
   const needs = new Map<Item, bigint>()
   const after = new Map<number, PlannedChange<Item>[]>()
+  const expected = new Map<number, readonly PlannedChange<Item>[]>()
   for (const { changes, index } of feasible(operations, quantityOf).reverse()) {
+    expected.set(index, changes)
     const later = changes.map(({ item }) => ({ item, amount: needs.get(item) ?? 0n }))
     after.set(index, later)
     for (const { amount, item } of changes) {
@@ -37,7 +41,7 @@ export function planLoans<Item>(
       needs.set(item, need > 0n ? need : 0n)
     }
   }
-  return { atFirst: needs, after }
+  return { atFirst: needs, expected, after }
 }
 
 /** Returns the operations as they would turn out if all rights were here. */

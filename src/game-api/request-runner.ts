@@ -179,6 +179,7 @@ class Attempt {
     if (operation.kind === 'repeatable') {
       if (operation.endsWrites) this.mayWrite = false
       const output = operation.run(fieldsOf(input), services)
+      if (output instanceof Promise) this.earlyLoans.outdatePlan()
       return output instanceof Promise ? output.then(JSON.stringify) : JSON.stringify(output)
     }
     if (!journal) throw new InvalidArgumentError('a request that writes needs a client and a sequence')
@@ -217,7 +218,8 @@ class Attempt {
     const startedMs = clock.monotonicMs()
     const leftMs = Math.max(0, timeoutMs - this.borrowedMs)
     if (leftMs > 0) this.earlyLoans.before(index, changes, this.borrowedMs)
-    await storage.withRights({ writes, acceptsFewer, ...taker }, { timeoutMs: leftMs }, () => {
+    const limit = { timeoutMs: this.earlyLoans.isServed(index, changes) ? 0 : leftMs }
+    await storage.withRights({ writes, acceptsFewer, ...taker }, limit, () => {
       this.borrowedMs += clock.monotonicMs() - startedMs
       this.write(index, operation, input, journal)
     })

@@ -111,3 +111,18 @@ t.test(
     t.equal(await heldHere('ruby'), 0n)
   },
 )
+
+t.test('a take leaves what is deposited during the request, unless it follows a fresh read', async (t) => {
+  await using mesh = new TestMesh({ roundTripMs: 100 })
+  const { request, vault } = await farFromTheHolder(mesh)
+  for (const item of ['gem', 'ruby']) vault.deposit(item, 5)
+  await mesh.pass(1_000)
+  for (const item of ['gem', 'ruby']) vault.deposit(item, 2)
+  const results = await request([
+    move('take', 'part_0', 20),
+    move('take', 'gem', 20),
+    { op: 'quantity', storage: 'vault', item: 'ruby', level: 'QUORUM' },
+    move('take', 'ruby', 20),
+  ])
+  t.same(amountsOf(results), ['20', '5', undefined, '7'])
+})
