@@ -390,10 +390,12 @@ export class Settlement implements RowHolder {
     return subtractQuantities(ask.target, this.grantedTo(entry, asker, ask))
   }
 
-  private mayGrant(asker: ReplicaId, { known = Number.POSITIVE_INFINITY }: BorrowAsk): boolean {
+  private mayGrant(asker: ReplicaId, { known = Number.POSITIVE_INFINITY, standing }: BorrowAsk): boolean {
     const { conditions, partition } = this
-    // For a request from before the stable point, the record of what was passed since then may be gone.
-    if (known < partition.ownReplica.stableUpTo || !partition.own.canGrant(asker)) return false
+    // For a request from before the stable point, the record of what was passed since then may be gone. A standing claim outlasts
+    // many such points, and its level limits it where its target has become too generous.
+    const isCurrent = known >= partition.ownReplica.stableUpTo || (standing && this.rationing)
+    if (!isCurrent || !partition.own.canGrant(asker)) return false
     return conditions.hasWritten(asker) && conditions.exchangesDeltasWith(asker)
   }
 

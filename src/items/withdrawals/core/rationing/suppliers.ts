@@ -132,8 +132,7 @@ export class Suppliers {
     nowMs: number,
   ): boolean {
     if (!sent || sent.standing.level === 0) return appetite.level > 0
-    // A supplier grants nothing for a request from before its stable point.
-    if (appetite.level === 0 || sent.known < state.stableUpTo) return true
+    if (appetite.level === 0) return true
     if (nowMs - activeMs < DRIED_UP_MS && isNews(sent.standing, appetite)) return true
     if (isSameInterval(sent.atMs, nowMs)) return false
     return activeMs > sent.atMs || this.grantedBy(state, sent.known) > sent.granted

@@ -20,6 +20,7 @@ function server(mayServe = () => true) {
   const rationing = settlement.rationing!
   const entryOf = (item: string) => table.entry(table.namespace(CellKind.counter, 'pool'), item)
   return {
+    partition,
     rationing,
     lack: (item: string, machine: string, nowMs = 0) =>
       rationing.allow(entryOf(item), { machine, amount: 1, takes: 'any' }, 0, nowMs),
@@ -68,6 +69,13 @@ t.test('a claim stands until it is first served, and then for ten seconds', asyn
   t.equal(deposit(1, 300_000), 1)
   t.equal(deposit(1, 309_000), 2)
   t.equal(deposit(1, 310_000), 2)
+})
+
+t.test("a claim outlasts its holder's stable point, which moves whenever any item is used up", async (t) => {
+  const { claim, deposit, partition } = server()
+  claim(100, 400)
+  partition.ownReplica.stableUpTo = 9
+  t.equal(deposit(10), 10)
 })
 
 t.test('a claim that is withdrawn, or may not be served, gets nothing', async (t) => {
