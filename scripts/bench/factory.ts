@@ -2,7 +2,6 @@ import { type Benchmark, type BenchmarkContext, UsageError } from './benchmark.j
 import { CentralPool, POOL_SETTINGS } from './factory/central-pool.js'
 import { buildFloor, LAYOUTS, producersAmong, SUPPLIES } from './factory/layouts.js'
 import { startMesh, WAYS } from './factory/on-mesh.js'
-import { CAN_RATION } from './factory/rationing.js'
 import { type Figures, runFactory } from './factory/run.js'
 import { type Report, rounded } from './report.js'
 
@@ -50,7 +49,7 @@ export const factory: Benchmark = {
   async run({ flags, report, seconds }) {
     const settings = settingsOf(flags, seconds)
     const supplies = listOf(flags, 'supply', namesOf(SUPPLIES))
-    const systems = listOf(flags, 'systems', SYSTEMS).filter((each) => CAN_RATION || each !== 'rationed')
+    const systems = listOf(flags, 'systems', SYSTEMS)
     report.line(describe(settings))
     if (systems.includes('central')) report.line(`central: ${POOL_SETTINGS}`)
     report.line(tableLine('', COLUMNS))

@@ -3,10 +3,11 @@ import { fileURLToPath } from 'node:url'
 import { promisify } from 'node:util'
 import t from 'tap'
 import { CentralPool } from '../../scripts/bench/factory/central-pool.js'
-import { fairShares, jainIndex, relativeShares } from '../../scripts/bench/factory/fairness.js'
+import { jainIndex, relativeShares } from '../../scripts/bench/factory/fairness.js'
 import { buildFloor, type FloorSettings, LAYOUTS } from '../../scripts/bench/factory/layouts.js'
 import { startMesh, WAYS } from '../../scripts/bench/factory/on-mesh.js'
 import { runFactory } from '../../scripts/bench/factory/run.js'
+import { fairShares } from '../../simulation/checkers/fair-shares.js'
 
 const SMALL: FloorSettings = { servers: 4, kinds: 3, machines: 'equal', supply: 'scarce', seed: 1 }
 

@@ -1,12 +1,12 @@
 /** The ways in which a game's own loop moves the items. */
 
-import type { ItemTransaction, Storage } from '../../../src/index.js'
+import type { MachineOption, Storage } from '../../../src/index.js'
 import type { Ingredient, Machine } from './floor.js'
 import { nodeOptions, takeOptions } from './rationing.js'
 import { depositHarvest, POOL, type Way } from './way.js'
 
 /** Gives a machine what the pool has for it. The options name the machine. */
-type Feed = (pool: Storage, machine: Machine, options: object | undefined) => Promise<void> | void
+type Feed = (pool: Storage, machine: Machine, options: MachineOption | undefined) => Promise<void> | void
 
 /** The machines are fed a tick after the farms have deposited. */
 const TICK_MS = 17
@@ -38,7 +38,7 @@ export const byExtract: Way = ownLoop((pool, machine, options) => {
   const { box, recipe } = machine
   const fitting = Math.floor(Math.min(...recipe.map(({ amount, item }) => machine.spaceFor(item) / amount)))
   if (fitting === 0) return
-  using transaction = (pool as { transaction(options?: object): ItemTransaction }).transaction(options)
+  using transaction = pool.transaction(options)
   const start = transaction.savepoint()
   const extract = (crafts: number) =>
     recipe.map(({ amount, item }) => Number(transaction.extract(item, crafts * amount)) / amount)

@@ -1,7 +1,7 @@
 import { encode } from 'cbor-x'
+import { fairShares } from '../../../simulation/checkers/fair-shares.js'
 import { TestTime } from '../../../src/testing/test-time.js'
 import { deflate } from './deflate.js'
-import { fairShares } from './fairness.js'
 import type { Floor, Machine, Site } from './floor.js'
 import type { Logistics, Traffic } from './logistics.js'
 
