@@ -33,6 +33,7 @@ import type { Violation } from '../simulation/run/violation.js'
 import { withoutBeats } from '../simulation/run/with-beats.js'
 import { KEEPER_VARIANTS } from '../simulation/run/with-keepers.js'
 import { PACK_VARIANTS } from '../simulation/run/with-packs.js'
+import { withoutRationing } from '../simulation/run/with-rationing.js'
 import { noWithdrawals } from '../simulation/run/withdrawal-book.js'
 import { WORKLOADS } from '../simulation/workloads/all.js'
 import { SeededRandom } from '../src/base/util/seeded-random.js'
@@ -265,8 +266,10 @@ function seedCount(): number | undefined {
 }
 
 function requireKnown(workload: string): void {
-  if (!known.includes(withoutBeats(workload)))
-    usage(`unknown workload ${workload}; known: ${known.join(', ')}, each also with +beats`)
+  if (!known.includes(withoutBeats(withoutRationing(workload))))
+    usage(
+      `unknown workload ${workload}; known: ${known.join(', ')}, each also with +beats, +rationing or both`,
+    )
 }
 
 /** Until the time is up; a part without a count goes on until then. */

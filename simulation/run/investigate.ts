@@ -5,6 +5,7 @@ import { shrink } from '../shrink.js'
 import { type RunResult, simulate } from './simulate.js'
 import { WITH_BEATS } from './with-beats.js'
 import { KEEPER_VARIANTS } from './with-keepers.js'
+import { WITH_RATIONING } from './with-rationing.js'
 
 /** Runs spent on finding a shorter list of faults. */
 const MAX_TRIES = 150
@@ -54,7 +55,8 @@ export function pageOf(result: RunResult): string {
         options.workload +
         (options.keepers && KEEPER_VARIANTS.has(`${options.workload}+keepers`) ? '+keepers' : '') +
         (options.variant ? `+${options.variant}` : '') +
-        (options.beats ? WITH_BEATS : ''),
+        (options.beats ? WITH_BEATS : '') +
+        (options.rationingServers ? WITH_RATIONING : ''),
       'trace hash': traceHash,
       servers: String(options.names.length),
       operations: String(result.operations),

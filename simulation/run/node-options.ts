@@ -41,6 +41,7 @@ export function nodeOptions(run: Run, server: number, generation: number): MeshN
       logger: judgingLogger(run, server),
     }),
     ...(['cheats', 'deals'].includes(options.workload) && ofGameServer(run, server)),
+    ...(run.rationing.has(server) && { rationScarceItems: true }),
     ...options.node,
     resolver: RESOLVERS[options.resolvers[server]!],
   }

@@ -17,6 +17,7 @@ import { WITH_BEATS, withBeats, withoutBeats } from './with-beats.js'
 import { KEEPER_VARIANTS, withKeepers } from './with-keepers.js'
 import { withMembers } from './with-members.js'
 import { PACK_VARIANTS, withPacks } from './with-packs.js'
+import { WITH_RATIONING, withoutRationing, withRationing } from './with-rationing.js'
 import { drawCore, WORKLOAD_SHAPES } from './workload-shapes.js'
 
 export type DurabilityChoice = 'sync' | 'group' | 'memory'
@@ -113,6 +114,8 @@ export interface RunOptions {
   readonly beats?: { readonly servers: readonly number[]; readonly busyMoves: number }
   /** The servers that run with `batchContainers`. */
   readonly batchingServers?: readonly number[]
+  /** The servers that begin with `rationScarceItems`. If this is set, the games also say which of their takes are machines'. */
+  readonly rationingServers?: readonly number[]
   /** Share of runs in which nothing is withdrawn but what is backed. */
   readonly backedOnly: boolean
   /** A store that all servers share, instead of links or together with them. */
@@ -134,6 +137,11 @@ export interface RunOptions {
 const MAX_SERVERS = 20 // The overlay above 16 is exercised too, but rarely, since it costs.
 
 export function drawRunOptions(seed: number, workload: string): RunOptions {
+  if (workload.endsWith(WITH_RATIONING))
+    return withRationing(
+      drawRunOptions(seed, withoutRationing(workload)),
+      new SeededRandom(seed).fork('rationing'),
+    )
   if (workload.endsWith(WITH_BEATS))
     return withBeats(drawRunOptions(seed, withoutBeats(workload)), new SeededRandom(seed).fork('beats'))
   const plain = KEEPER_VARIANTS.get(workload)

@@ -6,6 +6,7 @@ import type { MeshNode } from '../../src/node/mesh-node.js'
 import type { Server } from '../cluster/server.js'
 import type { LedgerEntry } from '../run/ledger.js'
 import { type Run, textOf } from '../run/run.js'
+import { asMachine } from '../run/with-rationing.js'
 import { comeAbout, inTurn } from './come-about.js'
 import { hasCode } from './counters.js'
 import { scatter, type Workload } from './workload.js'
@@ -115,7 +116,8 @@ function take(run: Run, call: Call, timeoutMs: number): void {
   atChest(run, server, (chest) => {
     // Until the call answers, it may have taken any amount up to `most`.
     const unanswered = record(run, 'withdraw', call, most)
-    const answered = chest.take(item, most, { timeoutMs }).then((withdrawal) => {
+    const options = { timeoutMs, ...(most % 2n === 0n && asMachine(run, `taker-${most}`)) }
+    const answered = chest.take(item, most, options).then((withdrawal) => {
       unanswered.void = true
       if (withdrawal.amount > most || withdrawal.kind !== 'backed')
         run.fail(
@@ -135,7 +137,7 @@ function take(run: Run, call: Call, timeoutMs: number): void {
 
 function tryOnce(run: Run, call: Call, onTaken: () => void = () => undefined): void {
   atChest(run, call.server, (chest) => {
-    const withdrawal = chest.tryWithdraw(call.item, call.most)
+    const withdrawal = chest.tryWithdraw(call.item, call.most, asMachine(run, 'feeder'))
     if (!withdrawal) return
     acknowledged(run, record(run, 'withdraw', call, call.most), withdrawal)
     onTaken()
@@ -148,8 +150,8 @@ function tryOnce(run: Run, call: Call, onTaken: () => void = () => undefined): v
  */
 function startStuckMachines(run: Run, random: SeededRandom): () => void {
   const machines: readonly ((chest: Storage, item: string) => unknown)[] = [
-    (chest, item) => chest.transaction().extract(item, 64),
-    (chest, item) => chest.tryWithdraw(item, 1_000_000),
+    (chest, item) => chest.transaction(asMachine(run, 'full')).extract(item, 64),
+    (chest, item) => chest.tryWithdraw(item, 1_000_000, asMachine(run, 'greedy')),
     (chest, item) => {
       try {
         chest.batch([item, 'sim:missing'].map((each) => ({ item: each, withdraw: 1 })))
