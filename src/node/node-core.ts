@@ -614,6 +614,7 @@ export class NodeCore implements StorageHost, DurableStateOwner {
       ...this.baseParts(),
       view: this.view,
       names,
+      capacityOf: (place) => this.registry.storages.capacityOf(place),
       knowsRenames: () => this.groups.knowsRenames && !names.areInDoubt,
       recorder: this.recorder,
       canWrite: () => this.isWritable,

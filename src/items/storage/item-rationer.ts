@@ -9,9 +9,9 @@ export class ItemRationer {
     private readonly lookup: Pick<ItemLookup, 'find'>,
   ) {}
 
-  allowance(item: string | ItemKey, most: number): number {
+  allowance(item: string | ItemKey, most: number, floor?: number): number {
     const entry = this.lookup.find(item)
-    return entry === undefined || most <= 0 ? 0 : Number(this.rationer.allowance(entry, most, 'any'))
+    return entry === undefined || most <= 0 ? 0 : Number(this.rationer.allowance(entry, most, 'any', floor))
   }
 
   isDealt(item: string | ItemKey): boolean {

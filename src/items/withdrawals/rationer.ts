@@ -27,7 +27,7 @@ export class Rationer {
    * How many the machine may take now. If that is too few and the item is not `isDealt`, the caller fetches rights as any other does.
    * The policy can only lower the result, so no mistake in it lets a container fill with unbacked items (invariant W24).
    */
-  allowance(entry: EntryRow, amount: Quantity, takes: Want['takes']): Quantity {
+  allowance(entry: EntryRow, amount: Quantity, takes: Want['takes'], floor?: number): Quantity {
     const { machine, ports, spender } = this
     const settlement = ports.settlement()
     const rights = subtractQuantities(
@@ -35,7 +35,7 @@ export class Rationer {
       settlement.claimed(entry, 'calls'),
     )
     const held = notNegative(lesser(amount, lesser(rights, settlement.entries.total(entry))))
-    const want = { machine, amount: Number(amount), takes, spender }
+    const want = { machine, amount: Number(amount), takes, spender, floor }
     const allowed = settlement.rationing!.allow(entry, want, Number(held), ports.nowMs())
     return allowed < Number(held) ? Math.max(0, Math.floor(allowed)) : held
   }

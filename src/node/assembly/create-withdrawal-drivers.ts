@@ -1,7 +1,8 @@
 import { serverOfReplica } from '../../base/model/identity.js'
-import { SHARED_PARTITION } from '../../durable/commit/partitions.js'
+import { SHARED_PARTITION, worldOfPartition } from '../../durable/commit/partitions.js'
 import type { KeeperProgress } from '../../items/keepers/core/keeper-watch.js'
 import { Keepers } from '../../items/keepers/keepers.js'
+import type { RationingConditions } from '../../items/withdrawals/core/settlement-conditions.js'
 import { memberConditions } from '../../items/withdrawals/member-conditions.js'
 import {
   WithdrawalDrivers,
@@ -47,11 +48,7 @@ function driverOptions(parts: NodeParts, presence: Presence): WithdrawalDriversO
     recorder,
     conditions: (partition: Partition) => ({
       shares: durableState.checkpoints.shares,
-      rationing: config.rationScarceItems
-        ? {
-            mayServe: (replica) => parts.canWrite() && view.isKnown(serverOfReplica(replica), partition.name),
-          }
-        : undefined,
+      rationing: config.rationScarceItems ? rationingConditions(parts, partition) : undefined,
       isCertain: () => !durableState.committer.numberingHeld,
       ...memberConditions(view, partition, acknowledgements),
       knowsNames: parts.knowsRenames,
@@ -87,6 +84,24 @@ function driverOptions(parts: NodeParts, presence: Presence): WithdrawalDriversO
       const { peers } = parts.gossip.replicator
       const isRelayed = !peers.has(server) && view.keepers(partition).map(serverOfReplica).includes(server)
       return isRelayed && view.heirs(peers.keys(), partition).map(serverOfReplica).some(holds)
+    },
+  }
+}
+
+function rationingConditions(
+  { canWrite, capacityOf, view }: NodeParts,
+  { name, table }: Partition,
+): RationingConditions {
+  return {
+    mayServe: (replica) => canWrite() && view.isKnown(serverOfReplica(replica), name),
+    capacityOf(entry) {
+      const { name: storage, totalItems } = table.namespaceOf(entry)
+      const { items = Number.POSITIVE_INFINITY, perKind = Number.POSITIVE_INFINITY } =
+        capacityOf({ storage, world: worldOfPartition(name) }) ?? {}
+      return Math.min(
+        Number(perKind),
+        Number(table.total(entry)) + Math.max(0, Number(items) - Number(totalItems)),
+      )
     },
   }
 }

@@ -1,5 +1,7 @@
 import type { RenamedIds } from '../../base/model/items/item-names.js'
+import type { StoragePlace } from '../../base/model/storage-place.js'
 import type { Environment } from '../../base/ports/environment.js'
+import type { StorageCapacity } from '../../consensus/registry/capacity.js'
 import type { DurableState } from '../../durable/commit/durable-state.js'
 import type { LedgerRecorder } from '../../items/storage/ledger-recorder.js'
 import type { GossipDriver } from '../../mesh/gossip/gossip-driver.js'
@@ -18,6 +20,8 @@ export interface NodeParts {
   readonly names: RenamedIds
   /** Whether this server knows every rename that its linked peers know. */
   readonly knowsRenames: () => boolean
+  /** The present limits of a storage. */
+  readonly capacityOf: (place: StoragePlace) => StorageCapacity | undefined
   /** Says which retired servers this server must take over. */
   readonly succession: Succession
   /** Undefined if the node keeps no ledger. */

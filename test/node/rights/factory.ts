@@ -70,11 +70,17 @@ export class Factory {
     return this.every(seconds, () => this.pool(server).deposit(item, amount))
   }
 
-  async hopper(server: number, furnace = new Furnace()): Promise<Furnace> {
+  async hopper(server: number, furnace = new Furnace(), leaveInStorage?: number): Promise<Furnace> {
     const { mesh, nodes } = this
     const anchor = await this.poolAnchor()
     const place = this.nextPlace()
-    const transfer = { ...place, anchor, items: [ORE], rate: 2 * furnace.perSecond }
+    const transfer = {
+      ...place,
+      anchor,
+      items: [ORE],
+      rate: 2 * furnace.perSecond,
+      ...(leaveInStorage && { leaveInStorage }),
+    }
     await mesh.passUntil(nodes[0]!.containerTransfers.create({ ...transfer, direction: 'output' }))
     const container = {
       contents: () => (furnace.held >= 1 ? [{ item: ORE, amount: Math.floor(furnace.held) }] : []),

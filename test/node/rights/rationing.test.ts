@@ -159,6 +159,41 @@ t.test('a stock that lies idle elsewhere is dealt beside the production', async 
   t.ok(hopper.got - got >= 280, `got ${hopper.got - got}`)
 })
 
+t.test('machines with a stock level share the surplus, and leave the rest', async (t) => {
+  await using mesh = new TestMesh()
+  const factory = await Factory.of(mesh, 3)
+  factory.pool(0).deposit(ORE, 1_000)
+  factory.mine(0, 30)
+  const machines = []
+  for (const server of [0, 1, 2]) machines.push(await factory.hopper(server, new Furnace(), 1_000))
+  await factory.run(20)
+  near(t, await factory.gains(machines, 30), [300, 300, 300])
+  t.ok(factory.pool(0).quantity(ORE) >= 1_000n)
+})
+
+t.test("slow machines' dues do not fill a small storage and so hold up the others", async (t) => {
+  await using mesh = new TestMesh()
+  const factory = await Factory.of(mesh, 3)
+  await mesh.passUntil(factory.nodes[0]!.storages.create({ id: 'pool', capacity: { perKind: 64 } }))
+  factory.every(0.25, () => factory.pool(0).insert(ORE, 10))
+  const machines = []
+  for (const perSecond of [4, 4, 4, 4]) machines.push(await factory.hopper(1, new Furnace(perSecond)))
+  machines.push(await factory.hopper(2, new Furnace(40)))
+  await factory.run(20)
+  near(t, await factory.gains(machines, 30), [120, 120, 120, 120, 720])
+})
+
+t.test('the parts of batches come together in a storage that they have filled', async (t) => {
+  await using mesh = new TestMesh()
+  const factory = await Factory.of(mesh, 4)
+  await mesh.passUntil(factory.nodes[0]!.storages.create({ id: 'pool', capacity: { perKind: 64 } }))
+  for (const server of [0, 1]) factory.every(1, () => factory.pool(server).insert(ORE, 7 + server))
+  const machines = [2, 3].map((server) => factory.loop(server, inBatchesOf(64)))
+  await factory.run(10)
+  const gains = await factory.gains(machines, 40)
+  t.ok(Math.min(...gains) >= 128 && gains[0]! + gains[1]! >= 448, `got ${gains}`)
+})
+
 t.test('a lone machine keeps its rate when a shortage ends', async (t) => {
   await using mesh = new TestMesh({ roundTripMs: 100 })
   const factory = await Factory.of(mesh, 2)

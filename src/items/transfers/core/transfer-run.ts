@@ -51,7 +51,7 @@ export interface Move extends Pick<Route, 'source' | 'sourceWorld' | 'target' | 
 
 /** As `Rationer` of the withdrawals. */
 export interface TransferRationer {
-  allowance(entry: EntryRow, amount: Quantity, takes: 'any'): Quantity
+  allowance(entry: EntryRow, amount: Quantity, takes: 'any', floor?: number): Quantity
   isDealt(entry: EntryRow): boolean
   took(entry: EntryRow, amount: Quantity): void
 }
@@ -95,7 +95,6 @@ export class TransferRun {
   moved = 0n
   /** Whether the kind that was looked at last lacked space in the target. */
   isTargetFull = false
-  /** A stock level depends on the whole quantity, of which a due says nothing, so a transfer with one has no rationer. */
   readonly rationer: TransferRationer | undefined
   private readonly candidates: Candidates
   private readonly budget: TokenBucket
@@ -113,7 +112,7 @@ export class TransferRun {
   ) {
     const { table } = ports.partition
     this.source = table.namespace(CellKind.counter, route.source)
-    this.rationer = route.leave ? undefined : ports.rationerOf?.(transferId)
+    this.rationer = ports.rationerOf?.(transferId)
     this.candidates = new Candidates(() => this.source.entries.values())
     const rate = budgetRate(route.rate)
     // The bucket starts empty, so that a change of owner allows no extra burst.
@@ -189,7 +188,7 @@ export class TransferRun {
   private take(entry: EntryRow, credit: number, nowUs: number, siblings: ReadonlySet<TransferRun>): number {
     const { available, partition, wanted } = this.ports
     const total = this.surplus(entry)
-    if (total <= 0 && !this.rationer) return 0
+    if (total < 0 || (total <= 0 && !this.rationer)) return 0
     const item = partition.table.keyOf(entry)
     if (!this.route.matches(item)) return 0
     // Even an emptied source is asked, since another machine may be taking all that is produced before this one sees any.
@@ -231,7 +230,7 @@ export class TransferRun {
   private allowance(entry: EntryRow, item: string, credit: number): Quantity | undefined {
     if (!this.rationer || this.circles(item)) return undefined
     const appetite = this.route.fits?.(item, credit) ?? credit
-    return appetite > 0 ? this.rationer.allowance(entry, appetite, 'any') : 0
+    return appetite > 0 ? this.rationer.allowance(entry, appetite, 'any', this.route.leave) : 0
   }
 
   /** How many of a kind the source holds beyond what is to stay there. */

@@ -38,6 +38,8 @@ export interface Appetite {
   readonly level: number
   /** The least amount that any of them can use. */
   readonly batch: number
+  /** The least quantity that any of them leaves in the storage. */
+  readonly floor: number
 }
 
 /** The donor's answer: its cumulative grant, which stays below the target if it has no more to give. */

@@ -1,5 +1,6 @@
 import type { ReplicaId } from '../../../base/model/identity.js'
 import type { ShareView } from '../../../durable/checkpoints/core/share-view.js'
+import type { EntryRow } from '../../../state/model/rows.js'
 
 /**
  * The facts about servers that settlement needs in addition to the cells. They are queried on every use, and a
@@ -55,6 +56,8 @@ export interface RationingConditions {
    * the world since. Rights must not move either while this server cannot write.
    */
   mayServe(replica: ReplicaId): boolean
+  /** How many of the item its storage can hold beside the other kinds. It is infinite without a capacity. */
+  capacityOf(entry: EntryRow): number
 }
 
 /** The replicas that can be asked for rights now. It may be a live view. */

@@ -125,12 +125,13 @@ export class Settlement implements RowHolder {
     if (this.rationing) partition.table.holders.add(this.rationing)
   }
 
-  private rationingPorts({ mayServe }: RationingConditions): RationingPorts {
+  private rationingPorts({ capacityOf, mayServe }: RationingConditions): RationingPorts {
     const { conditions, effects, entries, partition, reports, withheld } = this
     return {
       partition,
       entries,
       withheld,
+      capacityOf,
       reachable: () => this.reachable,
       isCertain: () => conditions.isCertain(),
       unclaimed: (entry, spender) =>

@@ -10,6 +10,8 @@ export interface Want {
   readonly takes: 'any' | 'whole' | 'undecided'
   /** The key of the scope whose unsaved insertions it may take. */
   readonly spender?: string | undefined
+  /** How many it leaves in the storage. The default is 0. */
+  readonly floor?: number | undefined
   /** As how many machines it counts. The default is 1. */
   readonly weight?: number
   /** How long it may leave its due unused, if that is not to follow from its pauses. */
@@ -18,6 +20,7 @@ export interface Want {
 
 /** Keeps all sums of amounts exact. A machine that wants more gets it in several turns. */
 export const MAX_LEVEL = 2 ** 40
+export const NO_APPETITE: Appetite = { weight: 0, level: 0, batch: 1, floor: 0 }
 /** A machine is not visited while its storage is empty, so it is remembered for the next deposit. */
 export const REMEMBERED_MS = 600_000
 /** The time constant with which the sum of a machine's takes decays. That sum is therefore four seconds of a steady rate. */
@@ -86,14 +89,14 @@ export class Machine implements Turn {
     return nowMs - this.askedMs < SERIES_GAP_MS ? nowMs - this.seriesMs : undefined
   }
 
-  /** The most that may be set aside for it. */
-  levelAt(nowMs: number): number {
+  /** The most that may be set aside for it. That exceeds `limit` only as far as its next visit needs. */
+  levelAt(nowMs: number, limit = MAX_LEVEL): number {
     if (this.isAbsent || this.want.weight === 0 || nowMs < this.passedOverUntilMs) return 0
     const { batch, peak, recent, want } = this
-    const ahead = Math.min(MAX_LEVEL, Math.ceil(AHEAD.recent * Math.max(recent, peak)))
+    const ahead = Math.ceil(AHEAD.recent * Math.max(recent, peak))
     // A satisfied machine with a large batch may be busy for minutes, and needs only its next one.
     const visits = batch > 1 && !this.isHungry ? 1 : AHEAD.visits
-    return Math.max(visits * want.amount, wholeBatches(ahead, batch))
+    return Math.max(want.amount, wholeBatches(Math.min(limit, Math.max(visits * want.amount, ahead)), batch))
   }
 
   asked(want: Want, nowMs: number): void {
@@ -156,6 +159,8 @@ export class Machines {
   private readonly dealer = new Dealer()
   /** The sum of the dues. */
   due = 0
+  /** The part of the storage's capacity that the dues may fill. */
+  space = MAX_LEVEL
 
   get size(): number {
     return this.all.size
@@ -193,15 +198,16 @@ export class Machines {
   appetite(nowMs: number): Appetite {
     let top = 0
     for (const { recent } of this.all.values()) top = Math.max(top, recent)
-    let [weight, level, batch] = [0, 0, MAX_LEVEL]
+    let [weight, level, batch, floor] = [0, 0, MAX_LEVEL, MAX_LEVEL]
     for (const machine of this.all.values()) {
-      const itsLevel = machine.levelAt(nowMs)
+      const itsLevel = this.levelOf(machine, nowMs)
       if (itsLevel === 0) continue
       weight += (machine.want.weight ?? 1) * (machine.isHungry || top === 0 ? 1 : machine.recent / top)
       level = Math.min(MAX_LEVEL, level + itsLevel)
       batch = Math.min(batch, machine.batch)
+      floor = Math.min(floor, machine.want.floor ?? 0)
     }
-    return { weight, level, batch: level === 0 ? 1 : batch }
+    return level === 0 ? NO_APPETITE : { weight, level, batch, floor }
   }
 
   /** Returns what they have no room for. */
@@ -213,7 +219,7 @@ export class Machines {
       weight: machine.want.weight ?? 1,
       batch: machine.batch,
       held: machine.due,
-      room: machine.levelAt(nowMs) - machine.due,
+      room: this.levelOf(machine, nowMs) - machine.due,
     }))
     const before = this.due
     for (const [place, given] of this.dealer.deal(hands, amount).entries()) {
@@ -241,6 +247,10 @@ export class Machines {
       if (isGone) this.all.delete(name)
     }
     return this.due < before
+  }
+
+  private levelOf(machine: Machine, nowMs: number): number {
+    return machine.levelAt(nowMs, this.space / this.all.size)
   }
 
   private lower(machine: Machine, most: number): void {

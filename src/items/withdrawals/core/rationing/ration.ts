@@ -1,6 +1,6 @@
 import type { EntryRow } from '../../../../state/model/rows.js'
 import { Dealer, type Turn } from './dealer.js'
-import { type Machine, Machines, type Want } from './machines.js'
+import { MAX_LEVEL, type Machine, Machines, type Want } from './machines.js'
 import type { RationingPorts } from './rationing-ports.js'
 import { StandingClaims } from './standing-claims.js'
 import { DRIED_UP_MS, Suppliers } from './suppliers.js'
@@ -119,29 +119,41 @@ export class Ration {
 
   /** Deals all free rights, here and to other servers. */
   deal(nowMs: number): void {
-    const { claims, entry, machines, ports } = this
+    const { claims, entry, ports } = this
     this.needsDeal = false
     if (!ports.isCertain()) return
     const free = this.dealHere(nowMs)
-    this.rest = free
-    if (free > 0 && claims.size > 0) {
-      const { batch, level, weight } = machines.appetite(nowMs)
-      const own = { turn: this.ownTurn, weight, batch, held: machines.due, room: level - machines.due }
-      const others = claims.hands(nowMs)
-      const [forOwn = 0, ...forOthers] = this.dealer.deal([own, ...others], free, this.recent.here)
-      this.rest -= forOwn - machines.deal(forOwn, nowMs)
-      for (const [place, amount] of forOthers.entries()) {
-        if (amount > 0) others[place]!.grant(amount)
-        this.rest -= amount
-      }
-      this.undealt = Math.max(0, this.undealt - (free - this.rest))
-    }
+    this.rest = free > 0 && claims.size > 0 ? this.dealRound(free, nowMs) : free
     const unsaved =
       this.rest === 0 && this.isDealt(nowMs) ? ports.withheld.from(entry, this.spender(nowMs)) : 0
     if (unsaved <= 0) return
     ports.withheld.hasten(entry, unsaved, false)
     // A save that is not yet due has to be asked for again.
     this.needsDeal = true
+  }
+
+  /** Deals among this server and its claimants, and returns what nobody has room for. */
+  private dealRound(free: number, nowMs: number): number {
+    const { claims, entry, machines, ports } = this
+    const { level, ...appetite } = machines.appetite(nowMs)
+    const own = { ...appetite, turn: this.ownTurn, held: machines.due, room: level - machines.due }
+    const others = claims.hands(nowMs)
+    // Machines that leave a floor in the storage must be able to take all that they have been dealt, or they would race for the surplus.
+    const unowned = others.reduce(
+      (left, { held }) => left - held,
+      Number(ports.entries.total(entry)) - own.held,
+    )
+    const above = (floor: number) => (floor > 0 ? Math.max(0, unowned - floor) : Number.POSITIVE_INFINITY)
+    const amount = Math.min(free, above(Math.min(claims.floor, level > 0 ? own.floor : MAX_LEVEL)))
+    const hands = [own, ...others].map((hand) => ({ ...hand, room: Math.min(hand.room, above(hand.floor)) }))
+    const [forOwn = 0, ...forOthers] = this.dealer.deal(hands, amount, this.recent.here)
+    let dealt = forOwn - machines.deal(forOwn, nowMs)
+    for (const [place, granted] of forOthers.entries()) {
+      if (granted > 0) others[place]!.grant(granted)
+      dealt += granted
+    }
+    this.undealt = Math.max(0, this.undealt - dealt)
+    return amount - dealt
   }
 
   /** Ages the dues and renews the claims. Returns false once there is nothing left to remember. */
@@ -191,7 +203,10 @@ export class Ration {
     const free = rights - machines.due
     const unsaved = Number(ports.withheld.from(entry, spender))
     this.undealt = Math.min(this.undealt, free + unsaved)
-    const common = claims.size > 0 ? Math.max(0, this.undealt - unsaved) : 0
+    if (claims.size === 0) return machines.deal(free, nowMs)
+    // Unless its rights come from other producers, a holder also keeps the floor out of its own machines' dues.
+    const floor = this.recent.here >= 1 || !this.isProduced(nowMs) ? claims.floor : 0
+    const common = Math.min(free, floor + Math.max(0, this.undealt - unsaved))
     return common + machines.deal(free - common, nowMs)
   }
 
@@ -230,10 +245,16 @@ export class Ration {
    */
   private judgeStock(nowMs: number): void {
     const { claims, entry, machines, ports, recent } = this
-    const stock = Number(ports.entries.total(entry))
+    const servers = ports.partition.replicas().length
+    const capacity = ports.capacityOf(entry)
+    // Slow machines' dues would otherwise fill a small storage, which holds up the producers and so all other machines.
+    machines.space = Math.min(MAX_LEVEL, capacity / (2 * servers))
+    const { batch, floor, level } = machines.appetite(nowMs)
+    const total = Number(ports.entries.total(entry))
+    const stock = total - (level > 0 ? floor : claims.size > 0 ? claims.floor : 0)
+    // No deposit can complete a batch in a full storage, so polls have to bring its parts together.
+    const isJammed = batch > 1 && total >= capacity
     this.isPlentiful =
-      stock > 0 &&
-      stock >= recent.everywhere &&
-      stock >= machines.appetite(nowMs).level * ports.partition.replicas().length + claims.level
+      isJammed || (stock > 0 && stock >= recent.everywhere && stock >= level * servers + claims.level)
   }
 }

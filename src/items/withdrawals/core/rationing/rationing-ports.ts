@@ -18,6 +18,8 @@ export interface RationingPorts {
   readonly reachable: () => Reachable
   /** Whether this server may grant rights, which it may not while own writes may be missing. */
   readonly isCertain: () => boolean
+  /** How many of the item its storage can hold, which may be infinite. */
+  readonly capacityOf: (entry: EntryRow) => number
   /** The rights that the spender may spend, and that no waiting call or poller here has claimed. */
   readonly unclaimed: (entry: EntryRow, spender: string | undefined) => Quantity
   /** How many more rights the request may be granted. */

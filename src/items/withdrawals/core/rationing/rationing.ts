@@ -9,7 +9,7 @@ import type { Quantity } from '../../../../state/model/rights.js'
 import type { EntryRow } from '../../../../state/model/rows.js'
 import type { RowHolder } from '../../../../state/table/row-holders.js'
 import type { Appetite, BorrowAnswer, BorrowAsk } from '../effects.js'
-import { MAX_LEVEL, type Want } from './machines.js'
+import { MAX_LEVEL, NO_APPETITE, type Want } from './machines.js'
 import { Ration } from './ration.js'
 import type { RationingPorts } from './rationing-ports.js'
 
@@ -66,7 +66,7 @@ export class Rationing implements RowHolder {
   withdraw(nowMs: number): boolean {
     const wasActive = this.isActive
     for (const [entry, ration] of this.rations) {
-      ration.claim(nowMs, { weight: 0, level: 0, batch: 1 })
+      ration.claim(nowMs, NO_APPETITE)
       this.forget(entry)
     }
     return wasActive

@@ -3,7 +3,7 @@ import { subtractQuantities } from '../../../../state/model/quantity.js'
 import type { EntryRow } from '../../../../state/model/rows.js'
 import type { Appetite, BorrowAsk } from '../effects.js'
 import type { Hand, Turn } from './dealer.js'
-import { REMEMBERED_MS } from './machines.js'
+import { MAX_LEVEL, REMEMBERED_MS } from './machines.js'
 import type { RationingPorts } from './rationing-ports.js'
 import { SERVED_MS } from './suppliers.js'
 
@@ -16,6 +16,7 @@ interface StandingClaim extends Turn {
 
 /** A claimant's part in a deal. */
 export interface ClaimHand extends Hand {
+  readonly floor: number
   readonly grant: (amount: number) => void
 }
 
@@ -43,6 +44,13 @@ export class StandingClaims {
     return sum
   }
 
+  /** The least of their floors, or `MAX_LEVEL` if there is no claim. */
+  get floor(): number {
+    let least = MAX_LEVEL
+    for (const { appetite } of this.all.values()) least = Math.min(least, appetite.floor)
+    return least
+  }
+
   /** Places or renews a claim. A level of 0 withdraws it. */
   put(from: ReplicaId, ask: BorrowAsk, appetite: Appetite, nowMs: number): void {
     const renewal = { ask, appetite, renewedMs: nowMs, untilMs: nowMs + REMEMBERED_MS }
@@ -64,16 +72,16 @@ export class StandingClaims {
     const hands: ClaimHand[] = []
     for (const [to, claim] of this.all) {
       if (claim.untilMs <= nowMs || !ports.reachable().has(to)) continue
-      const { batch, level, weight } = claim.appetite
+      const { batch, floor, level, weight } = claim.appetite
       const underWay = subtractQuantities(own.grantedTotal(entry, to), table.ownGrantTo(entry, to))
       const held = Math.max(0, Number(rights.get(to) ?? 0) + Number(underWay))
-      if (level - held < TOP_UP_PART * level && held % batch === 0) continue
-      const room = Math.min(level - held, Number(ports.owed(entry, to, claim.ask)))
+      const isStocked = level - held < TOP_UP_PART * level && held % batch === 0
+      const room = isStocked ? 0 : Math.min(level - held, Number(ports.owed(entry, to, claim.ask)))
       const grant = (amount: number) => {
         claim.untilMs = Math.min(claim.untilMs, nowMs + SERVED_MS)
         ports.grant(entry, to, claim.ask, amount)
       }
-      hands.push({ turn: claim, weight, batch, held, room, grant })
+      hands.push({ turn: claim, weight, batch, floor, held, room, grant })
     }
     return hands
   }

@@ -18,7 +18,7 @@ const RENEW_MS = 6_000
 /** A claim's target lies this many levels ahead, which outlasts its renewal. */
 const LEVELS_AHEAD = 4
 /** An appetite that changes by less than these factors can wait for the renewal. */
-const NEWS = { weight: 1.15, level: 1.5, batch: 1 } as const
+const NEWS = { weight: 1.15, level: 1.5, batch: 1, floor: 1 } as const
 /** How many of the richest idle holders one search adds. */
 const IDLERS = 2
 
@@ -174,5 +174,5 @@ function isSameInterval(oneMs: number, otherMs: number): boolean {
 function isNews(before: Appetite, now: Appetite): boolean {
   const differs = (field: keyof Appetite) =>
     Math.max(before[field], now[field]) > NEWS[field] * Math.min(before[field], now[field])
-  return differs('weight') || differs('level') || differs('batch')
+  return differs('weight') || differs('level') || differs('batch') || differs('floor')
 }

@@ -14,7 +14,10 @@ const [SELF, OTHER] = ['a#1', 'b#1']
 function server(mayServe = () => true) {
   const partition = new Partition('shared')
   partition.writeAs(SELF)
-  const settlement = new Settlement(partition, undefined, { ...ALL_CERTAIN, rationing: { mayServe } })
+  const settlement = new Settlement(partition, undefined, {
+    ...ALL_CERTAIN,
+    rationing: { mayServe, capacityOf: () => Number.POSITIVE_INFINITY },
+  })
   settlement.setReachable(new Set([OTHER]))
   const { own, table } = partition
   const rationing = settlement.rationing!
@@ -33,7 +36,7 @@ function server(mayServe = () => true) {
           purpose: 'reserve',
           known: 0,
           target,
-          standing: { weight: 1, level, batch: 1 },
+          standing: { weight: 1, level, batch: 1, floor: 0 },
         },
         nowMs,
       ),
@@ -104,12 +107,12 @@ t.test(
 )
 
 t.test('the bytes of a standing claim', async (t) => {
-  const standing = { weight: 1.5, level: 256, batch: 64 }
+  const standing = { weight: 1.5, level: 256, batch: 64, floor: 5 }
   const ask = { storage: 'pool', item: 'ore', target: 1_024, purpose: 'reserve', known: 7, standing } as const
   const tuple = asksToTuple({ partition: 'shared', from: SELF, to: OTHER }, [ask])
   t.equal(
     Buffer.from(encodeMessage(tuple)).toString('hex'),
-    '8511667368617265646361233181' + '8b64706f6f6c636f7265190400f407f4f4f418961901001840' + '63622331',
+    '8511667368617265646361233181' + '8c64706f6f6c636f7265190400f407f4f4f41896190100184005' + '63622331',
   )
   t.match(asksFromTuple(tuple), [ask])
 })
