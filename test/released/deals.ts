@@ -115,6 +115,32 @@ export async function checkKeptDeals(t: Test, release: Build, today: Build): Pro
   })
 }
 
+/** The lines of the release's deals keep a restore from doubling them, both in a server's own ledger and in a keeper's copies. */
+export async function checkDealLines(t: Test, release: Build, today: Build): Promise<void> {
+  const servers = new Servers(t)
+  const shared = { defaults: '0.9', saves: join(servers.directory, 'saves') } as const
+  const ofHub = { ...HUB, ...shared, keeper: true }
+  const old = await servers.startGame(release, 'hub', ofHub)
+  const ofMatch = { ...MARKET, ...shared, role: 'member' as const, keeper: false, peers: [old.node.address] }
+  const match = await servers.startGame(release, 'match', ofMatch)
+  await (await match.logIn('ann')).session.close()
+  const first = await until(async () => (await old.players.earlier('ann'))[0])
+  const parties = await meet(match)
+  for (let deals = 0; deals < 2; deals++) await parties.deal()
+  await match.node.stop({ depart: true })
+  await until(async () => (await old.node.ledger.search()).servers.some(({ state }) => state === 'gone'))
+  await (await meet(old)).deal()
+  await servers.stop()
+
+  const hub = await servers.startGame(today, 'hub', ofHub)
+  t.match(await hub.node.players.planRestore('ann', { to: first.id, saves: hub.saves, ...PATIENT }), {
+    changes: [],
+    deals: [{ amount: -30n, partners: ['player:bób', 'world:overworld/0,0'] }],
+    dealsUncovered: [],
+  })
+  t.same((await meet(hub)).coins(), coinsAfter(3))
+}
+
 /** Each meeting takes the players from a server of the other version. */
 export async function checkMixedDeals(t: Test, release: Build, today: Build): Promise<void> {
   const servers = new Servers(t)

@@ -10,8 +10,8 @@ import { anchorAt, LOOPBACK, listenAgain, PATIENT, Servers } from './servers.js'
 const FOUNDER = { found: true, listen: LOOPBACK }
 
 /** A table of anchors that outlives its servers. */
-function anchorTable(hasRevision: boolean) {
-  const rows = new Map<string, string>()
+function anchorTable(hasRevision: boolean, stored: readonly Pick<Anchor, 'id' | 'storage'>[] = []) {
+  const rows = new Map(stored.map(({ id, storage }) => [id, storage]))
   const unregistered: string[] = []
   let lastRevision = 0
   const delegate: RegistryDelegate<Anchor> = {
@@ -64,6 +64,39 @@ export async function checkTable(
   await new today.library.SyncAwareAnchorRegistry(mine, table.delegate).caughtUp()
   await until(table.storages, { is: 'after,kept,new' })
   t.same(table.unregistered.sort(), ['early', 'late'], 'only the deleted anchors were ever unregistered')
+}
+
+/** The game comes back with an old file, which has a row that the release has deleted and another that it has never seen. */
+export async function checkAdoptedTable(t: Test, release: Build, today: Build): Promise<void> {
+  const servers = new Servers(t)
+  const [kept, deleted, stray] = ['kept', 'deleted', 'stray'].map((storage, x) => ({
+    id: `00000000-0000-4000-8000-00000000000${x}`,
+    storage,
+    world: 'overworld',
+    position: { x, y: 64, z: 0 },
+  }))
+  const open = async (build: Build, rows: NonNullable<typeof kept>[]) => {
+    const node = await servers.start(build, 'lobby', FOUNDER)
+    const table = anchorTable(false, rows)
+    const unshared: object[] = []
+    const registry = new build.library.SyncAwareAnchorRegistry(node, table.delegate, {
+      adopt: { table: 'lobby', rows: () => rows },
+      onKept: ({ id, reason }) => void unshared.push({ id, reason }),
+    })
+    await registry.caughtUp()
+    const { entries } = await node.anchors.list({ linearizable: true, ...PATIENT })
+    return { registry, table, unshared, inMesh: entries.map(({ storage }) => storage).sort() }
+  }
+  const old = await open(release, [kept!, deleted!])
+  t.same(old.inMesh, ['deleted', 'kept'])
+  await old.registry.unregister(deleted!.id, PATIENT)
+  await old.registry.close()
+  await servers.stop()
+
+  const { inMesh, table, unshared } = await open(today, [kept!, deleted!, stray!])
+  t.same(inMesh, ['kept'], 'the table is not adopted a second time')
+  t.same(table.unregistered, ['deleted'])
+  t.same(unshared, [{ id: stray!.id, reason: 'unknown' }])
 }
 
 async function mixedMesh(t: Test, release: Build, today: Build) {

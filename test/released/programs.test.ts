@@ -6,6 +6,7 @@ import { checkDormancy } from './dormant.js'
 import { checkExamples } from './examples.js'
 import { checkMixedGame } from './game.js'
 import { checkMixedState, checkMixedTables } from './game-files.js'
+import { checkMixedVersions } from './game-versions.js'
 import { checkSummedLines } from './history.js'
 import { checkJavaSave } from './java.js'
 import { checkMissedByHold, checkStandingReport } from './lost-servers.js'
@@ -26,11 +27,11 @@ t.test('programs and mixed meshes', async (t) => {
   t.jobs = 3
   for (const release of Object.values(releases).reverse())
     t.test(`the examples of ${release.name} run unchanged`, (t) => checkExamples(t, release))
-  for (const version of ['0.5.0', '0.6.0', '0.7.0', '0.8.0'] as const)
+  for (const version of ['0.5.0', '0.6.0', '0.7.0', '0.8.0', '0.9.0'] as const)
     t.test(`the Java programs of ${version} compile, and its client plays beside today's node`, (t) =>
       checkJavaSave(t, releases[version], current),
     )
-  for (const version of ['0.1.0', '0.4.0', '0.5.0', '0.6.0', '0.7.0', '0.8.0'] as const)
+  for (const version of ['0.1.0', '0.4.0', '0.5.0', '0.6.0', '0.7.0', '0.8.0', '0.9.0'] as const)
     for (const founder of ['old', 'new'] as const)
       t.test(`a server of ${version} works in one mesh with today's, led by the ${founder} one`, (t) =>
         checkMixedMesh(t, releases[version], current, founder),
@@ -63,17 +64,22 @@ t.test('programs and mixed meshes', async (t) => {
   t.test("a player moves between a game of 0.7.0 and today's", (t) =>
     checkMixedGame(t, releases['0.7.0'], current),
   )
-  t.test("two players deal on a game of 0.8.0 and on today's in turn", (t) =>
-    checkMixedDeals(t, releases['0.8.0'], current),
-  )
   t.test("a keeper of 0.8.0 copies the lines of today's deals", (t) =>
     checkKeptDeals(t, releases['0.8.0'], current),
   )
-  t.test("a registry of 0.8.0 and today's follow each other", (t) =>
-    checkMixedTables(t, releases['0.8.0'], current),
-  )
-  t.test("a state keeps the edits of 0.8.0 and of today's", (t) =>
-    checkMixedState(t, releases['0.8.0'], current),
+  for (const version of ['0.8.0', '0.9.0'] as const) {
+    t.test(`two players deal on a game of ${version} and on today's in turn`, (t) =>
+      checkMixedDeals(t, releases[version], current),
+    )
+    t.test(`a registry of ${version} and today's follow each other`, (t) =>
+      checkMixedTables(t, releases[version], current),
+    )
+    t.test(`a state keeps the edits of ${version} and of today's`, (t) =>
+      checkMixedState(t, releases[version], current),
+    )
+  }
+  t.test("a server of 0.9.0 refuses the save of a later game on today's", (t) =>
+    checkMixedVersions(t, releases['0.9.0'], current),
   )
   t.test('a server of 0.1.0 neither misreads nor erases newer strong keys', (t) =>
     checkNewerKeys(t, releases['0.1.0'], current),

@@ -2,11 +2,12 @@
 import t from 'tap'
 import { checkBackend, SERVICES } from './backends.js'
 import { checkBackupWithSaves } from './backups.js'
-import { checkDeals, checkSeal, checkUnfinishedCut } from './deals.js'
+import { checkDealLines, checkDeals, checkSeal, checkUnfinishedCut } from './deals.js'
 import { checkDirectories } from './directories.js'
 import { checkPack, checkStack } from './dormant.js'
 import { checkBackupOfStores, checkGame } from './game.js'
-import { checkStateFile, checkTable } from './game-files.js'
+import { checkAdoptedTable, checkStateFile, checkTable } from './game-files.js'
+import { checkVersionedSaves } from './game-versions.js'
 import { checkEarlierSaves, checkKeptLines } from './history.js'
 import { checkJava, checkJavaSave, checkStamp } from './java.js'
 import { checkBackup, checkOpenRetirement, checkReportLeft } from './lost-servers.js'
@@ -94,6 +95,9 @@ t.test('data', async (t) => {
     t.test(`the deals of 0.8.0 in ${place.name} open whole`, { skip: place.skip }, (t) =>
       checkDeals(t, place, releases['0.8.0'], current),
     )
+    t.test(`the saves of 0.9.0 in ${place.name} keep their game's version`, { skip: place.skip }, (t) =>
+      checkVersionedSaves(t, place, releases['0.9.0'], current),
+    )
   }
   for (const moment of ['before', 'after'] as const)
     t.test(`a cut that 0.8.0 has left ${moment} its commit is all or nothing`, (t) =>
@@ -106,6 +110,12 @@ t.test('data', async (t) => {
     )
   t.test('a state file of 0.8.0 and its copy in the mesh open', (t) =>
     checkStateFile(t, releases['0.8.0'], current),
+  )
+  t.test('the lines of the deals of 0.9.0 count in a restore', (t) =>
+    checkDealLines(t, releases['0.9.0'], current),
+  )
+  t.test('a table that 0.9.0 has adopted stays adopted', (t) =>
+    checkAdoptedTable(t, releases['0.9.0'], current),
   )
   t.test('a save of 0.3.0 keeps its debts', (t) => checkDebts(t, releases['0.3.0'], current))
   t.test('a rollback of 0.3.0 stays recorded', (t) => checkRollback(t, releases['0.3.0'], current))

@@ -19,6 +19,7 @@ const RELEASES = {
   '0.6.0': 'ac11c8d5',
   '0.7.0': '0241cd7a',
   '0.8.0': '0d578d10',
+  '0.9.0': '8b4bd4ed',
 } as const
 
 type Version = keyof typeof RELEASES
