@@ -52,11 +52,15 @@ async function signaturesIn(classes: string): Promise<string[]> {
   })
 }
 
+/** Today's client is compiled once, beside the first release that needs it. */
+let todaysClient: Promise<string> | undefined
+
 /** Compiles the release's client and today's, which must have all its signatures, and compile its programs. */
 async function compileClients(t: Test, release: Build, today: Build, ...programs: string[]) {
   const scratch = `${release.folder}-java`
   const released = await compile(join(scratch, 'released'), sourcesOf(release, 'src/main/java'))
-  const current = await compile(join(scratch, 'today'), sourcesOf(today, 'src/main/java'))
+  todaysClient ??= compile(join(scratch, 'today'), sourcesOf(today, 'src/main/java'))
+  const current = await todaysClient
   await compile(join(scratch, 'recompiled'), sourcesOf(release, ...programs), current)
 
   const [before, now] = [await signaturesIn(released), await signaturesIn(current)]
@@ -84,20 +88,18 @@ export async function checkJava(t: Test, release: Build, today: Build): Promise<
   }
 }
 
-/** The node and the client are upgraded after a crash, with a stamp that has a debt and lacks a move. It follows `checkJava`. */
+/** The node and the client are upgraded after a crash, with a stamp that has a debt and lacks a move. */
 export async function checkStamp(t: Test, release: Build, today: Build): Promise<void> {
-  const scratch = `${release.folder}-java`
-  const classPath = (client: string) => [join(scratch, 'program'), join(scratch, client)].join(delimiter)
+  const { current, released, scratch } = await compileClients(t, release, today, 'example', 'play')
   const source = join(today.folder, 'test/released/StampedPlayer.java')
-  await compile(join(scratch, 'program'), [source], classPath('released'))
+  const helpers = sourcesOf(release, 'test', 'example')
+  const program = await compile(join(scratch, 'program'), [source, ...helpers], released)
   const servers = new Servers(t)
   const play = async (build: Build, node: MeshNode, ...stamp: string[]) => {
     const served = await importFrom<{ serveGameApi: typeof serveGameApi }>(build.folder, 'game-api.js')
     const { tokenFile, url } = await served.serveGameApi(node, { port: 0 })
-    const client = build === today ? 'today' : 'released'
-    return (
-      await run('java', ['-cp', classPath(client), 'StampedPlayer', url, tokenFile, ...stamp], '.')
-    ).trim()
+    const classPath = [program, build === today ? current : released].join(delimiter)
+    return (await run('java', ['-cp', classPath, 'StampedPlayer', url, tokenFile, ...stamp], '.')).trim()
   }
 
   const old = await servers.start(release, 'hub', { found: true })

@@ -1,4 +1,5 @@
 /** Programs of earlier releases run with today's build, and their servers work in one mesh with today's. */
+import '../without-async-hooks.js'
 import t from 'tap'
 import { checkBackupOfRelease, checkLaterServer, checkMixedHold } from './backups.js'
 import { checkKeptDeals, checkMixedDeals } from './deals.js'
@@ -8,13 +9,19 @@ import { checkMixedGame } from './game.js'
 import { checkMixedState, checkMixedTables } from './game-files.js'
 import { checkMixedVersions } from './game-versions.js'
 import { checkSummedLines } from './history.js'
-import { checkJavaSave } from './java.js'
+import { checkJava, checkJavaSave } from './java.js'
 import { checkMissedByHold, checkStandingReport } from './lost-servers.js'
 import { checkMixedMesh, checkNewerKeys, checkSaves } from './mixed-mesh.js'
 import { buildReleases, today } from './releases.js'
+import { checkSurface, surfaceOf } from './surface.js'
 import { checkTakeOver } from './take-over.js'
 
 const [{ releases, remove }, current] = await Promise.all([buildReleases(), today()])
+
+t.test("today's surface contains that of each release", async (t) => {
+  const names = await surfaceOf(current)
+  for (const release of Object.values(releases)) await checkSurface(t, release, names)
+})
 
 // This runs alone, because it is bound by this thread, and a stop has only 15 seconds to write its pack.
 t.test('a large directory of 0.2.0 falls asleep, and feeds a server of that release', (t) =>
@@ -27,6 +34,10 @@ t.test('programs and mixed meshes', async (t) => {
   t.jobs = 3
   for (const release of Object.values(releases).reverse())
     t.test(`the examples of ${release.name} run unchanged`, (t) => checkExamples(t, release))
+  for (const version of ['0.2.0', '0.3.0'] as const)
+    t.test(`a Java program of ${version} runs with its client and with today's`, (t) =>
+      checkJava(t, releases[version], current),
+    )
   for (const version of ['0.5.0', '0.6.0', '0.7.0', '0.8.0', '0.9.0'] as const)
     t.test(`the Java programs of ${version} compile, and its client plays beside today's node`, (t) =>
       checkJavaSave(t, releases[version], current),

@@ -1,4 +1,8 @@
-/** Today's build has the surface of every earlier release, and opens its data. `programs.test.ts` runs their examples and mixed meshes. */
+/**
+ * Today's build has the surface of the latest release, and opens the data of every release. `programs.test.ts` runs their
+ * programs and mixed meshes.
+ */
+import '../without-async-hooks.js'
 import t from 'tap'
 import { checkBackend, SERVICES } from './backends.js'
 import { checkBackupWithSaves } from './backups.js'
@@ -9,32 +13,20 @@ import { checkBackupOfStores, checkGame } from './game.js'
 import { checkAdoptedTable, checkStateFile, checkTable } from './game-files.js'
 import { checkVersionedSaves } from './game-versions.js'
 import { checkEarlierSaves, checkKeptLines } from './history.js'
-import { checkJava, checkJavaSave, checkStamp } from './java.js'
+import { checkJavaSave, checkStamp } from './java.js'
 import { checkBackup, checkOpenRetirement, checkReportLeft } from './lost-servers.js'
 import { PLACES } from './places.js'
 import { checkDebts, checkHeldLogout, checkRollback } from './records.js'
-import { buildReleases, today } from './releases.js'
+import { buildReleases, LATEST, today } from './releases.js'
 import { checkStoredSaves, STORE_KINDS } from './stored-saves.js'
-import { surfaceOf } from './surface.js'
+import { checkSurface, surfaceOf } from './surface.js'
 
 const [{ releases, remove }, current] = await Promise.all([buildReleases(), today()])
 
-t.test("today's surface contains that of each release", async (t) => {
-  const names = await surfaceOf(current)
-  for (const release of Object.values(releases)) {
-    const released = await surfaceOf(release)
-    for (const kind of ['export', 'member', 'choice', 'code', 'command', 'flag', 'config'])
-      t.ok(
-        [...released].some((name) => name.startsWith(kind)),
-        `${release.name} has a name of the kind ${kind}`,
-      )
-    t.same(
-      [...released].filter((name) => !names.has(name)),
-      [],
-      `none of the ${released.size} names of ${release.name} is missing`,
-    )
-  }
-})
+// Each release has passed this test, so the latest has the names of all earlier ones.
+t.test("today's surface contains that of the latest release", async (t) =>
+  checkSurface(t, releases[LATEST], await surfaceOf(current)),
+)
 
 // These run one at a time, because they are bound by this thread, and a stop has only 15 seconds to write its pack.
 t.test('a pack of 0.3.0 opens whole', (t) => checkPack(t, releases['0.3.0'], current))
@@ -45,13 +37,7 @@ t.test('data', async (t) => {
   t.teardown(remove)
   // These checks mostly wait for their servers.
   t.jobs = 3
-  t.test("a Java program of 0.2.0 runs with its client and with today's", (t) =>
-    checkJava(t, releases['0.2.0'], current),
-  )
-  t.test("a Java program of 0.3.0 runs with its client and with today's, and its stamp opens", async (t) => {
-    await checkJava(t, releases['0.3.0'], current)
-    await checkStamp(t, releases['0.3.0'], current)
-  })
+  t.test('a stamp of the Java client of 0.3.0 opens', (t) => checkStamp(t, releases['0.3.0'], current))
   t.test('a save that the Java client of 0.4.0 has stored is reconciled', (t) =>
     checkJavaSave(t, releases['0.4.0'], current),
   )

@@ -24,6 +24,7 @@ const RELEASES = {
 
 type Version = keyof typeof RELEASES
 const VERSIONS = Object.keys(RELEASES) as readonly Version[]
+export const LATEST = VERSIONS.at(-1)!
 
 /** A built package. An earlier release is typed as today's, so a test must use only what that release has. */
 export interface Build {
@@ -59,6 +60,11 @@ export async function compile(folder: string, include: readonly string[], option
   await run(process.execPath, [compiler, '-p', '.', '--singleThreaded'], folder, { GOGC: '400' })
 }
 
+/** Adds the declarations to a release's build. */
+export function declare({ folder }: Build): Promise<void> {
+  return compile(folder, ['src'], { noCheck: true, emitDeclarationOnly: true })
+}
+
 export function importFrom<Module>(folder: string, path: string): Promise<Module> {
   return import(pathToFileURL(join(folder, 'dist/src', path)).href)
 }
@@ -79,13 +85,15 @@ async function buildRelease(version: Version, scratch: string): Promise<Build> {
     })
   })
   await run('tar', ['-xf', archive], folder)
-  await compile(folder, ['src'], { noCheck: true })
+  // Each file is translated by itself, which halves the time. Only the surface needs declarations.
+  const options = { noCheck: true, declaration: false, noResolve: true, types: [] }
+  await compile(folder, ['src', 'src/**/*.json'], options)
   return { name: version, folder, library: await importFrom(folder, 'index.js') }
 }
 
 /**
  * Builds every release in a temporary folder. Await `remove` within a test, because a busy disk can need over a minute for
- * these 20,000 files, which is longer than the runner waits for an exit.
+ * so many files, which is longer than the runner waits for an exit.
  */
 export async function buildReleases(): Promise<{
   releases: Record<Version, Build>

@@ -1,8 +1,25 @@
 import { existsSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import type { Command } from 'commander'
+import type { Test } from 'tap'
 import ts from 'typescript'
-import { type Build, importFrom } from './releases.js'
+import { type Build, declare, importFrom } from './releases.js'
+
+/** Checks that no name of the release is missing from `names`, which are today's. */
+export async function checkSurface(t: Test, release: Build, names: ReadonlySet<string>): Promise<void> {
+  await declare(release)
+  const released = [...(await surfaceOf(release))]
+  for (const kind of ['export', 'member', 'choice', 'code', 'command', 'flag', 'config'])
+    t.ok(
+      released.some((name) => name.startsWith(kind)),
+      `${release.name} has a name of the kind ${kind}`,
+    )
+  t.same(
+    released.filter((name) => !names.has(name)),
+    [],
+    `none of the ${released.length} names of ${release.name} is missing`,
+  )
+}
 
 /**
  * Lists every name of a build on which a program or script can depend: exports, their members and error codes,
