@@ -3,6 +3,7 @@ import { setTimeout as delay } from 'node:timers/promises'
 import t from 'tap'
 import { MeshNode, type MeshNodeOptions, SiloMeshError } from '../../src/index.js'
 import { temporaryDirectory } from '../cli/harness.js'
+import { nonEmpty } from '../non-empty.js'
 import { until } from '../until.js'
 import { PrivateRedis, withoutRedisServer } from './redis/private-redis.js'
 import { postgresUnderTest, withoutPostgres } from './sql/postgres-server.js'
@@ -96,7 +97,7 @@ t.test('three servers under load move from Redis to PostgreSQL, and on to links'
     await players
     const nodes = [...network.nodes.values()]
     await Promise.all(nodes.map((node) => node.flush('STRONG', { timeoutMs: 120_000 })))
-    await network.each((node) => network.anchors.every((id) => node.anchors.peek(id)))
+    await network.each((node) => nonEmpty(network.anchors).every((id) => node.anchors.peek(id)))
     for (const node of nodes) {
       t.equal(node.storage('vault').quantity('stone'), network.stones)
       t.match(node.home.view(), { place: 'mesh', epoch: 2 })

@@ -6,6 +6,7 @@ import { createProgram } from '../../src/cli/program.js'
 import { processContext } from '../../src/terminal/context.js'
 import { plain } from '../../src/terminal/visible.js'
 import { sources } from '../layout/source.js'
+import { nonEmpty } from '../non-empty.js'
 
 /** A command line in backquotes, after a colon or "See", or indented on a line of its own. Two spaces begin its explanation. */
 const ADVICE = /(?:`|: |See |\\n {2}|^ {2}|` {2})silo-mesh ([a-z].*?)(?=\\?`|\\n|'| {2}| [>|] |$)/gm
@@ -60,7 +61,7 @@ t.test('every command that a message advises is whole, also with the data direct
     ),
   )
   t.ok(lines.size > 60, `${lines.size} lines`)
-  for (const line of [...lines].filter((each) => !NO_ADVICE.test(each))) {
+  for (const line of nonEmpty([...lines].filter((each) => !NO_ADVICE.test(each)))) {
     const [, completed] = /`silo-mesh (.*)`/.exec(withDataDir(`\`silo-mesh ${line}\``, 'data/a'))!
     t.equal(refusalOf(completed!), undefined, line)
   }

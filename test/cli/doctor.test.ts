@@ -70,7 +70,7 @@ t.test(
     await Promise.all([a.node.flush('STRONG'), b.node.flush('STRONG')])
     for (const { node } of [a, b])
       t.ok(node.storage('vault').tryWithdraw('diamond', 2, { operationId: 'order-1' }))
-    await finding(a, 'duplicates')
+    for (const server of [a, b]) await finding(server, 'duplicates')
     t.match(await a.run(['doctor']), { exitCode: 1 })
     t.match(await a.run(['duplicate', 'list']), { stdout: /vault +│ order-1 +│ unresolved │ a .*│ b /s })
     t.match(await a.run(['duplicate', 'resolve', 'vault', 'other']), { exitCode: 77 })

@@ -1,5 +1,6 @@
 import t, { type Test } from 'tap'
 import type { MeshNode } from '../../src/index.js'
+import { hasRetired } from '../node/has-retired.js'
 import { LoopbackMesh, RAFT } from '../node/loopback-mesh.js'
 import { Login, SaveFile } from '../saves/player.js'
 import { until } from '../until.js'
@@ -28,7 +29,7 @@ t.test('an operator retires a lost server, and takes another one out', async (t)
   await until(() => a.members.list().find(({ serverId }) => serverId === 'c')?.status, { is: 'left' })
   const retired = await silo(['members', 'retire', 'c', '-d', dirA])
   t.equal(retired.exitCode, 0, retired.stderr)
-  await until(() => a.status().retiring.length, { is: 0 })
+  await until(() => hasRetired(a, 'c'))
   t.match(await silo(['members', 'retire', 'c', '-d', dirA]), { exitCode: 0, stdout: /^c is retired\n$/ })
   const steve = await new Login(b, new SaveFile()).open()
   steve.isFailing = true

@@ -7,6 +7,7 @@ import * as cliErrors from '../../src/cli/errors.js'
 import { exitCodeOf } from '../../src/cli/exit-codes.js'
 import { CONFIG_KEYS, parseConfig } from '../../src/data-directory/config-file.js'
 import { decodeToken, encodeToken } from '../../src/node/api/token.js'
+import { nonEmpty } from '../non-empty.js'
 import { silo, temporaryDirectory } from './harness.js'
 
 t.test('help says what there is, on stdout, and every exit code', async (t) => {
@@ -57,8 +58,10 @@ t.test('a line that is typed wrongly is exit code 64, with nothing on stdout', a
 
 t.test('every error of the program has an exit code that is documented', async (t) => {
   const documented = [64, 69, 70, 75, 77, 78]
-  for (const [name, Class] of Object.entries({ ...errors, ...adminErrors, ...cliErrors })) {
-    if (typeof Class !== 'function' || !(Class.prototype instanceof SiloMeshError)) continue
+  const classes = Object.entries({ ...errors, ...adminErrors, ...cliErrors }).filter(
+    ([, Class]) => typeof Class === 'function' && Class.prototype instanceof SiloMeshError,
+  )
+  for (const [name, Class] of nonEmpty(classes)) {
     const error = construct(Class as unknown as new () => SiloMeshError)
     t.ok(documented.includes(exitCodeOf(error)), `${name}: ${exitCodeOf(error)}`)
   }

@@ -10,6 +10,7 @@ import { silentLogger } from '../../src/base/model/logger.js'
 import { MeshNode } from '../../src/index.js'
 import type { MeshNodeOptions } from '../../src/node/config/config.js'
 import { createRealEnvironment } from '../../src/platform/real-environment.js'
+import { hasRetired } from '../node/has-retired.js'
 import { until } from '../until.js'
 import { json, silo, temporaryDirectory } from './harness.js'
 import { controlOf } from './served.js'
@@ -94,7 +95,7 @@ t.test('a stopped host is listed, and its retirement names the worlds that go wi
     exitCode: 0,
     stderr: /no other server hosts nether, so/,
   })
-  await until(() => one.node.status().retiring.length, { is: 0 })
+  await until(() => hasRetired(one.node, 'two'))
   t.strictSame(await json(['world', 'list', ...one.words]), {
     worlds: [{ world: 'end', hosted: true, hosts: ['one'], lasting_hosts: ['one'] }],
   })
@@ -124,7 +125,7 @@ t.test(
     t.match(await retire('n\n'), { exitCode: 77, stderr: /Retire all the same\?/ })
     t.equal(one.node.members.list().length, 2)
     t.match(await retire('y\n'), { exitCode: 0 })
-    await until(() => one.node.status().retiring.length, { is: 0 })
+    await until(() => hasRetired(one.node, 'two'))
 
     const refused = await MeshNode.start({ ...common, ...ofHost })
     await t.rejects(refused.ready, { code: 'SERVER_RETIRED' })

@@ -7,6 +7,8 @@ import { CONFIG_KEYS, FILE_OPTIONS } from '../../src/data-directory/config-file.
 import { NODE_OPTIONS } from '../../src/node/config/node-options.js'
 import { describeOptions, snakeCase } from '../../src/node/config/option-table.js'
 import { SYNC_OPTIONS } from '../../src/node/provider/sync-config.js'
+import { matchesIn } from '../matches-in.js'
+import { nonEmpty } from '../non-empty.js'
 import { layerPathOf, ROOT, sourceFiles } from '../project.js'
 import { commandSections, exitCodeTable } from './command-line.js'
 import { FOLDER_PAGES } from './pages.js'
@@ -86,11 +88,8 @@ t.test('every row of a table has as many cells as its head', async (t) => {
 })
 
 t.test('the pages that comments cite exist', async (t) => {
-  for (const source of SOURCES) {
-    const text = read(source)
-    for (const [, path] of text.matchAll(/\b(docs\/[\w/-]+\.(?:md|json))/g))
-      t.ok(existsSync(join(ROOT, path!)), `${source}: ${path}`)
-  }
+  for (const [source, path] of matchesIn(SOURCES, read, /\bdocs\/[\w/-]+\.(?:md|json)/g))
+    t.ok(existsSync(join(ROOT, path)), `${source}: ${path}`)
 })
 
 const ARCHITECTURE = read('docs/internals/architecture.md')
@@ -153,35 +152,32 @@ t.test('every invariant has one row', async (t) => {
 t.test(
   'every invariant that a checker can report has a row, and every row is spoken of in the code',
   async (t) => {
-    const spoken = new Set<string>()
-    for (const source of SOURCES) {
-      const text = read(source)
-      for (const [id] of text.matchAll(/\b(?:[A-Z]|RAFT-)\d{1,2}\b/g)) spoken.add(id)
-      if (!source.startsWith('simulation/')) continue
-      const reported = [
-        ...text.matchAll(/\brun\.fail\(\s*'([^']+)'/g),
-        ...text.matchAll(/\binvariant: '([^']+)'/g),
-      ]
-      for (const [, id] of reported) t.ok(INVARIANTS.has(id!), `${id}, reported by ${source}`)
-    }
-    for (const id of INVARIANTS.keys()) t.ok(spoken.has(id), `${id} is spoken of in src`)
+    const spoken = new Set(matchesIn(SOURCES, read, /\b(?:[A-Z]|RAFT-)\d{1,2}\b/g).map(([, id]) => id))
+    const ofSimulation = SOURCES.filter((source) => source.startsWith('simulation/'))
+    for (const report of [/\brun\.fail\(\s*'([^']+)'/g, /\binvariant: '([^']+)'/g])
+      for (const [source, id] of matchesIn(ofSimulation, read, report))
+        t.ok(INVARIANTS.has(id), `${id}, reported by ${source}`)
+    for (const id of nonEmpty(INVARIANTS.keys())) t.ok(spoken.has(id), `${id} is spoken of in src`)
   },
 )
 
 t.test('what the invariants name exists', async (t) => {
   const mutants = new Set(MUTANTS.map(({ name }) => name))
-  for (const [id, row] of INVARIANTS) {
-    const text = row.join(' ')
-    for (const [, path] of text.matchAll(/`([a-z-]+(?:\/[a-z-]+)*\/[a-z-]+\.ts)`/g))
-      t.ok(SOURCES.map(layerPathOf).includes(path!), `${id}: ${path}`)
-    for (const [path] of text.matchAll(/test\/[\w/-]+(?:\.test)?\.ts/g))
-      t.ok(existsSync(join(ROOT, path)), `${id}: ${path}`)
-    for (const [, list] of text.matchAll(/mutants? ((?:`[a-z-]+`(?:, )?)+)/g))
-      for (const [, name] of list!.matchAll(/`([a-z-]+)`/g)) t.ok(mutants.has(name!), `${id}: ${name}`)
-  }
-  for (const document of DOCUMENTS)
-    for (const [path] of read(document).matchAll(/(?<=`)(?:src|simulation|test)\/[\w/-]+\.(?:ts|txt)(?=`)/g))
-      t.ok(existsSync(join(ROOT, path)), `${document}: ${path}`)
+  const inRows = (pattern: RegExp) =>
+    matchesIn(INVARIANTS.keys(), (id) => INVARIANTS.get(id)!.join(' '), pattern)
+  const layerPaths = SOURCES.map(layerPathOf)
+  for (const [id, path] of inRows(/`([a-z-]+(?:\/[a-z-]+)*\/[a-z-]+\.ts)`/g))
+    t.ok(layerPaths.includes(path), `${id}: ${path}`)
+  for (const [id, path] of inRows(/test\/[\w/-]+(?:\.test)?\.ts/g))
+    t.ok(existsSync(join(ROOT, path)), `${id}: ${path}`)
+  for (const [id, list] of inRows(/mutants? ((?:`[a-z-]+`(?:, )?)+)/g))
+    for (const name of list.match(/[a-z-]+/g)!) t.ok(mutants.has(name), `${id}: ${name}`)
+  for (const [document, path] of matchesIn(
+    DOCUMENTS,
+    read,
+    /`((?:src|simulation|test)\/[\w/-]+\.(?:ts|txt))`/g,
+  ))
+    t.ok(existsSync(join(ROOT, path)), `${document}: ${path}`)
 })
 
 t.test('every package that a user installs is explained', async (t) => {
@@ -195,7 +191,7 @@ t.test('every package that a user installs is explained', async (t) => {
 })
 
 t.test('the index of the manual, or that of the internals, lists every page', async (t) => {
-  for (const document of DOCUMENTS.filter((name) => /^docs\/\w+\/(?!README)/.test(name))) {
+  for (const document of nonEmpty(DOCUMENTS.filter((name) => /^docs\/\w+\/(?!README)/.test(name)))) {
     const folder = document.startsWith('docs/internals/') ? 'docs/internals/' : 'docs/'
     t.ok(read(`${folder}README.md`).includes(`](${document.slice(folder.length)})`), document)
   }

@@ -5,6 +5,7 @@ import { join } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { format } from 'node:util'
 import t from 'tap'
+import { matchesIn } from '../matches-in.js'
 import { ROOT } from '../project.js'
 import { FOLDER_PAGES } from './pages.js'
 
@@ -293,9 +294,9 @@ t.test('the examples do what they say', async (t) => {
 })
 
 t.test('every example of startServer has the better defaults', async (t) => {
-  for (const name of readdirSync(EXAMPLES))
-    for (const [, next] of readFileSync(join(EXAMPLES, name), 'utf8').matchAll(/startServer\(.*\n(.*)/g))
-      t.equal(next!.trim(), "defaults: '0.10',", name)
+  const read = (name: string) => readFileSync(join(EXAMPLES, name), 'utf8')
+  for (const [name, next] of matchesIn(readdirSync(EXAMPLES), read, /startServer\(.*\n(.*)/g))
+    t.equal(next.trim(), "defaults: '0.10',", name)
 })
 
 t.test("the README's example says the same when it is run again", async (t) => {

@@ -116,6 +116,12 @@ function revive(value: unknown): WireValue {
   return value as WireValue
 }
 
+t.test('no list of vectors is empty', async (t) => {
+  const { audits, cbor, deltas, frames, ledger, patience, positions, refused_cbor } = VECTORS
+  const lists = { audits, cbor, deltas, frames, ledger, patience, answers: positions.answers, refused_cbor }
+  for (const [name, { length }] of Object.entries(lists)) t.ok(length > 0, name)
+})
+
 t.test('vectors: CBOR', async (t) => {
   for (const { value, bytes } of VECTORS.cbor) {
     const tuple = revive(value) as WireTuple

@@ -17,6 +17,7 @@ import { attachHopper, breakHopper, buildHopper, type Hopper } from '../../docs/
 import * as market from '../../docs/examples/market.js'
 import { limitedChest, moveIn } from '../../docs/examples/network-rules.js'
 import { buyDiamond, onClick, visitVault } from '../../docs/examples/storages.js'
+import { nonEmpty } from '../non-empty.js'
 
 export type Seeds = Pick<GameTest, 'onProgress' | 'seed' | 'seeds' | 'shrinkRuns'>
 type Game = (seeds: Seeds) => Promise<GameTestReport>
@@ -106,7 +107,7 @@ const trading: Game = (seeds) =>
         market.collect(me.session, `${pick(['mailbox', 'stall', `auction:${SWORD_CENTS}`])}:${name}`),
     },
     check(end) {
-      for (const id of Object.keys(end.players))
+      for (const id of nonEmpty(Object.keys(end.players)))
         assert.equal(
           ownedBy(end, id, MONEY) / SWORD_CENTS + ownedBy(end, id, SWORD),
           30,

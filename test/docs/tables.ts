@@ -1,6 +1,7 @@
 import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import type { Test } from 'tap'
+import { nonEmpty } from '../non-empty.js'
 import { ROOT } from '../project.js'
 
 /** Writes the tables again instead of comparing them: the commit then shows each new command. */
@@ -11,7 +12,7 @@ export function holdTables(t: Test, document: string, tables: Readonly<Record<st
   const path = join(ROOT, document)
   const given = readFileSync(path, 'utf8')
   let made = given
-  for (const [name, text] of Object.entries(tables)) {
+  for (const [name, text] of nonEmpty(Object.entries(tables))) {
     const place = new RegExp(`<!-- ${name} -->\n.*?<!-- end -->`, 's')
     t.match(given, place, `there is a place for ${name}`)
     made = made.replace(place, () => `<!-- ${name} -->\n${text}<!-- end -->`)

@@ -4,6 +4,7 @@ import { basename, dirname, join, relative } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { promisify } from 'node:util'
 import t from 'tap'
+import { nonEmpty } from '../non-empty.js'
 import { ROOT } from '../project.js'
 
 const BUNDLE = join(ROOT, 'dist/bundle')
@@ -60,7 +61,7 @@ t.test(
   async (t) => {
     const describe = (exported: object) =>
       Object.entries(exported).map(([name, value]) => `${name}: ${typeof value} ${value?.name}`)
-    for (const entry of entryPoints) {
+    for (const entry of nonEmpty(entryPoints)) {
       const url = (folder: string) => pathToFileURL(join(folder, entry)).href
       const program = `console.log(JSON.stringify((${describe})(await import(${JSON.stringify(url(BUNDLE))}))))`
       const { stdout } = await promisify(execFile)(process.execPath, [

@@ -2,6 +2,7 @@ import { readFileSync } from 'node:fs'
 import { join, posix } from 'node:path'
 import t from 'tap'
 import ts from 'typescript'
+import { nonEmpty } from '../non-empty.js'
 import { layerPathOf, ROOT } from '../project.js'
 import { globalsOf, importsOf, parse, type Source, sources, textOf, visit } from './source.js'
 
@@ -397,7 +398,7 @@ t.test('checkers read the probe, and replace no method of the product', async (t
 t.test('the folders of state import only those before them', async (t) => {
   const order = ['model', 'table', 'codec', 'packed', 'partition', 'operations', 'gc', 'counter']
   const rankOf = (path: string) => order.indexOf(path.split('/')[1]!)
-  for (const source of SOURCES.filter(({ path }) => folderOf(path) === 'state')) {
+  for (const source of nonEmpty(SOURCES.filter(({ path }) => folderOf(path) === 'state'))) {
     t.not(rankOf(source.path), -1, `${source.path} is in one of them`)
     for (const target of filesImported(source).filter((path) => folderOf(path) === 'state'))
       if (rankOf(target) > rankOf(source.path)) t.fail(`${source.path} imports ${target}`)

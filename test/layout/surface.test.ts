@@ -17,6 +17,7 @@ import * as server from '../../src/server.js'
 import * as sqlite from '../../src/sqlite.js'
 import * as testing from '../../src/testing.js'
 import { VERSION } from '../../src/version.js'
+import { nonEmpty } from '../non-empty.js'
 import { ROOT } from '../project.js'
 import { parse, visit } from './source.js'
 
@@ -138,7 +139,7 @@ t.test('errors: one class per code, exported, explained, and in the table', asyn
     ([, value]) => typeof value === 'function' && value.prototype instanceof baseErrors.SiloMeshError,
   )
   t.same(classes.map(([name]) => name).sort(), facts.map(({ name }) => name).sort(), 'all of them are seen')
-  for (const { name, code, meaning } of programErrors()) {
+  for (const { name, code, meaning } of nonEmpty(programErrors())) {
     t.match(code, /^[A-Z]+(_[A-Z]+)*$/, name)
     t.not(meaning, '', `${name} says what it means`)
     t.notOk(

@@ -1,6 +1,7 @@
 import t from 'tap'
 import { silentLogger } from '../../src/base/model/logger.js'
 import { canonicalItemKey, ItemDouble, ItemNumber, parseItemKey } from '../../src/index.js'
+import { nonEmpty } from '../non-empty.js'
 import { until } from '../until.js'
 import { LoopbackMesh, RAFT } from './loopback-mesh.js'
 
@@ -30,7 +31,7 @@ t.test('the methods that moved into groups do what they did', async (t) => {
   t.throws(() => a.releaseName('b'), { code: 'CONFLICT' })
   t.throws(() => a.transferLeadership('nobody'), { code: 'CONFLICT', message: /leadership stays/ })
   t.equal((await a.auditMesh({ timeoutMs: 30_000 })).outcome, 'balanced')
-  for (const { settled, complete } of a.status().partitions) t.equal(settled, complete)
+  for (const { settled, complete } of nonEmpty(a.status().partitions)) t.equal(settled, complete)
   a.setCut(['b', 'c'])
   await until(() => a.status().links, { is: 0 })
   a.setCut([])

@@ -3,6 +3,7 @@ import { pino } from 'pino'
 import t from 'tap'
 import { InsufficientRightsError } from '../../src/base/model/errors.js'
 import { MeshNode } from '../../src/node/mesh-node.js'
+import { nonEmpty } from '../non-empty.js'
 
 const SECRET = new Uint8Array(32).map((_, index) => 200 - index * 3)
 
@@ -61,7 +62,7 @@ t.test('no public object shows the secret or fails to print', async (t) => {
   t.teardown(() => node.stop())
   const lines: string[] = []
   const logger = pino({}, { write: (line) => lines.push(line) })
-  for (const [name, object] of Object.entries(await publicObjects(node))) {
+  for (const [name, object] of nonEmpty(Object.entries(await publicObjects(node)))) {
     logger.info({ [name]: object }, 'looked at')
     const texts = [
       inspect(object),

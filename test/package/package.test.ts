@@ -4,6 +4,7 @@ import { join, posix } from 'node:path'
 import { build } from 'rolldown'
 import t, { type Test } from 'tap'
 import { temporaryDirectory } from '../cli/harness.js'
+import { nonEmpty } from '../non-empty.js'
 import { ROOT } from '../project.js'
 import { udpPorts } from '../udp-ports.js'
 import { pack } from './pack.js'
@@ -87,7 +88,8 @@ t.test('a game server embeds the library without the packages of the command lin
   const optional = Object.keys(
     JSON.parse(readFileSync(join(ROOT, 'package.json'), 'utf8')).optionalDependencies,
   )
-  for (const name of optional) t.notOk(existsSync(join(folder, 'node_modules', name)), `${name} is not there`)
+  for (const name of nonEmpty(optional))
+    t.notOk(existsSync(join(folder, 'node_modules', name)), `${name} is not there`)
   writeFileSync(join(folder, 'server.js'), EMBED)
   t.equal(execFileSync(process.execPath, ['server.js'], { cwd: folder, encoding: 'utf8' }), '3\n')
   writeFileSync(join(folder, 'game.js'), BUNDLED)

@@ -7,6 +7,7 @@ import { MeshNode } from '../../src/index.js'
 import { createRealEnvironment } from '../../src/platform/real-environment.js'
 import { reportToParent, serveParent } from '../../src/platform/serve-parent.js'
 import { SECRET } from '../node/loopback-mesh.js'
+import { balanceOf } from './balance-of.js'
 
 export interface Order {
   /** With `acknowledging`, the process dies in the same turn as the acknowledgement, before that is on disk. */
@@ -52,6 +53,8 @@ const handlers = {
     return withdrawal.id ?? withdrawal.kind
   },
   quantity: (item: string) => Number(vault.quantity(item)),
+  balance: (item: string) => balanceOf(node, item),
+  replicate: (options: { timeoutMs: number }) => node.flush('STRONG', options),
   async acknowledge(id: string) {
     const wasOpen = node.withdrawals.acknowledge(id)
     if (moment === 'acknowledging') die()

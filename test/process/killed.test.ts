@@ -4,10 +4,13 @@ import { ForkedProgram } from '../../src/platform/forked-program.js'
 import { LoopbackMesh } from '../node/loopback-mesh.js'
 import { programIn } from '../project.js'
 import { until } from '../until.js'
+import { balanceOf } from './balance-of.js'
 import type { Arguments, Handlers, Order } from './killed-process.js'
 
 const PROGRAM = programIn(import.meta.url, 'killed-process')
 const AMOUNT = 10
+const EVEN = { quantity: 0, rights: 0 }
+const PATIENT = { timeoutMs: 120_000 }
 
 /** The game server `killed`, in a process of its own, and what it has reported. */
 class GameServer extends ForkedProgram<Handlers, string> {
@@ -83,14 +86,15 @@ t.test(
         await until(() => server.told.length > 0)
       }
       await until(isLinked)
-      await until(() => vault.quantity(item), { is: 0n })
-      await until(() => server.ask('quantity', item), { is: 0 })
+      // The balance is also 0 while a server has only one of the two withdrawals, so each first gets all writes of the other.
+      await Promise.all([winner.flush('STRONG', PATIENT), server.ask('replicate', PATIENT)])
+      t.same(
+        [await balanceOf(winner, item), await server.ask('balance', item)],
+        [EVEN, EVEN],
+        `${name}: compensated once`,
+      )
       t.same(server.told, [id], `${name}: reported at the next start, once, and nothing from before`)
       t.equal(await server.ask('acknowledge', id), true)
-      for await (const entry of winner.audit.items()) {
-        if (entry.item !== item) continue
-        t.match(entry, { deposited: 10n, withdrawn: 20n, compensated: 10n, rightsSum: 0n, quantity: 0n })
-      }
       server.told.length = 0
     }
     t.same(await server.ask('compensations'), [])

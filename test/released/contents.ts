@@ -1,5 +1,6 @@
 import type { Test } from 'tap'
 import type { Anchor, MeshNode, Transfer } from '../../src/index.js'
+import { nonEmpty } from '../non-empty.js'
 import { until } from '../until.js'
 import type { Build } from './releases.js'
 import { anchorAt, PATIENT } from './servers.js'
@@ -82,7 +83,7 @@ export async function checkContents(t: Test, node: MeshNode, contents: Contents)
   )
   t.same([...(node.state.get('motd') ?? [])], [...MOTD], 'shared state')
   await until(() => node.transfers.get(transfer.id), { what: 'the strong keys are read' })
-  for (const anchor of anchors) t.has(await node.anchors.get(anchor.id), anchor, 'anchor')
+  for (const anchor of nonEmpty(anchors)) t.has(await node.anchors.get(anchor.id), anchor, 'anchor')
   t.has(await node.transfers.get(transfer.id), transfer, 'transfer')
 }
 
@@ -116,7 +117,7 @@ export async function checkGoesOn(
     contents.stocks.map((stock) => open(taker, stock).withdraw(stock.item, stock.quantity, backed)),
   )
   t.ok(
-    taken.every(({ kind }) => kind === 'backed'),
+    nonEmpty(taken).every(({ kind }) => kind === 'backed'),
     'no right is lost',
   )
   t.equal((await taker.audit.mesh(PATIENT)).outcome, 'balanced')

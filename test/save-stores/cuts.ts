@@ -1,6 +1,7 @@
 import type { Test } from 'tap'
 import type { SaveStores, SwappingStore } from '../../src/index.js'
 import { jointSaveOf } from '../../src/saves/groups/joint-store.js'
+import { nonEmpty } from '../non-empty.js'
 
 const { signal } = new AbortController()
 
@@ -48,7 +49,7 @@ export async function checkCuts(t: Test, chunks: SaveStores, players: SaveStores
     t.same([await cut(saves, text), await cut(saves, text)], [true, true], `${count} saves, and a repetition`)
     const found = await Promise.all(saves.map((save) => save.read()))
     t.ok(
-      found.every(
+      nonEmpty(found).every(
         (save, index) => save?.mark === 'new' && JSON.stringify(save.state) === JSON.stringify([index, text]),
       ),
     )

@@ -2,6 +2,7 @@
 import { readFileSync } from 'node:fs'
 import t from 'tap'
 import type { PreparedItem } from '../../src/index.js'
+import { nonEmpty } from '../non-empty.js'
 import { Bag, carrierOnTwoServers, type Items } from './carrier.js'
 
 interface Balance {
@@ -41,7 +42,7 @@ class Slots extends Bag {
 
 t.test('debts are settled as in every language', async (t) => {
   await using world = await carrierOnTwoServers()
-  for (const each of cases) {
+  for (const each of nonEmpty(cases)) {
     const debts = Object.entries(keyed(each.owed)).map(([text, amount]) => ({ text, amount: String(amount) }))
     world.row.stored = { state: { siloMeshSave: 1, state: keyed(each.holds), debts }, mark: null }
     const { bag, session } = await world.login(world.game, {}, new Slots(each))

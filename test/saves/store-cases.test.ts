@@ -2,6 +2,7 @@
 import { readFileSync } from 'node:fs'
 import t from 'tap'
 import { ConflictError, SaveCallbackError } from '../../src/base/model/errors.js'
+import { nonEmpty } from '../non-empty.js'
 import { carrierOnTwoServers, type Row } from './carrier.js'
 import { DIAMOND, inVault } from './player.js'
 
@@ -10,7 +11,7 @@ const cases: { readonly name: string; readonly steps: readonly string[] }[] = JS
 )
 const diamondsIn = (save: Row['stored']) => save?.state.state[DIAMOND] ?? 0
 
-for (const { name, steps } of cases)
+for (const { name, steps } of nonEmpty(cases))
   t.test(name, async (t) => {
     await using world = await carrierOnTwoServers()
     const { game, mesh, row } = world

@@ -10,6 +10,7 @@ import { median, percentile, shuffled } from '../../scripts/bench/statistics.js'
 import { Game } from '../../scripts/bench/week/game.js'
 import { Servers } from '../../scripts/bench/week/servers.js'
 import { withoutPostgres } from '../backends/sql/postgres-server.js'
+import { nonEmpty } from '../non-empty.js'
 
 t.test('percentiles are nearest ranks, medians split the samples', async (t) => {
   const samples = Array.from({ length: 1000 }, (_, position) => 1000 - position)
@@ -140,7 +141,7 @@ t.test('the short form of the benchmark of a million storages goes through every
     ['packing_turn_ms', 'new_peer_turn_ms', 'feeding_turn_ms'],
   )
   // Without a redis-server, its figures are null.
-  for (const [name, value] of Object.entries(figures))
+  for (const [name, value] of nonEmpty(Object.entries(figures)))
     t.ok(Number.isFinite(value) || /redis/.test(name), name)
 })
 

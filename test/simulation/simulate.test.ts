@@ -9,6 +9,7 @@ import { investigate, pageOf } from '../../simulation/run/investigate.js'
 import { drawRunOptions } from '../../simulation/run/options.js'
 import { simulate } from '../../simulation/run/simulate.js'
 import { Partition } from '../../src/state/partition/partition.js'
+import { nonEmpty } from '../non-empty.js'
 import { ROOT } from '../project.js'
 
 t.test('one seed is one history, recorded or not', async (t) => {
@@ -78,7 +79,7 @@ t.test('the simulator stays on its side of the door', async (t) => {
       .map((entry) => join(entry.parentPath, entry.name))
   const forbidden =
     /\b(setImmediate|setTimeout|setInterval|Date\.now|new Date|Math\.random|performance\.now)\b/
-  for (const file of files(join(ROOT, 'simulation'))) {
+  for (const file of nonEmpty(files(join(ROOT, 'simulation')))) {
     if (file.endsWith('kernel/macrotask.ts')) continue
     const code = readFileSync(file, 'utf8').replace(/\/\*[\s\S]*?\*\/|\/\/.*$/gm, '')
     t.notMatch(code, forbidden, `${file} touches no real time and no real chance`)

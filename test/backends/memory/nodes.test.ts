@@ -4,6 +4,7 @@ import { type Backend, MemoryBackend, type MeshNode } from '../../../src/index.j
 import { coreOf } from '../../../src/node/internals.js'
 import { FaultyBackend } from '../../../src/testing/faulty-backend.js'
 import { TestMesh } from '../../../src/testing.js'
+import { nonEmpty } from '../../non-empty.js'
 import { until } from '../../until.js'
 
 const ITEM = 'minecraft:diamond'
@@ -93,7 +94,7 @@ t.test('a server that lost its disk finds its former writes in the backend', asy
   await mesh.passUntil(again.ready)
   t.equal(again.storage('vault').quantity(ITEM), 200n)
   const session = await backend.connect({ clusterId: 'test', serverId: 'reader', onNews: () => undefined })
-  for (const { pieces } of await session.cells.positions('')) t.ok(pieces < 100, `${pieces} pieces`)
+  for (const { pieces } of nonEmpty(await session.cells.positions(''))) t.ok(pieces < 100, `${pieces} pieces`)
 })
 
 t.test('a backend that is away is a partition, not an outage', async (t) => {

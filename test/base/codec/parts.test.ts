@@ -7,6 +7,7 @@ import { inParts, PART_BYTES, PartCollector } from '../../../src/base/codec/part
 import { decodeTuple } from '../../../src/base/codec/safe-cbor.js'
 import { MAX_MESSAGE_BYTES, MAX_PARTED_BYTES, type WireValue } from '../../../src/base/codec/wire-value.js'
 import { FrameError } from '../../../src/base/model/errors.js'
+import { nonEmpty } from '../../non-empty.js'
 
 /** Every part differs from the others. */
 function messageOf(length: number): Uint8Array {
@@ -25,7 +26,7 @@ t.test('messages of any size arrive as they were, one after the other', async (t
     fc.property(length, (length) => {
       const message = messageOf(length)
       const parts = inParts(message)
-      for (const [number, part] of parts.entries()) {
+      for (const [number, part] of nonEmpty(parts.entries())) {
         assert.ok(part.length <= MAX_MESSAGE_BYTES)
         const whole = collector.add(decodeTuple(part))
         assert.equal(whole === undefined, number < parts.length - 1)

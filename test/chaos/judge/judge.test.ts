@@ -5,6 +5,7 @@ import { HistoryError, parseHistory } from '../../../src/chaos/core/history/hist
 import type { Fault } from '../../../src/chaos/core/history/records.js'
 import { readWitnessLog } from '../../../src/chaos/core/history/witness-log.js'
 import { judge } from '../../../src/chaos/core/judge/judge.js'
+import { matchesIn } from '../../matches-in.js'
 import { ROOT } from '../../project.js'
 import { example, FAULT, type Planted } from './example.js'
 
@@ -575,16 +576,9 @@ t.test('a witness log keeps what a killed process had begun', async (t) => {
 t.test('the judge imports nothing of the product', async (t) => {
   for (const folder of ['judge', 'judge/players', 'history']) {
     const path = join(ROOT, 'src/chaos/core', folder)
-    for (const name of readdirSync(path).filter((each) => each !== 'players')) {
-      const imports = [...readFileSync(join(path, name), 'utf8').matchAll(/from '([^']+)'/g)].map(
-        ([, from]) => from!,
-      )
-      for (const from of imports)
-        t.match(
-          join(folder, from),
-          /^(judge|judge\/players|history)\/[a-z-]+\.js$/,
-          `${name} imports ${from}`,
-        )
-    }
+    const names = readdirSync(path).filter((each) => each !== 'players')
+    const read = (name: string) => readFileSync(join(path, name), 'utf8')
+    for (const [name, from] of matchesIn(names, read, /from '([^']+)'/g))
+      t.match(join(folder, from), /^(judge|judge\/players|history)\/[a-z-]+\.js$/, `${name} imports ${from}`)
   }
 })

@@ -1,6 +1,7 @@
 import { readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import t from 'tap'
+import { matchesIn } from '../../matches-in.js'
 import { ROOT } from '../../project.js'
 
 const ROOM = join(ROOT, 'src/consensus/raft')
@@ -31,13 +32,13 @@ function code(text: string): string {
 t.test('the Raft core touches no clock, chance, timer, file or socket', async (t) => {
   const names = sources()
   t.ok(names.length > 15, 'the files are found')
+  const read = (name: string) => code(readFileSync(join(ROOM, name), 'utf8'))
   for (const name of names) {
-    const text = code(readFileSync(join(ROOM, name), 'utf8'))
+    const text = read(name)
     for (const [what, pattern] of FORBIDDEN) t.notMatch(text, pattern, `${name} touches ${what}`)
-    for (const [, source] of text.matchAll(/\bfrom\s+'([^']+)'|\bimport\(/g)) {
-      t.match(source ?? 'dynamic import', ALLOWED_IMPORT, `${name} imports ${source}`)
-    }
   }
+  for (const [name, source] of matchesIn(names, read, /\bfrom\s+'([^']+)'|\bimport\(/g))
+    t.match(source, ALLOWED_IMPORT, `${name} imports ${source}`)
 })
 
 t.test('the check itself can see', async (t) => {

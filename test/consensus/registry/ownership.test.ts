@@ -4,6 +4,7 @@ import { MAX_USES_PER_LEASE } from '../../../src/consensus/group/lease-pool.js'
 import { ownerKey, TRANSFER_PREFIX } from '../../../src/consensus/registry/keys.js'
 import type { Transfer } from '../../../src/consensus/registry/transfer.js'
 import type { OwnedTransfer } from '../../../src/consensus/registry/transfer-ownership.js'
+import { nonEmpty } from '../../non-empty.js'
 import { RegistryMesh, type RegistryServer } from './mesh.js'
 
 async function withTransfers(count: number, names: readonly string[]): Promise<RegistryMesh> {
@@ -76,7 +77,7 @@ t.test('transfers are shared out, taken over, and given back', async (t) => {
   mesh.live = ['a', 'b']
   await mesh.pass(4_000)
   t.same(shares(mesh.servers), [10, 10, 0])
-  for (const { transfer, fencingToken } of held) {
+  for (const { transfer, fencingToken } of nonEmpty(held)) {
     const now = a.ownership.owned().get(transfer.id) ?? b.ownership.owned().get(transfer.id)
     t.ok(now!.fencingToken > fencingToken)
   }

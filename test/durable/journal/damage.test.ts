@@ -4,6 +4,7 @@ import { JournalDamagedError, JournalFormatError } from '../../../src/base/model
 import { READ_CHUNK_BYTES } from '../../../src/durable/journal/file-window.js'
 import { FRAME_HEADER_BYTES } from '../../../src/durable/journal/frame.js'
 import { HEADER_BYTES, newMark } from '../../../src/durable/journal/header.js'
+import { nonEmpty } from '../../non-empty.js'
 import { decode, encode, World } from './world.js'
 
 const FIRST = 'journal-0000000000000001.log'
@@ -253,7 +254,7 @@ t.test('what a crash around a snapshot leaves behind is tidied up', async (t) =>
 
 t.test('a later format is refused by its number', async (t) => {
   const files = await withSnapshot()
-  for (const [name, bytes] of files) {
+  for (const [name, bytes] of nonEmpty(files)) {
     const later = bytes.slice()
     const view = new DataView(later.buffer)
     view.setUint32(8, 7, true)

@@ -6,6 +6,7 @@ import { JournalFailedError, MeshNode } from '../../../src/index.js'
 import { cutLinks } from '../../../src/node/internals.js'
 import { createRealEnvironment } from '../../../src/platform/real-environment.js'
 import { LOCAL_ANSWER_MS } from '../../../src/platform/run-file.js'
+import { nonEmpty } from '../../non-empty.js'
 import { until } from '../../until.js'
 import { converged, LoopbackMesh, RAFT } from '../loopback-mesh.js'
 
@@ -119,7 +120,7 @@ t.test('an audit names both processes that have spent the same rights, and the a
   await until(() => converged(a, b) && a.status().links === 1)
   const { outcome, servers: audited } = await a.audit.mesh({ timeoutMs: 2_000 })
   t.equal(outcome, 'mismatch')
-  for (const { books } of audited) {
+  for (const { books } of nonEmpty(audited)) {
     t.equal(books?.overdrawnCount, 1)
     t.match(books?.overdrawn, [
       {

@@ -3,6 +3,7 @@ import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import t from 'tap'
 import { until } from '../../until.js'
+import { hasRetired } from '../has-retired.js'
 import { LoopbackMesh, RAFT } from '../loopback-mesh.js'
 
 t.test('a directory is refused under another server id, and stays usable under its own', async (t) => {
@@ -41,7 +42,7 @@ for (const [runsOnMs, isNewDirectory] of [
         if (writes === 1) cpSync(directory, backup, { recursive: true })
       }
       await until(async () => !(await a.members.retire(['c']).then(() => false, Boolean)))
-      await until(() => a.status().retiring.length, { is: 0 })
+      await until(() => hasRetired(a, 'c'))
       for (const name of readdirSync(directory)) rmSync(join(directory, name), { recursive: true })
       if (isNewDirectory) rmSync(directory, { recursive: true })
       cpSync(backup, directory, { recursive: true })

@@ -10,6 +10,7 @@ import {
 } from '../../../src/index.js'
 import { coreOf } from '../../../src/node/internals.js'
 import type { TestNodeOptions } from '../../../src/testing.js'
+import { nonEmpty } from '../../non-empty.js'
 import { ChangingMesh, copyDirectory, DIRT, MEMBER } from '../changing-mesh.js'
 import { gameOn } from '../players/game.js'
 
@@ -91,7 +92,7 @@ t.test(
     }
     await mesh.stop()
 
-    for (const { day, inventories: expected, saves, vault } of nights) {
+    for (const { day, inventories: expected, saves, vault } of nonEmpty(nights)) {
       const helper = await mesh.start('lobby', { dataDir: '/helper', peers: [] })
       const manifest = { cluster_id: 'test', server_id: 'lobby', saves: { consistent: true } } as Manifest
       const others = ['hub', 'spawn', 'weekend']

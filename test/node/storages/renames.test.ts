@@ -136,15 +136,16 @@ t.test('a crash in the middle of the moves changes no quantity', async (t) => {
   mesh.crash('a', { losePower: true })
   const again = await mesh.start('a', { raft: LASTING_VOTERS })
   await until(() => again.renames.list().length, { is: 1, mesh })
-  for (const node of [again, b])
-    await until(
-      () =>
-        [...vaultOf(node).items()].every(
-          ({ item, quantity }) => item.startsWith('minecraft:short_grass') && quantity === 2n,
-        ),
-      { mesh },
+  // The listing shows the new ids at once, so only the table tells when the moves have ended.
+  await until(() => [again, b].every(isMoved), { mesh })
+  for (const node of [again, b]) {
+    const moved = [...vaultOf(node).items()].filter(({ item }) => item.startsWith('minecraft:short_grass'))
+    t.strictSame(
+      moved.map(({ quantity }) => quantity),
+      kinds.map(() => 2n),
     )
-  t.equal([...vaultOf(again).items()].length, 300)
+    t.equal([...vaultOf(node).items()].length, kinds.length)
+  }
 })
 
 t.test('without a majority nothing is renamed', async (t) => {

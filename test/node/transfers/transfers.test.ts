@@ -1,5 +1,7 @@
 import t from 'tap'
+import { collect } from '../../../src/cli/commands/common.js'
 import type { MeshNode, TransferProgress } from '../../../src/index.js'
+import { nonEmpty } from '../../non-empty.js'
 import { until } from '../../until.js'
 import { converged, LoopbackMesh, RAFT } from '../loopback-mesh.js'
 
@@ -49,7 +51,8 @@ t.test(
       t.equal(node.storage('mine').quantity('minecraft:dirt'), 10n)
       t.equal(node.storage('vault').quantity('minecraft:dirt'), 0n)
     }
-    for await (const entry of rest[0]!.audit.items()) t.equal(entry.rightsSum, entry.quantity)
+    for (const entry of nonEmpty(await collect(rest[0]!.audit.items())))
+      t.equal(entry.rightsSum, entry.quantity)
   },
 )
 

@@ -2,6 +2,7 @@ import assert from 'node:assert/strict'
 import test from 'tap'
 import { CellKind } from '../../../src/state/model/cell.js'
 import { generator } from '../../items/withdrawals/core/model.js'
+import { nonEmpty } from '../../non-empty.js'
 import { ITEMS, type Node, SERVERS, World } from './folding-mesh.js'
 
 const HISTORIES = Number(process.env.HISTORIES ?? 30)
@@ -16,11 +17,11 @@ function live(seed: number, asks: World['asks']): World {
     for (const { partition, name } of world.nodes) {
       const entry = partition.table.entry(partition.table.namespace(CellKind.counter, 's'), item)
       assert.equal(BigInt(partition.table.total(entry)), expected, `${item} at ${name}`)
-      for (const [replica, held] of partition.rightsOf(entry))
+      for (const [replica, held] of nonEmpty(partition.rightsOf(entry)))
         assert.ok(held >= 0, `${replica} holds ${held}`)
       const replicas = partition.replicas().map(({ replica }) => replica)
       assert.ok(replicas.length <= SERVERS, `${name} keeps ${replicas.join(' ')}`)
-      for (const row of partition.table.cellsOf(entry)) {
+      for (const row of nonEmpty(partition.table.cellsOf(entry))) {
         const { granted } = partition.table.counterValue(row)
         assert.ok(granted.length < SERVERS, `receivers at ${name}: ${granted.join(' ')}`)
       }

@@ -6,6 +6,7 @@ import { type Cell, CellKind } from '../../../src/state/model/cell.js'
 import { isUpTo } from '../../../src/state/model/fold.js'
 import { isAmong } from '../../../src/state/partition/fold-index.js'
 import { generator } from '../../items/withdrawals/core/model.js'
+import { nonEmpty } from '../../non-empty.js'
 import { ITEMS, Node, SERVERS, World } from './folding-mesh.js'
 
 /** What the strong store says of a server that is gone for good. */
@@ -214,7 +215,7 @@ function live(seed: number): number {
       const { partition, name } = node
       const entry = node.entry(item)
       assert.equal(BigInt(partition.table.total(entry)), expected, `${item} at ${name}`)
-      for (const [replica, held] of partition.rightsOf(entry))
+      for (const [replica, held] of nonEmpty(partition.rightsOf(entry)))
         assert.ok(held >= 0 && !partition.folds.isRetired(replica), `${replica} holds ${held}`)
       assert.ok(partition.replicas().length <= SERVERS, `${name} keeps too many replicas`)
     }

@@ -17,6 +17,7 @@ import {
   MAX_SPAN_BYTES,
 } from '../../../src/state/model/limits.js'
 import { Partition } from '../../../src/state/partition/partition.js'
+import { nonEmpty } from '../../non-empty.js'
 
 const WRITER = `${'s'.repeat(64)}@00000000000000000000000000000001` as ReplicaId
 /** Three bytes a letter: the longest names there are. */
@@ -34,7 +35,7 @@ function writer(): Partition {
 /** Each delta is a message, and another server takes them all; so does one that reads them off the state. */
 function flush(t: Test, source: Partition, heard = new Partition('')): void {
   for (let next = source.prepareFlush(DELTA_BYTES); next; next = source.prepareFlush(DELTA_BYTES)) {
-    for (const delta of next.deltas) {
+    for (const delta of nonEmpty(next.deltas)) {
       t.ok(encodeDelta(delta).length <= MAX_PARTED_BYTES)
       t.equal(heard.merge(delta), 'applied')
     }

@@ -50,7 +50,8 @@ class Server {
   }
 }
 
-t.test('deltas carry rows and operation cells in one order, wherever they are cut', async () => {
+t.test('deltas carry rows and operation cells in one order, wherever they are cut', async (t) => {
+  let batches = 0
   const write = fc.record({ item: fc.nat(8), id: fc.option(fc.nat(30), { freq: 3 }), flushes: fc.boolean() })
   fc.assert(
     fc.property(
@@ -76,9 +77,11 @@ t.test('deltas carry rows and operation cells in one order, wherever they are cu
           assert.ok(!pieces.some(({ to }) => first <= to && to < last))
         assert.deepEqual(peer.partition.deltaSince('a@1', 0, 1e6), whole)
         assert.deepEqual(peer.contested, [])
+        batches += whole.batches?.length ?? 0
       },
     ),
   )
+  t.ok(batches > 0, `${batches} batches`)
 })
 
 t.test(

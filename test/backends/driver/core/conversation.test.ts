@@ -8,6 +8,7 @@ import {
   NO_ANSWER_MS,
 } from '../../../../src/backends/driver/core/conversation.js'
 import { decodeEnvelope, encodeEnvelope, type Packet } from '../../../../src/backends/driver/core/packet.js'
+import { nonEmpty } from '../../../non-empty.js'
 
 const MAX_MESSAGE_BYTES = 1024 * 1024
 
@@ -94,7 +95,11 @@ t.test('a long message goes in parts', async (t) => {
   const pair = new Pair()
   const long = new Uint8Array(MAX_MESSAGE_BYTES).map((_, index) => (index * 7) & 0xff)
   pair.sides[0]!.send(long, 0)
-  t.ok(pair.flying.every(({ packet }) => packet.kind !== 'part' || packet.bytes.length <= MAX_PART_BYTES))
+  t.ok(
+    nonEmpty(pair.flying).every(
+      ({ packet }) => packet.kind !== 'part' || packet.bytes.length <= MAX_PART_BYTES,
+    ),
+  )
   pair.heal()
   t.same(pair.heard[1], [long])
   t.equal(pair.sides[0]!.bufferedBytes, 0)

@@ -2,6 +2,7 @@ import assert from 'node:assert/strict'
 import fc from 'fast-check'
 import t from 'tap'
 import { isWithin, replacedBy, type Span } from '../../../../src/backends/driver/core/piece-spans.js'
+import { nonEmpty } from '../../../non-empty.js'
 
 const LENGTH = 100
 const END = 2_000
@@ -34,7 +35,7 @@ t.test('a store that has kept many copies shrinks at the next one, and has no ga
       let stored: readonly Span[] = []
       for (const piece of earlier.flatMap(copyOf)) stored = offer(stored, piece, onlyWithin)
       assert.ok(stored.length > (5 * END) / LENGTH)
-      for (const piece of copyOf(last!)) {
+      for (const piece of nonEmpty(copyOf(last!))) {
         stored = offer(stored, piece, replacedBy)
         assert.equal(readable(stored), END)
       }

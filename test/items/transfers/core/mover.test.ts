@@ -268,6 +268,9 @@ t.test('a move is one batch: neither side leaves without the other', async (t) =
     }
   }
   t.equal(bench.moved(), 400)
+  const { table } = other
+  const last = table.entry(table.namespace(CellKind.counter, 'vault'), 'item:39')
+  t.equal(Number(table.total(last)), 10, 'the deltas have carried the moves')
 })
 
 t.test(

@@ -1,6 +1,7 @@
 import fc from 'fast-check'
 import t from 'tap'
 import { MAX_CLOCK_OFFSET_MS, MeshTime } from '../../../../src/mesh/gossip/core/mesh-time.js'
+import { nonEmpty } from '../../../non-empty.js'
 
 const NOW_MS = 1_800_000_000_000
 const DAY_MS = 86_400_000
@@ -109,7 +110,7 @@ t.test('as long as most clocks are right, the time is', async () => {
         hosts.atMs += 1_000
         hosts.heartbeat()
       }
-      return hosts.errors().every((error) => Math.abs(error) <= MAX_CLOCK_OFFSET_MS + 200)
+      return nonEmpty(hosts.errors()).every((error) => Math.abs(error) <= MAX_CLOCK_OFFSET_MS + 200)
     }),
   )
 })

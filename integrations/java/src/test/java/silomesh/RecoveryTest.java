@@ -60,6 +60,8 @@ final class RecoveryTest extends NodeFixture {
         await(session.ready());
         session.storage(id).insert(GEM, 10);
         session.close();
+        // The command names no save before the node has learned of the logout either.
+        until(() -> !rows.row.debts().isEmpty());
         untilReconciled();
         assertEquals(List.of(54L, Map.of(GEM, 10L), 0L), List.of(rows.gems(), rows.row.debts(), banked()));
     }
