@@ -301,7 +301,9 @@ t.test('every example of startServer has the better defaults', async (t) => {
 
 t.test("the README's example says the same when it is run again", async (t) => {
   const directory = t.testdir()
-  const run = () => runAlone(join(ROOT, 'dist/docs/examples/quickstart.js'), directory)
+  const file = join(ROOT, 'dist/docs/examples/quickstart.js')
+  // On a busy machine, the server may warn that its disk is slow.
+  const run = async () => (await runAlone(file, directory)).replace(/^\{"level":40,.* is slow\b.*\n/gm, '')
   t.equal(await run(), await run())
 })
 
