@@ -45,12 +45,8 @@ export const GATE: readonly Part[] = [
     steps: LINTERS,
   },
   {
-    name: 'tests',
-    needs: TOOLS_OF_SLOW_TESTS,
-    steps: [QUICK_TESTS, tests('slow tests of the gate', 2400, '--gate')],
-  },
-  {
     name: 'package',
+    beside: 'lint',
     needs: [],
     steps: [
       { ...step('package: publint, and its types', 400, CHECK_PACKED), evidence: 'TMPDIR' },
@@ -64,9 +60,14 @@ export const GATE: readonly Part[] = [
     ],
   },
   {
+    name: 'tests',
+    needs: TOOLS_OF_SLOW_TESTS,
+    steps: [QUICK_TESTS, tests('slow tests of the gate', 2400, '--gate')],
+  },
+  {
     name: 'released',
     needs: ['java', 'mysql'],
-    steps: [tests('surface and data of every release', 1200, 'test/released/released.test.ts')],
+    steps: [tests('surface and data of the releases', 1200, 'test/released/released.test.ts')],
   },
   JAVA,
   {

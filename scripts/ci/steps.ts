@@ -22,7 +22,7 @@ export interface Part {
   readonly steps: readonly (Step | readonly Step[])[]
   /** Whether it runs beside the other parts at the lowest priority, on the CPU that they leave while they wait. */
   readonly isBackground?: boolean
-  /** The part before it, if both mostly wait and so may run side by side. */
+  /** The part before it, if neither keeps two cores busy and so both may run side by side. */
   readonly beside?: string
 }
 
