@@ -25,8 +25,6 @@ const GATE = [
   'cli/advised-commands',
   'backup/backup',
   'backup/backup-formats',
-  'backup/backup-saves',
-  'cli/doctor',
   'cli/program',
   'docs/examples',
   'durable/journal/real-disk',
@@ -37,7 +35,6 @@ const GATE = [
   'scripts/ci-runner',
   'server/advice',
   'server/defaults',
-  'server/processes',
   // Items, saves and whole nodes in virtual meshes, and the structure of the project.
   'admin/rollback-drafts',
   'backends/driver/core/conversation',
@@ -48,7 +45,6 @@ const GATE = [
   'chaos/report',
   'consensus/group/locks',
   'consensus/registry/registry',
-  'docs/recipe-games',
   'durable/checkpoints/checkpoint-log',
   'durable/dormant/stack-check',
   'durable/journal/journal',
@@ -119,7 +115,6 @@ const GATE = [
   'node/storages/renames',
   'node/transfers/container-pace',
   'node/transfers/updates',
-  'scripts/change',
   'scripts/ci-plan',
   'scripts/public-methods',
   'server/game-rules',
@@ -129,7 +124,6 @@ const GATE = [
   'state/codec/delta-codec',
   'state/partition/busy-sleepers',
   'state/table/text-column',
-  'testing/test-game',
   'testing/test-mesh',
 ]
 
@@ -161,6 +155,7 @@ const SERVERS = [
   'game-api/jar',
   'platform/odd-file-systems',
   'process/',
+  'server/processes',
 ]
 
 /** The long run's tests that mostly compute. */
@@ -260,13 +255,16 @@ const HISTORIES = [
   'state/table/shrinking',
   'testing/backend-conformance',
   'virtual/network',
-  // Benchmarks and whole simulations.
+  // Benchmarks, whole simulations and whole games.
+  'docs/recipe-games',
   'scripts/bench',
   'scripts/bench-factory',
   'scripts/busy-counts',
+  'scripts/change',
   'simulation/regressions',
   'simulation/rights/mutants',
   'simulation/simulate',
+  'testing/test-game',
 ]
 
 /** `npm run test:slow` runs `gate`, `servers` and `histories`. An entry for a file takes precedence over one for its folder. */
