@@ -192,6 +192,7 @@ const HISTORIES = [
   'saves/odd-inventories',
   'saves/other-features',
   'saves/restored-store',
+  'saves/session-limit',
   'saves/stalled-owner',
   'saves/store-outage',
   'items/withdrawals/core/settlement',

@@ -1,6 +1,5 @@
 import t from 'tap'
 import type { CheckpointScope, SaveOptions, Saves, StoredSave } from '../../src/index.js'
-import { MAX_SESSIONS } from '../../src/saves/saves.js'
 import { DIAMOND, inVault, Login, STEVE, twoServers } from './player.js'
 
 t.test('a disconnect in the middle of a take saves both halves of it', async (t) => {
@@ -192,21 +191,6 @@ t.test('closeAll saves every session, and so does a stop', async (t) => {
   t.match(steve.session.signal.reason, { code: 'NOT_RUNNING' })
   await steve.session.close()
   t.equal(file.stored?.state, 44)
-})
-
-t.test('sessions that fail to open give their place back', async (t) => {
-  await using world = await twoServers()
-  const { callbacks } = new Login(world.game, world.file)
-  const open = (player: number, read: () => Promise<undefined>, signal: AbortSignal) =>
-    world.game.saves.open({ player: `p${player}` }, { ...callbacks, read, signal })
-  const hanging = () => new Promise<undefined>(() => {})
-  const aborts = Array.from({ length: MAX_SESSIONS }, () => new AbortController())
-  const opening = Promise.allSettled(aborts.map(({ signal }, player) => open(player, hanging, signal)))
-  await world.mesh.pass(10)
-  await t.rejects(world.login(world.game), { code: 'OVERLOADED' })
-  for (const abort of aborts) abort.abort()
-  await world.mesh.passUntil(opening)
-  t.equal((await world.login(world.game)).diamonds, 64)
 })
 
 t.test(
