@@ -125,7 +125,7 @@ export class GameServer<Player = unknown, Chunk = unknown> implements AsyncDispo
   readonly #access: ServerAccess
   readonly #playerStates: DescribedStates<Player>
   readonly #chunkStates: DescribedStates<Chunk> | undefined
-  readonly #rounds = new RoundLookups<RoundLookup>()
+  readonly #rounds: RoundLookups<RoundLookup>
   #stopping: Promise<StopReport> | undefined
 
   /** @internal */
@@ -136,6 +136,10 @@ export class GameServer<Player = unknown, Chunk = unknown> implements AsyncDispo
     this.#game = game
     this.#stores = stores
     this.#access = serverAccess(node)
+    this.#rounds = new RoundLookups({
+      clock: this.#access.environment.clock,
+      lengthenSlice: (extraMs) => node.containers.lengthenSlice(extraMs),
+    })
     this.#playerStates = new DescribedStates('player', game.player, node, this.#access)
     this.#chunkStates = game.chunk && new DescribedStates('chunk', game.chunk, node, this.#access)
     const open: NonNullable<LentSaves['open']> = async (scope, options) =>

@@ -99,6 +99,11 @@ export class Containers {
     return attached
   }
 
+  /** @internal As `ContainerRounds.lengthenSlice`. */
+  lengthenSlice(extraMs: number): void {
+    this.#rounds.lengthenSlice(extraMs)
+  }
+
   /** @internal */
   stopped(): void {
     this.#isStopped = true
