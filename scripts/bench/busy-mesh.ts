@@ -43,6 +43,7 @@ export const SERVER_OPTIONS: Partial<MeshNodeOptions> = {
   preloadOnTake: true,
   preloadHalf: true,
   withholdUnsaved: true,
+  rationScarceItems: true,
 }
 
 export class MeshContender implements Contender {

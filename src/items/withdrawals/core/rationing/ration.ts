@@ -144,8 +144,11 @@ export class Ration {
       Number(ports.entries.total(entry)) - own.held,
     )
     const above = (floor: number) => (floor > 0 ? Math.max(0, unowned - floor) : Number.POSITIVE_INFINITY)
-    const amount = Math.min(free, above(Math.min(claims.floor, level > 0 ? own.floor : MAX_LEVEL)))
-    const hands = [own, ...others].map((hand) => ({ ...hand, room: Math.min(hand.room, above(hand.floor)) }))
+    const leastFloor = Math.min(claims.floor, level > 0 ? own.floor : MAX_LEVEL)
+    const amount = Math.min(free, above(leastFloor))
+    const hands = [own, ...others].map((hand) =>
+      hand.floor > leastFloor ? { ...hand, room: Math.min(hand.room, above(hand.floor)) } : hand,
+    )
     const [forOwn = 0, ...forOthers] = this.dealer.deal(hands, amount, this.recent.here)
     let dealt = forOwn - machines.deal(forOwn, nowMs)
     for (const [place, granted] of forOthers.entries()) {
