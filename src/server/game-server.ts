@@ -318,7 +318,7 @@ export class GameServer<Player = unknown, Chunk = unknown> implements AsyncDispo
     let state: State | undefined
     const inventory = inventoryOf(description, () => state, {
       keepsCounts: hasDefault(defaults, 'keepsCounts'),
-      rounds: this.#rounds,
+      rounds: hasDefault(defaults, 'sharesLookups') ? this.#rounds : undefined,
     })
     let failedWrite: { readonly error: unknown } | undefined
     const write: SessionOptions<State>['write'] = (save, context) =>

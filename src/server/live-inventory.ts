@@ -11,9 +11,10 @@ import { forwardingItemNames } from '../saves/inventory/item-names.js'
 import { type ItemCounts, plainInventory } from '../saves/inventory/plain-inventory.js'
 import { slotsOf } from '../saves/inventory/slot-container.js'
 import type { Items, SaveDescription } from './description.js'
-import { RoundLookups } from './round-lookups.js'
+import type { RoundLookups } from './round-lookups.js'
 
 type AnyContainer = Container<Amount>
+type Use = 'read' | 'change'
 type NamedItems = Readonly<Record<string, Items>>
 
 /** The `inventories()` of one save that the machines of a round share. */
@@ -28,8 +29,8 @@ export function inventoryOf<State>(
   stateOf: () => State | undefined,
   {
     keepsCounts,
-    rounds = new RoundLookups(),
-  }: { readonly keepsCounts: boolean; readonly rounds?: RoundLookups<RoundLookup> },
+    rounds,
+  }: { readonly keepsCounts: boolean; readonly rounds?: RoundLookups<RoundLookup> | undefined },
 ): AnyContainer | ReadonlyMap<string, AnyContainer> {
   const named = () => {
     const state = stateOf()
@@ -52,7 +53,7 @@ export function inventoryOf<State>(
           spaceFor: spaceFor && ((item) => spaceFor(stateOf()!, item, name)),
         }).inventory
       },
-      (items) => containers.changed(name, items),
+      (items, use) => containers.used(name, items, use),
     )
   const containers: LiveContainers = new LiveContainers(named, containerOf, rounds)
   return description.inventories ? containers : containerOf(undefined)
@@ -115,7 +116,7 @@ function requireItems(items: Items | undefined, name: string | undefined): Items
 function liveContainer(
   find: () => Items,
   ofCounts: (counts: ItemCounts) => AnyContainer,
-  changed: (items: Items) => void,
+  used: (items: Items, use: Use) => void,
 ): AnyContainer {
   const reader = forwardingItemNames()
   let last: { readonly items: Items; readonly container: AnyContainer } | undefined
@@ -131,21 +132,21 @@ function liveContainer(
     }
     return last.container
   }
-  const changing = <Result>(change: (container: AnyContainer) => Result): Result => {
+  const using = <Result>(use: Use, call: (container: AnyContainer) => Result): Result => {
     const container = present()
     const { items } = last!
     try {
-      return change(container)
+      return call(container)
     } finally {
-      changed(items)
+      used(items, use)
     }
   }
   return withDirectAccess<AnyContainer>(() => directAccessTo(present()), {
     ...reader.receiver,
-    contents: () => present().contents(),
-    extract: (item, most) => changing((container) => container.extract(item, most)),
-    insert: (item, most) => changing((container) => container.insert(item, most)),
-    spaceFor: (item) => present().spaceFor?.(item) ?? Number.POSITIVE_INFINITY,
+    contents: () => using('read', (container) => container.contents()),
+    extract: (item, most) => using('change', (container) => container.extract(item, most)),
+    insert: (item, most) => using('change', (container) => container.insert(item, most)),
+    spaceFor: (item) => using('read', (container) => container.spaceFor?.(item)) ?? Number.POSITIVE_INFINITY,
   })
 }
 
@@ -161,34 +162,37 @@ class LiveContainers extends Map<string, AnyContainer> implements CostlyLookup {
   constructor(
     private readonly askGame: () => NamedItems,
     private readonly containerOf: (name: string) => AnyContainer,
-    private readonly rounds: RoundLookups<RoundLookup>,
+    /** Undefined if every access has to ask the game. */
+    private readonly rounds: RoundLookups<RoundLookup> | undefined,
   ) {
     super()
   }
 
   named(): NamedItems {
-    return this.pinned ?? (this.isVisited ? this.ofRound().named : this.askGame())
+    return this.pinned ?? this.ofRound()?.named ?? this.askGame()
   }
 
   /**
-   * A move has changed these items. The round goes on with its look-ups only if this package has changed the state in place. The
-   * game's own container may have replaced any inventory, and a move into a copy must show up as one that did not happen.
+   * A round goes on with its look-ups only if this package has read the items, or has changed them in place. Any call of the
+   * game's own container may have replaced inventories, and a move into a copy must show up as one that did not happen.
    */
-  changed(name: string | undefined, items: Items): void {
+  used(name: string | undefined, items: Items, use: Use): void {
+    if (!this.rounds) return
     const isOfPackage = typeof items.contents !== 'function' || directAccessTo(items as AnyContainer)
-    const isInPlace = this.isVisited && isOfPackage && name !== undefined && this.isLasting(name, items)
-    if (!isInPlace) this.rounds.drop()
+    const isHarmless = isOfPackage && (use === 'read' || (name !== undefined && this.isLasting(name, items)))
+    if (!isHarmless) this.rounds.drop()
   }
 
   private isLasting(name: string, items: Items): boolean {
     const lookup = this.ofRound()
+    if (!lookup) return false
     lookup.again ??= this.askGame()
     const again = lookup.again[name]
     return typeof again === 'object' && again !== null && objectOf(again) === objectOf(items)
   }
 
-  private ofRound(): RoundLookup {
-    return this.rounds.of(this, () => ({ named: this.askGame() }))
+  private ofRound(): RoundLookup | undefined {
+    return this.isVisited ? this.rounds?.of(this, () => ({ named: this.askGame() })) : undefined
   }
 
   inRound<Result>(visit: () => Result): Result {

@@ -16,8 +16,8 @@ export interface RoundPace {
  * Keeps the results of a game's `inventories()` while the machines of one server are visited, because asking for each
  * machine would cost the square of a chunk's size.
  *
- * The game may replace its inventories whenever its code runs. A round visits its machines synchronously, so that happens only
- * after the present job, or within a move of a container of the game's own making. Either drops all results.
+ * A round visits its machines synchronously, so the game can replace its inventories only after the present job, or within a call of
+ * a container of its own making. Either drops all results. Its other callbacks must only read, which is why this needs `defaults`.
  */
 export class RoundLookups<Result> {
   /** At most one result for each loaded save, until the end of the present job. */
