@@ -27,6 +27,8 @@ type Rank = 'players' | 'machines'
 export class EarlyLoans {
   private plan: LoanPlan<StoredItem> | undefined
   private isPlanCurrent = false
+  /** The items of which an operation has got fewer than planned, so that the later takes may find more. */
+  private readonly leftOver = new Set<StoredItem>()
   /** One object for each rank and item that the request names, by which the plan recognises it. */
   private readonly items = new Map<Storage, Map<string, StoredItem>>()
   /** At most one loan for each item, removed when it ends or the request does. */
@@ -60,10 +62,16 @@ export class EarlyLoans {
    */
   isServed(index: number, { acceptsFewer }: Changes): boolean {
     const expected = acceptsFewer && this.isPlanCurrent ? this.plan?.expected.get(index) : undefined
-    return expected?.every(({ amount, item }) => item.storage.takeable(item.key) >= -amount) === true
+    return expected?.every((change) => !this.leftOver.has(change.item) && isAtHand(change)) === true
   }
 
-  /** The request has waited for something else, such as a fresh read, whose items its later takes have to find. */
+  /** The operation at `index` has finished borrowing, and is about to write. */
+  borrowed(index: number): void {
+    for (const change of this.plan?.expected.get(index) ?? [])
+      if (!isAtHand(change)) this.leftOver.add(change.item)
+  }
+
+  /** An operation has failed, or the request has waited for something else, such as a fresh read. Its later takes may then find more. */
   outdatePlan(): void {
     this.isPlanCurrent = false
   }
@@ -164,6 +172,10 @@ export class EarlyLoans {
   private forget(item: StoredItem): void {
     if (this.loans.delete(item)) this.underWay.count -= 1
   }
+}
+
+function isAtHand({ amount, item }: PlannedOperation<StoredItem>['changes'][number]): boolean {
+  return item.storage.takeable(item.key) >= -amount
 }
 
 /** The game API has no decimals, so an amount is a number or a bigint. @throws InvalidArgumentError */

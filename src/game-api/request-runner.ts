@@ -155,8 +155,11 @@ class Attempt {
     const name = (entry as { readonly op?: unknown } | null)?.op
     const operation = OPERATIONS.get(name as string)
     // A refusal is an outcome too. A later version that resumes this request might otherwise accept the operation.
-    const refuse = (error: unknown) =>
-      operation?.kind === 'repeatable' ? this.failure(index, error) : this.refused(index, error)
+    const refuse = (error: unknown) => {
+      if (operation?.kind === 'repeatable') return this.failure(index, error)
+      this.earlyLoans.outdatePlan()
+      return this.refused(index, error)
+    }
     try {
       if (!operation)
         throw new InvalidArgumentError(
@@ -221,6 +224,7 @@ class Attempt {
     const limit = { timeoutMs: this.earlyLoans.isServed(index, changes) ? 0 : leftMs }
     await storage.withRights({ writes, acceptsFewer, ...taker }, limit, () => {
       this.borrowedMs += clock.monotonicMs() - startedMs
+      this.earlyLoans.borrowed(index)
       this.write(index, operation, input, journal)
     })
     return journal.outcomeOf(index)!

@@ -126,3 +126,26 @@ t.test('a take leaves what is deposited during the request, unless it follows a 
   ])
   t.same(amountsOf(results), ['20', '5', undefined, '7'])
 })
+
+const LEAVING_THEIR_ITEMS = {
+  'a batch that fails': {
+    op: 'batch',
+    storage: 'vault',
+    writes: ['iron', 'gold'].map((item) => ({ item, withdraw: 10 })),
+  },
+  'a take that runs out of time': move('take', 'iron', 10, { timeoutMs: 1 }),
+}
+
+for (const [name, first] of Object.entries(LEAVING_THEIR_ITEMS))
+  t.test(`a take still waits for the items that ${name} has left`, async (t) => {
+    await using mesh = new TestMesh({ roundTripMs: 20 })
+    const [holder, away, node] = [await mesh.start('a'), await mesh.start('c'), await mesh.start('b')]
+    holder.storage('vault').deposit('iron', 10)
+    away.storage('vault').deposit('gold', 10)
+    await mesh.pass(3_000)
+    mesh.crash('c')
+    await mesh.pass(10_000)
+    const operations = [first, move('take', 'iron', 10)]
+    const results = await gameOf(mesh, node).send({ client: 'game', sequence: 1, operations })
+    t.equal(results[1].amount, '10')
+  })
