@@ -4,7 +4,7 @@
 export interface World {
   mark?: string
   position?: number
-  /** What the factory has exported and the storage has yet to receive, by item. A negative count is a debt. */
+  /** What the factory has exported and the storage has yet to receive, by full item id. A negative count is a debt. */
   account: Record<string, number>
   /** The machines that import an item, by a name that stays the same. */
   importers: Record<string, { item: string; stock: number; capacity: number }>
@@ -56,18 +56,18 @@ export class Factory {
     const names = (await engine.autosaves()).map(({ name }) => name)
     const index = chosen === undefined ? names.length - 1 : names.indexOf(chosen)
     if (chosen !== undefined && index < 0) throw new Error(`there is no autosave ${chosen}`)
-    // The later autosaves contain moves that are about to be undone.
-    for (const name of names.slice(index + 1).reverse()) await engine.setAside(name)
     if (index >= 0) await engine.load(names[index]!)
-    await this.open()
+    await this.open(names.slice(index + 1))
   }
 
-  private async open(): Promise<void> {
+  private async open(laterSaves: readonly string[]): Promise<void> {
     const { engine } = this
     const { world } = engine
     const open = { op: 'saves.open', scope: { world: this.name }, mark: world.mark, position: world.position }
     let session = await this.call(open)
     while (session.pending) session = await engine.nextTick().then(() => this.call(open))
+    // The node has accepted the chosen autosave, and has undone the moves that the later ones contain.
+    for (const name of laterSaves.toReversed()) await engine.setAside(name)
     const { mark, position } = session
     Object.assign(world, { mark, position })
     for (const { amount, item } of session.corrections!) add(world, item.key, Number(amount))
@@ -83,7 +83,9 @@ export class Factory {
   async exchange(): Promise<void> {
     const { world } = this.engine
     const common = { storage: 'pool', session: world.mark }
-    const exports = Object.entries(world.account).filter(([, amount]) => amount > 0)
+    const exports = Object.entries(world.account)
+      .map(([item, amount]) => [requireFullId(item), Math.floor(amount)] as const)
+      .filter(([, amount]) => amount > 0)
     const hungry = Object.entries(world.importers).filter(([, { capacity, stock }]) => stock < capacity)
     const results = await this.send([
       ...exports.map(([item, amount]) => ({ op: 'insert', ...common, item, amount })),
@@ -99,6 +101,10 @@ export class Factory {
     for (const [item] of exports) add(world, item, -amounts.shift()!)
     for (const [, importer] of hungry) importer.stock += amounts.shift()!
     world.position = Math.max(world.position!, ...results.map(({ position = 0 }) => position))
+
+    // A mistake in an item or a name would otherwise look like a shortage.
+    const mistake = results.find(({ error }) => error?.code === 'INVALID_ARGUMENT')
+    if (mistake) throw new Error(mistake.error!.message)
   }
 
   /** Call it after each autosave. */
@@ -114,6 +120,12 @@ export class Factory {
     if (result!.error) throw new Error(result!.error.message)
     return result!
   }
+}
+
+/** Corrections come under the full id, so a debt would never meet the exports under a shorter one. */
+function requireFullId(item: string): string {
+  if (/^[^{]+:/.test(item)) return item
+  throw new Error(`${item} has no namespace; write it like factory:${item}`)
 }
 
 function add({ account }: World, item: string, amount: number): void {
