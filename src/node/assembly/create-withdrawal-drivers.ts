@@ -89,10 +89,19 @@ function driverOptions(parts: NodeParts, presence: Presence): WithdrawalDriversO
 }
 
 function rationingConditions(
-  { canWrite, capacityOf, view }: NodeParts,
+  { canWrite, capacityOf, config, view }: NodeParts,
   { name, table }: Partition,
 ): RationingConditions {
+  let hasWarned = false
   return {
+    reportOneOffs(entry, machines) {
+      if (hasWarned) return
+      hasWarned = true
+      config.logger.warn(
+        { storage: table.namespaceOf(entry).name, item: table.keyOf(entry), machines },
+        'many machines have asked for a scarce item only once, and so have missed their shares. Give the option `machine` the same name at each call of a machine',
+      )
+    },
     mayServe: (replica) => canWrite() && view.isKnown(serverOfReplica(replica), name),
     capacityOf(entry) {
       const { name: storage, totalItems } = table.namespaceOf(entry)

@@ -119,3 +119,25 @@ for (const isSpoilt of [false, true])
       delete chunks[0]!.unsaveable
     },
   )
+
+t.test(
+  'what a cheat has banked without a save takes nothing from the shares of the machines beside it',
+  async (t) => {
+    await using mesh = new TestMesh({ databaseMs: 2 })
+    const [mine, cheated, other] = [
+      await chunkServer(mesh, 'a'),
+      await chunkServer(mesh, 'b'),
+      await chunkServer(mesh, 'c'),
+    ]
+    const [farm, cheat] = [await mine(0, ['farm']), await cheated(1, ['farm'])]
+    const furnaces = [(await cheated(2, ['furnace'])).furnace, (await other(3, ['furnace'])).furnace]
+    cheat.unsaveable = cheat
+    cheat.farm[ORE] = 300
+    await grow(mesh, farm, 20)
+    for (const furnace of furnaces) furnace[ORE] = 0
+    await grow(mesh, farm, 40)
+    const got = furnaces.map((furnace) => furnace[ORE]!)
+    t.ok(areNear(got, [180, 180], 0.2), `got ${got}`)
+    delete cheat.unsaveable
+  },
+)

@@ -2,6 +2,8 @@ import t, { type Test } from 'tap'
 import { TestMesh } from '../../../src/testing/test-mesh.js'
 import { areNear, byExtract, byRecipe, byTake, COAL, Factory, Furnace, inBatchesOf, ORE } from './factory.js'
 
+const SILENT = { debug() {}, info() {}, warn() {}, error() {} }
+
 function near(t: Test, amounts: readonly number[], expected: readonly number[], part?: number): void {
   t.ok(areNear(amounts, expected, part), `got ${amounts}, and fair is ${expected}`)
 }
@@ -112,6 +114,60 @@ t.test('a machine that asks only every ten seconds is served', async (t) => {
   factory.every(10, () => factory.pool(2).tryWithdraw(ORE, 8, { machine: 'slow' }) && slow.add(8))
   await factory.run(35)
   t.strictSame(await factory.gains([slow], 40), [32])
+})
+
+t.test('so is one that asks twice in each of its long cycles', async (t) => {
+  await using mesh = new TestMesh()
+  const factory = await Factory.of(mesh, 3)
+  factory.mine(0, 10)
+  await factory.hopper(1)
+  const slow = new Furnace()
+  const ask = () => factory.pool(2).tryWithdraw(ORE, 5, { machine: 'slow' }) && slow.add(5)
+  factory.every(15, () => [ask(), mesh.after(250).then(ask)])
+  await factory.run(35)
+  t.strictSame(await factory.gains([slow], 45), [30])
+})
+
+t.test('a transaction collects a recipe of a thousand beside a hungry machine', async (t) => {
+  await using mesh = new TestMesh()
+  const factory = await Factory.of(mesh, 2)
+  factory.mine(0, 100)
+  factory.loop(0, byExtract, new Furnace(200))
+  const recipe = factory.loop(1, byRecipe({ [ORE]: 1_000 }), new Furnace(500))
+  await factory.run(60)
+  t.equal(recipe.got, 2_000)
+})
+
+t.test('a game that makes up a name for each call is warned, once', async (t) => {
+  await using mesh = new TestMesh()
+  const warnings: string[] = []
+  const logger = { ...SILENT, warn: (_: object, message: string) => void warnings.push(message) }
+  const factory = await Factory.of(mesh, 1, [{ logger }])
+  factory.mine(0, 40)
+  factory.loop(0, byExtract, new Furnace(100))
+  let calls = 0
+  factory.every(0.25, () =>
+    [1, 2, 3].map(() => factory.pool(0).tryWithdraw(ORE, 1, { machine: `call ${calls++}` })),
+  )
+  await factory.run(25)
+  t.equal(warnings.filter((message) => /same name at each call/.test(message)).length, 1)
+})
+
+t.test('a hopper may name a large item that no storage has', async (t) => {
+  await using mesh = new TestMesh()
+  const [node] = (await Factory.of(mesh, 1)).nodes
+  const place = { world: 'w', position: { x: 0, y: 0, z: 0 } }
+  const anchor = await mesh.passUntil(node!.anchors.create({ storage: 'pool', ...place }))
+  const items = [node!.item(`book{text:"${'a'.repeat(5_000)}"}`).key]
+  await mesh.passUntil(
+    node!.containerTransfers.create({ ...place, anchor: anchor.id, direction: 'output', items }),
+  )
+  const hopper = node!.containers.attach(
+    { contents: () => [], insert: () => 0, extract: () => 0 },
+    { ...place, scope: null },
+  )
+  await mesh.pass(600)
+  t.match(hopper.progress(), [{ state: 'idle' }])
 })
 
 const OBSTACLES: Record<string, (factory: Factory, furnace: Furnace) => unknown> = {
@@ -226,6 +282,28 @@ t.test('a consumer without rationing neither starves nor takes everything', asyn
   const machines = [await factory.hopper(1), await factory.hopper(2), await factory.hopper(3)]
   await factory.run(10)
   near(t, await factory.gains(machines, 40), [280, 280, 280], 0.6)
+})
+
+t.test('a trickle from a server without rationing leaves the shares even', async (t) => {
+  await using mesh = new TestMesh()
+  const factory = await Factory.of(mesh, 4, [{}, {}, {}, { rationScarceItems: false }])
+  factory.mine(0, 21)
+  factory.mine(3, 1, 10)
+  const machines = [await factory.hopper(0), await factory.hopper(1), await factory.hopper(2)]
+  await factory.run(15)
+  near(t, await factory.gains(machines, 30), [210, 210, 210], 0.15)
+})
+
+t.test('a large stock on a server that is away is no plenty', async (t) => {
+  await using mesh = new TestMesh()
+  const factory = await Factory.of(mesh, 5)
+  factory.pool(4).deposit(ORE, 1_000_000)
+  await factory.run(1)
+  mesh.crash('s4')
+  factory.mine(0, 20)
+  const machines = [0, 1, 2, 3].map((server) => factory.loop(server, byExtract))
+  await factory.run(15)
+  near(t, await factory.gains(machines, 30), [150, 150, 150, 150], 0.15)
 })
 
 t.test('the items of a producer without rationing are all delivered', async (t) => {

@@ -18,6 +18,8 @@ const MEMORY_MS = 10_000
 const DOUBTED_MS = 5_000
 /** For this long after an item has run out, its stock is taken to be all that there is to share. */
 const RUN_OUT_MS = 5_000
+/** A reserve is worth fetching only if it can cover this many withdrawals. */
+const LEAST_WITHDRAWALS = 2
 
 /**
  * Estimates the local withdrawal rate of one item as an exponentially weighted moving average. The estimate only
@@ -34,7 +36,7 @@ export class Demand {
   /** The time of the most recent demand. */
   private lastMs = Number.NEGATIVE_INFINITY
   private doubtedUntilMs = Number.NEGATIVE_INFINITY
-  /** When the storage was last seen to have none of the item, unless a poller or a transfer has wanted it since. */
+  /** When the storage was last seen to have none of the item, unless a caller that cannot wait has lacked it since. */
   private ranOutMs = Number.NEGATIVE_INFINITY
 
   constructor(nowMs: number) {
@@ -48,6 +50,12 @@ export class Demand {
     this.peak = Math.max(this.peak, this.othersPeak, Number(amount))
     this.lastMs = this.atMs
     this.doubtedUntilMs = Number.NEGATIVE_INFINITY
+  }
+
+  /** Adds a provisional withdrawal, which could not wait for its rights. */
+  overdrew(amount: Quantity, nowMs: number): void {
+    this.add(amount, nowMs)
+    this.ranOutMs = Number.NEGATIVE_INFINITY
   }
 
   /** The pollers got the rights that they asked for and spent none, so the reserve that they raised is given up. */
@@ -71,11 +79,11 @@ export class Demand {
 
   /**
    * Whether the reserve cannot be filled, because the item has just run out and its `stock` is too small for every replica to have
-   * one. The next waiting call would only take such a reserve away again. Pollers and transfers cannot wait, and so keep theirs.
+   * one. The next waiting call would only take such a reserve away again. Pollers, transfers and provisional withdrawals cannot wait, and so keep theirs.
    */
   isBeyondSupply(stock: Quantity, replicas: number, nowMs: number): boolean {
     if (stock <= 0) this.ranOutMs = nowMs
-    return nowMs - this.ranOutMs < RUN_OUT_MS && stock < Number(this.reserve(nowMs)) * replicas
+    return nowMs - this.ranOutMs < RUN_OUT_MS && stock < LEAST_WITHDRAWALS * this.peak * replicas
   }
 
   /**

@@ -58,6 +58,8 @@ export interface RationingConditions {
   mayServe(replica: ReplicaId): boolean
   /** How many of the item its storage can hold beside the other kinds. It is infinite without a capacity. */
   capacityOf(entry: EntryRow): number
+  /** Is told, every second while it holds, that very many machines have asked for the item once and never again. */
+  reportOneOffs(entry: EntryRow, machines: number): void
 }
 
 /** The replicas that can be asked for rights now. It may be a live view. */

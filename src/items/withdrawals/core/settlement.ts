@@ -125,13 +125,14 @@ export class Settlement implements RowHolder {
     if (this.rationing) partition.table.holders.add(this.rationing)
   }
 
-  private rationingPorts({ capacityOf, mayServe }: RationingConditions): RationingPorts {
+  private rationingPorts({ capacityOf, mayServe, reportOneOffs }: RationingConditions): RationingPorts {
     const { conditions, effects, entries, partition, reports, withheld } = this
     return {
       partition,
       entries,
       withheld,
       capacityOf,
+      reportOneOffs,
       reachable: () => this.reachable,
       isCertain: () => conditions.isCertain(),
       unclaimed: (entry, spender) =>
@@ -204,7 +205,7 @@ export class Settlement implements RowHolder {
     if (this.tryWithdraw(entry, amount, alsoWrite, request.caller?.scopes[0])) return { type: 'backed' }
     const attainable = this.debts.attainable(entry)
     if (attainable < amount) return { type: 'insufficient-quantity', attainable }
-    this.items.of(entry, nowMs).demand.add(amount, nowMs)
+    this.items.of(entry, nowMs).demand.overdrew(amount, nowMs)
     const replica = this.partition.ownReplica.replica
     const { caller, madeAtMs = nowMs } = request
     const withdrawal = {

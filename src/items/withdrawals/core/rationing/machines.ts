@@ -34,16 +34,16 @@ const AHEAD = { visits: 4, recent: 2 } as const
 const PEAK_MS = 20_000
 /** A machine that has gone short within this time before its latest visit is hungry. */
 const HUNGRY_MS = 6_000
-/** How long a machine may leave its due unused: for two of its pauses between visits, within these limits. */
-const PATIENCE_MS = { least: 6_000, most: 300_000 } as const
+/** How long a machine may leave its due unused: at least so long, and for two of its pauses if it asks only now and then. */
+const PATIENCE_MS = 6_000
 /** A machine that keeps asking and has left its due unused is dealt nothing for this long, in which others find those rights. */
 const PASSED_OVER_MS = 15_000
 /** Questions that follow each other so closely belong to one visit. */
 const VISIT_MS = 20
 /** A pause of this length ends a series of questions. */
 const SERIES_GAP_MS = 3_000
-/** A transaction that declines part of a larger amount than this is taken to be blocked, and not to follow a recipe. */
-const MAX_RECIPE = 256
+/** The deals that visits cause lie a millisecond further apart for each so many machines. */
+const MACHINES_PER_DEAL_GAP_MS = 16
 
 /** One machine's hunger for one item. */
 export class Machine implements Turn {
@@ -55,6 +55,9 @@ export class Machine implements Turn {
   recent = 0
   /** The highest `recent` at a look, decayed by `PEAK_MS`. */
   private peak = 0
+  hasReturned = false
+  /** Whether its amount is small enough to be a recipe's. A transaction that declines part of a larger one is taken to be blocked. */
+  mayBeRecipe = false
   /** It has left its due and stopped asking, so it is full or gone. */
   private isAbsent = false
   private passedOverUntilMs = Number.NEGATIVE_INFINITY
@@ -65,7 +68,8 @@ export class Machine implements Turn {
   /** Since when it could have spent its due. */
   private unusedMs: number
   private seriesMs: number
-  private pausesMs: readonly [number, number] = [0, 0]
+  /** The pause before its latest series of questions. */
+  private pauseMs = 0
 
   constructor(
     public want: Want,
@@ -77,11 +81,16 @@ export class Machine implements Turn {
   /** The least amount that it can use. */
   get batch(): number {
     const { amount, takes } = this.want
-    return takes === 'whole' || (this.declinesParts && amount <= MAX_RECIPE) ? amount : 1
+    return takes === 'whole' || (this.declinesParts && this.mayBeRecipe) ? amount : 1
   }
 
   get isHungry(): boolean {
     return this.askedMs - this.shortMs < HUNGRY_MS
+  }
+
+  private get patienceMs(): number {
+    const isSteady = this.askedMs - this.seriesMs >= PATIENCE_MS
+    return isSteady ? PATIENCE_MS : Math.max(PATIENCE_MS, 2 * this.pauseMs)
   }
 
   /** For how long it has kept asking, or undefined if it has paused. */
@@ -101,10 +110,13 @@ export class Machine implements Turn {
 
   asked(want: Want, nowMs: number): void {
     if (nowMs - this.askedMs > VISIT_MS) {
-      this.pausesMs = [nowMs - this.askedMs, this.pausesMs[0]]
       this.declinesParts ||= this.hasPartOnOffer
+      this.hasReturned = true
     }
-    if (this.askingForMs(nowMs) === undefined) this.seriesMs = nowMs
+    if (this.askingForMs(nowMs) === undefined) {
+      this.pauseMs = nowMs - this.askedMs
+      this.seriesMs = nowMs
+    }
     this.want = want
     this.askedMs = nowMs
     this.isAbsent = false
@@ -119,7 +131,7 @@ export class Machine implements Turn {
 
   /** It lacks another ingredient, which is on its way, and so keeps its due of this one. */
   waited(nowMs: number): void {
-    if (this.want.takes === 'whole' || this.want.amount <= MAX_RECIPE) this.unusedMs = nowMs
+    if (this.want.takes === 'whole' || this.mayBeRecipe) this.unusedMs = nowMs
   }
 
   took(amount: number, nowMs: number): void {
@@ -142,9 +154,7 @@ export class Machine implements Turn {
 
   /** Returns whether it has left its due for too long, and is dealt no more for the time being. */
   lapses(nowMs: number): boolean {
-    const {
-      patienceMs = Math.min(PATIENCE_MS.most, Math.max(PATIENCE_MS.least, 2 * Math.min(...this.pausesMs))),
-    } = this.want
+    const { patienceMs = this.patienceMs } = this.want
     if (this.due === 0 || nowMs - this.unusedMs <= patienceMs) return false
     if (nowMs - this.askedMs < patienceMs / 2) this.passedOverUntilMs = nowMs + PASSED_OVER_MS
     else this.isAbsent = true
@@ -161,6 +171,13 @@ export class Machines {
   due = 0
   /** The part of the storage's capacity that the dues may fill. */
   space = MAX_LEVEL
+  /** The scope that all of them belong to, if there is one. */
+  soleSpender: string | undefined
+  /** How many have let a due lapse without having asked a second time, and have not returned since. */
+  oneOffs = 0
+  /** What they had no room for at the latest deal. */
+  private unwanted = 0
+  private dealtMs = Number.NEGATIVE_INFINITY
 
   get size(): number {
     return this.all.size
@@ -172,6 +189,8 @@ export class Machines {
 
   asked(want: Want, nowMs: number): Machine {
     const machine = this.all.get(want.machine) ?? new Machine(want, nowMs)
+    if (this.all.size === 0) this.soleSpender = want.spender
+    else if (want.spender !== this.soleSpender) this.soleSpender = undefined
     this.all.set(want.machine, machine)
     machine.asked(want, nowMs)
     return machine
@@ -180,18 +199,6 @@ export class Machines {
   took(machine: Machine, amount: number, nowMs: number): void {
     this.lower(machine, amount)
     machine.took(amount, nowMs)
-  }
-
-  /** The scope that all machines which may be dealt to belong to, if there is one. */
-  soleSpender(nowMs: number): string | undefined {
-    let sole: string | undefined
-    for (const machine of this.all.values()) {
-      if (machine.levelAt(nowMs) === 0) continue
-      const { spender } = machine.want
-      if (spender === undefined || (sole !== undefined && spender !== sole)) return undefined
-      sole = spender
-    }
-    return sole
   }
 
   /** A satisfied machine weighs only the part of a hungry one's rate that it uses, or its neighbours would inherit the rest. */
@@ -212,7 +219,9 @@ export class Machines {
 
   /** Returns what they have no room for. */
   deal(amount: number, nowMs: number): number {
+    this.unwanted = 0
     if (amount <= 0) return 0
+    this.dealtMs = nowMs
     const machines = [...this.all.values()]
     const hands = machines.map((machine) => ({
       turn: machine,
@@ -226,7 +235,17 @@ export class Machines {
       if (given > 0) machines[place]!.dealt(given, nowMs)
       this.due += given
     }
-    return amount - (this.due - before)
+    this.unwanted = amount - (this.due - before)
+    return this.unwanted
+  }
+
+  /**
+   * As `deal`, for the visit of one machine. A deal at each visit would cost the square of their number, so many machines share
+   * one. In between, new rights wait for the next deal, unless the last one has left some over.
+   */
+  dealIfDue(amount: number, nowMs: number): number {
+    const isDue = nowMs - this.dealtMs >= Math.floor(this.all.size / MACHINES_PER_DEAL_GAP_MS)
+    return isDue ? this.deal(amount, nowMs) : this.unwanted > 0 ? amount : 0
   }
 
   /** A caller of a higher rank has taken some of the dues, and all machines bear that in proportion. */
@@ -246,7 +265,18 @@ export class Machines {
       if (isGone || machine.lapses(nowMs)) this.lower(machine, machine.due)
       if (isGone) this.all.delete(name)
     }
+    this.review(nowMs)
     return this.due < before
+  }
+
+  private review(nowMs: number): void {
+    const spenders = new Set<string | undefined>()
+    this.oneOffs = 0
+    for (const machine of this.all.values()) {
+      if (machine.levelAt(nowMs) > 0) spenders.add(machine.want.spender)
+      else if (!machine.hasReturned && machine.want.weight === undefined) this.oneOffs += 1
+    }
+    this.soleSpender = spenders.size === 1 ? [...spenders][0] : undefined
   }
 
   private levelOf(machine: Machine, nowMs: number): number {

@@ -3,17 +3,18 @@ import { Dealer, type Turn } from './dealer.js'
 import { MAX_LEVEL, type Machine, Machines, type Want } from './machines.js'
 import type { RationingPorts } from './rationing-ports.js'
 import { StandingClaims } from './standing-claims.js'
-import { DRIED_UP_MS, Suppliers } from './suppliers.js'
+import { DRIED_UP_MS, PRODUCTION_MS, Suppliers } from './suppliers.js'
 
 /** A server gets this much of its share at once, since a grant and a move cost the same whatever their amount. */
 const LUMP_MS = 3_000
-/**
- * A stock is plentiful only if it exceeds this much of the production. The rights in machines' dues stay well below that. A server
- * goes on following the item for as long after its latest shortage, since it needs that time to learn the rate of production.
- */
-const PLENTY_MS = 20_000
+/** Producers that serve no standing claims may make up to this part of the production. Their items then come as reserves. */
+const MOST_UNSERVED = 0.25
+/** Machines that keep going short for `lastsMs`, with no pause of `endsMs`, lack the item however large its stock is. */
+const FAMINE = { lastsMs: 3_000, endsMs: 6_000 } as const
 /** How long an item is followed that has run out and was never seen to be deposited. Most such items are unique. */
 const UNPRODUCED_MS = 120_000
+/** The largest amount that a transaction may collect before it takes any: so many items, or so much of the whole production. */
+const RECIPE = { items: 256, productionMs: 30_000 } as const
 /** A machine that has just asked does not make the server read all cells again. */
 const SURVEY_GAP_MS = 100
 
@@ -26,11 +27,12 @@ export class Ration {
   private readonly ownTurn: Turn = { served: 0, credit: 0 }
   /** Whether a machine here has gone short since the item was last plentiful. */
   private isShort = false
+  private readonly shortage = { sinceMs: Number.NEGATIVE_INFINITY, lastMs: Number.NEGATIVE_INFINITY }
   private isPlentiful = false
-  /** What all servers have deposited, decayed by `PLENTY_MS`, and what this one has, decayed by `LUMP_MS`. */
+  /** What all servers have deposited, decayed by `PRODUCTION_MS`, and what this one has, decayed by `LUMP_MS`. */
   private readonly recent = { everywhere: 0, here: 0 }
   /** This server's deposits that have yet to go round. All other rights here are first of all for its own machines. */
-  private undealt = 0
+  private ownDeposits = 0
   /** The rights for which nobody had room at the latest deal, and which any machine may therefore take. */
   private rest = 0
   /** When a machine last went short, or the stock was last too small. */
@@ -52,18 +54,24 @@ export class Ration {
 
   /**
    * Whether machines get their dues and nothing else, and fetch no rights by themselves. Otherwise they poll like any caller: amid
-   * plenty, where reserves are cheaper; when nothing is produced, so that the remainders come together; and beside a producer that
-   * serves no standing claims.
+   * plenty, where reserves are cheaper; when nothing is produced, so that the remainders come together; and beside large producers
+   * that serve no standing claims.
    */
   isDealt(nowMs: number): boolean {
     if (!this.isProduced(nowMs) && nowMs - this.surveyedMs >= SURVEY_GAP_MS) this.survey(nowMs)
     if (!this.isProduced(nowMs) || this.isPlentiful || !this.ports.isCertain()) return false
-    return this.isShort ? this.suppliers.areServing(nowMs) : this.claims.size > 0
+    if (!this.isShort) return this.claims.size > 0
+    return this.suppliers.unservedProduction(nowMs) <= MOST_UNSERVED * this.recent.everywhere
   }
 
   /** Whether the item has been deposited within that time. */
   isProduced(nowMs: number, withinMs = DRIED_UP_MS): boolean {
     return nowMs - this.producedMs < withinMs
+  }
+
+  /** Whether any machine, here or elsewhere, is waiting for the next deposit. */
+  get isAwaited(): boolean {
+    return this.isShort || this.claims.size > 0
   }
 
   get wasEverProduced(): boolean {
@@ -81,7 +89,7 @@ export class Ration {
   }
 
   deposited(amount: number, nowMs: number): void {
-    this.undealt += amount
+    this.ownDeposits += amount
     this.recent.here += amount
     this.produced(amount, nowMs)
   }
@@ -92,16 +100,19 @@ export class Ration {
    */
   allow(want: Want, held: number, nowMs: number): { machine: Machine; allowed: number } {
     const machine = this.machines.asked(want, nowMs)
+    machine.mayBeRecipe =
+      want.amount <= Math.max(RECIPE.items, (this.recent.everywhere * RECIPE.productionMs) / PRODUCTION_MS)
     let allowed = held
     // The items of a save that fails are of no use to anybody but the machines in that save.
     if (held > 0 && this.isDealt(nowMs) && !this.ownsFailingShare(want, held)) {
-      const free = this.dealHere(nowMs)
-      allowed = Math.min(held, machine.due + (this.claims.size > 0 ? Math.min(free, this.rest) : free))
+      const spare = this.spare(nowMs)
+      allowed = Math.min(held, machine.due + spare)
     }
     machine.answered(allowed, nowMs)
     if (allowed < want.amount) {
       this.isShort = this.needsDeal = true
-      this.lackedMs = nowMs
+      if (nowMs - this.shortage.lastMs >= FAMINE.endsMs) this.shortage.sinceMs = nowMs
+      this.lackedMs = this.shortage.lastMs = nowMs
     }
     return { machine, allowed }
   }
@@ -113,7 +124,8 @@ export class Ration {
 
   /** The rights that no machine wants. */
   spare(nowMs: number): number {
-    const free = this.dealHere(nowMs)
+    const { common, own } = this.freeRights(nowMs)
+    const free = common + this.machines.dealIfDue(own, nowMs)
     return this.claims.size > 0 ? Math.min(free, this.rest) : free
   }
 
@@ -122,10 +134,10 @@ export class Ration {
     const { claims, entry, ports } = this
     this.needsDeal = false
     if (!ports.isCertain()) return
-    const free = this.dealHere(nowMs)
+    const { common, own } = this.freeRights(nowMs)
+    const free = common + this.machines.deal(own, nowMs)
     this.rest = free > 0 && claims.size > 0 ? this.dealRound(free, nowMs) : free
-    const unsaved =
-      this.rest === 0 && this.isDealt(nowMs) ? ports.withheld.from(entry, this.spender(nowMs)) : 0
+    const unsaved = this.rest === 0 && this.isDealt(nowMs) ? ports.withheld.from(entry, this.spender) : 0
     if (unsaved <= 0) return
     ports.withheld.hasten(entry, unsaved, false)
     // A save that is not yet due has to be asked for again.
@@ -155,7 +167,7 @@ export class Ration {
       if (granted > 0) others[place]!.grant(granted)
       dealt += granted
     }
-    this.undealt = Math.max(0, this.undealt - dealt)
+    this.ownDeposits = Math.max(0, this.ownDeposits - dealt)
     return amount - dealt
   }
 
@@ -164,7 +176,7 @@ export class Ration {
     const { claims, entry, machines, ports, recent, suppliers } = this
     const elapsedMs = nowMs - this.lookedMs
     this.lookedMs = nowMs
-    recent.everywhere *= Math.exp(-elapsedMs / PLENTY_MS)
+    recent.everywhere *= Math.exp(-elapsedMs / PRODUCTION_MS)
     recent.here *= Math.exp(-elapsedMs / LUMP_MS)
     const hasLapsed = machines.age(elapsedMs, nowMs)
     this.survey(nowMs)
@@ -178,7 +190,8 @@ export class Ration {
     }
     if (this.needsDeal || hasLapsed) this.deal(nowMs)
     if (claims.size > 0) return true
-    if (this.isPlentiful) return nowMs - this.lackedMs < PLENTY_MS
+    // The verdict of plenty may be premature until the rate of production is known.
+    if (this.isPlentiful) return nowMs - this.lackedMs < PRODUCTION_MS
     if (!this.wasEverProduced && ports.entries.total(entry) <= 0) return nowMs - this.lackedMs < UNPRODUCED_MS
     this.lackedMs = nowMs
     return machines.size > 0
@@ -188,7 +201,10 @@ export class Ration {
   claim(nowMs: number, appetite = this.machines.appetite(nowMs)): void {
     const { entry, ports, suppliers } = this
     const { table } = ports.partition
-    for (const [to, ask] of suppliers.claims(appetite, ports.reachable(), nowMs))
+    // A holder counts all of this server's rights against the level, also those that a failing save keeps from its machines.
+    const useless = appetite.level > 0 ? Number(ports.withheld.unsaved(entry).failing) : 0
+    const level = Math.min(MAX_LEVEL, appetite.level + useless)
+    for (const [to, ask] of suppliers.claims({ ...appetite, level }, ports.reachable(), nowMs))
       ports.ask(to, {
         storage: table.namespaceOf(entry).name,
         item: table.keyOf(entry),
@@ -197,26 +213,25 @@ export class Ration {
       })
   }
 
-  /** Gives the machines here the rights that are theirs, and returns the free ones that remain. */
-  private dealHere(nowMs: number): number {
+  /** Divides the rights beyond the dues into those that go round, and those that the machines here get first. */
+  private freeRights(nowMs: number): { common: number; own: number } {
     const { claims, entry, machines, ports } = this
-    const spender = this.spender(nowMs)
+    const spender = this.spender
     const rights = Math.min(Number.MAX_SAFE_INTEGER, Math.max(0, Number(ports.unclaimed(entry, spender))))
     machines.trimTo(rights)
     const free = rights - machines.due
     const unsaved = Number(ports.withheld.from(entry, spender))
-    this.undealt = Math.min(this.undealt, free + unsaved)
-    if (claims.size === 0) return machines.deal(free, nowMs)
+    this.ownDeposits = Math.min(this.ownDeposits, free + unsaved)
+    if (claims.size === 0) return { common: 0, own: free }
     // Unless its rights come from other producers, a holder also keeps the floor out of its own machines' dues.
     const floor = this.recent.here >= 1 || !this.isProduced(nowMs) ? claims.floor : 0
-    const common = Math.min(free, floor + Math.max(0, this.undealt - unsaved))
-    return common + machines.deal(free - common, nowMs)
+    const common = Math.min(free, floor + Math.max(0, this.ownDeposits - unsaved))
+    return { common, own: free - common }
   }
 
   /** Machines that share one save and have no other rival need not wait until it is stored. */
-  private spender(nowMs: number): string | undefined {
-    const mayShare = this.claims.size === 0 && this.ports.withheld.from(this.entry) > 0
-    return mayShare ? this.machines.soleSpender(nowMs) : undefined
+  private get spender(): string | undefined {
+    return this.claims.size === 0 ? this.machines.soleSpender : undefined
   }
 
   private ownsFailingShare({ spender }: Want, held: number): boolean {
@@ -257,7 +272,10 @@ export class Ration {
     const stock = total - (level > 0 ? floor : claims.size > 0 ? claims.floor : 0)
     // No deposit can complete a batch in a full storage, so polls have to bring its parts together.
     const isJammed = batch > 1 && total >= capacity
-    this.isPlentiful =
-      isJammed || (stock > 0 && stock >= recent.everywhere && stock >= level * servers + claims.level)
+    // A stock is of no use if its server is away, or if it belongs to a save that fails.
+    const { lastMs, sinceMs } = this.shortage
+    const isFamine = nowMs - lastMs < FAMINE.endsMs && lastMs - sinceMs >= FAMINE.lastsMs
+    const isLarge = stock > 0 && stock >= recent.everywhere && stock >= level * servers + claims.level
+    this.isPlentiful = isJammed || (isLarge && !isFamine)
   }
 }

@@ -25,5 +25,6 @@ export interface RationingPorts {
   /** How many more rights the request may be granted. */
   readonly owed: (entry: EntryRow, to: ReplicaId, ask: BorrowAsk) => Quantity
   readonly grant: (entry: EntryRow, to: ReplicaId, ask: BorrowAsk, most: number) => void
+  readonly reportOneOffs: (entry: EntryRow, machines: number) => void
   readonly ask: (to: ReplicaId, ask: BorrowAsk) => void
 }

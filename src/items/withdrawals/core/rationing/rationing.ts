@@ -15,13 +15,15 @@ import type { RationingPorts } from './rationing-ports.js'
 
 /** The interval at which each item is looked at. */
 const ROUND_MS = 1_000
-/** Further items, and further machines, are not rationed, and borrow like any caller. A machine counts once for each item. */
+/** Further items are not rationed, and further machines take whatever rights are here. A machine counts once for each item. */
 export const MAX_RATIONED = { items: 10_000, machines: 100_000 } as const
 const LOOKS_PER_TICK = 1_024
 /** A deal in the turn after its deposit shares that cell's write, so a turn makes many. */
 const DEALS_PER_TURN = 256
-/** A machine keeps its other ingredients while it lacks one that has been deposited within this time. */
+/** An item that has been deposited within this time is expected again, so a machine that lacks it keeps its other ingredients. */
 const AWAITED_MS = 60_000
+/** So many machines of one item that have asked only once suggest a game that makes up a name for each call. */
+const SUSPICIOUS_ONE_OFFS = 100
 /** A machine that has lacked an ingredient so lately is taken to lack it still. */
 const WAITING_MS = 3_000
 /**
@@ -49,9 +51,13 @@ export class Rationing implements RowHolder {
 
   constructor(private readonly ports: RationingPorts) {}
 
-  /** Rights that are set aside must not go to a keeper as idle ones. */
+  /** Dues must not go to a keeper as idle rights, and a storage that fell asleep between two deposits would lose its claims. */
   needs(entry: EntryRow): boolean {
-    return (this.rations.get(entry)?.machines.due ?? 0) > 0
+    const ration = this.rations.get(entry)
+    return (
+      ration !== undefined &&
+      (ration.machines.due > 0 || (ration.isAwaited && ration.isProduced(this.roundMs, AWAITED_MS)))
+    )
   }
 
   forget(entry: EntryRow): void {
@@ -208,6 +214,8 @@ export class Rationing implements RowHolder {
     const before = ration.machines.size
     const isKept = this.ports.entries.current(entry) === entry && ration.look(nowMs)
     this.machineCount -= before - ration.machines.size
+    if (ration.machines.oneOffs >= SUSPICIOUS_ONE_OFFS)
+      this.ports.reportOneOffs(entry, ration.machines.oneOffs)
     if (ration.wasEverProduced) this.unproduced.delete(entry)
     if (!isKept) this.forget(entry)
   }

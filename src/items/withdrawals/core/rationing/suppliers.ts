@@ -13,6 +13,8 @@ import { REMEMBERED_MS } from './machines.js'
 export const SERVED_MS = 10_000
 /** An item that nobody has deposited for this long is no longer being produced. */
 export const DRIED_UP_MS = 15_000
+/** The time constant with which sums of deposits decay. Such a sum is therefore twenty seconds of a steady production. */
+export const PRODUCTION_MS = 20_000
 /** The interval at which claims are renewed while they are being served, and at which idle holders are sought. */
 const RENEW_MS = 6_000
 /** A claim's target lies this many levels ahead, which outlasts its renewal. */
@@ -28,6 +30,8 @@ interface Supplier {
   /** When it was last seen to deposit the item, and to deposit it or leave it idle. */
   producedMs: number
   activeMs: number
+  /** Its deposits as of `producedMs`, decayed by `PRODUCTION_MS`. */
+  production: number
   /** When it last took a standing claim for a reserve, as a server without rationing does. */
   answeredMs: number
   sent?: StandingAsk & { readonly granted: Quantity; readonly atMs: number }
@@ -54,11 +58,12 @@ export class Suppliers {
     this.deposits = this.readDeposits()
   }
 
-  /** Whether all present producers serve standing claims. */
-  areServing(nowMs: number): boolean {
-    for (const { answeredMs, producedMs } of this.all.values())
-      if (nowMs - producedMs < DRIED_UP_MS && nowMs - answeredMs < 3 * RENEW_MS) return false
-    return true
+  /** What those that serve no standing claims have deposited, decayed by `PRODUCTION_MS`. */
+  unservedProduction(nowMs: number): number {
+    let sum = 0
+    for (const supplier of this.all.values())
+      if (nowMs - supplier.answeredMs < 3 * RENEW_MS) sum += productionOf(supplier, nowMs)
+    return sum
   }
 
   /** Returns what other replicas have deposited since the latest call. */
@@ -70,7 +75,9 @@ export class Suppliers {
       const more = Number(subtractQuantities(deposited, before.get(replica) ?? 0))
       if (more <= 0) continue
       produced += more
-      this.noteActive(replica, nowMs).producedMs = nowMs
+      const supplier = this.noteActive(replica, nowMs)
+      supplier.production = productionOf(supplier, nowMs) + more
+      supplier.producedMs = nowMs
     }
     return produced
   }
@@ -140,7 +147,12 @@ export class Suppliers {
 
   private noteActive(replica: ReplicaId, nowMs: number): Supplier {
     this.hasNewcomer ||= !this.all.has(replica)
-    const supplier = this.all.get(replica) ?? { producedMs: NEVER, activeMs: NEVER, answeredMs: NEVER }
+    const supplier = this.all.get(replica) ?? {
+      production: 0,
+      producedMs: NEVER,
+      activeMs: NEVER,
+      answeredMs: NEVER,
+    }
     supplier.activeMs = nowMs
     this.all.set(replica, supplier)
     return supplier
@@ -165,6 +177,10 @@ export class Suppliers {
     const { entry, partition } = this
     return grantedInAll(partition, entry, supplier, partition.ownReplica.replica, known)
   }
+}
+
+function productionOf({ producedMs, production }: Supplier, nowMs: number): number {
+  return production * Math.exp((producedMs - nowMs) / PRODUCTION_MS)
 }
 
 function isSameInterval(oneMs: number, otherMs: number): boolean {

@@ -2,6 +2,7 @@ import t from 'tap'
 import { encodeMessage } from '../../../../../src/base/codec/encode.js'
 import { asksFromTuple, asksToTuple } from '../../../../../src/items/withdrawals/borrow-messages.js'
 import { Demand } from '../../../../../src/items/withdrawals/core/demand.js'
+import { Dealer } from '../../../../../src/items/withdrawals/core/rationing/dealer.js'
 import { REMEMBERED_MS } from '../../../../../src/items/withdrawals/core/rationing/machines.js'
 import { MAX_RATIONED } from '../../../../../src/items/withdrawals/core/rationing/rationing.js'
 import { Settlement } from '../../../../../src/items/withdrawals/core/settlement.js'
@@ -16,7 +17,7 @@ function server(mayServe = () => true) {
   partition.writeAs(SELF)
   const settlement = new Settlement(partition, undefined, {
     ...ALL_CERTAIN,
-    rationing: { mayServe, capacityOf: () => Number.POSITIVE_INFINITY },
+    rationing: { mayServe, capacityOf: () => Number.POSITIVE_INFINITY, reportOneOffs() {} },
   })
   settlement.setReachable(new Set([OTHER]))
   const { own, table } = partition
@@ -106,6 +107,18 @@ t.test(
   },
 )
 
+t.test('the visits of many machines share one deal', async (t) => {
+  const { deposit, lack, partition, rationing } = server()
+  const entry = partition.table.entry(partition.table.namespace(CellKind.counter, 'pool'), 'ore')
+  const names = Array.from({ length: 500 }, (_, machine) => `furnace ${machine}`)
+  for (const name of names) lack('ore', name)
+  deposit(1_500)
+  const deals = t.capture(Dealer.prototype, 'deal', Dealer.prototype.deal)
+  const allowed = names.map((machine) => rationing.allow(entry, { machine, amount: 1, takes: 'any' }, 1, 0))
+  t.strictSame(new Set(allowed), new Set([1]))
+  t.equal(deals().length, 1)
+})
+
 t.test('the bytes of a standing claim', async (t) => {
   const standing = { weight: 1.5, level: 256, batch: 64, floor: 5 }
   const ask = { storage: 'pool', item: 'ore', target: 1_024, purpose: 'reserve', known: 7, standing } as const
@@ -118,17 +131,20 @@ t.test('the bytes of a standing claim', async (t) => {
 })
 
 t.test(
-  'no reserve is fetched of an item that has just run out, unless all can have one or a poller needs it',
+  'no reserve is fetched of an item that has just run out, unless all can have one or its caller cannot wait',
   async (t) => {
     const demand = new Demand(0)
     demand.add(100, 0)
     t.notOk(demand.isBeyondSupply(50, 8, 0))
     t.ok(demand.isBeyondSupply(0, 8, 0))
     t.ok(demand.isBeyondSupply(500, 8, 1_000))
-    t.notOk(demand.isBeyondSupply(800, 8, 1_000))
+    t.notOk(demand.isBeyondSupply(1_600, 8, 1_000))
     t.notOk(demand.isBeyondSupply(50, 8, 5_000))
     t.ok(demand.isBeyondSupply(0, 8, 6_000))
     demand.keep(10, 6_000)
     t.notOk(demand.isBeyondSupply(50, 8, 6_000))
+    t.ok(demand.isBeyondSupply(0, 8, 7_000))
+    demand.overdrew(1, 7_000)
+    t.notOk(demand.isBeyondSupply(50, 8, 7_000))
   },
 )
