@@ -12,7 +12,7 @@ export const COVERING = wordsOf(`
   backends+keepers:2 worlds+keepers:1 keeper-upkeep:3 keeper-retirement:8 renamed-saves+keepers:3 ageing:8
   older-releases:2 disposables:3 histories:1 backups:6 mixed+beats:4 take-overs+keepers+beats:4
   withdrawals+beats:2 fair+beats:2 containers+beats:2 backups+beats:2 histories+beats:1
-  older-releases+beats:1 deals:28 cheats:4 storage-mod:20 chests+rationing:2
+  older-releases+beats:1 deals:28 cheats:4 storage-mod:20 chests+rationing:2 factory:6
   mixed+keepers:1 withdrawals+keepers:1 chests+keepers:1 containers+keepers:1 transfers+keepers:1
   renames+keepers:1 freeing+keepers:1 claimed-saves+keepers:1 requests+keepers:1 membership+keepers:1
   crossings+keepers:1
@@ -25,7 +25,7 @@ export const FRESH = wordsOf(`
   mixed+packs:4 deals:8 cheats:8 storage-mod:20
   chests+rationing:6 chests+keepers+rationing:2 containers+rationing:3 containers+keepers+beats+rationing:3
   transfers+rationing:2 crossings+rationing:2 withdrawals+rationing:2 requests+rationing:2 cheats+rationing:3
-  others:2
+  factory:6 others:2
 `)
 
 /** The gate runs the first seed of every workload and variant. */

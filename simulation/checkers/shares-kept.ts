@@ -3,12 +3,14 @@ import { SHARED_PARTITION } from '../../src/durable/commit/partitions.js'
 import { inspect, type NodeInspection } from '../../src/node/inspect.js'
 import { CellKind } from '../../src/state/model/cell.js'
 import { DEPOT, EXCHANGE, hasCheats, KIT } from '../run/dealers.js'
+import { POOL } from '../run/for-factory.js'
 import type { Run } from '../run/run.js'
 import type { Checker } from './checker.js'
 
 /** A server always holds the rights that the undos of all its sessions need, and no insertion ever becomes a correction (U15). */
 export function sharesKept(run: Run): Checker {
-  if (!hasCheats(run)) return { invariants: ['U15'] }
+  const isFactory = run.options.workload === 'factory'
+  if (!hasCheats(run) && !isFactory) return { invariants: ['U15'] }
   run.probes.on('insertionReconciled', (event, server) => {
     run.checked('U15')
     if (!event.isUndone) run.fail('U15', `an insertion of ${event.scope} becomes a correction`, server)
@@ -16,15 +18,26 @@ export function sharesKept(run: Run): Checker {
   return {
     invariants: ['U15'],
     observe() {
-      for (const { node, number } of run.members) if (node) requireRights(run, inspect(node), number)
+      // A move keeps the name that its item had, so the undos of a renamed item cannot be matched with its rights.
+      const [storages, items] = isFactory
+        ? [[POOL], run.items.filter((item) => !run.renamed.has(item))]
+        : [[DEPOT, EXCHANGE], Object.keys(KIT)]
+      for (const { node, number } of run.members)
+        if (node) requireRights(run, inspect(node), number, storages, items)
     },
   }
 }
 
-function requireRights(run: Run, node: NodeInspection, server: number): void {
+function requireRights(
+  run: Run,
+  node: NodeInspection,
+  server: number,
+  storages: readonly string[],
+  items: readonly string[],
+): void {
   const { own, table } = node.partitions.get(SHARED_PARTITION)!
-  for (const storage of [DEPOT, EXCHANGE])
-    for (const item of Object.keys(KIT)) {
+  for (const storage of storages)
+    for (const item of items) {
       const entry = table.awakeNamespace(CellKind.counter, storage)?.entries.get(item)
       if (entry === undefined) continue
       const needed = neededByAll(node, storage, item)

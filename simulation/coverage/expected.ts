@@ -196,6 +196,14 @@ export const EXPECTED = {
     'cut defeated': 'must occur',
     'cut after a crash': 'must occur',
   },
+  factory: {
+    'consumer blocked': 'must occur',
+    'consumer dead': 'must occur',
+    'consumer cut off': 'must occur',
+    'server without rationing': 'must occur',
+    departure: 'must occur',
+    retirement: 'must occur',
+  },
   rollbacks: { 'settled save returned': 'must occur' },
   dormancy: {
     'crash while packing at a stop': 'must occur',
@@ -403,6 +411,8 @@ export const EXPECTED = {
     W20: 'must occur',
     W21: 'must occur',
     W22: 'must occur',
+    W25: 'must occur',
+    W26: 'must occur',
     X1: 'must occur',
     X2: 'must occur',
     X3: 'must occur',

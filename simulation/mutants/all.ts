@@ -24,6 +24,7 @@ import { loneServerMutants } from './lone-servers.js'
 import { longLivesMutants } from './long-lives.js'
 import type { Mutant } from './mutant.js'
 import { olderCopyMutants } from './older-copies.js'
+import { rationingMutants } from './rationing.js'
 import { renameMutants } from './renames.js'
 import { replicationMutants } from './replication.js'
 import { retirementMutants } from './retirements.js'
@@ -83,6 +84,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...dealMutants,
   ...shareMutants,
   ...storageModMutants,
+  ...rationingMutants,
   ...worldMutants,
   ...trustMutants,
   ...backendMutants,

@@ -4,6 +4,7 @@
  */
 export const FIRST_SEEDS: Readonly<Record<string, number>> = {
   'a-backed-withdrawal-may-overdraw': 4,
+  'a-blocked-machine-is-dealt-its-share-for-ever': 3,
   'a-closed-link-is-taken-for-a-crash': 6,
   'a-compensation-returns-one-item-more': 11,
   'a-cut-has-the-clean-mark-of-a-logout': 5,

@@ -56,7 +56,7 @@ export function pageOf(result: RunResult): string {
         (options.keepers && KEEPER_VARIANTS.has(`${options.workload}+keepers`) ? '+keepers' : '') +
         (options.variant ? `+${options.variant}` : '') +
         (options.beats ? WITH_BEATS : '') +
-        (options.rationingServers ? WITH_RATIONING : ''),
+        (options.rationingServers && options.workload !== 'factory' ? WITH_RATIONING : ''),
       'trace hash': traceHash,
       servers: String(options.names.length),
       operations: String(result.operations),

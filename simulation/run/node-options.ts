@@ -1,6 +1,6 @@
 import type { MeshNodeOptions } from '../../src/node/config/config.js'
 import { kindFor, splitOptions } from '../../src/server/settings.js'
-import { DEALERS_GAME, hasCheats } from './dealers.js'
+import { DEALERS_GAME } from './dealers.js'
 import { worldsAtStart } from './for-worlds.js'
 import { RESOLVERS } from './resolvers.js'
 import type { Run } from './run.js'
@@ -37,10 +37,10 @@ export function nodeOptions(run: Run, server: number, generation: number): MeshN
       retireAfterMs: options.disposables.retireAfterMs,
     }),
     ...((options.ledgers[server] || options.hasDesk || READ_LEDGERS.has(options.workload)) && { ledger: {} }),
-    ...(['ageing', 'cheats', 'deals', 'older-releases'].includes(options.workload) && {
+    ...(['ageing', 'cheats', 'deals', 'factory', 'older-releases'].includes(options.workload) && {
       logger: judgingLogger(run, server),
     }),
-    ...(['cheats', 'deals'].includes(options.workload) && ofGameServer(run, server)),
+    ...(['cheats', 'deals', 'factory'].includes(options.workload) && ofGameServer(run, server)),
     ...(run.rationing.has(server) && { rationScarceItems: true }),
     ...options.node,
     resolver: RESOLVERS[options.resolvers[server]!],
@@ -62,7 +62,7 @@ function ofGameServer(run: Run, server: number): Partial<MeshNodeOptions> {
       | 'rationScarceItems'
       | 'withholdUnsaved'
     >
-  >({ ...DEALERS_GAME, defaults: hasCheats(run) ? '0.9' : undefined })
+  >({ ...DEALERS_GAME, defaults: run.options.workload === 'deals' ? undefined : '0.9' })
   return { ...rest, ...kindFor({ found: run.options.keepers!.includes(server) }) }
 }
 

@@ -9,6 +9,7 @@ import { forAlteredCells, HARMLESS_FAULTS } from './for-altered-cells.js'
 import { forBackends, forMoves } from './for-backends.js'
 import { DEALS_SERVERS, forDeals } from './for-deals.js'
 import { forDisposables } from './for-disposables.js'
+import { FACTORY_SERVERS, forFactory } from './for-factory.js'
 import { forFounders } from './for-founders.js'
 import { forFreeing } from './for-freeing.js'
 import { forHistories } from './for-histories.js'
@@ -87,6 +88,7 @@ export const WORKLOAD_SHAPES: Readonly<Record<string, Shape>> = {
   'copy-hunt': { adjust: using('copies', forCopyHunt) },
   crossings: { adjust: steps(withoutForgetting, strong, using('crossings', forCrossings)) },
   expiry: { adjust: using('expiry', forExpiry) },
+  factory: { servers: FACTORY_SERVERS, adjust: steps(forSaves, strong, using('factory', forFactory)) },
   fair: ofSaves,
   // Under a flood of writes only links that stall are of interest: other faults would break them too soon.
   flood: { servers: 3, weather: () => ({ ...NO_FAULTS, partition: 4, 'slow-link': 24 }) },

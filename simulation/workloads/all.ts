@@ -14,6 +14,7 @@ import { cheats, deals } from './deals/deals.js'
 import { disposables } from './disposables/disposables.js'
 import { events } from './events.js'
 import { expiry } from './expiry.js'
+import { factory } from './factory/factory.js'
 import { fair } from './fair.js'
 import { formerHunt } from './former-hunt.js'
 import { founders } from './founders.js'
@@ -137,5 +138,6 @@ export const WORKLOADS: ReadonlyMap<string, Workload> = new Map(
     deals,
     cheats,
     storageMod,
+    factory,
   ].map((workload) => [workload.name, workload]),
 )

@@ -50,7 +50,7 @@ export function restartWhenRetired(run: Run, server: Server<MeshNode>, node: Mes
 }
 
 /** Its next start begins as a new server. A founder that does must ask, for the group has answered. */
-function beginAgain(run: Run, server: Server<MeshNode>): void {
+export function beginAgain(run: Run, server: Server<MeshNode>): void {
   server.kill()
   run.strong.answered()
   run.cluster.diskReplaced(server.number, undefined)

@@ -5,7 +5,7 @@ import { CellKind } from '../../src/state/model/cell.js'
 import type { Run } from '../run/run.js'
 import { allNamespaces } from '../run/sleep-sooner.js'
 import { partitionsOf } from '../withdrawals/provisionals.js'
-import { comeAbout, inTurn, TIMEOUT_MS } from './come-about.js'
+import { inTurn, TIMEOUT_MS, untilItComesAbout } from './come-about.js'
 import { withdrawals } from './withdrawals.js'
 import type { Workload } from './workload.js'
 
@@ -54,13 +54,18 @@ export function beginRenames(run: Run): void {
 
 /** In the end both names are one kind of item on every server, and all of it is stored under the new one (C4). */
 export function finishRenames(run: Run): void {
+  void untilRenamed(run)
+}
+
+/** The same for a story that goes on afterwards. */
+export function untilRenamed(run: Run): Promise<void> {
   const steps = [...run.renamed].map(([from, to]) => rename(from, to))
   let areRenamed = false
   inTurn(run, steps, () => {
     areRenamed = true
   })
   const whyNot = () => (areRenamed ? whatIsLeft(run) : 'not all are renamed yet')
-  comeAbout(run, 'C4', 'not one kind of item', MOVED_WITHIN_MS, whyNot)
+  return untilItComesAbout(run, 'C4', 'not one kind of item', MOVED_WITHIN_MS, whyNot)
 }
 
 function rename(from: string, to: string): (node: MeshNode) => Promise<unknown> {
