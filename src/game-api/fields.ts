@@ -7,9 +7,7 @@ import { MAX_ITEM_PATTERNS, MAX_ITEM_PATTERNS_LENGTH } from '../consensus/regist
 import { MAX_SCOPES_OF_OPERATION } from '../durable/checkpoints/scope.js'
 import { MAX_ACTOR_LENGTH } from '../durable/ledger/entry.js'
 import { MAX_CLIENT_NAME_LENGTH, MAX_INSTANCE_LENGTH } from '../durable/requests/request-part.js'
-
-/** As the library's option `machine` allows. */
-const MAX_MACHINE_LENGTH = 256
+import { MAX_MACHINE_LENGTH } from '../items/withdrawals/withdraw-options.js'
 
 /** The longest time for which a game may let an operation or a poll wait, in milliseconds. */
 export const MAX_GAME_WAIT_MS = 60_000

@@ -115,7 +115,7 @@ export function checkBorrowOptions(
   return { limit: { timeoutMs, signal }, operation }
 }
 
-const MAX_MACHINE_LENGTH = 256
+export const MAX_MACHINE_LENGTH = 256
 
 /** Separates the name of the machine from the other options, which the caller goes on to check. @throws InvalidArgumentError */
 export function splitMachine<Options extends MachineOption>(

@@ -2,15 +2,14 @@ import type { EntryRow } from '../../../../state/model/rows.js'
 import { Dealer, type Turn } from './dealer.js'
 import { MAX_LEVEL, type Machine, Machines, type Want } from './machines.js'
 import type { RationingPorts } from './rationing-ports.js'
+import { Scarcity } from './scarcity.js'
 import { StandingClaims } from './standing-claims.js'
-import { DRIED_UP_MS, PRODUCTION_MS, Suppliers } from './suppliers.js'
+import { PRODUCTION_MS, Suppliers } from './suppliers.js'
 
 /** A server gets this much of its share at once, since a grant and a move cost the same whatever their amount. */
 const LUMP_MS = 3_000
 /** Producers that serve no standing claims may make up to this part of the production. Their items then come as reserves. */
 const MOST_UNSERVED = 0.25
-/** Machines that keep going short for `lastsMs`, with no pause of `endsMs`, lack the item however large its stock is. */
-const FAMINE = { lastsMs: 3_000, endsMs: 6_000 } as const
 /** How long an item is followed that has run out and was never seen to be deposited. Most such items are unique. */
 const UNPRODUCED_MS = 120_000
 /** The largest amount that a transaction may collect before it takes any: so many items, or so much of the whole production. */
@@ -21,23 +20,19 @@ const SURVEY_GAP_MS = 100
 /** Divides one item between the machines of this server and the standing claims of others. */
 export class Ration {
   readonly machines = new Machines()
+  readonly scarcity = new Scarcity()
   readonly suppliers: Suppliers
   readonly claims: StandingClaims
   private readonly dealer = new Dealer()
   private readonly ownTurn: Turn = { served: 0, credit: 0 }
-  /** Whether a machine here has gone short since the item was last plentiful. */
-  private isShort = false
-  private readonly shortage = { sinceMs: Number.NEGATIVE_INFINITY, lastMs: Number.NEGATIVE_INFINITY }
-  private isPlentiful = false
-  /** What all servers have deposited, decayed by `PRODUCTION_MS`, and what this one has, decayed by `LUMP_MS`. */
-  private readonly recent = { everywhere: 0, here: 0 }
+  /** What this server has deposited, decayed by `LUMP_MS`. */
+  private ownProduction = 0
   /** This server's deposits that have yet to go round. All other rights here are first of all for its own machines. */
   private ownDeposits = 0
   /** The rights for which nobody had room at the latest deal, and which any machine may therefore take. */
   private rest = 0
-  /** When a machine last went short, or the stock was last too small. */
+  /** When the stock was last too small. */
   private lackedMs: number
-  private producedMs = Number.NEGATIVE_INFINITY
   private surveyedMs = Number.NEGATIVE_INFINITY
   private needsSurvey = false
   private needsDeal = false
@@ -58,29 +53,22 @@ export class Ration {
    * that serve no standing claims.
    */
   isDealt(nowMs: number): boolean {
-    if (!this.isProduced(nowMs) && nowMs - this.surveyedMs >= SURVEY_GAP_MS) this.survey(nowMs)
-    if (!this.isProduced(nowMs) || this.isPlentiful || !this.ports.isCertain()) return false
-    if (!this.isShort) return this.claims.size > 0
-    return this.suppliers.unservedProduction(nowMs) <= MOST_UNSERVED * this.recent.everywhere
-  }
-
-  /** Whether the item has been deposited within that time. */
-  isProduced(nowMs: number, withinMs = DRIED_UP_MS): boolean {
-    return nowMs - this.producedMs < withinMs
+    const { scarcity } = this
+    // The first deposit after a pause must not wait for the next look, or the machines would borrow each other's dues.
+    if (!scarcity.isProduced(nowMs) && nowMs - this.surveyedMs >= SURVEY_GAP_MS) this.survey(nowMs)
+    if (!scarcity.isProduced(nowMs) || scarcity.isPlentiful || !this.ports.isCertain()) return false
+    if (!scarcity.isShort) return this.claims.size > 0
+    return this.suppliers.unservedProduction(nowMs) <= MOST_UNSERVED * scarcity.production
   }
 
   /** Whether any machine, here or elsewhere, is waiting for the next deposit. */
   get isAwaited(): boolean {
-    return this.isShort || this.claims.size > 0
-  }
-
-  get wasEverProduced(): boolean {
-    return this.producedMs > Number.NEGATIVE_INFINITY
+    return this.scarcity.isShort || this.claims.size > 0
   }
 
   /** Whether a claim should go out before the next round. */
   get isPressing(): boolean {
-    return this.isShort && this.suppliers.hasNewcomer
+    return this.scarcity.isShort && this.suppliers.hasNewcomer
   }
 
   /** Another server has written to the item. */
@@ -90,7 +78,7 @@ export class Ration {
 
   deposited(amount: number, nowMs: number): void {
     this.ownDeposits += amount
-    this.recent.here += amount
+    this.ownProduction += amount
     this.produced(amount, nowMs)
   }
 
@@ -101,7 +89,7 @@ export class Ration {
   allow(want: Want, held: number, nowMs: number): { machine: Machine; allowed: number } {
     const machine = this.machines.asked(want, nowMs)
     machine.mayBeRecipe =
-      want.amount <= Math.max(RECIPE.items, (this.recent.everywhere * RECIPE.productionMs) / PRODUCTION_MS)
+      want.amount <= Math.max(RECIPE.items, (this.scarcity.production * RECIPE.productionMs) / PRODUCTION_MS)
     let allowed = held
     // The items of a save that fails are of no use to anybody but the machines in that save.
     if (held > 0 && this.isDealt(nowMs) && !this.ownsFailingShare(want, held)) {
@@ -110,9 +98,8 @@ export class Ration {
     }
     machine.answered(allowed, nowMs)
     if (allowed < want.amount) {
-      this.isShort = this.needsDeal = true
-      if (nowMs - this.shortage.lastMs >= FAMINE.endsMs) this.shortage.sinceMs = nowMs
-      this.lackedMs = this.shortage.lastMs = nowMs
+      this.scarcity.wentShort(nowMs)
+      this.needsDeal = true
     }
     return { machine, allowed }
   }
@@ -150,18 +137,19 @@ export class Ration {
     const { level, ...appetite } = machines.appetite(nowMs)
     const own = { ...appetite, turn: this.ownTurn, held: machines.due, room: level - machines.due }
     const others = claims.hands(nowMs)
-    // Machines that leave a floor in the storage must be able to take all that they have been dealt, or they would race for the surplus.
-    const unowned = others.reduce(
+    // Machines that leave a floor must be able to take all that they have been dealt, or they would race for the surplus. With 1,030
+    // items, a floor of 1,000 and 20 dealt already, only 10 more are dealt.
+    const undealt = others.reduce(
       (left, { held }) => left - held,
       Number(ports.entries.total(entry)) - own.held,
     )
-    const above = (floor: number) => (floor > 0 ? Math.max(0, unowned - floor) : Number.POSITIVE_INFINITY)
+    const above = (floor: number) => (floor > 0 ? Math.max(0, undealt - floor) : Number.POSITIVE_INFINITY)
     const leastFloor = Math.min(claims.floor, level > 0 ? own.floor : MAX_LEVEL)
     const amount = Math.min(free, above(leastFloor))
     const hands = [own, ...others].map((hand) =>
       hand.floor > leastFloor ? { ...hand, room: Math.min(hand.room, above(hand.floor)) } : hand,
     )
-    const [forOwn = 0, ...forOthers] = this.dealer.deal(hands, amount, this.recent.here)
+    const [forOwn = 0, ...forOthers] = this.dealer.deal(hands, amount, this.ownProduction)
     let dealt = forOwn - machines.deal(forOwn, nowMs)
     for (const [place, granted] of forOthers.entries()) {
       if (granted > 0) others[place]!.grant(granted)
@@ -173,26 +161,32 @@ export class Ration {
 
   /** Ages the dues and renews the claims. Returns false once there is nothing left to remember. */
   look(nowMs: number): boolean {
-    const { claims, entry, machines, ports, recent, suppliers } = this
+    const { claims, entry, machines, ports, scarcity, suppliers } = this
     const elapsedMs = nowMs - this.lookedMs
     this.lookedMs = nowMs
-    recent.everywhere *= Math.exp(-elapsedMs / PRODUCTION_MS)
-    recent.here *= Math.exp(-elapsedMs / LUMP_MS)
+    scarcity.age(elapsedMs)
+    this.ownProduction *= Math.exp(-elapsedMs / LUMP_MS)
     const hasLapsed = machines.age(elapsedMs, nowMs)
     this.survey(nowMs)
     this.judgeStock(nowMs)
-    claims.expire(this.isPlentiful, nowMs)
-    if (this.isPlentiful) this.isShort = false
-    else if (this.isShort) {
-      if (this.isProduced(nowMs) && ports.entries.total(entry) > 0)
+    claims.expire(scarcity.isPlentiful, nowMs)
+    if (scarcity.isPlentiful) scarcity.isShort = false
+    else if (scarcity.isShort) {
+      if (scarcity.isProduced(nowMs) && ports.entries.total(entry) > 0)
         suppliers.findIdlers(ports.reachable(), nowMs)
       this.claim(nowMs)
     }
     if (this.needsDeal || hasLapsed) this.deal(nowMs)
+    return this.isWorthFollowing(nowMs)
+  }
+
+  private isWorthFollowing(nowMs: number): boolean {
+    const { claims, entry, machines, ports, scarcity } = this
     if (claims.size > 0) return true
+    const calmMs = nowMs - Math.max(this.lackedMs, scarcity.shortMs)
     // The verdict of plenty may be premature until the rate of production is known.
-    if (this.isPlentiful) return nowMs - this.lackedMs < PRODUCTION_MS
-    if (!this.wasEverProduced && ports.entries.total(entry) <= 0) return nowMs - this.lackedMs < UNPRODUCED_MS
+    if (scarcity.isPlentiful) return calmMs < PRODUCTION_MS
+    if (!scarcity.wasEverProduced && ports.entries.total(entry) <= 0) return calmMs < UNPRODUCED_MS
     this.lackedMs = nowMs
     return machines.size > 0
   }
@@ -224,7 +218,7 @@ export class Ration {
     this.ownDeposits = Math.min(this.ownDeposits, free + unsaved)
     if (claims.size === 0) return { common: 0, own: free }
     // Unless its rights come from other producers, a holder also keeps the floor out of its own machines' dues.
-    const floor = this.recent.here >= 1 || !this.isProduced(nowMs) ? claims.floor : 0
+    const floor = this.ownProduction >= 1 || !this.scarcity.isProduced(nowMs) ? claims.floor : 0
     const common = Math.min(free, floor + Math.max(0, this.ownDeposits - unsaved))
     return { common, own: free - common }
   }
@@ -251,31 +245,21 @@ export class Ration {
   }
 
   private produced(amount: number, nowMs: number): void {
-    const isResumed = !this.isProduced(nowMs)
-    this.recent.everywhere += amount
-    this.producedMs = nowMs
+    const isResumed = !this.scarcity.isProduced(nowMs)
+    this.scarcity.produced(amount, nowMs)
     if (isResumed) this.judgeStock(nowMs)
   }
 
-  /**
-   * The stock has to cover every server that is like this one, and also much of the production. The second test gives a server
-   * with few machines the same verdict as one with many.
-   */
   private judgeStock(nowMs: number): void {
-    const { claims, entry, machines, ports, recent } = this
+    const { claims, entry, machines, ports } = this
     const servers = ports.partition.replicas().length
     const capacity = ports.capacityOf(entry)
     // Slow machines' dues would otherwise fill a small storage, which holds up the producers and so all other machines.
     machines.space = Math.min(MAX_LEVEL, capacity / (2 * servers))
     const { batch, floor, level } = machines.appetite(nowMs)
     const total = Number(ports.entries.total(entry))
-    const stock = total - (level > 0 ? floor : claims.size > 0 ? claims.floor : 0)
-    // No deposit can complete a batch in a full storage, so polls have to bring its parts together.
+    const surplus = total - (level > 0 ? floor : claims.size > 0 ? claims.floor : 0)
     const isJammed = batch > 1 && total >= capacity
-    // A stock is of no use if its server is away, or if it belongs to a save that fails.
-    const { lastMs, sinceMs } = this.shortage
-    const isFamine = nowMs - lastMs < FAMINE.endsMs && lastMs - sinceMs >= FAMINE.lastsMs
-    const isLarge = stock > 0 && stock >= recent.everywhere && stock >= level * servers + claims.level
-    this.isPlentiful = isJammed || (isLarge && !isFamine)
+    this.scarcity.judge({ surplus, levels: level * servers + claims.level, isJammed }, nowMs)
   }
 }

@@ -56,7 +56,7 @@ export class Rationing implements RowHolder {
     const ration = this.rations.get(entry)
     return (
       ration !== undefined &&
-      (ration.machines.due > 0 || (ration.isAwaited && ration.isProduced(this.roundMs, AWAITED_MS)))
+      (ration.machines.due > 0 || (ration.isAwaited && ration.scarcity.isProduced(this.roundMs, AWAITED_MS)))
     )
   }
 
@@ -93,7 +93,7 @@ export class Rationing implements RowHolder {
     }
     const want = asked.amount > MAX_LEVEL ? { ...asked, amount: MAX_LEVEL } : asked
     const { allowed, machine } = ration.allow(want, held, nowMs)
-    if (allowed < machine.batch && ration.isProduced(nowMs, AWAITED_MS))
+    if (allowed < machine.batch && ration.scarcity.isProduced(nowMs, AWAITED_MS))
       this.waitingSinceMs.set(want.machine, nowMs)
     else if (
       want.takes !== 'any' &&
@@ -216,7 +216,7 @@ export class Rationing implements RowHolder {
     this.machineCount -= before - ration.machines.size
     if (ration.machines.oneOffs >= SUSPICIOUS_ONE_OFFS)
       this.ports.reportOneOffs(entry, ration.machines.oneOffs)
-    if (ration.wasEverProduced) this.unproduced.delete(entry)
+    if (ration.scarcity.wasEverProduced) this.unproduced.delete(entry)
     if (!isKept) this.forget(entry)
   }
 
