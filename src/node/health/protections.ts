@@ -68,6 +68,11 @@ const PROTECTIONS = {
     'Open and close each of `saves.unreconciled()` after a start',
     'Remove `reconcileAtStart: false`',
   ],
+  rationing: [
+    'rationing, so machines may get uneven shares of a scarce item',
+    'Set `ration_scarce_items` in config.json or silo-mesh.properties. In a Node.js game, pass `rationScarceItems`',
+    "Pass `defaults: '0.10'`, and remove `rationScarceItems: false`",
+  ],
   defaults: [
     'the better defaults, so emptied counts are deleted there, and a load there takes a chunk that is being played',
     'See docs/guide/defaults.md for what to guard against',
@@ -75,7 +80,7 @@ const PROTECTIONS = {
   ],
 } as const
 
-/** The ledger is the only protection that the node of a game in another process can be found to lack. */
+/** The node of a game in another process has no program in which to pass the option. */
 const LEDGER_IN_SETTINGS =
   "Set `ledger.max_bytes` in that server's config.json, or in silo-mesh.properties if the jar runs it."
 
@@ -96,6 +101,7 @@ export function protectionsOf({ config, monitor, saves }: NodeCore): Protections
     ledger: config.ledger !== undefined,
     log: config.logger !== silentLogger,
     control: monitor !== undefined,
+    rationing: config.rationScarceItems,
     ...saves.described,
     ...saves.lastLogin,
     lentSaves: lends || (saves.lastLogin && false),

@@ -1,4 +1,6 @@
 import t, { type Test } from 'tap'
+import { adviseProtections, protectionsOf } from '../../../src/node/health/protections.js'
+import { coreOf } from '../../../src/node/internals.js'
 import { TestMesh } from '../../../src/testing/test-mesh.js'
 import { areNear, byExtract, byRecipe, byTake, COAL, Factory, Furnace, inBatchesOf, ORE } from './factory.js'
 
@@ -355,4 +357,13 @@ t.test('the name of a machine is checked, and has no effect without rationing', 
   }
   t.equal(pool.tryWithdraw(ORE, 3, { machine: 'a' })?.amount, 3n)
   t.equal((await mesh.passUntil(pool.take(ORE, 64, { machine: 'b' }))).amount, 7n)
+})
+
+t.test('the advice names a server that lacks rationing while others have it', async (t) => {
+  await using mesh = new TestMesh()
+  const { nodes } = await Factory.of(mesh, 3, [{}, { rationScarceItems: false }])
+  const protections = new Map(nodes.map((node, server) => [`s${server}`, protectionsOf(coreOf(node))]))
+  t.match(adviseProtections(protections), [
+    { message: /s1 runs without rationing/, remedy: /ration_scarce_items/ },
+  ])
 })
