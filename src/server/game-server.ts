@@ -140,6 +140,7 @@ export class GameServer<Player = unknown, Chunk = unknown> implements AsyncDispo
       clock: this.#access.environment.clock,
       lengthenSlice: (extraMs) => node.containers.lengthenSlice(extraMs),
     })
+    node.containers.onOwnContainerVisited = () => this.#rounds.drop()
     this.#playerStates = new DescribedStates('player', game.player, node, this.#access)
     this.#chunkStates = game.chunk && new DescribedStates('chunk', game.chunk, node, this.#access)
     const open: NonNullable<LentSaves['open']> = async (scope, options) =>

@@ -48,7 +48,7 @@ async function factory(mesh: TestMesh, count: number, inventories: SaveDescripti
       .flat()
       .reduce((sum, slot) => sum + (slot?.amount ?? 0), 0),
   })
-  return { counts, state: chunk.state }
+  return { chunk, counts, node: server.node, state: chunk.state, transfer }
 }
 
 t.test('ten times the hoppers in a chunk need no further look-up', async (t) => {
@@ -114,6 +114,23 @@ t.test("a game's own container may also replace all inventories when it is read"
   )
   await mesh.pass(20_000)
   t.same(counts(), { stored: 256, left: 64 })
+})
+
+t.test('so may one that is attached to the node, outside the chunk', async (t) => {
+  await using mesh = new TestMesh()
+  const { chunk, counts, node, state, transfer } = await factory(mesh, 2, (state) => each(state, slotsOf))
+  const [outside, last] = [7, 8].map((x) => ({ world: 'w', position: { x, y: 0, z: 0 } }))
+  for (const place of [outside!, last!])
+    await mesh.passUntil(node.containerTransfers.create({ ...transfer, ...place }))
+  const contents = () => {
+    state.hoppers = structuredClone(state.hoppers)
+    return []
+  }
+  node.containers.attach({ contents, insert: () => 0, extract: () => 0 }, { ...outside!, scope: null })
+  state.hoppers.last = [{ item: COAL, amount: 64 }]
+  await mesh.passUntil(chunk.attach('last', last!))
+  await mesh.pass(20_000)
+  t.same(counts(), { stored: 192, left: 0 })
 })
 
 t.test("without the defaults of 0.10, even a description's spaceFor may replace an inventory", async (t) => {

@@ -12,6 +12,7 @@ import type { CheckpointScope } from '../../durable/checkpoints/scope.js'
 import { AttachedContainer, type AttachmentHost } from '../../items/containers/attached-container.js'
 import { type Container, checkContainer } from '../../items/containers/container.js'
 import { ContainerRounds } from '../../items/containers/container-rounds.js'
+import { directAccessTo } from '../../items/containers/direct-access.js'
 import { GuardedContainer } from '../../items/containers/guarded-container.js'
 import type { Amount } from '../../items/storage/amounts.js'
 import { checkOperationOptions } from '../../items/withdrawals/withdraw-options.js'
@@ -95,9 +96,16 @@ export class Containers {
       forgetName?.()
     })
     this.#attached.set(key, attached)
-    attached.start(this.#rounds, signal)
+    attached.start(
+      this.#rounds,
+      signal,
+      directAccessTo(container) ? undefined : () => this.onOwnContainerVisited?.(),
+    )
     return attached
   }
+
+  /** @internal Is told after each visit to a container of the game's own making, whose code may have changed anything. */
+  onOwnContainerVisited: (() => void) | undefined
 
   /** @internal As `ContainerRounds.lengthenSlice`. */
   lengthenSlice(extraMs: number): void {
