@@ -122,10 +122,10 @@ export class Factory {
   }
 }
 
-/** Corrections come under the full id, so a debt would never meet the exports under a shorter one. */
+/** Corrections come under the full id, so a debt would never meet the exports under another spelling. */
 function requireFullId(item: string): string {
-  if (/^[^{]+:/.test(item)) return item
-  throw new Error(`${item} has no namespace; write it like factory:${item}`)
+  if (/^[^{]+:[^{]+$/.test(item)) return item
+  throw new Error(`${item} is not an id with a namespace and without data, such as factory:plate`)
 }
 
 function add({ account }: World, item: string, amount: number): void {
