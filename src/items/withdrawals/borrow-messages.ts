@@ -17,7 +17,7 @@ import { type Appetite, type BorrowAnswer, type BorrowAsk, MAX_ASKS_PER_EFFECT }
 /**
  * [type, partition, asker, [[storage, item, target, is urgent, known, is claim, is awaited, is tentative], …], donor].
  * Only claims carry the last three fields. A version that does not know one of them gives the request another rank,
- * which is safe because any grant is. A standing claim is a reserve with four further fields: weight, level, batch and floor.
+ * which is safe because any grant is. A standing claim is a reserve with five further fields: weight, level, batch, floor and unsaved.
  */
 export function asksToTuple(
   { partition, from, to }: { readonly partition: string; readonly from: ReplicaId; readonly to: ReplicaId },
@@ -51,7 +51,7 @@ export function asksFromTuple(tuple: WireTuple): BorrowAsk[] {
     ...(fields.length > 4 && { known: expectUint(fields[4], 'borrow.known') }),
     ...(fields.length > 6 && { isAwaited: expectBoolean(fields[6], 'borrow.is_awaited') }),
     ...(fields.length > 7 && { isTentative: expectBoolean(fields[7], 'borrow.is_tentative') }),
-    ...(fields.length > 11 && { standing: appetiteOf(fields) }),
+    ...(fields.length > 12 && { standing: appetiteOf(fields) }),
   }))
 }
 
@@ -118,8 +118,8 @@ function purposeOf(fields: WireTuple): BorrowAsk['purpose'] {
 }
 
 /** A weight travels in hundredths. */
-function appetiteFields({ batch, floor, level, weight }: Appetite): number[] {
-  return [Math.ceil(100 * weight), level, batch, floor]
+function appetiteFields({ batch, floor, level, unsaved = 0, weight }: Appetite): number[] {
+  return [Math.ceil(100 * weight), level, batch, floor, unsaved]
 }
 
 function appetiteOf(fields: WireTuple): Appetite {
@@ -128,6 +128,7 @@ function appetiteOf(fields: WireTuple): Appetite {
     level: expectUint(fields[9], 'borrow.level'),
     batch: Math.max(1, expectUint(fields[10], 'borrow.batch')),
     floor: expectUint(fields[11], 'borrow.floor'),
+    unsaved: expectUint(fields[12], 'borrow.unsaved'),
   }
 }
 

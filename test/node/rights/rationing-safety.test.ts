@@ -132,7 +132,7 @@ t.test(
     const [farm, cheat] = [await mine(0, ['farm']), await cheated(1, ['farm'])]
     const furnaces = [(await cheated(2, ['furnace'])).furnace, (await other(3, ['furnace'])).furnace]
     cheat.unsaveable = cheat
-    cheat.farm[ORE] = 300
+    cheat.farm[ORE] = 1_000
     await grow(mesh, farm, 20)
     for (const furnace of furnaces) furnace[ORE] = 0
     await grow(mesh, farm, 40)

@@ -126,7 +126,7 @@ t.test('so is one that asks twice in each of its long cycles', async (t) => {
   const slow = new Furnace()
   const ask = () => factory.pool(2).tryWithdraw(ORE, 5, { machine: 'slow' }) && slow.add(5)
   factory.every(15, () => [ask(), mesh.after(250).then(ask)])
-  await factory.run(35)
+  await factory.run(50)
   t.strictSame(await factory.gains([slow], 45), [30])
 })
 
@@ -204,6 +204,21 @@ t.test(
     t.ok(gain! >= (60 - 8) * 10, `got ${gain}`)
   },
 )
+
+t.test('machines that come back once after a long pause, and leave again, hold back little', async (t) => {
+  await using mesh = new TestMesh()
+  const factory = await Factory.of(mesh, 2)
+  factory.mine(0, 20)
+  const steady = factory.loop(0, byExtract)
+  const visitors = Array.from({ length: 10 }, () => new Furnace())
+  const visit = () => visitors.map((furnace, name) => byExtract(factory.pool(1), furnace, `visitor ${name}`))
+  for (const pause of [60, 0]) {
+    visit()
+    await factory.run(pause)
+  }
+  const [gain] = await factory.gains([steady], 40)
+  t.ok(gain! >= (40 - 5) * 20, `got ${gain}`)
+})
 
 t.test('a stock that lies idle elsewhere is dealt beside the production', async (t) => {
   await using mesh = new TestMesh()

@@ -40,6 +40,8 @@ export interface Appetite {
   readonly batch: number
   /** The least quantity that any of them leaves in the storage. */
   readonly floor: number
+  /** The rights on that server that unsaved insertions keep from them, and that therefore do not count against the level. */
+  readonly unsaved?: number
 }
 
 /** The donor's answer: its cumulative grant, which stays below the target if it has no more to give. */

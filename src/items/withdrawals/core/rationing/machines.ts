@@ -42,6 +42,8 @@ const PASSED_OVER_MS = 15_000
 const VISIT_MS = 20
 /** A pause of this length ends a series of questions. */
 const SERIES_GAP_MS = 3_000
+/** A machine whose series lasts this long can wait for its due, and so needs none between its series. */
+const STEADY_MS = 1_500
 /** The deals that visits cause lie a millisecond further apart for each so many machines. */
 const MACHINES_PER_DEAL_GAP_MS = 16
 
@@ -68,8 +70,8 @@ export class Machine implements Turn {
   /** Since when it could have spent its due. */
   private unusedMs: number
   private seriesMs: number
-  /** The pause before its latest series of questions. */
-  private pauseMs = 0
+  /** The pauses before its latest two series of questions. A single long one may only mean that it was full or unloaded. */
+  private pausesMs: readonly [number, number] = [0, 0]
 
   constructor(
     public want: Want,
@@ -89,8 +91,8 @@ export class Machine implements Turn {
   }
 
   private get patienceMs(): number {
-    const isSteady = this.askedMs - this.seriesMs >= PATIENCE_MS
-    return isSteady ? PATIENCE_MS : Math.max(PATIENCE_MS, 2 * this.pauseMs)
+    const isSteady = this.askedMs - this.seriesMs >= STEADY_MS
+    return isSteady ? PATIENCE_MS : Math.max(PATIENCE_MS, 2 * Math.min(...this.pausesMs))
   }
 
   /** For how long it has kept asking, or undefined if it has paused. */
@@ -114,7 +116,7 @@ export class Machine implements Turn {
       this.hasReturned = true
     }
     if (this.askingForMs(nowMs) === undefined) {
-      this.pauseMs = nowMs - this.askedMs
+      this.pausesMs = [nowMs - this.askedMs, this.pausesMs[0]]
       this.seriesMs = nowMs
     }
     this.want = want

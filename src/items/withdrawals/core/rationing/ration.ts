@@ -195,10 +195,8 @@ export class Ration {
   claim(nowMs: number, appetite = this.machines.appetite(nowMs)): void {
     const { entry, ports, suppliers } = this
     const { table } = ports.partition
-    // A holder counts all of this server's rights against the level, also those that a failing save keeps from its machines.
-    const useless = appetite.level > 0 ? Number(ports.withheld.unsaved(entry).failing) : 0
-    const level = Math.min(MAX_LEVEL, appetite.level + useless)
-    for (const [to, ask] of suppliers.claims({ ...appetite, level }, ports.reachable(), nowMs))
+    const unsaved = Math.min(MAX_LEVEL, Number(ports.withheld.from(entry)))
+    for (const [to, ask] of suppliers.claims({ ...appetite, unsaved }, ports.reachable(), nowMs))
       ports.ask(to, {
         storage: table.namespaceOf(entry).name,
         item: table.keyOf(entry),

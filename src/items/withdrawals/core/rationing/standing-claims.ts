@@ -72,9 +72,9 @@ export class StandingClaims {
     const hands: ClaimHand[] = []
     for (const [to, claim] of this.all) {
       if (claim.untilMs <= nowMs || !ports.reachable().has(to)) continue
-      const { batch, floor, level, weight } = claim.appetite
+      const { batch, floor, level, unsaved = 0, weight } = claim.appetite
       const underWay = subtractQuantities(own.grantedTotal(entry, to), table.ownGrantTo(entry, to))
-      const held = Math.max(0, Number(rights.get(to) ?? 0) + Number(underWay))
+      const held = Math.max(0, Number(rights.get(to) ?? 0) + Number(underWay) - unsaved)
       const isStocked = level - held < TOP_UP_PART * level && held % batch === 0
       const room = isStocked ? 0 : Math.min(level - held, Number(ports.owed(entry, to, claim.ask)))
       const grant = (amount: number) => {

@@ -188,7 +188,9 @@ function isSameInterval(oneMs: number, otherMs: number): boolean {
 }
 
 function isNews(before: Appetite, now: Appetite): boolean {
-  const differs = (field: keyof Appetite) =>
+  const differs = (field: keyof typeof NEWS) =>
     Math.max(before[field], now[field]) > NEWS[field] * Math.min(before[field], now[field])
+  // The holder takes unsaved rights that it has not heard of for stock, and leaves their server out of its deals.
+  if (4 * Math.abs((now.unsaved ?? 0) - (before.unsaved ?? 0)) > now.level) return true
   return differs('weight') || differs('level') || differs('batch') || differs('floor')
 }

@@ -120,12 +120,12 @@ t.test('the visits of many machines share one deal', async (t) => {
 })
 
 t.test('the bytes of a standing claim', async (t) => {
-  const standing = { weight: 1.5, level: 256, batch: 64, floor: 5 }
+  const standing = { weight: 1.5, level: 256, batch: 64, floor: 5, unsaved: 6 }
   const ask = { storage: 'pool', item: 'ore', target: 1_024, purpose: 'reserve', known: 7, standing } as const
   const tuple = asksToTuple({ partition: 'shared', from: SELF, to: OTHER }, [ask])
   t.equal(
     Buffer.from(encodeMessage(tuple)).toString('hex'),
-    '8511667368617265646361233181' + '8c64706f6f6c636f7265190400f407f4f4f41896190100184005' + '63622331',
+    '8511667368617265646361233181' + '8d64706f6f6c636f7265190400f407f4f4f4189619010018400506' + '63622331',
   )
   t.match(asksFromTuple(tuple), [ask])
 })
