@@ -86,11 +86,11 @@ export class Factory {
     const exports = Object.entries(world.account)
       .map(([item, amount]) => [requireFullId(item), Math.floor(amount)] as const)
       .filter(([, amount]) => amount > 0)
-    const hungry = Object.entries(world.importers).filter(([, { capacity, stock }]) => stock < capacity)
+    const hungry = Object.entries(world.importers).filter(([, { capacity, stock }]) => capacity - stock >= 1)
     const results = await this.send([
       ...exports.map(([item, amount]) => ({ op: 'insert', ...common, item, amount })),
       ...hungry.map(([machine, { capacity, item, stock }]) => {
-        return { op: 'take', ...common, item, amount: capacity - stock, machine, timeoutMs: 500 }
+        return { op: 'take', ...common, item, amount: Math.floor(capacity - stock), machine, timeoutMs: 500 }
       }),
     ])
     const fatal = results.find(({ error }) => error?.indeterminate || error?.code === 'SCOPE_CLOSED')
