@@ -278,6 +278,22 @@ t.test('a lone machine keeps its rate when a shortage ends', async (t) => {
   near(t, await factory.gains([hopper], 40), [800], 0.03)
 })
 
+t.test('machines that ask in turn get all that they want as soon as plenty has come', async (t) => {
+  await using mesh = new TestMesh()
+  const factory = await Factory.of(mesh, 2)
+  factory.mine(0, 1)
+  const furnace = new Furnace()
+  let calls = 0
+  factory.every(
+    0.25,
+    () => factory.pool(1).tryWithdraw(ORE, 1, { machine: `m${calls++ % 120}` }) && furnace.add(1),
+  )
+  await factory.run(10)
+  factory.pool(0).deposit(ORE, 1_000_000)
+  await factory.run(3)
+  t.strictSame(await factory.gains([furnace], 15), [60])
+})
+
 t.test("a player's take goes before all machines, here and elsewhere", async (t) => {
   await using mesh = new TestMesh()
   const factory = await Factory.of(mesh, 3)

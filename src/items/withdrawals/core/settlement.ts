@@ -134,6 +134,7 @@ export class Settlement implements RowHolder {
       capacityOf,
       reportOneOffs,
       reachable: () => this.reachable,
+      withinReach: (entry) => this.withinReach(entry),
       isCertain: () => conditions.isCertain(),
       unclaimed: (entry, spender) =>
         subtractQuantities(this.spendable(entry, spender), this.claimed(entry, 'all')),

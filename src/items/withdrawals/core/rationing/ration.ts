@@ -256,7 +256,9 @@ export class Ration {
     machines.space = Math.min(MAX_LEVEL, capacity / (2 * servers))
     const { batch, floor, level } = machines.appetite(nowMs)
     const total = Number(ports.entries.total(entry))
-    const surplus = total - (level > 0 ? floor : claims.size > 0 ? claims.floor : 0)
+    // Reading all rights is costly, and a stock below the production is small wherever it lies.
+    const withinReach = total < this.scarcity.production ? total : Number(ports.withinReach(entry))
+    const surplus = withinReach - (level > 0 ? floor : claims.size > 0 ? claims.floor : 0)
     const isJammed = batch > 1 && total >= capacity
     this.scarcity.judge({ surplus, levels: level * servers + claims.level, isJammed }, nowMs)
   }

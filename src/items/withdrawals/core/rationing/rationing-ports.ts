@@ -20,6 +20,8 @@ export interface RationingPorts {
   readonly isCertain: () => boolean
   /** How many of the item its storage can hold, which may be infinite. */
   readonly capacityOf: (entry: EntryRow) => number
+  /** How many this server could take after borrowing from all that it can reach. */
+  readonly withinReach: (entry: EntryRow) => Quantity
   /** The rights that the spender may spend, and that no waiting call or poller here has claimed. */
   readonly unclaimed: (entry: EntryRow, spender: string | undefined) => Quantity
   /** How many more rights the request may be granted. */

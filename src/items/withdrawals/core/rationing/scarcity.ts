@@ -6,7 +6,7 @@ const NEVER = Number.NEGATIVE_INFINITY
 
 /** What a server sees of an item's stock at one moment. */
 export interface Stock {
-  /** The quantity above the floor that the machines leave. */
+  /** The quantity within reach, above the floor that the machines leave. */
   readonly surplus: number
   /** The levels of all servers, as far as this one can guess them. */
   readonly levels: number
@@ -21,6 +21,7 @@ export class Scarcity {
   /** Whether a machine here has gone short since the item was last plentiful. */
   isShort = false
   isPlentiful = false
+  private wasLarge = false
   private producedMs = NEVER
   private readonly shortage = { sinceMs: NEVER, lastMs: NEVER }
 
@@ -56,13 +57,16 @@ export class Scarcity {
 
   /**
    * A plentiful stock covers the levels, and also much of the production. The second test gives a server with few machines the same
-   * verdict as one with many. No stock counts during a famine, because its server may be away, or its save may fail. A jam counts
+   * verdict as one with many. No stock counts during a famine, because it may belong to a save that fails. A jam counts
    * as plenty, so that polls bring the parts of a batch together.
    */
   judge({ isJammed, levels, surplus }: Stock, nowMs: number): void {
+    const isLarge = surplus > 0 && surplus >= this.production && surplus >= levels
+    // What the machines lacked before says nothing about a stock that has just come.
+    if (isLarge && !this.wasLarge) this.shortage.sinceMs = nowMs
+    this.wasLarge = isLarge
     const { lastMs, sinceMs } = this.shortage
     const isFamine = nowMs - lastMs < FAMINE.endsMs && lastMs - sinceMs >= FAMINE.lastsMs
-    const isLarge = surplus > 0 && surplus >= this.production && surplus >= levels
     this.isPlentiful = isJammed || (isLarge && !isFamine)
   }
 }
