@@ -1,11 +1,12 @@
 import { readdirSync } from 'node:fs'
+import { mkdtemp } from 'node:fs/promises'
 import { delimiter, join } from 'node:path'
 import type { Test } from 'tap'
 import { startLossyNode } from '../../scripts/play/lossy-node.js'
 import type { serveGameApi } from '../../src/game-api.js'
 import type { MeshNode } from '../../src/index.js'
 import { type Build, importFrom, run } from './releases.js'
-import { Servers } from './servers.js'
+import { anchorAt, PATIENT, Servers } from './servers.js'
 
 /** This check of 0.3.0 expects a registry to delete a row that the mesh has never had, which lost a mod's anchors. */
 const WRAPS_TABLE = "a table takes over the mesh's anchors"
@@ -57,7 +58,7 @@ let todaysClient: Promise<string> | undefined
 
 /** Compiles the release's client and today's, which must have all its signatures, and compile its programs. */
 async function compileClients(t: Test, release: Build, today: Build, ...programs: string[]) {
-  const scratch = `${release.folder}-java`
+  const scratch = await mkdtemp(`${release.folder}-java-`)
   const released = await compile(join(scratch, 'released'), sourcesOf(release, 'src/main/java'))
   todaysClient ??= compile(join(scratch, 'today'), sourcesOf(today, 'src/main/java'))
   const current = await todaysClient
@@ -140,4 +141,31 @@ export async function checkJavaSave(t: Test, release: Build, today: Build): Prom
     t.strictSame(await play(release, released, 'moves'), ['30', 34n])
     t.strictSame(await play(today, client), ['60', 4n])
   }
+}
+
+/** A plugin cannot show whether it has dropped the offered items, so today's client leaves them in the chest, and says so. */
+export async function checkOvertakenOffer(t: Test, release: Build, today: Build): Promise<void> {
+  const { current, released, scratch } = await compileClients(t, release, today, 'example')
+  const source = join(today.folder, 'test/released/BrokenChest.java')
+  const program = await compile(join(scratch, 'chest'), [source], released)
+  const node = await new Servers(t).start(today, 'hub', { found: true })
+  await node.ready
+  const served = await importFrom<{ serveGameApi: typeof serveGameApi }>(today.folder, 'game-api.js')
+  const { tokenFile, url } = await served.serveGameApi(node, { port: 0 })
+  let x = 0
+  const play = async (client: string, manner: 'waits' | 'hurries') => {
+    const { id: anchor, position, storage, world } = await anchorAt(node, `vault-${x}`, x++)
+    const hopper = { anchor, world, position, direction: 'input', rate: 64 } as const
+    const { id } = await node.containerTransfers.create(hopper, PATIENT)
+    const words = ['-cp', [program, client].join(delimiter), 'BrokenChest', url, tokenFile, id, manner]
+    const log = (await run('java', words, '.')).trim().split('\n')
+    return { dropped: log.pop(), stored: node.storage(storage).quantity('gold'), log }
+  }
+  t.strictSame(await play(released, 'hurries'), { dropped: '54', stored: 10n, log: [] })
+  t.match(await play(current, 'hurries'), {
+    dropped: '64',
+    stored: 0n,
+    log: [/overtaken an offer.*gold"=10.*only once the future of offer\(\) has completed/],
+  })
+  t.strictSame(await play(current, 'waits'), { dropped: '54', stored: 10n, log: [] }, 'the remedy works')
 }

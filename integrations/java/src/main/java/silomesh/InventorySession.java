@@ -241,6 +241,10 @@ public final class InventorySession implements AutoCloseable {
         return thread.call(operation, fields);
     }
 
+    Scope scope() {
+        return scope;
+    }
+
     OfferQueue offers() {
         return offers;
     }

@@ -1,5 +1,6 @@
 package silomesh;
 
+import java.lang.System.Logger.Level;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
@@ -24,17 +25,26 @@ public final class SessionTransfer {
      * Offers the container's contents to an input, and returns how many items moved. It first asks the node what the transfer
      * would take, and extracts only that. Items return only if the storage fills up or the transfer changes or pauses between
      * the two requests, or if the node is older than 0.9.0. Offers to one transfer take turns. One that has extracted
-     * nothing by the time of {@link InventorySession#release} returns 0, and leaves its items in the container.
+     * nothing by the time of {@link InventorySession#release} returns 0, logs a warning, and leaves its items in the
+     * container.
      */
     public CompletableFuture<Long> offer(Map<Item, Long> contents) {
         // The move may begin later, when the caller has reused its map.
         Map<Item, Long> held = new LinkedHashMap<>(contents);
-        return session.attempt(held.keySet(), () -> session.offers().add(id, () -> proceed(() -> preview(held))));
+        return session.attempt(held.keySet(), () -> session.offers().add(id, () -> proceed(held, () -> preview(held))));
     }
 
     /** The game may have dropped the contents of a released container, so extracting them could double them. */
-    private CompletableFuture<Long> proceed(Supplier<CompletableFuture<Long>> step) {
-        return session.isReleased() ? CompletableFuture.completedFuture(0L) : session.attempt(List.of(), step);
+    private CompletableFuture<Long> proceed(Map<Item, Long> moving, Supplier<CompletableFuture<Long>> step) {
+        if (!session.isReleased()) {
+            return session.attempt(List.of(), step);
+        }
+        if (moving.values().stream().anyMatch(amount -> amount > 0)) {
+            Workers.LOG.log(Level.WARNING, "release() of " + session.scope() + " has overtaken an offer to the transfer " + id
+                    + ", so " + moving + " stayed in the container. That is right if the game has dropped its contents."
+                    + " If they have to move, call release() only once the future of offer() has completed");
+        }
+        return CompletableFuture.completedFuture(0L);
     }
 
     private CompletableFuture<Long> preview(Map<Item, Long> held) {
@@ -48,7 +58,7 @@ public final class SessionTransfer {
                 .exceptionallyCompose(failure -> SiloMeshException.isOfOlderNode(failure)
                         ? CompletableFuture.completedFuture(held)
                         : CompletableFuture.failedFuture(failure))
-                .thenCompose(wanted -> proceed(() -> send(wanted, held)));
+                .thenCompose(wanted -> proceed(wanted, () -> send(wanted, held)));
     }
 
     private CompletableFuture<Long> send(Map<Item, Long> wanted, Map<Item, Long> held) {
