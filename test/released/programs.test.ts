@@ -1,6 +1,7 @@
 /** Programs of earlier releases run with today's build, and their servers work in one mesh with today's. */
 import '../without-async-hooks.js'
 import t from 'tap'
+import { withoutMariaServer } from '../backends/sql/private-mariadb.js'
 import { checkBackupOfRelease, checkLaterServer, checkMixedHold } from './backups.js'
 import { checkKeptDeals, checkMixedDeals } from './deals.js'
 import { checkDormancy } from './dormant.js'
@@ -9,9 +10,10 @@ import { checkMixedGame } from './game.js'
 import { checkMixedState, checkMixedTables } from './game-files.js'
 import { checkMixedVersions } from './game-versions.js'
 import { checkSummedLines } from './history.js'
-import { checkJava, checkJavaSave } from './java.js'
+import { checkJava, checkJavaSave, checkOvertakenOffer } from './java.js'
 import { checkMissedByHold, checkStandingReport } from './lost-servers.js'
 import { checkMixedMesh, checkNewerKeys, checkSaves } from './mixed-mesh.js'
+import { checkChosenDatabase } from './mysql-urls.js'
 import { buildReleases, today } from './releases.js'
 import { checkSurface, surfaceOf } from './surface.js'
 import { checkTakeOver } from './take-over.js'
@@ -89,6 +91,12 @@ t.test('programs and mixed meshes', async (t) => {
       checkMixedState(t, releases[version], current),
     )
   }
+  t.test('a game of 0.8.0 keeps the database that its MariaDB chooses', { skip: withoutMariaServer }, (t) =>
+    checkChosenDatabase(t, releases['0.8.0'], current),
+  )
+  t.test('a Java program of 0.8.0 is told of an offer that its release overtakes', (t) =>
+    checkOvertakenOffer(t, releases['0.8.0'], current),
+  )
   t.test("a server of 0.9.0 refuses the save of a later game on today's", (t) =>
     checkMixedVersions(t, releases['0.9.0'], current),
   )

@@ -50,21 +50,25 @@ export async function mariadbPlace(
   closeIdleConnections(pool, environment.scheduler)
   if (tls.mode === 'verify-full') verifyName(pool)
   if (tls.mode === 'preferred') fallBackToClearText(pool, logger)
+  let needsDatabase = false
   return {
     defaultNames: TABLES,
     open: (name, options) => {
-      if (!settingsOf(pool).database && !name.includes('.'))
+      needsDatabase ||= !name.includes('.')
+      return mariadbSaves(pool, name, options)
+    },
+    async ping(signal) {
+      const [[database]] = await borrowerOf(pool)
+        .run(signal, (runCall) => runCall((execute) => execute<[[unknown]]>('SELECT DATABASE()')))
+        .catch((error: Error) => {
+          throw settingsOf(pool).ssl ? error : withAdviceOnTls(error)
+        })
+      // The URL cannot tell, because the server or a proxy may choose the database, as `init_connect` does.
+      if (needsDatabase && database === null)
         throw new ConfigError(
           'saves: the URL names no database. Add it after the host, as in mysql://game@db.internal/game',
         )
-      return mariadbSaves(pool, name, options)
     },
-    ping: (signal) =>
-      borrowerOf(pool)
-        .run(signal, (runCall) => runCall((execute) => execute('SELECT 1')))
-        .catch((error: Error) => {
-          throw settingsOf(pool).ssl ? error : withAdviceOnTls(error)
-        }),
     close: () => pool.end(),
   }
 }

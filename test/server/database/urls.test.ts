@@ -12,6 +12,7 @@ import { userInsteadOfRoot } from '../../../src/platform/server-program.js'
 import { openPlace } from '../../../src/server/places/open-place.js'
 import type { SavePlace } from '../../../src/server/places/save-place.js'
 import { resolveSettings } from '../../../src/server/settings.js'
+import { SHARED_URL as MARIADB, withoutMaria } from '../../backends/sql/mariadb-server.js'
 import { SHARED_URL, withoutPostgres } from '../../backends/sql/postgres-server.js'
 import { PrivateMaria, withoutMariaServer } from '../../backends/sql/private-mariadb.js'
 import { PrivatePostgres, withoutPostgresServer } from '../../backends/sql/private-postgres.js'
@@ -49,9 +50,12 @@ async function causeOf(url: string): Promise<string> {
   }
 }
 
-t.test('a stray % and a missing database are named', async (t) => {
+t.test('a stray % is named', async (t) => {
   t.match(await causeOf('mysql://game:se%same@127.0.0.1:1/game'), /^(?!.*same).*password.*%25/)
-  t.match(await causeOf('mysql://game@127.0.0.1:1'), /names no database/)
+})
+
+t.test('a connection without a database is named', { skip: withoutMaria }, async (t) => {
+  t.match(await causeOf(new URL('/', MARIADB).href), /names no database/)
 })
 
 t.test('PostgreSQL that insists on TLS says so', { skip: withoutPostgresServer }, async (t) => {
