@@ -205,6 +205,27 @@ t.test(
   },
 )
 
+for (const [shape, pauses] of Object.entries({
+  'for some seconds in each cycle': [2, 2, 26],
+  'after uneven pauses': [5, 20],
+}))
+  t.test(`a slow machine that asks ${shape} gets all that it wants`, async (t) => {
+    await using mesh = new TestMesh()
+    const factory = await Factory.of(mesh, 2)
+    factory.mine(0, 100, 10)
+    await factory.hopper(0)
+    const slow = new Furnace()
+    let [second, next, calls] = [0, 0, 0]
+    factory.every(1, () => {
+      if (second++ < next) return
+      next += pauses[calls++ % pauses.length]!
+      if (factory.pool(1).tryWithdraw(ORE, 5, { machine: 'slow' })) slow.add(5)
+    })
+    const cycle = pauses.reduce((sum, pause) => sum + pause)
+    await factory.run(3 * cycle)
+    t.strictSame(await factory.gains([slow], 2 * cycle), [2 * 5 * pauses.length])
+  })
+
 t.test('machines that come back once after a long pause, and leave again, hold back little', async (t) => {
   await using mesh = new TestMesh()
   const factory = await Factory.of(mesh, 2)

@@ -43,7 +43,9 @@ const VISIT_MS = 20
 /** A pause of this length ends a series of questions. */
 const SERIES_GAP_MS = 3_000
 /** A machine whose series lasts this long can wait for its due, and so needs none between its series. */
-const STEADY_MS = 1_500
+const STEADY_MS = 15_000
+/** So many pauses cover two periods of a machine whose recipes take different times. */
+const PAUSES_REMEMBERED = 8
 /** The deals that visits cause lie a millisecond further apart for each so many machines. */
 const MACHINES_PER_DEAL_GAP_MS = 16
 
@@ -70,8 +72,12 @@ export class Machine implements Turn {
   /** Since when it could have spent its due. */
   private unusedMs: number
   private seriesMs: number
-  /** The pauses before its latest two series of questions. A single long one may only mean that it was full or unloaded. */
-  private pausesMs: readonly [number, number] = [0, 0]
+  /** The pauses before its latest series of questions, at most `PAUSES_REMEMBERED`. */
+  private readonly pausesMs: number[] = []
+  /** The second longest of them, because a single long one may only mean that it was full or unloaded. */
+  private usualPauseMs = 0
+  /** Its visits in the present series, and in the one before. */
+  private visits = { present: 1, earlier: 1 }
 
   constructor(
     public want: Want,
@@ -92,7 +98,7 @@ export class Machine implements Turn {
 
   private get patienceMs(): number {
     const isSteady = this.askedMs - this.seriesMs >= STEADY_MS
-    return isSteady ? PATIENCE_MS : Math.max(PATIENCE_MS, 2 * Math.min(...this.pausesMs))
+    return isSteady ? PATIENCE_MS : Math.max(PATIENCE_MS, 2 * this.usualPauseMs)
   }
 
   /** For how long it has kept asking, or undefined if it has paused. */
@@ -105,8 +111,8 @@ export class Machine implements Turn {
     if (this.isAbsent || this.want.weight === 0 || nowMs < this.passedOverUntilMs) return 0
     const { batch, peak, recent, want } = this
     const ahead = Math.ceil(AHEAD.recent * Math.max(recent, peak))
-    // A satisfied machine with a large batch may be busy for minutes, and needs only its next one.
-    const visits = batch > 1 && !this.isHungry ? 1 : AHEAD.visits
+    // A satisfied machine with a large batch may be busy for minutes, and needs only those of its next series.
+    const visits = batch > 1 && !this.isHungry ? Math.min(AHEAD.visits, this.visits.earlier) : AHEAD.visits
     return Math.max(want.amount, wholeBatches(Math.min(limit, Math.max(visits * want.amount, ahead)), batch))
   }
 
@@ -116,9 +122,11 @@ export class Machine implements Turn {
       this.hasReturned = true
     }
     if (this.askingForMs(nowMs) === undefined) {
-      this.pausesMs = [nowMs - this.askedMs, this.pausesMs[0]]
+      if (this.pausesMs.push(nowMs - this.askedMs) > PAUSES_REMEMBERED) this.pausesMs.shift()
+      this.usualPauseMs = this.pausesMs.toSorted((left, right) => right - left)[1] ?? 0
       this.seriesMs = nowMs
-    }
+      this.visits = { present: 1, earlier: this.visits.present }
+    } else if (nowMs - this.askedMs > VISIT_MS) this.visits.present += 1
     this.want = want
     this.askedMs = nowMs
     this.isAbsent = false
