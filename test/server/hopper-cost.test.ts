@@ -116,22 +116,25 @@ t.test("a game's own container may also replace all inventories when it is read"
   t.same(counts(), { stored: 256, left: 64 })
 })
 
-t.test('so may one that is attached to the node, outside the chunk', async (t) => {
-  await using mesh = new TestMesh()
-  const { chunk, counts, node, state, transfer } = await factory(mesh, 2, (state) => each(state, slotsOf))
-  const [outside, last] = [7, 8].map((x) => ({ world: 'w', position: { x, y: 0, z: 0 } }))
-  for (const place of [outside!, last!])
-    await mesh.passUntil(node.containerTransfers.create({ ...transfer, ...place }))
-  const contents = () => {
-    state.hoppers = structuredClone(state.hoppers)
-    return []
-  }
-  node.containers.attach({ contents, insert: () => 0, extract: () => 0 }, { ...outside!, scope: null })
-  state.hoppers.last = [{ item: COAL, amount: 64 }]
-  await mesh.passUntil(chunk.attach('last', last!))
-  await mesh.pass(20_000)
-  t.same(counts(), { stored: 192, left: 0 })
-})
+for (const kind of ['own', 'changed after its attachment'])
+  t.test(`so may one that is attached to the node, outside the chunk: ${kind}`, async (t) => {
+    await using mesh = new TestMesh()
+    const { chunk, counts, node, state, transfer } = await factory(mesh, 2, (state) => each(state, slotsOf))
+    const [outside, last] = [7, 8].map((x) => ({ world: 'w', position: { x, y: 0, z: 0 } }))
+    for (const place of [outside!, last!])
+      await mesh.passUntil(node.containerTransfers.create({ ...transfer, ...place }))
+    const contents = () => {
+      state.hoppers = structuredClone(state.hoppers)
+      return []
+    }
+    const container = kind === 'own' ? { contents, insert: () => 0, extract: () => 0 } : slotsOf([])
+    node.containers.attach(container, { ...outside!, scope: null })
+    container.contents = contents
+    state.hoppers.last = [{ item: COAL, amount: 64 }]
+    await mesh.passUntil(chunk.attach('last', last!))
+    await mesh.pass(20_000)
+    t.same(counts(), { stored: 192, left: 0 })
+  })
 
 t.test("without the defaults of 0.10, even a description's spaceFor may replace an inventory", async (t) => {
   await using mesh = new TestMesh()
@@ -172,4 +175,15 @@ t.test('a hopper that the game hands out as a copy doubles nothing', async (t) =
   )
   await mesh.pass(20_000)
   t.same(counts(), { stored: 256, left: 64 })
+})
+
+t.test('attaching a machine whose inventory is missing for a moment leaves its position free', async (t) => {
+  await using mesh = new TestMesh()
+  const { chunk, state } = await factory(mesh, 1, (state) => each(state, (slots) => slots && slotsOf(slots)))
+  const place = { world: 'w', position: { x: 9, y: 0, z: 0 } }
+  state.hoppers.late = null as never
+  const first = chunk.attach('late', place)
+  state.hoppers.late = []
+  ;(await mesh.passUntil(first)).detach()
+  await t.resolves(mesh.passUntil(chunk.attach('late', place)))
 })

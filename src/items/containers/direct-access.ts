@@ -29,10 +29,19 @@ export function withDirectAccess<Own extends Container<Amount>>(
 
 /** A game that has replaced one of the methods expects to see every change, so its container gives no such access. */
 export function directAccessTo(container: Container<Amount>): DirectAccess | undefined {
+  return unchangedOffer(container)?.access()
+}
+
+/** Whether this package has made the container, and the game has replaced none of its methods. It runs no code of the game. */
+export function isOfPackage(container: Container<Amount>): boolean {
+  return unchangedOffer(container) !== undefined
+}
+
+function unchangedOffer(container: Container<Amount>): Offer | undefined {
   const { [OFFER]: offer } = container as { [OFFER]?: Offer }
   const isUnchanged =
     offer?.contents === container.contents &&
     offer.extract === container.extract &&
     offer.insert === container.insert
-  return isUnchanged ? offer.access() : undefined
+  return isUnchanged ? offer : undefined
 }

@@ -12,7 +12,7 @@ import type { CheckpointScope } from '../../durable/checkpoints/scope.js'
 import { AttachedContainer, type AttachmentHost } from '../../items/containers/attached-container.js'
 import { type Container, checkContainer } from '../../items/containers/container.js'
 import { ContainerRounds } from '../../items/containers/container-rounds.js'
-import { directAccessTo } from '../../items/containers/direct-access.js'
+import { isOfPackage } from '../../items/containers/direct-access.js'
 import { GuardedContainer } from '../../items/containers/guarded-container.js'
 import type { Amount } from '../../items/storage/amounts.js'
 import { checkOperationOptions } from '../../items/withdrawals/withdraw-options.js'
@@ -96,11 +96,10 @@ export class Containers {
       forgetName?.()
     })
     this.#attached.set(key, attached)
-    attached.start(
-      this.#rounds,
-      signal,
-      directAccessTo(container) ? undefined : () => this.onOwnContainerVisited?.(),
-    )
+    // The game may replace a method at any time, so each visit asks anew.
+    attached.start(this.#rounds, signal, () => {
+      if (!isOfPackage(container)) this.onOwnContainerVisited?.()
+    })
     return attached
   }
 

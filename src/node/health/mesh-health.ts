@@ -93,7 +93,9 @@ export async function judgeMesh(
   const [answers] = await Promise.all([askServers(core, monitor.facts(), false), monitor.survey()])
   const facts = monitor.facts()
   const protections = new Map([[core.config.serverId, protectionsOf(core)]])
-  for (const [server, report] of answers) if (report?.protections) protections.set(server, report.protections)
+  // A version before 0.10.0 has no rationing, and does not mention it.
+  for (const [server, report] of answers)
+    if (report?.protections) protections.set(server, { rationing: false, ...report.protections })
   const { admission, stores } = core.saves
   const unchecked = [
     admission.comparison.unchecked,

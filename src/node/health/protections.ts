@@ -70,8 +70,8 @@ const PROTECTIONS = {
   ],
   rationing: [
     'rationing, so machines may get uneven shares of a scarce item',
-    'Set `ration_scarce_items` in config.json or silo-mesh.properties. In a Node.js game, pass `rationScarceItems`',
-    "Pass `defaults: '0.10'`, and remove `rationScarceItems: false`",
+    'With version 0.10.0 or later, set `ration_scarce_items` in config.json or silo-mesh.properties. In a Node.js game, pass `rationScarceItems`',
+    "With version 0.10.0 or later, pass `defaults: '0.10'`, and remove `rationScarceItems: false`",
   ],
   defaults: [
     'the better defaults, so emptied counts are deleted there, and a load there takes a chunk that is being played',
@@ -123,7 +123,7 @@ export function adviseProtections(servers: ReadonlyMap<string, Protections>): Ad
       const message = `unlike other servers, ${names} ${lacking.length > 1 ? 'run' : 'runs'} without ${what}`
       return [{ topic: 'protections', message, remedy }]
     }
-    const inProgram = `${byHand} there, or start the server with \`silo-mesh/server\`.`
+    const inProgram = `${byHand} there, or start the server with \`silo-mesh/server\`${name === 'rationing' ? " and `defaults: '0.10'`" : ''}.`
     return [
       ...adviceFor(
         false,
