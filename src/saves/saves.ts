@@ -516,7 +516,7 @@ export class Saves {
   }
 
   #testStore(): void {
-    for (const session of this.#sessions.values()) if (session.testStore()) return
+    for (const session of this.#sessions.values()) if (session.failures.testStore()) return
   }
 
   #endWithoutSaves(reason: Error): void {

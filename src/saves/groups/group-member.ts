@@ -209,7 +209,7 @@ export class GroupMember {
 
   /** Reports a failed attempt at one of the member's ties to the session and to all waiting callers. */
   onAttemptFailed(error: unknown): void {
-    if (!isOver(this.session.state)) this.session.saveFailed(error)
+    if (!isOver(this.session.state)) this.session.failures.saveFailed(error)
     for (const waiting of this.waiting.splice(0)) waiting?.reject(error)
   }
 

@@ -71,7 +71,7 @@ export class ShareRelease implements ShareSaves {
   }
 
   isFailing(scope: string): boolean {
-    return this.failures.has(scope) || this.sessionOf(scope)?.isFailing === true
+    return this.failures.has(scope) || this.sessionOf(scope)?.failures.isFailing === true
   }
 
   loaded(scope: string): void {

@@ -17,7 +17,6 @@ import {
   InvalidArgumentError,
   SaveInUseError,
   SaveOwnerUnavailableError,
-  SaveStateRefusedError,
   SaveWriteStalledError,
   ScopeClosedError,
 } from '../../base/model/errors.js'
@@ -53,13 +52,13 @@ import type { CheckedSaveOptions } from '../save-options.js'
 import type { SaveParts } from '../save-parts.js'
 import { LastingServerWait } from '../writing/lasting-server-wait.js'
 import { charactersOf } from '../writing/pending-logouts.js'
-import { RefusedState } from '../writing/refused-state.js'
 import { ReplicationWait } from '../writing/replication-wait.js'
 import type { SaveOutage } from '../writing/save-outage.js'
 import { RETRY_MS, type SaveLag, SaveSchedule, type ScheduledSession } from '../writing/save-schedule.js'
 import { type CapturedSave, SaveWriter, type WritingSession } from '../writing/save-writer.js'
 import { GameCallbacks } from './game-callbacks.js'
 import { type CopyingSession, RequestedCopies } from './requested-copies.js'
+import { SaveFailures } from './save-failures.js'
 import { type OpeningSession, SessionLogin } from './session-login.js'
 import { type Capture, leftOpen, SessionSnapshots, type Snapshot } from './session-snapshots.js'
 
@@ -113,20 +112,18 @@ export class SessionDriver
   readonly snapshots: SessionSnapshots
   readonly writer: SaveWriter
   readonly schedule: SaveSchedule
+  readonly failures: SaveFailures
+  /** Undefined unless the server is disposable. */
+  readonly lastingServer: LastingServerWait | undefined
   /** Undefined until the game names the session in `together`. */
   member: GroupMember | undefined
   machine: Session<Snapshot, Capture> = NEW_SESSION
-  /** Undefined unless the server is disposable. */
-  private readonly lastingServer: LastingServerWait | undefined
   private readonly replication: ReplicationWait
   private readonly ending = new AbortController()
   private readonly copies: RequestedCopies
-  private readonly refused = new RefusedState()
   private suspectsTakeOver = false
   /** Set once a stopping server undoes the moves after the last snapshot that it has sent. The store must then get no later one. */
   private areWritesBlocked = false
-  /** Whether the saves fail or are overdue, as far as `SaveOutage` has heard. */
-  private isBehind = false
   /** Whether a save with the game's state has gone to the writer, and so may reach the store. */
   private hasWritten = false
   /** Settles, and never rejects, when all saves requested so far are over. */
@@ -164,6 +161,7 @@ export class SessionDriver
     this.replication = new ReplicationWait(parts, key)
     this.snapshots = new SessionSnapshots(parts, this, options)
     this.schedule = new SaveSchedule(parts, this, options)
+    this.failures = new SaveFailures(parts, this, events)
     this.copies = new RequestedCopies(this, parts.logger)
     this.inherited = new InheritedMarks(parts, channel, this, options)
     this.inventory =
@@ -207,18 +205,13 @@ export class SessionDriver
     return this.schedule.lag
   }
 
-  private get isTied(): boolean {
+  get isTied(): boolean {
     return this.member?.isTied === true
   }
 
   /** Whether the session has unsaved insertions that nobody else may take. */
   get hasShare(): boolean {
     return this.parts.log.shares?.has(this.key) === true
-  }
-
-  /** Whether the session's saves fail or are overdue. */
-  get isFailing(): boolean {
-    return this.isOpen ? this.schedule.isFailing || this.state === 'overdue' : this.isBehind
   }
 
   get isInsideRun(): boolean {
@@ -278,23 +271,6 @@ export class SessionDriver
     throw refusal
   }
 
-  /** Saves although nothing has changed, to show whether the store works. Returns false if this session could not tell. */
-  testStore(): boolean {
-    if (!this.isOpen || this.isBehind) return false
-    this.schedule.saveSoon()
-    return true
-  }
-
-  /** Records that a write has failed, or that a move has been unsaved for too long. */
-  fellBehind(problem: string): void {
-    if (isOver(this.state)) return
-    const { outage } = this.events
-    const isNews = !this.isBehind
-    this.isBehind = true
-    if (this.lastingServer?.isLacking) outage?.lacksLastingServer()
-    else if (isNews) outage?.beganToFail(this.key, problem)
-  }
-
   logged(operation: ScopedOperation): void {
     if ('player' in this.scope) this.parts.beat.playerMoved()
     this.schedule.moved()
@@ -314,12 +290,12 @@ export class SessionDriver
   hasten(urgency: Urgency): boolean {
     if (!this.isOpen) return false
     this.schedule.hasten({ isChunk: 'world' in this.scope, urgency })
-    return !this.isFailing && !this.schedule.isSlow
+    return !this.failures.isFailing && !this.schedule.isSlow
   }
 
   setOverdue(isOverdue: boolean): void {
     if (this.state === (isOverdue ? 'open' : 'overdue')) this.step(isOverdue ? 'fell-behind' : 'saved')
-    if (isOverdue) this.fellBehind(this.lag.problem ?? 'the store has not answered')
+    if (isOverdue) this.failures.fellBehind(this.lag.problem ?? 'the store has not answered')
   }
 
   sending({ mark }: CapturedSave): void {
@@ -339,8 +315,7 @@ export class SessionDriver
   stored(save: CapturedSave): void {
     const { moment, outcomes } = save
     this.copies.stored(moment?.copies)
-    this.isBehind = false
-    this.events.outage?.stored()
+    this.failures.stored()
     this.snapshots.confirmed(save)
     this.schedule.stored(this.member?.movedMs)
     this.inherited.stored(outcomes)
@@ -374,7 +349,7 @@ export class SessionDriver
         this.handle({ kind: 'unpinned', by: saving })
       }),
     )
-    writing.catch((error: unknown) => this.isOpen && this.saveFailed(error))
+    writing.catch((error: unknown) => this.isOpen && this.failures.saveFailed(error))
     const saving: Promise<void> = writing.then((outcome) =>
       outcome === 'tied' ? this.saveTied(this.member!) : undefined,
     )
@@ -392,30 +367,6 @@ export class SessionDriver
     const { isInGroup } = member
     if (member.isTied) await member.whenStored()
     if (!isInGroup) await (this.closing ?? this.saveUnawaited())
-  }
-
-  saveFailed(error: unknown): void {
-    if (this.isOpen) this.schedule.failed(error, false)
-    this.fellBehind(`saving fails with ${String(error)}`)
-    this.events.saveFailed()
-    // For a tied session, `SaveGroups` decides when failures end it.
-    if (this.isOpen && !this.isTied) this.endIfRefused(error)
-  }
-
-  private endIfRefused(error: unknown): void {
-    const verdict = this.judgeRefusal(error)
-    // A game may keep a session whose state cannot be saved, but not while its share locks items for everybody else.
-    if (!this.options.endsIfRefused && !this.hasShare) return
-    if (verdict === 'repairable') this.schedule.saveSoon()
-    else if (verdict === 'permanent') void this.closeUnattended(new SaveStateRefusedError(this.key, error))
-  }
-
-  shouldAbandonLastSave(error: unknown): boolean {
-    return this.hasShare && this.judgeRefusal(error) === 'permanent'
-  }
-
-  private judgeRefusal(error: unknown): ReturnType<RefusedState['judge']> {
-    return this.refused.judge(error, this.parts.host.environment.clock.monotonicMs(), this.hasShare)
   }
 
   /** Resolves when the session's earlier writes are over and none is in doubt, so that a cut may follow them. @throws as `save` */
@@ -676,10 +627,6 @@ export class SessionDriver
     return !this.isTied && !this.isInsideRun && !this.suspectsTakeOver && this.snapshots.isUnchanged()
   }
 
-  recovered(): void {
-    this.refused.stored()
-  }
-
   private enqueue<Result>(task: () => Promise<Result>): Promise<Result> {
     const done = this.tail.then(task)
     this.tail = done.catch(() => undefined)
@@ -812,7 +759,7 @@ export class SessionDriver
         ...(copies.length > 0 && { copies }),
       })
     } catch (error) {
-      this.refused.snapshotFailed(error)
+      this.failures.snapshotFailed(error)
       throw error
     }
   }

@@ -54,8 +54,10 @@ export interface ScheduledSession {
   /** Whether the stored save is known to equal the live state. */
   isSaved(): boolean
   setOverdue(isOverdue: boolean): void
-  /** A save is stored, or the live state has returned to the stored one. */
-  recovered(): void
+  readonly failures: {
+    /** A save is stored, or the live state has returned to the stored one. */
+    recovered(): void
+  }
 }
 
 /**
@@ -234,7 +236,7 @@ export class SaveSchedule {
     this.cancelReport()
     this.failure = undefined
     this.hasAlerted = false
-    this.session.recovered()
+    this.session.failures.recovered()
   }
 
   /**

@@ -47,10 +47,12 @@ export interface CapturedSave {
 export interface WritingSession {
   readonly id: string
   readonly key: string
-  /** An attempt to write the last save has failed. */
-  fellBehind(problem: string): void
-  /** Whether the last save must not be retried after this error, because its unsaved insertions would stay locked for ever. */
-  shouldAbandonLastSave(error: unknown): boolean
+  readonly failures: {
+    /** An attempt to write the last save has failed. */
+    fellBehind(problem: string): void
+    /** Whether the last save must not be retried after this error, because its unsaved insertions would stay locked for ever. */
+    shouldAbandonLastSave(error: unknown): boolean
+  }
   /** Another session has replaced the save. Returns the error with which the write fails. */
   replaced(replacement: Replacement, inDoubt: CapturedSave | undefined): Error
   /** The store is about to get this save, which may take effect from then on. @throws if it must not */
@@ -148,13 +150,13 @@ export class SaveWriter {
         const outcome = await this.request(save, true)
         if (outcome.kind === 'done') break
         const error = this.errorOf(outcome.failure)
-        this.session.fellBehind(`saving fails with ${String(error)}`)
+        this.session.failures.fellBehind(`saving fails with ${String(error)}`)
         if (outcome.kind === 'failed') throw error
         this.outage = error instanceof SaveCallbackError ? error : undefined
         if (outcome.hasStalled) onDelayed(this.isStalled ? this.stalledError() : error)
         if (outcome.kind === 'background') releaseReservation ??= pendingLogouts.reserve(characters())
         const isOverLimit = outcome.kind === 'background' && !releaseReservation
-        if (outcome.kind === 'give-up' || isOverLimit || this.session.shouldAbandonLastSave(error)) {
+        if (outcome.kind === 'give-up' || isOverLimit || this.session.failures.shouldAbandonLastSave(error)) {
           this.hasAbandonedStalledWrite = this.isStalled
           this.handle({ kind: 'abandoned' })
           throw error
