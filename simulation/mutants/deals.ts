@@ -9,7 +9,8 @@ import { GroupMember } from '../../src/saves/groups/group-member.js'
 import { MachineAllowance } from '../../src/saves/groups/machine-allowance.js'
 import { SaveGroups } from '../../src/saves/groups/save-groups.js'
 import { Saves } from '../../src/saves/saves.js'
-import { SessionDriver } from '../../src/saves/session/session-driver.js'
+import { SaveCaptures } from '../../src/saves/session/save-captures.js'
+import type { SessionDriver } from '../../src/saves/session/session-driver.js'
 import type { Mutant } from './mutant.js'
 
 interface Swapping {
@@ -124,9 +125,10 @@ export const dealMutants: readonly Mutant[] = [
     ...common,
     name: 'a-cut-has-the-clean-mark-of-a-logout',
     apply: (run) =>
-      run.override(SessionDriver.prototype, 'mark', (mark) => {
-        return function (this: SessionDriver, snapshot) {
-          return mark.call(this, this.machine.logout?.snapshot ?? snapshot)
+      run.override(SaveCaptures.prototype, 'mark', (mark) => {
+        return function (this: SaveCaptures, snapshot) {
+          const { session } = this as unknown as { session: SessionDriver }
+          return mark.call(this, session.machine.logout?.snapshot ?? snapshot)
         }
       }),
   },

@@ -284,7 +284,7 @@ export class Saves {
 
   /** @internal A link has opened. While it was down, that server may have taken saves over without being able to say so. */
   linkOpened(): void {
-    for (const session of this.#sessions.values()) session.suspectTakeOver()
+    for (const session of this.#sessions.values()) session.captures.suspectTakeOver()
   }
 
   /** @internal Lets the server leave in spite of the unreconciled saves that have no session now. */

@@ -147,7 +147,7 @@ export class GroupMember {
   prepare(): PreparedCutSave {
     const { session } = this
     const { state } = session
-    const snapshot = session.machine.logout ? this.lastSnapshot() : session.takeSnapshot(false)
+    const snapshot = session.machine.logout ? this.lastSnapshot() : session.captures.takeSnapshot(false)
     const json = snapshot.json ?? strictJson(snapshot.state)
     this.hasMoved = false
     return {
@@ -155,7 +155,7 @@ export class GroupMember {
       isOutdated: () => this.hasMoved || session.state !== state,
       mark: () => {
         const movedMs = session.schedule.uncapturedSinceMs
-        const save = snapshot.moment.isLast ? this.lastSave() : session.mark(snapshot)
+        const save = snapshot.moment.isLast ? this.lastSave() : session.captures.mark(snapshot)
         return { member: this, json, movedMs, save }
       },
     }
@@ -247,7 +247,7 @@ export class GroupMember {
   /** Returns the logout's snapshot. One whose mark has failed is usable only if no operation can have been logged since. */
   private lastSnapshot(): Snapshot {
     const { session } = this
-    if (session.machine.logout?.kind === 'due') session.captureLast()
+    if (session.machine.logout?.kind === 'due') session.captures.captureLast()
     const logout = session.machine.logout!
     if (logout.kind === 'failed' && !logout.snapshot?.isSettled) throw logout.error
     return logout.snapshot!
@@ -256,7 +256,7 @@ export class GroupMember {
   private lastSave(): Capture {
     const { session } = this
     const before = session.machine.logout!
-    const logout = before.kind === 'marked' ? before : session.captureLast()
+    const logout = before.kind === 'marked' ? before : session.captures.captureLast()
     if (logout.kind === 'failed') throw logout.error
     return logout.save
   }

@@ -127,7 +127,7 @@ export class SaveSession implements AsyncDisposable {
    * @throws InvalidArgumentError if the store has no `keepEarlier`, the reason is empty or the state cannot be saved; what `snapshot` throws
    */
   keepCopy(reason: string): boolean {
-    return this.#driver.keepCopy(reason)
+    return this.#driver.captures.keepCopy(reason)
   }
 
   /**

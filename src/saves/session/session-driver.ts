@@ -34,8 +34,6 @@ import {
   isOver,
   isPlaying,
   NEW_SESSION,
-  type NextSave,
-  nextSave,
   type SavingEvent,
   type Session,
   type SessionEvent,
@@ -57,10 +55,10 @@ import type { SaveOutage } from '../writing/save-outage.js'
 import { RETRY_MS, type SaveLag, SaveSchedule, type ScheduledSession } from '../writing/save-schedule.js'
 import { type CapturedSave, SaveWriter, type WritingSession } from '../writing/save-writer.js'
 import { GameCallbacks } from './game-callbacks.js'
-import { type CopyingSession, RequestedCopies } from './requested-copies.js'
+import { SaveCaptures } from './save-captures.js'
 import { SaveFailures } from './save-failures.js'
 import { type OpeningSession, SessionLogin } from './session-login.js'
-import { type Capture, leftOpen, SessionSnapshots, type Snapshot } from './session-snapshots.js'
+import { type Capture, SessionSnapshots, type Snapshot } from './session-snapshots.js'
 
 /** What a session learns from the registry of sessions, and reports to it. */
 export interface SessionEvents {
@@ -93,14 +91,7 @@ export interface BackupSnapshot {
 
 /** Drives a session in the node's process through `../core/session-machine.ts`, and serialises its saves. */
 export class SessionDriver
-  implements
-    CopyingSession,
-    LocalSession,
-    InheritingSession,
-    OpeningSession,
-    ScheduledSession,
-    ScopeGuard,
-    WritingSession
+  implements LocalSession, InheritingSession, OpeningSession, ScheduledSession, ScopeGuard, WritingSession
 {
   readonly id: string
   readonly scope: CheckpointScope
@@ -110,6 +101,7 @@ export class SessionDriver
   readonly policy: SavePolicy
   readonly game: GameCallbacks
   readonly snapshots: SessionSnapshots
+  readonly captures: SaveCaptures
   readonly writer: SaveWriter
   readonly schedule: SaveSchedule
   readonly failures: SaveFailures
@@ -120,8 +112,6 @@ export class SessionDriver
   machine: Session<Snapshot, Capture> = NEW_SESSION
   private readonly replication: ReplicationWait
   private readonly ending = new AbortController()
-  private readonly copies: RequestedCopies
-  private suspectsTakeOver = false
   /** Set once a stopping server undoes the moves after the last snapshot that it has sent. The store must then get no later one. */
   private areWritesBlocked = false
   /** Whether a save with the game's state has gone to the writer, and so may reach the store. */
@@ -162,7 +152,9 @@ export class SessionDriver
     this.snapshots = new SessionSnapshots(parts, this, options)
     this.schedule = new SaveSchedule(parts, this, options)
     this.failures = new SaveFailures(parts, this, events)
-    this.copies = new RequestedCopies(this, parts.logger)
+    this.captures = new SaveCaptures(parts, this, () => {
+      this.queued = undefined
+    })
     this.inherited = new InheritedMarks(parts, channel, this, options)
     this.inventory =
       options.inventory && new SessionInventory(parts, key, options.inventory, this.signal, options)
@@ -313,12 +305,11 @@ export class SessionDriver
   }
 
   stored(save: CapturedSave): void {
-    const { moment, outcomes } = save
-    this.copies.stored(moment?.copies)
+    this.captures.stored(save)
     this.failures.stored()
     this.snapshots.confirmed(save)
     this.schedule.stored(this.member?.movedMs)
-    this.inherited.stored(outcomes)
+    this.inherited.stored(save.outcomes)
   }
 
   async run<Result>(operation: (scope: CheckpointScope) => Result | Promise<Result>): Promise<Result> {
@@ -386,28 +377,6 @@ export class SessionDriver
     if (!this.policy.allowsTakeOver) this.events.stalled()
   }
 
-  keepCopy(reason: string): boolean {
-    const isTaken = this.copies.request(reason)
-    if (isTaken) this.schedule.saveSoon()
-    return isTaken
-  }
-
-  get keepsEarlier(): boolean {
-    return this.stores?.at(-1)?.keepsEarlier === true
-  }
-
-  /** An awaited move is no obstacle, since it changes the storage and the inventory in one turn. */
-  get obstacleToCopy(): string | undefined {
-    if (!this.isOpen) return 'the session is ending'
-    if (this.isInsideRun) return 'a session.run() is in flight'
-    return this.inventory?.isMoving ? 'a method of the inventory has called it' : undefined
-  }
-
-  captureCopy(): ReturnType<CopyingSession['captureCopy']> {
-    this.collectCompensations()
-    return this.snapshots.copy()
-  }
-
   /**
    * Takes the snapshot of a backup's hold, and stores it ahead of all later ones, which wait for the release. A session that
    * is logging in has no moves, so either of its saves will do.
@@ -424,16 +393,16 @@ export class SessionDriver
 
   private async storeForBackup(): Promise<void> {
     if (this.closing) {
-      if (this.machine.logout?.kind === 'due') this.captureLast()
+      if (this.machine.logout?.kind === 'due') this.captures.captureLast()
       this.handle({ kind: 'logout-pinned' })
       return this.closing
     }
-    if (this.isSaved()) return
+    if (this.captures.isSaved()) return
     // The undo log keeps few marks for a scope, so no further one is made while the store is failing.
     if (this.machine.hold.pinned || (this.writer.isInDoubt && this.schedule.isFailing))
       throw new SaveWriteStalledError(`an earlier save of ${this.key} is not stored yet`)
     const by = this.save()
-    this.handle({ kind: 'pinned', save: this.mark(this.takeSnapshot(false)), by })
+    this.handle({ kind: 'pinned', save: this.captures.mark(this.captures.takeSnapshot(false)), by })
     await by.catch((error: unknown) => {
       // The success of an earlier write may have cleared the request for a prompt save, so it is made again.
       this.schedule.saveSoon()
@@ -478,36 +447,8 @@ export class SessionDriver
 
   /** Takes the last snapshot if possible, and only then fires the signal, at which the game discards the player's state. */
   private announceLogout(closed: Error): void {
-    if (this.inventory?.isMoving === false && this.gate.isIdle) this.captureLast()
+    if (this.inventory?.isMoving === false && this.gate.isIdle) this.captures.captureLast()
     this.ending.abort(closed)
-  }
-
-  /** Takes the last snapshot unless it has been taken, and gives it a new mark. */
-  captureLast(): Extract<NextSave<Capture>, { kind: 'marked' | 'failed' }> {
-    try {
-      const snapshot = this.machine.logout?.snapshot ?? this.takeLastSnapshot()
-      this.handle({ kind: 'last-taken', snapshot })
-      const save = this.mark(this.member?.isInGroup ? leftOpen(snapshot) : snapshot)
-      this.handle({ kind: 'last-marked', save })
-      return { kind: 'marked', save }
-    } catch (error) {
-      this.handle({ kind: 'last-failed', error })
-      return { kind: 'failed', error }
-    }
-  }
-
-  /**
-   * Retries a failed last snapshot once after `onSaveFailed`, in which the game may repair the state. The player would
-   * otherwise lose everything since the last save.
-   */
-  private takeLastSnapshot(): Snapshot {
-    try {
-      return this.takeSnapshot(true)
-    } catch (error) {
-      if (!this.options.onSaveFailed) throw error
-      this.schedule.failed(error, true)
-      return this.takeSnapshot(true)
-    }
   }
 
   closeForLogin(server: string): void {
@@ -618,15 +559,6 @@ export class SessionDriver
     this.events.ended()
   }
 
-  /** Makes the next autosave write although nothing has changed, since only a write shows that the save has been taken over. */
-  suspectTakeOver(): void {
-    if (this.policy.allowsTakeOver) this.suspectsTakeOver = true
-  }
-
-  isSaved(): boolean {
-    return !this.isTied && !this.isInsideRun && !this.suspectsTakeOver && this.snapshots.isUnchanged()
-  }
-
   private enqueue<Result>(task: () => Promise<Result>): Promise<Result> {
     const done = this.tail.then(task)
     this.tail = done.catch(() => undefined)
@@ -699,12 +631,12 @@ export class SessionDriver
   private async captureDurably(isLast: boolean): Promise<Capture | 'tied'> {
     let save: Capture | 'tied' | undefined
     while (!save) {
-      if (this.nextSave(isLast).kind === 'held') await this.parts.moveGate.whenOpen()
-      const { kind } = this.nextSave(isLast)
+      if (this.captures.nextSave(isLast).kind === 'held') await this.parts.moveGate.whenOpen()
+      const { kind } = this.captures.nextSave(isLast)
       save =
         kind === 'pinned' || kind === 'tied'
-          ? this.captureNext(isLast)
-          : await this.gate.whenIdle(() => this.captureNext(isLast), this.options.timeoutMs)
+          ? this.captures.captureNext(isLast)
+          : await this.gate.whenIdle(() => this.captures.captureNext(isLast), this.options.timeoutMs)
     }
     if (save === 'tied') return save
     // After a power cut the storages must not be older than the save.
@@ -718,60 +650,6 @@ export class SessionDriver
 
   get isSaveAwaited(): boolean {
     return !this.isOpen || this.replication.hasCallers
-  }
-
-  private nextSave(isLast: boolean): NextSave<Capture> {
-    return nextSave(this.machine, { isLast, isTied: this.isTied, isGateClosed: this.parts.moveGate.isClosed })
-  }
-
-  /** Returns undefined if the save has to wait. */
-  private captureNext(isLast: boolean): Capture | 'tied' | undefined {
-    const next = this.nextSave(isLast)
-    switch (next.kind) {
-      case 'held':
-        return undefined
-      case 'tied':
-        return 'tied'
-      case 'pinned':
-        this.handle({ kind: 'unpinned', by: next.by })
-        return next.save
-      case 'live':
-        return this.mark(this.takeSnapshot(false))
-      case 'due':
-        this.captureLast()
-        return this.captureNext(isLast)
-      case 'marked':
-        return next.save
-      case 'failed':
-        throw next.error
-    }
-  }
-
-  takeSnapshot(isLast: boolean): Snapshot {
-    this.requireNotEnded()
-    this.queued = undefined
-    this.suspectsTakeOver = false
-    this.collectCompensations()
-    const copies = this.copies.waiting
-    try {
-      return this.snapshots.take({
-        isLast,
-        ...(copies.length > 0 && { copies }),
-      })
-    } catch (error) {
-      this.failures.snapshotFailed(error)
-      throw error
-    }
-  }
-
-  /**
-   * Gives a snapshot its mark. No operation may fall between the two, so call this in the snapshot's turn unless the
-   * scope is fenced.
-   */
-  mark(snapshot: Snapshot): Capture {
-    const save = this.snapshots.mark(snapshot)
-    this.schedule.captured()
-    return save
   }
 
   /** @throws the reason why the session has ended, which can happen during any wait */

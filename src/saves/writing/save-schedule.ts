@@ -51,8 +51,10 @@ export interface ScheduledSession {
   readonly signal: AbortSignal
   /** Saves without asking the peers to acknowledge early. */
   saveUnawaited(): Promise<void>
-  /** Whether the stored save is known to equal the live state. */
-  isSaved(): boolean
+  readonly captures: {
+    /** Whether the stored save is known to equal the live state. */
+    isSaved(): boolean
+  }
   setOverdue(isOverdue: boolean): void
   readonly failures: {
     /** A save is stored, or the live state has returned to the stored one. */
@@ -279,7 +281,7 @@ export class SaveSchedule {
       if (beat.isBusy) await beat.next('other')
       if (!session.signal.aborted) await pacer.admit()
       if (session.signal.aborted) return
-      if (session.isSaved()) this.recovered()
+      if (session.captures.isSaved()) this.recovered()
       else await this.trySave()
     }
   }
