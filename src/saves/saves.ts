@@ -40,8 +40,9 @@ import { RemoteSessions } from './remote/remote-sessions.js'
 import { type CheckedSaveOptions, checkSaveOptions, type SessionOptions } from './save-options.js'
 import type { SaveParts } from './save-parts.js'
 import { FailingLoads } from './session/failing-loads.js'
+import type { BackupSnapshot } from './session/save-queue.js'
 import { SaveSession } from './session/save-session.js'
-import { type BackupSnapshot, SessionDriver } from './session/session-driver.js'
+import { SessionDriver } from './session/session-driver.js'
 import { SaveOutage } from './writing/save-outage.js'
 import type { SaveBacklog, SaveLag } from './writing/save-schedule.js'
 
@@ -266,7 +267,7 @@ export class Saves {
 
   /** @internal Takes the snapshots of all sessions in this turn, while a backup pauses their moves. */
   snapshotAllForBackup(): BackupSnapshot[] {
-    return [...this.#sessions.values()].flatMap((session) => session.snapshotForBackup() ?? [])
+    return [...this.#sessions.values()].flatMap((session) => session.queue.snapshotForBackup() ?? [])
   }
 
   /** @internal The sessions that have ended without their last save, unless another server has loaded them since. */
@@ -468,7 +469,9 @@ export class Saves {
   marksLost(): void {
     for (const [scope, session] of this.#sessions) {
       if (!session.isOpen) continue
-      session.save().catch((error: unknown) => this.#parts.logger.warn({ scope, error }, 'a save failed'))
+      session.queue
+        .save()
+        .catch((error: unknown) => this.#parts.logger.warn({ scope, error }, 'a save failed'))
     }
   }
 

@@ -60,7 +60,7 @@ export class CutWriter {
     // What a chunk has taken from a storage may now be in the save of a player, so all members wait if one has to.
     const waitMs = Math.max(...sessions.map(({ policy }) => policy.replicationWaitMs ?? 0))
     if (waitMs === 0 || this.parts.heldByLasting) return
-    const inBeat = !sessions.some(({ isSaveAwaited }) => isSaveAwaited)
+    const inBeat = !sessions.some(({ queue }) => queue.isSaveAwaited)
     await Promise.all(sessions.map(({ key }) => movesReplicated(this.parts, key, waitMs, inBeat)))
   }
 
@@ -91,7 +91,7 @@ export class CutWriter {
 
   private async attempt(): Promise<Failure | undefined> {
     const { cutSaves } = this
-    if (!this.wasSent) await allOver(cutSaves.map(({ member }) => member.session.flushOwnSaves()))
+    if (!this.wasSent) await allOver(cutSaves.map(({ member }) => member.session.queue.flushOwnSaves()))
     const failure = await this.parts.storeLimiter.take(() => this.swap(), this.cancelled.signal)
     // A driver reports a lost connection like any other error, and only a read tells an outage from a rejection.
     if (failure?.kind === 'rejection') await cutSaves[0]!.member.session.writer.inspect(cutSaves[0]!.save)

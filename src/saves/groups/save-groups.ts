@@ -190,7 +190,7 @@ export class SaveGroups implements MemberHost {
     for (const next of new Set([...cut.members].flatMap((member) => this.ties.of(member)[0] ?? [])))
       if (this.ties.maySend(next)) this.writers.get(next)?.proceed()
     const following = membersOf([...this.ties.groups])
-    if ([...following].some(({ session }) => session.isSaveAwaited)) this.hurry()
+    if ([...following].some(({ session }) => session.queue.isSaveAwaited)) this.hurry()
     else if (following.size > 0) this.scheduleCutsAtBeat()
   }
 

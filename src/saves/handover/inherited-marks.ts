@@ -20,7 +20,7 @@ export interface InheritingSession {
   readonly signal: AbortSignal
   /** Enters corrections into the live state, synchronously, and has it saved soon. */
   correctLate(corrections: readonly SaveCorrection[]): void
-  save(): Promise<void>
+  readonly queue: { save(): Promise<void> }
   closeUnattended(reason: Error): Promise<void>
 }
 
@@ -103,7 +103,7 @@ export class InheritedMarks {
     })
     // The owner also answers "outdated" if a later session has taken this save over and reconciled the mark. Saving
     // would then end this session.
-    if (handover && isOfOutdatedSave(handover)) await this.session.save().catch(() => undefined)
+    if (handover && isOfOutdatedSave(handover)) await this.session.queue.save().catch(() => undefined)
     if (!handover || signal.aborted) return
     const { accept, isLent, refuseOutdated } = this.options
     if (isLent && handover.state === 'owner-retired') return

@@ -115,7 +115,7 @@ export class SaveSession implements AsyncDisposable {
    * NotRunningError, DiskFullError, JournalFailedError, OverloadedError, SaveGroupEndedError
    */
   save(): Promise<void> {
-    return this.#driver.save()
+    return this.#driver.queue.save()
   }
 
   /**

@@ -12,12 +12,9 @@
  */
 
 import {
-  assertInvariant,
-  DiskFullError,
   InvalidArgumentError,
   SaveInUseError,
   SaveOwnerUnavailableError,
-  SaveWriteStalledError,
   ScopeClosedError,
 } from '../../base/model/errors.js'
 import { pause } from '../../base/util/deadline.js'
@@ -49,14 +46,13 @@ import { SessionInventory } from '../inventory/session-inventory.js'
 import type { CheckedSaveOptions } from '../save-options.js'
 import type { SaveParts } from '../save-parts.js'
 import { LastingServerWait } from '../writing/lasting-server-wait.js'
-import { charactersOf } from '../writing/pending-logouts.js'
-import { ReplicationWait } from '../writing/replication-wait.js'
 import type { SaveOutage } from '../writing/save-outage.js'
 import { RETRY_MS, type SaveLag, SaveSchedule, type ScheduledSession } from '../writing/save-schedule.js'
 import { type CapturedSave, SaveWriter, type WritingSession } from '../writing/save-writer.js'
 import { GameCallbacks } from './game-callbacks.js'
 import { SaveCaptures } from './save-captures.js'
 import { SaveFailures } from './save-failures.js'
+import { SaveQueue } from './save-queue.js'
 import { type OpeningSession, SessionLogin } from './session-login.js'
 import { type Capture, SessionSnapshots, type Snapshot } from './session-snapshots.js'
 
@@ -81,15 +77,11 @@ export interface SessionEvents {
   takenOver(carried: SaveMark): void
 }
 
-/** The snapshot of a session that a backup will find in the store. */
-export interface BackupSnapshot {
-  readonly scope: string
-  readonly carriesMarks: boolean
-  /** Resolves to false if the stored save does not match the storages. */
-  readonly stored: Promise<boolean>
-}
-
-/** Drives a session in the node's process through `../core/session-machine.ts`, and serialises its saves. */
+/**
+ * Drives a session in the node's process through `../core/session-machine.ts`, from its login to its end. A save passes
+ * through its parts: `schedule` says when, `queue` gives it its turn, `captures` provides the snapshot, `writer` stores it,
+ * and `failures` follows what goes wrong.
+ */
 export class SessionDriver
   implements LocalSession, InheritingSession, OpeningSession, ScheduledSession, ScopeGuard, WritingSession
 {
@@ -102,6 +94,7 @@ export class SessionDriver
   readonly game: GameCallbacks
   readonly snapshots: SessionSnapshots
   readonly captures: SaveCaptures
+  readonly queue: SaveQueue
   readonly writer: SaveWriter
   readonly schedule: SaveSchedule
   readonly failures: SaveFailures
@@ -110,20 +103,13 @@ export class SessionDriver
   /** Undefined until the game names the session in `together`. */
   member: GroupMember | undefined
   machine: Session<Snapshot, Capture> = NEW_SESSION
-  private readonly replication: ReplicationWait
   private readonly ending = new AbortController()
   /** Set once a stopping server undoes the moves after the last snapshot that it has sent. The store must then get no later one. */
-  private areWritesBlocked = false
-  /** Whether a save with the game's state has gone to the writer, and so may reach the store. */
-  private hasWritten = false
-  /** Settles, and never rejects, when all saves requested so far are over. */
-  private tail: Promise<unknown> = Promise.resolve()
-  /** A save that has not taken its snapshot yet, so that further callers can share it. */
-  private queued: Promise<void> | undefined
+  areWritesBlocked = false
   /** Set during the callback of `together`. `closed` is the reason if the callback has closed the session. */
   private change: { closed?: Error } | undefined
   /** What every call of `close` returns. */
-  private closing: Promise<void> | undefined
+  closing: Promise<void> | undefined
 
   constructor(
     private readonly parts: SaveParts,
@@ -148,13 +134,11 @@ export class SessionDriver
     this.writer = new SaveWriter(parts, this, this.game, options, this.policy)
     this.lastingServer =
       parts.heldByLasting && new LastingServerWait(parts.heldByLasting, () => this.requireNotEnded())
-    this.replication = new ReplicationWait(parts, key)
+    this.queue = new SaveQueue(parts, this, events.stopped)
     this.snapshots = new SessionSnapshots(parts, this, options)
     this.schedule = new SaveSchedule(parts, this, options)
     this.failures = new SaveFailures(parts, this, events)
-    this.captures = new SaveCaptures(parts, this, () => {
-      this.queued = undefined
-    })
+    this.captures = new SaveCaptures(parts, this, () => this.queue.snapshotBegins())
     this.inherited = new InheritedMarks(parts, channel, this, options)
     this.inventory =
       options.inventory && new SessionInventory(parts, key, options.inventory, this.signal, options)
@@ -226,7 +210,7 @@ export class SessionDriver
     if (this.lastingServer) await this.lastingServer.require(options.signal)
     const loaded = await new SessionLogin(parts, this.channel, this, options).run(untilMs)
     // The scope stays fenced until the stored save names this server as its owner.
-    await this.write()
+    await this.queue.write()
     this.step('saved')
     if (loaded.mark?.isClean || loaded.mark?.kind === 'embedded') parts.outdated.replaced(loaded.mark)
     parts.log.fence.lift(key, this)
@@ -323,51 +307,6 @@ export class SessionDriver
     if (inventory && !options.correct && parts.log.fence.isOpen(key)) inventory.collectCompensations()
   }
 
-  save(): Promise<void> {
-    const saving = this.saveUnawaited()
-    this.replication.awaited(saving)
-    this.member?.hurry()
-    return saving
-  }
-
-  saveUnawaited(): Promise<void> {
-    if (this.signal.aborted) return Promise.reject(this.signal.reason)
-    if (this.member?.isTied) return this.saveTied(this.member)
-    if (this.queued) return this.queued
-    const writing = this.enqueue(() =>
-      this.write().finally(() => {
-        if (this.queued === saving) this.queued = undefined
-        this.handle({ kind: 'unpinned', by: saving })
-      }),
-    )
-    writing.catch((error: unknown) => this.isOpen && this.failures.saveFailed(error))
-    const saving: Promise<void> = writing.then((outcome) =>
-      outcome === 'tied' ? this.saveTied(this.member!) : undefined,
-    )
-    // The failure has been reported, so a game need not await its save.
-    saving.catch(() => undefined)
-    this.queued = saving
-    return saving
-  }
-
-  /**
-   * Saves a tied session. A group has yet to take its snapshots, so waiting for it is enough. A cut is older than this
-   * call, so another save follows.
-   */
-  private async saveTied(member: GroupMember): Promise<void> {
-    const { isInGroup } = member
-    if (member.isTied) await member.whenStored()
-    if (!isInGroup) await (this.closing ?? this.saveUnawaited())
-  }
-
-  /** Resolves when the session's earlier writes are over and none is in doubt, so that a cut may follow them. @throws as `save` */
-  flushOwnSaves(): Promise<void> {
-    return this.enqueue(async () => {
-      if (this.writer.isInDoubt) await this.writer.resolveDoubt()
-      await this.lastingServer?.require()
-    })
-  }
-
   storeLostSave(): void {
     if (this.member) this.events.storeLostSave()
   }
@@ -377,47 +316,14 @@ export class SessionDriver
     if (!this.policy.allowsTakeOver) this.events.stalled()
   }
 
-  /**
-   * Takes the snapshot of a backup's hold, and stores it ahead of all later ones, which wait for the release. A session that
-   * is logging in has no moves, so either of its saves will do.
-   */
-  snapshotForBackup(): BackupSnapshot | undefined {
-    if (!this.isOpen && this.state !== 'closing') return undefined
-    const saving = this.gate.allowsSnapshot && !this.isTied ? this.storeForBackup() : Promise.reject()
-    const stored = saving.then(
-      () => true,
-      () => false,
-    )
-    return { scope: this.key, carriesMarks: this.inherited.carried.length > 0, stored }
-  }
-
-  private async storeForBackup(): Promise<void> {
-    if (this.closing) {
-      if (this.machine.logout?.kind === 'due') this.captures.captureLast()
-      this.handle({ kind: 'logout-pinned' })
-      return this.closing
-    }
-    if (this.captures.isSaved()) return
-    // The undo log keeps few marks for a scope, so no further one is made while the store is failing.
-    if (this.machine.hold.pinned || (this.writer.isInDoubt && this.schedule.isFailing))
-      throw new SaveWriteStalledError(`an earlier save of ${this.key} is not stored yet`)
-    const by = this.save()
-    this.handle({ kind: 'pinned', save: this.captures.mark(this.captures.takeSnapshot(false)), by })
-    await by.catch((error: unknown) => {
-      // The success of an earlier write may have cleared the request for a prompt save, so it is made again.
-      this.schedule.saveSoon()
-      throw error
-    })
-  }
-
   close(closed: Error = this.closedError('it was closed')): Promise<void> {
     if (this.closing) return this.closing
     if (isOver(this.state)) return Promise.reject(this.signal.reason)
     this.step('close')
-    this.replication.hurry()
-    this.member?.hurry()
+    this.queue.hurry()
     this.closing = new Promise((resolve, reject) => {
-      const writeLast = () => this.enqueue(() => this.writeLast(reject).finally(() => this.end(closed)))
+      const writeLast = () =>
+        this.queue.enqueue(() => this.queue.writeLast(reject).finally(() => this.end(closed)))
       const giveUp = (error: unknown) => {
         this.end(error)
         throw error
@@ -453,7 +359,9 @@ export class SessionDriver
 
   closeForLogin(server: string): void {
     // An admin's tool that waits for an absent owner must not keep the player waiting too.
-    const endsAtOnce = this.isLent ? !this.hasWritten : this.state === 'loading' && this.options.ifOffline
+    const endsAtOnce = this.isLent
+      ? !this.queue.hasWritten
+      : this.state === 'loading' && this.options.ifOffline
     if (endsAtOnce) this.end(new SaveInUseError(this.key, server))
     if (this.isOpen) void this.closeUnattended(this.closedError(`${server} is opening the same save`))
     this.writer.handle({ kind: 'wanted', isHere: server === this.parts.serverId })
@@ -538,7 +446,7 @@ export class SessionDriver
    * Reports the items that have left or arrived outside storages since the save with which the player goes on. That is
    * `loaded`, or by default the last acknowledged one.
    */
-  private reportOutflow(why: string, loaded?: CapturedSave): void {
+  reportOutflow(why: string, loaded?: CapturedSave): void {
     // Items that have left in an unstored deal are not doubled, and a count cannot distinguish them from those that are.
     if (!this.isTied) this.snapshots.reportOutflow(why, this.machine.logout?.snapshot, loaded)
   }
@@ -553,103 +461,10 @@ export class SessionDriver
       await pause(this.parts.host.environment.scheduler, RETRY_MS, stopped)
       // The failure that ended the session has been reported, and only the end of the stall matters here.
       // A group can end the session in the middle of a write, and the writer serves one request at a time.
-      await this.enqueue(() => this.writer.resolveDoubt()).catch(() => undefined)
+      await this.queue.enqueue(() => this.writer.resolveDoubt()).catch(() => undefined)
     }
     this.handle({ kind: 'drained' })
     this.events.ended()
-  }
-
-  private enqueue<Result>(task: () => Promise<Result>): Promise<Result> {
-    const done = this.tail.then(task)
-    this.tail = done.catch(() => undefined)
-    return done
-  }
-
-  private async write(): Promise<'stored' | 'tied'> {
-    // The undo log keeps few marks for a scope. A new one must not evict that of a save which may be the stored one.
-    if (this.writer.isInDoubt) await this.writer.resolveDoubt()
-    if (this.lastingServer) await this.lastingServer.beforeCapture()
-    const save = await this.captureDurably(false)
-    if (save === 'tied') return 'tied'
-    if (this.lastingServer) await this.lastingServer.require()
-    this.requireNotEnded()
-    this.hasWritten = true
-    await this.writer.write(save)
-    if (!this.machine.hold.pinned && !this.isTied) this.snapshots.caughtUp(save)
-    return 'stored'
-  }
-
-  /** Writes the last save. If the store stalls or stays away, `onDelayed` makes `close` reject while the attempts go on. */
-  private async writeLast(onDelayed: (error: unknown) => void): Promise<void> {
-    const { events, key, parts } = this
-    let isDelayed = false
-    const delayed = (error: unknown) => {
-      isDelayed = true
-      onDelayed(error)
-    }
-    try {
-      const save = await this.captureLastDurably(delayed)
-      if (this.lastingServer) await this.lastingServer.waitWithoutLimit(delayed)
-      await this.writer.writeLast(save, () => save.json?.length ?? charactersOf(save.state), delayed)
-    } catch (error) {
-      if (events.stopped.aborted && !this.areWritesBlocked)
-        this.reportOutflow('the node has stopped without a last save')
-      if (isOver(this.state)) throw error
-      if (this.writer.hasAbandonedStalledWrite) this.onWriteAbandoned()
-      if (isDelayed)
-        parts.alert({ scope: key, error }, `the last save of ${key} is given up: ${String(error)}`)
-      if (this.machine.logout?.snapshot) this.reportOutflow('a last save has failed')
-      throw error
-    }
-  }
-
-  /** Captures the last save. Its mark needs the journal, so a full disk is waited out like a store that is away. */
-  private async captureLastDurably(onDelayed: (error: unknown) => void): Promise<Capture> {
-    let releaseReservation: (() => void) | undefined
-    try {
-      for (;;) {
-        try {
-          const save = await this.captureDurably(true)
-          assertInvariant(save !== 'tied', 'U13', 'a last save must follow the cuts of its session')
-          return save
-        } catch (error) {
-          const snapshot = this.machine.logout?.snapshot
-          if (!(error instanceof DiskFullError && snapshot?.json && snapshot.isSettled)) throw error
-          releaseReservation ??= this.parts.pendingLogouts.reserve(snapshot.json.length)
-          if (!releaseReservation) throw error
-          onDelayed(error)
-          this.handle({ kind: 'last-taken', snapshot })
-        }
-        await pause(this.parts.host.environment.scheduler, RETRY_MS, this.events.stopped)
-        this.requireNotEnded()
-      }
-    } finally {
-      releaseReservation?.()
-    }
-  }
-
-  private async captureDurably(isLast: boolean): Promise<Capture | 'tied'> {
-    let save: Capture | 'tied' | undefined
-    while (!save) {
-      if (this.captures.nextSave(isLast).kind === 'held') await this.parts.moveGate.whenOpen()
-      const { kind } = this.captures.nextSave(isLast)
-      save =
-        kind === 'pinned' || kind === 'tied'
-          ? this.captures.captureNext(isLast)
-          : await this.gate.whenIdle(() => this.captures.captureNext(isLast), this.options.timeoutMs)
-    }
-    if (save === 'tied') return save
-    // After a power cut the storages must not be older than the save.
-    await save.durable()
-    const { replicationWaitMs } = this.policy
-    if (replicationWaitMs !== undefined && !this.lastingServer)
-      await this.replication.wait(replicationWaitMs, !this.isSaveAwaited)
-    this.requireNotEnded()
-    return save
-  }
-
-  get isSaveAwaited(): boolean {
-    return !this.isOpen || this.replication.hasCallers
   }
 
   /** @throws the reason why the session has ended, which can happen during any wait */

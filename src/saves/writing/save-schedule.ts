@@ -49,8 +49,10 @@ export interface SaveBacklog {
 export interface ScheduledSession {
   readonly key: string
   readonly signal: AbortSignal
-  /** Saves without asking the peers to acknowledge early. */
-  saveUnawaited(): Promise<void>
+  readonly queue: {
+    /** Saves without asking the peers to acknowledge early. */
+    saveUnawaited(): Promise<void>
+  }
   readonly captures: {
     /** Whether the stored save is known to equal the live state. */
     isSaved(): boolean
@@ -301,7 +303,7 @@ export class SaveSchedule {
   private async trySave(): Promise<boolean> {
     const { key, signal } = this.session
     try {
-      await this.session.saveUnawaited()
+      await this.session.queue.saveUnawaited()
       return true
     } catch (error) {
       if (!this.hasAlerted && !signal.aborted)
