@@ -39,6 +39,7 @@ import { notLentError, ShareRelease } from './offline/share-release.js'
 import { RemoteSessions } from './remote/remote-sessions.js'
 import { type CheckedSaveOptions, checkSaveOptions, type SessionOptions } from './save-options.js'
 import type { SaveParts } from './save-parts.js'
+import { MAX_SESSIONS, SessionRegistry } from './server/session-registry.js'
 import { FailingLoads } from './session/failing-loads.js'
 import type { BackupSnapshot } from './session/save-queue.js'
 import { SaveSession } from './session/save-session.js'
@@ -46,8 +47,6 @@ import { SessionDriver } from './session/session-driver.js'
 import { SaveOutage } from './writing/save-outage.js'
 import type { SaveBacklog, SaveLag } from './writing/save-schedule.js'
 
-/** The most sessions on one server, which is half the number of scopes that the undo log retains. */
-export const MAX_SESSIONS = 65_536
 /** The interval at which `open` and `stop` poll for the end of sessions. */
 const POLL_MS = 10
 /** The interval at which a login looks whether this start has reached a majority. */
@@ -78,6 +77,8 @@ export interface SaveActivity {
  * See docs/guide/saves.md.
  */
 export class Saves {
+  /** @internal The sessions in this process. */
+  readonly sessions: SessionRegistry
   /** @internal The sessions of the game API. */
   readonly remote: RemoteSessions
   /** @internal Every call of a lent `open` goes through this. */
@@ -95,15 +96,6 @@ export class Saves {
   /** @internal */
   readonly failingLoads: FailingLoads
   readonly #parts: SaveParts
-  /** A session stays from `open` until its last write has settled. Beyond `MAX_SESSIONS`, `open` is refused. */
-  readonly #sessions = new Map<string, SessionDriver>()
-  /** The sessions that the game has got, and that no other server is known to have taken over. */
-  readonly #played = new WeakSet<SessionDriver>()
-  /**
-   * The scopes whose session has ended without its last save. Each is removed at its next login here, and the oldest
-   * beyond `MAX_SESSIONS`.
-   */
-  readonly #unsaved = new Set<string>()
   /** The unreconciled scopes that an operator has been warned of. Each `leave` replaces them. */
   #givenUp: ReadonlySet<string> = new Set()
   /** The scopes that a stopping disposable server has undone without getting the undo to a server with a permanent disk. */
@@ -131,17 +123,21 @@ export class Saves {
   /** @internal */
   constructor(parts: SaveParts) {
     this.#parts = parts
-    this.#groups = new SaveGroups(parts, () => this.#sessions.values())
+    this.sessions = new SessionRegistry(parts, {
+      playEnded: (key) => void this.shareRelease.undoAbandoned(key, this.#stopping.signal),
+      endingAll: (end) => this.#groups.endingAll(end),
+    })
+    this.#groups = new SaveGroups(parts, () => this.sessions.all.values())
     this.failingLoads = new FailingLoads(parts.host.environment.clock)
     this.lent = new LentOpens(parts)
-    this.#owner = new SaveOwner(parts, (scope) => this.#sessions.get(scope))
+    this.#owner = new SaveOwner(parts, (scope) => this.sessions.all.get(scope))
     this.#channel = new HandoverChannel(parts, this.#owner)
     this.remote = new RemoteSessions(parts, this.#owner, this.#channel, {
       stopped: this.#stopped.signal,
-      isEmbedded: (scope) => this.#sessions.has(scope),
+      isEmbedded: (scope) => this.sessions.all.has(scope),
     })
     this.reconciler = new OfflineReconciler(parts, this, this.#lendingEnds.signal)
-    this.shareRelease = new ShareRelease(parts, this.reconciler, (scope) => this.#sessions.get(scope))
+    this.shareRelease = new ShareRelease(parts, this.reconciler, (scope) => this.sessions.all.get(scope))
     this.#outage = parts.heldByLasting && new SaveOutage(() => this.#testStore())
     parts.admission.watch(() => this.#admitStoresAgain())
   }
@@ -213,7 +209,7 @@ export class Saves {
    * @throws the first error of a `SaveSession.close()`, after all of them have settled
    */
   async closeAll(): Promise<void> {
-    const closing = [...this.#sessions.values()].flatMap((session) =>
+    const closing = [...this.sessions.all.values()].flatMap((session) =>
       session.isOpening ? [] : [session.close()],
     )
     for (const result of await Promise.allSettled(closing))
@@ -228,7 +224,7 @@ export class Saves {
   unreconciled(): UnreconciledSave[] {
     return this.#parts.log.unreconciled().map((key) => ({
       scope: scopeOfKey(key),
-      isOpen: this.#sessions.get(key)?.isOpen === true || this.#parts.games.isPlayed(key),
+      isOpen: this.sessions.all.get(key)?.isOpen === true || this.#parts.games.isPlayed(key),
     }))
   }
 
@@ -250,7 +246,7 @@ export class Saves {
 
   /** @internal */
   activity(): SaveActivity {
-    const embedded = [...this.#sessions.values()].flatMap(({ isOpen, key }) => (isOpen ? [key] : []))
+    const embedded = [...this.sessions.all.values()].flatMap(({ isOpen, key }) => (isOpen ? [key] : []))
     const failing = this.#lags().filter(({ problem }) => problem !== undefined)
     return {
       players: [...embedded, ...this.#openRemotely()].filter((key) => 'player' in scopeOfKey(key)).length,
@@ -261,38 +257,25 @@ export class Saves {
 
   /** @internal Whether no session has an operation in flight, or a deal that is not stored. */
   get allowSnapshots(): boolean {
-    for (const { gate } of this.#sessions.values()) if (!gate.allowsSnapshot) return false
+    for (const { gate } of this.sessions.all.values()) if (!gate.allowsSnapshot) return false
     return this.#groups.ties.isEmpty
   }
 
   /** @internal Takes the snapshots of all sessions in this turn, while a backup pauses their moves. */
   snapshotAllForBackup(): BackupSnapshot[] {
-    return [...this.#sessions.values()].flatMap((session) => session.queue.snapshotForBackup() ?? [])
-  }
-
-  /** @internal The sessions that have ended without their last save, unless another server has loaded them since. */
-  unsaved(): string[] {
-    const unreconciled = new Set(this.#parts.log.unreconciled())
-    return [...this.#unsaved].filter((key) => unreconciled.has(key))
-  }
-
-  /** @internal Whether a stop now would leave a session without its last save. */
-  get hasLostSaves(): boolean {
-    return (
-      [...this.#sessions.values()].some((session) => this.#played.has(session)) || this.unsaved().length > 0
-    )
+    return [...this.sessions.all.values()].flatMap((session) => session.queue.snapshotForBackup() ?? [])
   }
 
   /** @internal A link has opened. While it was down, that server may have taken saves over without being able to say so. */
   linkOpened(): void {
-    for (const session of this.#sessions.values()) session.captures.suspectTakeOver()
+    for (const session of this.sessions.all.values()) session.captures.suspectTakeOver()
   }
 
   /** @internal Lets the server leave in spite of the unreconciled saves that have no session now. */
   giveUpUnreconciled(isGivenUp: boolean): void {
     const keys = isGivenUp ? this.#parts.log.unreconciled() : []
     this.#givenUp = new Set(
-      keys.filter((key) => !this.#sessions.has(key) && !this.#parts.games.isAttended(key)),
+      keys.filter((key) => !this.sessions.all.has(key) && !this.#parts.games.isAttended(key)),
     )
   }
 
@@ -338,20 +321,9 @@ export class Saves {
     return this.#parts
   }
 
-  /** @internal Whether the game is loading a save. Lent sessions do not count. */
-  get isLoggingIn(): boolean {
-    for (const { isLent, isOpening } of this.#sessions.values()) if (isOpening && !isLent) return true
-    return false
-  }
-
   /** @internal Whether a session in this process has the save, which may be logging in or out. */
   hasSession(key: string): boolean {
-    return this.#sessions.has(key)
-  }
-
-  /** @internal Whether a session in this process is loading the save. */
-  isOpening(key: string): boolean {
-    return this.#sessions.get(key)?.isOpening === true
+    return this.sessions.all.has(key)
   }
 
   /** @internal Whether this server has a session of the save, also in another process, or moves that it may yet undo. */
@@ -390,8 +362,8 @@ export class Saves {
   undoUnasked(departs: boolean): Promise<void> | undefined {
     const { alert, heldByLasting } = this.#parts
     if (heldByLasting) {
-      for (const session of this.#sessions.values()) session.blockWrites()
-      this.#endWithoutSaves(this.#stopping.signal.reason)
+      for (const session of this.sessions.all.values()) session.blockWrites()
+      this.sessions.endWithoutSaves(this.#stopping.signal.reason)
     }
     const toUndo = this.notUndone()
     const undoing = this.#owner.undoUnasked({ carried: departs, unsent: heldByLasting !== undefined })
@@ -431,18 +403,18 @@ export class Saves {
     this.#stopping.abort(new NotRunningError('the node is stopping'))
     // A pass skips the saves that have a session, and a lent one or a login may end before it has reconciled its save.
     const needsSecondPass =
-      departs && [...this.#sessions.values()].some(({ isLent, isOpening }) => isLent || isOpening)
+      departs && [...this.sessions.all.values()].some(({ isLent, isOpening }) => isLent || isOpening)
     const isReconciling = (departs && this.reconciler.advance() > 0) || needsSecondPass
     if (!isReconciling) this.#lendingEnds.abort(this.#stopping.signal.reason)
-    if (isReconciling || this.#sessions.size > 0)
+    if (isReconciling || this.sessions.all.size > 0)
       this.#closingForStop = this.#closeWithin(timeoutMs, needsSecondPass)
     return this.#closingForStop
   }
 
   /** @internal Warns once if an awaited call of `node.storage()` uses a session's scope outside `session.run()`. */
   awaitedWithScope(call: string, scope: CheckpointScope | readonly CheckpointScope[]): void {
-    if (this.#hasWarnedOfRun || this.#sessions.size === 0) return
-    const session = this.#sessions.get(scopeKeys(scope)[0]!)
+    if (this.#hasWarnedOfRun || this.sessions.all.size === 0) return
+    const session = this.sessions.all.get(scopeKeys(scope)[0]!)
     if (!session?.isOpen || session.isInsideRun) return
     this.#hasWarnedOfRun = true
     this.#parts.alert(
@@ -454,7 +426,7 @@ export class Saves {
 
   /** @internal Has the scope's session take back the items of a provisional withdrawal that was compensated. */
   compensated(scope: CheckpointScope | readonly CheckpointScope[] | undefined): void {
-    if (scope !== undefined) this.#sessions.get(scopeKeys(scope)[0]!)?.collectCompensations()
+    if (scope !== undefined) this.sessions.all.get(scopeKeys(scope)[0]!)?.collectCompensations()
   }
 
   /** @internal Handles a handover message from another server. @throws FrameError */
@@ -467,7 +439,7 @@ export class Saves {
    * they may have loaded.
    */
   marksLost(): void {
-    for (const [scope, session] of this.#sessions) {
+    for (const [scope, session] of this.sessions.all) {
       if (!session.isOpen) continue
       session.queue
         .save()
@@ -477,13 +449,13 @@ export class Saves {
 
   /** @internal Ends all sessions of a disposable server that has found itself retired, since none of them can save again. */
   endAll(reason: Error): void {
-    const keys = [...this.#sessions.keys()]
+    const keys = [...this.sessions.all.keys()]
     if (keys.length === 0 || this.#stopping.signal.aborted) return
     this.#parts.alert(
       { scopes: keys },
       `this disposable server was retired, and ends the sessions of ${firstFew(keys)}. They lose what has happened since their last saves`,
     )
-    this.#endWithoutSaves(reason)
+    this.sessions.endWithoutSaves(reason)
   }
 
   /** @internal */
@@ -492,7 +464,7 @@ export class Saves {
     this.#stopping.abort(reason)
     this.#lendingEnds.abort(reason)
     this.#stopped.abort(reason)
-    this.#endWithoutSaves(reason)
+    this.sessions.endWithoutSaves(reason)
   }
 
   /**
@@ -501,7 +473,7 @@ export class Saves {
    */
   #admitStoresAgain(): void {
     const refused: string[] = []
-    for (const session of [...this.#sessions.values()]) {
+    for (const session of [...this.sessions.all.values()]) {
       if (!session.stores || !session.isInUse) continue
       try {
         this.#parts.admission.admit(session.key, session.stores)
@@ -519,21 +491,12 @@ export class Saves {
   }
 
   #testStore(): void {
-    for (const session of this.#sessions.values()) if (session.failures.testStore()) return
-  }
-
-  #endWithoutSaves(reason: Error): void {
-    this.#groups.endingAll(() => {
-      for (const session of [...this.#sessions.values()]) {
-        if (this.#played.delete(session)) this.#unsaved.add(session.key)
-        session.end(reason)
-      }
-    })
+    for (const session of this.sessions.all.values()) if (session.failures.testStore()) return
   }
 
   /** A game in another process reports only the sessions whose saves fail. */
   #lags(): SaveLag[] {
-    const embedded = [...this.#sessions.values()].flatMap((session) =>
+    const embedded = [...this.sessions.all.values()].flatMap((session) =>
       session.isOpening ? [] : [session.lag],
     )
     return [...embedded, ...this.#parts.games.failing()]
@@ -547,18 +510,6 @@ export class Saves {
   #openRemotely(): string[] {
     const { log } = this.#parts
     return log.unreconciled().filter((key) => log.remoteMark(key)?.stage === 'open')
-  }
-
-  #ended(session: SessionDriver): void {
-    this.#sessions.delete(session.key)
-    if (!this.#played.delete(session)) return
-    void this.shareRelease.undoAbandoned(session.key, this.#stopping.signal)
-    // On a session that has ended, `close` only gives the outcome. A write may still have succeeded after it rejected.
-    session.close().catch(() => {
-      if (session.lag.problem === undefined) return
-      this.#unsaved.add(session.key)
-      if (this.#unsaved.size > MAX_SESSIONS) this.#unsaved.delete(this.#unsaved.values().next().value!)
-    })
   }
 
   #warnOfMemory(): void {
@@ -575,17 +526,17 @@ export class Saves {
     const untilMs = clock.monotonicMs() + timeoutMs
     this.#parts.storeLimiter.preferPlayers()
     const isWorld = ({ scope }: SessionDriver) => Number('world' in scope)
-    for (const session of [...this.#sessions.values()].sort((one, other) => isWorld(one) - isWorld(other)))
+    for (const session of [...this.sessions.all.values()].sort((one, other) => isWorld(one) - isWorld(other)))
       if (session.isOpen) void session.closeUnattended(this.#stopping.signal.reason)
     const isBusy = () =>
-      this.#sessions.size > 0 || (this.reconciler.left > 0 && !this.#lendingEnds.signal.aborted)
+      this.sessions.all.size > 0 || (this.reconciler.left > 0 && !this.#lendingEnds.signal.aborted)
     const drain = async () => {
       while (isBusy() && clock.monotonicMs() < untilMs) await pause(scheduler, POLL_MS)
     }
     await drain()
     if (needsSecondPass && !isBusy() && this.reconciler.advance() > 0) await drain()
     this.#lendingEnds.abort(this.#stopping.signal.reason)
-    const keys = [...this.#sessions.keys()]
+    const keys = [...this.sessions.all.keys()]
     if (keys.length === 0) return
     this.#parts.alert(
       { count: keys.length },
@@ -624,7 +575,7 @@ export class Saves {
       requireNotAborted(options.signal, key)
       host.requireWritable()
       this.#parts.requireAccepted()
-      const earlier = this.#sessions.get(key)
+      const earlier = this.sessions.all.get(key)
       if (!earlier && !this.#owner.isReconciling(key)) return this.#open(key, options, untilMs)
       const refusesIfInUse = options.ifOffline || (options.refuseOnline && !earlier?.isLent)
       if (refusesIfInUse && earlier?.isInUse) throw new SaveInUseError(key, serverId)
@@ -643,13 +594,13 @@ export class Saves {
   }
 
   async #open(key: string, options: CheckedSaveOptions, untilMs: number): Promise<SaveSession> {
-    if (this.#sessions.size >= MAX_SESSIONS)
+    if (this.sessions.all.size >= MAX_SESSIONS)
       throw new OverloadedError(
         `${MAX_SESSIONS} save sessions are open; close those of players who have left`,
       )
     const driver: SessionDriver = new SessionDriver(this.#parts, this.#channel, key, options, {
       stopped: this.#stopped.signal,
-      ended: () => this.#ended(driver),
+      ended: () => this.sessions.ended(driver),
       outage: this.#outage,
       stalled: () => this.#owner.noteStalled(key),
       storeLostSave: () => this.#groups.storeLostSave(),
@@ -657,11 +608,11 @@ export class Saves {
       sending: (mark) => this.#owner.noteSent(mark),
       overwritten: (mark) => this.#undoOverwritten(mark),
       takenOver: (mark) => {
-        this.#played.delete(driver)
+        this.sessions.takenOver(driver)
         this.#owner.noteCarried(mark)
       },
     })
-    this.#sessions.set(key, driver)
+    this.sessions.add(driver)
     const kind = 'player' in driver.scope ? 'player' : 'world'
     try {
       await driver.open(untilMs)
@@ -685,8 +636,7 @@ export class Saves {
         ...protectionsOfOptions(options),
         earlierSaves: driver.stores?.at(-1)?.keepsEarlier,
       }
-    this.#played.add(driver)
-    this.#unsaved.delete(key)
+    this.sessions.loggedIn(driver)
     return new SaveSession(this.#parts, driver)
   }
 

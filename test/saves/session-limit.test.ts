@@ -1,5 +1,5 @@
 import t from 'tap'
-import { MAX_SESSIONS } from '../../src/saves/saves.js'
+import { MAX_SESSIONS } from '../../src/saves/server/session-registry.js'
 import { Login, twoServers } from './player.js'
 
 t.test('sessions that fail to open give their place back', async (t) => {

@@ -90,7 +90,7 @@ export function healthHandlers(served: ServedNode): Handlers<typeof healthRoutes
         node.on('stopped', resolve)
       })
       await served.access.stopping()
-      const unsaved = node.saves.unsaved()
+      const unsaved = node.saves.sessions.unsaved()
       return {
         hand_over_unfinished: served.access.isHandOverUnfinished(),
         ...(served.access.hasKeptRights() && { kept_rights: true }),

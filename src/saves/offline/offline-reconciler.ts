@@ -18,12 +18,11 @@ const BACKGROUND_RETRY_MS = 30_000
 
 export type OpenOffline = LentOpen<{ close(): Promise<void> }>
 
-interface Sessions {
+interface ServerSaves {
   readonly lent: LentOpens
-  readonly isLoggingIn: boolean
+  readonly sessions: { readonly isLoggingIn: boolean; isOpening(key: string): boolean }
   readonly shareRelease: { loadFailed(scope: string, error: unknown): void }
   hasSession(key: string): boolean
-  isOpening(key: string): boolean
 }
 
 /**
@@ -42,7 +41,7 @@ export class OfflineReconciler {
 
   constructor(
     private readonly parts: Pick<SaveParts, 'host' | 'log' | 'logger'>,
-    private readonly sessions: Sessions,
+    private readonly saves: ServerSaves,
     private readonly stopping: AbortSignal,
   ) {}
 
@@ -75,7 +74,8 @@ export class OfflineReconciler {
     const isForBackup = id !== undefined
     const scopes = unreconciled.filter(
       (scope) =>
-        this.isStranded(scope) || (isForBackup && this.sessions.isOpening(scope) && log.hasMoves(scope)),
+        this.isStranded(scope) ||
+        (isForBackup && this.saves.sessions.isOpening(scope) && log.hasMoves(scope)),
     )
     const untilMs = host.environment.clock.monotonicMs() + LOGINS_LIMIT_MS
     const pass = { id, left: scopes.length }
@@ -106,7 +106,7 @@ export class OfflineReconciler {
   async reconcileInBackground(): Promise<void> {
     const { host, log } = this.parts
     const rest = (ms: number) => pause(host.environment.scheduler, ms, this.stopping)
-    const mustWait = () => !this.stopping.aborted && (this.sessions.isLoggingIn || this.left > 0)
+    const mustWait = () => !this.stopping.aborted && (this.saves.sessions.isLoggingIn || this.left > 0)
     for (let scopes = log.unreconciled(); scopes.length > 0; ) {
       const failed: string[] = []
       for (const scope of scopes) {
@@ -132,7 +132,7 @@ export class OfflineReconciler {
       if (this.stopping.aborted) return true
       const isInUse = this.isStranded(scope)
         ? (await this.reconcile(open, scope)) === 'in-use'
-        : this.sessions.isOpening(scope)
+        : this.saves.sessions.isOpening(scope)
       return !isInUse || !log.hasMovesForBackup(scope)
     }
     await holdsWithin(
@@ -149,7 +149,7 @@ export class OfflineReconciler {
    */
   private isStranded(scope: string): boolean {
     const { log } = this.parts
-    return log.isUnreconciled(scope) && !this.sessions.hasSession(scope) && !log.remoteMark(scope)
+    return log.isUnreconciled(scope) && !this.saves.hasSession(scope) && !log.remoteMark(scope)
   }
 
   /** A save that is missing counts as 'done' too, since no later attempt could do more. */
@@ -162,12 +162,12 @@ export class OfflineReconciler {
     })
     const over = new AbortController()
     const openAndClose = async () =>
-      (await this.sessions.lent.call(open, scopeOfKey(scope), over.signal)).close()
+      (await this.saves.lent.call(open, scopeOfKey(scope), over.signal)).close()
     try {
       await deadline.wait(openAndClose())
       return 'done'
     } catch (error) {
-      this.sessions.shareRelease.loadFailed(scope, error)
+      this.saves.shareRelease.loadFailed(scope, error)
       if (this.stopping.aborted) return 'done'
       // The session that has the save reconciles it.
       if (error instanceof SaveInUseError) return 'in-use'

@@ -148,7 +148,7 @@ t.test('a stop during an outage names every member as unsaved', async (t) => {
   line.isDown = true
   give(ann, bob, 1)
   await until(zone.stop())
-  t.same(zone.node.saves.unsaved(), ['player:ann', 'player:bob'])
+  t.same(zone.node.saves.sessions.unsaved(), ['player:ann', 'player:bob'])
 })
 
 t.test('a hopper banks what a deal has brought only once that is stored', async (t) => {
