@@ -13,12 +13,10 @@ import {
   AbortedError,
   DisposableError,
   InvalidArgumentError,
-  NotRunningError,
   OverloadedError,
   SaveInUseError,
   SiloMeshError,
 } from '../base/model/errors.js'
-import { UNDO_BORROW_MS } from '../base/model/timings.js'
 import { eitherSignal } from '../base/util/abort.js'
 import { pause } from '../base/util/deadline.js'
 import { firstFew } from '../base/util/first-few.js'
@@ -39,6 +37,7 @@ import { notLentError, ShareRelease } from './offline/share-release.js'
 import { RemoteSessions } from './remote/remote-sessions.js'
 import { type CheckedSaveOptions, checkSaveOptions, type SessionOptions } from './save-options.js'
 import type { SaveParts } from './save-parts.js'
+import { SavesStop } from './server/saves-stop.js'
 import { MAX_SESSIONS, SessionRegistry } from './server/session-registry.js'
 import { FailingLoads } from './session/failing-loads.js'
 import type { BackupSnapshot } from './session/save-queue.js'
@@ -47,7 +46,7 @@ import { SessionDriver } from './session/session-driver.js'
 import { SaveOutage } from './writing/save-outage.js'
 import type { SaveBacklog, SaveLag } from './writing/save-schedule.js'
 
-/** The interval at which `open` and `stop` poll for the end of sessions. */
+/** The interval at which a login polls for the end of an earlier session. */
 const POLL_MS = 10
 /** The interval at which a login looks whether this start has reached a majority. */
 const MAJORITY_POLL_MS = 50
@@ -79,6 +78,8 @@ export interface SaveActivity {
 export class Saves {
   /** @internal The sessions in this process. */
   readonly sessions: SessionRegistry
+  /** @internal */
+  readonly stop: SavesStop
   /** @internal The sessions of the game API. */
   readonly remote: RemoteSessions
   /** @internal Every call of a lent `open` goes through this. */
@@ -96,21 +97,11 @@ export class Saves {
   /** @internal */
   readonly failingLoads: FailingLoads
   readonly #parts: SaveParts
-  /** The unreconciled scopes that an operator has been warned of. Each `leave` replaces them. */
-  #givenUp: ReadonlySet<string> = new Set()
-  /** The scopes that a stopping disposable server has undone without getting the undo to a server with a permanent disk. */
-  #undoneOnlyHere: readonly string[] = []
   readonly #groups: SaveGroups
   readonly #owner: SaveOwner
   readonly #channel: HandoverChannel
-  /** Fires when the node begins to stop, and ends the logins that are under way. */
-  readonly #stopping = new AbortController()
-  /** Ends the logins of lent sessions. In a departure it fires later than `#stopping`, so that they can still reconcile saves. */
-  readonly #lendingEnds = new AbortController()
-  readonly #stopped = new AbortController()
   /** Undefined unless the server is disposable. */
   readonly #outage: SaveOutage | undefined
-  #closingForStop: Promise<void> | undefined
   #loginsAwaitingMajority = 0
   #hasWarnedOfRun = false
   #hasWarnedOfMemory = false
@@ -124,7 +115,7 @@ export class Saves {
   constructor(parts: SaveParts) {
     this.#parts = parts
     this.sessions = new SessionRegistry(parts, {
-      playEnded: (key) => void this.shareRelease.undoAbandoned(key, this.#stopping.signal),
+      playEnded: (key) => void this.shareRelease.undoAbandoned(key, this.stop.signals.stopping),
       endingAll: (end) => this.#groups.endingAll(end),
     })
     this.#groups = new SaveGroups(parts, () => this.sessions.all.values())
@@ -132,11 +123,12 @@ export class Saves {
     this.lent = new LentOpens(parts)
     this.#owner = new SaveOwner(parts, (scope) => this.sessions.all.get(scope))
     this.#channel = new HandoverChannel(parts, this.#owner)
+    this.stop = new SavesStop(parts, this.#owner, this)
     this.remote = new RemoteSessions(parts, this.#owner, this.#channel, {
-      stopped: this.#stopped.signal,
+      stopped: this.stop.signals.stopped,
       isEmbedded: (scope) => this.sessions.all.has(scope),
     })
-    this.reconciler = new OfflineReconciler(parts, this, this.#lendingEnds.signal)
+    this.reconciler = new OfflineReconciler(parts, this, this.stop.signals.lendingEnds)
     this.shareRelease = new ShareRelease(parts, this.reconciler, (scope) => this.sessions.all.get(scope))
     this.#outage = parts.heldByLasting && new SaveOutage(() => this.#testStore())
     parts.admission.watch(() => this.#admitStoresAgain())
@@ -170,8 +162,8 @@ export class Saves {
       this.hasOpenedPlayer = true
       this.identityComponent = checked.identityComponent ?? this.identityComponent
     }
-    const stopping = checked.isLent ? this.#lendingEnds : this.#stopping
-    const { signal, release } = eitherSignal(stopping.signal, checked.signal)
+    const { lendingEnds, stopping } = this.stop.signals
+    const { signal, release } = eitherSignal(checked.isLent ? lendingEnds : stopping, checked.signal)
     try {
       if (this.#parts.awaitsStrongStore()) await this.#awaitStrongStore(key, signal)
       return await this.#openInTurn(key, { ...checked, signal })
@@ -271,36 +263,6 @@ export class Saves {
     for (const session of this.sessions.all.values()) session.captures.suspectTakeOver()
   }
 
-  /** @internal Lets the server leave in spite of the unreconciled saves that have no session now. */
-  giveUpUnreconciled(isGivenUp: boolean): void {
-    const keys = isGivenUp ? this.#parts.log.unreconciled() : []
-    this.#givenUp = new Set(
-      keys.filter((key) => !this.sessions.all.has(key) && !this.#parts.games.isAttended(key)),
-    )
-  }
-
-  /** @internal The scopes with moves that their stored saves may lack, and that are neither undone for the whole mesh nor final. */
-  notUndone(): string[] {
-    const { log } = this.#parts
-    const open = log.unreconciled().filter((key) => log.hasOpenMoves(key))
-    return [...new Set([...open, ...this.#undoneOnlyHere])]
-  }
-
-  /** @internal Only this server can undo a move that no stored save contains, so it must not leave with one. */
-  whyNotLeave(): string | undefined {
-    if (!this.#parts.hasDisk) return undefined
-    const keys = this.notUndone().filter((key) => !this.#givenUp.has(key))
-    if (keys.length === 0) return undefined
-    const remedy =
-      this.remote.stranded.remedy(keys) ??
-      this.reconciler.remedy ??
-      'It opens and closes those saves once their store answers'
-    return (
-      `the stored saves of ${firstFew(keys)} may lack moves that only this server can undo. Keep its data directory, ` +
-      `start it again, before the mesh retires it if it is disposable, and repeat the departure. ${remedy}`
-    )
-  }
-
   /** @internal */
   get acceptances(): SaveParts['acceptances'] {
     return this.#parts.acceptances
@@ -355,62 +317,6 @@ export class Saves {
     return settleSave(this.#parts, this.#owner, scopeKey(scope))
   }
 
-  /**
-   * @internal Undoes what a stopping server may never be asked to undo: the moves after carried marks if it departs, and on a
-   * disposable one the moves that no store has been given. Returns undefined if there is nothing to wait for.
-   */
-  undoUnasked(departs: boolean): Promise<void> | undefined {
-    const { alert, heldByLasting } = this.#parts
-    if (heldByLasting) {
-      for (const session of this.sessions.all.values()) session.blockWrites()
-      this.sessions.endWithoutSaves(this.#stopping.signal.reason)
-    }
-    const toUndo = this.notUndone()
-    const undoing = this.#owner.undoUnasked({ carried: departs, unsent: heldByLasting !== undefined })
-    if (!heldByLasting) return undoing
-    const report = () => {
-      const keys = this.notUndone()
-      if (keys.length === 0) return
-      alert(
-        { scopes: keys },
-        `this disposable server stops with moves of ${firstFew(keys)} that it could not undo. Unless their last writes have landed, those items stay doubled or lost`,
-      )
-    }
-    if (!undoing) return void report()
-    const awaitLasting = () =>
-      heldByLasting({ timeoutMs: UNDO_BORROW_MS }).catch(() => {
-        this.#undoneOnlyHere = toUndo
-      })
-    return undoing.then(awaitLasting).then(report)
-  }
-
-  /** @internal Warns of the saves that stay unreconciled when the server leaves for good. */
-  warnOfUnreconciled(): void {
-    const keys = this.#parts.log.unreconciled()
-    if (keys.length === 0) return
-    this.#parts.alert(
-      { count: keys.length },
-      `this server leaves with saves that only it could reconcile, so their unsaved moves stay doubled or lost, and without take-over they need the option accept: ${firstFew(keys)}`,
-    )
-  }
-
-  /**
-   * @internal Refuses new sessions and closes the open ones, within the timeout. A departure reconciles its stranded
-   * saves in the same time. Returns undefined if there is nothing to wait for.
-   */
-  closeForStop(timeoutMs: number, departs: boolean): Promise<void> | undefined {
-    if (this.#stopping.signal.aborted) return this.#closingForStop
-    this.#stopping.abort(new NotRunningError('the node is stopping'))
-    // A pass skips the saves that have a session, and a lent one or a login may end before it has reconciled its save.
-    const needsSecondPass =
-      departs && [...this.sessions.all.values()].some(({ isLent, isOpening }) => isLent || isOpening)
-    const isReconciling = (departs && this.reconciler.advance() > 0) || needsSecondPass
-    if (!isReconciling) this.#lendingEnds.abort(this.#stopping.signal.reason)
-    if (isReconciling || this.sessions.all.size > 0)
-      this.#closingForStop = this.#closeWithin(timeoutMs, needsSecondPass)
-    return this.#closingForStop
-  }
-
   /** @internal Warns once if an awaited call of `node.storage()` uses a session's scope outside `session.run()`. */
   awaitedWithScope(call: string, scope: CheckpointScope | readonly CheckpointScope[]): void {
     if (this.#hasWarnedOfRun || this.sessions.all.size === 0) return
@@ -450,20 +356,11 @@ export class Saves {
   /** @internal Ends all sessions of a disposable server that has found itself retired, since none of them can save again. */
   endAll(reason: Error): void {
     const keys = [...this.sessions.all.keys()]
-    if (keys.length === 0 || this.#stopping.signal.aborted) return
+    if (keys.length === 0 || this.stop.signals.stopping.aborted) return
     this.#parts.alert(
       { scopes: keys },
       `this disposable server was retired, and ends the sessions of ${firstFew(keys)}. They lose what has happened since their last saves`,
     )
-    this.sessions.endWithoutSaves(reason)
-  }
-
-  /** @internal */
-  stopped(): void {
-    const reason = new NotRunningError('the node has stopped')
-    this.#stopping.abort(reason)
-    this.#lendingEnds.abort(reason)
-    this.#stopped.abort(reason)
     this.sessions.endWithoutSaves(reason)
   }
 
@@ -518,29 +415,6 @@ export class Saves {
     this.#parts.alert(
       {},
       'this node has no dataDir, so a restart forgets the moves that the saves of its sessions rely on',
-    )
-  }
-
-  async #closeWithin(timeoutMs: number, needsSecondPass: boolean): Promise<void> {
-    const { clock, scheduler } = this.#parts.host.environment
-    const untilMs = clock.monotonicMs() + timeoutMs
-    this.#parts.storeLimiter.preferPlayers()
-    const isWorld = ({ scope }: SessionDriver) => Number('world' in scope)
-    for (const session of [...this.sessions.all.values()].sort((one, other) => isWorld(one) - isWorld(other)))
-      if (session.isOpen) void session.closeUnattended(this.#stopping.signal.reason)
-    const isBusy = () =>
-      this.sessions.all.size > 0 || (this.reconciler.left > 0 && !this.#lendingEnds.signal.aborted)
-    const drain = async () => {
-      while (isBusy() && clock.monotonicMs() < untilMs) await pause(scheduler, POLL_MS)
-    }
-    await drain()
-    if (needsSecondPass && !isBusy() && this.reconciler.advance() > 0) await drain()
-    this.#lendingEnds.abort(this.#stopping.signal.reason)
-    const keys = [...this.sessions.all.keys()]
-    if (keys.length === 0) return
-    this.#parts.alert(
-      { count: keys.length },
-      `the node stops after ${timeoutMs} ms without the last save of ${firstFew(keys)}, as if it had crashed`,
     )
   }
 
@@ -599,7 +473,7 @@ export class Saves {
         `${MAX_SESSIONS} save sessions are open; close those of players who have left`,
       )
     const driver: SessionDriver = new SessionDriver(this.#parts, this.#channel, key, options, {
-      stopped: this.#stopped.signal,
+      stopped: this.stop.signals.stopped,
       ended: () => this.sessions.ended(driver),
       outage: this.#outage,
       stalled: () => this.#owner.noteStalled(key),

@@ -580,7 +580,7 @@ t.test('a departure recalls the sessions of a game, and stays if one keeps its u
   const { b } = await twoServers(mesh)
   const game = await connected(mesh, b)
   const { mark } = await game.insert(await game.logIn(claimed), 10)
-  b.saves.giveUpUnreconciled(true)
+  b.saves.stop.giveUpUnreconciled(true)
   const stopping = b.stop({ depart: true })
   await mesh.pass(2_000)
   t.strictSame(await game.call({ op: 'saves.attend', holder }), { recalled: [mark], departing: true })
@@ -643,7 +643,7 @@ t.test(
     t.strictSame([remote.sessionOf(scope), remote.stranded.neglected?.scopes], [undefined, ['player:ann']])
     await game.call({ op: 'saves.attend', holder })
     t.strictSame([remote.sessionOf(scope), remote.stranded.neglected], ['attended', undefined])
-    b.saves.giveUpUnreconciled(true)
+    b.saves.stop.giveUpUnreconciled(true)
     t.match((await mesh.passUntil(b.stop({ depart: true }))).notLeft, /player:ann may lack moves/)
   },
 )

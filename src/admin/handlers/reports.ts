@@ -62,10 +62,10 @@ export function reportHandlers(
     leave: async () => {
       const { serverId } = node.identity
       // The command has warned of the saves that were stranded before, and a player may never return to close one.
-      node.saves.giveUpUnreconciled(true)
+      node.saves.stop.giveUpUnreconciled(true)
       const { lostLines, notLeft } = await node
         .stop({ depart: true })
-        .finally(() => node.saves.giveUpUnreconciled(false))
+        .finally(() => node.saves.stop.giveUpUnreconciled(false))
       onLeave?.(!notLeft)
       if (notLeft)
         throw new RefusedError(`${serverId} has stopped, but its departure is not complete: ${notLeft}`)

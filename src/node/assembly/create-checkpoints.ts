@@ -35,7 +35,7 @@ export function createCheckpoints(core: NodeCore): { checkpoints: Checkpoints; s
   core.on('incarnation', () => saves.marksLost())
   core.on('linkUp', () => saves.linkOpened())
   core.on('linkUp', ({ serverId }) => saves.admission.comparison.linkOpened(serverId))
-  core.on('stopped', () => saves.stopped())
+  core.on('stopped', () => saves.stop.stopped())
   watchRenames(core, parts)
   return { checkpoints: new Checkpoints(parts), saves }
 }

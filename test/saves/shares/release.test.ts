@@ -102,7 +102,7 @@ for (const defaults of ['0.8', '0.9'] as const)
       const restarted = await start('zone', { defaults })
       t.same(await until(gapsOfBackup(town)), [])
       if (move === 'a take')
-        t.match(restarted.node.saves.whyNotLeave(), /may lack/, 'a departure is for good')
+        t.match(restarted.node.saves.stop.whyNotLeave(), /may lack/, 'a departure is for good')
       t.notOk(moved.session.signal.aborted)
 
       const comeBack = async () => {
@@ -205,7 +205,7 @@ t.test('such a take is still undone if a failover loses the logout and the next 
   const withoutPass = await until(meshHold.begin(10_000).then((id) => meshHold.release(id)))
   t.match(withoutPass.gaps, [{ server: 'zone' }], 'a hold trusts no note from before its own pass')
   t.match(await until(gapsOfBackup(keeper)), [{ server: 'zone', detail: /player:mule may lack/ }])
-  t.match(restarted.node.saves.whyNotLeave(), /player:mule may lack/)
+  t.match(restarted.node.saves.stop.whyNotLeave(), /player:mule may lack/)
   database.writeErrors.clear()
   t.same((await logIn(keeper, 'mule')).state.bag, {})
   await mesh.pass(500)
