@@ -8,48 +8,30 @@
  */
 
 import type { WireTuple } from '../base/codec/wire-value.js'
-import { addDataDirTo } from '../base/model/advised-commands.js'
-import {
-  AbortedError,
-  DisposableError,
-  InvalidArgumentError,
-  OverloadedError,
-  SaveInUseError,
-  SiloMeshError,
-} from '../base/model/errors.js'
-import { eitherSignal } from '../base/util/abort.js'
-import { pause } from '../base/util/deadline.js'
+import { InvalidArgumentError } from '../base/model/errors.js'
 import { firstFew } from '../base/util/first-few.js'
 import { type CheckpointScope, scopeKey, scopeKeys, scopeOfKey } from '../durable/checkpoints/scope.js'
 import { nextMark } from '../items/checkpoints/marking.js'
-import type { SaveMark } from './core/save-mark.js'
 import { makeSaveMark, SESSION_ID_BYTES } from './core/save-mark.js'
-import { protectionsOfOptions, type SessionProtections } from './core/session-protections.js'
+import type { SessionProtections } from './core/session-protections.js'
 import { SaveGroups } from './groups/save-groups.js'
 import { together } from './groups/together.js'
 import { HandoverChannel } from './handover/handover-channel.js'
-import { requireNotAborted } from './handover/save-loader.js'
 import { SaveOwner } from './handover/save-owner.js'
 import { LentOpens } from './offline/lent-opens.js'
 import { OfflineReconciler } from './offline/offline-reconciler.js'
 import { settleSave } from './offline/settle.js'
-import { notLentError, ShareRelease } from './offline/share-release.js'
+import { ShareRelease } from './offline/share-release.js'
 import { RemoteSessions } from './remote/remote-sessions.js'
-import { type CheckedSaveOptions, checkSaveOptions, type SessionOptions } from './save-options.js'
+import type { SessionOptions } from './save-options.js'
 import type { SaveParts } from './save-parts.js'
+import { Logins } from './server/logins.js'
 import { SavesStop } from './server/saves-stop.js'
-import { MAX_SESSIONS, SessionRegistry } from './server/session-registry.js'
-import { FailingLoads } from './session/failing-loads.js'
+import { SessionRegistry } from './server/session-registry.js'
 import type { BackupSnapshot } from './session/save-queue.js'
 import { SaveSession } from './session/save-session.js'
-import { SessionDriver } from './session/session-driver.js'
-import { SaveOutage } from './writing/save-outage.js'
 import type { SaveBacklog, SaveLag } from './writing/save-schedule.js'
 
-/** The interval at which a login polls for the end of an earlier session. */
-const POLL_MS = 10
-/** The interval at which a login looks whether this start has reached a majority. */
-const MAJORITY_POLL_MS = 50
 /** The most failing scopes that the status names. */
 const MAX_NAMED = 10
 
@@ -79,6 +61,8 @@ export class Saves {
   /** @internal The sessions in this process. */
   readonly sessions: SessionRegistry
   /** @internal */
+  readonly logins: Logins
+  /** @internal */
   readonly stop: SavesStop
   /** @internal The sessions of the game API. */
   readonly remote: RemoteSessions
@@ -88,28 +72,15 @@ export class Saves {
   readonly reconciler: OfflineReconciler
   /** @internal */
   readonly shareRelease: ShareRelease
-  /** @internal The protections that the latest login of a player has had. */
-  lastLogin: SessionProtections | undefined
   /** @internal The protections that a game has described to `silo-mesh/server`, which are known before any login. */
   described: (SessionProtections & Readonly<Record<'defaults' | 'reconcileAtStart', boolean>>) | undefined
   /** @internal Set until the database that was named to `silo-mesh/server` first answers. `problem` tells of the latest attempt. */
   unreachedDatabase: { readonly problem?: string } | undefined
-  /** @internal */
-  readonly failingLoads: FailingLoads
   readonly #parts: SaveParts
   readonly #groups: SaveGroups
   readonly #owner: SaveOwner
   readonly #channel: HandoverChannel
-  /** Undefined unless the server is disposable. */
-  readonly #outage: SaveOutage | undefined
-  #loginsAwaitingMajority = 0
   #hasWarnedOfRun = false
-  #hasWarnedOfMemory = false
-
-  /** @internal The `identityComponent` that a player's session in this process has last been given. */
-  identityComponent: string | undefined
-  /** @internal */
-  hasOpenedPlayer = false
 
   /** @internal */
   constructor(parts: SaveParts) {
@@ -119,7 +90,6 @@ export class Saves {
       endingAll: (end) => this.#groups.endingAll(end),
     })
     this.#groups = new SaveGroups(parts, () => this.sessions.all.values())
-    this.failingLoads = new FailingLoads(parts.host.environment.clock)
     this.lent = new LentOpens(parts)
     this.#owner = new SaveOwner(parts, (scope) => this.sessions.all.get(scope))
     this.#channel = new HandoverChannel(parts, this.#owner)
@@ -130,7 +100,7 @@ export class Saves {
     })
     this.reconciler = new OfflineReconciler(parts, this, this.stop.signals.lendingEnds)
     this.shareRelease = new ShareRelease(parts, this.reconciler, (scope) => this.sessions.all.get(scope))
-    this.#outage = parts.heldByLasting && new SaveOutage(() => this.#testStore())
+    this.logins = new Logins(parts, this.#owner, this.#channel, this.#groups, this)
     parts.admission.watch(() => this.#admitStoresAgain())
   }
 
@@ -148,33 +118,8 @@ export class Saves {
    * @throws what a callback throws, ScopeClosedError if another server opened the save at the same time, AbortedError,
    * NotRunningError, DiskFullError, JournalFailedError, OverloadedError: the stored save stays valid.
    */
-  async open<State>(scope: CheckpointScope, options: SessionOptions<State>): Promise<SaveSession> {
-    const key = scopeKey(scope)
-    const checked = this.lent.complete(key, checkSaveOptions(options))
-    if (this.#parts.heldByLasting && checked.takeOverAfterMs === undefined)
-      throw new DisposableError(
-        'open a session without take-over, whose save would need an operator once the server is gone',
-        'Pass PLAYER_OPTIONS, or set takeOverAfterMs',
-      )
-    if (this.#parts.log.shares && !this.reconciler.open) throw notLentError()
-    if (checked.inventory) this.#warnOfMemory()
-    if ('player' in scope) {
-      this.hasOpenedPlayer = true
-      this.identityComponent = checked.identityComponent ?? this.identityComponent
-    }
-    const { lendingEnds, stopping } = this.stop.signals
-    const { signal, release } = eitherSignal(checked.isLent ? lendingEnds : stopping, checked.signal)
-    try {
-      if (this.#parts.awaitsStrongStore()) await this.#awaitStrongStore(key, signal)
-      return await this.#openInTurn(key, { ...checked, signal })
-    } catch (error) {
-      const isStopped = error instanceof AbortedError && !checked.signal?.aborted && signal.aborted
-      // The command that has asked for a lent session adds the directory as its user has typed it.
-      if (error instanceof SiloMeshError && !checked.isLent) addDataDirTo(error, this.#parts.dataDir)
-      throw isStopped ? signal.reason : error
-    } finally {
-      release()
-    }
+  open<State>(scope: CheckpointScope, options: SessionOptions<State>): Promise<SaveSession> {
+    return this.logins.open(scope, options)
   }
 
   /**
@@ -387,10 +332,6 @@ export class Saves {
     )
   }
 
-  #testStore(): void {
-    for (const session of this.sessions.all.values()) if (session.failures.testStore()) return
-  }
-
   /** A game in another process reports only the sessions whose saves fail. */
   #lags(): SaveLag[] {
     const embedded = [...this.sessions.all.values()].flatMap((session) =>
@@ -407,118 +348,5 @@ export class Saves {
   #openRemotely(): string[] {
     const { log } = this.#parts
     return log.unreconciled().filter((key) => log.remoteMark(key)?.stage === 'open')
-  }
-
-  #warnOfMemory(): void {
-    if (this.#parts.hasDisk || this.#hasWarnedOfMemory) return
-    this.#hasWarnedOfMemory = true
-    this.#parts.alert(
-      {},
-      'this node has no dataDir, so a restart forgets the moves that the saves of its sessions rely on',
-    )
-  }
-
-  /** Waits for the Raft group. Every restart has this wait, so it does not count towards the timeout of a login (invariant F14). */
-  async #awaitStrongStore(key: string, signal: AbortSignal | undefined): Promise<void> {
-    const { awaitsStrongStore, host, requireAccepted } = this.#parts
-    if (this.#loginsAwaitingMajority >= MAX_SESSIONS)
-      throw new OverloadedError(
-        `${MAX_SESSIONS} logins already wait for a majority of the Raft group; try again`,
-      )
-    this.#loginsAwaitingMajority += 1
-    try {
-      while (awaitsStrongStore()) {
-        requireNotAborted(signal, key)
-        host.requireWritable()
-        requireAccepted()
-        await pause(host.environment.scheduler, MAJORITY_POLL_MS, signal)
-      }
-    } finally {
-      this.#loginsAwaitingMajority -= 1
-    }
-  }
-
-  /** Waits for the end of an earlier session of the scope on this server. */
-  async #openInTurn(key: string, options: CheckedSaveOptions): Promise<SaveSession> {
-    const { host, moveGate, serverId } = this.#parts
-    const { clock, scheduler } = host.environment
-    let untilMs = clock.monotonicMs() + options.timeoutMs
-    const lentUntilMs = clock.monotonicMs() + options.callbackTimeoutMs
-    for (;;) {
-      if (moveGate.isClosing) untilMs += await moveGate.whenOpen(options.signal)
-      requireNotAborted(options.signal, key)
-      host.requireWritable()
-      this.#parts.requireAccepted()
-      const earlier = this.sessions.all.get(key)
-      if (!earlier && !this.#owner.isReconciling(key)) return this.#open(key, options, untilMs)
-      const refusesIfInUse = options.ifOffline || (options.refuseOnline && !earlier?.isLent)
-      if (refusesIfInUse && earlier?.isInUse) throw new SaveInUseError(key, serverId)
-      if (!options.isLent) earlier?.closeForLogin(serverId)
-      // The timeout is suspended while a lent session writes, for up to `callbackTimeoutMs`, since the player has not
-      // caused that session.
-      if (earlier?.isLent && !options.ifOffline && clock.monotonicMs() < lentUntilMs)
-        untilMs = clock.monotonicMs() + options.timeoutMs
-      if (clock.monotonicMs() >= untilMs)
-        throw (
-          earlier?.stalledError ??
-          new OverloadedError(`an earlier session of ${key} on this server has not ended yet; try again`)
-        )
-      await pause(scheduler, POLL_MS, options.signal)
-    }
-  }
-
-  async #open(key: string, options: CheckedSaveOptions, untilMs: number): Promise<SaveSession> {
-    if (this.sessions.all.size >= MAX_SESSIONS)
-      throw new OverloadedError(
-        `${MAX_SESSIONS} save sessions are open; close those of players who have left`,
-      )
-    const driver: SessionDriver = new SessionDriver(this.#parts, this.#channel, key, options, {
-      stopped: this.stop.signals.stopped,
-      ended: () => this.sessions.ended(driver),
-      outage: this.#outage,
-      stalled: () => this.#owner.noteStalled(key),
-      storeLostSave: () => this.#groups.storeLostSave(),
-      saveFailed: () => this.#groups.saveFailed(driver),
-      sending: (mark) => this.#owner.noteSent(mark),
-      overwritten: (mark) => this.#undoOverwritten(mark),
-      takenOver: (mark) => {
-        this.sessions.takenOver(driver)
-        this.#owner.noteCarried(mark)
-      },
-    })
-    this.sessions.add(driver)
-    const kind = 'player' in driver.scope ? 'player' : 'world'
-    try {
-      await driver.open(untilMs)
-      this.failingLoads.succeeded(kind)
-      this.shareRelease.loaded(key)
-    } catch (error) {
-      if (!options.isLent && !options.signal?.aborted) {
-        this.failingLoads.failed(kind, error)
-        this.shareRelease.loadFailed(key, error)
-      }
-      // A session that got as far as being open is already writing its last save.
-      if (driver.isOpening) driver.end(error)
-      throw error
-    }
-    // The stored save now names this server. A clean close spares the next server from asking it.
-    if (options.signal?.aborted) await driver.close()
-    requireNotAborted(options.signal, key)
-    driver.inherited.loggedIn()
-    if ('player' in driver.scope && !options.ifOffline)
-      this.lastLogin = {
-        ...protectionsOfOptions(options),
-        earlierSaves: driver.stores?.at(-1)?.keepsEarlier,
-      }
-    this.sessions.loggedIn(driver)
-    return new SaveSession(this.#parts, driver)
-  }
-
-  /** Undoes the operations of a session whose save another server has overwritten, since nobody will ask for that. */
-  #undoOverwritten(mark: SaveMark): void {
-    const { logger, serverId } = this.#parts
-    const answer = this.#owner.answer({ step: 'reconcile', mark, offset: 0 }, serverId)
-    const fields = { scope: mark.checkpoint.scope, ...('detail' in answer && { here: answer.detail }) }
-    logger.error(fields, 'two servers had one save open at once; items may be doubled or lost')
   }
 }

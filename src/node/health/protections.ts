@@ -103,8 +103,8 @@ export function protectionsOf({ config, monitor, saves }: NodeCore): Protections
     control: monitor !== undefined,
     rationing: config.rationScarceItems,
     ...saves.described,
-    ...saves.lastLogin,
-    lentSaves: lends || (saves.lastLogin && false),
+    ...saves.logins.lastLogin,
+    lentSaves: lends || (saves.logins.lastLogin && false),
     isDescribed: saves.described !== undefined,
   }
 }

@@ -147,7 +147,9 @@ export async function draftRestore(core: NodeCore, request: PlanRequest, before?
   const textOf = (item: string) => texts.get(item) ?? item
   // A save of version 0.6.0 does not say which component the game has.
   const identityComponent =
-    identityComponentOf(player.state) ?? identityComponentOf(save.state) ?? core.saves.identityComponent
+    identityComponentOf(player.state) ??
+    identityComponentOf(save.state) ??
+    core.saves.logins.identityComponent
   const uniques = new UniqueItems(identityComponent, core.vocabulary)
   const proposal = propose(
     {

@@ -32,7 +32,9 @@ export async function settleDraft(
   const isSettled = (some: Draft) => some.player.status === 'offline' && awaitedBy(some).length === 0
   // Only a session shows whether a game has unique items, if a version before 0.7.0 has written the save.
   const mayLackIdentity =
-    draft.identityComponent === undefined && !core.saves.hasOpenedPlayer && !openingsOf(draft.player.state)
+    draft.identityComponent === undefined &&
+    !core.saves.logins.hasOpenedPlayer &&
+    !openingsOf(draft.player.state)
   if (draft.damaged || (isSettled(draft) && !mayLackIdentity) || draft.plan.changes.length === 0) return draft
   await (await core.saves.lent.call(requireLent(saves, 'open'), { player: id }, signal)).close()
   const settled = await redraft(draft)
@@ -74,7 +76,8 @@ export async function applyRestore(
   const undo = await requireLent(saves, 'store').keepBeforeRestore(id, before)
   return inLentSession(core, request, async (session) => {
     // This may be the server's first session, and so the first to show that the game has unique items.
-    const lacksIdentity = draft.identityComponent === undefined && core.saves.identityComponent !== undefined
+    const lacksIdentity =
+      draft.identityComponent === undefined && core.saves.logins.identityComponent !== undefined
     if (session.loadedMark !== mark.text || lacksIdentity) throw outdatedPlanError(scope)
     correct(session, draft)
     return recording(undo, () => session.close())

@@ -102,7 +102,7 @@ export class Monitor {
       unreachedDatabase: core.saves.unreachedDatabase,
       lockedShares: core.saves.shareRelease.locked,
       strandedSaves: core.saves.remote.stranded.neglected,
-      failingLoads: core.saves.failingLoads.problems,
+      failingLoads: core.saves.logins.failingLoads.problems,
       refusedStores: core.saves.admission.refusals,
       duplicates: core.duplicates.list().filter(({ state }) => state === 'unresolved').length,
       storages: this.census?.storages,

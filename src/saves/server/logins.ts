@@ -1,0 +1,206 @@
+import { addDataDirTo } from '../../base/model/advised-commands.js'
+import {
+  AbortedError,
+  DisposableError,
+  OverloadedError,
+  SaveInUseError,
+  SiloMeshError,
+} from '../../base/model/errors.js'
+import { eitherSignal } from '../../base/util/abort.js'
+import { pause } from '../../base/util/deadline.js'
+import { type CheckpointScope, scopeKey } from '../../durable/checkpoints/scope.js'
+import type { SaveMark } from '../core/save-mark.js'
+import { protectionsOfOptions, type SessionProtections } from '../core/session-protections.js'
+import type { SaveGroups } from '../groups/save-groups.js'
+import type { HandoverChannel } from '../handover/handover-channel.js'
+import { requireNotAborted } from '../handover/save-loader.js'
+import type { SaveOwner } from '../handover/save-owner.js'
+import { notLentError } from '../offline/share-release.js'
+import { type CheckedSaveOptions, checkSaveOptions, type SessionOptions } from '../save-options.js'
+import type { SaveParts } from '../save-parts.js'
+import type { Saves } from '../saves.js'
+import { FailingLoads } from '../session/failing-loads.js'
+import { SaveSession } from '../session/save-session.js'
+import { SessionDriver } from '../session/session-driver.js'
+import { SaveOutage } from '../writing/save-outage.js'
+import { MAX_SESSIONS } from './session-registry.js'
+
+/** The interval at which a login polls for the end of an earlier session. */
+const POLL_MS = 10
+/** The interval at which a login looks whether this start has reached a majority. */
+const MAJORITY_POLL_MS = 50
+
+/**
+ * Admits the logins of players and worlds, one at a time for each save, and remembers what they have shown of the game.
+ * `../session/session-login.ts` loads the save, and `../saves.ts` explains the terms.
+ */
+export class Logins {
+  readonly failingLoads: FailingLoads
+  /** The protections that the latest login of a player has had. */
+  lastLogin: SessionProtections | undefined
+  /** The `identityComponent` that a player's session in this process has last been given. */
+  identityComponent: string | undefined
+  hasOpenedPlayer = false
+  /** Undefined unless the server is disposable. */
+  private readonly outage: SaveOutage | undefined
+  private loginsAwaitingMajority = 0
+  private hasWarnedOfMemory = false
+
+  constructor(
+    private readonly parts: SaveParts,
+    private readonly owner: SaveOwner,
+    private readonly channel: HandoverChannel,
+    private readonly groups: SaveGroups,
+    private readonly saves: Pick<Saves, 'lent' | 'reconciler' | 'sessions' | 'shareRelease' | 'stop'>,
+  ) {
+    this.failingLoads = new FailingLoads(parts.host.environment.clock)
+    this.outage = parts.heldByLasting && new SaveOutage(() => this.testStore())
+  }
+
+  /** As `Saves.open`. */
+  async open<State>(scope: CheckpointScope, options: SessionOptions<State>): Promise<SaveSession> {
+    const key = scopeKey(scope)
+    const checked = this.saves.lent.complete(key, checkSaveOptions(options))
+    if (this.parts.heldByLasting && checked.takeOverAfterMs === undefined)
+      throw new DisposableError(
+        'open a session without take-over, whose save would need an operator once the server is gone',
+        'Pass PLAYER_OPTIONS, or set takeOverAfterMs',
+      )
+    if (this.parts.log.shares && !this.saves.reconciler.open) throw notLentError()
+    if (checked.inventory) this.warnOfMemory()
+    if ('player' in scope) {
+      this.hasOpenedPlayer = true
+      this.identityComponent = checked.identityComponent ?? this.identityComponent
+    }
+    const { lendingEnds, stopping } = this.saves.stop.signals
+    const { signal, release } = eitherSignal(checked.isLent ? lendingEnds : stopping, checked.signal)
+    try {
+      if (this.parts.awaitsStrongStore()) await this.awaitStrongStore(key, signal)
+      return await this.openInTurn(key, { ...checked, signal })
+    } catch (error) {
+      const isStopped = error instanceof AbortedError && !checked.signal?.aborted && signal.aborted
+      // The command that has asked for a lent session adds the directory as its user has typed it.
+      if (error instanceof SiloMeshError && !checked.isLent) addDataDirTo(error, this.parts.dataDir)
+      throw isStopped ? signal.reason : error
+    } finally {
+      release()
+    }
+  }
+
+  /** Waits for the Raft group. Every restart has this wait, so it does not count towards the timeout of a login (invariant F14). */
+  private async awaitStrongStore(key: string, signal: AbortSignal | undefined): Promise<void> {
+    const { awaitsStrongStore, host, requireAccepted } = this.parts
+    if (this.loginsAwaitingMajority >= MAX_SESSIONS)
+      throw new OverloadedError(
+        `${MAX_SESSIONS} logins already wait for a majority of the Raft group; try again`,
+      )
+    this.loginsAwaitingMajority += 1
+    try {
+      while (awaitsStrongStore()) {
+        requireNotAborted(signal, key)
+        host.requireWritable()
+        requireAccepted()
+        await pause(host.environment.scheduler, MAJORITY_POLL_MS, signal)
+      }
+    } finally {
+      this.loginsAwaitingMajority -= 1
+    }
+  }
+
+  /** Waits for the end of an earlier session of the scope on this server. */
+  private async openInTurn(key: string, options: CheckedSaveOptions): Promise<SaveSession> {
+    const { host, moveGate, serverId } = this.parts
+    const { clock, scheduler } = host.environment
+    let untilMs = clock.monotonicMs() + options.timeoutMs
+    const lentUntilMs = clock.monotonicMs() + options.callbackTimeoutMs
+    for (;;) {
+      if (moveGate.isClosing) untilMs += await moveGate.whenOpen(options.signal)
+      requireNotAborted(options.signal, key)
+      host.requireWritable()
+      this.parts.requireAccepted()
+      const earlier = this.saves.sessions.all.get(key)
+      if (!earlier && !this.owner.isReconciling(key)) return this.start(key, options, untilMs)
+      const refusesIfInUse = options.ifOffline || (options.refuseOnline && !earlier?.isLent)
+      if (refusesIfInUse && earlier?.isInUse) throw new SaveInUseError(key, serverId)
+      if (!options.isLent) earlier?.closeForLogin(serverId)
+      // The timeout is suspended while a lent session writes, for up to `callbackTimeoutMs`, since the player has not
+      // caused that session.
+      if (earlier?.isLent && !options.ifOffline && clock.monotonicMs() < lentUntilMs)
+        untilMs = clock.monotonicMs() + options.timeoutMs
+      if (clock.monotonicMs() >= untilMs)
+        throw (
+          earlier?.stalledError ??
+          new OverloadedError(`an earlier session of ${key} on this server has not ended yet; try again`)
+        )
+      await pause(scheduler, POLL_MS, options.signal)
+    }
+  }
+
+  private async start(key: string, options: CheckedSaveOptions, untilMs: number): Promise<SaveSession> {
+    if (this.saves.sessions.all.size >= MAX_SESSIONS)
+      throw new OverloadedError(
+        `${MAX_SESSIONS} save sessions are open; close those of players who have left`,
+      )
+    const driver: SessionDriver = new SessionDriver(this.parts, this.channel, key, options, {
+      stopped: this.saves.stop.signals.stopped,
+      ended: () => this.saves.sessions.ended(driver),
+      outage: this.outage,
+      stalled: () => this.owner.noteStalled(key),
+      storeLostSave: () => this.groups.storeLostSave(),
+      saveFailed: () => this.groups.saveFailed(driver),
+      sending: (mark) => this.owner.noteSent(mark),
+      overwritten: (mark) => this.undoOverwritten(mark),
+      takenOver: (mark) => {
+        this.saves.sessions.takenOver(driver)
+        this.owner.noteCarried(mark)
+      },
+    })
+    this.saves.sessions.add(driver)
+    const kind = 'player' in driver.scope ? 'player' : 'world'
+    try {
+      await driver.open(untilMs)
+      this.failingLoads.succeeded(kind)
+      this.saves.shareRelease.loaded(key)
+    } catch (error) {
+      if (!options.isLent && !options.signal?.aborted) {
+        this.failingLoads.failed(kind, error)
+        this.saves.shareRelease.loadFailed(key, error)
+      }
+      // A session that got as far as being open is already writing its last save.
+      if (driver.isOpening) driver.end(error)
+      throw error
+    }
+    // The stored save now names this server. A clean close spares the next server from asking it.
+    if (options.signal?.aborted) await driver.close()
+    requireNotAborted(options.signal, key)
+    driver.inherited.loggedIn()
+    if ('player' in driver.scope && !options.ifOffline)
+      this.lastLogin = {
+        ...protectionsOfOptions(options),
+        earlierSaves: driver.stores?.at(-1)?.keepsEarlier,
+      }
+    this.saves.sessions.loggedIn(driver)
+    return new SaveSession(this.parts, driver)
+  }
+
+  /** Undoes the operations of a session whose save another server has overwritten, since nobody will ask for that. */
+  private undoOverwritten(mark: SaveMark): void {
+    const { logger, serverId } = this.parts
+    const answer = this.owner.answer({ step: 'reconcile', mark, offset: 0 }, serverId)
+    const fields = { scope: mark.checkpoint.scope, ...('detail' in answer && { here: answer.detail }) }
+    logger.error(fields, 'two servers had one save open at once; items may be doubled or lost')
+  }
+
+  private testStore(): void {
+    for (const session of this.saves.sessions.all.values()) if (session.failures.testStore()) return
+  }
+
+  private warnOfMemory(): void {
+    if (this.parts.hasDisk || this.hasWarnedOfMemory) return
+    this.hasWarnedOfMemory = true
+    this.parts.alert(
+      {},
+      'this node has no dataDir, so a restart forgets the moves that the saves of its sessions rely on',
+    )
+  }
+}
