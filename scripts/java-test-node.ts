@@ -22,7 +22,7 @@ const { meshHold } = adminAccess(node)
 for await (const line of createInterface(process.stdin)) {
   if (line === 'loading' || line === 'ready') pretend(line)
   if (['saves', 'loading', 'ready'].includes(line)) {
-    console.log(JSON.stringify(node.saves.backlog()))
+    console.log(JSON.stringify(node.saves.status.backlog()))
     continue
   }
   if (line.startsWith('hold ')) {

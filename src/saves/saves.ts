@@ -1,5 +1,5 @@
 /**
- * The registry of a server's save sessions. docs/internals/saves.md explains the design.
+ * Assembles a server's save sessions from the parts in `server/`. docs/internals/saves.md explains the design.
  *
  * Each save belongs to a *scope*, a player or world, and has a *mark*, a position in the undo log of the server that
  * wrote it. A save that was taken over from an absent server *carries* that server's mark. A *lent* session is one that
@@ -13,7 +13,6 @@ import { firstFew } from '../base/util/first-few.js'
 import { type CheckpointScope, scopeKey, scopeKeys, scopeOfKey } from '../durable/checkpoints/scope.js'
 import { nextMark } from '../items/checkpoints/marking.js'
 import { makeSaveMark, SESSION_ID_BYTES } from './core/save-mark.js'
-import type { SessionProtections } from './core/session-protections.js'
 import { SaveGroups } from './groups/save-groups.js'
 import { together } from './groups/together.js'
 import { HandoverChannel } from './handover/handover-channel.js'
@@ -26,14 +25,11 @@ import { RemoteSessions } from './remote/remote-sessions.js'
 import type { SessionOptions } from './save-options.js'
 import type { SaveParts } from './save-parts.js'
 import { Logins } from './server/logins.js'
+import { SaveStatus } from './server/save-status.js'
 import { SavesStop } from './server/saves-stop.js'
 import { SessionRegistry } from './server/session-registry.js'
 import type { BackupSnapshot } from './session/save-queue.js'
 import { SaveSession } from './session/save-session.js'
-import type { SaveBacklog, SaveLag } from './writing/save-schedule.js'
-
-/** The most failing scopes that the status names. */
-const MAX_NAMED = 10
 
 /** A save that no other server can load without this one. */
 export interface UnreconciledSave {
@@ -41,16 +37,6 @@ export interface UnreconciledSave {
   readonly scope: CheckpointScope
   /** Whether it has a session on this server now, also through the game API. A clean close takes it off the list. */
   readonly isOpen: boolean
-}
-
-/** The sessions of one server, as operators see them. */
-export interface SaveActivity {
-  /** The players with an open session, including those of games in other processes. */
-  readonly players: number
-  /** The number of sessions whose saves fail. */
-  readonly failing: number
-  /** The first few of their scopes. */
-  readonly failingScopes: readonly string[]
 }
 
 /**
@@ -63,6 +49,8 @@ export class Saves {
   /** @internal */
   readonly logins: Logins
   /** @internal */
+  readonly status: SaveStatus
+  /** @internal */
   readonly stop: SavesStop
   /** @internal The sessions of the game API. */
   readonly remote: RemoteSessions
@@ -72,10 +60,6 @@ export class Saves {
   readonly reconciler: OfflineReconciler
   /** @internal */
   readonly shareRelease: ShareRelease
-  /** @internal The protections that a game has described to `silo-mesh/server`, which are known before any login. */
-  described: (SessionProtections & Readonly<Record<'defaults' | 'reconcileAtStart', boolean>>) | undefined
-  /** @internal Set until the database that was named to `silo-mesh/server` first answers. `problem` tells of the latest attempt. */
-  unreachedDatabase: { readonly problem?: string } | undefined
   readonly #parts: SaveParts
   readonly #groups: SaveGroups
   readonly #owner: SaveOwner
@@ -89,6 +73,7 @@ export class Saves {
       playEnded: (key) => void this.shareRelease.undoAbandoned(key, this.stop.signals.stopping),
       endingAll: (end) => this.#groups.endingAll(end),
     })
+    this.status = new SaveStatus(parts, this.sessions)
     this.#groups = new SaveGroups(parts, () => this.sessions.all.values())
     this.lent = new LentOpens(parts)
     this.#owner = new SaveOwner(parts, (scope) => this.sessions.all.get(scope))
@@ -163,33 +148,6 @@ export class Saves {
       scope: scopeOfKey(key),
       isOpen: this.sessions.all.get(key)?.isOpen === true || this.#parts.games.isPlayed(key),
     }))
-  }
-
-  /** @internal How far the stored saves lag behind the sessions of this server. */
-  backlog(): SaveBacklog {
-    const lags = this.#lags()
-    const failing = lags.filter(({ problem }) => problem !== undefined)
-    const oldestOf = (some: readonly SaveLag[]) =>
-      some.reduce((oldest, lag) => (lag.unsavedMs > oldest!.unsavedMs ? lag : oldest), some[0])
-    return {
-      sessions: new Set([...lags.map(({ scope }) => scope), ...this.#openRemotely()]).size,
-      failing: failing.length,
-      oldestUnsavedMs: oldestOf(lags)?.unsavedMs ?? 0,
-      worst: oldestOf(failing) ?? oldestOf(lags),
-      outdated: this.#parts.outdated.problem('outdated'),
-      doubled: this.#parts.outdated.problem('doubled'),
-    }
-  }
-
-  /** @internal */
-  activity(): SaveActivity {
-    const embedded = [...this.sessions.all.values()].flatMap(({ isOpen, key }) => (isOpen ? [key] : []))
-    const failing = this.#lags().filter(({ problem }) => problem !== undefined)
-    return {
-      players: [...embedded, ...this.#openRemotely()].filter((key) => 'player' in scopeOfKey(key)).length,
-      failing: failing.length,
-      failingScopes: failing.slice(0, MAX_NAMED).map(({ scope }) => scope),
-    }
   }
 
   /** @internal Whether no session has an operation in flight, or a deal that is not stored. */
@@ -330,23 +288,5 @@ export class Saves {
       { scopes: refused },
       `the sessions of ${firstFew(refused)} end, because their store and the mesh are on different sides of a restore, or another server uses another copy of that store. What they have moved may be doubled or lost`,
     )
-  }
-
-  /** A game in another process reports only the sessions whose saves fail. */
-  #lags(): SaveLag[] {
-    const embedded = [...this.sessions.all.values()].flatMap((session) =>
-      session.isOpening ? [] : [session.lag],
-    )
-    return [...embedded, ...this.#parts.games.failing()]
-  }
-
-  /** @internal The scopes that games in other processes have open, unless those games are known to have ended. */
-  playedRemotely(): string[] {
-    return this.#openRemotely().filter((key) => this.#parts.games.mayBePlayed(key))
-  }
-
-  #openRemotely(): string[] {
-    const { log } = this.#parts
-    return log.unreconciled().filter((key) => log.remoteMark(key)?.stage === 'open')
   }
 }

@@ -450,10 +450,14 @@ t.test('the failing saves of a game count until it stops reporting them', async 
   await using mesh = new TestMesh()
   const { a, attend, mark } = await heldSave(mesh)
   await attend({ failing: [{ session: mark, unsavedMs: 5, problem: 'the disk is full' }] })
-  t.strictSame(a.saves.activity(), { players: 1, failing: 1, failingScopes: ['player:ann'] })
-  t.strictSame(a.saves.backlog().worst, { scope: 'player:ann', unsavedMs: 5, problem: 'the disk is full' })
+  t.strictSame(a.saves.status.activity(), { players: 1, failing: 1, failingScopes: ['player:ann'] })
+  t.strictSame(a.saves.status.backlog().worst, {
+    scope: 'player:ann',
+    unsavedMs: 5,
+    problem: 'the disk is full',
+  })
   await mesh.pass(31_000)
-  t.equal(a.saves.backlog().failing, 0)
+  t.equal(a.saves.status.backlog().failing, 0)
 })
 
 t.test('an open copy of a session that was closed later is outdated', async (t) => {

@@ -160,7 +160,7 @@ t.test(
       reports[0],
       /^lobby has taken a save over, .* player:steve .* lost: 5 minecraft:emerald; .* twice: 30 minecraft:diamond$/,
     )
-    t.equal(mine.saves.backlog().doubled, reports[0], 'doctor has it')
+    t.equal(mine.saves.status.backlog().doubled, reports[0], 'doctor has it')
   },
 )
 

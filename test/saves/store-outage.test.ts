@@ -33,7 +33,7 @@ for (const mode of ['away', 'read-only'] as const)
         await t.rejects(login(node, 'steve'), { code: /^SAVE_(CALLBACK_FAILED|OWNER_UNAVAILABLE)$/ })
         await mesh.pass(50_000)
       }
-      t.equal(mine.saves.backlog().failing, 1)
+      t.equal(mine.saves.status.backlog().failing, 1)
       database.recover()
       await mesh.pass(1_000)
       t.same(mine.saves.unreconciled(), [])
@@ -157,7 +157,7 @@ for (const [fate, outcome, diamonds] of [
     t.same([second.diamonds(), second.session.awaitedServers], [diamonds, []])
     answer()
     t.equal(await mesh.passUntil(closing), outcome)
-    t.equal(mine.saves.backlog().outdated !== undefined, outcome !== 'stored')
+    t.equal(mine.saves.status.backlog().outdated !== undefined, outcome !== 'stored')
   })
 
 t.test('a logout that lands after an outage is stored, although a new attempt is refused', async (t) => {
@@ -253,7 +253,7 @@ t.test('a session whose save is restored under it ends, and doctor says so', asy
   const { session } = await login(mine, 'steve')
   database.rows.set('steve', backup)
   await t.rejects(mesh.passUntil(session.save()), { code: 'SCOPE_CLOSED', message: /store was restored/ })
-  t.match(mine.saves.backlog().outdated, /player:steve .* doubled or lost$/)
+  t.match(mine.saves.status.backlog().outdated, /player:steve .* doubled or lost$/)
 })
 
 t.test('a logout waits for a full disk', async (t) => {

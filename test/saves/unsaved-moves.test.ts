@@ -48,7 +48,7 @@ t.test(
       { failures: 1, isLast: false, error: { code: 'INVALID_ARGUMENT' } },
       { failures: 2 },
     ])
-    t.match(game.saves.backlog(), {
+    t.match(game.saves.status.backlog(), {
       failing: 1,
       oldestUnsavedMs: 11_000,
       worst: { scope: 'player:steve', problem: /Infinity/ },
@@ -56,7 +56,7 @@ t.test(
 
     buff = -1
     await mesh.pass(1_000)
-    t.match(game.saves.backlog(), { failing: 0, oldestUnsavedMs: 0 })
+    t.match(game.saves.status.backlog(), { failing: 0, oldestUnsavedMs: 0 })
     t.same([row.stored?.state.state, vault.insert(DIAMOND, 1).amount], [{ [DIAMOND]: 62, buff: -1 }, 1n])
   },
 )

@@ -29,7 +29,7 @@ export interface ServerAccess extends Pick<NodeCore, 'config' | 'environment'> {
   /** Has a store compared with those of the other servers, even before its first login. */
   guardStore(holds: SaveKind, store: ProbedStore): void
   /** Lends the game's saves, and may have the stranded ones reconciled in the background. */
-  lend(open: OpenOffline, described: NonNullable<NodeCore['saves']['described']>): void
+  lend(open: OpenOffline, described: NonNullable<NodeCore['saves']['status']['described']>): void
 }
 
 export function serverAccess(node: MeshNode): ServerAccess {
@@ -47,7 +47,7 @@ export function serverAccess(node: MeshNode): ServerAccess {
     awaitDatabase: (ping) => void awaitDatabase(core, ping),
     guardStore: (holds, store) => core.saves.admission.comparison.guard(holds, store),
     lend(open, described) {
-      core.saves.described = described
+      core.saves.status.described = described
       lendSaves(core, open)
       if (described.reconcileAtStart) void reconcileOnceConfirmed(core)
     },
@@ -68,20 +68,20 @@ async function awaitFirstLink(core: NodeCore, limit: Limit): Promise<void> {
 
 async function awaitDatabase(core: NodeCore, ping: (signal: AbortSignal) => Promise<unknown>): Promise<void> {
   const { config, environment, saves } = core
-  saves.unreachedDatabase = {}
+  saves.status.unreachedDatabase = {}
   while (!core.stopping) {
     try {
       await withTimeLimit(environment.scheduler, PING_LIMIT_MS, ping)
-      if (saves.unreachedDatabase?.problem) config.logger.info({}, 'the database of saves answers now')
-      saves.unreachedDatabase = undefined
+      if (saves.status.unreachedDatabase?.problem) config.logger.info({}, 'the database of saves answers now')
+      saves.status.unreachedDatabase = undefined
       return
     } catch (error) {
       // Only the text is kept, since a driver's error may hold the URL. That of a host with several addresses has only a code.
       const { code, message } = error as NodeJS.ErrnoException
       const problem = `this server has not reached its database of saves since it started, so logins fail: ${message || code}`
-      if (problem !== saves.unreachedDatabase?.problem && !core.stopping)
+      if (problem !== saves.status.unreachedDatabase?.problem && !core.stopping)
         config.logger.warn({}, `${problem}. ${REMEDY_OF_UNREACHED_DATABASE}`)
-      saves.unreachedDatabase = { problem }
+      saves.status.unreachedDatabase = { problem }
     }
     await pause(environment.scheduler, PING_EVERY_MS)
   }

@@ -71,7 +71,7 @@ export interface HealthFacts {
   readonly chunksBesideRestored?: string | undefined
   /** Why the latest logins or chunks were refused for a store that is not the mesh's. */
   readonly refusedStores?: readonly StoreRefusal[]
-  /** See `Saves.unreachedDatabase`. */
+  /** See `SaveStatus.unreachedDatabase`. */
   readonly unreachedDatabase?: { readonly problem?: string } | undefined
   readonly lockedShares?: readonly LockedShare[]
   /** See `StrandedSaves.neglected`. */

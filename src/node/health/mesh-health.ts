@@ -1,7 +1,7 @@
 import * as v from 'valibot'
 import type { HealthAnswer } from '../../audit/core/inquiry-messages.js'
 import { pause } from '../../base/util/deadline.js'
-import type { SaveActivity } from '../../saves/saves.js'
+import type { SaveActivity } from '../../saves/server/save-status.js'
 import { isBefore } from '../../version.js'
 import type { NodeCore } from '../node-core.js'
 import { Monitor } from '../status/monitor.js'
@@ -74,7 +74,7 @@ export async function answerDoctor(core: NodeCore, isRoutine: boolean): Promise<
     const shorten = (_: string, value: unknown) =>
       typeof value === 'string' ? value.slice(0, MAX_TEXT_SENT) : value
     const sessions = {
-      ...core.saves.activity(),
+      ...core.saves.status.activity(),
       protections: protectionsOf(core),
       uncheckedStores: core.saves.admission.comparison.unchecked,
     }

@@ -1,5 +1,5 @@
 import { pause } from '../../base/util/deadline.js'
-import type { SaveActivity } from '../../saves/saves.js'
+import type { SaveActivity } from '../../saves/server/save-status.js'
 import type { NodeCore } from '../node-core.js'
 import type { Monitor } from '../status/monitor.js'
 import { isAway } from './absences.js'
@@ -46,7 +46,7 @@ export class MeshWatch {
     const facts = this.monitor.facts()
     const present = new Set(facts.servers.flatMap((server) => (isAway(server) ? [] : [server.serverId])))
     const answers = new Map([...this.answers].filter(([server]) => present.has(server)))
-    const sessions = new Map([[config.serverId, saves.activity()]])
+    const sessions = new Map([[config.serverId, saves.status.activity()]])
     for (const [server, report] of answers) if (report?.sessions) sessions.set(server, report.sessions)
     return { facts, health: judgeAnswers(facts, answers), sessions }
   }

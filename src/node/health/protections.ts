@@ -102,10 +102,10 @@ export function protectionsOf({ config, monitor, saves }: NodeCore): Protections
     log: config.logger !== silentLogger,
     control: monitor !== undefined,
     rationing: config.rationScarceItems,
-    ...saves.described,
+    ...saves.status.described,
     ...saves.logins.lastLogin,
     lentSaves: lends || (saves.logins.lastLogin && false),
-    isDescribed: saves.described !== undefined,
+    isDescribed: saves.status.described !== undefined,
   }
 }
 

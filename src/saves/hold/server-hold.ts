@@ -37,7 +37,7 @@ export interface ServerHoldParts {
   /** @internal The published declarations of `Saves` lack these members. */
   readonly saves: Pick<
     Saves,
-    'allowSnapshots' | 'snapshotAllForBackup' | 'playedRemotely' | 'reconciler' | 'remote' | 'unreconciled'
+    'allowSnapshots' | 'snapshotAllForBackup' | 'status' | 'reconciler' | 'remote' | 'unreconciled'
   >
   readonly log: CheckpointLog
   /** The scopes with a provisional withdrawal that may yet have to be taken back. One without a scope is named by its id. */
@@ -126,7 +126,7 @@ export class ServerHold {
     const isOpen = (scope: string) => log.remoteMark(scope)?.stage === 'open'
     const running: ActiveHold = {
       id,
-      games: new HeldGames(beganMs, () => saves.playedRemotely(), isOpen),
+      games: new HeldGames(beganMs, () => saves.status.playedRemotely(), isOpen),
       timer: this.expireAt(untilMs),
       ending: new AbortController(),
       notify: () => {},

@@ -59,20 +59,21 @@ export class Logins {
 
   /** As `Saves.open`. */
   async open<State>(scope: CheckpointScope, options: SessionOptions<State>): Promise<SaveSession> {
+    const { lent, reconciler, stop } = this.saves
     const key = scopeKey(scope)
-    const checked = this.saves.lent.complete(key, checkSaveOptions(options))
+    const checked = lent.complete(key, checkSaveOptions(options))
     if (this.parts.heldByLasting && checked.takeOverAfterMs === undefined)
       throw new DisposableError(
         'open a session without take-over, whose save would need an operator once the server is gone',
         'Pass PLAYER_OPTIONS, or set takeOverAfterMs',
       )
-    if (this.parts.log.shares && !this.saves.reconciler.open) throw notLentError()
+    if (this.parts.log.shares && !reconciler.open) throw notLentError()
     if (checked.inventory) this.warnOfMemory()
     if ('player' in scope) {
       this.hasOpenedPlayer = true
       this.identityComponent = checked.identityComponent ?? this.identityComponent
     }
-    const { lendingEnds, stopping } = this.saves.stop.signals
+    const { lendingEnds, stopping } = stop.signals
     const { signal, release } = eitherSignal(checked.isLent ? lendingEnds : stopping, checked.signal)
     try {
       if (this.parts.awaitsStrongStore()) await this.awaitStrongStore(key, signal)
@@ -137,13 +138,14 @@ export class Logins {
   }
 
   private async start(key: string, options: CheckedSaveOptions, untilMs: number): Promise<SaveSession> {
-    if (this.saves.sessions.all.size >= MAX_SESSIONS)
+    const { sessions, shareRelease, stop } = this.saves
+    if (sessions.all.size >= MAX_SESSIONS)
       throw new OverloadedError(
         `${MAX_SESSIONS} save sessions are open; close those of players who have left`,
       )
     const driver: SessionDriver = new SessionDriver(this.parts, this.channel, key, options, {
-      stopped: this.saves.stop.signals.stopped,
-      ended: () => this.saves.sessions.ended(driver),
+      stopped: stop.signals.stopped,
+      ended: () => sessions.ended(driver),
       outage: this.outage,
       stalled: () => this.owner.noteStalled(key),
       storeLostSave: () => this.groups.storeLostSave(),
@@ -151,20 +153,20 @@ export class Logins {
       sending: (mark) => this.owner.noteSent(mark),
       overwritten: (mark) => this.undoOverwritten(mark),
       takenOver: (mark) => {
-        this.saves.sessions.takenOver(driver)
+        sessions.takenOver(driver)
         this.owner.noteCarried(mark)
       },
     })
-    this.saves.sessions.add(driver)
+    sessions.add(driver)
     const kind = 'player' in driver.scope ? 'player' : 'world'
     try {
       await driver.open(untilMs)
       this.failingLoads.succeeded(kind)
-      this.saves.shareRelease.loaded(key)
+      shareRelease.loaded(key)
     } catch (error) {
       if (!options.isLent && !options.signal?.aborted) {
         this.failingLoads.failed(kind, error)
-        this.saves.shareRelease.loadFailed(key, error)
+        shareRelease.loadFailed(key, error)
       }
       // A session that got as far as being open is already writing its last save.
       if (driver.isOpening) driver.end(error)
@@ -179,7 +181,7 @@ export class Logins {
         ...protectionsOfOptions(options),
         earlierSaves: driver.stores?.at(-1)?.keepsEarlier,
       }
-    this.saves.sessions.loggedIn(driver)
+    sessions.loggedIn(driver)
     return new SaveSession(this.parts, driver)
   }
 

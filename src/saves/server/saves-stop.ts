@@ -42,36 +42,35 @@ export class SavesStop {
    * saves in the same time. Returns undefined if there is nothing to wait for.
    */
   closeForStop(timeoutMs: number, departs: boolean): Promise<void> | undefined {
+    const { reconciler, sessions } = this.saves
     if (this.stopping.signal.aborted) return this.closingForStop
     this.stopping.abort(new NotRunningError('the node is stopping'))
     // A pass skips the saves that have a session, and a lent one or a login may end before it has reconciled its save.
     const needsSecondPass =
-      departs && [...this.saves.sessions.all.values()].some(({ isLent, isOpening }) => isLent || isOpening)
-    const isReconciling = (departs && this.saves.reconciler.advance() > 0) || needsSecondPass
+      departs && [...sessions.all.values()].some(({ isLent, isOpening }) => isLent || isOpening)
+    const isReconciling = (departs && reconciler.advance() > 0) || needsSecondPass
     if (!isReconciling) this.lendingEnds.abort(this.stopping.signal.reason)
-    if (isReconciling || this.saves.sessions.all.size > 0)
+    if (isReconciling || sessions.all.size > 0)
       this.closingForStop = this.closeWithin(timeoutMs, needsSecondPass)
     return this.closingForStop
   }
 
   private async closeWithin(timeoutMs: number, needsSecondPass: boolean): Promise<void> {
+    const { reconciler, sessions } = this.saves
     const { clock, scheduler } = this.parts.host.environment
     const untilMs = clock.monotonicMs() + timeoutMs
     this.parts.storeLimiter.preferPlayers()
     const isWorld = ({ scope }: SessionDriver) => Number('world' in scope)
-    for (const session of [...this.saves.sessions.all.values()].sort(
-      (one, other) => isWorld(one) - isWorld(other),
-    ))
+    for (const session of [...sessions.all.values()].sort((one, other) => isWorld(one) - isWorld(other)))
       if (session.isOpen) void session.closeUnattended(this.stopping.signal.reason)
-    const isBusy = () =>
-      this.saves.sessions.all.size > 0 || (this.saves.reconciler.left > 0 && !this.lendingEnds.signal.aborted)
+    const isBusy = () => sessions.all.size > 0 || (reconciler.left > 0 && !this.lendingEnds.signal.aborted)
     const drain = async () => {
       while (isBusy() && clock.monotonicMs() < untilMs) await pause(scheduler, POLL_MS)
     }
     await drain()
-    if (needsSecondPass && !isBusy() && this.saves.reconciler.advance() > 0) await drain()
+    if (needsSecondPass && !isBusy() && reconciler.advance() > 0) await drain()
     this.lendingEnds.abort(this.stopping.signal.reason)
-    const keys = [...this.saves.sessions.all.keys()]
+    const keys = [...sessions.all.keys()]
     if (keys.length === 0) return
     this.parts.alert(
       { count: keys.length },

@@ -1,6 +1,5 @@
-
 import type { SaveParts } from '../save-parts.js'
-import { SessionDriver } from '../session/session-driver.js'
+import type { SessionDriver } from '../session/session-driver.js'
 
 /** The most sessions on one server, which is half the number of scopes that the undo log retains. */
 export const MAX_SESSIONS = 65_536
@@ -61,9 +60,7 @@ export class SessionRegistry {
 
   /** Whether a stop now would leave a session without its last save. */
   get hasLostSaves(): boolean {
-    return (
-      [...this.byScope.values()].some((session) => this.played.has(session)) || this.unsaved().length > 0
-    )
+    return [...this.byScope.values()].some((session) => this.played.has(session)) || this.unsaved().length > 0
   }
 
   /** Whether the game is loading a save. Lent sessions do not count. */
@@ -80,7 +77,8 @@ export class SessionRegistry {
     session.close().catch(() => {
       if (session.lag.problem === undefined) return
       this.withoutSave.add(session.key)
-      if (this.withoutSave.size > MAX_SESSIONS) this.withoutSave.delete(this.withoutSave.values().next().value!)
+      if (this.withoutSave.size > MAX_SESSIONS)
+        this.withoutSave.delete(this.withoutSave.values().next().value!)
     })
   }
 
