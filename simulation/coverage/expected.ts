@@ -195,6 +195,8 @@ export const EXPECTED = {
     'cut stored again': 'must occur',
     'cut defeated': 'must occur',
     'cut after a crash': 'must occur',
+    'restore without its excess': 'must occur',
+    'restore refused for its excess': 'must occur',
   },
   factory: {
     'consumer blocked': 'must occur',

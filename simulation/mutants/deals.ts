@@ -1,5 +1,6 @@
 import { ScopeClosedError } from '../../src/base/model/errors.js'
 import { DealRecorder } from '../../src/items/storage/deal-recorder.js'
+import { Players } from '../../src/node/api/players.js'
 import { StoreComparison } from '../../src/saves/copies/store-comparison.js'
 import { TokenService } from '../../src/saves/copies/token-service.js'
 import { membersOf, Ties } from '../../src/saves/core/ties.js'
@@ -62,6 +63,38 @@ export const dealMutants: readonly Mutant[] = [
     invariant: 'G6',
     name: 'the-line-of-an-unstored-deal-stands',
     apply: (run) => run.override(DealRecorder.prototype, 'undoBetween', () => async () => {}),
+  },
+  {
+    ...common,
+    invariant: 'G6',
+    name: 'a-restore-returns-what-was-used-up',
+    apply: (run) =>
+      run.override(Players.prototype, 'restore', (restore) => {
+        return function (this: Players, id, options) {
+          return restore.call(this, id, { ...options, saves: { ...options.saves, withholdsExcess: false } })
+        }
+      }),
+  },
+  {
+    ...common,
+    invariant: 'G6',
+    name: 'a-restore-takes-the-product-of-its-excess',
+    apply: (run) =>
+      run.override(Players.prototype, 'restore', (restore) => {
+        return async function (this: Players, id, options) {
+          const { changes, needsConsent } = await this.planRestore(id, options)
+          if (!needsConsent || options.acceptDoubling) return restore.call(this, id, options)
+          // It returns what a pattern would, and then takes away what the whole plan would.
+          const result = await restore.call(this, id, { ...options, pattern: '*' })
+          const { signal } = new AbortController()
+          const session = await options.saves.open!({ player: id }, { ifOffline: true, signal })
+          session.correct(
+            changes.flatMap(({ amount, text }) => (amount < 0n ? { text, amount, by: 'bag' } : [])),
+          )
+          await session.close()
+          return result
+        }
+      }),
   },
   {
     ...common,

@@ -158,6 +158,7 @@ export class GameServer<Player = unknown, Chunk = unknown> implements AsyncDispo
       open,
       ...readerOf(this.#playerStates),
       keepsDeals: hasDefault(game.defaults, 'keepsDeals'),
+      withholdsExcess: hasDefault(game.defaults, 'withholdsExcess'),
       chunks: this.#chunkStates && { store: stores.chunks!, ...readerOf(this.#chunkStates) },
     }
     const missed = describeMissedDefaults(game.defaults)

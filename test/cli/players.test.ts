@@ -176,3 +176,26 @@ t.test('the ledger shows deals when asked, and a restore reverses them only with
   await run([...restore, '--reverse-deals'])
   t.same(await storedItems(store, 'ann'), { 'shop:coins': 1_000 })
 })
+
+t.test('a restore offers a pattern first, and returns the excess only with consent', async (t) => {
+  const store = memorySaves({ keepEarlier: {} })
+  const { a: node } = await new LoopbackMesh(t).linked({ a: { ledger: {} } })
+  const game = gameOn(node, store)
+  await (await game.logIn('ann', { 'game:sword': 1 })).session.close()
+  const to = (await store.earlier('ann'))[0]!.id
+  const { items, session } = await game.logIn('ann')
+  node.storage('yard').deposit('game:stone', 64)
+  await session.storage('yard').take('game:stone', 64)
+  Object.assign(items, { 'game:sword': 0, 'game:stone': 0, 'game:brick': 16 })
+  await session.close()
+  const { run } = await serve(node, { ...game.saves, withholdsExcess: true })
+  const restore = ['saves', 'restore', '--player', 'ann', '--to', to, '--yes']
+  t.match(await run(restore), {
+    stdout: /left out.*game:stone/s,
+    stderr: /crafted.*--pattern.*--accept-doubling/s,
+  })
+  await run([...restore, '--pattern', 'game:sword'])
+  t.same(await storedItems(store, 'ann'), { 'game:sword': 1, 'game:stone': 0, 'game:brick': 16 })
+  t.match(await run([...restore, '--accept-doubling']), { stderr: /64 game:stone return beyond/ })
+  t.same(await storedItems(store, 'ann'), { 'game:sword': 1, 'game:stone': 64 })
+})

@@ -8,6 +8,7 @@ import { BACKUP_REFUSALS } from '../backups.js'
 import { untilItComesAbout } from '../come-about.js'
 import { scatter, type Workload } from '../workload.js'
 import { backUp } from './backup.js'
+import { restoreBuilder } from './builder.js'
 import { claimLosses } from './desk.js'
 import { attemptHeist, restartAlone } from './heist.js'
 import { overlapCuts } from './overlapping-cuts.js'
@@ -76,7 +77,7 @@ async function afterStorm(run: Run, town: Town, random: SeededRandom): Promise<v
   await closeAll()
   for (const scene of hasCheats(run)
     ? [attemptHeist, takeReleaseBack, restartAlone]
-    : [overlapCuts, claimLosses, strayOntoCopy])
+    : [overlapCuts, claimLosses, restoreBuilder, strayOntoCopy])
     await scene(run, town, random)
   town.populate()
   await settle()

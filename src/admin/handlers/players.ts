@@ -83,6 +83,7 @@ export function playerHandlers({ node, saves }: ServedNode): Handlers<typeof pla
 function describePlan({
   changes,
   deals,
+  excess,
   moves,
   save: { id, keptFor, reason, timeMs },
   unpaid,
@@ -94,6 +95,7 @@ function describePlan({
     save: { id, timeMs, reason, keptFor },
     changes: changes.map(labelled),
     withheld: withheld.map(labelled),
+    excess: excess.map(labelled),
     moves: moves.map(labelled),
     deals: deals.map(labelled),
     unpaid: unpaid.map(labelled),

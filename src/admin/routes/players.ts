@@ -51,6 +51,8 @@ const plan = {
   deals: v.optional(v.array(v.object({ ...itemAmount, partners: texts }))),
   keeps_deals: v.optional(v.boolean()),
   deals_uncovered: v.optional(texts),
+  // Version 0.9.0 does not send this.
+  excess: v.optional(amounts),
   unpaid: amounts,
   uncovered: texts,
   skipped: texts,

@@ -66,8 +66,11 @@ export async function restorePlayer(context: CommandContext, options: RestoreCom
   }
   if (plan.needs_consent && !acceptDoubling) {
     if (json) printJson(stdout, { ...plan, undo: null })
+    const offer = plan.replaces_damaged
+      ? ''
+      : `First try to return only what was lost, with ${pattern === undefined ? '' : 'a narrower '}--pattern. `
     throw new RefusedError(
-      'this restore may double items, so nothing has changed. Pass --accept-doubling to consent',
+      `this restore may double items, so nothing has changed. ${offer}Pass --accept-doubling to consent`,
     )
   }
   await confirm(context, 'Go ahead?', options.yes)
@@ -167,6 +170,7 @@ function printPlan(
     ...warningOfUnsearched(plan),
     ...uncovered.map((reason) => `${reason}, so what has moved through ${kept} may be doubled or lost`),
     ...(keepsDeals ? [] : dealsUncovered),
+    ...warningsOfExcess(display, plan),
     ...unpaid.map(
       (each) =>
         `${display.amount(each.item, each.amount)} ${nameOf(each)} went into ${kept}, which the earlier inventory cannot pay for. If they were crafted or worn, what they were made of is doubled`,
@@ -181,6 +185,19 @@ function printPlan(
       'the player also gets back what was taken from storages and then lost. A rollback of those withdrawals returns it a second time, so limit any rollback with --storage to where the loot went',
     )
   for (const warning of warnings) stderr.write(`warning: ${plain(warning)}\n`)
+}
+
+function warningsOfExcess(display: ItemDisplay, { changes, excess = [], withheld = [] }: Plan): string[] {
+  const isLeftOut = ({ item }: Pick<Withheld, 'item'>) => withheld.some((each) => each.item === item)
+  const warnings = excess
+    .filter((each) => !isLeftOut(each))
+    .map(
+      (each) =>
+        `${display.amount(each.item, each.amount)} ${nameOf(each)} return beyond what the earlier save had. If the player has used them up or placed them, they are doubled. --pattern returns only the items that you name`,
+    )
+  if (excess.some(isLeftOut) && changes.some(({ amount }) => amount.startsWith('-')))
+    warnings.push('what the restore takes away may have been crafted from the items that it leaves out')
+  return warnings
 }
 
 function warningOfUnsearched({ unsearched = [] }: Plan): string[] {

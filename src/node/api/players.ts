@@ -1,4 +1,4 @@
-import { ConflictError, InvalidArgumentError } from '../../base/model/errors.js'
+import { InvalidArgumentError } from '../../base/model/errors.js'
 import { requireKnownOptions } from '../../base/model/options.js'
 import { checkActor } from '../../durable/ledger/entry.js'
 import type { NodeCore } from '../node-core.js'
@@ -6,7 +6,13 @@ import { stillHolds } from '../players/core/revision.js'
 import { checkLentSaves, type LentSaves } from '../players/lent-saves.js'
 import { type MoveRequest, moveItems, type PlayerMove } from '../players/move-items.js'
 import { type PlayerPage, playerPage } from '../players/player-page.js'
-import { applyRestore, outdatedPlanError, type RestoreResult, settleDraft } from '../players/restore.js'
+import {
+  applyRestore,
+  consentError,
+  outdatedPlanError,
+  type RestoreResult,
+  settleDraft,
+} from '../players/restore.js'
 import { type Draft, draftRestore, type PlanRequest, type RestorePlan } from '../players/restore-plan.js'
 import type { LedgerView } from './ledger-view.js'
 
@@ -44,7 +50,7 @@ export interface RestorePlanOptions {
   readonly pattern?: string | undefined
   /** The keys of the `withheld` items that the owner wants all the same. A unique item then exists twice. */
   readonly acceptItems?: readonly string[] | undefined
-  /** The owner's consent to a plan with `needsConsent`, which may double items. It covers no unique item that exists already. */
+  /** The owner's consent to a plan with `needsConsent`, which may double items, and to the plan's `excess`. It covers no unique item that exists already. */
   readonly acceptDoubling?: boolean | undefined
   /**
    * The owner's consent to reversing the player's side of all deals since, as after a theft or a drop that has burnt. The partners
@@ -127,17 +133,9 @@ export class Players {
     const operator = checkActor(options.by ?? OPERATOR)
     const makeDraft = (before?: Draft) => draftRestore(this.#core, request, before)
     const draft = await makeDraft()
-    const { needsConsent, revision, uncovered, unpaid, withheld } = draft.plan
+    const { needsConsent, revision } = draft.plan
     if (!stillHolds(options.revision ?? revision, revision)) throw outdatedPlanError(draft.player.scope)
-    if (needsConsent && options.acceptDoubling !== true) {
-      const doubt = uncovered[0] ?? withheld.find(({ cause }) => cause === 'doubt')?.reason
-      const reason =
-        doubt ??
-        `the earlier inventory cannot pay for the ${unpaid[0]!.item} that went into storages${draft.plan.keepsDeals ? ' or deals' : ''}`
-      throw new ConflictError(
-        `this restore may double items, because ${reason}; nothing has changed. Consent with acceptDoubling, or --accept-doubling`,
-      )
-    }
+    if (needsConsent && options.acceptDoubling !== true) throw consentError(draft, request)
     return applyRestore(
       this.#core,
       await settleDraft(this.#core, draft, request, makeDraft),

@@ -39,6 +39,8 @@ export interface LentSaves {
   readonly chunks?: LentChunks | undefined
   /** Whether a restore leaves in place what deals have given away and brought. `startServer` sets it with `defaults: '0.9'`. */
   readonly keepsDeals?: boolean | undefined
+  /** Whether a restore needs consent to raise a kind above its amount in the earlier save. `startServer` sets it with `defaults: '0.10'`. */
+  readonly withholdsExcess?: boolean | undefined
 }
 
 /** The saves of a game's chunks. They are only read. */
@@ -60,9 +62,11 @@ export function checkLentSaves(call: string, saves: LentSaves): LentSaves {
     version: true,
     chunks: true,
     keepsDeals: true,
+    withholdsExcess: true,
   })
-  if (saves.keepsDeals !== undefined && typeof saves.keepsDeals !== 'boolean')
-    throw new InvalidArgumentError(`${call}: saves.keepsDeals must be true or false`)
+  for (const name of ['keepsDeals', 'withholdsExcess'] as const)
+    if (saves[name] !== undefined && typeof saves[name] !== 'boolean')
+      throw new InvalidArgumentError(`${call}: saves.${name} must be true or false`)
   for (const name of ['open', 'itemsOf'] as const)
     if (saves[name] !== undefined && typeof saves[name] !== 'function')
       throw new InvalidArgumentError(`${call}: saves.${name} must be a function`)

@@ -42,7 +42,7 @@ export interface NetMove extends ItemAmount {
 
 /** A change that a restore leaves out, unless `acceptItems` names its `item`. */
 export interface WithheldChange extends ItemAmount {
-  /** 'held': it is or holds a unique item that exists already. 'doubt': its amount may be wrong, and `acceptDoubling` includes it too. */
+  /** 'held': it is or holds a unique item that exists already. 'doubt': its amount may be wrong, or is `excess`, and `acceptDoubling` includes it too. */
   readonly cause: 'held' | 'doubt'
   /** Says in a sentence where the item is, or what is in doubt. */
   readonly reason: string
@@ -64,6 +64,11 @@ export interface RestorePlan {
   readonly changes: readonly ItemAmount[]
   /** The further changes that need the owner's consent. The restore makes the others without them. */
   readonly withheld: readonly WithheldChange[]
+  /**
+   * By how much the restore would raise each kind above its amount in the earlier save. The player has got these items since, and may
+   * have used them up, placed them or crafted with them. With `LentSaves.withholdsExcess` they are `withheld`, and otherwise they return.
+   */
+  readonly excess: readonly ItemAmount[]
   /** Where the plan could not look for the unique items that return. It never sees the ground, or the game's own chests. */
   readonly unsearched: readonly string[]
   /** The moves through storages since the earlier save, which stay as they are. */
@@ -80,7 +85,10 @@ export interface RestorePlan {
   readonly uncovered: readonly string[]
   /** The keys of the items that stay as they are, because their amount is no whole number or their text is not known. */
   readonly skipped: readonly string[]
-  /** Whether the restore refuses without `acceptDoubling`: the ledgers lack lines, items return beside `unpaid` ones, or every change is in doubt. */
+  /**
+   * Whether the restore refuses without `acceptDoubling`: the ledgers lack lines, items return beside `unpaid` ones, every change is in
+   * doubt, or withholding the `excess` may destroy what was made of it.
+   */
   readonly needsConsent: boolean
 }
 
@@ -103,6 +111,8 @@ interface Choice {
 /** A plan with what it rests on. */
 export interface Draft {
   readonly plan: RestorePlan
+  /** Why the plan needs consent, unless that is only for its `unpaid` items. */
+  readonly concern: string | undefined
   readonly player: StoredPlayer
   readonly current: Belongings
   readonly earlier: Belongings
@@ -184,6 +194,7 @@ export async function draftRestore(core: NodeCore, request: PlanRequest, before?
         ...(saves.keepsDeals ? ofCounts : []),
       ],
       replacesDamaged,
+      withholdsExcess: saves.withholdsExcess,
     },
     request,
   )
@@ -192,12 +203,13 @@ export async function draftRestore(core: NodeCore, request: PlanRequest, before?
   const present = damaged ? Buffer.from(damaged.bytes).toString('base64') : (player.mark?.text ?? '')
   const plan: RestorePlan = {
     save: shownSave(save, scope),
-    revision: revisionOf(present, save.id, objections),
+    revision: revisionOf(present, save.id, objections, saves.withholdsExcess ? decision.excess : []),
     replacesDamaged,
     changes: decision.made.map(withText),
     withheld: decision.withheld.map(({ findings, ...change }) =>
       withText({ ...change, holders: findings.flatMap(({ holder }) => holder ?? []) }),
     ),
+    excess: decision.excess.map(withText),
     unsearched: [...unsearched, ...(saves.keepsDeals ? [] : ofCounts)],
     moves: moves.map(withText),
     deals: deals.map(withText),
@@ -211,6 +223,7 @@ export async function draftRestore(core: NodeCore, request: PlanRequest, before?
   const containers = containersOf(earlier, ledgers, scope)
   return {
     plan,
+    concern: decision.concern,
     player,
     current,
     earlier,

@@ -84,6 +84,19 @@ export async function applyRestore(
   })
 }
 
+/** A pattern is offered first, so that consent does not become routine. A damaged save allows none. */
+export function consentError({ concern, plan }: Draft, { pattern }: PlanRequest): ConflictError {
+  const reason =
+    concern ??
+    `the earlier inventory cannot pay for the ${plan.unpaid[0]!.item} that went into storages${plan.keepsDeals ? ' or deals' : ''}`
+  const offer = plan.replacesDamaged
+    ? ''
+    : `First try to return only what was lost, with ${pattern === undefined ? 'a' : 'a narrower'} pattern, or --pattern. `
+  return new ConflictError(
+    `this restore may double items, because ${reason}; nothing has changed. ${offer}Consent with acceptDoubling, or --accept-doubling`,
+  )
+}
+
 export function outdatedPlanError(scope: string): ConflictError {
   return new ConflictError(
     `the save of ${scope}, or who has its unique items, has changed since the plan was made, so nothing was restored; try again`,

@@ -106,3 +106,17 @@ t.test(
     t.same((await logIn()).items, { [DIAMOND]: 70, [SWORD]: 1 })
   },
 )
+
+t.test('leaving out the excess of a damaged save needs consent, since nothing of it stays', async (t) => {
+  const { c, logIn, mesh, overwrite, restore, store } = await network(t)
+  c.storage('mine').deposit(DIAMOND, 50)
+  await mesh.pass(1_000)
+  const { session } = await logIn()
+  await mesh.passUntil(session.storage('mine').take(DIAMOND, 50))
+  await mesh.passUntil(session.close())
+  await mesh.pass(2_000)
+  await overwrite({ mark: 'save1:cut' })
+  const saves = { ...gameOn(c, store).saves, withholdsExcess: true }
+  await t.rejects(restore({ saves }), { message: /got 20 .*damaged save.*changed\. Consent/ })
+  t.match(await restore({ saves, acceptDoubling: true }), { changes: [{ item: SWORD }, { amount: 120n }] })
+})

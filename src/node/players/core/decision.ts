@@ -2,6 +2,7 @@
  * Decides what a restore does with the consent that it has, and whether it needs more. An objection to one item only leaves that item
  * out. A risk that cannot be pinned on an item stops the whole restore until the owner accepts it.
  */
+import { excessOf, withheldWithExcess, withoutExcess } from './excess.js'
 import type { Finding, Objection, Objections } from './objections.js'
 import type { Proposal } from './proposal.js'
 import type { Count } from './restoration.js'
@@ -13,10 +14,12 @@ export interface Circumstances<Found extends Finding> extends Objections<Found> 
   readonly gaps: readonly string[]
   /** Whether the present save is damaged. Nothing of it can stay then, so a change that is left out is a loss. */
   readonly replacesDamaged: boolean
+  /** Whether raising a kind above its amount in the earlier save needs consent. */
+  readonly withholdsExcess?: boolean | undefined
 }
 
 export interface Consent {
-  /** Accepts every doubt, but no unique item that somebody has. */
+  /** Accepts every doubt and the excess, but no unique item that somebody has. */
   readonly acceptDoubling?: boolean | undefined
   /** Accepts every objection to these items. */
   readonly acceptItems?: readonly string[] | undefined
@@ -26,18 +29,29 @@ export interface Decision<Found extends Finding> extends Division<Found> {
   readonly unpaid: Count[]
   /** The risks of the changes that are made, including the doubts that the owner has accepted. */
   readonly uncovered: string[]
+  /** All of the proposal's excess, whether it is made or not. */
+  readonly excess: Count[]
   readonly needsConsent: boolean
+  /** Completes the words "this restore may double items, because", unless only `unpaid` items ask for the consent. */
+  readonly concern: string | undefined
 }
+
+const EXCESS_RETURNS = 'more of some items return than the earlier save had'
 
 export function decide<Found extends Finding>(
   proposal: Proposal,
   circumstances: Circumstances<Found>,
   { acceptDoubling = false, acceptItems = [] }: Consent,
 ): Decision<Found> {
-  const { doubts, gaps, replacesDamaged } = circumstances
+  const { doubts, gaps, held, replacesDamaged, withholdsExcess } = circumstances
   const accepted = new Set(acceptItems)
   const open = openObjections(circumstances, acceptDoubling)
-  const division = divideChanges(proposal, open, accepted)
+  const excess = excessOf(proposal)
+  const guarded = withholdsExcess ? excess : []
+  const unaccepted = guarded.filter(({ item }) => !accepted.has(item))
+  // A change that has another objection is left out whole, together with its opposites.
+  const cut = acceptDoubling ? [] : unaccepted.filter(({ item }) => !open.has(item))
+  const division = divideChanges(withoutExcess(proposal, cut), open, accepted)
   const { made, withheld } = division
   const returned = made.filter(({ amount }) => amount > 0n)
   const unpaid = unpaidBeside(proposal, returned)
@@ -48,15 +62,42 @@ export function decide<Found extends Finding>(
     ...(replacesDamaged ? lostBoxes(proposal, withheld) : []),
   ]
   const mayBeMadeOfReturned = returned.length > 0 && unpaid.some(({ item }) => proposal.matches(item))
-  const isRisky = risks.length > 0 || mayBeMadeOfReturned
-  const isInDoubt = withheld.some(({ cause }) => cause === 'doubt')
+  const ingredient = unaccepted.find(({ item }) => !held.has(item))
+  const ofExcess = ingredient && riskOfLeavingOut(ingredient, made, replacesDamaged)
+  const isRisky = risks.length > 0 || mayBeMadeOfReturned || ofExcess !== undefined
+  const doubt = withheld.find(({ cause }) => cause === 'doubt')
+  const isInDoubt = doubt !== undefined
   // A restore that changes nothing risks nothing, but it must not report success if only a doubt has kept it from acting.
   const needsConsent = replacesDamaged ? isRisky || isInDoubt : made.length > 0 ? isRisky : isInDoubt
 
   const acceptedDoubts = proposal.changes
     .filter(({ item }) => accepted.has(item) || !open.has(item))
     .flatMap(({ item }) => doubts.get(item)?.reason ?? [])
-  return { made, withheld, unpaid, uncovered: [...new Set([...risks, ...acceptedDoubts])], needsConsent }
+  const returnsExcess = guarded.some(
+    ({ item }) => !cut.some((each) => each.item === item) && made.some((each) => each.item === item),
+  )
+  const uncovered = [...new Set([...risks, ...acceptedDoubts, ...(returnsExcess ? [EXCESS_RETURNS] : [])])]
+  return {
+    made,
+    withheld: withheldWithExcess(withheld, unaccepted, cut),
+    unpaid,
+    excess,
+    uncovered,
+    needsConsent,
+    concern: risks[0] ?? ofExcess ?? acceptedDoubts[0] ?? doubt?.reason,
+  }
+}
+
+/** Leaving the excess out must destroy nothing that the player has made of it. A damaged save does not show what that is. */
+function riskOfLeavingOut(
+  excess: Count,
+  made: readonly Count[],
+  replacesDamaged: boolean,
+): string | undefined {
+  const got = `the player has got ${excess.amount} ${excess.item} since the earlier save`
+  if (replacesDamaged) return `${got}, and the damaged save does not show whether they were used up`
+  const product = made.find(({ amount }) => amount < 0n)
+  return product && `${got}, which may have been used up, or crafted into the ${product.item} that would go`
 }
 
 /** Consent to an item that somebody has also accepts a doubt about it, so its objection names both. */

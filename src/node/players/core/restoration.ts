@@ -109,7 +109,7 @@ export function sharesOf(
   return [...sizes].flatMap(([by, size]) => (size === 0n ? [] : [{ by, item, amount: sign * size }]))
 }
 
-function totalsOf(counts: readonly Count[]): Map<string, bigint> {
+export function totalsOf(counts: readonly Count[]): Map<string, bigint> {
   const totals = new Map<string, bigint>()
   for (const { amount, item } of counts) totals.set(item, (totals.get(item) ?? 0n) + amount)
   return totals
