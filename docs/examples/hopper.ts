@@ -1,9 +1,18 @@
 // The hopper of docs/guide/recipes.md.
 import type { AttachedContainer } from 'silo-mesh'
-import type { GameServer, ItemCounts, LoadedChunk, LoggedIn, MeshNode } from 'silo-mesh/server'
+import {
+  type GameServer,
+  type ItemCounts,
+  type LoadedChunk,
+  type LoadOptions,
+  type LoggedIn,
+  type MeshNode,
+  SaveOwnerUnavailableError,
+} from 'silo-mesh/server'
 
 type Place = { world: string; position: { x: number; y: number; z: number } }
 type Chunk = LoadedChunk<Record<string, ItemCounts>>
+type Sleep = (ms: number) => Promise<unknown>
 type User = LoggedIn<{ bag: ItemCounts }>
 export type Hopper = { chunk: Chunk; name: string; place: Place; attached: AttachedContainer }
 
@@ -14,6 +23,22 @@ export async function buildHopper(node: MeshNode, anchor: string, place: Place) 
 
 async function deleteTransfers(node: MeshNode, place: Place) {
   for (const { id } of node.containerTransfers.at(place)) await node.containerTransfers.delete(id)
+}
+
+export async function loadChunk<State>(
+  server: GameServer<unknown, State>,
+  id: string,
+  options: LoadOptions,
+  sleep: Sleep,
+) {
+  for (;;) {
+    try {
+      return await server.loadChunk(id, options)
+    } catch (error) {
+      if (!(error instanceof SaveOwnerUnavailableError)) throw error
+      await sleep(1_000) // The server has restarted, and has yet to hear from a peer.
+    }
+  }
 }
 
 export async function attachHopper(chunk: Chunk, place: Place): Promise<Hopper> {

@@ -2,9 +2,10 @@ import { log } from 'node:console'
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { setTimeout } from 'node:timers/promises'
 import { type ItemCounts, SaveOwnerUnavailableError, startServer, TradeRefusedError } from 'silo-mesh/server'
 import { mergeInto, wipe } from './accounts.js'
-import { attachHopper, breakHopper, buildHopper } from './hopper.js'
+import { attachHopper, breakHopper, buildHopper, loadChunk } from './hopper.js'
 import { buyDiamond, onClick, visitVault } from './storages.js'
 
 const directory = mkdtempSync(join(tmpdir(), 'recipes-'))
@@ -71,7 +72,7 @@ const anchor = await node.anchors.create({ storage: 'guild', world, position: { 
 await buildHopper(node, anchor.id, { world, position })
 
 const unloaded = new AbortController()
-const chunk = await server.loadChunk(`${world}/0,0`, { signal: unloaded.signal })
+const chunk = await loadChunk(server, `${world}/0,0`, { signal: unloaded.signal }, setTimeout)
 const hopper = await attachHopper(chunk, { world, position })
 
 chunk.state[hopper.name]!.coal = 8

@@ -51,6 +51,7 @@ export type TypeChecked = [
   typeof import('../../docs/examples/saves.js'),
   typeof import('../../docs/examples/scenario.js'),
   typeof import('../../docs/examples/shared-state.js'),
+  typeof import('../../docs/examples/storage-block.js'),
   typeof import('../../docs/examples/storage-mod.js'),
   typeof import('../../docs/examples/storage-network.js'),
   typeof import('../../docs/examples/strong.js'),
@@ -65,12 +66,13 @@ export type TypeChecked = [
 
 /** What each example must say, in this order, whatever else it says. */
 const EXPECTED: Readonly<Record<string, readonly RegExp[]>> = {
-  // test/docs/recipe-games.ts plays the functions of these six.
+  // test/docs/recipe-games.ts plays the functions of these seven.
   'accounts.ts': [],
   'deals.ts': [],
   'existing-game.ts': [],
   'hopper.ts': [],
   'market.ts': [],
+  'storage-block.ts': [],
   'storages.ts': [],
   // test/docs/factory.test.ts plays this one.
   'factory.ts': [],

@@ -1,8 +1,8 @@
 /** The recipes of the manual as games for `testGame`. Their moves are the functions in docs/examples, which the manual prints. */
 
 import assert from 'node:assert/strict'
-import { type SaveEnvelope, type StoredSave, WorldPosition } from 'silo-mesh'
-import type { ItemCounts } from 'silo-mesh/server'
+import { type SaveEnvelope, SiloMeshError, type StoredSave, WorldPosition } from 'silo-mesh'
+import type { ItemCounts, LoadedChunk } from 'silo-mesh/server'
 import {
   type GameCounts,
   type GameOutcome,
@@ -13,9 +13,10 @@ import {
 import { allSaves, confiscate, deletePlayer, mergeInto, wipe } from '../../docs/examples/accounts.js'
 import * as deals from '../../docs/examples/deals.js'
 import * as existing from '../../docs/examples/existing-game.js'
-import { attachHopper, breakHopper, buildHopper, type Hopper } from '../../docs/examples/hopper.js'
+import { attachHopper, breakHopper, buildHopper, type Hopper, loadChunk } from '../../docs/examples/hopper.js'
 import * as market from '../../docs/examples/market.js'
 import { limitedChest, moveIn } from '../../docs/examples/network-rules.js'
+import { breakStorageBlock, spillAgain } from '../../docs/examples/storage-block.js'
 import { buyDiamond, onClick, visitVault } from '../../docs/examples/storages.js'
 import { nonEmpty } from '../non-empty.js'
 
@@ -183,6 +184,65 @@ const hoppers: Game = (seeds) =>
     },
   })
 
+const BARRELS = ['s1', 's2'].flatMap((server) =>
+  [0, 1, 2, 3].map((x) => ({ server, x, id: `barrel:${server}:${x}` })),
+)
+
+/** Each server has barrels in its chunk, which the players of all servers use for as long as their anchors exist. */
+const barrels: Game = (seeds) =>
+  testGame({
+    ...seeds,
+    game: gameWith({ [DIAMOND]: 100 }),
+    stock: Object.fromEntries(BARRELS.map(({ id }) => [id, { [DIAMOND]: 500 }])),
+    settleMs: 20_000,
+    shared: () => new Set<string>(),
+    async boot({ server, serverId, shared: built, sleep }) {
+      for (const { id, x } of BARRELS.filter((each) => each.server === serverId && !built.has(each.id))) {
+        await server.node.anchors.create({ storage: id, world: serverId, position: { x, y: 0, z: 0 } })
+        built.add(id)
+      }
+      const world: { chunk?: LoadedChunk<Record<string, ItemCounts>> | undefined } = {}
+      const keepSpilling = async () => {
+        for (; ; await sleep(1_000))
+          try {
+            const onEnded = () => Object.assign(world, { chunk: undefined })
+            world.chunk ??= await loadChunk(server, `${serverId}/0,0`, { onEnded }, sleep)
+            await spillAgain(server.node, world.chunk)
+          } catch (error) {
+            if (!(error instanceof SiloMeshError)) throw error
+          }
+      }
+      void keepSpilling()
+      return world
+    },
+    actions: {
+      use({ int, me, pick, server }) {
+        const { id, server: world, x } = pick(BARRELS)
+        if (!server.node.anchors.at(new WorldPosition(world, { x, y: 0, z: 0 }))) return
+        return me.session.storage(id)[pick(['insert', 'take'] as const)](DIAMOND, int(1, 9))
+      },
+      break({ app: { chunk }, int, pick, server, serverId }) {
+        if (!chunk || int(1, 4) > 1) return
+        return breakStorageBlock(
+          server.node,
+          chunk,
+          pick(BARRELS.filter((each) => each.server === serverId)).id,
+        )
+      },
+      pickUp({ app: { chunk }, int, me, pick, server }) {
+        const pile = pick(Object.values(chunk?.state ?? {}))
+        server.together([me.session, chunk!.session], () =>
+          deals.move(pile, me.state.bag, DIAMOND, int(1, 20)),
+        )
+      },
+    },
+    async check({ server, storages }) {
+      const standing = (await server.node.anchors.list()).entries.map(({ storage }) => storage)
+      const stranded = Object.keys(storages).filter((id) => !standing.includes(id))
+      assert.deepEqual(stranded, [], 'no broken barrel keeps items')
+    },
+  })
+
 /** An admin acts on players who have just left. It ends with a merger that nothing disturbs. */
 const accounts: Game = (seeds) =>
   testGame({
@@ -320,6 +380,7 @@ export const RECIPE_GAMES: Readonly<Record<string, Game>> = {
   market: trading,
   deals: dealing,
   hoppers,
+  barrels,
   accounts,
   'moving-in': movingIn,
   'existing-game': existingGame,
