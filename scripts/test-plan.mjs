@@ -267,6 +267,8 @@ const HISTORIES = [
   'simulation/regressions',
   'simulation/rights/mutants',
   'simulation/simulate',
+  'testing/blind-spots',
+  'testing/cheats',
   'testing/test-game',
 ]
 

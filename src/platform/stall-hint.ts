@@ -1,3 +1,5 @@
+import { untraced } from './async-trace.js'
+
 /** Test runners give a test five seconds by default. */
 const HINT_AFTER_MS = 3_000
 
@@ -24,7 +26,7 @@ export function hintWhileStalled(message: string): () => void {
   const stall = {}
   stalled.add(stall)
   clearTimeout(timer)
-  timer = setTimeout(hint, HINT_AFTER_MS).unref()
+  timer = untraced(() => setTimeout(hint, HINT_AFTER_MS)).unref()
   return () => {
     stalled.delete(stall)
     if (stalled.size === 0) clearTimeout(timer)

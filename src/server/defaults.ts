@@ -45,6 +45,7 @@ export const BETTER_DEFAULTS = {
     without: 'a scarce item goes to the machine that is nearest to its producer',
   },
   withholdsExcess: { since: '0.10', without: 'a restore gives back what a player has picked up and used' },
+  failsBlindTests: { since: '0.10', without: 'testGame only warns of what it has not tested' },
   sharesLookups: { since: '0.10', without: "a round of hoppers costs the square of a chunk's size" },
 } as const satisfies Record<string, { readonly since: DefaultsVersion; readonly without: string }>
 

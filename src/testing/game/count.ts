@@ -2,6 +2,7 @@
 
 import { SiloMeshError } from '../../base/model/errors.js'
 import { countingAccess } from '../../node/access/counting.js'
+import { untraced } from '../../platform/async-trace.js'
 import { unwrapState } from '../../saves/core/save-envelope.js'
 import type { CountedSave, GameHoldings } from './definition.js'
 import type { Host, Stage } from './hosts.js'
@@ -121,11 +122,11 @@ export async function count(
       amount > 0n ? 'duplicated' : 'lost',
       amount > 0n ? `${amount} ${item} duplicated` : `${-amount} ${item} lost`,
     )
-  story.tell(`in the end, ${found.join('; ') || 'nobody has anything'}`)
+  story.ending = story.tell(`in the end, ${found.join('; ') || 'nobody has anything'}`).text
   const recount = () => comeToRest(stage, hosts).then(() => holdingsOf(stage, hosts))
   stage.isChecking = true
   try {
-    await test.check?.({ ...holdingsOf(stage, hosts), shared, server, recount })
+    await untraced(() => test.check?.({ ...holdingsOf(stage, hosts), shared, server, recount }))
   } catch (error) {
     story.fail('check', `check threw ${String(error)}`, error)
   } finally {
@@ -154,6 +155,6 @@ function filledStorages(hosts: readonly Host[]): [string, ItemSums][] {
 
 /** Sums items under the names that `countAs` gives them. */
 function named({ test }: Stage, hosts: readonly Host[], sums: ItemSums): ItemSums {
-  const { prepare, renamed } = countingAccess(hosts[0]!.process.server.node).itemParts
-  return new ItemSums([...sums].map(([text, amount]) => [test.countAs(renamed(prepare(text))), amount]))
+  const { counter } = hosts[0]!.process
+  return new ItemSums([...sums].map(([text, amount]) => [test.countAs(counter.prepare(text)), amount]))
 }

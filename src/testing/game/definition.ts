@@ -47,12 +47,18 @@ export interface GameHost<Player, Chunk, Shared> {
   readonly players: readonly string[]
   /** The game's timer. It runs in virtual time, waits while the server is frozen, and never fires after a crash. */
   sleep(ms: number): Promise<void>
+  /** The game's clock, in place of `Date.now`. It gives the virtual time, in milliseconds since the Unix epoch. */
+  now(): number
   /**
    * Declares items that the game has just made in a player or chunk, or destroyed with negative amounts. Call it in the tick of the
    * change, so that a crash takes back both or neither. With `once`, a second declaration of that key for the save counts for nothing,
-   * which exposes a reward that is given twice.
+   * which exposes a reward that is given twice. Such a reward is exempt from the rule of `worth`, and so is a `gift`, such as loot.
    */
-  made(owner: Pick<LoggedIn<unknown>, 'state'>, items: GameCounts, options?: { readonly once?: string }): void
+  made(
+    owner: Pick<LoggedIn<unknown>, 'state'>,
+    items: GameCounts,
+    options?: { readonly once?: string; readonly gift?: boolean },
+  ): void
   /** A random whole number, with both limits included. The same seed gives the same numbers. */
   int(least: number, most: number): number
   /** A random element. If there is none, the action ends here. */
@@ -77,6 +83,18 @@ export interface GameTurn<Player, Chunk, App, Shared, User> extends GameLogin<Pl
   readonly me: User
   /** Another player on this server. If there is none, reading this ends the action. */
   readonly other: User
+  /** A player on this server whom a client may name, and so sometimes `me`. */
+  readonly anyone: User
+  /**
+   * An amount as a client may send it. Three in four are whole numbers from 1 to `most`. The others are zero, negative, fractional,
+   * huge or NaN, and an InvalidArgumentError then counts as a refusal.
+   */
+  amount(most: number): number
+  /**
+   * Fills the inventories of a player or chunk with an item until little or nothing more fits, and declares that as a gift. `by` chooses
+   * one of several inventories. Only those with slots or a `spaceFor` have a limit.
+   */
+  fill(owner: Pick<LoggedIn<unknown>, 'state'>, item: string, options?: { readonly by?: string }): void
 }
 
 /** Where the items are once all faults have healed and everybody has left. Items are named as `countAs` says. */
@@ -123,7 +141,7 @@ export interface GameTest<
   readonly builds?: readonly ServerOptions<Player, Chunk>[]
   /** Makes what stands for the game's own tables in one seed. All servers share it, and it outlives their crashes. */
   shared?(): Shared
-  /** Counts the items in those tables, if they hold any. It is called at the start and at the end of a seed. */
+  /** Counts the items in those tables, if they hold any. It is called around each action and tick, and must change nothing. */
   itemsIn?(shared: Shared): GameCounts
   /** Builds a server's own state at each of its starts. If silo-mesh refuses a call of it, the server is started again. */
   boot?(host: GameHost<Player, Chunk, Shared>): App | Promise<App>
@@ -137,6 +155,13 @@ export interface GameTest<
   readonly stock?: Readonly<Record<string, GameCounts>>
   /** The name under which an item is counted. The default is its id, so wear does not make another item. */
   countAs?(item: PreparedItem): string
+  /** The fields of saves that hold no items or money, such as `['xp', 'position']`. A name matches at any depth, and may be a path with dots. */
+  readonly notItems?: readonly string[]
+  /**
+   * What each item is worth, such as `{ coin: 1, sword: 10 }`. An action or a tick then fails if it declares more worth than it uses up, so
+   * that no round of buying, crafting and selling makes a profit. Other items are worth nothing.
+   */
+  readonly worth?: GameCounts
   /** Fails a seed that ends with items for which a save is in debt. By default a debt balances them. */
   readonly forbidDebts?: boolean
   /** Lets an inventory end with a negative amount, for a game that gives credit. By default that fails the seed. */
@@ -151,7 +176,7 @@ export interface GameTest<
   readonly seeds?: number
   /** The first seed. Default 1. */
   readonly seed?: number
-  /** The actions and faults in each seed. Default 200. */
+  /** The actions and faults in each seed. Default 200, and at most a million. */
   readonly steps?: number
   /** How long the game's timers run on after the last connection has ended. Default 1,000. */
   readonly settleMs?: number
@@ -167,8 +192,10 @@ export interface GameTest<
 export interface GameTestReport {
   /** The number of seeds. */
   readonly seeds: number
-  /** How often each action changed a save. */
+  /** How often each action was seen to move counted items, or to change a save. */
   readonly actions: Readonly<Record<string, number>>
   /** How often each fault struck. */
   readonly faults: Readonly<Partial<Record<GameFault, number>>>
+  /** What has not been tested: real timers, uncounted state and idle actions. With `defaults: '0.10'` these fail the test instead. */
+  readonly warnings: readonly string[]
 }

@@ -1,7 +1,9 @@
+import { countingAccess } from '../../node/access/counting.js'
 import type { GameServer, SaveObserver } from '../../server/game-server.js'
 import type { TestMesh } from '../test-mesh.js'
 import type { GameCounts, GameHost } from './definition.js'
 import { ItemCounter } from './item-counter.js'
+import { MoveWatcher } from './move-watcher.js'
 import type { GameTestSettings } from './settings.js'
 import { diceOf, type Story } from './story.js'
 import type { Tallies } from './tallies.js'
@@ -31,6 +33,9 @@ export interface HostProcess {
   readonly host: Host
   readonly server: GameServer
   readonly counter: ItemCounter
+  readonly moves: MoveWatcher
+  /** Like the game's `sleep`, for the test's own waits. */
+  pause(ms: number): Promise<void>
   readonly context: GameHost<unknown, unknown, unknown>
   /** The last state that it has loaded of each chunk. */
   readonly chunks: ReadonlyMap<string, unknown>
@@ -68,6 +73,7 @@ export class Host {
       loaded(kind, saveId, state, isNew) {
         if (kind === 'chunk') chunks.set(saveId, state)
         tallies.loaded(kind, saveId, state as object, isNew ? counter.inState(kind, state) : undefined)
+        moves.loaded(kind, saveId, state)
       },
     }
     // Fixed ports let two servers that restart at once find each other.
@@ -79,6 +85,11 @@ export class Host {
     } as const
     const server = await mesh.startObservedServer(id, { ...build, ...place }, observer)
     const counter = new ItemCounter(server, build)
+    const moves = new MoveWatcher(stage, id, server, counter)
+    const pause = async (ms: number) => {
+      if (started.stage !== 'dead') await mesh.sleep(id, ms)
+      if (started.stage === 'dead' || stage.isGameOver) await never()
+    }
     const context: HostProcess['context'] = {
       ...diceOf(`${stage.seed} ${id} ${++this.starts}`),
       server,
@@ -87,15 +98,26 @@ export class Host {
       shared: stage.shared,
       players: test.players,
       sleep: async (ms) => {
-        if (started.stage !== 'dead') await mesh.sleep(id, ms)
-        if (started.stage === 'dead' || stage.isGameOver) await never()
+        if (moves.caller.action) moves.resumed(moves.caller)
+        await pause(ms)
+        moves.begin(moves.caller)
       },
-      made: (owner, items, options) => tallies.declare(owner?.state, counter.declared(items), options?.once),
+      now: () => Math.floor(countingAccess(server.node).wallMs()),
+      made(owner, items, options) {
+        const { gift, once } = options ?? {}
+        const [declared, deed] = [counter.declared(items), moves.caller]
+        tallies.declare(owner?.state, declared, once)
+        deed.states.add(owner.state)
+        moves.resumed(deed)
+        if (!gift && once === undefined) deed.exchanged.add(declared)
+      },
     }
     const started: HostProcess = {
       host: this,
       server,
       counter,
+      moves,
+      pause,
       context,
       chunks,
       app: undefined,

@@ -1,13 +1,19 @@
 import { InvalidArgumentError } from '../../base/model/errors.js'
+import type { PreparedItem } from '../../base/model/items/item-key.js'
 import { countingAccess } from '../../node/access/counting.js'
 import type { SavedStack } from '../../node/players/lent-saves.js'
-import { type HeldItems, SaveReader } from '../../node/players/save-reader.js'
+import { type Belongings, type HeldItems, SaveReader } from '../../node/players/save-reader.js'
+import { provideItemNames } from '../../saves/inventory/item-names.js'
+import { hasDefault } from '../../server/defaults.js'
+import type { Items } from '../../server/description.js'
 import type { GameServer } from '../../server/game-server.js'
-import { stacksOf } from '../../server/live-inventory.js'
+import { inventoryOf, stacksOf } from '../../server/live-inventory.js'
 import type { TestServerOptions } from '../test-mesh.js'
 import type { GameCounts } from './definition.js'
 import { ItemSums } from './item-sums.js'
 import type { SaveKind } from './tallies.js'
+
+type LiveContainer = Extract<Items, { contents(): unknown }>
 
 export interface SaveContents {
   readonly items: ItemSums
@@ -30,25 +36,41 @@ export class ItemCounter {
   }
 
   inState(kind: SaveKind, state: unknown): ItemSums {
-    return sumsOf(this.heldIn(kind, state))
+    return sumsOf(this.heldIn(kind, state).items)
   }
 
   /** Names each item with its inventory, so that a story also shows a move from the bag to the bank. */
-  byInventory(player: unknown): ItemSums {
-    return new ItemSums(
-      this.heldIn('player', player).map(({ amount, by, text }) => [
-        by === undefined ? text : `${text} in ${by}`,
-        amount,
-      ]),
-    )
+  byInventory(kind: SaveKind, state: unknown): Pick<SaveContents, 'items' | 'uncounted'> {
+    const { items, uncounted } = this.heldIn(kind, state)
+    return { items: placedSumsOf(items), uncounted }
+  }
+
+  /** The same for a stored save, as a text. */
+  describeSave(kind: SaveKind, id: string, json: string): string {
+    const { flaws, items } = this.readSave(kind, id, json)
+    return [placedSumsOf(items).describe(), ...flaws].join()
+  }
+
+  /** The live containers of a state, with their names if it has several. */
+  containersOf(kind: SaveKind, state: unknown): [name: string | undefined, container: LiveContainer][] {
+    const keepsCounts = hasDefault(this.build.defaults, 'keepsCounts')
+    const inventory = inventoryOf(this.build[kind]!, () => state, { keepsCounts })
+    const containers: ReturnType<ItemCounter['containersOf']> =
+      inventory instanceof Map ? [...inventory] : [[undefined, inventory as LiveContainer]]
+    const { prepare } = countingAccess(this.server.node).itemParts
+    for (const [, container] of containers)
+      provideItemNames(container, { read: prepare, omitsNamespace: () => false })
+    return containers
+  }
+
+  /** @throws InvalidArgumentError */
+  prepare(item: string): PreparedItem {
+    const { prepare, renamed } = countingAccess(this.server.node).itemParts
+    return renamed(prepare(item))
   }
 
   inSave(kind: SaveKind, id: string, json: string): SaveContents {
-    const { saves } = this.server
-    const { debts, items, uncounted } = this.readerOf(kind === 'player' ? saves : saves.chunks!).read(
-      JSON.parse(json),
-      id,
-    )
+    const { debts, items, uncounted } = this.readSave(kind, id, json)
     return {
       items: sumsOf(items),
       debts: sumsOf(debts),
@@ -68,13 +90,24 @@ export class ItemCounter {
     return sums
   }
 
-  private heldIn(kind: SaveKind, state: unknown): HeldItems[] {
-    return this.ofStacks.read(stacksOf(this.build[kind]!, state), kind).items
+  private heldIn(kind: SaveKind, state: unknown): Belongings {
+    return this.ofStacks.read(stacksOf(this.build[kind]!, state), kind)
+  }
+
+  private readSave(kind: SaveKind, id: string, json: string): Belongings {
+    const { saves } = this.server
+    return this.readerOf(kind === 'player' ? saves : saves.chunks!).read(JSON.parse(json), id)
   }
 
   private readerOf(saves: ConstructorParameters<typeof SaveReader>[1]): SaveReader {
     return new SaveReader(countingAccess(this.server.node).itemParts, saves)
   }
+}
+
+function placedSumsOf(held: readonly HeldItems[]): ItemSums {
+  return new ItemSums(
+    held.map(({ amount, by, text }) => [by === undefined ? text : `${text} in ${by}`, amount]),
+  )
 }
 
 function sumsOf(held: readonly HeldItems[]): ItemSums {

@@ -37,10 +37,10 @@ const DOUBLE_CLICK_SHARE = 0.1
 const LONG_FAULT_EVERY = 10
 
 /** Each seed uses only some of the actions and faults, which makes their rare combinations common. */
-export function planOf(test: GameTestSettings, seed: number): Plan {
+export function planOf(test: GameTestSettings, seed: number, uses?: 'all actions'): Plan {
   const random = new SeededRandom(`plan ${seed}`)
   const some = <Value>(all: readonly Value[]) =>
-    all.filter((_, at) => random.chance(2 / 3) || at === seed % all.length)
+    all.filter((_, at) => random.chance(2 / 3) || at === seed % all.length || uses)
   const [actions, faults] = [some(Object.keys(test.actions)), some(test.faults)]
   const base = (afterMs: number, player = random.pick(test.players)): StepBase => ({
     afterMs,

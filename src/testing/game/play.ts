@@ -1,3 +1,4 @@
+import { traced } from '../../platform/async-trace.js'
 import { FOLDERS } from '../../server/places/save-place.js'
 import { TestMesh } from '../test-mesh.js'
 import { comeToRest, count } from './count.js'
@@ -8,6 +9,7 @@ import { Players } from './players.js'
 import type { GameTestSettings } from './settings.js'
 import { Story } from './story.js'
 import { Tallies } from './tallies.js'
+import type { UncountedState } from './uncounted-state.js'
 
 /** The servers form their Raft group and share the stock in this time. */
 const WARM_UP_MS = 1_000
@@ -16,8 +18,21 @@ const LAST_ACTIONS_MS = 500
 /** A run that takes so much longer than its plan is stuck. */
 const PATIENCE_MS = 300_000
 
-/** Plays one plan on a new mesh. @throws what `TestMesh.startServer` throws for the game's options */
-export async function play(test: GameTestSettings, plan: Plan): Promise<Story> {
+/**
+ * Plays one plan on a new mesh, and lets `uncounted` learn from the saves.
+ * @throws what `TestMesh.startServer` throws for the game's options
+ */
+export async function play(test: GameTestSettings, plan: Plan, uncounted?: UncountedState): Promise<Story> {
+  const timers = new Set<string>()
+  const story = await traced(
+    (place) => timers.add(place),
+    () => playOnMesh(test, plan, uncounted),
+  )
+  story.timers = [...timers]
+  return story
+}
+
+async function playOnMesh(test: GameTestSettings, plan: Plan, uncounted?: UncountedState): Promise<Story> {
   const { databaseMs, seed, steps } = plan
   const mesh = new TestMesh({ seed, databaseMs })
   const tallies = new Tallies()
@@ -46,6 +61,10 @@ export async function play(test: GameTestSettings, plan: Plan): Promise<Story> {
       const what = booting ? `the boot of ${booting.id} does not finish` : 'the items cannot be counted'
       story.fail('stuck', `${what}: ${String(error)}`, error)
     })
+    for (const kind of ['player', 'chunk'] as const)
+      uncounted?.learn(kind, tallies.tables[kind].rewrites, (id, json) =>
+        hosts[0]!.process.counter.describeSave(kind, id, json),
+      )
   } finally {
     stage.isGameOver = true
     for (const host of hosts) if (host.process) host.kill(false)

@@ -1,13 +1,19 @@
 import { InvalidArgumentError } from '../../base/model/errors.js'
 import { isThenable } from '../../base/util/host-callback.js'
+import { labelled } from '../../platform/async-trace.js'
 import type { LoggedIn } from '../../server/game-server.js'
-import type { GameLogin } from './definition.js'
+import { drawAmount, fillUp } from './cheats.js'
+import { Deed } from './deed.js'
+import type { GameLogin, GameTurn } from './definition.js'
 import type { Host, HostProcess, Stage } from './hosts.js'
+import { fingerprintOf } from './move-watcher.js'
 import type { ActionStep } from './plan.js'
 import { type Dice, diceOf, NothingThere } from './story.js'
 
 /** The way from a player's client to the server. It also has the game's code run in the server's process, and so not while that is frozen. */
 const PACKET_MS = 1
+
+type AnyTurn = GameTurn<unknown, unknown, unknown, unknown, LoggedIn<unknown>>
 
 interface Connection {
   readonly name: string
@@ -23,6 +29,8 @@ export class Players {
   readonly saveIds = new Map<string, Set<string>>()
   /** Each is removed when it ends, or its server has died. */
   private readonly connections = new Set<Connection>()
+  /** How many actions have changed a save. */
+  private changes = 0
 
   constructor(
     private readonly stage: Stage,
@@ -39,7 +47,7 @@ export class Players {
     if (!host) return
     const connection: Connection = { name, on: host.process, closed: new AbortController() }
     this.connections.add(connection)
-    await connection.on.context.sleep(PACKET_MS)
+    await connection.on.pause(PACKET_MS)
     const line = story.tell(
       `${name} logs in on ${host.id}${host.build < test.builds.length - 1 ? ' (older build)' : ''}`,
     )
@@ -78,55 +86,79 @@ export class Players {
     const own = this.open().filter(({ name }) => name === step.player)
     if (own.length === 0) return this.logIn(step.player, this.hosts[step.host]!, dice)
     const connection = dice.pick(own)
-    await connection.on.context.sleep(PACKET_MS)
+    await connection.on.pause(PACKET_MS)
     if (connection.user && this.connections.has(connection))
       await this.perform(step, connection, connection.user, dice)
   }
 
   private async perform(
-    { action, partner }: ActionStep,
+    step: ActionStep,
     connection: Connection,
     me: LoggedIn<unknown>,
     dice: Dice,
   ): Promise<void> {
     const { story, test } = this.stage
+    const { action } = step
     const { name, on } = connection
+    const line = story.tell(`${name} on ${on.host.id}: ${action}`)
+    const deed = new Deed(`${line.text} goes on`, { name: action, line })
+    deed.states.add(me.state)
+    story.deeds.push(deed)
+    const turn = this.turnOf(step, connection, deed, dice)
+    const chunks = () => fingerprintOf([...on.chunks.values()])
+    const before = { me: fingerprintOf(me.state), chunks: chunks(), changes: this.changes }
+    on.moves.begin(deed)
+    try {
+      const result = labelled(deed, () => test.actions[action]!(turn))
+      deed.hasChangedSave = fingerprintOf(me.state) !== before.me || chunks() !== before.chunks
+      if (!deed.hasChangedSave && isThenable(result)) {
+        await result
+        // What has changed during a wait may be the work of another action.
+        deed.hasChangedSave = fingerprintOf(me.state) !== before.me && this.changes === before.changes
+      }
+      if (deed.hasChangedSave) this.changes++
+      if (isThenable(result)) await result
+    } catch (error) {
+      // The library has guarded the game against what a cheat has sent.
+      if (deed.hasOddAmount && error instanceof InvalidArgumentError)
+        line.text += `, refused with ${error.code}`
+      else story.caught(line, action, error)
+    }
+    on.moves.resumed(deed)
+  }
+
+  private turnOf({ partner }: ActionStep, connection: Connection, deed: Deed, dice: Dice): AnyTurn {
+    const { name, on } = connection
+    const { line } = deed.action!
     const near = this.open().filter((each) => each.on === on && each.user && each.name !== name)
     const other = near.find((each) => each.name === partner) ?? near[0]
-    const heading = `${name} on ${on.host.id}: ${action}`
-    const line = story.tell(heading)
-    const turn = {
+    const met = new Set<Connection>()
+    const meet = (whom: Connection) => {
+      if (!met.has(whom)) line.text += ` with ${whom.name}`
+      met.add(whom)
+      deed.states.add(whom.user!.state)
+      return whom.user!
+    }
+    return {
       ...this.contextOf(connection, dice),
-      me,
+      me: connection.user!,
       get other() {
         if (!other) throw new NothingThere('nobody else is there')
-        if (line.text === heading) line.text += ` with ${other.name}`
-        return other.user!
+        return meet(other)
       },
-    }
-    try {
-      const chunks = () => fingerprintOf([...on.chunks.values()])
-      const before = {
-        me: fingerprintOf(me.state),
-        chunks: chunks(),
-        items: on.counter.byInventory(me.state),
-        actions: story.actions.length,
-      }
-      const change = () => on.counter.byInventory(me.state).subtract(before.items)
-      const result = test.actions[action]!(turn)
-      const isAtOnce = fingerprintOf(me.state) !== before.me || chunks() !== before.chunks
-      if (isAtOnce) {
-        story.actions.push(action)
-        const moved = change()
-        if (!moved.isEmpty) line.text += ` (${moved.describe('+')})`
-      }
-      if (isThenable(result)) await result
-      if (isAtOnce || fingerprintOf(me.state) === before.me) return
-      // What has changed during a wait may be the work of another action.
-      if (story.actions.length === before.actions) story.actions.push(action)
-      line.text += ` (after a wait, ${change().describe('+')})`
-    } catch (error) {
-      story.caught(line, action, error)
+      get anyone() {
+        return meet(partner === name ? connection : (other ?? connection))
+      },
+      amount(most) {
+        const { amount, isOdd } = drawAmount(dice, most)
+        if (isOdd) line.text += `, sending ${amount}`
+        deed.hasOddAmount ||= isOdd
+        return amount
+      },
+      fill(owner, item, options) {
+        const added = fillUp(on, dice, owner?.state, { item, by: options?.by })
+        on.context.made(owner, { [item]: added }, { gift: true })
+      },
     }
   }
 
@@ -142,20 +174,11 @@ export class Players {
 
   private hangUp(connection: Connection): void {
     this.connections.delete(connection)
-    void connection.on.context.sleep(PACKET_MS).then(() => connection.closed.abort())
+    void connection.on.pause(PACKET_MS).then(() => connection.closed.abort())
   }
 
   private open(): Connection[] {
     for (const each of this.connections) if (each.on.stage === 'dead') this.connections.delete(each)
     return [...this.connections]
-  }
-}
-
-/** A state that JSON cannot hold is for its save to refuse. */
-function fingerprintOf(state: unknown): string {
-  try {
-    return JSON.stringify(state)
-  } catch (error) {
-    return String(error)
   }
 }

@@ -1,5 +1,6 @@
 import { InvalidArgumentError } from '../../base/model/errors.js'
 import { requireKnownOptions } from '../../base/model/options.js'
+import { hasDefault } from '../../server/defaults.js'
 import { checkDescription, type SaveDescription } from '../../server/description.js'
 import type { ServerOptions } from '../../server/settings.js'
 import type { TestServerOptions } from '../test-mesh.js'
@@ -7,14 +8,19 @@ import { GAME_FAULTS, type GameTest } from './definition.js'
 
 export type AnyGameTest = GameTest<unknown, unknown, unknown, unknown>
 
-type Optional = 'boot' | 'check' | 'onProgress' | 'shared' | 'signal'
+type Optional = 'boot' | 'check' | 'onProgress' | 'shared' | 'signal' | 'worth'
 
 /** A test with its defaults filled in. */
 export interface GameTestSettings
   extends Required<Omit<AnyGameTest, Optional | 'builds' | 'game'>>,
     Pick<AnyGameTest, Optional> {
   readonly builds: readonly TestServerOptions[]
+  /** Whether what the test has not tested fails it, which the `defaults` of the newest build decide. */
+  readonly isStrict: boolean
 }
+
+/** A seed keeps its plan and its story in memory, and a failing one is played many times. */
+const MAX_STEPS = 1_000_000
 
 /** The options of `startServer` that place a server in the real world, or give it a role in its network. */
 const REPLACED: ReadonlySet<string> = new Set<keyof ServerOptions>([
@@ -63,6 +69,8 @@ export function settingsOf(test: AnyGameTest): GameTestSettings {
     check: true,
     stock: true,
     countAs: true,
+    notItems: true,
+    worth: true,
     forbidDebts: true,
     allowOverdrafts: true,
     players: true,
@@ -91,6 +99,17 @@ export function settingsOf(test: AnyGameTest): GameTestSettings {
     refuse(`faults must be a list of some of these: ${GAME_FAULTS.join(', ')}`)
   if (!Array.isArray(players) || players.length === 0 || players.some((name) => typeof name !== 'string'))
     refuse("players must be a list of names, such as ['ann', 'bob']")
+  const { notItems = [], worth } = test
+  if (!Array.isArray(notItems) || notItems.some((name) => typeof name !== 'string'))
+    refuse("notItems must be a list of fields, such as ['xp', 'position']")
+  const isWorth = (value: unknown) => Number.isFinite(value) && (value as number) >= 0
+  if (
+    worth !== undefined &&
+    (typeof worth !== 'object' || !worth || Array.isArray(worth) || !Object.values(worth).every(isWorth))
+  )
+    refuse('worth must give numbers from 0 on by item, as in { coin: 1, sword: 10 }')
+  if ((test.steps ?? 0) > MAX_STEPS)
+    refuse(`steps must be at most ${MAX_STEPS}; raise seeds for a longer test`)
   const whole = (
     name: 'seed' | 'seeds' | 'servers' | 'settleMs' | 'shrinkRuns' | 'steps',
     least: number,
@@ -104,6 +123,8 @@ export function settingsOf(test: AnyGameTest): GameTestSettings {
   return {
     ...test,
     builds: builds.map(forTestMesh),
+    isStrict: hasDefault(builds.at(-1).defaults, 'failsBlindTests'),
+    notItems,
     faults,
     players,
     logIn: test.logIn ?? (({ kick, name, server, signal }) => server.logIn(name, { signal, onEnded: kick })),

@@ -7,6 +7,9 @@
 import { InvalidArgumentError } from '../../base/model/errors.js'
 import type { SerialisedSave } from '../../save-stores/save-slot.js'
 import { ItemSums } from './item-sums.js'
+import type { Rewrite } from './uncounted-state.js'
+
+const MAX_REWRITES = 256
 
 export type SaveKind = 'player' | 'chunk'
 
@@ -28,6 +31,8 @@ export interface TalliedSave {
 export class TalliedTable extends Map<string, SerialisedSave> {
   /** Deleting a save destroys its items on purpose, so it still counts. */
   readonly deleted: TalliedSave[] = []
+  /** The first writes that have replaced a save. */
+  readonly rewrites: Rewrite[] = []
   private readonly tallies = new Map<string, { kit: []; made: []; once: string[] }>()
 
   override set(id: string, { json, mark }: SerialisedSave): this {
@@ -35,7 +40,10 @@ export class TalliedTable extends Map<string, SerialisedSave> {
     const { game, siloMeshTally } = envelope?.state ?? {}
     if (siloMeshTally === undefined) return super.set(id, { json, mark })
     this.tallies.set(id, siloMeshTally)
-    return super.set(id, { json: JSON.stringify({ ...envelope, state: game }), mark })
+    const [before, after] = [this.get(id)?.json, JSON.stringify({ ...envelope, state: game })]
+    if (before !== undefined && before !== after && this.rewrites.length < MAX_REWRITES)
+      this.rewrites.push({ id, before, after })
+    return super.set(id, { json: after, mark })
   }
 
   override delete(id: string): boolean {

@@ -1,15 +1,14 @@
 import { AssertionError } from 'node:assert/strict'
 import { AbortedError } from '../../base/model/errors.js'
-import { progressLines } from '../../platform/progress-line.js'
+import { progressLines, warn } from '../../platform/progress-line.js'
 import type { LoggedIn } from '../../server/game-server.js'
+import { BlindSpots, describeIdle } from './blind-spots.js'
 import type { GameTest, GameTestReport } from './definition.js'
 import { type Plan, planOf, withoutSteps } from './plan.js'
 import { play } from './play.js'
-import { type AnyGameTest, settingsOf } from './settings.js'
+import { type AnyGameTest, type GameTestSettings, settingsOf } from './settings.js'
 import type { Story } from './story.js'
-
-/** An action must change a save once in so many seeds. Fewer seeds cannot show that it is idle. */
-const SEEDS_PER_EFFECT = 10
+import type { UncountedState } from './uncounted-state.js'
 
 type Run = (plan: Plan, progress: string) => Promise<Story>
 
@@ -17,7 +16,8 @@ type Run = (plan: Plan, progress: string) => Promise<Story>
  * Tests a game for duplicated and lost items. It plays the game's own actions in virtual time, through crashes, partitions, outages of
  * the database and second logins, and then counts every item. See docs/guide/testing.md.
  * @throws AssertionError with a short story and the `seed` that repeats it, and also if the game is not repeatable or an action never
- * has an effect; InvalidArgumentError, ConfigError, AbortedError
+ * has an effect. With `defaults: '0.10'` it also throws that for real timers and uncounted state, of which it otherwise warns.
+ * @throws InvalidArgumentError, ConfigError, AbortedError
  */
 export async function testGame<
   Player,
@@ -28,33 +28,45 @@ export async function testGame<
 >(options: GameTest<Player, Chunk, App, Shared, User>): Promise<GameTestReport> {
   const test = settingsOf(options as unknown as AnyGameTest)
   const { onProgress = progressLines(), seeds, signal } = test
-  const run: Run = async (plan, progress) => {
+  const playOnce = async (
+    settings: GameTestSettings,
+    plan: Plan,
+    progress: string,
+    uncounted?: UncountedState,
+  ) => {
     if (signal?.aborted) throw new AbortedError(`testGame was aborted at seed ${plan.seed}`)
-    const story = await play(test, plan)
+    const story = await play(settings, plan, uncounted)
     onProgress(`testGame: ${progress}`)
     return story
   }
-  const actions = Object.fromEntries(Object.keys(test.actions).map((name) => [name, 0]))
+  const run: Run = (plan, progress) => playOnce(test, plan, progress)
+  const blind = new BlindSpots(test)
   const faults = Object.fromEntries(test.faults.map((name) => [name, 0]))
   for (let played = 0; played < seeds; played++) {
     const plan = planOf(test, test.seed + played)
     const progress = `${played + 1} of ${seeds} seeds played`
-    const story = await run(plan, progress)
+    const story = await playOnce(test, plan, progress, blind.uncounted)
+    blind.add(story)
+    const ofTimers = blind.describeTimers()
+    if (ofTimers && test.isStrict) throw failure(ofTimers, plan, story)
     const hasFailed = story.problems.length > 0
     if (played === 0 || hasFailed) requireRepeat(plan, story, await run(plan, progress))
     if (hasFailed) {
       const short = await shrink(plan, story, run, test.shrinkRuns)
-      throw failure(`${short}\n\nRepeat this with { seed: ${plan.seed} }.`, plan, short)
+      const notes = [`Repeat this with { seed: ${plan.seed} }.`, ofTimers ?? []].flat()
+      throw failure(`${short}\n\n${notes.join('\n')}`, plan, short)
     }
-    for (const action of story.actions) actions[action]! += 1
     for (const fault of story.faults) faults[fault]! += 1
   }
-  const idle = Object.keys(actions).filter((name) => actions[name]! < Math.floor(seeds / SEEDS_PER_EFFECT))
-  if (idle.length > 0)
-    throw assertionError(
-      `This test shows too little, because these actions hardly ever changed a save: ${idle.join(', ')}. Give the players or the stock what they need, or make each a part of an action that moves items.`,
-    )
-  return { seeds, actions, faults }
+  const { idle, inert } = await blind.idleActions(playOnce)
+  const warnings = [blind.describeTimers(), blind.describeUncounted()].flatMap((text) => text ?? [])
+  if (inert.length > 0 && !test.isStrict)
+    throw assertionError([describeIdle(inert, 'changed a save'), ...warnings].join('\n'))
+  if (idle.length > 0) warnings.push(describeIdle(idle, 'moved or made a counted item'))
+  if (warnings.length > 0 && test.isStrict) throw assertionError(warnings.join('\n'))
+  for (const text of warnings)
+    warn('SILO_MESH_UNTESTED', `testGame: ${text} With defaults: '0.10', this fails the test.`)
+  return { seeds, actions: blind.effects, faults, warnings }
 }
 
 function requireRepeat(plan: Plan, first: Story, second: Story): void {
@@ -62,7 +74,7 @@ function requireRepeat(plan: Plan, first: Story, second: Story): void {
   const at = [...one, undefined].findIndex((line, index) => line !== other[index])
   if (at < 0) return
   const advice =
-    "Use int, pick and sleep in place of Math.random, Date.now and real timers, and keep the game's own state in boot or shared, not in a module's variables."
+    "Use int, pick, now and sleep in place of Math.random, Date.now and real timers, and keep the game's own state in boot or shared, not in a module's variables."
   throw failure(
     `Seed ${plan.seed} does not repeat. ${advice} Two runs first differ here:\n${one[at] ?? ''}\n${other[at] ?? ''}`,
     plan,

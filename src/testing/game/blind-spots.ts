@@ -1,0 +1,81 @@
+/** What a test that has found no dupe has not tested. */
+
+import { type Plan, planOf } from './plan.js'
+import type { GameTestSettings } from './settings.js'
+import { printable, type Story } from './story.js'
+import { UncountedState } from './uncounted-state.js'
+
+/** An action must have an effect once in so many seeds. */
+const SEEDS_PER_EFFECT = 10
+/** The pairs of runs in which an action that seems idle can show an effect. */
+const TRIALS = 5
+/** The most timers or fields that a message names. */
+const MAX_NAMED = 10
+
+type Trial = (test: GameTestSettings, plan: Plan, progress: string) => Promise<Story>
+
+export class BlindSpots {
+  readonly uncounted = new UncountedState()
+  /** By action, how often it has moved counted items or changed a save. */
+  readonly effects: Record<string, number>
+  private readonly moves: Record<string, number>
+  /** The places that have started real timers, at most `MAX_NAMED`. */
+  private readonly timers = new Set<string>()
+
+  constructor(private readonly test: GameTestSettings) {
+    this.effects = Object.fromEntries(Object.keys(test.actions).map((name) => [name, 0]))
+    this.moves = { ...this.effects }
+  }
+
+  add(story: Story): void {
+    for (const { action, hasChangedSave, hasMovedItems } of story.deeds) {
+      if (hasMovedItems) this.moves[action!.name]! += 1
+      if (hasMovedItems || hasChangedSave) this.effects[action!.name]! += 1
+    }
+    for (const place of story.timers) if (this.timers.size < MAX_NAMED) this.timers.add(place)
+  }
+
+  describeTimers(): string | undefined {
+    if (this.timers.size === 0) return undefined
+    return `The game has started real timers, which do not keep to the test's virtual time, so what they do is not tested: ${[...this.timers].join('; ')}. Let the game take its timer and its clock as arguments, and pass it sleep and now.`
+  }
+
+  describeUncounted(): string | undefined {
+    const fields = this.uncounted.fields(this.test.notItems).map((field) => printable(field))
+    if (fields.length === 0) return undefined
+    const more = fields.length > MAX_NAMED ? ` and ${fields.length - MAX_NAMED} more` : ''
+    return `These fields of saves have changed and are not counted, so a dupe of what they hold would pass: ${fields.slice(0, MAX_NAMED).join(', ')}${more}. Keep money and items in an inventory of the description, and list other fields in notItems, as in notItems: ['xp'].`
+  }
+
+  /** The actions that have hardly ever moved a counted item. Those that are `inert` have not even changed a save. */
+  async idleActions(trial: Trial): Promise<{ idle: string[]; inert: string[] }> {
+    const needed = Math.floor(this.test.seeds / SEEDS_PER_EFFECT)
+    const idle: string[] = []
+    for (const [name, count] of Object.entries(this.moves))
+      if (count < Math.max(1, needed) && !(await this.matters(name, trial))) idle.push(name)
+    return { idle, inert: idle.filter((name) => this.effects[name]! < needed) }
+  }
+
+  /**
+   * An action may leave its work to a tick, or prepare another action, and a few seeds may lack it altogether. This plays seeds with it and
+   * without it, and compares where the items end. One server without faults leaves nothing else that could differ.
+   */
+  private async matters(name: string, trial: Trial): Promise<boolean> {
+    const { actions, builds, seed } = this.test
+    const { check: _, ...unchecked } = this.test
+    const calm = { ...unchecked, builds: builds.slice(-1), servers: 1, faults: [] }
+    const progress = `trying whether ${name} moves any item`
+    for (let count = 0; count < TRIALS; count++) {
+      const plan = { ...planOf(calm, seed + count, 'all actions'), databaseMs: 0 }
+      const story = await trial(calm, plan, progress)
+      if (story.deeds.some((deed) => deed.action!.name === name && deed.hasMovedItems)) return true
+      const without = await trial({ ...calm, actions: { ...actions, [name]() {} } }, plan, progress)
+      if (without.ending !== story.ending) return true
+    }
+    return false
+  }
+}
+
+export function describeIdle(names: readonly string[], what: string): string {
+  return `This test shows too little, because these actions hardly ever ${what}: ${names.join(', ')}. Give the players or the stock what they need, keep what they move in an inventory, or make each a part of an action that moves items.`
+}
