@@ -34,6 +34,7 @@ import { withoutBeats } from '../simulation/run/with-beats.js'
 import { KEEPER_VARIANTS } from '../simulation/run/with-keepers.js'
 import { PACK_VARIANTS } from '../simulation/run/with-packs.js'
 import { withoutRationing } from '../simulation/run/with-rationing.js'
+import { withoutRounds } from '../simulation/run/with-rounds.js'
 import { noWithdrawals } from '../simulation/run/withdrawal-book.js'
 import { WORKLOADS } from '../simulation/workloads/all.js'
 import { SeededRandom } from '../src/base/util/seeded-random.js'
@@ -266,9 +267,9 @@ function seedCount(): number | undefined {
 }
 
 function requireKnown(workload: string): void {
-  if (!known.includes(withoutBeats(withoutRationing(workload))))
+  if (!known.includes(withoutBeats(withoutRationing(withoutRounds(workload)))))
     usage(
-      `unknown workload ${workload}; known: ${known.join(', ')}, each also with +beats, +rationing or both`,
+      `unknown workload ${workload}; known: ${known.join(', ')}, each also with any of +beats, +rationing and +rounds, in that order`,
     )
 }
 

@@ -44,6 +44,8 @@ export const SERVER_OPTIONS: Partial<MeshNodeOptions> = {
   preloadHalf: true,
   withholdUnsaved: true,
   rationScarceItems: true,
+  rounds: true,
+  spareKeepers: true,
 }
 
 export class MeshContender implements Contender {

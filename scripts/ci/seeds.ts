@@ -15,7 +15,7 @@ export const COVERING = wordsOf(`
   older-releases+beats:1 deals:28 cheats:4 storage-mod:20 chests+rationing:2 factory:6
   mixed+keepers:1 withdrawals+keepers:1 chests+keepers:1 containers+keepers:1 transfers+keepers:1
   renames+keepers:1 freeing+keepers:1 claimed-saves+keepers:1 requests+keepers:1 membership+keepers:1
-  crossings+keepers:1
+  crossings+keepers:1 mixed+rounds:6 take-overs+keepers+beats+rounds:2
 `)
 
 /** Fresh seeds draw from every workload. */
@@ -25,6 +25,8 @@ export const FRESH = wordsOf(`
   mixed+packs:4 deals:8 cheats:8 storage-mod:20
   chests+rationing:6 chests+keepers+rationing:2 containers+rationing:3 containers+keepers+beats+rationing:3
   transfers+rationing:2 crossings+rationing:2 withdrawals+rationing:2 requests+rationing:2 cheats+rationing:3
+  mixed+rounds:8 take-overs+keepers+beats+rounds:4 withdrawals+rounds:3 factory+rounds:2
+  lost-disk-hunt+rounds:2 membership+rounds:2 backups+rounds:2 disposables+rounds:2
   factory:6 others:2
 `)
 

@@ -78,6 +78,7 @@ export const EXPECTED = {
     feed: 'must occur',
     watchProcess: 'must occur',
     packs: 'must occur',
+    passOn: 'must occur',
   } satisfies Record<LinkMessage, Expectation>,
 
   /** Sent by members of the Raft group. */

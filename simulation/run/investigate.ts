@@ -6,6 +6,7 @@ import { type RunResult, simulate } from './simulate.js'
 import { WITH_BEATS } from './with-beats.js'
 import { KEEPER_VARIANTS } from './with-keepers.js'
 import { WITH_RATIONING } from './with-rationing.js'
+import { WITH_ROUNDS } from './with-rounds.js'
 
 /** Runs spent on finding a shorter list of faults. */
 const MAX_TRIES = 150
@@ -56,7 +57,8 @@ export function pageOf(result: RunResult): string {
         (options.keepers && KEEPER_VARIANTS.has(`${options.workload}+keepers`) ? '+keepers' : '') +
         (options.variant ? `+${options.variant}` : '') +
         (options.beats ? WITH_BEATS : '') +
-        (options.rationingServers && options.workload !== 'factory' ? WITH_RATIONING : ''),
+        (options.rationingServers && options.workload !== 'factory' ? WITH_RATIONING : '') +
+        (options.rounds ? WITH_ROUNDS : ''),
       'trace hash': traceHash,
       servers: String(options.names.length),
       operations: String(result.operations),

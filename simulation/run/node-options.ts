@@ -42,6 +42,7 @@ export function nodeOptions(run: Run, server: number, generation: number): MeshN
     }),
     ...(['cheats', 'deals', 'factory'].includes(options.workload) && ofGameServer(run, server)),
     ...(run.rationing.has(server) && { rationScarceItems: true }),
+    ...(options.rounds?.servers.includes(server) && { rounds: true, spareKeepers: true }),
     ...options.node,
     resolver: RESOLVERS[options.resolvers[server]!],
   }
@@ -60,6 +61,8 @@ function ofGameServer(run: Run, server: number): Partial<MeshNodeOptions> {
       | 'preloadHalf'
       | 'preloadOnTake'
       | 'rationScarceItems'
+      | 'rounds'
+      | 'spareKeepers'
       | 'withholdUnsaved'
     >
   >({ ...DEALERS_GAME, defaults: run.options.workload === 'deals' ? undefined : '0.9' })

@@ -1,4 +1,4 @@
-import type { DormancyLimits } from '../../src/base/model/tuning.js'
+import type { DormancyLimits, RoundTuning } from '../../src/base/model/tuning.js'
 import { SeededRandom } from '../../src/base/util/seeded-random.js'
 import type { RaftSizes } from '../../src/consensus/group/raft-sizes.js'
 import type { RaftConfigOptions } from '../../src/node/config/config.js'
@@ -18,6 +18,7 @@ import { KEEPER_VARIANTS, withKeepers } from './with-keepers.js'
 import { withMembers } from './with-members.js'
 import { PACK_VARIANTS, withPacks } from './with-packs.js'
 import { WITH_RATIONING, withoutRationing, withRationing } from './with-rationing.js'
+import { WITH_ROUNDS, withoutRounds, withRounds } from './with-rounds.js'
 import { drawCore, WORKLOAD_SHAPES } from './workload-shapes.js'
 
 export type DurabilityChoice = 'sync' | 'group' | 'memory'
@@ -112,6 +113,8 @@ export interface RunOptions {
   readonly ledgers: readonly boolean[]
   /** The servers that run with `beats` and `preloadOnTake`, and their `Tuning.busyMoves`. Those with odd numbers also have `preloadHalf`. */
   readonly beats?: { readonly servers: readonly number[]; readonly busyMoves: number }
+  /** The servers that run with `rounds` and `spareKeepers`. */
+  readonly rounds?: { readonly servers: readonly number[]; readonly tuning: RoundTuning }
   /** The servers that run with `batchContainers`. */
   readonly batchingServers?: readonly number[]
   /** The servers that begin with `rationScarceItems`. If this is set, the games also say which of their takes are machines'. */
@@ -137,6 +140,8 @@ export interface RunOptions {
 const MAX_SERVERS = 20 // The overlay above 16 is exercised too, but rarely, since it costs.
 
 export function drawRunOptions(seed: number, workload: string): RunOptions {
+  if (workload.endsWith(WITH_ROUNDS))
+    return withRounds(drawRunOptions(seed, withoutRounds(workload)), new SeededRandom(seed).fork('rounds'))
   if (workload.endsWith(WITH_RATIONING))
     return withRationing(
       drawRunOptions(seed, withoutRationing(workload)),

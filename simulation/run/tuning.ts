@@ -8,6 +8,7 @@ export function tuningOf(options: RunOptions): Partial<Tuning> {
   return {
     ...(dormancy && { dormancy }),
     ...(options.beats && { busyMoves: options.beats.busyMoves }),
+    ...(options.rounds && { rounds: options.rounds.tuning }),
     listedGrants: { inMainCell: listedGrants, onPage: 2 * listedGrants },
     heldInOneFlush: options.heldFlushChanges,
     cellFreeingMs: options.freeingMs,

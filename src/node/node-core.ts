@@ -356,6 +356,10 @@ export class NodeCore implements StorageHost, DurableStateOwner {
         ...this.unheardFirstPeers(),
       ],
       takesRouted: (server) => (this.directory.get(server)?.protocolVersion ?? 0) >= ROUTING_PROTOCOL_VERSION,
+      members: {
+        memberCount: () => this.directory.members().size,
+        isLasting: (server) => this.view.isLasting(server),
+      },
       onStance: () => this.overlay.linksChanged(),
       onStatusChange: () => this.reachable.ask(),
     })
@@ -815,8 +819,8 @@ export class NodeCore implements StorageHost, DurableStateOwner {
     this.events.membersChanged()
   }
 
-  committed(partition: Partition, deltas: readonly EncodedDelta[]): void {
-    this.gossip.replicator.ownAdvanced(partition, deltas)
+  committed(partition: Partition, deltas: readonly EncodedDelta[], grantees: Iterable<ReplicaId>): void {
+    this.gossip.replicator.ownAdvanced(partition, deltas, grantees)
     this.transfers.committed(partition, deltas)
   }
 

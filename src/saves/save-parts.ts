@@ -62,6 +62,10 @@ export interface SaveParts extends CheckpointParts {
    * function is called.
    */
   readonly hurryPeers: () => () => void
+  /** Sends this server's durable moves to that server ahead of their *round* (delayed replication). */
+  readonly sendMovesTo: (server: string) => void
+  /** Sends the moves so far to all servers ahead of their round, once they are durable, because a player may turn up anywhere. */
+  readonly spreadMoves: () => void
   readonly storeLimiter: StoreLimiter
   /** Spreads a rush of logins or autosaves over several turns. */
   readonly pacer: Pacer

@@ -47,6 +47,8 @@ export const BETTER_DEFAULTS = {
   withholdsExcess: { since: '0.10', without: 'a restore gives back what a player has picked up and used' },
   failsBlindTests: { since: '0.10', without: 'testGame only warns of what it has not tested' },
   sharesLookups: { since: '0.10', without: "a round of hoppers costs the square of a chunk's size" },
+  usesRounds: { since: '0.10', without: 'the hubs of a large mesh relay each move by itself' },
+  sparesKeepers: { since: '0.10', without: 'the keepers of a large mesh are its hubs too' },
 } as const satisfies Record<string, { readonly since: DefaultsVersion; readonly without: string }>
 
 export type BetterDefault = keyof typeof BETTER_DEFAULTS

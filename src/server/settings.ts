@@ -113,6 +113,8 @@ export function splitOptions<Player, Chunk, Rest extends Omit<NodeSettings, 'log
       withholdUnsaved,
       namesakeStaysOut: rest.namesakeStaysOut ?? hasDefault(defaults, 'keepsNamesakesOut'),
       rationScarceItems: rest.rationScarceItems ?? hasDefault(defaults, 'rationsScarceItems'),
+      rounds: rest.rounds ?? hasDefault(defaults, 'usesRounds'),
+      spareKeepers: rest.spareKeepers ?? hasDefault(defaults, 'sparesKeepers'),
       ...(ledger !== false && { ledger: ledger as LedgerConfigOptions }),
     },
   }

@@ -56,6 +56,16 @@ export interface Tuning {
   readonly journalWeight: number
   /** A node with `beats` is busy from this many moves of its players in a second. With fewer, there is little to gather. */
   readonly busyMoves: number
+  readonly rounds: RoundTuning
+}
+
+/** When a node with `rounds` uses them. */
+export interface RoundTuning {
+  readonly everyMs: number
+  /** A mesh with no more members than this has none. */
+  readonly aboveMembers: number
+  /** A server holds moves back only while it writes and merges at least this many deltas of them in a second. */
+  readonly busyDeltas: number
 }
 
 export const DEFAULT_TUNING: Tuning = Object.freeze({
@@ -66,4 +76,5 @@ export const DEFAULT_TUNING: Tuning = Object.freeze({
   cellFreeingMs: 60_000,
   journalWeight: 1,
   busyMoves: 10,
+  rounds: Object.freeze({ everyMs: 250, aboveMembers: 8, busyDeltas: 30 }),
 })

@@ -25,6 +25,7 @@ export class Consistency {
   readonly waiters: LevelWaiters
   private readonly reads: FreshReads
   private readonly patience: Patience
+  private readonly gossip: GossipDriver
   private readonly pollPorts: HolderPollPorts
   /**
    * The locks that wait for the writes of an earlier holder, at most `MAX_LOCAL_LOCKS`. Each is removed when its wait
@@ -43,6 +44,7 @@ export class Consistency {
       (server) => view.admissionOf(server),
       view,
     )
+    this.gossip = gossip
     this.patience = gossip.replicator.patience
     this.reads = new FreshReads(gossip.reads, scheduler)
     this.pollPorts = {
@@ -60,12 +62,24 @@ export class Consistency {
     const resumePatience = this.patience.suspend()
     try {
       await group.durable.wait()
+      this.spread()
       if (!(group instanceof ReceivedWrite)) return await this.waiters.reach(group.numbered, level, options)
       using poll = new HolderPoll(group, this.pollPorts)
       await this.waiters.reach(poll.heldHere, level, options)
     } finally {
       resumePatience()
     }
+  }
+
+  /** Sends this server's durable writes to all others now, instead of with their round. */
+  spread(): void {
+    this.gossip.sendAhead()
+  }
+
+  /** A journal that fails is reported to those who made the writes, and leaves nothing to send. */
+  spreadWhenDurable(group: WriteGroup): void {
+    const spread = () => this.spread()
+    group.durable.wait().then(spread, spread)
   }
 
   read<Value>(partition: Partition, options: FreshRead, take: () => Value): Promise<Value> {

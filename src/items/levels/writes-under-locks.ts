@@ -31,6 +31,8 @@ export class WritesUnderLocks implements GuardedWrites {
     const { durableState } = this.options
     const partitions = [...durableState.partitions.byName.values()]
     const positions = await Promise.all(partitions.map((each) => durableState.groupOf(each).numbered.wait()))
+    // The next holder of the lock will wait for these writes.
+    this.options.consistency.spread()
     const { replica } = this
     const own = positions.filter((position) => position.replica === replica && position.number > 0)
     return { replica, numbers: own.map(({ number, partition }) => [partition, number]) }

@@ -91,6 +91,11 @@ function saveParts(core: NodeCore, parts: CheckpointParts): SaveParts {
     moveGate: core.moveGate,
     beat: durableState.beat,
     hurryPeers: () => gossip.replicator.patience.suspend(),
+    sendMovesTo: (server) => gossip.sendAhead(server),
+    spreadMoves: () => {
+      if (gossip.replicator.rounds?.areInUse)
+        core.consistency.spreadWhenDurable(core.groupOf(durableState.partitions.shared))
+    },
     storeLimiter: new StoreLimiter(environment.scheduler),
     pacer: new Pacer(environment.scheduler, SNAPSHOTS_PER_TURN),
     hasDisk: config.dataDir !== undefined,

@@ -62,7 +62,11 @@ function driverOptions(parts: NodeParts, presence: Presence): WithdrawalDriversO
     names: parts.names,
     checkpoints: durableState.checkpoints,
     groupOf: (partition) => durableState.groupOf(partition),
-    send: (server, message) => parts.gossip.linkTo(server)?.sendControl(message),
+    send: (server, message) => {
+      // A request or an answer may speak of rights that this server has granted or spent since its last round.
+      parts.gossip.sendAhead(server)
+      parts.gossip.linkTo(server)?.sendControl(message)
+    },
     canWrite: parts.canWrite,
     isLoading: parts.isLoading,
     hasNotLoaded: parts.hasNotLoaded,

@@ -235,6 +235,17 @@ export interface MeshNodeOptions {
    */
   readonly rationScarceItems?: boolean
   /**
+   * In a busy mesh of more than eight servers, lets the moves that nobody awaits travel in rounds of 250 ms, which spares hubs most
+   * of their frames. Saves, loans, levels, locks and logouts do not wait for them. Default false; `defaults: '0.10'` of
+   * `silo-mesh/server` turns it on.
+   */
+  readonly rounds?: boolean
+  /**
+   * Has this server choose keepers as hubs only where no other lasting server can be one, unless they have `hub: 'prefer'`. Default
+   * false; `defaults: '0.10'` of `silo-mesh/server` turns it on.
+   */
+  readonly spareKeepers?: boolean
+  /**
    * Keeps a ledger of the operations on this server (`node.ledger`). It is in the data directory; without
    * one, the last 10,000 lines are in memory. Default: no ledger.
    */

@@ -512,6 +512,20 @@ export const NODE_OPTIONS = {
     meaning:
       "whether machines on all servers get even shares of a scarce item; defaults: '0.10' of silo-mesh/server turns it on",
   },
+  rounds: {
+    schema: v.boolean(),
+    default: false,
+    inFile: true,
+    meaning:
+      "whether the moves that nobody awaits travel in rounds in a busy mesh of more than eight servers; defaults: '0.10' of silo-mesh/server turns it on",
+  },
+  spareKeepers: {
+    schema: v.boolean(),
+    default: false,
+    inFile: true,
+    meaning:
+      "whether this server chooses keepers as hubs only after all other lasting servers; defaults: '0.10' of silo-mesh/server turns it on",
+  },
   ledger: {
     fields: LEDGER_OPTIONS,
     inFile: true,

@@ -122,6 +122,7 @@ export async function shutDown(core: ShutDownParts, options: ShutDownOptions): P
   ])
     part.stop()
   consistency.stopReads()
+  gossip.replicator.rounds?.end()
   core.home.stop()
   await Promise.all([core.registry.stop(), gossip.copier.stop()])
   const isLeaving = depart || core.config.dataDir === undefined

@@ -121,6 +121,7 @@ export class HandoverChannel {
     const answer = this.owner.answer(request, server)
     if (isNotice && answer.status === 'done') this.notices.note(request.mark)
     if (request.step === 'release') return
+    this.parts.sendMovesTo(server)
     const message = encodeAnswer(request, answer)
     const link = this.parts.linkTo(server)
     // A full bulk queue drops the answer, and the asker repeats its request.

@@ -299,6 +299,7 @@ export class RemoteSessions {
     const stage = stageAfter(stateOf(mark), isClosed ? 'closed-by-game' : 'saved')
     changeMarks(journal, [log.advancing(checkpoint, Math.max(position, mark.at), stage)])
     if (isClosed) changeMarks(journal, [log.releasing(checkpoint)])
+    if (isClosed) this.parts.spreadMoves()
     if (!replaced) return
     outdated.replaced(replaced.save, replaced.isUnchanged ? first : undefined)
     void this.channel.ask({ step: 'release', mark: replaced.save, offset: 0 })

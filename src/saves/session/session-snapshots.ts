@@ -123,6 +123,7 @@ export class SessionSnapshots {
     this.savedJson = undefined
     if (inventory) this.requireInventoryIn(state, inventory)
     if (isLast) log.fence.close(key, scope)
+    if (isLast) this.parts.spreadMoves()
     // Every save asks about the freed ids, so that the answer is up to date for the last one.
     const isClean = freedIds.areKnownEverywhere(key) && isSettled && isLast
     const holdings = this.previous && this.holdings(this.previous.stock)

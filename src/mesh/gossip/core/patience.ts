@@ -18,7 +18,8 @@ import type { ReplicatorPorts } from './ports.js'
  * confirmer may not host a world.
  */
 export class Patience {
-  private confirmer: Peer | undefined
+  /** The one peer that acknowledges at once while this server is patient with the others. */
+  confirmer: Peer | undefined
   /** The callers that wait for acknowledgements. */
   private waiters = 0
 

@@ -19,6 +19,9 @@ interface RankedRecord {
   readonly worlds: readonly string[]
   readonly memoryOnly: boolean
   readonly hub?: HubWish | undefined
+  readonly keeper?: string | undefined
+  /** It is set on a disposable server. */
+  readonly retireAfterMs?: number | undefined
 }
 
 interface RankedServer {
@@ -39,12 +42,14 @@ export interface Ranking {
 
 /**
  * Returns undefined for a mesh that stays flat. Servers rank by seniority, so that a newcomer never displaces a hub
- * and sends its edges looking for another.
+ * and sends its edges looking for another. With `sparesKeepers`, keepers follow the other lasting servers, because they already
+ * take everybody's idle rights and ledger lines.
  */
 export function rank(
   members: ReadonlyMap<string, RankedRecord>,
   tiersAbove: number,
   isObserver: (server: string) => boolean,
+  sparesKeepers = false,
 ): Ranking | undefined {
   if (members.size <= tiersAbove) return undefined
   const all = [...members].map(([server, record]) => ({
@@ -64,10 +69,17 @@ export function rank(
     )
   const wishing = (wish: HubWish) =>
     seats.filter(({ record }) => record.hub === wish && record.address !== '')
-  const hubs = [...wishing('prefer'), ...wishing('auto')]
+  const willing = wishing('auto')
+  if (sparesKeepers) willing.sort((left, right) => reluctanceOf(left.record) - reluctanceOf(right.record))
+  const hubs = [...wishing('prefer'), ...willing]
   if (hubs.length === 0) return undefined
   const hubCount = Math.min(MAX_HUBS, Math.max(MIN_HUBS, Math.ceil(Math.sqrt(members.size))))
   return { hubCount, hubs, seats, flatServers }
+}
+
+function reluctanceOf({ keeper, memoryOnly, retireAfterMs }: RankedRecord): number {
+  if (memoryOnly || retireAfterMs !== undefined) return 2
+  return keeper === undefined ? 0 : 1
 }
 
 function compare(left: string, right: string): number {
