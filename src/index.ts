@@ -403,6 +403,7 @@ export type {
 } from './audit/mesh-audit.js'
 export type { AuditProgress, MeshAuditOptions } from './audit/mesh-auditor.js'
 export type { EndedGroup } from './consensus/group/ended-groups.js'
+export type { LedgerCopiesStatus } from './durable/ledger/copy-store.js'
 export type { LedgerEntry, LedgerGap, LedgerGroup, LedgerLine, LedgerSum } from './durable/ledger/entry.js'
 export type { LedgerOptions } from './durable/ledger/query.js'
 export type { LedgerPeriod } from './history/core/server-history.js'

@@ -9,7 +9,7 @@ import type { Limit } from '../base/util/deadline.js'
 import type { LedgerFilter } from '../durable/ledger/entry.js'
 import { withItemTest } from '../durable/ledger/item-pattern.js'
 import type { Ledger } from '../durable/ledger/ledger.js'
-import type { LineBatch } from '../history/core/copy-messages.js'
+import { type LineBatch, MAX_BATCH_BYTES } from '../history/core/copy-messages.js'
 import type { FailedReply, LedgerReply, LedgerSearch } from '../history/core/search.js'
 import { searchLedger } from '../history/ledger-search.js'
 import type { LineKeeper } from '../history/line-keeper.js'
@@ -31,9 +31,11 @@ export const MAX_SEARCHES = 4
 const REASK_MS = 1_000
 /** A longer question must not delay heartbeats. */
 const CONTROL_BYTES = 16 * 1024
+/** Fewer lines are not worth setting up zlib. */
+const COMPRESS_LINES_ABOVE_BYTES = 512
 
 export interface ReportRequestsOptions {
-  readonly environment: Pick<Environment, 'clock' | 'scheduler'>
+  readonly environment: Pick<Environment, 'clock' | 'compressor' | 'scheduler'>
   readonly ledger: () => Ledger | undefined
   readonly vocabulary: ItemVocabulary
   /** Hands the ledger what has only been added up so far. */
@@ -76,6 +78,27 @@ export class ReportRequests {
     return reply?.type === inquiry.type ? (reply as Extract<Reply, Pick<Asked, 'type'>>) : undefined
   }
 
+  /**
+   * Passes lines to a keeper, and resolves as `ask` does. They are compressed from end to end, because a link compresses only
+   * large frames, and each hub on the way would do it anew.
+   */
+  async pass(
+    keeper: string,
+    batch: LineBatch | undefined,
+    options: Limit & { readonly compresses: boolean },
+  ): Promise<Extract<Reply, { type: 'pass' }> | undefined> {
+    const { compresses, ...limit } = options
+    if (!compresses || !batch || batch.lines.length <= COMPRESS_LINES_ABOVE_BYTES)
+      return this.ask(keeper, { type: 'pass', batch }, limit)
+    // If zlib lacks memory or threads, the lines go as they are.
+    const lines = await this.options.environment.compressor.compress(batch.lines).catch(() => undefined)
+    const inquiry: Inquiry = lines
+      ? { type: 'pass-compressed', batch: { ...batch, lines } }
+      : { type: 'pass', batch }
+    const reply = await this.send(keeper, inquiry, limit)
+    return reply?.type === 'pass' ? reply : undefined
+  }
+
   /** Searches the ledger of another server, and resolves as `ask` does. */
   async searchThere(
     server: string,
@@ -97,10 +120,11 @@ export class ReportRequests {
     const id = Math.max(this.lastId + 1, Math.floor(environment.clock.wallMs()))
     this.lastId = id
     const message = encodeMessage(inquiryToTuple(id, inquiry), MAX_PARTED_BYTES)
-    const isBulk = inquiry.type === 'pass' || message.length > CONTROL_BYTES
+    const hasLines = inquiry.type === 'pass' || inquiry.type === 'pass-compressed'
+    const isBulk = hasLines || message.length > CONTROL_BYTES
     const send = () => linkTo(server)?.[isBulk ? 'sendBulk' : 'sendControl'](message)
     // The sender of lines repeats them itself, within its budget.
-    const repeat = inquiry.type === 'pass' ? {} : { repeatMs: REASK_MS }
+    const repeat = hasLines ? {} : { repeatMs: REASK_MS }
     return this.requests.ask({ ...limit, server, key: id, send, ...repeat })
   }
 
@@ -115,7 +139,8 @@ export class ReportRequests {
     if (!asked) return false
     const { id, inquiry } = asked
     if (inquiry.type === 'ledger' || inquiry.type === 'cut') void this.search(server, id, inquiry)
-    else if (inquiry.type === 'pass') void this.store(server, id, inquiry.batch)
+    else if (inquiry.type === 'pass' || inquiry.type === 'pass-compressed')
+      void this.store(server, id, inquiry)
     else if (inquiry.type === 'health') void this.checkHealth(server, id, inquiry.isRoutine === true)
     else {
       const { environment, isSaveBusy } = this.options
@@ -159,11 +184,16 @@ export class ReportRequests {
     this.options.linkTo(server)?.sendBulk(encodeMessage(reply, MAX_PARTED_BYTES))
   }
 
-  private async store(server: string, id: number, batch: LineBatch | undefined): Promise<void> {
+  private async store(
+    server: string,
+    id: number,
+    inquiry: Extract<Inquiry, { type: 'pass' | 'pass-compressed' }>,
+  ): Promise<void> {
     if (this.storingFor.has(server)) return
     this.storingFor.add(server)
     const { keeper, linkTo, logger } = this.options
     try {
+      const batch = inquiry.type === 'pass' ? inquiry.batch : await this.decompressed(inquiry.batch)
       const held = await keeper.take(server, batch)
       linkTo(server)?.sendControl(encodeMessage(replyToTuple(id, { type: 'pass', held })))
       if (batch) this.isStoreFailing = false
@@ -174,6 +204,14 @@ export class ReportRequests {
     } finally {
       this.storingFor.delete(server)
     }
+  }
+
+  /** @throws FrameError */
+  private async decompressed(batch: LineBatch): Promise<LineBatch> {
+    const { compressor } = this.options.environment
+    const lines =
+      compressor.decompressSmall?.(batch.lines) ?? (await compressor.decompress(batch.lines, MAX_BATCH_BYTES))
+    return { ...batch, lines }
   }
 
   private async search(

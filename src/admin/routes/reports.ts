@@ -88,6 +88,16 @@ const status = v.object({
   swarm: relay,
   members: v.number(),
   nearly_full: v.array(v.object({ what: v.string(), used: v.number(), most: v.number() })),
+  ledger_copies: v.exactOptional(
+    v.nullable(
+      v.object({
+        reach_ms: v.number(),
+        bytes: v.number(),
+        max_bytes: v.number(),
+        is_cut_by_size: v.boolean(),
+      }),
+    ),
+  ),
   partitions: v.array(
     v.object({
       partition: v.string(),

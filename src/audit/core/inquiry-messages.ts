@@ -36,6 +36,7 @@ const CUT = 19
 const PASS = 20
 const FAILED = 21
 const SAVE = 22
+const PASS_COMPRESSED = 23
 const MAX_ERROR_LENGTH = 1_000
 const GROUPS: readonly LedgerGroup[] = ['by', 'item', 'storage']
 
@@ -51,6 +52,8 @@ export type Inquiry =
   | ({ readonly type: 'cut'; readonly knowsScopes: boolean } & LedgerFilter)
   /** Without a batch, it only asks what the keeper holds. */
   | { readonly type: 'pass'; readonly batch: LineBatch | undefined }
+  /** It is answered as `pass` is. A flag would not do, because an earlier version would take the bytes for damaged lines, and confirm them. */
+  | { readonly type: 'pass-compressed'; readonly batch: LineBatch }
 
 export interface HealthAnswer {
   /** What the server's own health checks have found, as JSON. */
@@ -122,6 +125,7 @@ const INQUIRY = union<Inquiry>({
   health: variant(HEALTH, { isRoutine: field.TRAILING_FLAG }),
   cut: { code: CUT, ...CUT_INQUIRY },
   pass: variant(PASS, { batch: field.nullable(LINE_BATCH) }),
+  'pass-compressed': variant(PASS_COMPRESSED, { batch: LINE_BATCH }),
   save: variant(SAVE, { scope: field.string('inquiry.scope', MAX_KEY_LENGTH) }),
 })
 

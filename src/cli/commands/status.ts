@@ -50,6 +50,13 @@ async function status(context: CommandContext, options: CommonOptions): Promise<
   const dormant = status.partitions.reduce((sum, { dormant_cells = 0 }) => sum + dormant_cells, 0)
   const cells = status.partitions.reduce((sum, partition) => sum + partition.cells, 0)
   if (dormant > 0) lines.push(['dormant', `${dormant} of ${cells} cells belong to storages that sleep`])
+  if (status.ledger_copies) {
+    const { bytes, is_cut_by_size, max_bytes, reach_ms } = status.ledger_copies
+    const mebibytes = (count: number) => (count / 2 ** 20).toFixed(1)
+    const size = `${mebibytes(bytes)} of ${mebibytes(max_bytes)} MiB`
+    const cut = is_cut_by_size ? '; the size limit has removed older lines' : ''
+    lines.push(['copies', `of other servers' ledgers reach back ${span(reach_ms)}, in ${size}${cut}`])
+  }
   if (status.standing && status.standing !== 'ready')
     lines.push(['standing', paint(status.standing, 'doubtful')])
   if (status.copying) {

@@ -13,12 +13,31 @@ import {
 } from './lines.js'
 import { COPY_SERIES, listSegments, segmentPath } from './segments.js'
 import { filesBackwards } from './series-reader.js'
-import { type SeriesOptions, SeriesWriter } from './series-writer.js'
+import { MAX_SEGMENT_BYTES, MAX_SEGMENTS, type SeriesOptions, SeriesWriter } from './series-writer.js'
 import type { PlacedEntry } from './store.js'
 
 export interface CopyStoreOptions extends SeriesOptions, Pacing {
   /** The server's running time in all its starts, by which files are removed. */
   readonly runningMs: () => number
+}
+
+/** A large limit is spread over so many files, which leaves room for the short ones of restarts. */
+const FILES_IN_LARGE_LIMIT = 0.8 * MAX_SEGMENTS
+/** A start reads each file in one piece. */
+const LARGEST_FILE_BYTES = 128 * 1024 * 1024
+/** A higher `maxCopiedBytes` has little further effect. */
+export const MAX_COPIED_BYTES = FILES_IN_LARGE_LIMIT * LARGEST_FILE_BYTES
+
+/** How far a keeper's copies of the other servers' ledgers reach back. */
+export interface LedgerCopiesStatus {
+  /** The age of the oldest copies, counted in the time for which the keeper has run. */
+  readonly reachMs: number
+  /** The size of their files. */
+  readonly bytes: number
+  /** The keeper's `ledger.maxCopiedBytes`. */
+  readonly maxBytes: number
+  /** Whether that limit has removed older copies, rather than their age. */
+  readonly isCutBySize: boolean
 }
 
 /**
@@ -50,7 +69,9 @@ export class CopyStore {
   /** @throws DiskError, JournalFormatError */
   static async open(options: CopyStoreOptions): Promise<CopyStore> {
     const found = await listSegments(options.disk, options.directory, COPY_SERIES)
-    const series = new SeriesWriter(options, COPY_SERIES, found, options.runningMs)
+    const share = Math.ceil(options.maxBytes / FILES_IN_LARGE_LIMIT)
+    const maxSegmentBytes = Math.min(LARGEST_FILE_BYTES, Math.max(MAX_SEGMENT_BYTES, share))
+    const series = new SeriesWriter({ ...options, maxSegmentBytes }, COPY_SERIES, found, options.runningMs)
     await series.removeOld()
     const store = new CopyStore(options, series)
     for (const segment of series.segments) segment.bytes = await store.readSpans(segment.number)
@@ -70,6 +91,16 @@ export class CopyStore {
   get keptSinceMs(): number | undefined {
     const { hasRemoved, segments } = this.series
     return hasRemoved ? (this.beganMs.get(segments[0]!.number) ?? this.options.clock.wallMs()) : undefined
+  }
+
+  status(): LedgerCopiesStatus {
+    const { options, series } = this
+    const nowMs = options.runningMs()
+    // A file whose header is damaged has no age.
+    const sinceMs = Math.min(nowMs, ...series.segments.map(({ beganRunningMs }) => beganRunningMs))
+    const reachMs = Math.round(nowMs - sinceMs)
+    const isCutBySize = series.isAtLimit && reachMs < options.retentionMs
+    return { reachMs, bytes: series.bytes, maxBytes: options.maxBytes, isCutBySize }
   }
 
   /**

@@ -15,6 +15,8 @@ export interface SeriesFiles {
   readonly segments: readonly Segment[]
   /** By file number, for the files that this process has written or fully read. Each is removed with its file. */
   readonly digests: Map<number, SegmentDigest>
+  /** Whether the digest of that file stays in memory. By default all do. */
+  keepsDigestOf?(number: number): boolean
   /** Only the process that owns the directory writes there. */
   storeDigest?(segment: Segment, digest: SegmentDigest): Promise<void>
 }
@@ -98,10 +100,14 @@ export async function* filesBackwards(
   }
 }
 
-async function storedDigest({ digests, place, segments }: SeriesFiles, file: Segment) {
-  const digest = await readDigest(place, file)
-  if (digest && file.number >= segments[0]!.number) digests.set(file.number, digest)
+async function storedDigest(files: SeriesFiles, file: Segment) {
+  const digest = await readDigest(files.place, file)
+  if (digest && file.number >= files.segments[0]!.number) remember(files, file, digest)
   return digest
+}
+
+function remember(files: SeriesFiles, { number }: Segment, digest: SegmentDigest): void {
+  if (files.keepsDigestOf?.(number) !== false) files.digests.set(number, digest)
 }
 
 /** Reads a whole file of an earlier process, which therefore no longer grows, and keeps its digest. */
@@ -117,7 +123,7 @@ async function digestOf(
   for (let run = await cursor.next(); run; run = await cursor.next()) visit?.(run)
   digest.complete()
   if (file.number < segments[0]!.number || digests.has(file.number)) return digest
-  digests.set(file.number, digest)
+  remember(files, file, digest)
   await files.storeDigest?.(file, digest)
   return digest
 }

@@ -28,6 +28,8 @@ export interface SeriesOptions {
   readonly retentionMs: number
   /** About the most bytes of the files of one series; the oldest are removed. */
   readonly maxBytes: number
+  /** The size at which a file is ended, unless `maxBytes` is small. The default is `MAX_SEGMENT_BYTES`. */
+  readonly maxSegmentBytes?: number
 }
 
 /** A file is ended at this size, or sooner where `maxBytes` is small. */
@@ -36,6 +38,8 @@ export const MAX_SEGMENT_BYTES = 4 * 1024 * 1024
 export const MAX_SEGMENTS = 1_000
 /** `maxBytes` is spread over at least this many files, so that removing one loses little. */
 const SEGMENTS_IN_MAX_BYTES = 8
+/** Digests take 7 % of the size of their files. A series of larger files keeps them in memory only for so many of its newest bytes. */
+const LARGE_SERIES_DIGESTED_BYTES = 512 * 1024 * 1024
 const LINE_FEED = 0x0a
 
 interface Written extends FoundSegment {
@@ -84,6 +88,21 @@ export class SeriesWriter implements SeriesFiles {
       return beganMs === undefined ? undefined : Math.max(dated.entry.timeMs, beganMs + 1)
     }
     return undefined
+  }
+
+  get bytes(): number {
+    return this.segments.reduce((sum, { bytes }) => sum + bytes, 0)
+  }
+
+  /** Whether the files have grown to where the oldest are removed to make room. */
+  get isAtLimit(): boolean {
+    return this.hasRemoved && this.bytes + this.segmentBytes > this.options.maxBytes - this.segmentBytes
+  }
+
+  keepsDigestOf(number: number): boolean {
+    const { maxSegmentBytes = MAX_SEGMENT_BYTES } = this.options
+    if (maxSegmentBytes <= MAX_SEGMENT_BYTES) return true
+    return number > this.segments.at(-1)!.number - Math.ceil(LARGE_SERIES_DIGESTED_BYTES / maxSegmentBytes)
   }
 
   async sync(): Promise<void> {
@@ -182,16 +201,18 @@ export class SeriesWriter implements SeriesFiles {
     const lastPosition = this.place.series.startOf(number)
     this.segments.push({ number, beganMs, beganRunningMs, bytes: header.length, writer, lastPosition })
     this.digests.set(number, new SegmentDigest(lastPosition))
+    for (const older of this.digests.keys()) if (!this.keepsDigestOf(older)) this.digests.delete(older)
     this.current = file
   }
 
   private get segmentBytes(): number {
-    return Math.min(MAX_SEGMENT_BYTES, this.options.maxBytes / SEGMENTS_IN_MAX_BYTES)
+    const { maxBytes, maxSegmentBytes = MAX_SEGMENT_BYTES } = this.options
+    return Math.min(maxSegmentBytes, maxBytes / SEGMENTS_IN_MAX_BYTES)
   }
 
   async removeOld(): Promise<void> {
     const { directory, disk, maxBytes, retentionMs } = this.options
-    let total = this.segments.reduce((sum, { bytes }) => sum + bytes, 0)
+    let total = this.bytes
     const beforeMs = this.runningMs() - retentionMs
     while (this.segments.length > 1) {
       const [oldest, following] = this.segments as [Written, Written]

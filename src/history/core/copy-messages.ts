@@ -8,7 +8,7 @@ import type { HeldRun } from './passing.js'
 /** The most runs or spans in one message. The oldest are left out beyond it, and count as missing. */
 export const MAX_SPANS = 8_192
 /** The size limit of one batch of lines for a keeper. */
-const MAX_BATCH_BYTES = 4 * 1024 * 1024
+export const MAX_BATCH_BYTES = 4 * 1024 * 1024
 const MAX_NAME_LENGTH = 256
 const MAX_WORLDS = 1_024
 const ENDS = ['stopped', 'left'] as const

@@ -73,7 +73,7 @@ export class LinkManager {
   private readonly lineage: Lineage | undefined
   /** The features of this server's hello on each channel. */
   private readonly sentFeatures = new WeakMap<Channel, readonly string[]>()
-  private readonly turns: Turns
+  readonly turns: Turns
   private readonly compression: FrameCompression | undefined
   private readonly ways: Transports
   private readonly features: readonly string[]

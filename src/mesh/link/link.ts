@@ -91,6 +91,8 @@ export interface Link {
   sendBulk(message: Uint8Array): boolean
   /** As `sendBulk`, for bytes that shrink too little to be worth the time that their compression takes. */
   sendDense(message: Uint8Array): boolean
+  /** As `sendBulk`, for one of many messages that should leave in one frame, even if other links send them too. */
+  sendGathered(message: Uint8Array): boolean
   /** Pings the peer: resolves true when it answers in time. Never rejects. */
   probe(timeoutMs: number): Promise<boolean>
   /** Sends the peer what is queued and the reason, if it can within a moment, and closes. Idempotent. */

@@ -144,6 +144,10 @@ export class OpenLink implements Link {
     return this.outbound.sendDense(message)
   }
 
+  sendGathered(message: Uint8Array): boolean {
+    return this.outbound.sendGathered(message)
+  }
+
   stopPacing(): void {
     this.outbound.stopPacing()
   }

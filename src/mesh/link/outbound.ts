@@ -13,6 +13,8 @@ import { MessageQueue } from './message-queue.js'
 
 /** Messages are gathered into frames of about this size; control never waits behind more than a few of them. */
 const FRAME_TARGET_BYTES = 64 * 1024
+/** Gathered messages come a few times a second rather than with every tick, so compressing them pays from this size on. */
+const COMPRESS_GATHERED_ABOVE_BYTES = 4 * 1024
 /** Bulk goes to the channel while it has less than this on its way: about 2 ms of a fast link. */
 const BULK_WINDOW_BYTES = 256 * 1024
 /** Control messages have a larger window, so that they still pass when bulk has filled its own. */
@@ -57,6 +59,8 @@ export class Outbound {
   private readonly bulk = new MessageQueue()
   /** A frame with one of these bulk messages is not compressed. */
   private readonly dense = new WeakSet<Uint8Array>()
+  /** These bulk messages never get a frame of their own. */
+  private readonly gathered = new WeakSet<Uint8Array>()
   private framesAhead: BulkFrame[] = []
   private aheadBytes = 0
   private unhandledBytes = 0
@@ -66,8 +70,8 @@ export class Outbound {
   private flushQueued = false
   private bulkRefused = false
   private closed = false
-  private readonly hasOwnFrame = (message: Uint8Array): boolean =>
-    this.compression?.sharedFrameOf(message) !== undefined
+  private readonly hasOwnFrame = (message: Uint8Array): boolean => this.sharedFrameOf(message) !== undefined
+  private readonly isGathered = (message: Uint8Array): boolean => this.gathered.has(message)
 
   constructor(
     private readonly channel: Channel,
@@ -108,13 +112,18 @@ export class Outbound {
       return false
     }
     this.bulk.push(message)
-    if (!this.dense.has(message)) this.compression?.queued(message)
+    if (!this.dense.has(message) && !this.gathered.has(message)) this.compression?.queued(message)
     this.queueFlush()
     return true
   }
 
   sendDense(message: Uint8Array): boolean {
     this.dense.add(message)
+    return this.sendBulk(message)
+  }
+
+  sendGathered(message: Uint8Array): boolean {
+    this.gathered.add(message)
     return this.sendBulk(message)
   }
 
@@ -176,7 +185,8 @@ export class Outbound {
       control.length + bulk.length <= MAX_MESSAGES_PER_FRAME &&
       this.channel.bufferedBytes < BULK_WINDOW_BYTES &&
       this.unhandledBytes < MAX_UNHANDLED_BYTES &&
-      !bulk.some(this.hasOwnFrame)
+      !bulk.some(this.hasOwnFrame) &&
+      (bulk.bytes <= COMPRESS_GATHERED_ABOVE_BYTES || !bulk.some(this.isGathered))
     )
   }
 
@@ -230,7 +240,7 @@ export class Outbound {
     const queuedBefore = this.bulk.bytes
     const messages = this.bulk.take(FRAME_TARGET_BYTES, MAX_MESSAGES_PER_FRAME, this.hasOwnFrame)
     const queuedBytes = queuedBefore - this.bulk.bytes
-    const { plain, ready } = this.compression?.sharedFrameOf(messages[0]!) ?? this.frameOf(messages)
+    const { plain, ready } = this.sharedFrameOf(messages[0]!) ?? this.frameOf(messages)
     const frame: BulkFrame = { plain, messages: messages.length, queuedBytes, ready: undefined }
     this.framesAhead.push(frame)
     this.aheadBytes += queuedBytes
@@ -242,9 +252,14 @@ export class Outbound {
       })
   }
 
+  private sharedFrameOf(message: Uint8Array): PreparedFrame | undefined {
+    return this.gathered.has(message) ? undefined : this.compression?.sharedFrameOf(message)
+  }
+
   private frameOf(messages: readonly Uint8Array[]): PreparedFrame {
     const plain = encodeFrame(messages)
-    const isWorthIt = plain.length > COMPRESS_ABOVE_BYTES && !messages.some((each) => this.dense.has(each))
+    const leastBytes = messages.some(this.isGathered) ? COMPRESS_GATHERED_ABOVE_BYTES : COMPRESS_ABOVE_BYTES
+    const isWorthIt = plain.length > leastBytes && !messages.some((each) => this.dense.has(each))
     return { plain, ready: this.compression && isWorthIt ? this.compression.compress(plain) : plain }
   }
 

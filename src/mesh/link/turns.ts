@@ -1,4 +1,5 @@
 import type { Clock, Scheduler } from '../../base/ports/environment.js'
+import { BacklogWatch } from './backlog-watch.js'
 
 /** The time that all links together may spend on arrived messages in one turn of the event loop. */
 export const SLICE_BUDGET_MS = 4
@@ -25,11 +26,17 @@ export class Turns {
   /** At most one task for each link, removed when it has had its turn. */
   private readonly waiting = new Set<SlicedTask>()
   private scheduled = false
+  private readonly backlog = new BacklogWatch()
 
   constructor(
     private readonly clock: Clock,
     private readonly scheduler: Scheduler,
   ) {}
+
+  /** The share of the recent time in which turns have ended with work left. */
+  get backlogShare(): number {
+    return this.backlog.share(this.clock.monotonicMs())
+  }
 
   /** The task has work. Idempotent until it has been asked to work. */
   request(task: SlicedTask): void {
@@ -54,7 +61,10 @@ export class Turns {
     try {
       while (this.ready.length > 0) {
         const nowMs = this.clock.monotonicMs()
-        if (nowMs >= endMs) break
+        if (nowMs >= endMs) {
+          this.backlog.wasBehind(sinceMs, nowMs)
+          break
+        }
         const task = this.ready.shift()!
         this.waiting.delete(task)
         const lastOfAll = this.ready.length === 0

@@ -13,6 +13,8 @@ export function createLineSender(
   const { ledger } = durableState
   if (!ledger || config.observer) return undefined
   const keepsCopies = (keeper: string) => !isBefore(directory.get(keeper)!.version, '0.6.0')
+  const compresses = (keeper: string) =>
+    config.compression && !isBefore(directory.get(keeper)?.version ?? '0.6.0', '0.10.0')
   return new LineSender({
     environment,
     serverId: config.serverId,
@@ -22,6 +24,7 @@ export function createLineSender(
     meshTimeMs: () => gossip.time.nowMs(),
     hasKeepers: () => view.hasOtherKeepers(),
     keepers: () => view.heardKeepers().filter((keeper) => keepsCopies(keeper) && gossip.linkTo(keeper)),
-    pass: (keeper, batch, limit) => requests.ask(keeper, { type: 'pass', batch }, limit),
+    pass: (keeper, batch, limit) =>
+      requests.pass(keeper, batch, { ...limit, compresses: compresses(keeper) }),
   })
 }

@@ -16,6 +16,7 @@ import {
   refusalsOf,
 } from './absences.js'
 import type { HealthFacts, PeerFacts } from './health-facts.js'
+import { checkHubLoad, checkLedgerCopies } from './large-meshes.js'
 
 const MIB = 1024 * 1024
 const MAX_REMEDIES = 3
@@ -461,6 +462,10 @@ export const CHECKS = {
         'Profile the process, or give it more CPU. Peers suspect a server that pauses for longer than `acceptable_pause_ms`.',
       )
   },
+
+  hub_load: checkHubLoad,
+
+  ledger_copies: checkLedgerCopies,
 
   *limits({ status }) {
     for (const { most, used, what } of status.nearlyFull)

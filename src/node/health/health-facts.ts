@@ -58,6 +58,12 @@ export interface HealthFacts {
   readonly disk: DiskSpace | undefined
   /** The longest recent delay of the event loop. */
   readonly loopDelayMs: number
+  readonly load?: {
+    /** See `Turns.backlogShare`. */
+    readonly backlogShare: number
+    readonly isHub: boolean
+    readonly usesRounds: boolean
+  }
   /** This server's provisional withdrawals. */
   readonly withdrawals: {
     readonly open: number

@@ -89,6 +89,13 @@ export class Monitor {
       raft: describeRaft(core.strong.status()),
       disk: this.disk,
       loopDelayMs: Math.round(Math.max(...this.delaysMs)),
+      load: {
+        backlogShare: core.links.turns.backlogShare,
+        isHub: [...core.gossip.replicator.peers.values()].some(
+          ({ stance }) => stance.tier === 'edge' && stance.ask !== 'nothing',
+        ),
+        usesRounds: core.config.rounds,
+      },
       withdrawals: {
         open: open.length,
         oldestMs: Math.round(nowMs - oldestMs),

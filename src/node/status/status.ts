@@ -4,6 +4,7 @@ import { jsonSafe } from '../../base/util/json-safe.js'
 import type { GroupGuard } from '../../consensus/group/group-guard.js'
 import type { StrongStatus } from '../../consensus/group/strong-status.js'
 import type { DurableState } from '../../durable/commit/durable-state.js'
+import type { LedgerCopiesStatus } from '../../durable/ledger/copy-store.js'
 import type { RelayStatus } from '../../mesh/link/link-manager-options.js'
 import type { RetirementStatus } from '../../mesh/membership/retirements.js'
 import type { Partition } from '../../state/partition/partition.js'
@@ -108,6 +109,8 @@ export interface NodeStatus {
   readonly members: number
   /** Collections of fixed size that are at least 80 % full; docs/reference/limits.md says what happens then. */
   readonly nearlyFull: readonly Fullness[]
+  /** On a keeper with a ledger, how far its copies of the other ledgers reach. It is absent until another server has sent it lines. */
+  readonly ledgerCopies?: LedgerCopiesStatus | undefined
   /** The partitions that it hosts. */
   readonly partitions: readonly PartitionStatus[]
   /** Transfers that this server runs. */
@@ -222,6 +225,7 @@ export function describeNode(given: NodeFacts): NodeStatus {
   const { config, durableState, groups, partitions, ...facts } = given
   const { serverId, clusterId, durability } = config
   const { committer, incarnation, journalStatus } = durableState
+  const ledgerCopies = config.keeper ? durableState.ledger?.copiesStatus : undefined
   return jsonSafe({
     serverId,
     clusterId,
@@ -233,6 +237,7 @@ export function describeNode(given: NodeFacts): NodeStatus {
     ...facts,
     writtenElsewhere: incarnation.elsewhere ?? [],
     nearlyFull: nearlyFull({ ...given, strong: groups.strong }),
+    ...(ledgerCopies && { ledgerCopies }),
     partitions: partitions.map((partition) =>
       describePartition(partition, committer.unnumberedEntries(partition)),
     ),

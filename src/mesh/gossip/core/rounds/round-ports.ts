@@ -27,5 +27,5 @@ export interface RoundPorts extends RoundSurroundings {
   /** See `Patience.confirmer`. */
   confirmer(): Peer | undefined
   /** Sends the peer what it lacks of these replicas, in one delta each. */
-  send(peer: Peer, replicas: Iterable<ReplicaId>): void
+  send(peer: Peer, replicas: ReadonlySet<ReplicaId>): void
 }

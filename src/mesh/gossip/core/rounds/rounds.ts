@@ -134,7 +134,7 @@ export class Rounds {
       const wasHeld = this.held.get(peer)?.delete(row.replica) === true
       // An edge asks a hub other than its feeder only if the feeder may have failed to bring its writes to the core.
       const isOwed = tellsCore && isCore && peer.ready && peer.server !== writer && !peer.linked.has(writer)
-      if (wasHeld || isOwed) this.ports.send(peer, [row.replica])
+      if (wasHeld || isOwed) this.ports.send(peer, new Set([row.replica]))
       if (tellsCore && isCore && peer.server !== waiter) this.tell(peer, { waiter, writes: [row] })
     }
   }
