@@ -28,6 +28,11 @@ export async function postgresCpuClock(pool: pg.Pool): Promise<(() => number) | 
       .reduce((sum, { cpuMs }) => sum + cpuMs, 0)
 }
 
+/** Undefined unless `/proc` shows that process. */
+export function cpuMsOf(pid: number): number | undefined {
+  return factsOf(pid)?.cpuMs
+}
+
 /** Undefined if there is no such process. The fields are those of proc_pid_stat(5). */
 function factsOf(pid: number): ProcessFacts | undefined {
   let text: string

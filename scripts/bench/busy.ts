@@ -19,6 +19,7 @@ import { type BusyServerChild, SAVES_TABLE } from './busy-server.js'
 import { Child } from './child.js'
 import { range } from './core-game.js'
 import { DATABASES, ownDatabase, settingsOf } from './databases.js'
+import { FLEET_FLAGS, playFleets } from './fleet/fleet.js'
 import { rounded } from './report.js'
 import { median, percentile } from './statistics.js'
 
@@ -71,6 +72,8 @@ type Server = Child<BusyServerChild>
  * move 64 items a second, and their machines handle one every quarter of a second. In the row `bursts`, a player opens a window every
  * 15 seconds for five moves, and a vault's window preloads it. Each row first plays for as long as it is measured, and the first one
  * twice as long. The row `deals` adds 20 trades a second between the players of each server to `everything`. Every item is counted at the end.
+ *
+ * With `--servers`, it plays much larger meshes instead (fleet/fleet.ts).
  */
 export const busy: Benchmark = {
   description:
@@ -79,9 +82,13 @@ export const busy: Benchmark = {
   flags: {
     rows: `the loads to play (default: ${Object.keys(ROWS)})`,
     players: 'the players of each server, with five hoppers for each (default: 200)',
+    ...FLEET_FLAGS,
   },
   async run(context) {
     const { flags, report } = context
+    if (flags.servers !== undefined) return playFleets(context)
+    const stray = Object.keys(FLEET_FLAGS).find((flag) => flags[flag] !== undefined)
+    if (stray) throw new UsageError(`--${stray} needs --servers`)
     const names = flags.rows?.split(',') ?? Object.keys(ROWS)
     if (!names.every((name) => Object.hasOwn(ROWS, name)))
       throw new UsageError(`--rows: some of ${Object.keys(ROWS)}`)

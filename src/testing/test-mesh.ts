@@ -10,7 +10,8 @@ import { type GameOptions, GameServer, type SaveObserver } from '../server/game-
 import { storesIn } from '../server/open-stores.js'
 import { FOLDERS, type SavePlace } from '../server/places/save-place.js'
 import { kindFor, type NodeSettings, requireTakeOver, splitOptions } from '../server/settings.js'
-import { DEFAULT_DISK_PROFILE } from '../virtual/disk/store.js'
+import { DEFAULT_DISK_PROFILE, type StoredDisk } from '../virtual/disk/store.js'
+import type { Kernel } from '../virtual/kernel/kernel.js'
 import { Machine } from '../virtual/machine.js'
 import { DEFAULT_PROFILE, NetworkConditions, profileWithRoundTrip } from '../virtual/network/conditions.js'
 import { VirtualNetwork } from '../virtual/network/network.js'
@@ -177,6 +178,16 @@ export class TestMesh implements AsyncDisposable {
   /** @internal The time since the mesh was made. */
   get nowMs(): number {
     return this.#time.kernel.nowUs / 1_000
+  }
+
+  /** @internal */
+  get kernel(): Kernel {
+    return this.#time.kernel
+  }
+
+  /** @internal */
+  diskOf(serverId: string): StoredDisk {
+    return this.#server(serverId).machine.disk
   }
 
   /** @internal Like `pass`, but it does not itself make time pass. */

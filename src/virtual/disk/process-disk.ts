@@ -120,6 +120,8 @@ class VirtualAppendFile implements AppendFile {
     // From here on the operating system holds the bytes, even if the process dies.
     const written = failure === undefined ? data.length : store.random.integer(0, data.length)
     file.append(data.subarray(0, written))
+    store.appended.writes += 1
+    store.appended.bytes += written
     this.#busy = true
     disk.inFlight.add(file)
     return disk.perform(durationUs, () => {

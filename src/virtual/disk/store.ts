@@ -40,6 +40,8 @@ export class StoredDisk {
   full = false
   /** So many of the next writes fail with an input/output error. */
   failWrites = 0
+  /** The appends to all files so far. */
+  readonly appended = { writes: 0, bytes: 0 }
 
   constructor(
     readonly profile: DiskProfile,

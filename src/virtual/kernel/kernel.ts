@@ -21,6 +21,8 @@ export interface KernelOptions {
 export class Kernel {
   readonly random: SeededRandom
   readonly hash = new RunningHash()
+  /** Is told whose code runs next, so that a benchmark can charge its time to a server. */
+  onOwner: ((owner: SimulatedProcess | undefined) => void) | undefined
   readonly #queue = new Heap(isBefore)
   readonly #onError: KernelOptions['onError']
   #nowUs = 0
@@ -90,6 +92,7 @@ export class Kernel {
   /** Runs `task` on behalf of a process, when a network event delivers something to it. */
   actAs(owner: SimulatedProcess, task: () => void): void {
     this.#owner = owner
+    this.onOwner?.(owner)
     task()
   }
 
@@ -104,6 +107,7 @@ export class Kernel {
     if (task === undefined) return
     this.#executed++
     this.#owner = event.owner
+    this.onOwner?.(event.owner)
     this.hash.addLarge(this.#nowUs)
     this.hash.add((event.kind << 16) ^ (event.owner === undefined ? 0xffff : event.owner.server))
     try {

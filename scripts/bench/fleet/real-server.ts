@@ -1,0 +1,59 @@
+/** One server of `bench busy --servers N --time real`. */
+import { setTimeout as sleep } from 'node:timers/promises'
+import { fileURLToPath } from 'node:url'
+import { MeshNode, type MeshNodeOptions, memorySaves } from '../../../src/index.js'
+import { coreOf } from '../../../src/node/internals.js'
+import { serveParent } from '../child.js'
+import { threadCpuMs } from '../thread-time.js'
+import { FleetGame } from './fleet-game.js'
+import { type Case, optionsOf, roleOf, serverIdsOf, type Usage } from './setup.js'
+
+let node: MeshNode
+let game: FleetGame
+
+function readCounters() {
+  const read = { timeMs: performance.now(), threadMs: threadCpuMs(), frames: 0, bytesIn: 0, bytesOut: 0 }
+  for (const { counters } of coreOf(node).links.links.values()) {
+    read.frames += counters.framesIn + counters.framesOut
+    read.bytesIn += counters.bytesIn
+    read.bytesOut += counters.bytesOut
+  }
+  return read
+}
+
+const handlers = {
+  async start(given: { setup: Case; number: number; place: Partial<MeshNodeOptions> }) {
+    const { number, place, setup } = given
+    const serverId = serverIdsOf(setup)[number]!
+    node = await MeshNode.start({ clusterId: 'bench', serverId, ...optionsOf(setup, number), ...place })
+    await node.ready
+    game = new FleetGame(node, memorySaves(), setup, { nowMs: () => performance.now(), sleep })
+    return node.address
+  },
+  stock: () => game.stock(),
+  begin: () => game.begin(),
+  async play() {
+    let before = readCounters()
+    const { savedMs, seenMs } = await game.play(() => {
+      before = readCounters()
+    })
+    const after = readCounters()
+    const seconds = (after.timeMs - before.timeMs) / 1_000
+    const usage: Usage = {
+      role: roleOf(node),
+      frames: (after.frames - before.frames) / seconds,
+      bytesIn: (after.bytesIn - before.bytesIn) / seconds,
+      bytesOut: (after.bytesOut - before.bytesOut) / seconds,
+      diskBytes: undefined,
+      diskWrites: undefined,
+      thread: (after.threadMs - before.threadMs) / (1_000 * seconds),
+      memoryBytes: process.memoryUsage.rss(),
+    }
+    return { usage, seenMs, savedMs, pace: seenMs.length / (game.dueMovesASecond * seconds) }
+  },
+  end: () => game.end(),
+  stored: () => game.stored(),
+}
+export type RealServerChild = typeof handlers
+
+if (process.argv[1] === fileURLToPath(import.meta.url)) serveParent(handlers)
