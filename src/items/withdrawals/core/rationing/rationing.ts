@@ -51,13 +51,16 @@ export class Rationing implements RowHolder {
 
   constructor(private readonly ports: RationingPorts) {}
 
-  /** Dues must not go to a keeper as idle rights, and a storage that fell asleep between two deposits would lose its claims. */
+  /**
+   * Dues must not go to a keeper as idle rights, and a storage that fell asleep between two deposits would lose its claims. An item
+   * whose machines use each deposit at once looks like garbage, and collecting it would hide its production from everybody.
+   */
   needs(entry: EntryRow): boolean {
     const ration = this.rations.get(entry)
-    return (
-      ration !== undefined &&
-      (ration.machines.due > 0 || (ration.isAwaited && ration.scarcity.isProduced(this.roundMs, AWAITED_MS)))
-    )
+    if (!ration) return false
+    const { isAwaited, machines, scarcity } = ration
+    if (machines.due > 0 || this.roundMs - scarcity.shortMs < WAITING_MS) return true
+    return isAwaited && scarcity.isProduced(this.roundMs, AWAITED_MS)
   }
 
   forget(entry: EntryRow): void {
