@@ -57,6 +57,8 @@ const offDuty = { status: 'left', role: 'member', outOfReach: 0n }
 const wrongSecret = { serverId: '', dialled: '', by: 'local', reason: 'wrong-secret', detail: 'they differ' }
 const formerVoters = voters('a', 'b', 'c').map((voter) => ({ ...voter, replica: `${voter.serverId}@1` }))
 const away = { name: 'redis', connected: false }
+const COPIES = { reachMs: 1_800_000, bytes: GIB / 4, maxBytes: GIB / 4, isCutBySize: true }
+
 const CASES: [given: Record<string, unknown>, found: string][] = [
   [{}, ''],
   [{ b: { status: 'suspect', linked: true } }, ''],
@@ -132,6 +134,14 @@ const CASES: [given: Record<string, unknown>, found: string][] = [
   [{ packFaults: [{ file: 'a.pack', fault: 'damaged' }] }, 'failure packs'],
   [{ packFaults: [{ file: 'a.pack', fault: 'repaired' }] }, 'warning packs'],
   [{ loopDelayMs: 1_500 }, 'warning event_loop'],
+  [
+    { status: { tier: 'core' }, load: { backlogShare: 0.9, isHub: true, usesRounds: true } },
+    'warning hub_load',
+  ],
+  [{ status: { tier: 'core' }, load: { backlogShare: 0.5, isHub: true, usesRounds: true } }, ''],
+  [{ status: { ledgerCopies: { ...COPIES, isCutBySize: false } } }, ''],
+  [{ status: { ledgerCopies: { ...COPIES, reachMs: 3_600_000 } } }, ''],
+  [{ status: { ledgerCopies: COPIES } }, 'warning ledger_copies'],
   [{ status: { nearlyFull: [{ what: 'leases', used: 90, most: 100 }] } }, 'warning limits'],
 ]
 
@@ -144,6 +154,13 @@ t.test('each condition gives its finding, and the worst is the verdict', async (
     for (const { check } of findings) seen.add(check)
   }
   t.same([...seen].sort(), Object.keys(CHECKS).sort(), 'every check has a case')
+})
+
+t.test('copies that are cut short name the limit for a day, as far as a keeper can hold it', async (t) => {
+  const remedyFor = (reachMs: number) =>
+    judge(facts({ status: { ledgerCopies: { ...COPIES, reachMs } } })).findings[0]!.remedy
+  t.match(remedyFor(1_800_000), /^For a day, set `ledger.maxCopiedBytes` to 12884901888 \(12 GiB\)/)
+  t.match(remedyFor(120_000), /^A day would take 180 GiB.* to 107374182400 \(100 GiB\).*add keepers/)
 })
 
 t.test('an absent keeper is named as such', async (t) => {

@@ -17,6 +17,7 @@ import {
   positionsRequestToTuple,
   positionsToTuple,
 } from '../../src/mesh/gossip/core/position-messages.js'
+import { encodePassOn, passOnFromTuple } from '../../src/mesh/gossip/core/rounds/pass-on-message.js'
 import { encodeFrame } from '../../src/mesh/link/frame.js'
 import { encodeHello, encodeHelloMessage, type Hello } from '../../src/mesh/link/hello.js'
 import { helloProof, type Role } from '../../src/mesh/link/proof.js'
@@ -24,6 +25,7 @@ import { encodeDelta } from '../../src/state/codec/delta-encoder.js'
 import { type Cell, CellKind, type Delta, type ObjectValue } from '../../src/state/model/cell.js'
 import { foldedEventFromValue, foldedEventToValue } from '../../src/state/model/folded-event.js'
 import { Partition } from '../../src/state/partition/partition.js'
+import { nonEmpty } from '../non-empty.js'
 import { ROOT } from '../project.js'
 
 const read = (path: string) => readFileSync(join(ROOT, path), 'utf8')
@@ -214,6 +216,16 @@ t.test('vectors: patience', async (t) => {
     t.equal(sent.shift(), bytes)
     patience.onMessage(peer, decodeTuple(unhex(bytes)))
     t.equal(peer.isPatient, is_patient)
+  }
+})
+
+t.test('vectors: passOn', async (t) => {
+  for (const { bytes, waiter, writes } of nonEmpty<{ bytes: string; waiter: string | null; writes: never }>(
+    VECTORS.pass_on,
+  )) {
+    const message = { waiter: waiter ?? undefined, writes }
+    t.equal(hex(encodePassOn(message)), bytes)
+    t.same(passOnFromTuple(decodeTuple(unhex(bytes))), message)
   }
 })
 

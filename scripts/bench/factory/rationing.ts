@@ -4,7 +4,7 @@ import type { MachineOption } from '../../../src/index.js'
 
 /** The options of a node. */
 export function nodeOptions(isRationed: boolean) {
-  return { rationScarceItems: isRationed }
+  return { rationScarceItems: isRationed, rounds: isRationed, spareKeepers: isRationed }
 }
 
 /** The options of `startServer`. */

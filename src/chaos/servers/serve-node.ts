@@ -234,6 +234,8 @@ async function nodeOptions(params: StartParams, environment: RoutedEnvironment):
       ? { backend }
       : { listen: { host: '127.0.0.1', port: 0 }, advertise, peers: Object.keys(routes), found }),
     ...(params.hasTiers && { tiersAbove: 2, raft: { maxVoters: 3 } }),
+    // An earlier package would refuse these options.
+    ...(params.hasTiers && !previous && { rounds: true, spareKeepers: true }),
     ...(params.isKeeper && { keeper: true }),
     ...(params.isMember && { role: 'member' }),
     ...(params.added === 'member' && { standingReport: true }),

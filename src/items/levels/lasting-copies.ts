@@ -13,6 +13,8 @@ import type { Partition } from '../../state/partition/partition.js'
 export interface LastingCopiesPorts {
   readonly environment: Pick<Environment, 'clock' | 'scheduler'>
   readonly reads: Pick<LevelReads, 'begin' | 'cancel'>
+  /** Sends this server's durable writes to that one ahead of their round. */
+  readonly sendAhead: (server: string) => void
   readonly partitions: () => Iterable<Partition>
   /** The writes that this server has made in the partition so far. */
   readonly groupOf: (partition: Partition) => WriteGroup
@@ -149,7 +151,8 @@ export class LastingCopies {
   }
 
   private ask(from: string, partition: Partition): Question {
-    const { reads } = this.ports
+    const { reads, sendAhead } = this.ports
+    sendAhead(from)
     let read: LevelRead
     const answer = new Promise<Answer>((resolve) => {
       const ready: LevelRead['ready'] = (positions) => resolve({ from, positions })

@@ -36,6 +36,7 @@ export class DisposableRules {
     this.copies = new LastingCopies({
       environment,
       reads: gossip.reads,
+      sendAhead: (server) => gossip.sendAhead(server),
       partitions: () => durableState.partitions.byName.values(),
       groupOf: (partition) => durableState.groupOf(partition),
       isLasting(partition, replica) {

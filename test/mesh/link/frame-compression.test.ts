@@ -127,6 +127,14 @@ t.test('a dense message is not compressed, however many links take it', async (t
   t.same(channels.map(flagsOf), Array(5).fill([false]))
 })
 
+t.test('gathered messages share one compressed frame, however many links take them', async (t) => {
+  const { channels, links, world } = node(5)
+  const messages = [1, 2, 3].map((number) => text(number, 4_000))
+  for (const link of links) for (const message of messages) link.sendGathered(message)
+  await world.pass(100)
+  t.same(channels.map(flagsOf), Array(5).fill([true]))
+})
+
 t.test('a link that closes during the compression sends the plain frame', async (t) => {
   const { channels, links, sendToAll, world } = node(2)
   const [delta, last] = [text(1, 50_000), text(2, 10)]

@@ -97,3 +97,28 @@ t.test('a host links with another one while the only hub of its world is stalled
   t.same(wantedWhile([]), [true, false])
   t.same(wantedWhile([hub]), [true, true])
 })
+
+t.test('spared keepers are hubs after the other lasting servers, unless they are preferred', async (t) => {
+  const kinds = {
+    keeper: { keeper: 'keeping' },
+    preferred: { keeper: 'keeping', hub: 'prefer' },
+    disposable: { retireAfterMs: 1 },
+    memory: { memoryOnly: true },
+    game: {},
+  } as const
+  const records = Object.entries(kinds).map(([server, kind], age) => {
+    const usual = {
+      replica: `${server}@${age}`,
+      address: server,
+      worlds: [],
+      memoryOnly: false,
+      hub: 'auto',
+    } as const
+    return [server, { ...usual, ...kind }] as const
+  })
+  const ranked = (spares: boolean) => rank(new Map(records), 2, () => false, spares)!
+  const hubs = (spares: boolean) => ranked(spares).hubs.map(({ server }) => server)
+  t.strictSame(hubs(false), ['preferred', 'keeper', 'disposable', 'game', 'memory'])
+  t.strictSame(hubs(true), ['preferred', 'game', 'keeper', 'disposable', 'memory'])
+  t.strictSame(ranked(true).seats, ranked(false).seats, 'the votes go as before')
+})

@@ -1,4 +1,7 @@
 import t from 'tap'
+import { ReportRequests } from '../../../src/audit/report-requests.js'
+import { encodeMessage } from '../../../src/base/codec/encode.js'
+import { MessageType } from '../../../src/base/codec/message-type.js'
 import { LAST_LINES_MS } from '../../../src/base/model/timings.js'
 import { SHARED_PARTITION } from '../../../src/durable/commit/partitions.js'
 import { historyOf, overlaps } from '../../../src/history/core/server-history.js'
@@ -194,6 +197,33 @@ t.test('the oldest copies are removed, and a world that the keeper does not host
   t.equal(linesOf(found).at(-1), 'zone 600')
   const missing = [{ sinceMs: 0 }, { untilMs: found.entries[0]!.timeMs }]
   t.match(found.servers.at(-1), { serverId: 'zone', missing, lacksWorlds: ['nether'] })
+})
+
+t.test('lines are compressed on their way, and the status says how far their copies reach', async (t) => {
+  const { mesh, search, zone } = await historyMesh(t, ['a'], { ledger: { maxCopiedBytes: 65_536 } })
+  const node = await zone()
+  const keeper = await zone('keeper', { keeper: true, ledger: { maxCopiedBytes: 65_536 } })
+  const { calls } = t.capture(ReportRequests.prototype, 'receive', ReportRequests.prototype.receive)
+  const bank = async (seconds: number) => {
+    for (let move = 0; move < 50 * seconds; move++) {
+      node.storage('vault').deposit(DIAMOND, 1, STEVE)
+      if (move % 25 === 24) await mesh.pass(500)
+    }
+    await mesh.pass(1_000)
+    return keeper.status().ledgerCopies!
+  }
+  const young = await bank(2)
+  t.match(young, { isCutBySize: false, maxBytes: 65_536 })
+  const batches = calls.flatMap(({ args }) =>
+    args[1] === MessageType.audit ? encodeMessage(args[2]).length : [],
+  )
+  const sentToEach = batches.reduce((sum, bytes) => sum + bytes, 0) / 2
+  t.ok(sentToEach > 0 && sentToEach < young.bytes / 2, `${sentToEach} bytes for ${young.bytes}`)
+  t.equal((await search({ limit: 1_000 })).entries.length, 100)
+  const full = await bank(30)
+  t.equal(full.isCutBySize, true)
+  t.ok(full.reachMs > 2_000 && full.reachMs < 12_000, `64 KiB hold ${full.reachMs} ms`)
+  t.equal(node.status().ledgerCopies, undefined)
 })
 
 t.test('a later server of a name does not hide that the lines of an earlier one are missing', async (t) => {
