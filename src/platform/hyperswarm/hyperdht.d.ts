@@ -27,8 +27,6 @@ declare module 'hyperdht' {
   interface UdxStream {
     readonly remoteHost: string | null
     readonly remotePort: number
-    /** streamx's own book-keeping. */
-    readonly _writableState: { readonly buffered: number }
   }
 
   interface DhtStream extends NoiseSecretStream {

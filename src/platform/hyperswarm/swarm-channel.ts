@@ -1,6 +1,7 @@
 import type { DhtStream } from 'hyperdht'
 import { InvalidArgumentError } from '../../base/model/errors.js'
 import { type Channel, type ChannelHandler, MAX_CHANNEL_MESSAGE_BYTES } from '../../base/ports/environment.js'
+import { backlogOf, UNKNOWN_STREAMX } from '../stream-backlog.js'
 import { messageRecord, readRecord, takenRecord, Window } from './flow-records.js'
 
 /** `drain` comes once no more than this is left. */
@@ -41,7 +42,8 @@ export class SwarmChannel implements Channel {
     stream.on('end', () => this.onEnd())
     stream.on('data', (record) => this.onRecord(record))
     stream.on('drain', () => this.flushed())
-    if (initiator) stream.on('open', () => this.greet())
+    if (backlogOf(stream) === undefined) this.destroy(UNKNOWN_STREAMX)
+    else if (initiator) stream.on('open', () => this.greet())
     else this.greet()
   }
 
@@ -54,7 +56,7 @@ export class SwarmChannel implements Channel {
   }
 
   get bufferedBytes(): number {
-    return this.closedReason === undefined ? this.outboxBytes + this.stream._writableState.buffered : 0
+    return this.closedReason === undefined ? this.outboxBytes + (backlogOf(this.stream) ?? 0) : 0
   }
 
   setHandler(handler: ChannelHandler): void {

@@ -26,8 +26,6 @@ declare module '@hyperswarm/secret-stream' {
     readonly remotePublicKey: Uint8Array | null
     readonly handshakeHash: Uint8Array | null
     readonly destroying: boolean
-    /** streamx's own book-keeping; `buffered` is the bytes written and not yet taken. */
-    readonly _writableState: { readonly buffered: number }
     on(event: 'connect' | 'end' | 'close' | 'drain', listener: () => void): this
     on(event: 'data', listener: (message: Uint8Array) => void): this
     on(event: 'error', listener: (error: Error) => void): this

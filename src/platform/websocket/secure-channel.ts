@@ -8,6 +8,7 @@ import {
   MAX_CHANNEL_MESSAGE_BYTES,
 } from '../../base/ports/environment.js'
 import { RecordStream } from '../record-stream.js'
+import { backlogOf, UNKNOWN_STREAMX } from '../stream-backlog.js'
 
 /** What a record adds to its message: length, secret stream header and authentication tag. */
 const RECORD_OVERHEAD_BYTES = 3 + 17
@@ -56,6 +57,7 @@ export class SecureChannel implements Channel {
     this.secret.on('connect', () => this.onConnect())
     this.secret.on('end', () => this.onEnd())
     this.secret.on('close', () => this.finish())
+    if (backlogOf(this.secret) === undefined) this.destroy(UNKNOWN_STREAMX)
   }
 
   get remotePublicKey(): Uint8Array {
@@ -67,7 +69,7 @@ export class SecureChannel implements Channel {
   }
 
   get bufferedBytes(): number {
-    return this.closedReason === undefined ? this.secret._writableState.buffered + this.raw.unsentBytes : 0
+    return this.closedReason === undefined ? (backlogOf(this.secret) ?? 0) + this.raw.unsentBytes : 0
   }
 
   setHandler(handler: ChannelHandler): void {
