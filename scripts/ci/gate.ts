@@ -35,7 +35,8 @@ const CHECK_PACKED = [
   'packed=$(mktemp -d)',
   'npm pack --silent --ignore-scripts --pack-destination "$packed"',
   'npx publint --strict "$packed"/*.tgz',
-  'npx attw "$packed"/*.tgz --profile esm-only',
+  // The declarations for `require` are CommonJS on purpose (scripts/shipped-types.mjs), and package.test.ts compiles a game with them.
+  'npx attw "$packed"/*.tgz --profile esm-only --ignore-rules false-cjs',
 ].join(' && ')
 
 export const GATE: readonly Part[] = [

@@ -1,6 +1,6 @@
 import { execFileSync, spawnSync } from 'node:child_process'
-import { existsSync, readFileSync, writeFileSync } from 'node:fs'
-import { join, posix } from 'node:path'
+import { existsSync, mkdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs'
+import { dirname, join, posix } from 'node:path'
 import { build } from 'rolldown'
 import t, { type Test } from 'tap'
 import { temporaryDirectory } from '../cli/harness.js'
@@ -55,6 +55,35 @@ async function play() {
 play()
 `
 
+/** A game in CommonJS. It mixes the types of two entry points, and imports all of them. */
+const commonJsGame = (entries: readonly string[]) => `
+import type { MeshNode } from 'silo-mesh'
+import type { ItemCounts } from 'silo-mesh/server'
+import { TestMesh } from 'silo-mesh/testing'
+${entries.map((entry, place) => `import * as entry${place} from '${entry}'`).join('\n')}
+export type Entries = [${entries.map((_, place) => `typeof entry${place}`)}]
+
+async function play(): Promise<void> {
+  const mesh = new TestMesh()
+  const node: MeshNode = await mesh.start('lobby-1')
+  const bag: ItemCounts = { dirt: 24 }
+  node.storage('guild').deposit('dirt', bag.dirt)
+  // @ts-expect-error The types are real, and not any.
+  const quantity: string = node.storage('guild').quantity('dirt')
+  console.log(typeof require, String(quantity))
+  await mesh.stop()
+}
+void play()
+`
+
+/** The first is what Colyseus documents, and what TypeScript 5 chooses for CommonJS. The NATS driver needs its `skipLibCheck`. */
+const RESOLUTIONS = [
+  { module: 'commonjs', moduleResolution: 'node10', ignoreDeprecations: '6.0', skipLibCheck: true },
+  { module: 'node16', moduleResolution: 'node16' },
+  { module: 'nodenext', moduleResolution: 'nodenext' },
+  { module: 'commonjs', moduleResolution: 'bundler' },
+]
+
 const packedIn = await temporaryDirectory(t)
 const { filename, files } = pack(packedIn)
 const archive = join(packedIn, filename)
@@ -69,7 +98,7 @@ t.test('a game server embeds the library without the packages of the command lin
     'no simulator, no source maps, no tests',
   )
   t.same(
-    paths.filter((path) => path.startsWith('dist/src/') && !path.endsWith('.d.ts')),
+    paths.filter((path) => path.startsWith('dist/src/') && !/\.d\.c?ts$/.test(path)),
     [],
     'no second copy of the code beside the bundle',
   )
@@ -116,6 +145,50 @@ t.test('a game server embeds the library without the packages of the command lin
   })
   t.equal(status, 78)
   t.match(stderr, /^silo-mesh: the command line needs the package commander.*npm install commander\n$/)
+})
+
+t.test('a CommonJS game compiles and runs under each module resolution', async (t) => {
+  const folder = await temporaryDirectory(t)
+  if (!install(t, folder, archive)) {
+    t.pass('the CommonJS game', { skip: 'service missing: an npm registry' })
+    return
+  }
+  const { exports } = JSON.parse(readFileSync(join(ROOT, 'package.json'), 'utf8'))
+  const entries = Object.keys(exports).flatMap((path) =>
+    exports[path].types ? posix.join('silo-mesh', path) : [],
+  )
+  // The declarations of these two backends use those of their drivers, which a game installs itself.
+  for (const driver of ['ioredis', '@nats-io/transport-node']) {
+    const link = join(folder, 'node_modules', driver)
+    mkdirSync(dirname(link), { recursive: true })
+    symlinkSync(join(ROOT, 'node_modules', driver), link, 'junction')
+  }
+  writeFileSync(join(folder, 'package.json'), '{ "name": "game-server", "private": true }')
+  writeFileSync(join(folder, 'game.ts'), commonJsGame(nonEmpty(entries)))
+  const common = {
+    target: 'esnext',
+    strict: true,
+    types: ['node'],
+    typeRoots: [join(ROOT, 'node_modules/@types')],
+  }
+  for (const resolution of RESOLUTIONS) {
+    const outDir = resolution.moduleResolution
+    const config = { files: ['game.ts'], compilerOptions: { ...common, ...resolution, outDir } }
+    writeFileSync(join(folder, 'tsconfig.json'), JSON.stringify(config))
+    // TypeScript 7 has dropped node10.
+    const compiler = join(
+      ROOT,
+      `node_modules/${outDir === 'node10' ? 'typescript' : 'typescript-native'}/bin/tsc`,
+    )
+    const here = { cwd: folder, encoding: 'utf8' } as const
+    const { status, stdout } = spawnSync(process.execPath, [compiler], here)
+    t.same([status, stdout], [0, ''], `compiles with ${outDir}`)
+    t.equal(
+      execFileSync(process.execPath, [join(outDir, 'game.js')], here),
+      'function 24\n',
+      `runs with ${outDir}`,
+    )
+  }
 })
 
 t.test('an operator follows the README with the packed package, by addresses and over a swarm', async (t) => {
