@@ -5,23 +5,28 @@ import { CellKind } from '../../src/state/model/cell.js'
 import { DEPOT, EXCHANGE, hasCheats, KIT } from '../run/dealers.js'
 import { POOL } from '../run/for-factory.js'
 import type { Run } from '../run/run.js'
+import { TRAVELLERS_ITEM, TRAVELLERS_STORAGES, travellersWithhold } from '../run/travellers.js'
 import type { Checker } from './checker.js'
 
 /** A server always holds the rights that the undos of all its sessions need, and no insertion ever becomes a correction (U15). */
 export function sharesKept(run: Run): Checker {
   const isFactory = run.options.workload === 'factory'
-  if (!hasCheats(run) && !isFactory) return { invariants: ['U15'] }
+  const isWithheld = () => hasCheats(run) || isFactory || travellersWithhold(run)
   run.probes.on('insertionReconciled', (event, server) => {
+    if (!isWithheld()) return
     run.checked('U15')
     if (!event.isUndone) run.fail('U15', `an insertion of ${event.scope} becomes a correction`, server)
   })
   return {
     invariants: ['U15'],
     observe() {
+      if (!isWithheld()) return
       // A move keeps the name that its item had, so the undos of a renamed item cannot be matched with its rights.
       const [storages, items] = isFactory
         ? [[POOL], run.items.filter((item) => !run.renamed.has(item))]
-        : [[DEPOT, EXCHANGE], Object.keys(KIT)]
+        : hasCheats(run)
+          ? [[DEPOT, EXCHANGE], Object.keys(KIT)]
+          : [TRAVELLERS_STORAGES, [TRAVELLERS_ITEM]]
       for (const { node, number } of run.members)
         if (node) requireRights(run, inspect(node), number, storages, items)
     },

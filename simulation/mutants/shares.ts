@@ -5,6 +5,7 @@ import { WithheldRights } from '../../src/items/withdrawals/core/withheld-rights
 import { SaveLoader } from '../../src/saves/handover/save-loader.js'
 import { OfflineReconciler } from '../../src/saves/offline/offline-reconciler.js'
 import { ShareRelease } from '../../src/saves/offline/share-release.js'
+import { RemoteSessions } from '../../src/saves/remote/remote-sessions.js'
 import { RefusedState } from '../../src/saves/writing/refused-state.js'
 import { SaveSchedule } from '../../src/saves/writing/save-schedule.js'
 import { addQuantities } from '../../src/state/model/quantity.js'
@@ -20,6 +21,18 @@ export const shareMutants: readonly Mutant[] = [
       run.override(WithheldRights.prototype, 'from', (from) => {
         return function (this: WithheldRights, entry, spender) {
           return spender === undefined ? from.call(this, entry) : 0
+        }
+      }),
+  },
+  {
+    ...common,
+    workload: 'claimed-saves',
+    withinSeeds: 30,
+    name: 'a-game-asks-for-shares-in-vain',
+    apply: (run) =>
+      run.override(RemoteSessions.prototype, 'open', (open) => {
+        return function (this: RemoteSessions, scope, save, options) {
+          return open.call(this, scope, save, { ...options, withholdUnsaved: false })
         }
       }),
   },

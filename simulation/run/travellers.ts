@@ -41,6 +41,17 @@ export function savedItems({ scope, stored }: Traveller): { items: number; owed:
 const travellers = new WeakMap<Run, Traveller[]>()
 
 /** The travellers of a run. Only the workloads of saves have any. */
+const withholdingRuns = new WeakSet<Run>()
+
+/** From now on, all sessions of the travellers have their unsaved insertions withheld. */
+export function withholdForTravellers(run: Run): void {
+  withholdingRuns.add(run)
+}
+
+export function travellersWithhold(run: Run): boolean {
+  return withholdingRuns.has(run)
+}
+
 export function travellersOf(run: Run): Traveller[] {
   const all = travellers.get(run) ?? []
   travellers.set(run, all)

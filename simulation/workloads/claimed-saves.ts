@@ -1,6 +1,6 @@
 import type { SeededRandom } from '../../src/base/util/seeded-random.js'
 import type { Run } from '../run/run.js'
-import { STARTING_ITEMS, type Traveller, travellersOf } from '../run/travellers.js'
+import { STARTING_ITEMS, type Traveller, travellersOf, withholdForTravellers } from '../run/travellers.js'
 import { ClaimingVisit } from './claiming-visit.js'
 import { GameLane } from './game-lane.js'
 import { LentStore, type StoredTraveller } from './lent-store.js'
@@ -12,6 +12,8 @@ const STAY_MS = { least: 100, most: 2_500 } as const
 const AMBUSH_SHARE = 0.3
 /** The share of runs whose games lend their store, and whose players stay away after a last crash. */
 const LENDING_SHARE = 0.5
+/** The share of those runs whose sessions have their insertions withheld, and whose players cheat (U15). */
+const WITHHOLDING_SHARE = 0.6
 const LOOK_MS = 200
 const MOST_STALL_MS = 5_000
 
@@ -23,6 +25,8 @@ export const claimedSaves: Workload = {
     const lanes = run.cluster.servers.map((server) => new GameLane(run, server, random.fork(server.name)))
     const count = random.integer(2, 4)
     const stored = new Map<string, StoredTraveller>()
+    const lends = random.fork('lending').chance(LENDING_SHARE)
+    if (lends && random.fork('withholding').chance(WITHHOLDING_SHARE)) withholdForTravellers(run)
     for (let number = 0; number < count; number++) {
       const scope = { player: `traveller-${number}` }
       const traveller = {
@@ -35,7 +39,7 @@ export const claimedSaves: Workload = {
       travellersOf(run).push(traveller)
       stored.set(scope.player, travel(run, traveller, lanes, random.fork(number)))
     }
-    for (const lane of random.fork('lending').chance(LENDING_SHARE) ? lanes : []) {
+    for (const lane of lends ? lanes : []) {
       lane.lendStore = () => new LentStore(run, lane, stored).ask()
       lane.lendStore()
     }

@@ -1,12 +1,14 @@
 import type { SeededRandom } from '../../src/base/util/seeded-random.js'
 import type { Run } from '../run/run.js'
-import { TRAVELLERS_ITEM, TRAVELLERS_STORAGES } from '../run/travellers.js'
+import { TRAVELLERS_ITEM, TRAVELLERS_STORAGES, travellersWithhold } from '../run/travellers.js'
 import type { AttendedSession, GameLane } from './game-lane.js'
 import { type PlayerRow, type RevisionStore, replacedBy } from './revision-store.js'
 
 const MOST_TICK_MS = 120
 /** The share of visits whose game neither recalls saves nor closes them on request, like a client of 0.4.0. */
 const RELEASED_SHARE = 0.25
+/** The chance in each tick that a player makes the state unsaveable for the rest of the visit, where insertions are withheld. */
+const CHEAT_CHANCE = 0.03
 const LIMITS = { takeOverAfterMs: 200, takeOverSilentAfterMs: 3_000, timeoutMs: 1_000 } as const
 /** The share of a span by which the clocks of the servers may be off. */
 const CLOCK_TOLERANCE = 0.1
@@ -54,6 +56,7 @@ export class ClaimingVisit implements AttendedSession {
   private stalledUntilUs = 0
   private savedUs = 0
   private isRecalled = false
+  private isUnsaveable = false
   /** The session that this login is waiting for. */
   private awaited: { readonly mark: string | undefined; readonly sinceUs: number } | undefined
 
@@ -74,6 +77,10 @@ export class ClaimingVisit implements AttendedSession {
     return this.phase === 'ended' ? undefined : this.live?.mark
   }
 
+  get isFailing(): boolean {
+    return this.isUnsaveable && this.phase !== 'ended'
+  }
+
   recall(): void {
     this.isRecalled = true
   }
@@ -85,7 +92,7 @@ export class ClaimingVisit implements AttendedSession {
 
   logOut(): void {
     if (!this.isLive) return
-    this.phase = this.live ? 'closing' : 'ended'
+    this.phase = this.live && !this.isUnsaveable ? 'closing' : 'ended'
     if (this.live) this.live = { ...this.live, closed: this.inFlight === 0, holder: undefined }
   }
 
@@ -137,6 +144,7 @@ export class ClaimingVisit implements AttendedSession {
     const options = {
       claimed: true,
       refuseOutdated: true,
+      ...(travellersWithhold(this.run) && { withholdUnsaved: true }),
       takeOverAfterMs: this.random.pick([50, 500]),
       timeoutMs: 1_000,
     }
@@ -174,6 +182,9 @@ export class ClaimingVisit implements AttendedSession {
     if (run.nowUs < this.stalledUntilUs) return
     if (this.isRecalled) this.logOut()
     if (this.phase === 'open' && this.inFlight < 3 && run.nowUs < this.movesUntilUs) this.move()
+    if (this.phase === 'open' && travellersWithhold(run) && random.chance(CHEAT_CHANCE))
+      this.isUnsaveable = true
+    if (this.isUnsaveable) return
     // An idle session saves too, which shows a login that cannot reach its node that the game is not silent.
     const isDue = run.nowUs - this.savedUs > (LIMITS.takeOverSilentAfterMs / 2) * 1_000
     if (isDue && this.live === this.stored) this.live = { ...this.live! }
@@ -215,6 +226,7 @@ export class ClaimingVisit implements AttendedSession {
       this.isWriting = false
       this.stored = row
       const { closed, mark: session, position } = row
+      if (travellersWithhold(this.run)) this.lane.stored.set(session!, position!)
       this.lane.call<Result>({ op: 'saves.confirm', session, position, closed, settled }, ({ error }) => {
         if (error) this.refused(error)
         else if (this.phase === 'opening') this.phase = 'open'

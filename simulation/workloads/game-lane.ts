@@ -17,6 +17,7 @@ const ATTENDING_SHARE = 0.2
 export interface AttendedSession {
   /** Undefined unless the session may still write its save. */
   readonly mark: string | undefined
+  readonly isFailing?: boolean
   recall(): void
   crash(): void
 }
@@ -33,6 +34,8 @@ export class GameLane {
   lendStore: (() => void) | undefined
   /** Those of the present instance. */
   readonly sessions: AttendedSession[] = []
+  /** By mark, the positions of the saves that have been stored since the last report. */
+  readonly stored = new Map<string, number>()
   private readonly waiting: Call[] = []
   private unanswered: readonly Call[] = []
   /** Undefined until the present instance has claimed its name. */
@@ -88,7 +91,7 @@ export class GameLane {
         const last = await runner.claim(holder.client, holder.instance).catch(ignoreAway)
         if (last !== undefined && isHeard()) this.sequence = last + 1
       } else if (random.chance(ATTENDING_SHARE)) {
-        const results = await send({ operations: [{ op: 'saves.attend', holder, ended: this.ended }] })
+        const results = await send({ operations: [{ op: 'saves.attend', holder, ...this.report() }] })
         if (results) this.close(results[0]!)
       } else {
         if (this.unanswered.length === 0) this.unanswered = this.waiting.splice(0)
@@ -101,6 +104,15 @@ export class GameLane {
         for (const [index, { receive }] of calls.entries()) receive(results[index]!)
       }
     }
+  }
+
+  private report(): object {
+    const stored = [...this.stored].map(([session, position]) => ({ session, position }))
+    this.stored.clear()
+    const failing = this.sessions.flatMap(({ isFailing, mark }) =>
+      isFailing ? { session: mark, unsavedMs: 0, problem: 'its state is unsaveable' } : [],
+    )
+    return { ended: this.ended, stored, failing }
   }
 
   private close({ recalled }: { readonly recalled: readonly string[] }): void {

@@ -116,13 +116,15 @@ export class EarlyLoans {
 
   private netOf({ storage: home, taker, writes }: Changes): PlannedOperation<StoredItem>['changes'] {
     const sums = new Map<StoredItem, bigint>()
+    // The players of a request share a loan, so it can count on the unsaved insertions of none of them.
+    const machine = taker?.machine === undefined ? undefined : taker
     for (const { deposit, item: given, storage, withdraw } of writes) {
       const add = (rank: Rank, amount: bigint) => {
         const item = this.itemOf(this.storageOf(home, storage), this.services.node.item(given).key, rank)
         sums.set(item, (sums.get(item) ?? 0n) + amount)
-        item.taker = taker ?? item.taker
+        item.taker = machine ?? item.taker
       }
-      if (withdraw !== undefined) add(taker ? 'machines' : 'players', -wholeAmount(withdraw))
+      if (withdraw !== undefined) add(machine ? 'machines' : 'players', -wholeAmount(withdraw))
       else for (const rank of ['players', 'machines'] as const) add(rank, wholeAmount(deposit))
     }
     return Array.from(sums, ([item, amount]) => ({ item, amount }))

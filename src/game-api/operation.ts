@@ -27,7 +27,7 @@ export interface Changes {
   readonly acceptsFewer?: boolean
   /** How long an operation that borrows may wait. */
   readonly timeoutMs?: number
-  /** Set if a machine takes. Its name is unique only within the scope that the operation has. */
+  /** Set if a machine or a session takes. A machine's name is unique only within the scope that the operation has. */
   readonly taker?: Pick<WritesWanted, 'machine' | 'scope'> | undefined
 }
 

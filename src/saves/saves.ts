@@ -84,7 +84,9 @@ export class Saves {
       isEmbedded: (scope) => this.sessions.all.has(scope),
     })
     this.reconciler = new OfflineReconciler(parts, this, this.stop.signals.lendingEnds)
-    this.shareRelease = new ShareRelease(parts, this.reconciler, (scope) => this.sessions.all.get(scope))
+    this.shareRelease = new ShareRelease(parts, this.reconciler, this.remote, (scope) =>
+      this.sessions.all.get(scope),
+    )
     this.logins = new Logins(parts, this.#owner, this.#channel, this.#groups, this)
     parts.admission.watch(() => this.#admitStoresAgain())
   }

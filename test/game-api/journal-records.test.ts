@@ -8,6 +8,7 @@ const MARKS = [
   ['83184d68706c617965723a618185616d0709f501', {}],
   ['83184d68706c617965723a618186616d0709f50100', { stage: 'opening' }],
   ['83184d68706c617965723a618186616d0709f50101', { stage: 'open' }],
+  ['83184d68706c617965723a618187616d0709f50101f5', { stage: 'open', withholds: true }],
 ] as const
 const REQUESTS = [
   ['86185061670361648100627b7d', {}],
@@ -17,7 +18,7 @@ const REQUESTS = [
 const tupleOf = (hex: string) => decodeTuple(Buffer.from(hex, 'hex')) as Parameters<typeof marksFromTuple>[0]
 const hexOf = (bytes: Uint8Array) => Buffer.from(bytes).toString('hex')
 
-t.test('the stage of a session is an optional last field of its mark', async (t) => {
+t.test('the stage of a session, and whether it has shares, are optional last fields of its mark', async (t) => {
   for (const [hex, stage] of MARKS) {
     const mark = { text: 'm', at: 7, madeMs: 9, isKept: true, kind: 'managed', ...stage } as const
     const record = { scope: 'player:a', marks: [mark] }

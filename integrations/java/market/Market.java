@@ -90,7 +90,10 @@ public final class Market {
     }
 
     private void logIn(String name) {
-        InventorySession session = InventorySession.builder(mesh, Scope.player(name)).playerOptions().load(store, new Trader());
+        InventorySession session = InventorySession.builder(mesh, Scope.player(name))
+                .playerOptions()
+                .withholdUnsaved()
+                .load(store, new Trader());
         Stall stall = new Stall(mesh, name, session);
         session.ready().whenComplete((ready, failure) -> {
             if (failure != null) {

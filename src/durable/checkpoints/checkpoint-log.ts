@@ -27,6 +27,7 @@ import {
   type Mark,
   type MarkKind,
   marksFromTuple,
+  type RemoteFacts,
   type RemoteStage,
   type ScopeMarks,
 } from './scope-marks.js'
@@ -101,8 +102,10 @@ interface Kept {
  */
 export class CheckpointLog {
   readonly fence = new ScopeFence()
-  /** Undefined without the option `withholdUnsaved`. */
+  /** Undefined during the replay. */
   shares: Shares | undefined
+  /** Whether the sessions in the node's own process have shares, as with the option `withholdUnsaved`. */
+  withholdsEmbedded = false
   /** If set, it gets each operation of the journal by its number, even one that a save has made final. It is dropped after the replay. */
   replayed: Map<number, ReplayedOperation> | undefined
   /**
@@ -263,7 +266,8 @@ export class CheckpointLog {
   }
 
   /** Begins to keep `shares`. Call it after the replay, and before any rights can move. */
-  withholdUnsaved(names: ItemNames): void {
+  withholdUnsaved(names: ItemNames, { embedded = true } = {}): void {
+    this.withholdsEmbedded = embedded
     this.shares = new Shares(this, names)
   }
 
@@ -272,15 +276,17 @@ export class CheckpointLog {
     return this.shares && scope && scopeKeys(scope)[0]
   }
 
-  /** The moves of a session in the node's process that no stored save, seal or operator has made final, oldest first. */
+  /** The moves of a session with shares that no stored save, seal or operator has made final, oldest first. */
   unsavedMoves(scope: string): ScopedOperation[] {
-    return this.scopes.get(scope)?.changes ? this.since(scope, { at: this.unsavedFrom(scope) }) : []
+    const at = this.unsavedFrom(scope)
+    return at < this.next && this.scopes.get(scope)?.changes ? this.since(scope, { at }) : []
   }
 
-  /** Manual marks and games in other processes have no such moves, because the node could not hasten their saves. */
+  /** The node cannot hasten the save of a manual mark, nor that of a game in another process, which therefore has to ask for shares. */
   private unsavedFrom(scope: string): number {
     const { isRemote, marks } = this.scopes.get(scope) ?? {}
-    if (isRemote || marks?.at(-1)?.kind !== 'managed') return Number.POSITIVE_INFINITY
+    if (marks?.at(-1)?.kind !== 'managed') return Number.POSITIVE_INFINITY
+    if (!(isRemote ? marks.at(-1)!.withholds : this.withholdsEmbedded)) return Number.POSITIVE_INFINITY
     return Math.max(finalBelowOf(marks), marks.find(({ kind }) => kind === 'managed')!.at)
   }
 
@@ -335,7 +341,7 @@ export class CheckpointLog {
   beginning(
     { madeMs, scope, text }: MarkFacts,
     kind: MarkKind = 'manual',
-    stage?: RemoteStage,
+    remote?: RemoteFacts,
   ): ScopeMarks[] {
     const changed: ScopeMarks[] = []
     const room = MAX_SCOPES - (this.scopes.has(scope) ? 0 : 1)
@@ -353,7 +359,7 @@ export class CheckpointLog {
       isKept: true,
       kind,
       isOfThisRun: true,
-      ...(stage && { stage }),
+      ...remote,
     }
     changed.push({ scope, marks: [...marks, mark] })
     return changed

@@ -23,6 +23,9 @@ const KINDS: readonly MarkKind[] = ['manual', 'managed', 'sealed']
  */
 export type RemoteStage = 'opening' | 'open'
 
+/** What the mark of a session in another process says about it. */
+export type RemoteFacts = Pick<Mark, 'stage' | 'withholds'>
+
 /** The journal stores the position in this list, and nothing for a mark without such a session. */
 const STAGES: readonly RemoteStage[] = ['opening', 'open']
 
@@ -37,6 +40,8 @@ export interface Mark {
   readonly isKept: boolean
   readonly kind: MarkKind
   readonly stage?: RemoteStage | undefined
+  /** Whether the game in another process has asked to have this session's unsaved insertions withheld. It lasts as long as the stage. */
+  readonly withholds?: true
   /** The scope's operations below this number are never undone, because an operator has settled its save. */
   readonly finalBelow?: number
   /** Whether this process made the mark, and so has seen every operation since. The journal does not record it. */
@@ -56,13 +61,15 @@ export function finalBelowOf(marks: readonly Mark[]): number {
 }
 
 export function encodeMarks({ marks, scope }: ScopeMarks): Uint8Array {
-  const rows = marks.map(({ at, isKept, kind, madeMs, stage, text }) => [
+  const rows = marks.map(({ at, isKept, kind, madeMs, stage, text, withholds }) => [
     text,
     at,
     madeMs,
     isKept,
     KINDS.indexOf(kind),
     ...(stage ? [STAGES.indexOf(stage)] : []),
+    // Earlier versions skip this field, and withhold nothing of such a session.
+    ...(stage && withholds ? [true] : []),
   ])
   const finalBelow = finalBelowOf(marks)
   // Earlier versions would skip a further field and undo settled moves, whereas they refuse a record of an unknown type.
@@ -92,5 +99,6 @@ function markFromWire(value: WireValue): Mark {
     ...(fields[5] !== undefined && {
       stage: STAGES[expectUint(fields[5], 'checkpoints.stage', STAGES.length - 1)],
     }),
+    ...(expectBoolean(fields[6] ?? false, 'checkpoints.withholds') && { withholds: true as const }),
   }
 }

@@ -89,6 +89,12 @@ export const saveOperations = {
           'Opens a claimed save although its node does not answer, once that has been silent for timeoutMs and the login has waited for so long.',
         ),
       ),
+      withholdUnsaved: v.exactOptional(
+        described(
+          v.boolean(),
+          'Only this session can take its insertions until they are saved. It needs claimed, and a game that saves after every move, reports that in saves.attend, and polls saves.stranded.',
+        ),
+      ),
       ifStranded: v.exactOptional(
         described(
           v.boolean(),
@@ -201,6 +207,10 @@ export const saveOperations = {
         v.string(),
         'Sessions that are open. After listOpen, send all of them, in as many reports as that takes.',
       ),
+      stored: reported(
+        v.strictObject({ session: v.string(), position }),
+        'The saves of sessions with withholdUnsaved that have just been stored. Send them at once, since a take may be waiting. Each still needs saves.confirm.',
+      ),
       failing: reported(
         v.strictObject({
           session: v.string(),
@@ -244,10 +254,11 @@ export const saveOperations = {
         ),
       ),
     },
-    run({ ended = [], failing = [], held, holder, open }, { core, node }) {
+    run({ ended = [], failing = [], held, holder, open, stored: saved = [] }, { core, node }) {
       const { remote } = node.saves
       const recalled = remote.attend(holder, ended, failing, open)
       if (!recalled) throw fencedInstance(holder.client)
+      for (const { position, session } of saved) remote.stored(session, position)
       const stored = held?.stored?.map((session) => remote.scopeOf(session)) ?? []
       const report = held && { id: held.id, stored, isStoring: held.storing }
       return {
@@ -295,7 +306,10 @@ export const saveOperations = {
           ),
         }),
       ),
-      awaited: described(v.boolean(), 'Whether a backup or a departure is waiting for them.'),
+      awaited: described(
+        v.boolean(),
+        'Whether a backup or a departure is waiting for them, or one of them locks items.',
+      ),
     },
     async run({ holder, skipped = [] }, { node }) {
       const { games, stranded } = node.saves.remote
@@ -303,7 +317,7 @@ export const saveOperations = {
       const named = await stranded.next(holder, skipped)
       return {
         saves: named.map((save) => ({ ...save, scope: scopeOfKey(save.scope) })),
-        awaited: stranded.isAwaited,
+        awaited: stranded.isAwaited || named.some(({ scope }) => stranded.locksItems(scope)),
       }
     },
   }),

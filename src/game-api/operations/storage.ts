@@ -114,7 +114,7 @@ export const storageOperations = {
     borrows: true,
     changes(input, { node, storage }) {
       const writes = [{ item: readItem(input.item, node), withdraw: wholeOf(input.amount) }]
-      const taker = machineOf(input, node)
+      const taker = waiterOf(input, node)
       return { storage: storage(input), writes, acceptsFewer: true, timeoutMs: input.timeoutMs, taker }
     },
     run(input, { node, storage }) {
@@ -167,6 +167,7 @@ export const storageOperations = {
       storage: storage(input),
       writes: writesOf(input.writes, node),
       timeoutMs: input.timeoutMs,
+      taker: waiterOf(input, node),
     }),
     run(input, { node, storage }) {
       storage(input).batch(writesOf(input.writes, node), callerOf(input))
@@ -183,7 +184,12 @@ export const storageOperations = {
     borrows: true,
     changes(input, services) {
       const writes = tradeOf(input, services).withdrawals
-      return { storage: services.storage(input), writes, timeoutMs: input.timeoutMs }
+      return {
+        storage: services.storage(input),
+        writes,
+        timeoutMs: input.timeoutMs,
+        taker: waiterOf(input, services.node),
+      }
     },
     run(input, services) {
       tradeOf(input, services).commit(callerOf(input))
@@ -338,12 +344,12 @@ function takerOf({ by, machine, scope }: TryWithdrawOptions): TryWithdrawOptions
   return { by, machine, scope } as TryWithdrawOptions
 }
 
-/** A wait has to name the machine as its take will, with the scope of the session. */
-function machineOf(
+/** A wait has to name the machine and the session as its take will, because each may have items that others cannot get. */
+function waiterOf(
   { machine, scope, session }: TryWithdrawOptions & { readonly session?: string },
   { saves }: MeshNode,
 ): Changes['taker'] {
-  if (machine === undefined) return undefined
+  if (machine === undefined && session === undefined) return undefined
   return { machine, scope: session === undefined ? scope : scopeOfKey(saves.remote.scopeOf(session)) }
 }
 

@@ -1,7 +1,7 @@
 import type { JournalPosition } from '../../base/model/brand.js'
 import { changeMarks } from '../../durable/checkpoints/change-marks.js'
 import { MARK_RANDOM_BYTES, type MarkFacts, markText, restoreTag } from '../../durable/checkpoints/mark.js'
-import type { MarkKind, RemoteStage } from '../../durable/checkpoints/scope-marks.js'
+import type { MarkKind, RemoteFacts } from '../../durable/checkpoints/scope-marks.js'
 import type { CheckpointParts } from './checkpoint-parts.js'
 
 /** A mark that has been appended to the journal. */
@@ -29,7 +29,7 @@ export function beginMark(
   parts: CheckpointParts,
   scope: string,
   kind: MarkKind,
-  stage?: RemoteStage,
+  remote?: RemoteFacts,
 ): NewMark {
   const { host, journal, log, openGroups, recorder, whenDurable } = parts
   host.requireWritable()
@@ -37,7 +37,7 @@ export function beginMark(
   // Writes that a flush has already taken precede the mark in the journal; the others have to be awaited separately.
   const earlier = openGroups()
   const linesSynced = recorder?.linesSoFar()
-  const position: JournalPosition = changeMarks(journal, log.beginning(facts, kind, stage))
+  const position: JournalPosition = changeMarks(journal, log.beginning(facts, kind, remote))
   host.environment.probe?.markBegun?.({ mark: facts.text, position })
   return {
     facts,

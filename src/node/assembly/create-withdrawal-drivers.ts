@@ -14,7 +14,7 @@ import type { NodeParts } from './node-parts.js'
 
 /** Creates the withdrawal drivers and connects them to the node's state and its view of the mesh. */
 export function createWithdrawalDrivers(parts: NodeParts, presence: Presence): WithdrawalDrivers {
-  if (parts.config.withholdUnsaved) parts.durableState.checkpoints.withholdUnsaved(parts.names)
+  parts.durableState.checkpoints.withholdUnsaved(parts.names, { embedded: parts.config.withholdUnsaved })
   return new WithdrawalDrivers(driverOptions(parts, presence))
 }
 

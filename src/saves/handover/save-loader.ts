@@ -351,10 +351,10 @@ export class SaveLoader {
    * its former rights (invariant W7), so the items would stay in their storages for good. An insertion that the session
    * has taken back counts too, because the undo of that take returns the items first.
    */
-  private needsPeer({ checkpoint, kind }: SaveMark): boolean {
+  private needsPeer(mark: SaveMark): boolean {
     const { isCertain, log } = this.parts
-    if (!log.shares || kind !== 'embedded' || isCertain() || !log.hasMark(checkpoint)) return false
-    const { at } = log.require(checkpoint)
+    if (isCertain() || !log.hasMark(mark.checkpoint)) return false
+    const at = mark.kind === 'remote' ? mark.position : log.require(mark.checkpoint).at
     return log
       .unsavedMoves(this.scope)
       .some(

@@ -3,6 +3,7 @@ import { pause } from '../../base/util/deadline.js'
 import { nextTurn } from '../../base/util/next-turn.js'
 import { remember } from '../../base/util/remember.js'
 import type { LockedShare, ShareSaves, Urgency } from '../../durable/checkpoints/core/share-view.js'
+import type { RemoteSessions } from '../remote/remote-sessions.js'
 import type { SaveParts } from '../save-parts.js'
 import type { SessionDriver } from '../session/session-driver.js'
 import type { OfflineReconciler } from './offline-reconciler.js'
@@ -18,7 +19,8 @@ const MAX_FAILURES = 4_096
  * yet saved, which nobody else may take.
  *
  * An open session is asked to save. A save without a session is loaded through the `open` that the game has *lent* to
- * the library, which undoes the insertions, because its player may never return.
+ * the library, which undoes the insertions, because its player may never return. A game in another process does both
+ * by itself: it saves after every move, and reconciles the saves that the node names as stranded.
  */
 export class ShareRelease implements ShareSaves {
   /**
@@ -36,6 +38,7 @@ export class ShareRelease implements ShareSaves {
   constructor(
     private readonly parts: Pick<SaveParts, 'host' | 'log'>,
     private readonly reconciler: OfflineReconciler,
+    private readonly remote: Pick<RemoteSessions, 'games' | 'stranded'>,
     private readonly sessionOf: (scope: string) => SessionDriver | undefined,
   ) {
     if (parts.log.shares) parts.log.shares.saves = this
@@ -44,6 +47,7 @@ export class ShareRelease implements ShareSaves {
   hasten(scope: string, urgency: Urgency): boolean {
     const session = this.sessionOf(scope)
     if (session) return session.hasten(urgency)
+    if (this.isRemote(scope)) return this.remote.games.isSaving(scope)
     if (this.mayLoad(scope)) {
       this.loading.add(scope)
       this.load(scope)
@@ -71,6 +75,7 @@ export class ShareRelease implements ShareSaves {
   }
 
   isFailing(scope: string): boolean {
+    if (this.isRemote(scope)) return !this.remote.games.isSaving(scope)
     return this.failures.has(scope) || this.sessionOf(scope)?.failures.isFailing === true
   }
 
@@ -88,9 +93,16 @@ export class ShareRelease implements ShareSaves {
    * session reconciles it.
    */
   get locked(): LockedShare[] {
-    return [...this.failures]
+    const ofEmbedded = [...this.failures]
       .filter(([scope, { error }]) => this.parts.log.shares?.has(scope) && !(error instanceof SaveInUseError))
       .map(([scope, { error }]) => ({ scope, cause: String(error) }))
+    const { scopes = [] } = this.remote.stranded.neglected ?? {}
+    const ofRemote = scopes.filter((scope) => this.isRemote(scope) && this.parts.log.shares?.has(scope))
+    return [...ofEmbedded, ...ofRemote.map((scope) => ({ scope, cause: 'no game is reconciling it' }))]
+  }
+
+  private isRemote(scope: string): boolean {
+    return this.parts.log.newestMark(scope)?.withholds === true
   }
 
   private mayLoad(scope: string): boolean {

@@ -14,6 +14,9 @@ const MAX_GAMES = 64
 /** A game that has not repeated its report for this long counts as ended, and so do its failing sessions. */
 const REPORT_KEPT_MS = 30_000
 
+/** A game reports several times a second, so no take waits for the save of one that has been silent for this long. */
+const SILENT_MS = 2_000
+
 export interface GameReport {
   /** The sessions that are over and will write nothing more. */
   readonly ended: readonly SaveMark[]
@@ -115,6 +118,15 @@ export class RemoteGames {
       return false
     if (!this.attends(game) || this.nowMs() - game.heardMs < REPORT_KEPT_MS) return true
     return mark.stage === 'open' && this.reportOf(game) !== undefined
+  }
+
+  /** Whether the session's next save can be expected soon: its game is heard from, and reports no failure of it. */
+  isSaving(scope: string): boolean {
+    if (!this.isPlayed(scope)) return false
+    const game = this.sessionClients.get(scope)!
+    const report = this.reportOf(game)
+    const heardMs = Math.max(game.heardMs, report ? report.untilMs - REPORT_KEPT_MS : game.heardMs)
+    return this.nowMs() - heardMs < SILENT_MS && !report?.failing.some((lag) => lag.scope === scope)
   }
 
   private isPlayedWithStore(scope: string): boolean {

@@ -16,6 +16,7 @@ import {
   SaveInUseError,
   SaveUnverifiableError,
   ScopeClosedError,
+  SiloMeshError,
 } from '../../base/model/errors.js'
 import { onAbort } from '../../base/util/abort.js'
 import { holdsWithin, pause } from '../../base/util/deadline.js'
@@ -71,6 +72,8 @@ export interface RemoteOpenOptions {
   readonly claimed?: boolean | undefined
   /** How long the owner of a claimed save may be silent before its mark is carried instead. */
   readonly takeOverAfterMs?: number | undefined
+  /** Nobody else may take the session's insertions until the game has stored them. It needs `claimed`. */
+  readonly withholdUnsaved?: boolean | undefined
   /** The game only reconciles the save, and must not end the session of a login. */
   readonly ifStranded?: boolean | undefined
   readonly timeoutMs: number
@@ -256,6 +259,10 @@ export class RemoteSessions {
       throw new InvalidArgumentError(
         'takeOverAfterMs needs claimed, because only a new revision in the store fences an absent server',
       )
+    if (options.withholdUnsaved && !options.claimed)
+      throw new InvalidArgumentError(
+        'withholdUnsaved needs claimed, because only a game with a store can save at once, and undo the insertions of a player who never returns',
+      )
     this.parts.host.requireWritable()
     this.parts.requireAccepted()
     if (this.registry.isEmbedded(key))
@@ -303,6 +310,23 @@ export class RemoteSessions {
     if (!replaced) return
     outdated.replaced(replaced.save, replaced.isUnchanged ? first : undefined)
     void this.channel.ask({ step: 'release', mark: replaced.save, offset: 0 })
+  }
+
+  /**
+   * Frees the shares in a stored save ahead of its `confirm`, which may be queued behind a take that waits for them. Whatever keeps
+   * this from working is left for that confirmation to report.
+   */
+  stored(session: string, position: number): void {
+    const { host, journal, log } = this.parts
+    try {
+      const { checkpoint } = this.parse(session)
+      const mark = this.requireLive(checkpoint)
+      if (!mark.withholds || stateOf(mark) !== 'open' || position <= mark.at) return
+      host.requireWritable()
+      changeMarks(journal, [log.advancing(checkpoint, position, 'open')])
+    } catch (error) {
+      if (!(error instanceof SiloMeshError)) throw error
+    }
   }
 
   /**
@@ -410,13 +434,17 @@ export class RemoteSessions {
     return this.begin(scope, loaded, options)
   }
 
-  private begin(scope: string, loaded: Loaded, { claimed = false }: RemoteOpenOptions): RemoteSession {
+  private begin(scope: string, loaded: Loaded, options: RemoteOpenOptions): RemoteSession {
+    const { claimed = false, withholdUnsaved } = options
     const { corrections, handedOver } = loaded
     const { log, serverId } = this.parts
     // Until the game confirms a save, the resumed mark may not be on its disk, so moves must wait.
     const isConfirmed = loaded.how === 'resumed' && stateOf(loaded.mark) !== 'opening'
     const stage = stageAfter('loading', isConfirmed ? 'resumed' : 'loaded')
-    const { facts } = beginMark(this.parts, scope, 'managed', stage)
+    const { facts } = beginMark(this.parts, scope, 'managed', {
+      stage,
+      ...(withholdUnsaved && { withholds: true }),
+    })
     const mark = log.require(facts)
     if (handedOver)
       this.replaced.set(mark, {

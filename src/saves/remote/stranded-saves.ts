@@ -115,7 +115,11 @@ export class StrandedSaves {
       const skip = skipped.get(scope)
       return !skip || nowMs >= skip.retryAtMs || this.endedSession(skip) !== undefined
     })
-    const movesFirst = new Set([...due.filter((scope) => log.hasMoves(scope)), ...due])
+    const movesFirst = new Set([
+      ...due.filter((scope) => this.locksItems(scope)),
+      ...due.filter((scope) => log.hasMoves(scope)),
+      ...due,
+    ])
     const named = [...movesFirst].slice(0, MAX_SAVES_PER_ANSWER).map((scope) => ({
       scope,
       checkpoint: log.newestMark(scope)!.text,
@@ -139,6 +143,11 @@ export class StrandedSaves {
     if (newest?.text !== checkpoint || !this.has(scope) || this.registry.isReconciling(scope)) return
     // Unlike a closed mark, a sealed one says nothing about the position at which its session has ended.
     changeMarks(journal, [{ scope, marks: [{ ...newest, kind: 'sealed', stage: undefined, isKept: false }] }])
+  }
+
+  /** Whether the save's unsaved insertions are withheld from others until it is reconciled. */
+  locksItems(scope: string): boolean {
+    return this.parts.log.shares?.has(scope) === true
   }
 
   /** Whether the lenders should hurry. */

@@ -67,7 +67,7 @@ export class Logins {
         'open a session without take-over, whose save would need an operator once the server is gone',
         'Pass PLAYER_OPTIONS, or set takeOverAfterMs',
       )
-    if (this.parts.log.shares && !reconciler.open) throw notLentError()
+    if (this.parts.log.withholdsEmbedded && !reconciler.open) throw notLentError()
     if (checked.inventory) this.warnOfMemory()
     if ('player' in scope) {
       this.hasOpenedPlayer = true

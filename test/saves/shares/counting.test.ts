@@ -14,7 +14,7 @@ function undoLog() {
   let marks = 0
   function mark(kind: MarkKind = 'managed', stage?: RemoteStage) {
     const facts = { scope, madeMs: ++marks, text: `mark ${marks}` }
-    for (const change of log.beginning(facts, kind, stage)) log.apply(change)
+    for (const change of log.beginning(facts, kind, { stage })) log.apply(change)
     return facts
   }
   const move = (net: number) =>

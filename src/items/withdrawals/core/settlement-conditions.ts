@@ -7,7 +7,7 @@ import type { EntryRow } from '../../../state/model/rows.js'
  * change takes effect by the next tick.
  */
 export interface SettlementConditions {
-  /** Undefined without the option `withholdUnsaved`. */
+  /** Without it, no rights are withheld. */
   readonly shares?: ShareView | undefined
   /** Undefined without the option `rationScarceItems`. */
   readonly rationing?: RationingConditions | undefined

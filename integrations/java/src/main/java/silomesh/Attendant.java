@@ -11,13 +11,15 @@ import java.util.Set;
 
 /**
  * Asks the node which sessions a login elsewhere is waiting for and whether a backup holds them or the server leaves, and
- * tells it whose saves fail. Its thread runs only while there are sessions to attend to, and its requests have no number, so
- * they neither wait for moves nor reach the journal.
+ * tells it whose saves fail and which have been stored. Its thread runs only while there are sessions to attend to, and its
+ * requests have no number, so they never wait behind a take, which may itself be waiting for one of those saves.
  */
 final class Attendant {
     private static final long ASK_EVERY_MS = 250;
     /** Players wait during a hold. */
     private static final long ASK_IN_HOLD_MS = 10;
+    /** However many saves are stored, reports keep this distance. */
+    private static final long SHORTEST_PAUSE_MS = 5;
     /** A node of 0.4.0 refuses the request until it is upgraded. */
     private static final long AFTER_REFUSAL_MS = 5_000;
     /** The node's limit on a list, and few enough for its limit on a request. */
@@ -31,6 +33,9 @@ final class Attendant {
     private final Map<String, Saver> savers = new HashMap<>();
     /** The marks of sessions that have ended with their save still open, until the node knows that. */
     private final Set<String> ended = new LinkedHashSet<>();
+    /** By mark, the position of the latest save that withheld insertions are waiting for, until the next report. */
+    private final Map<String, Long> stored = new HashMap<>();
+    private boolean hasNews;
     /** The marks of open sessions that the node has asked for and not got yet, or null. */
     private List<String> unlisted;
     private boolean isRunning;
@@ -68,18 +73,41 @@ final class Attendant {
         }
     }
 
+    /** A save that finds no room here, or whose report is lost, frees its insertions with its confirmation instead. */
+    synchronized void stored(String mark, long position) {
+        if (isRunning && stored.size() < MOST_ENDED) {
+            stored.merge(mark, position, Math::max);
+            hurry();
+        }
+    }
+
+    /** Sends the next report without the usual pause. */
+    synchronized void hurry() {
+        hasNews = true;
+        notifyAll();
+    }
+
     private void run() {
         try {
             do {
-                Thread.sleep(hold == null || hold.isOver() ? ASK_EVERY_MS : ASK_IN_HOLD_MS);
+                Thread.sleep(SHORTEST_PAUSE_MS);
+                awaitNews((hold == null || hold.isOver() ? ASK_EVERY_MS : ASK_IN_HOLD_MS) - SHORTEST_PAUSE_MS);
             } while (!stopsIfIdle() && attend());
         } catch (InterruptedException closed) {
             // The client closes the sessions itself.
         }
     }
 
+    private synchronized void awaitNews(long mostMs) throws InterruptedException {
+        if (!hasNews) {
+            wait(mostMs);
+        }
+        hasNews = false;
+    }
+
     private synchronized boolean stopsIfIdle() {
-        isRunning = !savers.isEmpty() || !ended.isEmpty() || hasReportedFailures || hold != null && !hold.isOver();
+        isRunning = !savers.isEmpty() || !ended.isEmpty() || !stored.isEmpty() || hasReportedFailures
+                || hold != null && !hold.isOver();
         return !isRunning;
     }
 
@@ -87,8 +115,11 @@ final class Attendant {
     private boolean attend() throws InterruptedException {
         List<String> over;
         List<Map<String, Object>> failing = new ArrayList<>();
+        List<Map<String, Object>> saved = new ArrayList<>();
         synchronized (this) {
             over = List.copyOf(ended);
+            stored.forEach((mark, position) -> saved.add(Json.fields("session", mark, "position", position)));
+            stored.clear();
             savers.forEach((mark, saver) -> saver.describeFailure(mark).ifPresent(failing::add));
         }
         Map<String, Object> held = hold == null || hold.isOver() ? null : hold.report();
@@ -98,6 +129,7 @@ final class Attendant {
                 "holder", holder,
                 "ended", over,
                 "open", open,
+                "stored", saved.isEmpty() ? null : saved,
                 "held", held,
                 "failing", failing.subList(0, Math.min(failing.size(), MOST_FAILING)));
         try {

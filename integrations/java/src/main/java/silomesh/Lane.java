@@ -38,6 +38,16 @@ final class Lane {
         default void book(Map<String, Object> result, SiloMeshException failure) {}
 
         void complete(Map<String, Object> result, SiloMeshException failure);
+
+        /** Where the call inserts items that others get only after a save. */
+        default List<UnansweredInsertions.Place> withheld() {
+            return List.of();
+        }
+
+        /** Which items the call takes, or null if that is not known. */
+        default List<UnansweredInsertions.Place> awaited() {
+            return null;
+        }
     }
 
     /** Without a session, the outcome goes to the client's executor. */
@@ -162,13 +172,16 @@ final class Lane {
             }
         }
         List<Call> calls = new ArrayList<>();
+        UnansweredInsertions insertions = new UnansweredInsertions();
         long characters = 0;
         while (flushed > 0 && calls.size() < MOST_OPERATIONS) {
             String operation = waiting.element().operation();
             characters += operation.length() + 1;
-            if (characters > MOST_CHARACTERS && !calls.isEmpty()) {
+            Receiver receiver = waiting.element().receiver();
+            if (characters > MOST_CHARACTERS && !calls.isEmpty() || insertions.mayHoldUp(operation, receiver)) {
                 break;
             }
+            insertions.add(receiver);
             calls.add(waiting.remove());
             flushed--;
             // The node takes no write after a reconciliation in the same request.

@@ -28,7 +28,7 @@ abstract class Saver {
     /** The reconciliations that the inventory contains and the stored save lacks. */
     private final List<Map<String, Object>> unsaved = new ArrayList<>();
     /** Null unless it watches over this session. */
-    private Attendant attendant;
+    private volatile Attendant attendant;
     private volatile Lag lag;
     private volatile Long recalledNanos;
     private volatile boolean isDeparting;
@@ -133,7 +133,11 @@ abstract class Saver {
 
     /** Tells the node, and at intervals the game, which could otherwise spin by saving again from its listener. */
     final void failed(Throwable cause) {
+        boolean isNews = lag == null;
         lag = new Lag(Json.shortened("saving fails with " + cause, LONGEST_PROBLEM), unsavedNanos());
+        if (isNews && attendant != null && session.options().withholdsUnsaved()) {
+            attendant.hurry();
+        }
         if (failures == 0 || System.nanoTime() - toldNanos >= TimeUnit.MILLISECONDS.toNanos(REPORT_EVERY_MS)) {
             tell(cause);
         }
@@ -199,6 +203,13 @@ abstract class Saver {
             if (attendant != null) {
                 attendant.add(kept.mark(), this);
             }
+        }
+    }
+
+    /** Tells the node at once that a save with this stamp is stored. Any thread may call it. */
+    final void announce(Stamp stored) {
+        if (attendant != null) {
+            attendant.stored(stored.mark(), stored.position());
         }
     }
 

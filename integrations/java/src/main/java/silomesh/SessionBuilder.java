@@ -17,6 +17,7 @@ public final class SessionBuilder {
             Executor executor,
             boolean accepts,
             boolean refusesOutdated,
+            boolean withholdsUnsaved,
             Duration takeOverAfter,
             Duration takeOverSilentAfter,
             Duration autosaveEvery,
@@ -29,6 +30,7 @@ public final class SessionBuilder {
     private Executor executor;
     private boolean accepts;
     private boolean refusesOutdated;
+    private boolean withholdsUnsaved;
     private Duration takeOverAfter;
     private Duration takeOverSilentAfter;
     private Duration autosaveEvery;
@@ -68,6 +70,17 @@ public final class SessionBuilder {
     public SessionBuilder playerOptions() {
         return takeOverAfter(Duration.ofSeconds(2)).takeOverSilentAfter(Duration.ofMinutes(1)).refuseOutdated()
                 .autosaveEvery(Duration.ofSeconds(5));
+    }
+
+    /**
+     * Lets nobody else take what this session inserts until its save is stored, so that a player who makes the state unsaveable
+     * cannot double items through a storage. A take waits for that save. If the state is still refused after ten seconds, a session
+     * with unsaved moves ends with {@code SAVE_STATE_REFUSED}, and they are undone. It needs {@link #load}, an earlier call of
+     * {@link SiloMeshClient#lendStore}, and a node of 0.10.0 or later.
+     */
+    public SessionBuilder withholdUnsaved() {
+        withholdsUnsaved = true;
+        return this;
     }
 
     /** Takes a save as it is if it can never be reconciled. See {@link InventorySession#accept}. */
@@ -136,6 +149,9 @@ public final class SessionBuilder {
         if (takeOverAfter != null || autosaveEvery != null) {
             throw new IllegalStateException("takeOverAfter and autosaveEvery need a SaveStore; use load, not open");
         }
+        if (withholdsUnsaved) {
+            throw new IllegalStateException("withholdUnsaved needs a SaveStore, since an engine saves too late; use load, not open");
+        }
         return begin(inventory, context -> new EngineSaver(context, inventory, stamp));
     }
 
@@ -151,6 +167,10 @@ public final class SessionBuilder {
      */
     public InventorySession load(SaveStore store, StoredInventory inventory) {
         Objects.requireNonNull(store);
+        if (withholdsUnsaved && !client.hasLentStore()) {
+            throw new IllegalStateException("withholdUnsaved needs mesh.lendStore(store) before the first login, or the"
+                    + " insertions of a player who never returns would stay locked");
+        }
         return begin(inventory, context -> new StoreSaver(context, inventory, store));
     }
 
@@ -158,8 +178,8 @@ public final class SessionBuilder {
         if (takeOverSilentAfter != null && (takeOverAfter == null || takeOverSilentAfter.compareTo(takeOverAfter) < 0)) {
             throw new IllegalStateException("takeOverSilentAfter needs takeOverAfter, and must not be shorter than that");
         }
-        Options options = new Options(executor, accepts, refusesOutdated, takeOverAfter, takeOverSilentAfter, autosaveEvery,
-                isGameThread, onReconciled, onSaveFailed);
+        Options options = new Options(executor, accepts, refusesOutdated, withholdsUnsaved, takeOverAfter, takeOverSilentAfter,
+                autosaveEvery, isGameThread, onReconciled, onSaveFailed);
         return new InventorySession(client, scope, options, Objects.requireNonNull(inventory), saver).begin();
     }
 

@@ -214,6 +214,11 @@ public final class SiloMeshClient implements SyncProvider, AutoCloseable {
         }
     }
 
+    /** Whether {@link #lendStore} has been called, which {@link SessionBuilder#withholdUnsaved} needs. */
+    public synchronized boolean hasLentStore() {
+        return lentStore != null;
+    }
+
     /** Sends the calls so far as one request. Call it at the end of each tick; otherwise calls go out after 50 ms. */
     public void flush() {
         Connection current = connection;
@@ -522,6 +527,11 @@ public final class SiloMeshClient implements SyncProvider, AutoCloseable {
     /** Whether the node accepts the name of a machine. An older one rations nothing, so it can do without. */
     boolean knowsMachines() {
         return knowsMachines;
+    }
+
+    /** Whether the node is too old to withhold a session's insertions, which came in the same version as machines. */
+    boolean cannotWithhold() {
+        return connection != null && !knowsMachines;
     }
 
     static boolean knowsMachines(String version) {

@@ -23,6 +23,8 @@ final class StoreSaver extends Saver {
     private final StoreWriter writer;
     private final Outflow outflow;
     private final Duration takeOverAfter;
+    private final boolean withholds;
+    private final RefusedState refused = new RefusedState();
     private byte[] loadedState;
     private Stamp loadedStamp;
     private boolean hasOustedGame;
@@ -54,6 +56,7 @@ final class StoreSaver extends Saver {
         this.writer = new StoreWriter(this.store, session, this::sinceRecall);
         this.outflow = new Outflow(inventory);
         this.takeOverAfter = session.options().takeOverAfter();
+        this.withholds = session.options().withholdsUnsaved();
     }
 
     @Override
@@ -63,6 +66,9 @@ final class StoreSaver extends Saver {
 
     @Override
     void load(BiConsumer<Stamp, Map<String, Object>> open) {
+        if (withholds && session.client().cannotWithhold()) {
+            throw SiloMeshException.refused("CONFIG_INVALID", "withholdUnsaved needs a node of 0.10.0 or later; upgrade that first");
+        }
         Long silentMs = takeOverAfter == null ? null : OWNER_SILENT_MS;
         StoreClaim claiming = new StoreClaim(session, store);
         CompletableFuture<SaveStore.Save> claim = claiming.run();
@@ -71,7 +77,8 @@ final class StoreSaver extends Saver {
             hasOustedGame = claiming.hasOustedGame();
             writer.claimed(save);
             loadedStamp = Stamp.parse(save.stamp());
-            open.accept(loadedStamp, Json.fields("claimed", true, "takeOverAfterMs", silentMs));
+            open.accept(loadedStamp, Json.fields(
+                    "claimed", true, "takeOverAfterMs", silentMs, "withholdUnsaved", withholds ? true : null));
         })), session.thread());
     }
 
@@ -226,10 +233,15 @@ final class StoreSaver extends Saver {
             state = inventory.snapshot().clone();
             balance = outflow.capture(state, kept);
         } catch (RuntimeException | Error failure) {
+            refused.snapshotFailed(failure);
             written = CompletableFuture.failedFuture(failure);
             return written;
         }
         CompletableFuture<?> write = writer.write(state, stamp(), replicated());
+        if (withholds && unsavedNanos() != null) {
+            Stamp contained = kept;
+            write.thenRun(() -> announce(contained));
+        }
         sent = balance;
         hasLastSnapshot = !isLive;
         if (uncapturedNanos != null) {
@@ -240,6 +252,7 @@ final class StoreSaver extends Saver {
         write.whenCompleteAsync((done, failure) -> {
             if (failure == null) {
                 outflow.stored(balance);
+                refused.stored();
             }
             session.endIfFailed(write);
             capturedNanos.remove(write);
@@ -299,6 +312,9 @@ final class StoreSaver extends Saver {
         if (writer.tail().isDone()) {
             if (written.isCompletedExceptionally() && session.isLive().getAsBoolean()) {
                 save();
+                if (written.isCompletedExceptionally() && locksItems()) {
+                    refused.overdue(session.scope()).ifPresent(session.end());
+                }
             }
             return;
         }
@@ -308,6 +324,10 @@ final class StoreSaver extends Saver {
             return;
         }
         failed(problem);
+        refused.writeFailed(problem);
+        if (locksItems()) {
+            refused.overdue(session.scope()).ifPresent(writer::giveUp);
+        }
         if (session.isLive().getAsBoolean()) {
             try {
                 writer.refresh(inventory.snapshot().clone(), stamp());
@@ -315,6 +335,11 @@ final class StoreSaver extends Saver {
                 // The writer goes on with the previous snapshot, and the next save reports this failure.
             }
         }
+    }
+
+    /** Whether the node may be withholding insertions of this session. A logout with moves in flight never hears of them. */
+    private boolean locksItems() {
+        return withholds && (unsavedNanos() != null || !session.isLive().getAsBoolean() && !kept.isClosed());
     }
 
     /** A login that cannot reach this game sees by these saves that it is not silent. */

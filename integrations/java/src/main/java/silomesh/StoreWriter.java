@@ -30,6 +30,8 @@ final class StoreWriter {
     private final CompletableFuture<Void> delayed = new CompletableFuture<>();
     private volatile SiloMeshException failure;
     private volatile long progressNanos;
+    /** Null unless the attempts are to end with this failure. */
+    private volatile SiloMeshException givenUp;
     /** The newest write. Once one has failed, all later ones do. */
     private CompletableFuture<Void> tail = CompletableFuture.completedFuture(null);
     private boolean isTailWaiting;
@@ -81,6 +83,11 @@ final class StoreWriter {
         newest = new Snapshot(state, stamp);
     }
 
+    /** Fails the write that is under way, and so all later ones, if the store refuses it once more. */
+    void giveUp(SiloMeshException reason) {
+        givenUp = reason;
+    }
+
     /** Ends with the newest write. */
     synchronized CompletableFuture<Void> tail() {
         return tail;
@@ -129,6 +136,7 @@ final class StoreWriter {
             }
             written = snapshot;
             failure = null;
+            givenUp = null;
             progressNanos = System.nanoTime();
             return Optional.of(snapshot);
         }
@@ -170,6 +178,9 @@ final class StoreWriter {
         /** A login gives up in the end, whereas a session and its logout outlast any absence of the store. */
         private void tolerate(SiloMeshException cause, Snapshot snapshot) {
             failure = cause;
+            if (givenUp != null) {
+                throw givenUp;
+            }
             if (hasSaved() && session.isLive().getAsBoolean()) {
                 liveNanos = System.nanoTime();
             } else if (System.nanoTime() - liveNanos > store.threads().patience().toNanos()) {

@@ -16,6 +16,7 @@ final class Messages {
             case "SAVE_OWNER_UNAVAILABLE" -> "Your previous server still has your inventory. Please try again in a minute.";
             case "SAVE_UNVERIFIABLE", "SAVE_OWNER_RETIRED", "SAVE_DAMAGED" ->
                 "Your inventory cannot be loaded. Please tell the owner of this server.";
+            case "SAVE_STATE_REFUSED" -> "Your inventory could not be saved, so you continue from your last save.";
             case "LINK_REFUSED" -> REFUSED;
             default -> "Your inventory is not available here. Please log in again.";
         };

@@ -32,6 +32,7 @@ import net.minestom.server.timer.TaskSchedule;
 import silomesh.InventorySession;
 import silomesh.SaveStore;
 import silomesh.Scope;
+import silomesh.SessionBuilder;
 import silomesh.SiloMeshClient;
 import silomesh.StorageView;
 
@@ -133,7 +134,7 @@ public final class Vault implements AutoCloseable {
         }
         PlayerItems own = new PlayerItems(player.getInventory(), starterKit, () -> leave(player));
         // The player's scheduler follows the player to the thread of any instance.
-        InventorySession session = InventorySession.builder(mesh, scopeOf(player))
+        SessionBuilder builder = InventorySession.builder(mesh, scopeOf(player))
                 .executor(player.scheduler())
                 .requireThread(() -> isOnThreadOf(player))
                 .playerOptions()
@@ -143,8 +144,9 @@ public final class Vault implements AutoCloseable {
                     if (failure.failures() == 1 && !failure.isLast()) {
                         player.sendMessage("Your inventory cannot be saved at the moment.");
                     }
-                })
-                .load(store, own);
+                });
+        // Only a lent store lets the client undo the insertions of a player who never returns.
+        InventorySession session = (mesh.hasLentStore() ? builder.withholdUnsaved() : builder).load(store, own);
         items.put(player, own);
         sessions.put(player, session);
         session.ready().thenRun(() -> welcome(player, session, own));

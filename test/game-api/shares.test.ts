@@ -1,0 +1,85 @@
+import t, { type Test } from 'tap'
+import type { MeshNode } from '../../src/node/mesh-node.js'
+import { TestMesh } from '../../src/testing/test-mesh.js'
+import { gameOf, type Json, move } from './virtual-game.js'
+
+const holder = { client: 'game', instance: 'first' }
+const scope = { player: 'ann' }
+const WITHHELD = { claimed: true, withholdUnsaved: true }
+
+/** Ann has inserted ten gems on server a, and has not saved them. */
+async function unsavedGems(t: Test, options: object = WITHHELD) {
+  const mesh = new TestMesh()
+  t.teardown(() => mesh.stop())
+  const [b, a] = [await mesh.start('b'), await mesh.start('a')]
+  await mesh.pass(5_000)
+  const game = gameOf(mesh, a)
+  await mesh.passUntil(game.runner.claim(holder.client, holder.instance))
+  const { mark, position: saved } = await game.call({ op: 'saves.open', scope, ...options })
+  await game.call({ op: 'saves.confirm', session: mark, position: saved })
+  const { position } = await game.call(move('insert', 'gem', 10, { session: mark }))
+  await mesh.pass(100)
+  const attend = (report: object) => game.send({ operations: [{ op: 'saves.attend', holder, ...report }] })
+  const take = (node: MeshNode) => node.storage('vault').take('gem', 10, { timeoutMs: 60_000 })
+  return { mesh, a, b, game, mark, saved, position, attend, take }
+}
+
+t.test('a take waits for the save, whose report passes the requests that are queued', async (t) => {
+  const { attend, game, mark, mesh, position } = await unsavedGems(t)
+  const taking = game.call(move('take', 'gem', 10, { timeoutMs: 30_000 }))
+  t.equal(await Promise.race([taking, mesh.pass(500)]), undefined)
+  await attend({
+    stored: [
+      { session: mark, position },
+      { session: mark, position: 2 ** 40 },
+    ],
+  })
+  t.match(await taking, { amount: '10' })
+  t.strictSame(await game.call({ op: 'saves.confirm', session: mark, position }), {})
+})
+
+t.test('a session gets its own insertions back without a wait', async (t) => {
+  const { game, mark, mesh } = await unsavedGems(t)
+  const own = { session: mark, timeoutMs: 30_000 }
+  const take = game.call(move('take', 'gem', 4, own))
+  t.match(await Promise.race([take, mesh.pass(500)]), { amount: '4' })
+  const trade = game.call({ op: 'trade', storage: 'vault', steps: [{ item: 'gem', take: 6 }], ...own })
+  t.match(await Promise.race([trade, mesh.pass(500)]), { position: Number })
+})
+
+t.test('no take waits for a save that fails, or for a game that is silent', async (t) => {
+  const { a, attend, b, mark, mesh, take } = await unsavedGems(t)
+  const locked = { amount: 0n, shortfall: { locked: { unsaved: 10n } } }
+  await attend({ failing: [{ session: mark, unsavedMs: 1, problem: 'a book' }] })
+  for (const node of [a, b]) t.match(await mesh.passUntil(take(node), { timeoutMs: 1_000 }), locked)
+  await attend({})
+  t.match(await mesh.passUntil(take(b), { timeoutMs: 5_000 }), locked)
+  await mesh.pass(40_000)
+  t.match(a.saves.shareRelease.locked, [{ scope: 'player:ann' }])
+})
+
+t.test('a share outlasts a restart, and its undo waits for a peer', async (t) => {
+  const { b, mark, mesh, saved, take } = await unsavedGems(t)
+  mesh.crash('a')
+  mesh.cut('a', 'b')
+  const game = gameOf(mesh, await mesh.start('a'))
+  const load = async (): Promise<Json> => {
+    const result = await game.call({ op: 'saves.open', scope, mark, position: saved, ...WITHHELD })
+    return result.pending ? mesh.pass(100).then(load) : result
+  }
+  t.match(await load(), { error: { code: 'SAVE_OWNER_UNAVAILABLE', message: /heard from a peer/ } })
+  mesh.heal()
+  await mesh.pass(30_000)
+  t.match(await mesh.passUntil(take(b)), { amount: 0n, shortfall: { locked: { unsaved: 10n } } })
+  t.match(await load(), { corrections: [] })
+  await mesh.pass(1_000)
+  t.equal(b.storage('vault').quantity('gem'), 0n)
+})
+
+t.test('a session that does not ask has no shares, and that of an engine cannot ask', async (t) => {
+  const { b, game, mesh, take } = await unsavedGems(t, { claimed: true })
+  t.match(await mesh.passUntil(take(b)), { amount: 10n })
+  t.match(await game.call({ op: 'saves.open', scope: { player: 'bob' }, withholdUnsaved: true }), {
+    error: { code: 'INVALID_ARGUMENT', message: /needs claimed/ },
+  })
+})
