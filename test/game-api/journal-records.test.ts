@@ -18,14 +18,17 @@ const REQUESTS = [
 const tupleOf = (hex: string) => decodeTuple(Buffer.from(hex, 'hex')) as Parameters<typeof marksFromTuple>[0]
 const hexOf = (bytes: Uint8Array) => Buffer.from(bytes).toString('hex')
 
-t.test('the stage of a session, and whether it has shares, are optional last fields of its mark', async (t) => {
-  for (const [hex, stage] of MARKS) {
-    const mark = { text: 'm', at: 7, madeMs: 9, isKept: true, kind: 'managed', ...stage } as const
-    const record = { scope: 'player:a', marks: [mark] }
-    t.strictSame(marksFromTuple(tupleOf(hex)), record)
-    t.equal(hexOf(encodeMarks(record)), hex)
-  }
-})
+t.test(
+  'the stage of a session, and whether it has shares, are optional last fields of its mark',
+  async (t) => {
+    for (const [hex, stage] of MARKS) {
+      const mark = { text: 'm', at: 7, madeMs: 9, isKept: true, kind: 'managed', ...stage } as const
+      const record = { scope: 'player:a', marks: [mark] }
+      t.strictSame(marksFromTuple(tupleOf(hex)), record)
+      t.equal(hexOf(encodeMarks(record)), hex)
+    }
+  },
+)
 
 t.test('the instance of a client is an optional last field of its request', async (t) => {
   for (const [hex, holder] of REQUESTS) {

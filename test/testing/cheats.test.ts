@@ -31,11 +31,11 @@ const games: [string, (hasFlaw: boolean) => Actions, RegExp][] = [
     /coin duplicated.*(\w+) on s1: pay with \1 \(\+1/s,
   ],
   [
-    'an odd amount',
+    'an amount that is no count',
     (hasFlaw) => ({
       pay({ amount, me, other, server }) {
         const coins = amount(5)
-        if (me.state.coin < coins || !(hasFlaw || isCount(coins))) return
+        if (coins < 0 || me.state.coin < coins || !(hasFlaw || isCount(coins))) return
         server.together([me.session, other.session], () => {
           me.state.coin -= coins
           other.state.coin += coins
@@ -44,6 +44,20 @@ const games: [string, (hasFlaw: boolean) => Actions, RegExp][] = [
       deposit: ({ amount, me }) => me.session.storage('guild').insert('coin', amount(2)),
     }),
     /that is no count.*sending (NaN|\d\.5)/s,
+  ],
+  [
+    'a negative amount',
+    (hasFlaw) => ({
+      pay({ amount, me, other, server }) {
+        const coins = amount(5)
+        if (!Number.isSafeInteger(coins) || me.state.coin < coins || (coins < 0 && !hasFlaw)) return
+        server.together([me.session, other.session], () => {
+          me.state.coin -= coins
+          other.state.coin += coins
+        })
+      },
+    }),
+    /is overdrawn.*sending -\d+/s,
   ],
   [
     'a full bag',

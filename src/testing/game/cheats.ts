@@ -16,7 +16,9 @@ export function drawAmount({ int, pick }: Dice, most: number): { amount: number;
   const usual = int(1, most)
   if (int(1, ODD_EVERY) > 1) return { amount: usual, isOdd: false }
   const overflows = [2 ** 31, 2 ** 32 + usual, 2 ** 53, Number.POSITIVE_INFINITY]
-  const odd = [0, -1, -usual, -usual, 0.5, usual + 0.5, Number.NaN, 100 * most, pick(overflows)]
+  // A small negative payment only robs its receiver, which no count shows. A large one overdraws the receiver, or makes items.
+  const negative = [-1, -usual, -1_000 * most, -(2 ** 31)]
+  const odd = [0, ...negative, 0.5, usual + 0.5, Number.NaN, 100 * most, pick(overflows)]
   return { amount: pick(odd), isOdd: true }
 }
 

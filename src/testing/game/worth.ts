@@ -17,9 +17,10 @@ export function requireNoProfit({ story, test }: Stage, counter: ItemCounter, de
   const gains = [...deed.exchanged].map(([item, amount]) => Number(amount) * (worths.get(nameOf(item)) ?? 0))
   const profit = gains.reduce((sum, gain) => sum + gain, 0)
   if (profit <= TOLERANCE * gains.reduce((sum, gain) => sum + Math.abs(gain), 0)) return
-  const hint = gains.some((gain) => gain < 0)
-    ? ''
-    : '. If that is loot or a reward, declare it with { gift: true }'
+  const hint =
+    deed.hasOddAmount || gains.some((gain) => gain < 0)
+      ? ''
+      : '. If that is loot or a reward, declare it with { gift: true }'
   story.fail(
     'profit',
     `${deed.action?.name ?? 'the game'} makes a profit of ${Number(profit.toPrecision(12))}, with ${deed.exchanged.describe('+')}${hint}`,
