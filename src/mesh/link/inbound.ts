@@ -25,6 +25,7 @@ export const SEARCH_EVERY_BYTES = 16 * 1024
  * A server that loads, or that inherits a keeper's rights, can take many seconds to merge the deltas that have arrived.
  * If Raft's messages waited behind them, the group could lose its majority, and a late pong would hold back this
  * server's own deltas. A disposable server would refuse every login and save, for want of a lasting server's positions.
+ * An overloaded hub would take its live edges for dead, and tell the others so.
  * Nothing depends on their order relative to the rest of a link.
  */
 const OVERTAKING_TYPES: ReadonlySet<number> = new Set([
@@ -33,6 +34,8 @@ const OVERTAKING_TYPES: ReadonlySet<number> = new Set([
   MessageType.follow,
   MessageType.feed,
   MessageType.positions,
+  MessageType.heartbeat,
+  MessageType.verdicts,
 ])
 
 interface InboundFrame {

@@ -277,6 +277,18 @@ t.test('the positions that a save waits for overtake a backlog, with their parts
   t.same(numbers(far), [3, 4, 1, 2])
 })
 
+t.test('signs of life overtake a backlog, so that an overloaded server takes nobody for dead', async (t) => {
+  const { world, near, far } = ends()
+  far.channel.pause()
+  near.channel.send(encodeFrame([numbered(1, SEARCH_EVERY_BYTES)]))
+  near.channel.send(encodeFrame([encodeMessage([MessageType.heartbeat, 2])]))
+  near.channel.send(encodeFrame([encodeMessage([MessageType.verdicts, 3])]))
+  await world.pass(10)
+  far.channel.resume()
+  await world.pass(10)
+  t.same(numbers(far), [2, 3, 1])
+})
+
 t.test('bulk waits for the pongs of a peer, except at a stop', async (t) => {
   const { world, near, far } = ends()
   far.channel.stalled = true
