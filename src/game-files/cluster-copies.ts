@@ -3,6 +3,7 @@ import { expectArray, expectString, expectTuple, expectUint } from '../base/code
 import { ifReadable } from '../base/codec/readable.js'
 import { decodeTuple } from '../base/codec/safe-cbor.js'
 import { InvalidArgumentError } from '../base/model/errors.js'
+import { compareClocks } from '../base/model/event.js'
 import { MAX_SERVER_ID_LENGTH } from '../base/model/identity.js'
 import type { LevelOptions, SyncProvider } from '../base/model/sync-provider.js'
 import { contentHash } from '../base/util/content-hash.js'
@@ -20,6 +21,9 @@ const MAX_PARTS = Math.ceil(MAX_CLUSTER_STATE_BYTES / PART_BYTES)
 const FORMAT_VERSION = 1
 /** Reads are retried, because a copy's parts and its description disagree while it is being replaced. */
 const READ_ATTEMPTS = 3
+/** Unchanged bytes are sent again after this share of their time to live, and so live that much longer. */
+const RENEWAL_SHARE = 1 / 16
+const PRESENT = Uint8Array.of(1)
 
 /** The slots that a server has besides the one with its name. Two runs that know nothing of each other rarely draw the same. */
 const SPARE_SLOTS = 256
@@ -52,16 +56,22 @@ export interface ClusterCopiesOptions {
  *     persistence-writers/<key>/…              the same slots, in a set that loses no concurrent addition
  *     persistence/<key>/<slot>                 version, length and hash of its copy
  *     persistence/<key>/<slot>/<half>/<n>      its parts; two saves in a row use different halves
+ *     persistence/<key>/<slot>/recent          exists while the parts will last for another `timeToLiveMs`
  *
- * A server's writes arrive in their order: who sees the description has the parts. All of them expire.
+ * A server's writes arrive in their order: who sees the description has the parts. All of them expire. Only `catchUp` and
+ * `reachLevel` wait for other servers, whatever the provider's default level is.
  */
 export class ClusterCopies {
   private readonly root: string
   private readonly index: WriterIndex
+  private readonly renewalMs: number
+  private readonly lifeMs: number
 
   constructor(private readonly options: ClusterCopiesOptions) {
     this.root = `persistence/${options.key}`
     this.index = new WriterIndex(options.provider, `persistence-writers/${options.key}`)
+    this.renewalMs = Math.floor(options.timeToLiveMs * RENEWAL_SHARE)
+    this.lifeMs = Math.min(options.timeToLiveMs + this.renewalMs, Number.MAX_SAFE_INTEGER)
   }
 
   /** Waits until a majority has answered. @throws as `SyncProvider.getState` */
@@ -80,40 +90,58 @@ export class ClusterCopies {
     return copies
   }
 
-  /** Replaces the copy in a slot of this server. @throws InvalidArgumentError, and as `SyncProvider.setState` */
-  async write(slot: string, version: StateVersion, bytes: Uint8Array): Promise<void> {
+  /**
+   * Replaces the copy in a slot of this server, and renews its time to live.
+   * @param present what `read` has found in that slot
+   * @throws InvalidArgumentError, and as `SyncProvider.setState`
+   */
+  async write(slot: string, version: StateVersion, bytes: Uint8Array, present?: StateCopy): Promise<void> {
     if (bytes.length > MAX_CLUSTER_STATE_BYTES) {
       throw new InvalidArgumentError(
         `a state of ${bytes.length} bytes: a cluster holds at most ${MAX_CLUSTER_STATE_BYTES}`,
       )
     }
     const writers = await this.writers()
-    // The present copy must stay readable until the new one is complete, also across a crash.
-    const half = 1 - ((await this.describe(slot))?.half ?? 0)
-    const parts = Math.ceil(bytes.length / PART_BYTES)
+    const described = await this.describe(slot)
+    const hash = contentHash(bytes)
     const writes: Promise<void>[] = []
-    for (let part = 0; part < parts; part++) {
-      const value = bytes.subarray(part * PART_BYTES, (part + 1) * PART_BYTES)
-      writes.push(this.set(this.partKey(slot, half, part), value))
+    const writeDescription = (half: number) => {
+      const description = [FORMAT_VERSION, half, bytes.length, hash, Object.entries(version)]
+      writes.push(this.set(`${this.root}/${slot}`, encodeMessage(description)))
     }
-    const description = [
-      FORMAT_VERSION,
-      half,
-      bytes.length,
-      contentHash(bytes),
-      Object.entries(version).map(([server, save]) => [server, save]),
-    ]
-    writes.push(this.set(`${this.root}/${slot}`, encodeMessage(description)))
-    if (!writers.includes(slot)) {
-      const others = (await this.withCopy(writers)).slice(-(MAX_STATE_WRITERS - 1))
-      writes.push(this.set(this.root, encodeMessage([FORMAT_VERSION, [...others, slot]])))
+    const others = writers.includes(slot) ? undefined : await this.withCopy(writers)
+    if (present && described?.hash === hash && (await this.get(this.recentKey(slot)))) {
+      if (compareClocks(described.version, version) !== 'equal') writeDescription(described.half)
+    } else {
+      // The present copy must stay readable until the new one is complete, also across a crash.
+      const half = 1 - (described?.half ?? 0)
+      const parts = Math.ceil(bytes.length / PART_BYTES)
+      for (let part = 0; part < parts; part++) {
+        const value = bytes.subarray(part * PART_BYTES, (part + 1) * PART_BYTES)
+        writes.push(this.set(this.partKey(slot, half, part), value))
+      }
+      writeDescription(half)
+      writes.push(this.index.add(slot, this.lifeMs), this.removeParts(slot, half, parts))
+      if (this.renewalMs > 0) writes.push(this.set(this.recentKey(slot), PRESENT, this.renewalMs))
     }
-    writes.push(this.index.add(slot, this.options.timeToLiveMs), this.removeParts(slot, half, parts))
+    if (others) {
+      const listed = [...others.slice(-(MAX_STATE_WRITERS - 1)), slot]
+      writes.push(this.set(this.root, encodeMessage([FORMAT_VERSION, listed])))
+    }
     await Promise.all(writes)
   }
 
+  /**
+   * Waits until the copy in a slot has reached the provider's default level. A server's writes arrive in order, so a
+   * small one stands for all before it.
+   * @throws as `SyncProvider.setState`
+   */
+  reachLevel(slot: string, limit: Pick<LevelOptions, 'timeoutMs' | 'signal'>): Promise<void> {
+    return this.index.writeLeaf(slot, { ...limit, timeToLiveMs: this.lifeMs })
+  }
+
   async remove(slot: string): Promise<void> {
-    await this.set(`${this.root}/${slot}`, undefined)
+    await Promise.all([`${this.root}/${slot}`, this.recentKey(slot)].map((key) => this.set(key, undefined)))
     await Promise.all([this.removeParts(slot, 0, 0), this.removeParts(slot, 1, 0)])
   }
 
@@ -121,7 +149,7 @@ export class ClusterCopies {
   private async removeParts(slot: string, half: number, first: number): Promise<void> {
     for (let part = first; part < MAX_PARTS; part++) {
       const key = this.partKey(slot, half, part)
-      if ((await this.options.provider.getState(key)) === undefined) return
+      if ((await this.get(key)) === undefined) return
       await this.set(key, undefined)
     }
   }
@@ -130,12 +158,12 @@ export class ClusterCopies {
   private async withCopy(writers: readonly string[]): Promise<string[]> {
     const found: string[] = []
     for (const writer of writers)
-      if ((await this.options.provider.getState(`${this.root}/${writer}`)) !== undefined) found.push(writer)
+      if ((await this.get(`${this.root}/${writer}`)) !== undefined) found.push(writer)
     return found
   }
 
   private async writers(): Promise<string[]> {
-    const value = await this.options.provider.getState(this.root)
+    const value = await this.get(this.root)
     if (value === undefined) return []
     return readable(() => {
       const [format, writers] = expectTuple(decodeTuple(value), 2, 'writers')
@@ -147,19 +175,18 @@ export class ClusterCopies {
   }
 
   private async describe(slot: string): Promise<ReturnType<typeof readDescription>> {
-    const value = await this.options.provider.getState(`${this.root}/${slot}`)
+    const value = await this.get(`${this.root}/${slot}`)
     return value && readable(() => readDescription(value), undefined)
   }
 
   private async readCopy(slot: string): Promise<ClusterCopy | undefined> {
-    const { provider } = this.options
     for (let attempt = 0; attempt < READ_ATTEMPTS; attempt++) {
       const description = await this.describe(slot)
       if (description === undefined) return undefined
       const { half, length, hash, version } = description
       const parts: Uint8Array[] = []
       for (let part = 0; part * PART_BYTES < length; part++) {
-        const bytes = await provider.getState(this.partKey(slot, half, part))
+        const bytes = await this.get(this.partKey(slot, half, part))
         if (bytes === undefined) break
         parts.push(bytes)
       }
@@ -176,9 +203,16 @@ export class ClusterCopies {
     return `${this.root}/${slot}/${half}/${part}`
   }
 
-  private set(key: string, value: Uint8Array | undefined): Promise<void> {
-    const { provider, timeToLiveMs } = this.options
-    return provider.setState(key, value, { timeToLiveMs })
+  private recentKey(slot: string): string {
+    return `${this.root}/${slot}/recent`
+  }
+
+  private get(key: string): Promise<Uint8Array | undefined> {
+    return this.options.provider.getState(key, { level: 'LOCAL' })
+  }
+
+  private set(key: string, value: Uint8Array | undefined, timeToLiveMs = this.lifeMs): Promise<void> {
+    return this.options.provider.setState(key, value, { timeToLiveMs, level: 'EVENTUAL' })
   }
 }
 

@@ -23,8 +23,8 @@ export class OwnCopy {
     this.spares = spareSlotsOf(serverId)
   }
 
-  /** @throws as `ClusterCopies.write` */
-  async write(version: StateVersion, bytes: Uint8Array, copies: readonly ClusterCopy[]): Promise<void> {
+  /** Returns the slot that it has chosen. @throws as `ClusterCopies.write` */
+  async write(version: StateVersion, bytes: Uint8Array, copies: readonly ClusterCopy[]): Promise<string> {
     const isReplaceable = (slot: string) =>
       copies.every((copy) => copy.slot !== slot || includesVersion(version, copy.version))
     let slot = this.serverId
@@ -32,11 +32,17 @@ export class OwnCopy {
       if (this.spare === undefined || !isReplaceable(this.spare)) this.spare = this.drawSpare(copies)
       slot = this.spare
     }
-    await this.cluster.write(slot, version, bytes)
+    await this.cluster.write(
+      slot,
+      version,
+      bytes,
+      copies.find((copy) => copy.slot === slot),
+    )
     await this.removeRedundant(
       version,
       copies.filter((copy) => copy.slot !== slot),
     )
+    return slot
   }
 
   /** Removes those of the copies that are this server's and that `version` includes. The cluster must hold that version elsewhere. */

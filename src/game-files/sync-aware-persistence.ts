@@ -1,9 +1,16 @@
 import { isDeepStrictEqual } from 'node:util'
-import { DamagedStateError, InvalidArgumentError, OverloadedError } from '../base/model/errors.js'
+import {
+  AbortedError,
+  DamagedStateError,
+  InvalidArgumentError,
+  OverloadedError,
+  SiloMeshError,
+} from '../base/model/errors.js'
 import { compareClocks } from '../base/model/event.js'
 import { requireKnownOptions } from '../base/model/options.js'
 import type { SyncProvider } from '../base/model/sync-provider.js'
 import type { Environment } from '../base/ports/environment.js'
+import { nextTurn } from '../base/util/next-turn.js'
 import { strongStoreAccess } from '../node/access/strong-store.js'
 import { MeshSyncProvider } from '../node/provider/mesh-sync-provider.js'
 import { realRandom } from '../platform/real-environment.js'
@@ -34,16 +41,21 @@ export interface SyncAwarePersistenceOptions<State> {
   readonly codec: StateCodec<State>
   /** Merges states that were changed concurrently. */
   readonly resolver: StateResolver<State>
-  /** How long `load` waits for other servers, in milliseconds; default 5,000. Then it goes on without them. */
+  /** How long a call waits for other servers, in milliseconds; default 5,000. Then it goes on without them. */
   readonly timeoutMs?: number
-  /** How long the cluster keeps a copy that nobody saves again, in milliseconds; default 30 days. */
+  /** How long the cluster keeps a copy at least after its last save, in milliseconds; default 30 days. */
   readonly timeToLiveMs?: number
 }
 
 /** Options of `SyncAwarePersistence.save()`. */
-export interface StateSaveOptions {
+export interface StateSaveOptions<State = unknown> {
   /** Decides all conflicts that have been reported in favour of this state, even if it is unchanged. Default false. */
   readonly resolvesConflicts?: boolean
+  /**
+   * Returns the game's state as it is now, so that the result includes the edits that are made while the call is under way. A
+   * game that replaces its state with each edit needs this. By default the saved state is looked at again, which shows edits in place.
+   */
+  readonly current?: () => State
 }
 
 const DEFAULT_TIMEOUT_MS = 5_000
@@ -54,6 +66,15 @@ const MAX_WAITING = 64
 const RUN_ID_BYTES = 6
 /** The codes of errors of the host's `load` after which its copy holds nothing that a write could destroy. */
 const NOTHING_TO_KEEP: ReadonlySet<unknown> = new Set(['SAVED_STATE_DAMAGED', 'FILE_NOT_FOUND', 'ENOENT'])
+
+const ADVICE_ON_LOAD =
+  '. Nothing is saved until local.load() succeeds, so let it return undefined if there is no saved state yet'
+
+/** A call of `save`. */
+interface Save<State> {
+  state: State
+  readonly current: (() => State) | undefined
+}
 
 interface Held<State> extends Content<State> {
   readonly version: StateVersion
@@ -93,7 +114,9 @@ export class SyncAwarePersistence<State> {
   /** A file that was read late, until it is merged or in the cluster. */
   #onlyInFile: StateCopy | undefined
   /** The state of the latest `save` whose turn has not come. */
-  #queued: { state: State } | undefined
+  #queued: Save<State> | undefined
+  /** Ends the present call's wait for other servers, which must not delay the next write of the host's copy. */
+  #levelWait: AbortController | undefined
   #last: Promise<unknown> = Promise.resolve()
   #waiting = 0
 
@@ -112,7 +135,8 @@ export class SyncAwarePersistence<State> {
     if (typeof key !== 'string' || key.length === 0 || key.length > MAX_KEY_LENGTH)
       throw new InvalidArgumentError(`key: 1 to ${MAX_KEY_LENGTH} characters expected`)
     this.#options = options
-    const random = () => randomOf(provider)
+    // A node's own source keeps a run in virtual time repeatable.
+    const random = () => environmentOf(provider)?.random ?? realRandom
     this.#cluster = new ClusterCopies({ provider, key, timeToLiveMs })
     this.#own = new OwnCopy(this.#cluster, serverId, () => random().uniform())
     this.#versions = new VersionCounter(() => Buffer.from(random().bytes(RUN_ID_BYTES)).toString('base64url'))
@@ -155,22 +179,27 @@ export class SyncAwarePersistence<State> {
   /**
    * Saves a state derived from the last one that `load` or `save` returned, or that a `save` under way was given. It goes first
    * to the host's copy and then to the cluster. If another server has saved in the meantime, the result contains both sets of
-   * changes; continue from that result. A state with unchanged bytes is no change, and only fetches the others' changes.
+   * changes; continue from that result at once. It also has the edits that were made during the call, which the next save stores.
+   * A state with unchanged bytes is no change, and only fetches the others' changes.
    * @throws what the host's `save` throws, or its `load` if the host's copy has yet to be read, in which cases the cluster is
    * unchanged; OverloadedError beyond 64 waiting calls, the last of which then saves this state
    */
-  save(state: State, options: StateSaveOptions = {}): Promise<MergedState<State>> {
-    const queued = { state }
+  save(state: State, options: StateSaveOptions<State> = {}): Promise<MergedState<State>> {
+    const queued = { state, current: options?.current }
+    if (queued.current !== undefined && typeof queued.current !== 'function')
+      return Promise.reject(
+        new InvalidArgumentError("current: a function expected that returns the game's state"),
+      )
     if (this.#waiting < MAX_WAITING) this.#queued = queued
     // This call is refused, but the results of the earlier ones must not take its change away from the game.
     else if (this.#queued) this.#queued.state = state
     return this.#inTurn(() => {
       if (this.#queued === queued) this.#queued = undefined
-      return this.#save(queued.state, options?.resolvesConflicts === true)
+      return this.#save(queued, options?.resolvesConflicts === true)
     })
   }
 
-  async #save(state: State, resolvesConflicts: boolean): Promise<MergedState<State>> {
+  async #save({ current, state }: Save<State>, resolvesConflicts: boolean): Promise<MergedState<State>> {
     const merge = new StateMerge(this.#options)
     if (!this.#hasReadFile) await this.#readFileLate(merge)
     let copies = await noting(merge.problems, () => this.#cluster.read())
@@ -210,14 +239,33 @@ export class SyncAwarePersistence<State> {
     this.#onlyInFile = undefined
     this.#held = held
     const { bytes } = held
-    // An unchanged state is written too, which renews its time to live.
-    if (bytes && copies) await noting(merge.problems, () => this.#own.write(held.version, bytes, copies))
+    // An unchanged state is published too, which renews its time to live.
+    if (bytes && copies) await noting(merge.problems, () => this.#publish(held.version, bytes, copies))
     const unseen = latestOf(merge.absorbed)
     const position =
       unseen.length > 0
         ? { version, isChanged: isChanged || basis.isChanged }
         : { version: held.version, isChanged: false }
-    return this.#answer(merge, { ...basis, ...position, bytes: given.bytes, unseen })
+    const meanwhile = { ...basis, ...position, bytes: given.bytes, unseen }
+    // The event that has ended the last wait may have woken the game too. In a turn of its own, no edit can come
+    // between the last look at the game's state and the caller's taking the result.
+    const environment = environmentOf(this.#options.provider)
+    if (environment && (current || held.state !== state)) await nextTurn(environment.scheduler)
+    return this.#answerSave(merge, meanwhile, current ? current() : state)
+  }
+
+  /** Adds to the result what the game has edited since its state was encoded. Those edits count as a change at the next save. */
+  #answerSave(merge: StateMerge<State>, meanwhile: Basis, present: State): MergedState<State> {
+    if (this.#queued || present === this.#held!.state) return this.#answer(merge, meanwhile)
+    const late = new StateMerge(this.#options)
+    const edited = late.encode(present)
+    if (haveSameBytes(edited, meanwhile)) return this.#answer(merge, meanwhile)
+    late.begin(edited, meanwhile.version, true)
+    late.takeAll(meanwhile.unseen)
+    // The next save meets this conflict again, and reports it.
+    if (late.conflicts.length > 0) return this.#answerWith(present, merge, meanwhile)
+    const source = late.source === 'merged' ? late.source : merge.source
+    return { ...this.#answer(merge, meanwhile), state: late.content!.state, source }
   }
 
   /** @throws what the host's `load` throws, unless that shows that its copy is missing or damaged */
@@ -255,7 +303,9 @@ export class SyncAwarePersistence<State> {
    * server's.
    */
   async #readFileLate(merge: StateMerge<State>): Promise<void> {
-    const file = await this.#readFile(merge.problems)
+    const file = await this.#readFile(merge.problems).catch((error: unknown) => {
+      throw withAdviceOnLoad(error)
+    })
     if (!file) return
     this.#hasReadFile = false
     const { codec, serverId: writer } = this.#options
@@ -282,21 +332,31 @@ export class SyncAwarePersistence<State> {
   async #publishIfMissing({ bytes, version }: Held<State>, copies: readonly ClusterCopy[]): Promise<void> {
     const earlier = copies.filter((copy) => !includesVersion(copy.version, version))
     if (earlier.length < copies.length) await this.#own.removeRedundant(version, earlier)
-    else if (bytes) await this.#own.write(version, bytes, copies)
+    else if (bytes) await this.#publish(version, bytes, copies)
+  }
+
+  /** Writes this server's copy. It waits for the provider's default level only while no later call waits. */
+  async #publish(version: StateVersion, bytes: Uint8Array, copies: readonly ClusterCopy[]): Promise<void> {
+    const slot = await this.#own.write(version, bytes, copies)
+    if (this.#waiting > 1) return
+    const { timeoutMs = DEFAULT_TIMEOUT_MS } = this.#options
+    this.#levelWait = new AbortController()
+    const { signal } = this.#levelWait
+    try {
+      await this.#cluster.reachLevel(slot, { signal, timeoutMs })
+    } catch (error) {
+      if (!(signal.aborted && error instanceof AbortedError)) throw error
+    }
   }
 
   /**
    * A game continues from each result. While a later save waits, the merged state would take that save's change away from
    * the game, so the result is the waiting state, and the last call brings the changes of other servers.
    */
-  #answer(
-    { conflicts, problems, source, unresolved }: StateMerge<State>,
-    meanwhile: Basis,
-  ): MergedState<State> {
-    if (this.#queued) {
-      this.#basis = meanwhile
-      return { state: this.#queued.state, source: 'local', problems, conflicts }
-    }
+  #answer(merge: StateMerge<State>, meanwhile: Basis): MergedState<State> {
+    const queued = this.#queued
+    if (queued) return this.#answerWith(queued.current ? queued.current() : queued.state, merge, meanwhile)
+    const { conflicts, problems, source, unresolved } = merge
     const held = this.#held
     this.#basis = {
       bytes: held?.bytes,
@@ -308,10 +368,17 @@ export class SyncAwarePersistence<State> {
     return { state: held?.state, source, problems, conflicts }
   }
 
+  /** Lets the game keep a state of its own, which lacks the changes of other servers until a later call. */
+  #answerWith(state: State, { conflicts, problems }: StateMerge<State>, basis: Basis): MergedState<State> {
+    this.#basis = basis
+    return { state, source: 'local', problems, conflicts }
+  }
+
   #inTurn<Result>(work: () => Promise<Result>): Promise<Result> {
     if (this.#waiting >= MAX_WAITING)
       return Promise.reject(new OverloadedError(`${MAX_WAITING} calls of load and save wait`))
     this.#waiting += 1
+    this.#levelWait?.abort()
     const result = this.#last.then(work)
     this.#last = result.then(
       () => (this.#waiting -= 1),
@@ -357,10 +424,24 @@ function copyOf(held: Held<unknown> | undefined, writer: string): StateCopy[] {
   return held?.bytes ? [{ writer, version: held.version, bytes: held.bytes }] : []
 }
 
-/** A node's own source keeps a run in virtual time repeatable. */
-function randomOf(provider: unknown): Environment['random'] {
+function environmentOf(provider: unknown): Environment | undefined {
   const hasNode = provider instanceof MeshSyncProvider && provider.connected
-  return hasNode ? strongStoreAccess(provider.node).environment.random : realRandom
+  return hasNode ? strongStoreAccess(provider.node).environment : undefined
+}
+
+/** The host may recognise its error by identity, class or code, so only the message grows. */
+function withAdviceOnLoad(error: unknown): unknown {
+  if (!(error instanceof Error) || error instanceof SiloMeshError) return error
+  if (error.message.endsWith(ADVICE_ON_LOAD)) return error
+  const message = error.message + ADVICE_ON_LOAD
+  // An uncaught error is printed by its stack, which begins with the message.
+  Reflect.set(
+    error,
+    'stack',
+    error.stack?.replace(`: ${error.message}`, () => `: ${message}`),
+  )
+  Reflect.defineProperty(error, 'message', { value: message, writable: true, configurable: true })
+  return error
 }
 
 function isSame(first: StateVersion, second: StateVersion | undefined): boolean {

@@ -1,5 +1,5 @@
 import { MAX_SERVER_ID_LENGTH } from '../base/model/identity.js'
-import type { SyncProvider } from '../base/model/sync-provider.js'
+import type { SetStateOptions, SyncProvider } from '../base/model/sync-provider.js'
 import { contentHash } from '../base/util/content-hash.js'
 
 const DEPTH = 4
@@ -17,20 +17,25 @@ export class WriterIndex {
     private readonly root: string,
   ) {}
 
-  /** Adds a server, or renews the time to live of its path. */
+  /** Adds a server, or renews the time to live of its path. It waits for no other server. */
   async add(serverId: string, timeToLiveMs: number): Promise<void> {
+    const options = { timeToLiveMs, level: 'EVENTUAL' } as const
     const hash = contentHash(serverId)
-    const writes = Array.from({ length: DEPTH }, (_, level) => {
-      const value = level === DEPTH - 1 ? new TextEncoder().encode(serverId) : PRESENT
-      return this.provider.setState(`${this.root}/${hash.slice(0, level + 1)}`, value, { timeToLiveMs })
-    })
-    await Promise.all(writes)
+    const inner = Array.from({ length: DEPTH - 1 }, (_, level) =>
+      this.provider.setState(`${this.root}/${hash.slice(0, level + 1)}`, PRESENT, options),
+    )
+    await Promise.all([...inner, this.writeLeaf(serverId, options)])
+  }
+
+  writeLeaf(serverId: string, options: SetStateOptions): Promise<void> {
+    const key = `${this.root}/${contentHash(serverId).slice(0, DEPTH)}`
+    return this.provider.setState(key, new TextEncoder().encode(serverId), options)
   }
 
   async list(path = ''): Promise<string[]> {
     const found: string[] = []
     for (const child of DIGITS.map((digit) => path + digit)) {
-      const value = await this.provider.getState(`${this.root}/${child}`)
+      const value = await this.provider.getState(`${this.root}/${child}`, { level: 'LOCAL' })
       if (value === undefined) continue
       if (child.length < DEPTH) found.push(...(await this.list(child)))
       else if (value.length <= MAX_SERVER_ID_LENGTH) found.push(Buffer.from(value).toString())

@@ -127,7 +127,11 @@ t.test('large states travel whole, and leave nothing behind when they shrink', a
   registers.deliverAll()
   t.same((await b.persistence.load()).state, large)
   for (const state of [['x'], ['y']]) await a.persistence.save(state)
-  t.equal(registers.size('a'), 8, 'writers, four nodes of their index, description, one part in each half')
+  t.equal(
+    registers.size('a'),
+    9,
+    'writers, four nodes of their index, description, mark, one part in each half',
+  )
   const huge = 'x'.repeat(5 * 1024 * 1024)
   const { problems } = await a.persistence.save([huge])
   t.match(problems, [{ code: 'INVALID_ARGUMENT' }])
@@ -158,7 +162,7 @@ t.test('a thousand servers that come and go leave nothing behind, and lose nothi
       if (key.startsWith('persistence/names/') && key.split(/[/~]/)[2] !== serverId) values.delete(key)
     size = values.size
   }
-  t.equal(size, 7)
+  t.equal(size, 8)
   t.ok(values.get('persistence/names')!.length < 100, 'the list of servers is short')
 })
 
@@ -359,7 +363,7 @@ t.test('a thousand restarts leave a bounded version and few copies, and no false
   let isSplit = false
   const provider: Pick<SyncProvider, 'getState' | 'setState'> = {
     getState: async (key, options) =>
-      options && isSplit ? Promise.reject(new Error('no quorum')) : values.get(key),
+      options?.level === 'QUORUM' && isSplit ? Promise.reject(new Error('no quorum')) : values.get(key),
     setState: async (key, value) => void (value ? values.set(key, value) : values.delete(key)),
   }
   const files = { a: new File(), b: new File(), gone: new File() }

@@ -2,12 +2,16 @@
 import { rmSync } from 'node:fs'
 import { join } from 'node:path'
 import type { Test } from 'tap'
-import type { Anchor, MeshNode, RegistryDelegate, StateCodec } from '../../src/index.js'
+import type { Anchor, MeshNode, RegistryDelegate, SavedState, StateCodec } from '../../src/index.js'
 import { until } from '../until.js'
 import type { Build } from './releases.js'
 import { anchorAt, LOOPBACK, listenAgain, PATIENT, Servers } from './servers.js'
 
 const FOUNDER = { found: true, listen: LOOPBACK }
+const LETTERS: StateCodec<string> = {
+  encode: (letters) => Buffer.from(letters),
+  decode: (bytes) => Buffer.from(bytes).toString(),
+}
 
 /** A table of anchors that outlives its servers. */
 function anchorTable(hasRevision: boolean, stored: readonly Pick<Anchor, 'id' | 'storage'>[] = []) {
@@ -125,10 +129,7 @@ export async function checkMixedTables(t: Test, release: Build, today: Build): P
 /** The state is a set of letters. Its resolver takes the union, so a false conflict would bring a removed letter back. */
 function lettersOn({ library }: Build, node: MeshNode, { directory }: Servers) {
   const { clusterId, serverId } = node.identity
-  const codec: StateCodec<string> = {
-    encode: (letters) => Buffer.from(letters),
-    decode: (bytes) => Buffer.from(bytes).toString(),
-  }
+  const codec = LETTERS
   const key = 'letters'
   return new library.SyncAwarePersistence({
     ...PATIENT,
@@ -208,4 +209,38 @@ export async function checkMixedState(t: Test, release: Build, today: Build): Pr
   await expect('cde')
   await oldLetters.save('de')
   await expect('de')
+}
+
+/** The game's `load` throws while its row does not exist, which 0.8.0 took for a missing file, as it did a timeout. */
+export async function checkThrowingLoad(t: Test, release: Build, today: Build): Promise<void> {
+  class NoRow extends Error {}
+  for (const build of [release, today]) {
+    const { provider } = await new Servers(t).start(build, 'lobby', FOUNDER)
+    let row: SavedState<string> | undefined
+    let withoutRow = (): undefined => {
+      throw new NoRow('the query found no row')
+    }
+    const letters = new build.library.SyncAwarePersistence({
+      provider,
+      serverId: 'lobby',
+      key: 'letters',
+      codec: LETTERS,
+      resolver: { resolve: (local) => local },
+      local: {
+        load: async () => row ?? withoutRow(),
+        async save(saved) {
+          row = saved
+        },
+      },
+    })
+    await letters.load()
+    if (build === today) {
+      const error: unknown = await letters.save('a').catch((thrown: unknown) => thrown)
+      t.type(error, NoRow)
+      t.match(String(error), /found no row.*local\.load\(\).*return undefined/)
+      withoutRow = () => undefined
+    }
+    await letters.save('a')
+    t.equal(row?.state, 'a', build.name)
+  }
 }

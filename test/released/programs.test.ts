@@ -7,7 +7,7 @@ import { checkKeptDeals, checkMixedDeals } from './deals.js'
 import { checkDormancy } from './dormant.js'
 import { checkExamples } from './examples.js'
 import { checkMixedGame } from './game.js'
-import { checkMixedState, checkMixedTables } from './game-files.js'
+import { checkMixedState, checkMixedTables, checkThrowingLoad } from './game-files.js'
 import { checkMixedVersions } from './game-versions.js'
 import { checkSummedLines } from './history.js'
 import { checkJava, checkJavaSave, checkOvertakenOffer } from './java.js'
@@ -96,6 +96,9 @@ t.test('programs and mixed meshes', async (t) => {
   )
   t.test('a Java program of 0.8.0 is told of an offer that its release overtakes', (t) =>
     checkOvertakenOffer(t, releases['0.8.0'], current),
+  )
+  t.test('a program of 0.8.0 whose load throws is told what to return', (t) =>
+    checkThrowingLoad(t, releases['0.8.0'], current),
   )
   t.test("a server of 0.9.0 refuses the save of a later game on today's", (t) =>
     checkMixedVersions(t, releases['0.9.0'], current),
