@@ -43,22 +43,44 @@ async function writeJson(path: string, contents: AnchorFile | TitleFile): Promis
   await rename(`${path}.new`, path)
 }
 
+/** Writes a file once for a burst of changes. */
+class Saver {
+  #timer: NodeJS.Timeout | undefined
+  #last: Promise<void> = Promise.resolve()
+
+  constructor(private readonly write: () => Promise<void>) {}
+
+  soon(): void {
+    this.#timer ??= setTimeout(() => this.now().catch((error) => warn(`not saved: ${error}`)), 1_000)
+  }
+
+  now(): Promise<void> {
+    clearTimeout(this.#timer)
+    this.#timer = undefined
+    this.#last = this.#last.then(this.write, this.write)
+    return this.#last
+  }
+}
+
 /** Shares the anchors of this server's world, including those from before the mesh. */
 export async function openAnchors(node: MeshNode, folder: string, world: string) {
   const path = join(folder, 'anchors.json')
   const file = readJson<AnchorFile>(path, 'anchors') ?? { anchors: {} }
+  const saver = new Saver(() => writeJson(path, file))
+  // The calls come one at a time, so waiting for the file in each would write it once for every row. The mesh has each change, and
+  // repeats after a crash whatever the stored revision does not cover.
   const table: RegistryDelegate<NewAnchor & { id: string }> = {
     ids: () => Object.keys(file.anchors),
     revision: () => file.revision,
     register({ id, ...anchor }, revision) {
       file.anchors[id] = anchor
       file.revision = revision
-      return writeJson(path, file)
+      saver.soon()
     },
     unregister(id, revision) {
       delete file.anchors[id]
       file.revision = revision
-      return writeJson(path, file)
+      saver.soon()
     },
   }
   const anchors = new SyncAwareAnchorRegistry(node, table, {
@@ -70,6 +92,7 @@ export async function openAnchors(node: MeshNode, folder: string, world: string)
     onKept: ({ id, reason, error }) => warn(`anchor ${id} is not shared: ${error?.message ?? reason}`),
   })
   await anchors.caughtUp()
+  await saver.now()
   return anchors
 }
 
@@ -107,7 +130,7 @@ export async function openTitles(node: MeshNode, folder: string) {
 
   /** Call this from the game's autosave too, since it also fetches the edits of other servers. */
   async function save(): Promise<void> {
-    const { state, problems } = await persistence.save(titles)
+    const { state, problems } = await persistence.save(titles, { current: () => titles })
     titles = state!
     for (const problem of problems) warn(`titles: ${problem}`)
   }

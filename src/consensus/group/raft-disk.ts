@@ -40,6 +40,7 @@ export interface RecoveredLog {
 interface MemberLog {
   readonly group: GroupRecord
   readonly hardState: HardState
+  readonly isFilling: boolean
   readonly image: SnapshotImage | undefined
   readonly entries: readonly Entry[]
 }
@@ -53,6 +54,8 @@ export class RaftDisk {
   image: SnapshotImage | undefined
   /** Whether the journal is known not to be an older copy. */
   isConfirmed = true
+  /** Whether this copy has never been current. It passes through earlier states than this server may have shown before. */
+  isFilling = true
   readonly past = new GroupPast()
   private hardState: HardState = joining().hardState
   private entries: Entry[] = []
@@ -74,9 +77,12 @@ export class RaftDisk {
       case MessageType.raftGroup:
         this.enterGroup(groupFromTuple(tuple))
         return true
-      case MessageType.raftHardState:
-        this.hardState = hardStateFromRecord(tuple)
+      case MessageType.raftHardState: {
+        const { hardState, isFilling } = hardStateFromRecord(tuple)
+        this.hardState = hardState
+        this.isFilling = isFilling
         return true
+      }
       case MessageType.raftEntries:
         this.addEntries(entriesFromTuple(tuple))
         return true
@@ -189,8 +195,8 @@ export class RaftDisk {
   }
 
   private get log(): MemberLog {
-    const { entries, group, hardState, image } = this
-    return { group, hardState, image, entries: [...entries] }
+    const { entries, group, hardState, image, isFilling } = this
+    return { group, hardState, isFilling, image, entries: [...entries] }
   }
 
   /** Enters a group with an empty log. Append the returned record before any other. */
@@ -201,6 +207,7 @@ export class RaftDisk {
     if (this.group.groupId !== '' && this.group.groupId !== group.groupId) this.past.leftGroup()
     this.group = group
     this.hardState = joining().hardState
+    this.isFilling = true
     this.entries = []
     this.image = undefined
     this.arriving = new ImageAssembly()
@@ -280,7 +287,7 @@ export class RaftDisk {
   }
 
   hardStateRecord(): Uint8Array {
-    return hardStateToRecord(this.hardState)
+    return hardStateToRecord(this.hardState, this.isFilling)
   }
 
   /** A piece of a snapshot on its way here; with the last one the image takes effect. */
@@ -318,12 +325,12 @@ export class RaftDisk {
 }
 
 function* logToRecords(
-  { entries, group, hardState, image }: MemberLog,
+  { entries, group, hardState, image, isFilling }: MemberLog,
   arriving: Iterable<SnapshotPiece>,
 ): Iterable<Uint8Array> {
   yield groupToRecord(group)
   if (image) for (const piece of piecesOf(image, true)) yield pieceToRecord(piece)
   for (const piece of arriving) yield pieceToRecord(piece)
   yield* entriesToRecords(entries)
-  yield hardStateToRecord(hardState)
+  yield hardStateToRecord(hardState, isFilling)
 }

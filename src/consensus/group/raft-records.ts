@@ -65,12 +65,17 @@ export function groupFromTuple(tuple: WireTuple): GroupRecord {
   }
 }
 
-export function hardStateToRecord(hardState: HardState): Uint8Array {
-  return encodeMessage([MessageType.raftHardState, hardStateToTuple(hardState)])
+/** Only a copy that has never been current has the third field. Versions before 0.10.0 neither write nor read it. */
+export function hardStateToRecord(hardState: HardState, isFilling = false): Uint8Array {
+  return encodeMessage([MessageType.raftHardState, hardStateToTuple(hardState), ...(isFilling ? [true] : [])])
 }
 
-export function hardStateFromRecord(tuple: WireTuple): HardState {
-  return hardStateFromTuple(expectTuple(tuple, 2, 'raft_hard_state')[1])
+export function hardStateFromRecord(tuple: WireTuple): { hardState: HardState; isFilling: boolean } {
+  const fields = expectTuple(tuple, 2, 'raft_hard_state')
+  return {
+    hardState: hardStateFromTuple(fields[1]),
+    isFilling: fields.length > 2 && expectBoolean(fields[2], 'raft_hard_state.is_filling'),
+  }
 }
 
 export function entriesToRecords(entries: readonly Entry[]): Uint8Array[] {

@@ -1,7 +1,9 @@
+import { SiloMeshError } from '../../base/model/errors.js'
 import type { Logger } from '../../base/model/logger.js'
 import type { Environment, Timer } from '../../base/ports/environment.js'
 import { nextPoll } from '../../base/util/polls.js'
 import { GROUP_PREFIX } from '../kv/group-keys.js'
+import type { RaftDisk } from './raft-disk.js'
 import type { StrongStore } from './strong-store.js'
 
 const RETRY_MS = 250
@@ -12,8 +14,11 @@ export interface StoreFreshnessOptions {
   readonly logger: Logger
   /** How long after the start a majority that is running has certainly answered. */
   readonly patienceMs: number
-  /** False while there is nobody to ask, which in a mesh without a founder is for ever. */
-  readonly hasGroup: () => boolean
+  readonly disk: Pick<RaftDisk, 'group' | 'hardStateRecord' | 'isFilling'>
+  /** Resolves when the record, and all that was journalled before it, is durable. */
+  readonly journal: (record: Uint8Array) => Promise<void>
+  /** Whether other servers may have written to a store of which this one has no copy yet. */
+  readonly expectsData: () => boolean
 }
 
 /**
@@ -25,8 +30,7 @@ export interface StoreFreshnessOptions {
 export class StoreFreshness {
   /** Whether a read barrier has passed since the copy was loaded or has last gone back. A later partition does not clear this. */
   isCurrent = false
-  /** False on a new disk, where the copy passes through all earlier states as it catches up. */
-  readonly hadCopy: boolean
+  private readonly hadCopy: boolean
   /** It is at least 1, so that an emptied store always counts as having gone back. */
   private confirmedRevision = 1
   private patienceEndMs: number
@@ -51,9 +55,33 @@ export class StoreFreshness {
     return Math.max(0, this.patienceEndMs - this.options.environment.clock.monotonicMs())
   }
 
-  /** Whether machines and logins should still wait. A new server has nothing outdated that they could act on. */
+  /** Whether machines and logins should still wait, since they would go by outdated or missing definitions. */
   get isAwaited(): boolean {
-    return !this.isCurrent && this.hadCopy && this.restOfPatienceMs > 0
+    return !this.isCurrent && this.restOfPatienceMs > 0 && (this.hadCopy || this.options.expectsData())
+  }
+
+  /** Whether the copy has been current, in this run or an earlier one. Otherwise it may lack what this server has shown before. */
+  get hasBeenCurrent(): boolean {
+    return this.isCurrent || !this.options.disk.isFilling
+  }
+
+  /** Resolves when no crash can take the copy back behind its present state, or the journal has refused that. */
+  async secure(): Promise<void> {
+    const { disk, journal, logger } = this.options
+    if (!this.hasGroup) return
+    if (this.isCurrent) disk.isFilling = false
+    try {
+      await journal(disk.hardStateRecord())
+    } catch (error) {
+      if (!(error instanceof SiloMeshError)) throw error
+      logger.debug({ error }, 'a crash may take back the latest changes of the copy of the strong store')
+    }
+  }
+
+  /** A new server joins the group only after its first load, which may take longer than the whole wait. */
+  joining(): void {
+    const { environment, patienceMs } = this.options
+    if (!this.hadCopy && !this.isCurrent) this.patienceEndMs = environment.clock.monotonicMs() + patienceMs
   }
 
   start(): void {
@@ -71,11 +99,16 @@ export class StoreFreshness {
     this.listeners.push(listener)
   }
 
+  /** False while there is nobody to ask, which in a mesh without a founder is for ever. */
+  private get hasGroup(): boolean {
+    return this.options.disk.group.groupId !== ''
+  }
+
   private ask(): void {
     if (this.state !== 'running' || this.isCurrent || this.isAsking) return
-    const { hasGroup, logger, store } = this.options
+    const { disk, logger, store } = this.options
     this.retry?.cancel()
-    if (!hasGroup()) {
+    if (!this.hasGroup) {
       this.askLater()
       return
     }
@@ -85,7 +118,9 @@ export class StoreFreshness {
         this.isAsking = false
         this.confirmedRevision = Math.max(1, store.revision)
         this.patienceEndMs = Number.NEGATIVE_INFINITY
-        if (this.state === 'running') this.set(true)
+        if (this.state !== 'running') return
+        this.set(true)
+        if (disk.isFilling) void this.secure()
       },
       (error: unknown) => {
         this.isAsking = false

@@ -1,4 +1,4 @@
-import type { KeyValue } from '../kv/key-value-store.js'
+import type { KeyEvent, KeyValue } from '../kv/key-value-store.js'
 import type { StateMachine } from '../kv/state-machine.js'
 import { ENTITY_TYPES, pathOfKey } from './entity-types.js'
 
@@ -37,9 +37,20 @@ export class StorePast {
     return new Map(earlier.map((entry) => [pathOfKey(entry.key)!, entry]))
   }
 
+  /** The known versions under a prefix that a table which had all changes up to `revision` may still hold. */
+  versionsSince(prefix: string, revision: number): KeyValue[] {
+    const replaced = this.eventsAfter(revision, prefix).flatMap(({ previous }) => previous ?? [])
+    return [...replaced, ...this.atStart.entries.filter(({ key }) => key.startsWith(prefix))]
+  }
+
   private deletedInLog(): KeyValue[] {
-    const machine = this.machine()
-    const { events } = machine.eventsSince(machine.compactedRevision + 1, '', Number.POSITIVE_INFINITY)
+    const events = this.eventsAfter(0, '')
     return events.flatMap((event) => (event.kind === 'delete' && pathOfKey(event.key) ? event.previous : []))
+  }
+
+  private eventsAfter(revision: number, prefix: string): readonly KeyEvent[] {
+    const machine = this.machine()
+    const first = Math.max(revision, machine.compactedRevision) + 1
+    return machine.eventsSince(first, prefix, Number.POSITIVE_INFINITY).events
   }
 }

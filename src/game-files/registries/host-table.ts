@@ -3,6 +3,7 @@ import type { Scheduler } from '../../base/ports/environment.js'
 import { pause } from '../../base/util/deadline.js'
 import type { Entity } from '../../consensus/registry/entity.js'
 import type { Alert } from '../../node/alert.js'
+import { placeOf } from './place-order.js'
 import type { RegistryChange, RegistryDelegate } from './registry-delegate.js'
 
 const FIRST_RETRY_MS = 100
@@ -25,6 +26,8 @@ export class HostTable<Stored extends Entity> {
   readonly ids = new Set<string>()
   /** The versions of those rows that are known to mirror an entity. */
   readonly versions = new Map<string, number>()
+  /** Where those of these rows stand that have a position. */
+  readonly places = new Map<string, string>()
   /** What the delegate's `revision()` said at the start. */
   storedRevision = 0
   /** The highest revision that the delegate has got. */
@@ -42,12 +45,22 @@ export class HostTable<Stored extends Entity> {
     this.revision = this.storedRevision
   }
 
-  async register(entity: Stored, atLeast = 0): Promise<void> {
-    const { id, version } = entity
-    const revision = Math.max(this.revision, version, atLeast)
+  get storesRevision(): boolean {
+    return this.parts.delegate.revision !== undefined
+  }
+
+  /** Notes that the delegate has this version. */
+  holds(entity: Stored): void {
+    const place = placeOf(entity)
+    this.versions.set(entity.id, entity.version)
+    if (place !== undefined) this.places.set(entity.id, place)
+  }
+
+  async register(entity: Stored, atLeast = entity.version): Promise<void> {
+    const revision = Math.max(this.revision, atLeast)
     await this.insist(() => this.parts.delegate.register(entity, revision))
-    this.ids.add(id)
-    this.versions.set(id, version)
+    this.ids.add(entity.id)
+    this.holds(entity)
     this.revision = revision
     this.parts.onChange({ kind: 'registered', entity, revision })
   }
@@ -57,6 +70,7 @@ export class HostTable<Stored extends Entity> {
     await this.insist(() => this.parts.delegate.unregister(id, revision))
     this.ids.delete(id)
     this.versions.delete(id)
+    this.places.delete(id)
     this.revision = revision
     this.parts.onChange({ kind: 'unregistered', id, revision })
   }

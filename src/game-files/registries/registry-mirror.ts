@@ -7,8 +7,10 @@ import type { KeyEvent, KeyValue } from '../../consensus/kv/key-value-store.js'
 import type { Entity } from '../../consensus/registry/entity.js'
 import { ANCHOR, type EntityType, readEntity, TRANSFER } from '../../consensus/registry/entity-types.js'
 import { ADOPTION_PREFIX, ANCHOR_PREFIX, lastSegment } from '../../consensus/registry/keys.js'
+import type { StorePast } from '../../consensus/registry/store-past.js'
 import { HostTable, type HostTableParts } from './host-table.js'
 import { MeshEntities, type MeshEntitiesParts } from './mesh-entities.js'
+import { inOrderOfPlaces, placeOf, type TableStep } from './place-order.js'
 import type { KeptRow } from './registry-options.js'
 import type { Release, TableAdoption, TableRow } from './table-adoption.js'
 
@@ -19,24 +21,38 @@ export const MAX_DELEGATE_BACKLOG = 10_000
 /** How long one attempt waits for a majority, once the node's own wait after its start is over. */
 const BARRIER_MS = 2_000
 const RETRY_MS = 100
+/** How long a change waits for the journal. A sick disk must not stop the table. */
+const SECURE_MS = 2_000
 
 export interface RegistryMirrorParts<Stored extends Entity>
   extends HostTableParts<Stored>,
     MeshEntitiesParts {
   readonly type: EntityType<Stored>
-  readonly freshness: Pick<StoreFreshness, 'hadCopy' | 'isCurrent' | 'restOfPatienceMs'>
+  readonly freshness: Pick<StoreFreshness, 'hasBeenCurrent' | 'isCurrent' | 'restOfPatienceMs' | 'secure'>
+  readonly past: MeshEntitiesParts['past'] & Pick<StorePast, 'versionsSince'>
   readonly adoption: TableAdoption | undefined
   readonly discardUnknown: boolean
   /** Gets the rows that a comparison keeps and no earlier one has reported. It must not throw. */
   readonly onKept: (rows: readonly KeptRow[]) => void
 }
 
+/** What a table needs in order to equal a listing of the store. */
+interface TableUpdate<Stored> {
+  readonly removals: readonly string[]
+  readonly outdated: readonly Stored[]
+  /** The table had all changes up to this revision. */
+  readonly since: number
+  /** The least revision of the last call. */
+  readonly last?: number
+  isOver(): boolean
+}
+
 /**
  * Mirrors the entities of one type into a game's table: first the difference between the two, then each change in order. Missed
  * changes are covered by the next comparison.
  *
- * A row is removed only by a copy of the store that is current, and only on evidence that its entity was deleted or has left the
- * chosen worlds. Its absence is no such evidence, since the mesh may be new or restored (invariant RAFT-24).
+ * A row is removed only by a copy of the store that the table is not ahead of, and only on evidence that its entity was deleted or
+ * has left the chosen worlds. Its absence is no such evidence, since the mesh may be new or restored (invariant RAFT-24).
  */
 export class RegistryMirror<Stored extends Entity> {
   private readonly ended = new AbortController()
@@ -52,6 +68,8 @@ export class RegistryMirror<Stored extends Entity> {
   private resets = 0
   /** The table has every change up to this revision. */
   private mirroredRevision = 0
+  /** A crash does not take the copy back behind this revision. */
+  private securedRevision = 0
   /** The history of the store from which the table's known versions stem. Undefined until the table has had a listing. */
   private historyId: string | undefined
   /** The ids that the last comparison has kept. */
@@ -205,7 +223,10 @@ export class RegistryMirror<Stored extends Entity> {
   }
 
   private changed(change: StrongChange): void {
-    if (change.kind === 'reset') this.resets += 1
+    if (change.kind === 'reset') {
+      this.resets += 1
+      this.securedRevision = 0
+    }
     if (change.kind === 'reset' || this.pending.length + change.events.length > MAX_DELEGATE_BACKLOG) {
       this.isBehind = true
       this.pending = []
@@ -285,6 +306,7 @@ export class RegistryMirror<Stored extends Entity> {
     const { table } = this
     const { revision } = event
     if (revision <= this.mirroredRevision) return
+    if (this.isUnsecured(revision)) await this.secure()
     const entity = this.read(event.kind === 'put' ? event.current : event.previous)
     if (entity === undefined || this.clashes(entity)) {
       // The game may have dropped a refused row, or made the entity equal to it.
@@ -295,6 +317,20 @@ export class RegistryMirror<Stored extends Entity> {
     else if ((table.versions.get(entity.id) ?? revision) !== revision)
       await table.unregister(entity.id, revision)
     if (!this.isBehind && this.pending[0]?.revision !== revision) this.mirroredRevision = revision
+  }
+
+  /** Only a stored revision could show after a crash that the table is ahead of the copy, so no other table may ever be. */
+  private isUnsecured(revision: number): boolean {
+    return !this.table.storesRevision && revision > this.securedRevision
+  }
+
+  private async secure(): Promise<void> {
+    const { freshness, scheduler, store } = this.parts
+    const over = new AbortController()
+    this.securedRevision = store.revision
+    await Promise.race([freshness.secure(), pause(scheduler, SECURE_MS, over.signal)]).finally(() =>
+      over.abort(),
+    )
   }
 
   /** Makes one attempt at a comparison. Without a majority, the table gets what cannot harm it, and the next attempt follows. */
@@ -352,15 +388,21 @@ export class RegistryMirror<Stored extends Entity> {
 
   /** A table that is ahead of the copy, or still has rows to adopt, could only lose by this. */
   private async fillFromOwnCopy(): Promise<void> {
-    const { adoption, freshness, past, store } = this.parts
+    const { adoption, discardUnknown, freshness, past, store } = this.parts
     const { ids, revision } = this.table
-    const isFirstCatchUp = !freshness.hadCopy && !freshness.isCurrent
-    // Without a stored revision this is a guess: rows that are older than the disk may have seen more than its copy.
-    const mayBeAhead = revision > 0 ? revision > store.revision : ids.size > 0 && isFirstCatchUp
+    const mayBeAhead = revision > 0 ? revision > store.revision : !freshness.hasBeenCurrent
     if (mayBeAhead || adoption?.hasWork) return
+    const entities = new MeshEntities(this.parts)
+    const chosen = this.listChosen(entities)
+    const outdated = this.outdated(chosen)
+    // Removals wait for a majority, unless an entity may need the place of a deleted row.
+    const strays = outdated.some(placeOf) ? [...ids].filter((id) => !chosen.has(id)) : []
+    const verdicts = strays.map((id) => this.judge(id, undefined, entities))
+    // Only a majority lets an unknown row be discarded, and that row may be in the way too.
+    if (discardUnknown && verdicts.includes('unknown')) return
+    const removals = strays.filter((_, at) => verdicts[at] === 'remove')
     this.historyId = past.history().id
-    for (const entity of this.outdated(this.listChosen(new MeshEntities(this.parts))))
-      await this.table.register(entity)
+    await this.update({ removals, outdated, since: this.trustedRevision, isOver: () => false })
   }
 
   private async compare(rows: ReadonlyMap<string, TableRow>): Promise<void> {
@@ -383,25 +425,57 @@ export class RegistryMirror<Stored extends Entity> {
     this.historyId = history.id
 
     const strays = [...table.ids].filter((id) => !chosen.has(id))
-    const verdicts = strays.map((id) => this.judge(id, rows.get(id), entities))
+    const verdicts = strays.map((id) => {
+      const verdict = this.judge(id, rows.get(id), entities)
+      const isDiscarded = verdict === 'unknown' && this.mayDiscard(rows.get(id))
+      return isDiscarded ? 'remove' : verdict
+    })
     const outdated = this.outdated(chosen)
     const toRegister = new Set(outdated)
-    for (const entity of chosen.values())
-      if (!toRegister.has(entity)) table.versions.set(entity.id, entity.version)
+    for (const entity of chosen.values()) if (!toRegister.has(entity)) table.holds(entity)
+    const since = this.trustedRevision
     table.storedRevision = 0
     this.report(strays.filter((_, at) => verdicts[at] === 'unknown'))
 
-    // Deletions come first, since new entities may have taken their places.
-    for (const id of strays.filter((_, at) => verdicts[at] === 'remove')) {
-      if (this.isBehind) return
-      await table.unregister(id)
-    }
-    for (const entity of outdated) {
-      if (this.isBehind) return
-      // The last call lifts the table's revision into this history, so that the next start can trust it.
-      await table.register(entity, entity === outdated.at(-1) ? history.firstRevision : 0)
-    }
+    const removals = strays.filter((_, at) => verdicts[at] === 'remove')
+    // The last call lifts the table's revision into this history, so that the next start can trust it.
+    await this.update({ removals, outdated, since, last: history.firstRevision, isOver: () => this.isBehind })
     if (!this.isBehind) this.mirroredRevision = revision
+  }
+
+  private async update({ isOver, last = 0, outdated, removals, since }: TableUpdate<Stored>): Promise<void> {
+    const { table } = this
+    if (removals.length + outdated.length > 0 && this.isUnsecured(this.parts.store.revision))
+      await this.secure()
+    // Deletions come first, since other entities may have taken their places.
+    const steps: TableStep<Stored>[] = [
+      ...removals.map((id) => ({ kind: 'unregister', id }) as const),
+      ...(outdated.some(placeOf)
+        ? inOrderOfPlaces(outdated, await this.placesInTable(outdated, since))
+        : outdated.map((entity) => ({ kind: 'register', entity, revision: entity.version }) as const)),
+    ]
+    for (const step of steps) {
+      if (isOver()) return
+      if (step.kind === 'unregister') await table.unregister(step.id)
+      else await table.register(step.entity, Math.max(step.revision, step === steps.at(-1) ? last : 0))
+    }
+  }
+
+  /** Where the table has those of the entities that it holds. Unless it shows its rows, that is wherever they are known to have stood. */
+  private async placesInTable(entities: readonly Stored[], since: number): Promise<Map<string, string[]>> {
+    const { adoption, past, store, type } = this.parts
+    const { ids, places } = this.table
+    const held = new Map<string, string[]>()
+    for (const { id } of entities) if (ids.has(id)) held.set(id, places.has(id) ? [places.get(id)!] : [])
+    if ([...held.keys()].every((id) => places.has(id))) return held
+    const earlier = adoption
+      ? await this.table.insist(() => adoption.readRows())
+      : past.versionsSince(type.prefix, since).flatMap((entry) => readEntity(store, entry) ?? [])
+    for (const row of earlier) {
+      const place = placeOf(row)
+      if (place !== undefined && !places.has(row.id)) held.get(row.id)?.push(place)
+    }
+    return held
   }
 
   /** Decides about a row that has no entity in the chosen worlds. */
@@ -410,19 +484,29 @@ export class RegistryMirror<Stored extends Entity> {
     row: TableRow | undefined,
     entities: MeshEntities,
   ): 'remove' | 'leave' | 'unknown' {
-    const { adoption, discardUnknown, store, type, worlds } = this.parts
+    const { adoption, store, type } = this.parts
     const entry = type.find(store, String(id))
     if (adoption?.isRefused(id) || (entry && !readEntity(store, entry))) return 'leave'
     if (this.table.versions.has(id)) return 'remove'
     const lastWorlds = entry ? undefined : entities.deletedFrom(id)
-    if (entry === undefined && lastWorlds === undefined) {
-      if (row && !entities.isChosen(row)) return 'leave'
-      return discardUnknown && (worlds === undefined || row) ? 'remove' : 'unknown'
-    }
+    if (entry === undefined && lastWorlds === undefined)
+      return row && !entities.isChosen(row) ? 'leave' : 'unknown'
     // The entity is deleted or stands in another world, so what counts is where the table has it.
     const places = row?.world === undefined ? [lastWorlds, entities.earlierWorlds(id)] : [[row.world]]
     if (places.some((place) => place && entities.areChosen(place))) return 'remove'
     return entry || row ? 'leave' : 'unknown'
+  }
+
+  /** With `worlds`, only the row itself shows that it is this registry's business. */
+  private mayDiscard(row: TableRow | undefined): boolean {
+    const { discardUnknown, worlds } = this.parts
+    return discardUnknown && (worlds === undefined || row !== undefined)
+  }
+
+  /** The stored revision, unless it stems from another history. */
+  private get trustedRevision(): number {
+    const { storedRevision } = this.table
+    return storedRevision >= this.parts.past.history().firstRevision ? storedRevision : 0
   }
 
   /** The entities that belong in the table, by id. */
@@ -438,8 +522,8 @@ export class RegistryMirror<Stored extends Entity> {
 
   /** Those of the entities that the table lacks in their present versions, oldest first. */
   private outdated(chosen: ReadonlyMap<string, Stored>): Stored[] {
-    const { ids, storedRevision, versions } = this.table
-    const trusted = storedRevision >= this.parts.past.history().firstRevision ? storedRevision : 0
+    const { ids, versions } = this.table
+    const trusted = this.trustedRevision
     const isHeld = ({ id, version }: Stored) =>
       versions.has(id) ? versions.get(id) === version : ids.has(id) && version <= trusted
     return [...chosen.values()]

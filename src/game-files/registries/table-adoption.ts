@@ -33,12 +33,13 @@ import {
 import { ADOPTION_PREFIX } from '../../consensus/registry/keys.js'
 import { NO_VALUE, putText, remove, text } from '../../consensus/registry/values.js'
 import type { MeshEntities } from './mesh-entities.js'
+import { placeOf } from './place-order.js'
 import type { ExistingTable } from './registry-options.js'
 
 /** Creations that are under way at once. They share Raft's round trips, and leave room for the game's own calls. */
 const ROWS_AT_ONCE = 64
 const ANCHORS_POLL_MS = 100
-const ADDED_FIELDS: ReadonlySet<string> = new Set<keyof Entity>([
+const ADDED_FIELDS: ReadonlySet<keyof Entity> = new Set([
   'createdBy',
   'createdAtMs',
   'updatedBy',
@@ -72,7 +73,7 @@ export class TableAdoption {
   /** The anchors of the rows that were refused for lack of one. Another server's table may bring them later. */
   awaitedAnchors = new Set<string>()
   /** Where the refused anchors stand. */
-  private refusedPlaces = new Set<string>()
+  private refusedPlaces = new Set<string | undefined>()
   /** Refused ids that the game has since registered or unregistered itself. The next run removes them. */
   private readonly released = new Map<string, Release>()
   readonly prefix: string
@@ -184,6 +185,11 @@ export class TableAdoption {
       return new ConflictError(
         `its anchor ${foreign.anchor} was refused, since the mesh had another one of that id`,
       )
+    const own = isDeleted() ? [] : this.ownFieldsOf(row, entities)
+    if (own.length > 0)
+      return new InvalidArgumentError(
+        `${own.join(', ')}: the mesh would overwrite this with a value of its own, so move it into metadata, or leave it out of the row`,
+      )
     try {
       if (!isDeleted()) await this.parts.create(withoutEmptyFilter(contentOf(row)), { signal })
       return undefined
@@ -192,6 +198,19 @@ export class TableAdoption {
       if (!(error instanceof ConflictError || error instanceof NotFoundError)) throw error
       return isDeleted() || this.isEarlierVersion(row) ? undefined : error
     }
+  }
+
+  /** The game's own fields that have the name of one which the mesh adds. A stored entity has all of those, or mirrors this mesh. */
+  private ownFieldsOf(row: TableRow, entities: MeshEntities): string[] {
+    const named = [...ADDED_FIELDS].filter((name) => row[name] !== undefined)
+    const isMirrored = row.createdBy === undefined ? entities.has(row.id) : this.hasCreatorOf(row)
+    return named.length === ADDED_FIELDS.size || isMirrored ? [] : named
+  }
+
+  private hasCreatorOf({ createdBy, id }: TableRow): boolean {
+    const { store, type } = this.parts
+    const entry = type.find(store, id)
+    return entry !== undefined && readEntity(store, entry)?.createdBy === createdBy
   }
 
   /** Whether the mesh's entity stems from this row, or the row from the mesh. Their difference is then an update, and no clash. */
@@ -282,7 +301,7 @@ export class TableAdoption {
 /** Leaves out the fields that the mesh adds, so that a stored entity can be created again. */
 export function contentOf<Row extends object>(row: Row): Row {
   if (typeof row !== 'object' || row === null || !('version' in row || 'createdBy' in row)) return row
-  const content = Object.entries(row).filter(([name]) => !ADDED_FIELDS.has(name))
+  const content = Object.entries(row).filter(([name]) => !ADDED_FIELDS.has(name as keyof Entity))
   return withoutEmptyFilter(Object.fromEntries(content)) as Row
 }
 
@@ -290,11 +309,6 @@ export function contentOf<Row extends object>(row: Row): Row {
 function withoutEmptyFilter<Row extends Partial<TableRow>>(row: Row): Row {
   const { filter, items, ...rest } = row
   return filter === 'blacklist' && items?.length === 0 ? (rest as Row) : row
-}
-
-/** A refused row may have any fields. */
-function placeOf({ position, world }: TableRow): string {
-  return [world, position?.x, position?.y, position?.z].join()
 }
 
 /** Stands for the rows that belong to every world, such as shared storages. */

@@ -119,7 +119,11 @@ export function createStructure(options: StructureOptions): Structure {
   const home = createHome(options, mesh)
   const { store } = home
   store.observes = config.observer
-  const freshness = createFreshness(options, home)
+  const freshness = createFreshness(options, home, (): boolean => {
+    if (home.place !== MESH_PLACE) return store.revision > 0 || view.otherServers().length > 0
+    // A founder that is alone has nothing to learn.
+    return links.links.size > 0 && (groups.hasHeardOfGroup || !groups.hasAllAdvertisements)
+  })
   const registry = createRegistry({
     store,
     environment,
@@ -236,6 +240,7 @@ export function createStructure(options: StructureOptions): Structure {
   const start = () => {
     mesh.start(groups, groupStart(config, durableState))
     home.start()
+    freshness.joining()
     freshness.start()
     // An observer runs no transfer.
     if (!config.observer) registry.start()
@@ -284,6 +289,7 @@ function createHome(
 function createFreshness(
   { config, durableState, environment, names, renamed }: StructureOptions,
   { store }: StoreMigrator,
+  expectsData: () => boolean,
 ): StoreFreshness {
   const freshness = new StoreFreshness({
     store,
@@ -291,7 +297,9 @@ function createFreshness(
     logger: config.logger,
     // A restarted member joins after the grace time. An election takes up to two timeouts, and one more is the margin.
     patienceMs: config.rejoinGraceMs + 3 * config.raft.electionMs,
-    hasGroup: () => durableState.raftDisk.group.groupId !== '',
+    disk: durableState.raftDisk,
+    journal: (record) => durableState.whenDurable(durableState.append([record])),
+    expectsData,
   })
   names.setCurrent(false)
   freshness.listen(() => {

@@ -131,3 +131,22 @@ t.test('a recovered group lives, though the last entries of its log ended the fo
     'it comes after the former group, and after all that ended for that one',
   )
 })
+
+t.test(
+  'a copy that has never been current says so in its journal, and a record of 0.9.0 does not',
+  async (t) => {
+    const disk = diskWith([], 3)
+    const replayed = (records: Iterable<Uint8Array>) => {
+      const again = new RaftDisk()
+      for (const tuple of [...records].map((record) => decodeTuple(record)))
+        again.replay(tuple[0] as number, tuple)
+      return again.isFilling
+    }
+    t.equal(Buffer.from(disk.hardStateRecord()).toString('hex'), '8318448303f600f5')
+    t.equal(replayed(disk.records()), true)
+    disk.isFilling = false
+    t.equal(Buffer.from(disk.hardStateRecord()).toString('hex'), '8218448303f600', 'the bytes of 0.9.0')
+    t.equal(replayed(disk.records()), false)
+    t.equal(replayed([...disk.records(), disk.enterGroup({ ...disk.group, groupId: 'next' })]), true)
+  },
+)

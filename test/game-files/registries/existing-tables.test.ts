@@ -427,3 +427,21 @@ t.test('a hopper stays off a foreign anchor that its owner has created anew', as
   await until(new SyncAwareContainerTransferRegistry(node, hoppers, hoppers.as('b')).caughtUp())
   t.match(hoppers.kept, [{ id: uuid(21), reason: 'refused' }])
 })
+
+t.test('a row whose own field has the name of one that the mesh adds is kept as it is', async (t) => {
+  const { start, wrap } = network(t)
+  const whole = { createdBy: 'old', createdAtMs: 1, updatedBy: 'old', updatedAtMs: 1, version: 7 }
+  const own = [{ createdBy: 'steve', createdAtMs: 1 }, { version: 2 }].map((more, x) => ({
+    ...anchor(x),
+    ...more,
+  }))
+  const table = tableOf(...own, { ...anchor(2), ...whole })
+  const node = await start('a')
+  await wrap(node, table, table.as('a'))
+  t.strictSame([...table.rows.values()].slice(0, 2), own)
+  t.match(table.kept, [
+    { reason: 'refused', error: { message: /^createdBy, createdAtMs: .*metadata/ } },
+    { reason: 'refused', error: { message: /^version: / } },
+  ])
+  t.equal(node.anchors.peek(uuid(2))?.createdBy, 'a', 'the stored entity of another mesh is adopted')
+})

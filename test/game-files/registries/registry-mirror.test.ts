@@ -53,7 +53,7 @@ class StoringTable extends Table {
   }
 }
 
-const CURRENT = { hadCopy: true, isCurrent: true, restOfPatienceMs: 0 }
+const CURRENT = { hasBeenCurrent: true, isCurrent: true, restOfPatienceMs: 0, secure: async () => {} }
 
 function mirrorOf(
   mesh: RegistryMesh,
@@ -66,7 +66,11 @@ function mirrorOf(
     store: server.store,
     type: ANCHOR,
     tombstones: server.parts.tombstones,
-    past: { entries: () => new Map(), history: () => ({ id: 'first', firstRevision: 0 }) },
+    past: {
+      entries: () => new Map(),
+      versionsSince: () => [],
+      history: () => ({ id: 'first', firstRevision: 0 }),
+    },
     freshness,
     adoption: undefined,
     alert: silentLogger.warn,
@@ -114,10 +118,10 @@ t.test('a delegate gets the present anchors, each change, and what it missed whi
   await again.stop()
 })
 
-for (const [which, hadCopy, hasRows, isFilled] of [
-  ['a table with rows gets nothing from the copy on a new disk', false, true, false],
-  ['an empty table gets the copy on a new disk', false, false, true],
-  ['a table with rows gets the copy with which the server has started', true, true, true],
+for (const [which, hasBeenCurrent, hasRows, isFilled] of [
+  ['a table with rows gets nothing from a copy that has never been current', false, true, false],
+  ['an empty table gets nothing from it either, since it may have lost its last row', false, false, false],
+  ['a table with rows gets a copy that has been current', true, true, true],
 ] as const)
   t.test(`without a majority and a stored revision, ${which}`, async (t) => {
     const mesh = new RegistryMesh()
@@ -129,7 +133,7 @@ for (const [which, hadCopy, hasRows, isFilled] of [
     const barrier = t.capture(mesh.servers[0]!.store, 'barrier', () =>
       Promise.reject(new NoQuorumError('the copy is catching up')),
     )
-    const mirror = mirrorOf(mesh, table, [], { ...CURRENT, hadCopy, isCurrent: false })
+    const mirror = mirrorOf(mesh, table, [], { ...CURRENT, hasBeenCurrent, isCurrent: false })
     await mesh.settle(mirror.caughtUp())
     t.equal(table.anchors.has(second.id), isFilled)
     barrier.restore()
@@ -138,7 +142,7 @@ for (const [which, hadCopy, hasRows, isFilled] of [
     await mirror.stop()
   })
 
-t.test('a copy on a new disk that has been current reaches a table with rows during a split', async (t) => {
+t.test('during a split, a table gets the deletions that the copy shows, and gets them first', async (t) => {
   const mesh = new RegistryMesh()
   const { anchors } = mesh.server('a')
   const deleted = await mesh.settle(anchors.create(at(1)))
@@ -147,9 +151,10 @@ t.test('a copy on a new disk that has been current reaches a table with rows dur
   const table = new Table()
   table.anchors.set(deleted.id, deleted)
   t.capture(mesh.servers[0]!.store, 'barrier', () => Promise.reject(new NoQuorumError('the mesh is split')))
-  const mirror = mirrorOf(mesh, table, [], { ...CURRENT, hadCopy: false })
+  const changes: RegistryChange<Anchor>[] = []
+  const mirror = mirrorOf(mesh, table, changes)
   await mesh.settle(mirror.caughtUp())
-  t.same([...table.anchors.keys()], [deleted.id, created.id])
+  t.match(changes, [{ id: deleted.id }, { entity: created }])
   await mirror.stop()
 })
 

@@ -1,4 +1,5 @@
 import t, { type Test } from 'tap'
+import { coreOf } from '../../../src/node/internals.js'
 import type { ItemCounts } from '../../../src/server.js'
 import { TestMesh } from '../../../src/testing/test-mesh.js'
 
@@ -65,6 +66,27 @@ t.test('a login after a restart sees what has changed meanwhile', async (t) => {
   const { session } = await until((await start('zone')).logIn('ann'))
   t.equal(session.storage('vault').insert('coal', 64).amount, 10n)
 })
+
+t.test(
+  'the first login on a new server sees the capacities, and waits for none without a Raft group',
+  async (t) => {
+    const { hub, mesh, start, until } = await network(t)
+    await until(hub.storages.create({ id: 'vault', capacity: { items: 10 } }))
+    const added = await start('added')
+    await until(added.node.ready)
+    const { session } = await until(added.logIn('ann'))
+    session.storage('vault').insert('coal', 64)
+    await mesh.pass(5_000)
+    t.equal(hub.storage('vault').quantity('coal'), 10n)
+
+    await using leaderless = new TestMesh()
+    await leaderless.start('one', { found: false })
+    const second = await leaderless.start('two')
+    await leaderless.passUntil(second.ready)
+    await leaderless.pass(100)
+    t.equal(coreOf(second).freshness.isAwaited, false)
+  },
+)
 
 t.test('without a majority, a rename converts nothing, and items leave as they came', async (t) => {
   for (const hasEnded of [true, false]) {
