@@ -17,6 +17,7 @@ import type { BackendAdmission } from '../../mesh/membership/backend-admission.j
 import type { Partition } from '../../state/partition/partition.js'
 import { CellExchange } from './cell-exchange.js'
 import { BackendStore, type BackendStoreOptions } from './keys/backend-store.js'
+import { isForwarding } from './keys/forwarding.js'
 import { backendGroup, type LogEnd } from './keys/log-copy.js'
 import { MessageNetwork } from './message-network.js'
 import { OneAtATime } from './one-at-a-time.js'
@@ -165,7 +166,8 @@ export class BackendDriver implements Relay, StoreHost {
     const { keeper, options, seal } = this
     const { scheduler } = options.environment
     const onWork = () => this.tasks.keys.ask()
-    const store = new BackendStore({ ...options, ...options.keys, home, seal, scheduler, onWork })
+    const post = (message: ServerMessage) => this.post(message)
+    const store = new BackendStore({ ...options, ...options.keys, home, seal, scheduler, onWork, post })
     this.store = store
     if (keeper.isUp && !this.isGuest) store.up(keeper.store.identity)
     if (this.isStarted) store.start()
@@ -287,7 +289,8 @@ export class BackendDriver implements Relay, StoreHost {
       while (true) {
         const messages = await call((session) => session.messages.receive())
         if (messages.length === 0) return
-        this.network.arrived(messages)
+        for (const message of messages.filter(isForwarding)) this.store?.receive(message)
+        this.network.arrived(messages.filter((message) => !isForwarding(message)))
       }
     })
   }

@@ -39,6 +39,10 @@ interface Ends {
 /** The bytes that a batch takes in addition to its commands. */
 const OVERHEAD_BYTES = 1_024
 const OVERHEAD_PER_COMMAND_BYTES = 5
+/** Messages that are fetched together. One at a time, a distant server would read more slowly than a near one writes. */
+const MESSAGES_AT_ONCE = 32
+/** A read that begins at most so many commands after the last one has ended needs no search. */
+const NEAR_COMMANDS = 2 * MAX_COMMANDS_APPENDED
 
 /**
  * The log of strong keys in a stream. An append is one message, which NATS accepts only if the stream's last message
@@ -48,6 +52,8 @@ const OVERHEAD_PER_COMMAND_BYTES = 5
 export class NatsLog implements CommandLog {
   /** The message that was read last: reading goes on there. */
   private place: { readonly sequence: number; readonly batch: Batch } | undefined
+  /** Where the last read has ended. It is only a hint, so it outlasts changes of the stream. */
+  private reached: { readonly sequence: number; readonly after: number } | undefined
   /** The stamp of the first message, and the index of the command before it. */
   private beginning: { readonly stamp: string; readonly after: number } | undefined
   /** The stamp of the stream's last message when `place` and `end` were read. */
@@ -59,12 +65,11 @@ export class NatsLog implements CommandLog {
 
   async read({ from, maxBytes }: LogQuery): Promise<LogPage> {
     const ends = await this.ends()
-    const { first, last, lastSequence } = ends
+    const { first, last } = ends
     const commands: Uint8Array[] = []
     if (from < first || from > last) return { first, last, commands }
     let bytes = 0
-    for (let sequence = await this.find(from, ends); sequence <= lastSequence; sequence++) {
-      const batch = await this.batch(sequence)
+    for await (const batch of this.batchesFrom(from, ends)) {
       for (const command of batch.commands.slice(Math.max(0, from - batch.after - 1))) {
         if (bytes >= maxBytes) return { first, last, commands }
         commands.push(command)
@@ -72,6 +77,32 @@ export class NatsLog implements CommandLog {
       }
     }
     return { first, last, commands }
+  }
+
+  /** Yields the messages from the one with this command on, and perhaps some before it. */
+  private async *batchesFrom(index: number, ends: Ends): AsyncIterable<Batch> {
+    const { firstSequence, lastSequence } = ends
+    const { reached } = this
+    const isNear =
+      reached !== undefined &&
+      reached.after < index &&
+      index <= reached.after + NEAR_COMMANDS &&
+      reached.sequence >= firstSequence &&
+      reached.sequence <= lastSequence
+    let sequence = isNear ? reached.sequence : await this.find(index, ends)
+    for (let isFirst = true; sequence <= lastSequence; isFirst = false) {
+      const count = Math.min(MESSAGES_AT_ONCE, lastSequence - sequence + 1)
+      const batches = await Promise.all(Array.from({ length: count }, (_, at) => this.batch(sequence + at)))
+      if (isNear && isFirst && batches[0]!.after >= index) {
+        // The stream has gone back and grown again since the last read.
+        this.reached = undefined
+        return yield* this.batchesFrom(index, ends)
+      }
+      for (const batch of batches) {
+        this.reached = { sequence: sequence++, after: batch.after }
+        yield batch
+      }
+    }
   }
 
   async append({ after, commands }: LogAppend): Promise<number> {

@@ -333,6 +333,11 @@ export class StrongClient {
   }
 }
 
+/** The server that has opened the session of this name. */
+export function serverOfSession(name: string): string {
+  return name.slice(0, name.lastIndexOf('#'))
+}
+
 function groupHasEnded(): Error {
   return new NoQuorumError(
     'the Raft group of this server has ended, and it is joining the one that prevailed; nothing was done',

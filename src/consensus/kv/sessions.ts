@@ -42,6 +42,10 @@ export class Sessions {
     return this.#sessions.has(id)
   }
 
+  nameOf(id: number): string | undefined {
+    return this.#sessions.get(id)?.name
+  }
+
   open(id: number, name: string): void {
     this.restore({ id, name, floor: 1, results: new Map() })
     if (this.#sessions.size > this.#maxSessions) {

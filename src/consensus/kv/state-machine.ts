@@ -71,6 +71,10 @@ export class StateMachine {
     return this.#sessions.size
   }
 
+  sessionName(id: number): string | undefined {
+    return this.#sessions.nameOf(id)
+  }
+
   get(key: string): KeyValue | undefined {
     return this.#store.get(key)
   }

@@ -1,16 +1,18 @@
+import type { WireTuple } from '../../../base/codec/wire-value.js'
 import { FrameError, NoQuorumError, StoreWentBackError } from '../../../base/model/errors.js'
 import type { Logger } from '../../../base/model/logger.js'
-import { type LogPage, MAX_COMMANDS_APPENDED } from '../../../base/ports/backend.js'
+import { type LogPage, MAX_COMMANDS_APPENDED, type ServerMessage } from '../../../base/ports/backend.js'
 import type { Environment, Timer } from '../../../base/ports/environment.js'
 import { applyEntry } from '../../../consensus/group/apply-entry.js'
 import { LoggedStore } from '../../../consensus/group/logged-store.js'
 import { restoreImage } from '../../../consensus/group/snapshot-image.js'
-import type { LogDriver } from '../../../consensus/group/strong-client.js'
+import { type LogDriver, serverOfSession } from '../../../consensus/group/strong-client.js'
 import { compareHomes, homeOfKeys, moveOf } from '../../../consensus/home/core/home.js'
 import { LeaseExpiry } from '../../../consensus/kv/lease-expiry.js'
 import { STATE_MACHINE_LIMITS } from '../../../consensus/kv/limits.js'
 import type { StateMachine } from '../../../consensus/kv/state-machine.js'
 import type { ProposeResult, ReadResult } from '../../../consensus/raft/transitions.js'
+import { CommandQueue } from '../core/command-queue.js'
 import { haveSameEpoch, isLater, nameOfLog, STORE_KEY } from '../core/epoch-record.js'
 import { type LogCommand, SNAPSHOT_COMES } from '../core/log-command.js'
 import { RevisionFloor } from '../core/revision-floor.js'
@@ -18,6 +20,7 @@ import { StoreEpochs } from '../core/store-epochs.js'
 import type { Seal } from '../seal.js'
 import { BackendCallError, type Call } from '../session-keeper.js'
 import { followLog, type LogTarget, type Restored } from './follow-log.js'
+import { decodeForwarding, encodeForwarding, type Forwarding, MAX_FORWARDED_BYTES } from './forwarding.js'
 import { giveBack } from './give-back.js'
 import { encodeCommand, LogCodec } from './log-codec.js'
 import { LogCopy, type LogCopyOptions, type LogEnd } from './log-copy.js'
@@ -39,6 +42,8 @@ export interface BackendStoreOptions extends LogCopyOptions {
   readonly seal: Seal
   /** How often the server checks whether the log was altered. */
   readonly checksumIntervalMs: number
+  /** Sends a message through the backend, or drops it. */
+  readonly post: (message: ServerMessage) => void
   /** Asks the owner to call `exchange`. */
   readonly onWork: () => void
   /**
@@ -67,7 +72,9 @@ export class BackendStore extends LoggedStore implements LogDriver, LogTarget {
   private readonly expiry = new LeaseExpiry()
   /** A random rate for this server's lease clock, so that servers do not all propose the same expiry at once. */
   private readonly pace: number
-  private commands: Uint8Array[] = []
+  private readonly queue: CommandQueue
+  /** Commands of other servers, until the next exchange has read as much of the log as their senders had. */
+  private offered: (Forwarding & { type: 'command' })[] = []
   private reads: string[] = []
   private readCount = 0
   private upSinceMs: number | undefined
@@ -81,6 +88,15 @@ export class BackendStore extends LoggedStore implements LogDriver, LogTarget {
     super(options.environment, options.serverId)
     this.codec = new LogCodec(options.seal, options.environment.random)
     this.copy = new LogCopy(options)
+    this.queue = new CommandQueue({
+      nowMs: () => this.nowMs(),
+      random: () => options.environment.random.uniform(),
+      forward: (to, data, wantsReceipt) => {
+        const { index, term } = this.end
+        if (data.length <= MAX_FORWARDED_BYTES)
+          this.tell(to, { type: 'command', from: options.serverId, index, term, wantsReceipt, data })
+      },
+    })
     this.upkeep = new LogUpkeep({
       ...options,
       codec: this.codec,
@@ -169,17 +185,29 @@ export class BackendStore extends LoggedStore implements LogDriver, LogTarget {
     this.upSinceMs = undefined
     this.trustedIndex = 0
     this.upkeep.down()
-    this.commands = []
+    this.queue.clear()
+    this.offered = []
     for (const requestId of this.reads.splice(0))
       this.client.readOutcome({ requestId, status: 'refused', reason: 'no-leader' })
   }
 
   propose(data: Uint8Array): ProposeResult {
     if (!this.isOpen) return { status: 'refused', reason: 'no-leader' }
-    if (this.commands.length >= MAX_COMMANDS_QUEUED) return { status: 'refused', reason: 'overloaded' }
-    this.commands.push(data)
+    if (this.queue.size >= MAX_COMMANDS_QUEUED) return { status: 'refused', reason: 'overloaded' }
+    this.queue.add(data)
     this.options.onWork()
     return { status: 'accepted', index: 0, term: 0 }
+  }
+
+  /** Takes a message for which `isForwarding` holds. */
+  receive(bytes: Uint8Array): void {
+    const message = decodeForwarding(this.options.seal, this.options.serverId, bytes)
+    if (!message || !this.isOpen) return
+    if (message.type === 'receipt') this.queue.receipt(message.from)
+    else if (this.queue.size + this.offered.length < MAX_COMMANDS_QUEUED / 2) {
+      this.offered.push(message)
+      this.options.onWork()
+    }
   }
 
   requestRead(): ReadResult {
@@ -204,21 +232,21 @@ export class BackendStore extends LoggedStore implements LogDriver, LogTarget {
     const { upSinceMs } = this
     const isOver = () => this.upSinceMs !== upSinceMs || upSinceMs === undefined
     const reads = [...this.reads]
+    const offered = this.offered.splice(0)
     if (!(await this.catchUp(call)) || isOver()) return
     if (this.isHome && this.review()) return this.beginEpoch(call)
     if (!this.isOpen) return
     this.reads.splice(0, reads.length)
     for (const requestId of reads)
       this.client.readOutcome({ requestId, status: 'confirmed', index: this.appliedIndex })
-    while (this.commands.length > 0 || this.floor.isAbove(this.machine)) {
-      const revision = this.floor.beforeWrite(this.machine, this.options.environment.clock.wallMs())
-      const raise = revision === undefined ? [] : [encodeCommand({ kind: 'raise-revision', revision })]
-      const waiting = this.commands.splice(0, MAX_COMMANDS_APPENDED - raise.length)
-      const stored = await this.append(call, [...raise, ...waiting])
+    for (const { data, from, index, term, wantsReceipt } of offered)
+      if (this.copy.endAt(index)?.term === term) this.queue.addForeign(data, from, wantsReceipt)
+    if (this.queue.due(1).length > 0 || this.floor.isAbove(this.machine)) {
+      const hasWon = await this.appendDue(call)
       if (isOver()) return
-      if (stored === raise.length + waiting.length) continue
-      this.commands.unshift(...waiting.slice(Math.max(0, stored - raise.length)))
-      if (!(await this.catchUp(call)) || isOver() || !this.isOpen) return
+      // Each further append has an exchange of its own, so that reads and the commands of others do not wait behind it.
+      if (!hasWon || this.queue.due(1).length > 0) this.options.onWork()
+      if (!hasWon) return
     }
     await this.upkeep.work(call)
   }
@@ -245,6 +273,33 @@ export class BackendStore extends LoggedStore implements LogDriver, LogTarget {
       if (!(await this.compareHistories(call))) return false
     }
     throw new BackendCallError('the backend did not retain the log entries written to it')
+  }
+
+  /** Makes one attempt at the commands that wait. Returns whether the log has taken any. */
+  private async appendDue(call: Call): Promise<boolean> {
+    const { environment, serverId } = this.options
+    const beganMs = this.nowMs()
+    const revision = this.floor.beforeWrite(this.machine, environment.clock.wallMs())
+    const raise = revision === undefined ? [] : [encodeCommand({ kind: 'raise-revision', revision })]
+    const due = this.queue.due(MAX_COMMANDS_APPENDED - raise.length)
+    if (raise.length + due.length === 0) return true
+    const stored = await this.append(call, [...raise, ...due.map(({ data }) => data)])
+    if (stored === 0) this.queue.lost(beganMs)
+    else
+      for (const server of this.queue.won(due.slice(0, stored - raise.length)))
+        this.tell(server, { type: 'receipt', from: serverId })
+    return stored > 0
+  }
+
+  private tell(to: string, message: Forwarding): void {
+    this.options.post({ to, bytes: encodeForwarding(this.options.seal, to, message) })
+  }
+
+  /** The author of a command, if that is another server. */
+  private otherAuthorOf([session]: WireTuple = []): string | undefined {
+    const name = typeof session === 'number' ? this.machine.sessionName(session) : undefined
+    const server = name && serverOfSession(name)
+    return server === this.options.serverId ? undefined : server
   }
 
   /** Appends commands after those that this server has applied, and applies them. Returns how many were stored. */
@@ -340,7 +395,7 @@ export class BackendStore extends LoggedStore implements LogDriver, LogTarget {
 
   /** Drops this server's session and leases, because the other history may have given their ids to other servers. */
   private leaveHistory(): void {
-    this.commands = []
+    this.queue.clear()
     this.options.onReplaced()
     this.client.attach(this)
   }
@@ -392,6 +447,7 @@ export class BackendStore extends LoggedStore implements LogDriver, LogTarget {
       if (!applied) continue
       const { index, term, data } = command
       probe?.commandApplied?.({ group: `backend/${term}`, index, command: data, result: applied.result })
+      this.queue.applied(data, this.otherAuthorOf(applied.request))
       this.applied(applied.request, applied.result)
     }
     this.progressed(this.appliedIndex)
@@ -413,6 +469,7 @@ export class BackendStore extends LoggedStore implements LogDriver, LogTarget {
       this.options.onWork()
       return
     }
+    if (this.queue.due(1).length > 0) this.options.onWork()
     const expiries = this.expiry.elapse(elapsedMs, this.machine.leases(), STATE_MACHINE_LIMITS.maxExpiries)
     if (expiries.length > 0) this.propose(encodeCommand({ kind: 'expire-leases', expiries }))
   }
