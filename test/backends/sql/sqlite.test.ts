@@ -3,10 +3,14 @@ import { once } from 'node:events'
 import { copyFileSync, mkdtempSync, renameSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { setTimeout as sleep } from 'node:timers/promises'
 import { fileURLToPath } from 'node:url'
+import { inspect } from 'node:util'
 import t from 'tap'
 import { openDatabase } from '../../../src/backends/sql/sqlite/sqlite-driver.js'
 import { explainSqlite } from '../../../src/backends/sql/sqlite/sqlite-errors.js'
+import { silentLogger } from '../../../src/base/model/logger.js'
+import { MeshNode } from '../../../src/index.js'
 import { SqliteBackend } from '../../../src/sqlite.js'
 import { backendConformance } from '../../../src/testing.js'
 import { until } from '../../until.js'
@@ -72,6 +76,48 @@ function defineTests(): void {
     ])
     t.equal((await session.keys.read({ from: 1, maxBytes: 1 })).last, 150)
     await session.close()
+  })
+
+  t.test('a session waits for another process that is setting the new file up', async (t) => {
+    const file = newFile()
+    const other = await openDatabase(file)
+    // This session starts the thread, so that the next one meets the lock at once.
+    await (await new SqliteBackend({ file: newFile() }).connect(who)).close()
+    other.prepare('begin immediate').run([])
+    const [session] = await Promise.all([
+      new SqliteBackend({ file }).connect(who),
+      sleep(500).then(() => other.close()),
+    ])
+    t.same(await session.cells.positions(''), [])
+    await session.close()
+  })
+
+  t.test('a node outlasts a lock that is held for longer than SQLite waits', async (t) => {
+    const file = newFile()
+    const warnings: string[] = []
+    const logger = { ...silentLogger, warn: (fields: object) => void warnings.push(inspect(fields)) }
+    const start = (serverId: string) =>
+      MeshNode.start({
+        clusterId: 'test',
+        serverId,
+        secret: new Uint8Array(32),
+        logger,
+        backend: new SqliteBackend({ file }),
+      })
+    await using node = await start('a')
+    await node.anchors.list({ linearizable: true, timeoutMs: 60_000 })
+    const other = await openDatabase(file)
+    other.prepare('pragma busy_timeout = 60000').all([])
+    other.prepare('begin immediate').run([])
+    node.storage('vault').deposit('gold', 5)
+    const anchor = { storage: 'vault', world: 'overworld', position: { x: 0, y: 64, z: 0 } }
+    const created = node.anchors.create(anchor, { timeoutMs: 120_000 })
+    await until(() => warnings.some((warning) => warning.includes('database is locked')))
+    other.close()
+    const { id } = await created
+    await using later = await start('b')
+    await until(() => later.storage('vault').quantity('gold') === 5n)
+    t.match((await later.anchors.list({ linearizable: true, timeoutMs: 60_000 })).entries, [{ id }])
   })
 
   t.test('a position that was deleted by hand comes back with the next offer', async (t) => {

@@ -1,12 +1,12 @@
 import { statSync } from 'node:fs'
 import { Kysely, type RawBuilder, type SqliteDatabase, sql, type Transaction } from 'kysely'
 import { isOlderVersion } from '../../../base/util/older-version.js'
-import { pauseMs } from '../../real-time.js'
+import { monotonicMs, pauseMs } from '../../real-time.js'
 import type { ColumnTypes } from '../migrations.js'
 import type { SqlEngine, SqlStore } from '../sql-engine.js'
 import { type SqlTables, TablePrefix } from '../sql-tables.js'
 import { ImmediateSqliteDialect, openDatabase } from './sqlite-driver.js'
-import { explainSqlite, isSqliteConflict } from './sqlite-errors.js'
+import { explainSqlite, isSqliteBusy, isSqliteConflict } from './sqlite-errors.js'
 
 /** How long a transaction waits for those of other processes. */
 const BUSY_MS = 5_000
@@ -60,7 +60,7 @@ export class SqliteEngine implements SqlEngine {
 
   async open(): Promise<void> {
     this.pragma(`busy_timeout = ${BUSY_MS}`)
-    this.pragma('journal_mode = wal')
+    await this.useWal()
     this.pragma(`synchronous = ${this.file.synchronous}`)
     // On macOS an ordinary sync leaves the data in the drive's cache.
     if (this.file.synchronous === 'full') this.pragma('fullfsync = on')
@@ -106,6 +106,23 @@ export class SqliteEngine implements SqlEngine {
     if (this.isClosed) return
     this.isClosed = true
     this.database.close()
+  }
+
+  /**
+   * Switching a new file to WAL turns a read lock into a write lock. If another process does the same, waiting could deadlock,
+   * so SQLite fails at once in spite of `busy_timeout`.
+   */
+  private async useWal(): Promise<void> {
+    const endMs = monotonicMs() + BUSY_MS
+    for (;;) {
+      try {
+        this.pragma('journal_mode = wal')
+        return
+      } catch (error) {
+        if (!isSqliteBusy(error) || monotonicMs() >= endMs) throw error
+      }
+      await pauseMs(LOOK_MS)
+    }
   }
 
   private pragma(text: string): unknown {

@@ -28,6 +28,10 @@ export function isSqliteConflict(error: unknown): boolean {
   return error instanceof Error && error.message.includes('UNIQUE constraint failed')
 }
 
+export function isSqliteBusy(error: unknown): boolean {
+  return error instanceof Error && error.message.includes('database is locked')
+}
+
 export function explainSqlite(error: unknown): Error {
   if (error instanceof SiloMeshError) return error
   const { code: given, errcode = 0, message } = error as { code?: unknown; errcode?: number; message: string }
