@@ -200,7 +200,9 @@ export class Locks {
     this.deadlines.add(deadline)
     try {
       for (;;) {
-        const grant = await this.attempt(key, deadline, lagging)
+        const grant = await this.attempt(key, deadline, lagging).catch((error: unknown) =>
+          this.awaitRetry(error, deadline),
+        )
         if (grant !== undefined) return grant
       }
     } catch (error) {
@@ -210,6 +212,18 @@ export class Locks {
       this.deadlines.delete(deadline)
       deadline.dispose()
     }
+  }
+
+  /**
+   * A step may fail long before the caller's time is up, because it is shared with other calls, or the session has ended.
+   * The attempt has withdrawn its waiter, so another one is safe.
+   */
+  private async awaitRetry(error: unknown, deadline: Deadline): Promise<undefined> {
+    if (!(error instanceof NoQuorumError || error instanceof OutcomeUnknownError)) throw error
+    await deadline.wait(pause(this.options.environment.scheduler, GRANT_RETRY_MS)).catch((end: unknown) => {
+      throw end instanceof LockTimeoutError ? error : end
+    })
+    return undefined
   }
 
   /** Returns undefined if the lease was lost while waiting. The caller then queues again with a new lease. */

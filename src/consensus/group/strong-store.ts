@@ -1,3 +1,4 @@
+import type { Clock } from '../../base/ports/environment.js'
 import type { Comparison, Operation } from '../kv/commands.js'
 import type { KeyEvent, KeyValue } from '../kv/key-value-store.js'
 
@@ -10,6 +11,16 @@ export interface StrongOptions {
 }
 
 export const DEFAULT_STRONG_TIMEOUT_MS = 5_000
+
+/**
+ * Shares a caller's `timeoutMs` among the steps of one call, each of which asks for what is left. Without one, each step has
+ * the default, since their number may be large.
+ */
+export function restOf<Options extends StrongOptions>(clock: Clock, options: Options): () => Options {
+  if (options.timeoutMs === undefined) return () => options
+  const endMs = clock.monotonicMs() + options.timeoutMs
+  return () => ({ ...options, timeoutMs: Math.max(0, endMs - clock.monotonicMs()) })
+}
 
 /** If every comparison holds, `success` happens as one revision, else `failure` does. */
 export interface StrongTransaction {

@@ -4,7 +4,7 @@ import { requireKnownOptions } from '../../base/model/options.js'
 import { checkPosition, type Position, type WorldPosition } from '../../base/model/world-position.js'
 import type { Environment } from '../../base/ports/environment.js'
 import { uuidV7 } from '../../base/util/uuid.js'
-import type { StrongOptions, StrongStore } from '../group/strong-store.js'
+import { restOf, type StrongOptions, type StrongStore } from '../group/strong-store.js'
 import type { Comparison, Operation } from '../kv/commands.js'
 import {
   type Anchor,
@@ -192,9 +192,10 @@ export class Anchors {
       cascade: true,
     })
     checkExpectedVersion(options.expectedVersion)
+    const rest = restOf(this.#parts.environment.clock, options)
     let finished = false
     while (!finished) {
-      await this.#parts.tombstones.commit(`delete of anchor ${id}`, options, () => {
+      await this.#parts.tombstones.commit(`delete of anchor ${id}`, rest(), () => {
         const anchor = this.#calls.require(id, options)
         const deletion = prepareDeletion(this.#parts, anchor, options.cascade ?? false)
         finished = deletion.last

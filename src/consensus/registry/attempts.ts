@@ -1,3 +1,4 @@
+import { isDeepStrictEqual } from 'node:util'
 import {
   ConflictError,
   InvalidArgumentError,
@@ -8,7 +9,7 @@ import type { Clock, Environment } from '../../base/ports/environment.js'
 import { DEFAULT_STRONG_TIMEOUT_MS, type StrongOptions, type StrongStore } from '../group/strong-store.js'
 import type { Comparison, Operation } from '../kv/commands.js'
 
-/** The most attempts at a change that keeps conflicting with concurrent writers. */
+/** The most attempts at a change whose conditions fail although they stay the same. */
 export const MAX_ATTEMPTS = 32
 
 /** A transaction planned from one reading of the store. */
@@ -28,7 +29,7 @@ export interface Committed {
  * `prepare` reads the local store, which may be stale. It throws to refuse the change, or returns undefined if
  * nothing needs to change; either verdict is trusted only after a read barrier. An OutcomeUnknownError is passed to
  * the caller, because a retry here could apply the change twice.
- * @throws what `prepare` throws; ConflictError after `MAX_ATTEMPTS`; everything that StrongStore throws
+ * @throws what `prepare` throws; ConflictError if others were faster until the time was up; everything that StrongStore throws
  */
 async function attempt(
   { store, clock }: { readonly store: StrongStore; readonly clock: Clock },
@@ -42,7 +43,12 @@ async function attempt(
     return { ...options, timeoutMs }
   }
   let fresh = false
-  for (let round = 0; round < MAX_ATTEMPTS; round++) {
+  let refused: readonly Comparison[] | undefined
+  let [rounds, repeats, lastMs] = [0, 0, 0]
+  // A last attempt that the deadline cut short would leave the outcome unknown.
+  const hasTime = () => rounds < MAX_ATTEMPTS || deadlineMs - clock.monotonicMs() > 2 * lastMs
+  for (; repeats < MAX_ATTEMPTS && hasTime(); rounds++) {
+    const beganMs = clock.monotonicMs()
     let plan: Plan | undefined
     try {
       plan = prepare()
@@ -53,13 +59,16 @@ async function attempt(
       const { comparisons, operations: success } = plan
       const { succeeded, revision } = await store.transact({ comparisons, success }, rest())
       if (succeeded) return { revision }
+      repeats = isDeepStrictEqual(comparisons, refused) ? repeats + 1 : 1
+      refused = comparisons
     } else if (fresh) {
       return undefined
     }
     await store.barrier(rest())
     fresh = true
+    lastMs = clock.monotonicMs() - beganMs
   }
-  throw new ConflictError(`gave up after ${MAX_ATTEMPTS} attempts because of concurrent changes`)
+  throw new ConflictError(`gave up after ${rounds} attempts because of concurrent changes`)
 }
 
 /** Calls `attempt` and adds `what` to an OutcomeUnknownError, so that the caller learns a new entity's id. */

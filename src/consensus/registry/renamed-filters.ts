@@ -15,14 +15,14 @@ import { readUpperCaseNamespace } from './renames.js'
 export async function rewriteFilters(
   registry: Registry,
   from: string | null,
-  options: StrongOptions,
+  rest: () => StrongOptions,
 ): Promise<void> {
   // The last pass finds nothing to do, which covers the transfers that were changed during the earlier ones.
   for (let pass = 0; pass < MAX_ATTEMPTS; pass++) {
     const ending = endingOf(registry, from)
     const outdated =
-      (await rewriteAll(registry.transfers, ending, options)) +
-      (await rewriteAll(registry.containerTransfers, ending, options))
+      (await rewriteAll(registry.transfers, ending, rest)) +
+      (await rewriteAll(registry.containerTransfers, ending, rest))
     if (outdated === 0) return
   }
   throw new ConflictError('the rename cannot end while the game keeps writing filters with the former id')
@@ -44,18 +44,18 @@ function endingOf({ names, parts, renames }: Registry, from: string | null): End
 async function rewriteAll(
   transfers: Registry['transfers' | 'containerTransfers'],
   ending: EndingNames,
-  options: StrongOptions,
+  rest: () => StrongOptions,
 ): Promise<number> {
   let outdated = 0
   let after: string | undefined
   do {
-    const page = await transfers.list({ ...options, after, linearizable: true })
+    const page = await transfers.list({ ...rest(), after, linearizable: true })
     for (const { id, items: stored, version } of page.entries) {
       const items = patternsAfter(stored, ending)
       if (items.length === stored.length && items.every((pattern) => stored.includes(pattern))) continue
       outdated += 1
       try {
-        await transfers.update(id, { items }, { ...options, expectedVersion: version })
+        await transfers.update(id, { items }, { ...rest(), expectedVersion: version })
       } catch (error) {
         if (error instanceof InvalidArgumentError)
           throw new ConflictError(

@@ -126,11 +126,13 @@ export class HandOver {
   /**
    * Grants all rights away, and must be called after the last withdrawal. It resolves when the receivers hold the
    * grants or the time is up, with true if this server has no rights left.
+   * @param patienceMs the caller's own limit, if it has one
    */
-  async giveRights(): Promise<boolean> {
+  async giveRights(patienceMs = Number.POSITIVE_INFINITY): Promise<boolean> {
     const { environment, partitions } = this.options
-    await this.hearKeepers(HAND_OVER_MS)
-    this.untilMs = environment.clock.monotonicMs() + HAND_OVER_MS
+    const latestMs = environment.clock.monotonicMs() + patienceMs
+    await this.hearKeepers(Math.min(patienceMs, HAND_OVER_MS))
+    this.untilMs = Math.min(latestMs, environment.clock.monotonicMs() + HAND_OVER_MS)
     const isGiven = await this.giveAll()
     environment.probe?.handOverEnded?.({
       partitions: [...partitions.values()]

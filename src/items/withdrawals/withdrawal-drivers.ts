@@ -86,7 +86,11 @@ export class WithdrawalDrivers {
    * Hands this server's rights in a partition to other servers before it stops hosting the partition, and returns
    * whether they received all of them. `mayReceive` selects the servers that will keep hosting it.
    */
-  async leave(partition: Partition, mayReceive: (server: string) => boolean): Promise<boolean> {
+  async leave(
+    partition: Partition,
+    mayReceive: (server: string) => boolean,
+    patienceMs?: number,
+  ): Promise<boolean> {
     const withdrawals = this.of(partition)
     const { keepers, receivers } = this.options
     const handOver = new HandOver({
@@ -98,7 +102,7 @@ export class WithdrawalDrivers {
     })
     if (await handOver.findsReceivers()) await handOver.settleDebts()
     withdrawals.pause()
-    return handOver.giveRights()
+    return handOver.giveRights(patienceMs)
   }
 
   /** Stops and drops the driver of a partition that is no longer hosted. */

@@ -1,7 +1,7 @@
 import { RetirementRefusedError } from '../../base/model/errors.js'
 import { type ReplicaId, serverOfReplica } from '../../base/model/identity.js'
 import type { Environment } from '../../base/ports/environment.js'
-import type { StrongOptions, StrongStore } from '../../consensus/group/strong-store.js'
+import { restOf, type StrongOptions, type StrongStore } from '../../consensus/group/strong-store.js'
 import { BINDING_PREFIX, RETIREMENT_PREFIX, RETIREMENTS_KEY } from '../../consensus/kv/group-keys.js'
 import { change, type Plan } from '../../consensus/registry/attempts.js'
 import { put, unchanged } from '../../consensus/registry/values.js'
@@ -34,8 +34,9 @@ export async function retire(
   for (const server of servers) requireGone(server, serverId, view)
   // Without a majority the write would stay uncommitted in a log, and later fence the very voters whose return
   // commits it.
-  await store.barrier(options)
-  await change(parts, `retirement of ${servers.join(', ')}`, options, () => {
+  const rest = restOf(parts.environment.clock, options)
+  await store.barrier(rest())
+  await change(parts, `retirement of ${servers.join(', ')}`, rest(), () => {
     for (const server of servers) requireGone(server, serverId, view)
     requireMajority()
     return planRetirement(parts, servers)

@@ -87,6 +87,13 @@ export class WorldHosts {
     return this.others(world).filter((server) => view.mayTakeWorld(world, server, serverId))
   }
 
+  /** Whether there are heirs, and none of them is heard or known to have stopped. */
+  areHeirsSilent(world: string): boolean {
+    const { stoppedMembers, view } = this.options
+    const heirs = this.heirs(world)
+    return heirs.length > 0 && !heirs.some((server) => view.isHeard(server) || stoppedMembers.get(server))
+  }
+
   /**
    * An heir that is stopped, and whose standing report shows that its disk has all of `rows`. There is none while another host
    * runs, because that one could make or get further writes which the report lacks.

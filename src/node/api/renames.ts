@@ -3,7 +3,7 @@ import { ConflictError } from '../../base/model/errors.js'
 import { idOfKey } from '../../base/model/items/item-names.js'
 import { requireKnownOptions } from '../../base/model/options.js'
 import { nextTurn } from '../../base/util/next-turn.js'
-import type { StrongOptions } from '../../consensus/group/strong-store.js'
+import { restOf, type StrongOptions } from '../../consensus/group/strong-store.js'
 import { rewriteFilters } from '../../consensus/registry/renamed-filters.js'
 import type { ItemRename, RenameOptions } from '../../consensus/registry/renames.js'
 import type { Quantity } from '../../state/model/rights.js'
@@ -64,10 +64,11 @@ export class Renames {
     requireKnownOptions('renames.delete', options, OPTIONS)
     const { renames } = this.#core.registry
     const former = renames.inLowerCase(renames.idOf(from))
-    await renames.require(former, options)
+    const rest = restOf(this.#core.environment.clock, options)
+    await renames.require(former, rest())
     await this.#requireMoved(`the rename of ${former}`, (id) => renames.inLowerCase(id) === former)
-    await rewriteFilters(this.#core.registry, former, options)
-    await renames.remove(former, options)
+    await rewriteFilters(this.#core.registry, former, rest)
+    await renames.remove(former, rest())
   }
 
   /** Whether the mesh treats `DIAMOND_SWORD` as `diamond_sword`, as far as this server knows. */
@@ -92,11 +93,12 @@ export class Renames {
   async separateUpperCase(options: StrongOptions = {}): Promise<void> {
     requireKnownOptions('renames.separateUpperCase', options, OPTIONS)
     const { parts, renames } = this.#core.registry
-    await parts.store.barrier(options)
+    const rest = restOf(this.#core.environment.clock, options)
+    await parts.store.barrier(rest())
     if (!renames.mergesUpperCase) return
     await this.#requireMoved('the merging of upper-case ids', (id) => renames.inLowerCase(id) !== id)
-    await rewriteFilters(this.#core.registry, null, options)
-    await renames.setMergesUpperCase(false, options)
+    await rewriteFilters(this.#core.registry, null, rest)
+    await renames.setMergesUpperCase(false, rest())
   }
 
   /** @throws ConflictError unless all servers are present and none holds anything under the former ids */

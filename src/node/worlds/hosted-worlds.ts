@@ -1,4 +1,5 @@
 import { ConflictError, OverloadedError, WorldNotHostedError } from '../../base/model/errors.js'
+import { holdsWithin } from '../../base/util/deadline.js'
 import type { Registry } from '../../consensus/registry/registry.js'
 import { dropPartition, hostPartition } from '../../durable/commit/hosting.js'
 import { partitionOfWorld, worldOfPartition } from '../../durable/commit/partitions.js'
@@ -110,7 +111,13 @@ export class HostedWorlds {
     if (!partition || !this.list().includes(world)) throw new WorldNotHostedError(world)
     core.requireWritable()
     const untilMs = core.environment.clock.monotonicMs() + timeoutMs
-    if (!force) await this.requireOtherHost(world, timeoutMs)
+    if (!force) {
+      await this.requireOtherHost(world, timeoutMs)
+      // The world stays in use during a split, which may end in time.
+      const leftMs = untilMs - core.environment.clock.monotonicMs()
+      await holdsWithin(core.environment, () => !core.isWritable || !this.hosts.areHeirsSilent(world), leftMs)
+      core.requireWritable()
+    }
     if (partition.takes !== 'everything') throw new ConflictError(`${world} is being dropped already`)
     await this.giveUp(partition, force, untilMs)
   }
@@ -127,7 +134,7 @@ export class HostedWorlds {
     try {
       const { clock } = core.environment
       const beganMs = clock.monotonicMs()
-      await this.leave(partition, force)
+      await this.leave(partition, force, givenUntilMs - beganMs)
       // Handing over the rights in dormant storages can take minutes, which the caller's timeout does not allow for.
       const untilMs = givenUntilMs + (partition.sleepers.cells.isEmpty ? 0 : clock.monotonicMs() - beganMs)
       while (!(await this.handOver({ world, partition, force, untilMs, mayGo })));
@@ -155,11 +162,12 @@ export class HostedWorlds {
   }
 
   /** Makes the final local writes, which hand over the rights, and then closes the partition to further changes. */
-  private async leave(partition: Partition, force: boolean): Promise<void> {
+  private async leave(partition: Partition, force: boolean, leftMs: number): Promise<void> {
     const others = () => this.hosts.others(worldOfPartition(partition.name)!)
     const isGiven = await this.core.settlements.leave(
       partition,
       (server) => force || others().includes(server),
+      force || !partition.sleepers.cells.isEmpty ? undefined : leftMs,
     )
     if (!force && !isGiven)
       throw new ConflictError('other hosts have not taken over all rights of this server')

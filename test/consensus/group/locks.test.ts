@@ -228,6 +228,8 @@ t.test('a waiter of unknown outcome neither blocks the lock for ever nor runs', 
         : 'none'
     const run = world.begin(a, 'x', () => 'never', { timeoutMs: 1_000 })
     await world.pass(300)
+    t.equal(run.error, undefined, 'it tries again while it has time')
+    await world.pass(800)
     t.type(run.error, LockTimeoutError, fault)
     t.equal(run.lock, undefined)
     world.group.fault = () => 'none'
