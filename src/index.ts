@@ -382,6 +382,12 @@ export type { EarlierSave, IdentifiedSave, RawSave, SaveArchive } from './saves/
 // The backend-independent SyncProvider
 
 export type { EventDraft, LevelOptions, SetStateOptions, SyncProvider } from './base/model/sync-provider.js'
+export {
+  type BackendSyncConfig,
+  DatabaseSyncProvider,
+  InMemorySyncProvider,
+  RedisSyncProvider,
+} from './node/provider/backend-providers.js'
 export { createSyncProvider } from './node/provider/create-sync-provider.js'
 export type { MeshSyncProvider } from './node/provider/mesh-sync-provider.js'
 export { SyncBackendType, type SyncConfig, type SyncNodeOptions } from './node/provider/sync-config.js'

@@ -3,7 +3,7 @@ import { ConfigError } from '../../base/model/errors.js'
 import type { ServerIdentity } from '../../base/model/identity.js'
 import { checkOptions, type MeshNodeOptions } from '../config/config.js'
 import { MeshNode } from '../mesh-node.js'
-import { MeshSyncProvider } from './mesh-sync-provider.js'
+import { MeshSyncProvider, type NodeSource, type ProviderDefaults } from './mesh-sync-provider.js'
 import {
   checkSyncConfig,
   type SyncBackendType,
@@ -28,6 +28,11 @@ import {
  * @throws ConfigError that names the field; UnknownBackendError for a backend that this version does not have
  */
 export function createSyncProvider(given: SyncConfig): MeshSyncProvider {
+  return new MeshSyncProvider(...partsOfProvider(given))
+}
+
+/** What a provider with a node of its own is made of. @throws as `createSyncProvider` */
+export function partsOfProvider(given: SyncConfig): [NodeSource, ProviderDefaults] {
   const config = checkSyncConfig(given)
   const { localServer: identity, defaultConsistency: level, maxBatchSize } = config
   const options: MeshNodeOptions = {
@@ -41,7 +46,7 @@ export function createSyncProvider(given: SyncConfig): MeshSyncProvider {
   // Validate now, so that a bad option fails here rather than at the first `connect`.
   checkOptions(options)
   const source = { identity, open: () => MeshNode.start(options), close: (node: MeshNode) => node.stop() }
-  return new MeshSyncProvider(source, { level, maxBatchSize })
+  return [source, { level, maxBatchSize }]
 }
 
 /**
