@@ -7,7 +7,7 @@ export const COVERING = wordsOf(`
   renames:10 upper-case:3 retries:4 repeated-ids:4 retired-ids:1 requests:4 chests:8 containers:6 saves:6
   take-overs:8 fair:4 claimed-saves:6 reads:12 joins:8 mixed+packs:8 items+packs:3 withdrawals+packs:4
   freeing+packs:1 membership+packs:2 worlds+packs:2 expiry:10 altered-cells:6 alone:6 long-lives:1
-  copy-hunt:12 older-copy-hunt:3 lock-hunt:16 checkpoints:4 crossings:4 last-holder-hunt:3 backends:14
+  copy-hunt:12 older-copy-hunt:3 lock-hunt:16 checkpoints:4 crossings:4 last-holder-hunt:3 backends:14 distant:2
   moves:4 worlds:9 world-hunt:2 rollbacks:4 checkpoints+keepers:3 saves+keepers:2 take-overs+keepers:2
   backends+keepers:2 worlds+keepers:1 keeper-upkeep:3 keeper-retirement:8 renamed-saves+keepers:3 ageing:8
   older-releases:2 disposables:3 histories:1 backups:6 mixed+beats:4 take-overs+keepers+beats:4
@@ -27,7 +27,7 @@ export const FRESH = wordsOf(`
   transfers+rationing:2 crossings+rationing:2 withdrawals+rationing:2 requests+rationing:2 cheats+rationing:3
   mixed+rounds:8 take-overs+keepers+beats+rounds:4 withdrawals+rounds:3 factory+rounds:2
   lost-disk-hunt+rounds:2 membership+rounds:2 backups+rounds:2 disposables+rounds:2
-  factory:6 others:2
+  factory:6 distant:4 others:2
 `)
 
 /** The gate runs the first seed of every workload and variant. */

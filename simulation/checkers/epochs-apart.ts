@@ -61,7 +61,7 @@ export function epochsEnd(run: Run): Checker {
     invariants: ['B5'],
     atEnd() {
       // Each move to the backend begins an epoch too.
-      if (!run.store || run.options.workload !== 'backends') return
+      if (!run.store || !['backends', 'distant'].includes(run.options.workload)) return
       run.checked('B5')
       const { lostUs, sessions } = run.store
       const losses = lostUs.length

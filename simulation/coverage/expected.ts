@@ -287,6 +287,8 @@ export const EXPECTED = {
     'first filter': 'must occur',
     'deleted hopper': 'must occur',
     'ended rename': 'must occur',
+    'lost autosave': 'must occur',
+    'crash after a removal': 'must occur',
   } satisfies Record<string, Expectation>,
 
   /** Ways that an event can go. */
@@ -315,6 +317,7 @@ export const EXPECTED = {
     B3: 'must occur',
     B4: 'must occur',
     B5: 'must occur',
+    B6: 'must occur',
     C1: 'must occur',
     C2: 'must occur',
     C3: 'must occur',
@@ -428,6 +431,7 @@ export const EXPECTED = {
     X10: 'must occur',
     X11: 'must occur',
     X12: 'must occur',
+    X13: 'must occur',
     'RAFT-10': 'must occur',
     'RAFT-11': 'must occur',
     'RAFT-12': 'must occur',

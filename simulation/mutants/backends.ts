@@ -1,5 +1,6 @@
 import { BackendDriver } from '../../src/backends/driver/backend-driver.js'
 import { CellExchange } from '../../src/backends/driver/cell-exchange.js'
+import { CommandQueue } from '../../src/backends/driver/core/command-queue.js'
 import { RevisionFloor } from '../../src/backends/driver/core/revision-floor.js'
 import { StoreEpochs } from '../../src/backends/driver/core/store-epochs.js'
 import { BackendStore } from '../../src/backends/driver/keys/backend-store.js'
@@ -212,6 +213,16 @@ export const backendMutants: readonly Mutant[] = [
           return original.call(this, record, nowMs)
         }
       })
+    },
+  },
+  {
+    name: 'a-distant-server-races-alone',
+    workload: 'distant',
+    withinSeeds: 4,
+    invariant: 'B6',
+    replaceOptions: only([]),
+    apply(run) {
+      run.override(CommandQueue.prototype, 'lost', () => () => undefined)
     },
   },
   {

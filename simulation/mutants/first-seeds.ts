@@ -40,6 +40,8 @@ export const FIRST_SEEDS: Readonly<Record<string, number>> = {
   'a-stopped-member-makes-a-restore-need-consent': 4,
   'a-stopped-member-spoils-a-backup': 2,
   'a-subscriber-expires-while-it-listens': 6,
+  'a-table-gets-changes-that-a-crash-takes-back': 9,
+  'a-table-gets-deletions-only-from-a-majority': 5,
   'a-take-over-proves-that-a-clean-save-was-stored': 35,
   'a-transfer-saves-up-what-it-may-move': 8,
   'a-voter-goes-because-another-one-has-returned': 15,

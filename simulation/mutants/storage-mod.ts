@@ -5,6 +5,7 @@ import { StrongCounters } from '../../src/consensus/registry/strong-counters.js'
 import { ClusterCopies } from '../../src/game-files/cluster-copies.js'
 import { HostTable } from '../../src/game-files/registries/host-table.js'
 import { MeshEntities } from '../../src/game-files/registries/mesh-entities.js'
+import { RegistryMirror } from '../../src/game-files/registries/registry-mirror.js'
 import { SyncAwarePersistence } from '../../src/game-files/sync-aware-persistence.js'
 import { NamedSubscribers, SUBSCRIBER_KEPT_MS } from '../../src/items/events/named-subscribers.js'
 import { coreOf } from '../../src/node/internals.js'
@@ -85,8 +86,8 @@ const autosaveIsChange: Mutant = {
   apply(run) {
     // The same titles in another order have other bytes.
     run.override(SyncAwarePersistence.prototype, 'save', (original) => {
-      return function (titles: readonly string[]) {
-        return original.call(this, [...titles].reverse())
+      return function (titles: readonly string[], options) {
+        return original.call(this, [...titles].reverse(), { current: () => titles, ...options })
       }
     })
   },
@@ -163,6 +164,47 @@ const staleRenameConverts: Mutant = {
   },
 }
 
+const lateEditLost: Mutant = {
+  ...OF_THE_MOD,
+  name: 'a-save-forgets-the-edits-of-its-duration',
+  invariant: 'X6',
+  apply(run) {
+    run.override(SyncAwarePersistence.prototype, 'save', (original) => {
+      return function (titles: readonly string[]) {
+        return original.call(this, [...titles])
+      }
+    })
+  },
+}
+
+const tableAheadOfCopy: Mutant = {
+  ...OF_THE_MOD,
+  name: 'a-table-gets-changes-that-a-crash-takes-back',
+  invariant: 'X2',
+  apply(run) {
+    run.override(
+      RegistryMirror.prototype as unknown as { isUnsecured(): boolean },
+      'isUnsecured',
+      () => () => false,
+    )
+  },
+}
+
+const deletionsComeLate: Mutant = {
+  ...OF_THE_MOD,
+  name: 'a-table-gets-deletions-only-from-a-majority',
+  invariant: 'X13',
+  apply(run) {
+    type Update = { readonly removals: readonly string[]; readonly last?: number }
+    const mirror = RegistryMirror.prototype as unknown as { update(update: Update): Promise<void> }
+    run.override(mirror, 'update', (original) => {
+      return function (update) {
+        return original.call(this, update.last === undefined ? { ...update, removals: [] } : update)
+      }
+    })
+  },
+}
+
 export const storageModMutants: readonly Mutant[] = [
   absenceIsDeletion,
   revisionIgnored,
@@ -177,4 +219,7 @@ export const storageModMutants: readonly Mutant[] = [
   firstListExcludes,
   hoppersDoNotWait,
   staleRenameConverts,
+  lateEditLost,
+  tableAheadOfCopy,
+  deletionsComeLate,
 ]

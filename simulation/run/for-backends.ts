@@ -140,6 +140,15 @@ export function forMoves(options: RunOptions, random: SeededRandom): RunOptions 
   return { ...drawn, store: { ...store, unheardShare: Math.min(store.unheardShare, 0.2) } }
 }
 
+/** The last server is 80 to 200 ms from the store, and the others are next to it. */
+export function forDistant(options: RunOptions, random: SeededRandom): RunOptions {
+  const drawn = forBackends(options, random)
+  const store = drawn.store!
+  const far = { server: drawn.names.length - 1, latencyUs: random.fork('far').integer(40_000, 100_000) }
+  const near = { minLatencyUs: 200, maxLatencyUs: 1_000, unheardShare: Math.min(store.unheardShare, 0.2) }
+  return { ...drawn, store: { ...store, ...near, far } }
+}
+
 /** Strong keys that were acknowledged may be gone, as the documents say. */
 export function losesStrongKeys({ store }: RunOptions): boolean {
   return store?.loses === 'at any time'

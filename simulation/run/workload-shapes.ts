@@ -6,7 +6,7 @@ import { forExpiry } from './expiry-options.js'
 import { forAgeing, withNewerFeatures, withOlderReleases } from './for-ageing.js'
 import { forAlone } from './for-alone.js'
 import { forAlteredCells, HARMLESS_FAULTS } from './for-altered-cells.js'
-import { forBackends, forMoves } from './for-backends.js'
+import { forBackends, forDistant, forMoves } from './for-backends.js'
 import { DEALS_SERVERS, forDeals } from './for-deals.js'
 import { forDisposables } from './for-disposables.js'
 import { FACTORY_SERVERS, forFactory } from './for-factory.js'
@@ -87,6 +87,7 @@ export const WORKLOAD_SHAPES: Readonly<Record<string, Shape>> = {
   containers: { weather: withCrashes, adjust: steps(withoutForgetting, strong, withBatchedContainers) },
   'copy-hunt': { adjust: using('copies', forCopyHunt) },
   crossings: { adjust: steps(withoutForgetting, strong, using('crossings', forCrossings)) },
+  distant: { servers: 3, adjust: steps(withoutForgetting, using('backends', forDistant)) },
   expiry: { adjust: using('expiry', forExpiry) },
   factory: { servers: FACTORY_SERVERS, adjust: steps(forSaves, strong, using('factory', forFactory)) },
   fair: ofSaves,

@@ -12,6 +12,8 @@ import { sessionOver } from './session-over.js'
 export interface StoreProfile {
   readonly minLatencyUs: number
   readonly maxLatencyUs: number
+  /** One server whose way to the store takes so much longer, in each direction. */
+  readonly far?: { readonly server: number; readonly latencyUs: number }
   /** Share of changes of which a server is not informed: it has to look by itself. */
   readonly unheardShare: number
   /**
@@ -124,7 +126,8 @@ export class SimulatedStore implements StoreTarget {
   ask<Value>(connection: Connection, { work, writes }: Request<Value>): Promise<Value> {
     return new Promise((resolve, reject) => {
       const { process } = connection
-      const answer = (act: () => void) => process.schedule(this.#latencyUs(), EventKind.network, act)
+      const answer = (act: () => void) =>
+        process.schedule(this.#latencyUs(connection.server), EventKind.network, act)
       const fail = (why: string) => answer(() => reject(new Error(why)))
       const lives = this.#lives
       const arrive = () => {
@@ -152,7 +155,7 @@ export class SimulatedStore implements StoreTarget {
         }
         answer(() => resolve(value))
       }
-      this.kernel.schedule(this.#latencyUs(), EventKind.network, arrive)
+      this.kernel.schedule(this.#latencyUs(connection.server), EventKind.network, arrive)
     })
   }
 
@@ -163,7 +166,7 @@ export class SimulatedStore implements StoreTarget {
   ): Promise<BackendSession> {
     const connection: Connection = { ...options, server, process, isBroken: false }
     return new Promise((resolve, reject) => {
-      const answer = (act: () => void) => process.schedule(this.#latencyUs(), EventKind.network, act)
+      const answer = (act: () => void) => process.schedule(this.#latencyUs(server), EventKind.network, act)
       const arrive = () => {
         if (this.#isDown() || this.#isCut(server)) {
           answer(() => reject(new Error('connection refused')))
@@ -176,7 +179,7 @@ export class SimulatedStore implements StoreTarget {
         const close = () => this.#connections.delete(connection)
         answer(() => resolve(sessionOver({ store: this, connection, identity, close })))
       }
-      this.kernel.schedule(this.#latencyUs(), EventKind.network, arrive)
+      this.kernel.schedule(this.#latencyUs(server), EventKind.network, arrive)
     })
   }
 
@@ -208,10 +211,11 @@ export class SimulatedStore implements StoreTarget {
     return false
   }
 
-  #latencyUs(): number {
-    const { maxLatencyUs, minLatencyUs } = this.profile
+  #latencyUs(server: number): number {
+    const { far, maxLatencyUs, minLatencyUs } = this.profile
     const latencyUs = this.#random.integer(minLatencyUs, maxLatencyUs)
-    return this.#has('store-late') ? latencyUs * this.#random.integer(1, LATE_FACTOR) : latencyUs
+    const factor = this.#has('store-late') ? this.#random.integer(1, LATE_FACTOR) : 1
+    return latencyUs * factor + (far?.server === server ? far.latencyUs : 0)
   }
 
   #disconnect(which: (connection: Connection) => boolean): void {
@@ -254,7 +258,7 @@ export class SimulatedStore implements StoreTarget {
       const { onNews, process, server } = connection
       if (connection === source || this.#instanceFor(server) !== this.#instanceFor(source.server)) continue
       if (this.#random.chance(this.profile.unheardShare)) continue
-      process.schedule(this.#latencyUs(), EventKind.network, () => onNews(what))
+      process.schedule(this.#latencyUs(server), EventKind.network, () => onNews(what))
     }
   }
 }

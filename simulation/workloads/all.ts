@@ -12,6 +12,7 @@ import { counters, flood } from './counters.js'
 import { crossings } from './crossings.js'
 import { cheats, deals } from './deals/deals.js'
 import { disposables } from './disposables/disposables.js'
+import { distant } from './distant.js'
 import { events } from './events.js'
 import { expiry } from './expiry.js'
 import { factory } from './factory/factory.js'
@@ -128,6 +129,7 @@ export const WORKLOADS: ReadonlyMap<string, Workload> = new Map(
     worldHunt,
     crossings,
     backends,
+    distant,
     moves,
     rollbacks,
     ageing,

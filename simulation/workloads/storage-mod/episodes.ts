@@ -62,6 +62,30 @@ export const EPISODES: Readonly<Record<EpisodeName, Episode>> = {
     await returnLater(mod, server)
   },
 
+  /** Anchors take the blocks of others, and the server then loses what its table has got since. */
+  async 'lost autosave'(mod, server) {
+    const { registries, stage } = mod
+    const [broken, moved] = [await registries.place(server), await registries.place(server)]
+    const goBack = registries.autosaveAnchors(server)
+    await registries.remove(server, broken)
+    await registries.place(server, broken.position)
+    await registries.move(server, moved)
+    await registries.place(server, moved.position)
+    await registries.move(server, moved)
+    await stage.pass(1_000)
+    server.kill()
+    goBack()
+    await returnLater(mod, server, 0.7)
+  },
+
+  async 'crash after a removal'(mod, server) {
+    const anchor = await mod.registries.place(server)
+    await mod.stage.pass(1_000)
+    await mod.registries.remove(server, anchor)
+    server.losePower()
+    await returnLater(mod, server, 1)
+  },
+
   /** The first server misses what the others write, if they have a majority, and then becomes the only voter. */
   async 'raft recover'(mod) {
     const { stage } = mod
@@ -139,12 +163,12 @@ async function replaceDisk(
 }
 
 /** Players go on without the server. It sometimes starts out of reach, where it cannot know that its copy is stale. */
-async function returnLater(mod: Mod, server: Host): Promise<void> {
+async function returnLater(mod: Mod, server: Host, aloneShare = 0.3): Promise<void> {
   const { stage } = mod
   await mod.play(PLAY_MS, stage.othersThan(server))
-  const heal = stage.random.chance(0.3) ? isolate(stage, server) : undefined
+  const heal = stage.random.chance(aloneShare) ? isolate(stage, server) : undefined
   await stage.start(server)
-  await mod.play(heal ? 2 * PLAY_MS : PLAY_MS)
+  await mod.play(heal ? 4 * PLAY_MS : PLAY_MS)
   heal?.()
 }
 

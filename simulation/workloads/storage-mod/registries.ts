@@ -1,3 +1,5 @@
+import type { Position } from '../../../src/base/model/world-position.js'
+import type { Anchor } from '../../../src/consensus/registry/anchor.js'
 import {
   SyncAwareAnchorRegistry,
   SyncAwareContainerTransferRegistry,
@@ -10,7 +12,7 @@ import { type Blueprints, OVERWORLD } from './blueprints.js'
 import type { Deeds } from './deeds.js'
 import { differenceOf, entitiesOf, KINDS, type Kind, type Row } from './entities.js'
 import { drawTables, type Tables } from './existing-tables.js'
-import { type Feature, follow, type Host, type Stage } from './stage.js'
+import { type Feature, follow, type Host, PATIENCE, type Stage } from './stage.js'
 
 type OpenRegistries = ReturnType<typeof openRegistries>
 
@@ -50,6 +52,31 @@ export class Registries implements Feature {
 
   revertTables(server: Host): void {
     for (const kind of KINDS) this.#tables.get(server)![kind].revert()
+  }
+
+  /** Returns the function that puts the server's anchors back to their present state. */
+  autosaveAnchors(server: Host): () => void {
+    return this.#tables.get(server)!.anchors.autosave()
+  }
+
+  /** Places an anchor, in a calm. */
+  async place(server: Host, position?: Position): Promise<Anchor> {
+    const blueprint = { ...this.blueprints.anchor(OVERWORLD), ...(position && { position }) }
+    const anchor = await this.stage.demand(server, 'register', () =>
+      this.#open.get(server)!.anchors.register(blueprint, PATIENCE),
+    )
+    this.deeds.created(anchor.id)
+    return anchor
+  }
+
+  remove(server: Host, anchor: Anchor): Promise<void> {
+    return this.stage.demand(server, 'unregister', () => this.#unregister(server, 'anchors', anchor))
+  }
+
+  /** Moves an anchor to a block that has always been free. */
+  async move(server: Host, { id }: Anchor): Promise<void> {
+    const position = { x: this.stage.serial(), y: 64, z: 0 }
+    await this.stage.demand(server, 'a move', (node) => node.anchors.update(id, { position }, PATIENCE))
   }
 
   async play(server: Host, node: MeshNode): Promise<void> {

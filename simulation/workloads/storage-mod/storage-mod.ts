@@ -16,7 +16,7 @@ const underWay = new WeakMap<Run, string>()
  * A storage mod that has tables and a file of its own, and wraps them in the `SyncAware…` classes.
  *
  * Three servers adopt the mesh amid random faults. A few episodes follow, such as a restart, a new disk or weeks of uptime.
- * Whatever the game is told is judged at once, and each episode ends in a calm in which everything must arrive (X1 to X12).
+ * Whatever the game is told is judged at once, and each episode ends in a calm in which everything must arrive (X1 to X13).
  */
 export const storageMod: Workload = {
   name: 'storage-mod',

@@ -21,7 +21,7 @@ export interface TableOptions<New> {
   readonly worlds: readonly string[] | undefined
 }
 
-/** One of the game's own tables. It outlives the server's processes, and judges each call of its registry (X1, X2). */
+/** One of the game's own tables. It outlives the server's processes, and judges each call of its registry (X1, X2, X13). */
 export class Table<New extends Row> {
   #rows: Map<string, Row>
   #revision: number | undefined
@@ -53,6 +53,17 @@ export class Table<New extends Row> {
     this.#rows = byId(this.options.existing)
     this.#revision = undefined
     this.#removed.clear()
+  }
+
+  /** Returns the function that puts the table back to its present state, as a crash before the next autosave does. */
+  autosave(): () => void {
+    const [rows, revision, removed] = [new Map(this.#rows), this.#revision, [...this.#removed]]
+    return () => {
+      this.#rows = rows
+      this.#revision = revision
+      this.#removed.clear()
+      for (const id of removed) this.#removed.add(id)
+    }
   }
 
   settled(): void {
@@ -99,7 +110,6 @@ export class Table<New extends Row> {
       version === undefined
         ? policy === 'keep' || doubtful.has(id) || this.deeds.mayLackAnchor(id)
         : this.deeds.isGivenUp(id)
-    const placeOf = (row: Row) => JSON.stringify([row.world, (row as Partial<Anchor>).position])
     const refused = [...this.#rows.values()].filter(
       ({ id, version }) =>
         kind === 'anchors' &&
@@ -126,9 +136,19 @@ export class Table<New extends Row> {
       this.#require('X2', version >= held, `gets version ${version} of ${id} after version ${held}`)
       if (this.#storesRevision && this.stage.epochUs < this.#comparedUs)
         this.#require('X2', version !== held, `gets version ${held} of ${id} twice`)
+      if (this.options.kind === 'anchors') this.#requireFreePlace(row)
     }
     this.#removed.delete(id)
     this.#rows.set(id, row)
+  }
+
+  /** Rows that the mesh has never had, or has given up, may stand anywhere. */
+  #requireFreePlace(row: Row): void {
+    const isOfMesh = ({ id, version }: Row) => version !== undefined && !this.deeds.isGivenUp(id)
+    const other = [...this.#rows.values()].find(
+      (each) => each.id !== row.id && isOfMesh(each) && placeOf(each) === placeOf(row),
+    )
+    this.#require('X13', !other || !isOfMesh(row), `gets ${row.id} on the block where it has ${other?.id}`)
   }
 
   #unregister(id: string): void {
@@ -140,8 +160,12 @@ export class Table<New extends Row> {
     this.#removed.add(id)
   }
 
-  #require(invariant: 'X1' | 'X2', holds: boolean, otherwise: string): void {
+  #require(invariant: 'X1' | 'X2' | 'X13', holds: boolean, otherwise: string): void {
     const { kind, server } = this.options
     this.stage.require(invariant, server, holds, `the table of ${kind} ${otherwise}`)
   }
+}
+
+function placeOf(row: Row): string {
+  return JSON.stringify([row.world, (row as Partial<Anchor>).position])
 }

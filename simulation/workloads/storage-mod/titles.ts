@@ -11,7 +11,7 @@ import { pauseOf } from '../attempt.js'
 import { type Feature, type Host, PATIENCE, type Stage } from './stage.js'
 
 /** A sorted list without repetitions. */
-type TitleList = readonly string[]
+type TitleList = string[]
 
 const CODEC: StateCodec<TitleList> = {
   encode: (titles) => Buffer.from(JSON.stringify(titles)),
@@ -23,14 +23,15 @@ const UNREADABLE_SHARE = 0.15
 /** After idle days, a copy is hidden until the servers agree on the time again, which takes a few seconds (K3). */
 const MOST_ROUNDS = 20
 const ROUND_MS = 500
+const MOST_WRITE_MS = 100
 
 /** The game of one process. */
 interface Game {
   readonly persistence: SyncAwarePersistence<TitleList>
-  /** What `load` or `save` has returned last, or undefined before the first load has ended. */
+  /** What `load` or `save` has returned last, with the edits since. It is undefined before the first load has ended. */
   shown: TitleList | undefined
-  /** The titles whose saves are under way. */
-  readonly unsaved: Set<string>
+  /** Otherwise each edit replaces the list. */
+  readonly editsInPlace: boolean
 }
 
 /** Each server keeps the titles of the storages in a file, which it wraps in a `SyncAwarePersistence` (X6, X7). */
@@ -59,25 +60,37 @@ export class Titles implements Feature {
       resolver: { resolve: (local, remote) => union(local, remote) },
       timeoutMs: 1_000,
     })
-    const game: Game = { persistence, shown: undefined, unsaved: new Set() }
+    const game: Game = { persistence, shown: undefined, editsInPlace: this.stage.random.chance(0.5) }
     this.#games.set(server, game)
     this.stage.attempt(server, 'the first load', async () =>
       this.#show(server, game, await persistence.load()),
     )
   }
 
-  /** Saves a new title, or two without waiting in between, or autosaves. */
-  async play(server: Host): Promise<void> {
+  /** Autosaves, or saves one or two new titles without waiting in between. Players may edit at any moment meanwhile. */
+  async play(server: Host, node: MeshNode): Promise<void> {
+    const { random } = this.stage
     const game = this.#games.get(server)!
     if (game.shown === undefined) return
-    const newTitle = () => this.#save(server, game, [`t${this.stage.serial()}`])
-    const count = this.stage.random.pick([0, 1, 1, 2])
-    await (count === 0 ? this.#save(server, game, []) : Promise.all(Array.from({ length: count }, newTitle)))
+    const saveNewTitle = () => {
+      this.#edit(game)
+      return this.#save(server, game)
+    }
+    const editLater = () => pauseOf(node, random.integer(0, 2 * MOST_WRITE_MS)).then(() => this.#edit(game))
+    const count = random.pick([0, 1, 1, 2])
+    const saves = count === 0 ? [this.#save(server, game)] : Array.from({ length: count }, saveNewTitle)
+    await Promise.all([...saves, ...Array.from({ length: random.integer(0, 3) }, editLater)])
   }
 
   async settle(): Promise<void> {
     const { servers } = this.stage
     const differ = () => new Set(servers.map((server) => this.files.get(server)?.state.join())).size > 1
+    // A load would replace the edits that no save has stored yet.
+    for (const server of servers)
+      await this.stage.demand(server, 'a save in a calm', async () => {
+        const game = this.#games.get(server)!
+        if (game.shown) await this.#save(server, game)
+      })
     await this.#loadAll()
     for (let round = 1; round < MOST_ROUNDS && differ(); round++) {
       await this.stage.pass(ROUND_MS)
@@ -116,16 +129,17 @@ export class Titles implements Feature {
     })
   }
 
-  async #save(server: Host, game: Game, added: TitleList): Promise<void> {
-    for (const title of added) game.unsaved.add(title)
-    const state = union(game.shown!, game.unsaved)
-    const merged = await game.persistence.save(state)
-    this.#requireAll(server, state, merged.state, 'the result of a save')
-    this.#show(server, game, merged)
-    for (const title of added) {
-      game.unsaved.delete(title)
-      this.#saved.add(title)
-    }
+  #edit(game: Game): void {
+    if (!game.editsInPlace) game.shown = [...game.shown!]
+    game.shown!.push(`t${this.stage.serial()}`)
+    game.shown!.sort()
+  }
+
+  async #save(server: Host, game: Game): Promise<void> {
+    const titles = [...game.shown!]
+    const options = game.editsInPlace ? {} : { current: () => game.shown! }
+    this.#show(server, game, await game.persistence.save(game.shown!, options))
+    for (const title of titles) this.#saved.add(title)
   }
 
   #show(server: Host, game: Game, { state = [] }: MergedState<TitleList>): void {
@@ -138,10 +152,10 @@ export class Titles implements Feature {
     return {
       load: async () => {
         if (failures-- > 0) throw new DiskError('another program has locked the file')
-        return this.files.get(server)
+        return structuredClone(this.files.get(server))
       },
       save: async (saved) => {
-        await pauseOf(node, this.stage.random.integer(1, 20))
+        await pauseOf(node, this.stage.random.integer(1, MOST_WRITE_MS))
         const before = this.files.get(server)
         const which = before?.version === undefined ? 'existing' : 'versioned'
         this.#requireAll(server, before?.state ?? [], saved.state, `a write over the ${which} file`)
