@@ -1,4 +1,3 @@
-import { isDeepStrictEqual } from 'node:util'
 import {
   ConflictError,
   InvalidArgumentError,
@@ -43,7 +42,7 @@ async function attempt(
     return { ...options, timeoutMs }
   }
   let fresh = false
-  let refused: readonly Comparison[] | undefined
+  let refused = ''
   let [rounds, repeats, lastMs] = [0, 0, 0]
   // A last attempt that the deadline cut short would leave the outcome unknown.
   const hasTime = () => rounds < MAX_ATTEMPTS || deadlineMs - clock.monotonicMs() > 2 * lastMs
@@ -59,8 +58,9 @@ async function attempt(
       const { comparisons, operations: success } = plan
       const { succeeded, revision } = await store.transact({ comparisons, success }, rest())
       if (succeeded) return { revision }
-      repeats = isDeepStrictEqual(comparisons, refused) ? repeats + 1 : 1
-      refused = comparisons
+      const conditions = JSON.stringify(comparisons)
+      repeats = conditions === refused ? repeats + 1 : 1
+      refused = conditions
     } else if (fresh) {
       return undefined
     }
