@@ -10,6 +10,7 @@ export interface CountingAccess {
   holdings(): Iterable<Holding>
   storages(): ReturnType<typeof listStorages>
   wallMs(): number
+  isLoading(): boolean
 }
 
 export function countingAccess(node: MeshNode): CountingAccess {
@@ -18,6 +19,7 @@ export function countingAccess(node: MeshNode): CountingAccess {
     itemParts: core.saves.itemParts,
     holdings: () => scanHoldings(core),
     storages: () => listStorages(core),
+    isLoading: () => core.saves.sessions.isLoggingIn,
     wallMs: () => core.environment.clock.wallMs(),
   }
 }

@@ -39,7 +39,9 @@ export async function comeToRest(stage: Stage, hosts: readonly Host[]): Promise<
     await session.close()
   }
   await insist(async () => {
-    // A load that was under way may have opened a session since the last attempt. A last save that fails is reconciled below.
+    // A load that is under way would open its session after all others have been closed.
+    while (servers.some((server) => countingAccess(server.node).isLoading())) await mesh.after(LOOK_EVERY_MS)
+    // A last save that fails is reconciled below.
     await Promise.allSettled(servers.map((server) => server.node.saves.closeAll()))
     const all = KINDS.flatMap((kind) => [...tallies.tables[kind].keys()].map((id) => reconcile(kind, id)))
     await Promise.allSettled(all)
