@@ -35,8 +35,9 @@ const worthOf = (bag: Counts) => (bag[STONE] ?? 0) + STONES_A_BRICK * (bag[BRICK
  */
 export async function restoreBuilder(run: Run, town: Town, random: SeededRandom): Promise<void> {
   const on = stepsIn(run, town)
+  const draw = random.fork('builder')
   for (let round = 0; round < ROUNDS; round++)
-    await on(town.hosts[0]!, async (game) => restore(run, game, await work(game, random)))
+    await on(town.hosts[0]!, async (game) => restore(run, game, await work(game, draw)))
 }
 
 async function work(game: Game, random: SeededRandom): Promise<Day> {
