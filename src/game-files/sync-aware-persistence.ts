@@ -235,7 +235,7 @@ export class SyncAwarePersistence<State> {
     }
 
     const held = this.#conclude(merge, copies ?? [])!
-    await this.#options.local.save({ state: held.state, version: held.version })
+    await this.#options.local.save({ state: snapshotOf(held, this.#options.codec), version: held.version })
     this.#onlyInFile = undefined
     this.#held = held
     const { bytes } = held
@@ -407,6 +407,20 @@ function beginWithFile<State>(
   const differs =
     published && !haveSameBytes(published, content) && !isDeepStrictEqual(published.state, file.state)
   merge.begin(content, version, differs === true)
+}
+
+/**
+ * The host may read the state only after further edits in place. Its file would then hold them under a version that lacks them,
+ * and lose them to that version's successor after a crash. It therefore gets a copy, if the codec makes a faithful one.
+ */
+function snapshotOf<State>({ bytes, state }: Content<State>, codec: StateCodec<State>): State {
+  try {
+    const copy = bytes && codec.decode(bytes.slice())
+    return isDeepStrictEqual(copy, state) ? (copy as State) : state
+  } catch {
+    // A server that needs these bytes reports the codec's error. The host's own copy does not depend on them.
+    return state
+  }
 }
 
 /** A host that parses its file as a `SavedState` returns this for the file that it had before it was wrapped. */

@@ -24,8 +24,8 @@ function gameOn(
     local: {
       load: async () => disk.file,
       async save(saved) {
-        disk.file = structuredClone(saved)
         disk.whileWriting()
+        disk.file = structuredClone(saved)
       },
     },
     codec: {
@@ -70,6 +70,15 @@ for (const style of ['in place', 'by replacing the state'] as const)
     await spread(lobby.persistence.save(state!))
     t.strictSame((await spread(mine.persistence.load())).state, state)
   })
+
+t.test('a file holds what its version stands for, however late the host reads the state', async (t) => {
+  const servers = new VirtualServers(t)
+  const { disk, persistence } = gameOn(await servers.start('lobby'), 'lobby')
+  const titles: Titles = { old: 'Old' }
+  disk.whileWriting = () => Object.assign(titles, { late: 'Late' })
+  t.equal((await servers.until(persistence.save(titles))).state, titles)
+  t.strictSame(disk.file?.state, { old: 'Old' })
+})
 
 t.test('an edit survives whichever step after the last write it is made in', async (t) => {
   const { lobby, provider, spread } = await behindTheMine(t)
