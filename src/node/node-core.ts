@@ -60,6 +60,7 @@ import type { ServerHold } from '../saves/hold/server-hold.js'
 import type { Saves } from '../saves/saves.js'
 import { CellKind } from '../state/model/cell.js'
 import type { EntryRow } from '../state/model/rows.js'
+import type { Generation } from '../state/partition/own-writes.js'
 import type { Partition, ReplicaState } from '../state/partition/partition.js'
 import { alertOf } from './alert.js'
 import { createBackends, firstPeers } from './assembly/create-backend.js'
@@ -819,8 +820,8 @@ export class NodeCore implements StorageHost, DurableStateOwner {
     this.events.membersChanged()
   }
 
-  committed(partition: Partition, deltas: readonly EncodedDelta[], grantees: Iterable<ReplicaId>): void {
-    this.gossip.replicator.ownAdvanced(partition, deltas, grantees)
+  committed(partition: Partition, deltas: readonly EncodedDelta[], generation: Generation): void {
+    this.gossip.replicator.ownAdvanced(partition, deltas, generation)
     this.transfers.committed(partition, deltas)
   }
 

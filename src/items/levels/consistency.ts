@@ -73,13 +73,13 @@ export class Consistency {
 
   /** Sends this server's durable writes to all others now, instead of with their round. */
   spread(): void {
-    this.gossip.sendAhead()
+    this.gossip.replicator.ownMoves?.spread()
   }
 
-  /** A journal that fails is reported to those who made the writes, and leaves nothing to send. */
+  /** As `spread`, for writes that no caller awaits. A journal that fails is reported to those who made the writes, and leaves nothing to send. */
   spreadWhenDurable(group: WriteGroup): void {
-    const spread = () => this.spread()
-    group.durable.wait().then(spread, spread)
+    const send = () => this.gossip.sendAhead()
+    group.durable.wait().then(send, send)
   }
 
   read<Value>(partition: Partition, options: FreshRead, take: () => Value): Promise<Value> {

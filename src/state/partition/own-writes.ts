@@ -52,11 +52,6 @@ export const MAX_GENERATION_OBJECT_BYTES = 4 * 1024 * 1024
 /** The local writes of one flush, coalesced to one change per entry. */
 export type Generation = readonly OwnChange[]
 
-/** The replicas to which a generation gives rights, once for each entry. */
-export function* granteesOf(generation: Generation): Iterable<ReplicaId> {
-  for (const { granted } of generation) if (granted) yield* granted.keys()
-}
-
 /**
  * Buffers local writes between the call and the journal. Local reads see them immediately. They get sequence numbers
  * only when a flush takes them, and cannot leave the server before that (invariant J1: persist before gossip).

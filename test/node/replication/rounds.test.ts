@@ -62,7 +62,9 @@ const feederOf = (edge: MeshNode) => coreOf(edge).gossip.place.feeder!
 
 for (const [shape, tiersAbove] of Object.entries(SHAPES))
   t.test(shape, async (t) => {
-    const { afterRound, deposit, isPrompt, lacking, mesh, nodes, writers } = await network(t, { tiersAbove })
+    // With rounds this long, the hand-over to a keeper would be the grant of a fresh deposit, which is sent to all.
+    const setting = { tiersAbove, optionsOf: () => ({ kind: 'game' }) as const }
+    const { afterRound, deposit, isPrompt, lacking, mesh, nodes, writers } = await network(t, setting)
     const saves = memorySaves()
     for (const writer of writers) {
       const at = (name: string) => `${name}-${nameOf(writer)}`
@@ -118,6 +120,52 @@ t.test('rights that are granted unasked reach their receiver at once', async (t)
   const keeper = coreOf(nodes[0]!)
   await isPrompt('a hand-over', edge.handOver())
   t.equal(keeper.durableState.partitions.shared.known(shared.ownReplica.replica), shared.ownReplica.known)
+})
+
+for (const [shape, tiersAbove] of Object.entries(SHAPES))
+  t.test(`${shape}, a withdrawal does not overtake the deposit that it spends`, async (t) => {
+    const { afterRound, deposit, lacking, mesh, nodes, writers } = await network(t, { tiersAbove })
+    const writer = writers[1]!
+    await deposit(nodes[0]!, 'vault')
+    await afterRound()
+    writer.storage('vault').deposit(ORE, 64)
+    await mesh.pass(PROMPT_MS)
+    const borrower = nodes.findLast((node) => node !== writer && node.storage('vault').quantity(ORE) === 74n)!
+    await mesh.passUntil(borrower.storage('vault').withdraw(ORE, 64, { mode: 'backed' }))
+    await mesh.passUntil(borrower.flush('STRONG'))
+    t.strictSame(lacking('vault').map(nameOf), [])
+  })
+
+t.test('a read at a level fetches the last move of a stalled writer from its first copy', async (t) => {
+  const { deposit, lacking, mesh, writers } = await network(t, { tiersAbove: 16 })
+  await deposit(writers[1]!, 'vault')
+  const ended: string[] = []
+  const readers = nonEmpty(lacking('vault'))
+  const frozen = mesh.freeze(nameOf(writers[1]!), PROMPT_MS)
+  for (const node of readers)
+    void node
+      .storage('vault')
+      .read(ORE, { level: 'QUORUM' })
+      .then(() => ended.push(nameOf(node)))
+  await frozen
+  t.equal(ended.length, readers.length)
+})
+
+t.test('a write at a level does not wait for a frozen feeder', async (t) => {
+  const { afterRound, lacking, mesh, nodes, writers } = await network(t, { tiersAbove: 2 })
+  const feeder = feederOf(writers[1]!)
+  await afterRound()
+  const frozen = mesh.freeze(feeder, PROMPT_MS)
+  const reached = writers[1]!.storage('vault').deposit(ORE, 1).reached('QUORUM')
+  await frozen
+  const core = nonEmpty(nodes.filter((node) => node.status().tier === 'core' && nameOf(node) !== feeder))
+  t.strictSame(
+    lacking('vault')
+      .filter((node) => core.includes(node))
+      .map(nameOf),
+    [],
+  )
+  await mesh.passUntil(reached)
 })
 
 t.test('eight servers have no rounds', async (t) => {

@@ -154,6 +154,11 @@ export class LevelReads {
     if (round.reads.size === 0) this.end(round)
   }
 
+  /** Whether any read waits for writes, and not only for answers. */
+  get isWaiting(): boolean {
+    return [...this.rounds].some(({ onlyAsks }) => !onlyAsks)
+  }
+
   progress(read: LevelRead): ReadProgress {
     const round = this.roundOf.get(read)
     return { answered: round ? this.answers(round) : 1, needed: this.needed(read) }

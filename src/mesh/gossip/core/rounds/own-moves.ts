@@ -1,6 +1,8 @@
-import { type ReplicaId, serverOfReplica } from '../../../../base/model/identity.js'
+import { serverOfReplica } from '../../../../base/model/identity.js'
 import type { Delta } from '../../../../state/model/cell.js'
+import type { Generation } from '../../../../state/partition/own-writes.js'
 import type { Peer } from '../peer.js'
+import { RecentDeposits } from './recent-deposits.js'
 import type { RoundPorts } from './round-ports.js'
 import type { Rounds } from './rounds.js'
 
@@ -18,18 +20,25 @@ export class OwnMoves {
   private readonly served = new Set<string | undefined>()
   /** By member, until when new moves are sent ahead to it. The first write after that removes the row. */
   private readonly readers = new Map<string, number>()
+  /** Whether all durable writes have been sent over all hubs. */
+  private isSpread = false
+  /** Those that some servers may not have seen yet. */
+  private readonly deposits: RecentDeposits
   private isFeederWatched = false
   private isFeederLate = false
 
   constructor(
     private readonly ports: RoundPorts,
     private readonly rounds: Rounds,
-  ) {}
+  ) {
+    this.deposits = new RecentDeposits(ports.tuning.everyMs)
+  }
 
   /** Decides how own deltas are sent. The returned function holds them for a peer, and returns true, if that peer can wait. */
   sending(deltas: readonly Delta[]): ((peer: Peer) => boolean) | undefined {
     const { isLasting, peers, place, serverId, shared } = this.ports
     this.served.clear()
+    this.isSpread = false
     // The unsaved moves of a server that does not return with its journal cannot be undone, so they should spread at once.
     if (!this.rounds.mayWait(deltas) || place().tier === 'edge' || !isLasting(serverId)) return undefined
     this.firstCopies = this.promptestPeers()
@@ -40,11 +49,18 @@ export class OwnMoves {
     }
   }
 
-  /** Call it after own deltas have been sent or held. `grantees` have got rights in them, for which a take may be waiting. */
-  sent(grantees: Iterable<ReplicaId>): void {
+  /** Call it after own deltas have been sent or held. */
+  sent(generation: Generation): void {
     if (!this.rounds.areInUse) return
-    for (const grantee of grantees) this.sendAhead(serverOfReplica(grantee))
     const nowMs = this.ports.clock.monotonicMs()
+    this.deposits.advance(nowMs)
+    for (const { compensated, deposited, entry, granted } of generation) {
+      if (deposited > 0 || compensated > 0) this.deposits.add(entry)
+      if (!granted) continue
+      // The borrower's withdrawal must not overtake the deposit that it spends, or others would take a full storage for empty.
+      if (this.deposits.has(entry)) this.sendAhead()
+      for (const grantee of granted.keys()) this.sendAhead(serverOfReplica(grantee))
+    }
     for (const [reader, untilMs] of this.readers)
       if (nowMs < untilMs) this.sendAhead(reader)
       else this.readers.delete(reader)
@@ -63,6 +79,19 @@ export class OwnMoves {
     else if (waiter === undefined || !peers.has(waiter))
       for (const hub of this.relayingHubs())
         this.rounds.tell(hub, { waiter, writes: [{ replica, sequence }] })
+  }
+
+  /** As `sendAhead` to all, for a caller that waits. An edge uses both hubs, so that a frozen feeder delays nobody else. */
+  spread(): void {
+    const { peers, place, shared } = this.ports
+    const { relays, tier } = place()
+    if (tier !== 'edge') this.sendAhead()
+    if (tier !== 'edge' || this.isSpread || !this.rounds.areInUse) return
+    this.isSpread = true
+    this.served.add(undefined)
+    const { known: sequence, replica } = shared().ownReplica
+    for (const hub of [...relays].flatMap((server) => peers.get(server) ?? []))
+      this.rounds.tell(hub, { waiter: undefined, writes: [{ replica, sequence }] })
   }
 
   /** A reader waits for the highest position in all answers, and a first copy may report a later move than this server has. */
