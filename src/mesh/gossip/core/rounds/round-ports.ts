@@ -1,13 +1,12 @@
 import type { ReplicaId } from '../../../../base/model/identity.js'
 import type { RoundTuning } from '../../../../base/model/tuning.js'
-import type { Clock } from '../../../../base/ports/environment.js'
 import type { Partition } from '../../../../state/partition/partition.js'
 import type { Peer } from '../peer.js'
 import type { Place } from '../tier.js'
 
 /** What rounds ask of the node around them. */
 export interface RoundSurroundings {
-  readonly clock: Clock
+  readonly clock: { monotonicMs(): number; wallMs(): number }
   readonly tuning: RoundTuning
   memberCount(): number
   /** Whether the server has a disk that the mesh does not give up by itself. */
