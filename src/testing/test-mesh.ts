@@ -10,7 +10,7 @@ import { type GameOptions, GameServer, type SaveObserver } from '../server/game-
 import { storesIn } from '../server/open-stores.js'
 import { FOLDERS, type SavePlace } from '../server/places/save-place.js'
 import { kindFor, type NodeSettings, requireTakeOver, splitOptions } from '../server/settings.js'
-import { DEFAULT_DISK_PROFILE, type StoredDisk } from '../virtual/disk/store.js'
+import { DEFAULT_DISK_PROFILE, type DiskProfile, type StoredDisk } from '../virtual/disk/store.js'
 import type { Kernel } from '../virtual/kernel/kernel.js'
 import { Machine } from '../virtual/machine.js'
 import { DEFAULT_PROFILE, NetworkConditions, profileWithRoundTrip } from '../virtual/network/conditions.js'
@@ -67,6 +67,8 @@ export class TestMesh implements AsyncDisposable {
   tuning: Partial<Tuning> = {}
   /** @internal Replaces ports of the nodes that start from now on. */
   ports: Partial<Environment> = {}
+  /** @internal The disks of the servers that first start from now on. */
+  diskProfile: DiskProfile = DEFAULT_DISK_PROFILE
   /** @internal Is called for each frame that reaches a server. */
   onFrame: MessageObserver | undefined
   readonly #time: TestTime
@@ -276,7 +278,7 @@ export class TestMesh implements AsyncDisposable {
     const number = this.#servers.size
     const machine = new Machine(this.#time.kernel, this.#network, {
       server: number,
-      disk: DEFAULT_DISK_PROFILE,
+      disk: this.diskProfile,
       clockRate: 1,
       wallOffsetMs: 0,
     })

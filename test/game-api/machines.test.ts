@@ -108,15 +108,19 @@ t.test('a machine behind a waiting take borrows nothing of the shares of others'
   await using mesh = new TestMesh({ roundTripMs: 40 })
   const { games, press } = await shortage(mesh)
   const [mine, near, far] = games
-  await mine.call(move('deposit', COAL, 5))
+  // Servers get their shares in lumps, so a single deposit may go to any one of them.
+  await mesh.passUntil(mine.request([move('deposit', ORE, 30), move('deposit', COAL, 5)]))
   await mesh.pass(200)
-  const [coal, ore] = await mesh.passUntil(far.request([move('take', COAL, 5), press]))
-  t.equal(coal.amount, '5')
-  t.match(ore.shortfall, { reason: 'storage-lacks', rationed: true })
   const heldBy = async ({ call }: Game) =>
     Number((await call({ op: 'list', storage: 'vault', items: [ORE] })).entries[0].available)
+  const heldByOthers = async () => (await heldBy(mine)) + (await heldBy(near))
+  const [own, ofOthers] = [await heldBy(far), await heldByOthers()]
+  t.ok(own < 40 && ofOthers >= 20, `it holds ${own}, and the others ${ofOthers}`)
+  const [coal, ore] = await mesh.passUntil(far.request([move('take', COAL, 5), press]))
+  t.equal(coal.amount, '5')
+  t.match(ore, { amount: String(own), shortfall: { reason: 'storage-lacks', rationed: true } })
   await mesh.pass(100)
-  t.ok((await heldBy(mine)) + (await heldBy(near)) >= 20, 'the others keep their two thirds')
+  t.equal(await heldByOthers(), ofOthers, 'the others keep their shares')
   t.match((await far.call({ ...press, machine: '' })).error, {
     code: 'INVALID_ARGUMENT',
     message: /^machine: /,

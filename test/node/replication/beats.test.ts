@@ -15,6 +15,8 @@ const nowMs = (node: MeshNode) => coreOf(node).environment.clock.monotonicMs()
 /** Three servers with beats, a fourth with the given options, and a player on each. */
 async function network(t: Test, fourth: TestNodeOptions = { beats: true }) {
   const mesh = new TestMesh()
+  // By default, one sync in a few hundred takes as long as a beat.
+  mesh.diskProfile = { ...mesh.diskProfile, maxSyncUs: 3_000 }
   t.teardown(() => mesh.stop())
   const saves = memorySaves()
   const logIn = async (node: MeshNode, player: string) => {
