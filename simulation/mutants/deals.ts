@@ -1,6 +1,7 @@
 import { ScopeClosedError } from '../../src/base/model/errors.js'
 import { DealRecorder } from '../../src/items/storage/deal-recorder.js'
 import { Players } from '../../src/node/api/players.js'
+import { PutAway } from '../../src/node/players/core/put-away.js'
 import { StoreComparison } from '../../src/saves/copies/store-comparison.js'
 import { TokenService } from '../../src/saves/copies/token-service.js'
 import { membersOf, Ties } from '../../src/saves/core/ties.js'
@@ -74,6 +75,12 @@ export const dealMutants: readonly Mutant[] = [
           return restore.call(this, id, { ...options, saves: { ...options.saves, withholdsExcess: false } })
         }
       }),
+  },
+  {
+    ...common,
+    invariant: 'G6',
+    name: 'a-restore-returns-what-was-banked',
+    apply: (run) => run.override(PutAway.prototype, 'counts', () => () => []),
   },
   {
     ...common,

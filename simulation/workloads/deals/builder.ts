@@ -13,6 +13,7 @@ const [BUILDER, YARD, SITE] = ['builder', 'yard', 'site']
 const [STONE, BRICK, TOOL] = ['sim:stone', 'sim:brick', 'sim:tool']
 const STONES_A_BRICK = 4
 const ROUNDS = 3
+const RESTORES = 2
 /** The ledgers can then tell the earlier save from the moves that follow it. */
 const APART_MS = 1_000
 
@@ -23,15 +24,16 @@ interface Day {
   readonly to: string
   readonly earlier: Counts
   readonly present: Counts
-  /** What storages and deals have brought, less what they have got. */
-  readonly brought: number
+  /** The stones that have ceased to exist. */
+  readonly usedUp: number
 }
 
 const worthOf = (bag: Counts) => (bag[STONE] ?? 0) + STONES_A_BRICK * (bag[BRICK] ?? 0)
 
 /**
  * A builder fetches, places, picks up, crafts, banks and uses up stone, loses a tool, and is restored without consent (G6). That must
- * return the tool, raise no kind above the earlier save, and destroy no stone that the builder has come by honestly.
+ * return the tool. The stones in the bag, the bricks and the yard are counted before and after: none may vanish, and however often the
+ * restore is repeated, no more may appear than were used up, or than the earlier save had.
  */
 export async function restoreBuilder(run: Run, town: Town, random: SeededRandom): Promise<void> {
   const on = stepsIn(run, town)
@@ -56,13 +58,15 @@ async function work(game: Game, random: SeededRandom): Promise<Day> {
   }
   const stones = () => state.boxes.bag![STONE] ?? 0
   const yard = session.storage(YARD, { by: 'bag' })
-  let brought = 0
+  let usedUp = 0
   const deeds: (() => unknown)[] = [
     async function withdraw() {
-      brought += Number((await yard.take(STONE, random.integer(4, 20))).amount)
+      await yard.take(STONE, random.integer(4, 20))
     },
     function useUp() {
-      add(STONE, -random.integer(0, stones()))
+      const amount = random.integer(0, stones())
+      add(STONE, -amount)
+      usedUp += amount
     },
     function placeBreakAndPickUp() {
       if (stones() === 0) return
@@ -72,7 +76,6 @@ async function work(game: Game, random: SeededRandom): Promise<Day> {
         site.state.boxes.chest![STONE] = 0
         add(STONE, 1)
       })
-      brought += 1
     },
     function craft() {
       const bricks = Math.floor(stones() / STONES_A_BRICK)
@@ -80,7 +83,7 @@ async function work(game: Game, random: SeededRandom): Promise<Day> {
       add(BRICK, bricks)
     },
     function bank() {
-      brought -= Number(yard.insert(STONE, random.integer(1, 4)).amount)
+      yard.insert(STONE, random.integer(1, 24))
     },
   ]
   await deeds[0]!()
@@ -88,37 +91,48 @@ async function work(game: Game, random: SeededRandom): Promise<Day> {
   add(TOOL, -1)
   await Promise.all([session.close(), site.session.close()])
   await pauseOf(node, APART_MS)
-  return { to, earlier, present: { ...state.boxes.bag }, brought }
+  return { to, earlier, present: { ...state.boxes.bag }, usedUp }
 }
 
+/** Restores the builder without consent, and again after each visit to the yard. */
 async function restore(run: Run, game: Game, day: Day): Promise<void> {
-  const { brought, earlier, present, to } = day
-  const { players } = game.node
+  const { earlier, present, to, usedUp } = day
+  const { node } = game
   const options: RestoreOptions = { to, saves: { ...game.saves, keepsDeals: true, withholdsExcess: true } }
-  const { excess, uncovered } = await players.planRestore(BUILDER, options)
-  if (uncovered.length > 0) return
-  const wasRefused = await players.restore(BUILDER, options).then(
-    () => false,
-    (error: unknown) => (error instanceof ConflictError ? true : Promise.reject(error)),
-  )
-  if (wasRefused) await players.restore(BUILDER, { ...options, pattern: TOOL })
-  if (excess.length > 0)
-    run.coverage.count('deals', wasRefused ? 'restore refused for its excess' : 'restore without its excess')
-
-  const { session, state } = await game.logIn(BUILDER)
-  const bag = { ...state.boxes.bag }
-  await session.close()
-  run.checked('G6')
-  const fail = (what: string) =>
-    run.fail(
-      'G6',
-      `a restore ${what}, and leaves ${JSON.stringify(bag)} after ${JSON.stringify(day)}`,
-      undefined,
+  const stonesWith = (bag: Counts) => worthOf(bag) + Number(node.storage(YARD).quantity(STONE))
+  const before = stonesWith(present)
+  for (let count = 1; count <= RESTORES; count++) {
+    const { excess, uncovered } = await node.players.planRestore(BUILDER, options)
+    if (uncovered.length > 0) return
+    const wasRefused = await node.players.restore(BUILDER, options).then(
+      () => false,
+      (error: unknown) => (error instanceof ConflictError ? true : Promise.reject(error)),
     )
-  if (bag[TOOL] !== 1) fail('does not return the lost tool')
-  if (wasRefused && (present[BRICK] ?? 0) <= earlier[BRICK]!)
-    fail('needs consent although nothing was crafted')
-  for (const item of [STONE, BRICK])
-    if ((bag[item] ?? 0) > Math.max(earlier[item]!, present[item] ?? 0)) fail(`multiplies ${item}`)
-  if (worthOf(bag) < Math.min(worthOf(present), worthOf(earlier) + brought)) fail('destroys what was crafted')
+    if (wasRefused) await node.players.restore(BUILDER, { ...options, pattern: TOOL })
+    if (excess.length > 0)
+      run.coverage.count(
+        'deals',
+        wasRefused ? 'restore refused for its excess' : 'restore without its excess',
+      )
+
+    const { session, state } = await game.logIn(BUILDER)
+    const bag = { ...state.boxes.bag }
+    const created = stonesWith(bag) - before
+    if (bag[STONE]) session.storage(YARD, { by: 'bag' }).insert(STONE, bag[STONE])
+    await session.close()
+    await pauseOf(node, APART_MS)
+    run.checked('G6')
+    const fail = (what: string) =>
+      run.fail(
+        'G6',
+        `restore ${count} ${what}, and leaves ${JSON.stringify(bag)} after ${JSON.stringify(day)}`,
+        undefined,
+      )
+    if (bag[TOOL] !== 1) fail('does not return the lost tool')
+    if (wasRefused && (present[BRICK] ?? 0) <= earlier[BRICK]!)
+      fail('needs consent although nothing was crafted')
+    // Nothing tells stone that was used up from a loss, so the earlier save's may return once.
+    if (created > Math.min(usedUp, worthOf(earlier))) fail(`brings the stones created to ${created}`)
+    if (created < 0) fail(`destroys ${-created} stones`)
+  }
 }

@@ -66,9 +66,11 @@ export async function restorePlayer(context: CommandContext, options: RestoreCom
   }
   if (plan.needs_consent && !acceptDoubling) {
     if (json) printJson(stdout, { ...plan, undo: null })
-    const offer = plan.replaces_damaged
-      ? ''
-      : `First try to return only what was lost, with ${pattern === undefined ? '' : 'a narrower '}--pattern. `
+    // A pattern takes nothing away, and so cannot take a restore back.
+    const offer =
+      plan.replaces_damaged || plan.save.reason === 'restore'
+        ? ''
+        : `First try to return only what was lost, with ${pattern === undefined ? '' : 'a narrower '}--pattern. `
     throw new RefusedError(
       `this restore may double items, so nothing has changed. ${offer}Pass --accept-doubling to consent`,
     )
@@ -193,7 +195,7 @@ function warningsOfExcess(display: ItemDisplay, { changes, excess = [], withheld
     .filter((each) => !isLeftOut(each))
     .map(
       (each) =>
-        `${display.amount(each.item, each.amount)} ${nameOf(each)} return beyond what the earlier save had. If the player has used them up or placed them, they are doubled. --pattern returns only the items that you name`,
+        `${display.amount(each.item, each.amount)} ${nameOf(each)} return beyond what the earlier save accounts for. If the player has used them up or placed them, they are doubled. --pattern returns only the items that you name`,
     )
   if (excess.some(isLeftOut) && changes.some(({ amount }) => amount.startsWith('-')))
     warnings.push('what the restore takes away may have been crafted from the items that it leaves out')

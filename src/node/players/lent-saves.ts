@@ -39,7 +39,7 @@ export interface LentSaves {
   readonly chunks?: LentChunks | undefined
   /** Whether a restore leaves in place what deals have given away and brought. `startServer` sets it with `defaults: '0.9'`. */
   readonly keepsDeals?: boolean | undefined
-  /** Whether a restore needs consent to raise a kind above its amount in the earlier save. `startServer` sets it with `defaults: '0.10'`. */
+  /** Whether a restore needs consent to return the plan's `excess`. `startServer` sets it with `defaults: '0.10'`. */
   readonly withholdsExcess?: boolean | undefined
 }
 

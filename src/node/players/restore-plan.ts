@@ -4,6 +4,7 @@ import { definitionHash } from '../../base/model/items/large-item.js'
 import type { Limit } from '../../base/util/deadline.js'
 import { jsonSafe } from '../../base/util/json-safe.js'
 import { isoTime } from '../../base/util/time-text.js'
+import { gainOf } from '../../durable/ledger/core/deals.js'
 import { effectOf } from '../../durable/ledger/sums.js'
 import { LargeItemTexts } from '../../history/large-item-texts.js'
 import {
@@ -20,6 +21,7 @@ import { itemHistoryOf } from '../rollback/item-history-of.js'
 import { decide } from './core/decision.js'
 import { objectionsTo } from './core/objections.js'
 import { propose } from './core/proposal.js'
+import { PutAway } from './core/put-away.js'
 import type { Count } from './core/restoration.js'
 import { revisionOf } from './core/revision.js'
 import { UniqueItems } from './core/unique-items.js'
@@ -65,8 +67,9 @@ export interface RestorePlan {
   /** The further changes that need the owner's consent. The restore makes the others without them. */
   readonly withheld: readonly WithheldChange[]
   /**
-   * By how much the restore would raise each kind above its amount in the earlier save. The player has got these items since, and may
-   * have used them up, placed them or crafted with them. With `LentSaves.withholdsExcess` they are `withheld`, and otherwise they return.
+   * By how much the restore would raise each kind above its amount in the earlier save, less what the player has banked or dealt away since.
+   * The player has got that many since, and may have used them up, placed them or crafted with them.
+   * With `LentSaves.withholdsExcess` they are `withheld`, and otherwise they return.
    */
   readonly excess: readonly ItemAmount[]
   /** Where the plan could not look for the unique items that return. It never sees the ground, or the game's own chests. */
@@ -86,8 +89,8 @@ export interface RestorePlan {
   /** The keys of the items that stay as they are, because their amount is no whole number or their text is not known. */
   readonly skipped: readonly string[]
   /**
-   * Whether the restore refuses without `acceptDoubling`: the ledgers lack lines, items return beside `unpaid` ones, every change is in
-   * doubt, or withholding the `excess` may destroy what was made of it.
+   * Whether the restore refuses without `acceptDoubling`: the ledgers lack lines, items return beside `unpaid` ones, the ledgers leave
+   * every change in doubt, or withholding the `excess` may destroy what was made of it. An excess alone is left out without a refusal.
    */
   readonly needsConsent: boolean
 }
@@ -166,6 +169,7 @@ export async function draftRestore(core: NodeCore, request: PlanRequest, before?
       earlier: allOf(earlier),
       current: allOf(current),
       taken: keepsDeals ? [...moves, ...deals] : moves,
+      putAway: putAwayOf(ledgers, history, keepsDeals),
       uncounted: [...earlier.uncounted, ...current.uncounted],
     },
     {
@@ -385,4 +389,16 @@ function netMovesOf({ lines }: LinesAfterMark, history: ItemHistory): Omit<NetMo
     sums.set(key, { storage, world, item, amount: (sums.get(key)?.amount ?? 0n) + withdrawn - deposited })
   }
   return [...sums.values()].filter(({ amount }) => amount !== 0n)
+}
+
+function putAwayOf({ deals, lines }: LinesAfterMark, history: ItemHistory, keepsDeals: boolean): Count[] {
+  const putAway = new PutAway()
+  for (const line of lines) {
+    const effect = effectOf(line)
+    if (effect)
+      putAway.moved(`${line.storage}\n${line.world ?? ''}`, history.present(line.item, line.timeMs), effect)
+  }
+  for (const line of keepsDeals ? deals : [])
+    putAway.gained({ item: history.present(line.item, line.timeMs), amount: gainOf(line) })
+  return putAway.counts()
 }

@@ -84,14 +84,15 @@ export async function applyRestore(
   })
 }
 
-/** A pattern is offered first, so that consent does not become routine. A damaged save allows none. */
+/** A pattern is offered first, so that consent does not become routine. A damaged save allows none, and none takes a restore back. */
 export function consentError({ concern, plan }: Draft, { pattern }: PlanRequest): ConflictError {
   const reason =
     concern ??
     `the earlier inventory cannot pay for the ${plan.unpaid[0]!.item} that went into storages${plan.keepsDeals ? ' or deals' : ''}`
-  const offer = plan.replacesDamaged
-    ? ''
-    : `First try to return only what was lost, with ${pattern === undefined ? 'a' : 'a narrower'} pattern, or --pattern. `
+  const offer =
+    plan.replacesDamaged || plan.save.reason === 'restore'
+      ? ''
+      : `First try to return only what was lost, with ${pattern === undefined ? 'a' : 'a narrower'} pattern, or --pattern. `
   return new ConflictError(
     `this restore may double items, because ${reason}; nothing has changed. ${offer}Consent with acceptDoubling, or --accept-doubling`,
   )

@@ -86,7 +86,7 @@ function restore(
 ) {
   const differInContents = (one: string, other: string) => uniques.differInContents(one, other)
   const knowledge = { factsOf, differInContents, hasText: () => true }
-  const proposal = propose({ earlier, current, taken, uncounted: [] }, knowledge, pattern)
+  const proposal = propose({ earlier, current, taken, putAway: [], uncounted: [] }, knowledge, pattern)
   const existing = uniquesIn([...current, ...elsewhere], factsOf)
   const found = returningUniques(proposal).map(
     (identity) => [identity, existing.get(identity) ? [{ where: 'somewhere' }] : []] as const,

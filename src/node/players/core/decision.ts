@@ -14,7 +14,7 @@ export interface Circumstances<Found extends Finding> extends Objections<Found> 
   readonly gaps: readonly string[]
   /** Whether the present save is damaged. Nothing of it can stay then, so a change that is left out is a loss. */
   readonly replacesDamaged: boolean
-  /** Whether raising a kind above its amount in the earlier save needs consent. */
+  /** Whether the excess needs consent. */
   readonly withholdsExcess?: boolean | undefined
 }
 
@@ -36,7 +36,7 @@ export interface Decision<Found extends Finding> extends Division<Found> {
   readonly concern: string | undefined
 }
 
-const EXCESS_RETURNS = 'more of some items return than the earlier save had'
+const EXCESS_RETURNS = 'more of some items return than the earlier save accounts for'
 
 export function decide<Found extends Finding>(
   proposal: Proposal,
@@ -67,7 +67,8 @@ export function decide<Found extends Finding>(
   const isRisky = risks.length > 0 || mayBeMadeOfReturned || ofExcess !== undefined
   const doubt = withheld.find(({ cause }) => cause === 'doubt')
   const isInDoubt = doubt !== undefined
-  // A restore that changes nothing risks nothing, but it must not report success if only a doubt has kept it from acting.
+  // A restore that changes nothing risks nothing, but it must not report success if only a doubt of the ledgers has kept it from acting.
+  // An excess alone does not refuse, or the repetition of a restore that has left one out would.
   const needsConsent = replacesDamaged ? isRisky || isInDoubt : made.length > 0 ? isRisky : isInDoubt
 
   const acceptedDoubts = proposal.changes

@@ -1,18 +1,23 @@
 /**
- * The *excess* of a restore is what would raise a kind above its amount in the earlier save. The player has got those items since,
- * from storages or deals, and no line tells whether they were then lost, or were used up, placed or crafted into something else.
+ * The *excess* of a restore is what would raise a kind above its amount in the earlier save, less what has been put away since. The
+ * player has got that many from storages or deals, and no line tells whether they were then lost, or were used up, placed or crafted.
  */
 import type { Finding, Objection } from './objections.js'
 import type { Proposal } from './proposal.js'
 import { type Count, difference, totalsOf } from './restoration.js'
 import type { Division } from './withholding.js'
 
-const MAY_BE_USED = 'the earlier save had fewer, and the player may have used up, placed or crafted the rest'
+const MAY_BE_USED =
+  'the player has got that many since the earlier save, and may have used up, placed or crafted them'
 
-export function excessOf({ changes, current, earlier }: Proposal): Count[] {
-  const [then, now] = [totalsOf(earlier), totalsOf(current)]
+export function excessOf({ changes, current, earlier, putAway }: Proposal): Count[] {
+  const [then, now, away] = [totalsOf(earlier), totalsOf(current), totalsOf(putAway)]
   return changes.flatMap(({ amount, item }) => {
-    const lacking = (then.get(item) ?? 0n) - (now.get(item) ?? 0n)
+    const had = then.get(item) ?? 0n
+    const kept = had - (away.get(item) ?? 0n)
+    // Putting away more than the earlier save had makes no debt.
+    const least = had < 0n ? had : 0n
+    const lacking = (kept > least ? kept : least) - (now.get(item) ?? 0n)
     const excess = lacking > 0n ? amount - lacking : amount
     return excess > 0n ? [{ item, amount: excess }] : []
   })

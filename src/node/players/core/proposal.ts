@@ -15,11 +15,13 @@ export interface Inventories {
   readonly current: readonly Count[]
   /** What has come out of storages since the earlier save. What has gone into them is negative. */
   readonly taken: readonly Count[]
+  /** What has left the player for good through those moves, whatever they have brought besides. See `PutAway`. */
+  readonly putAway: readonly Count[]
   /** The items whose amount in one of the two saves is no whole number. */
   readonly uncounted: readonly string[]
 }
 
-export interface Proposal extends Pick<Inventories, 'current' | 'earlier'> {
+export interface Proposal extends Pick<Inventories, 'current' | 'earlier' | 'putAway'> {
   /** What the player would get, or with a negative amount give up. */
   readonly changes: readonly Count[]
   /** What a full restore would take away, and one that is limited to a pattern lets the player keep. */
@@ -39,7 +41,7 @@ export function propose(
   { differInContents, factsOf, hasText }: ItemKnowledge,
   pattern?: (item: string) => boolean,
 ): Proposal {
-  const { current, earlier, uncounted } = inventories
+  const { current, earlier, putAway, uncounted } = inventories
   const states = { identityOf: (item: string) => factsOf(item).identity, differInContents }
   const full = restoration({ ...inventories, states })
   const wanted = pattern
@@ -49,6 +51,7 @@ export function propose(
   return {
     earlier,
     current,
+    putAway,
     changes: wanted.filter(({ item }) => !skipped.has(item)),
     kept: pattern ? full.changes.filter(({ amount }) => amount < 0n) : [],
     unpaid: full.unpaid,
