@@ -138,3 +138,115 @@ t.test("a story shows the ticks that have moved items, and hides none of a name'
   t.match(message, /^\d+ minecraft:ore duplicated\n.* s1 ticks, a\\u202enn \(\+\d minecraft:ore\)\n/s)
   t.ok(message.length < 50_000)
 })
+
+t.test('under earlier defaults, chance in a tick or in another save does not fail a test', async (t) => {
+  t.capture(process, 'emitWarning')
+  let count = 0
+  const test = (defaults: '0.9' | '0.10') =>
+    testGame({
+      ...BRIEF,
+      game: {
+        ...gameOf(defaults),
+        chunk: {
+          create: (): Record<string, Counts> => ({ chest: { ore: 1 } }),
+          inventories: (piles) => piles,
+        },
+      },
+      async boot({ server, sleep }) {
+        const chunk = await server.loadChunk('field')
+        const shuffle = async () => {
+          for (; ; await sleep(400)) {
+            const [name, pile] = Object.entries(chunk.state)[0]!
+            chunk.state[name] = {}
+            Object.assign(chunk.state, { [`pile${count++}`]: pile })
+          }
+        }
+        void shuffle()
+        return chunk
+      },
+      actions: {
+        drop: ({ app, me, server }) =>
+          server.together([me.session, app.session], () => {
+            me.state.bag.ore! -= 1
+            app.state[`pile${count++}`] = { ore: 1 }
+          }),
+      },
+    })
+  t.match((await test('0.9')).warnings, [/Seed 1 does not repeat/])
+  await t.rejects(test('0.10'), { message: /Seed 1 does not repeat/ })
+})
+
+t.test('under earlier defaults, the items are counted around ticks only for a story', async (t) => {
+  let [ticks, counts] = [0, 0]
+  const old = { ...BRIEF, game: gameOf('0.9'), actions: { deposit }, settleMs: 60_000 }
+  const itemsIn = () => {
+    counts++
+    return {}
+  }
+  await testGame<Hero, never, Set<Hero>>({
+    ...old,
+    itemsIn,
+    boot({ sleep }) {
+      const loop = async () => {
+        for (; ; ticks++) await sleep(50)
+      }
+      void loop()
+      return new Set()
+    },
+  })
+  t.ok(counts < ticks / 5, `${counts} counts in ${ticks} ticks`)
+  const minting = ticking((hero) => give(hero.bag, 'ore', 1))
+  await t.rejects(testGame<Hero, never, Set<Hero>>({ ...old, ...minting }), { message: /s1 ticks, \w+ \(\+/ })
+})
+
+const chestOf = (ore: number) => `game:chest{items:[{id:"game:box",items:[{count:${ore},id:"ore",slot:0}]}]}`
+
+/** A player packs ore into a box, which is in a chest. */
+function packing(defaults: '0.9' | '0.10', taken: number, more: Partial<Test> = {}) {
+  const { player } = gameOf(defaults)
+  const create = () => ({ ...player.create(), bag: { ore: 500, [chestOf(1)]: 1 } })
+  return testGame<Hero, never, Set<Hero>>({
+    ...BRIEF,
+    game: { defaults, player: { ...player, create } },
+    actions: {
+      pack({ me: { state } }) {
+        const [chest] = Object.entries(state.bag).find(([item, amount]) => item.includes('chest') && amount)!
+        delete state.bag[chest]
+        state.bag[chestOf(Number(/count:(\d+)/.exec(chest)![1]) + 5)] = 1
+        state.bag.ore! -= taken
+      },
+    },
+    ...more,
+  })
+}
+
+t.test(
+  'the contents of boxes are counted, and under earlier defaults a wrong count of them warns',
+  async (t) => {
+    t.capture(process, 'emitWarning')
+    await t.rejects(packing('0.10', 0), { message: /^\d+ minecraft:ore duplicated/ })
+    t.match((await packing('0.9', 0)).warnings, [/ends with \+\d+ minecraft:ore if the contents of boxes/])
+    await t.rejects(packing('0.9', 6), { message: /^\d+ minecraft:ore lost/ })
+    for (const defaults of ['0.9', '0.10'] as const) t.strictSame((await packing(defaults, 5)).warnings, [])
+    t.strictSame((await packing('0.10', 0, { notItems: ['items'] })).warnings, [])
+    const countAs: Test['countAs'] = ({ id, text }) => (id.startsWith('game:') ? id : text)
+    t.strictSame((await packing('0.10', 5, { countAs })).warnings, [])
+  },
+)
+
+t.test('a misspelt worth is named, and a price that no seed needs is not', async (t) => {
+  const minting = (item: string, worth: Counts) =>
+    testGame<Hero, never, Set<Hero>>({
+      ...BRIEF,
+      worth,
+      actions: {
+        mint({ made, me }) {
+          give(me.state.bag, item, 1)
+          made(me, { [item]: 1 })
+        },
+      },
+    })
+  await t.rejects(minting('ore', { ores: 1 }), { message: /without a worth.*: minecraft:ore\. .*: ores\./ })
+  t.strictSame((await minting('ore', { ore: 0, gem: 9 })).warnings, [])
+  await t.rejects(minting(chestOf(2), { ore: 1 }), { message: /profit of 2.*an earlier step has used up/ })
+})

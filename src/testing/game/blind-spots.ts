@@ -1,6 +1,7 @@
 /** What a test that has found no dupe has not tested. */
 
 import { type Plan, planOf } from './plan.js'
+import { PriceCoverage } from './price-coverage.js'
 import type { GameTestSettings } from './settings.js'
 import { printable, type Story } from './story.js'
 import { UncountedState } from './uncounted-state.js'
@@ -21,18 +22,30 @@ export class BlindSpots {
   private readonly moves: Record<string, number>
   /** The places that have started real timers, at most `MAX_NAMED`. */
   private readonly timers = new Set<string>()
+  private readonly prices = new PriceCoverage()
+  /** Describes the first seed whose count is wrong with the contents of boxes. */
+  private ofBoxes: string | undefined
 
   constructor(private readonly test: GameTestSettings) {
     this.effects = Object.fromEntries(Object.keys(test.actions).map((name) => [name, 0]))
     this.moves = { ...this.effects }
   }
 
-  add(story: Story): void {
+  add(story: Story, { seed }: Plan): void {
     for (const { action, hasChangedSave, hasMovedItems } of story.deeds) {
       if (hasMovedItems) this.moves[action!.name]! += 1
       if (hasMovedItems || hasChangedSave) this.effects[action!.name]! += 1
     }
     for (const place of story.timers) if (this.timers.size < MAX_NAMED) this.timers.add(place)
+    this.prices.add(story.prices)
+    if (!story.surplusInBoxes.isEmpty)
+      this.ofBoxes ??= `Seed ${seed} ends with ${printable(story.surplusInBoxes.describe('+'))} if the contents of boxes are counted too. That is a dupe or a loss, unless the test declares packing and unpacking with made, which it need not.`
+  }
+
+  describeAll(): string[] {
+    return [this.describeTimers(), this.describeUncounted(), this.ofBoxes, this.describePrices()].flatMap(
+      (text) => text ?? [],
+    )
   }
 
   describeTimers(): string | undefined {
@@ -40,11 +53,16 @@ export class BlindSpots {
     return `The game has started real timers, which do not keep to the test's virtual time, so what they do is not tested: ${[...this.timers].join('; ')}. Let the game take its timer and its clock as arguments, and pass it sleep and now.`
   }
 
-  describeUncounted(): string | undefined {
-    const fields = this.uncounted.fields(this.test.notItems).map((field) => printable(field))
+  private describePrices(): string | undefined {
+    const [unused, unpriced] = [this.prices.unusedKeys(), [...this.prices.unpriced]]
+    if (unused.length === 0 || unpriced.length === 0) return undefined
+    return `These items were made without a worth, so a profit in them would pass: ${listOf(unpriced)}. These keys of worth match nothing that was declared: ${listOf(unused)}. Correct the keys, or give those items the worth 0.`
+  }
+
+  private describeUncounted(): string | undefined {
+    const fields = this.uncounted.fields(this.test.notItems)
     if (fields.length === 0) return undefined
-    const more = fields.length > MAX_NAMED ? ` and ${fields.length - MAX_NAMED} more` : ''
-    return `These fields of saves have changed and are not counted, so a dupe of what they hold would pass: ${fields.slice(0, MAX_NAMED).join(', ')}${more}. Keep money and items in an inventory of the description, and list other fields in notItems, as in notItems: ['xp'].`
+    return `These fields of saves have changed and are not counted, so a dupe of what they hold would pass: ${listOf(fields)}. Keep money and items in an inventory of the description, and list other fields in notItems, as in notItems: ['xp'].`
   }
 
   /** The actions that have hardly ever moved a counted item. Those that are `inert` have not even changed a save. */
@@ -74,6 +92,11 @@ export class BlindSpots {
     }
     return false
   }
+}
+
+function listOf(names: readonly string[]): string {
+  const more = names.length > MAX_NAMED ? ` and ${names.length - MAX_NAMED} more` : ''
+  return printable(names.slice(0, MAX_NAMED).join(', ')) + more
 }
 
 export function describeIdle(names: readonly string[], what: string): string {

@@ -4,6 +4,7 @@ import { SiloMeshError } from '../../base/model/errors.js'
 import { countingAccess } from '../../node/access/counting.js'
 import { untraced } from '../../platform/async-trace.js'
 import { unwrapState } from '../../saves/core/save-envelope.js'
+import { withContents } from './boxes.js'
 import type { CountedSave, GameHoldings } from './definition.js'
 import type { Host, Stage } from './hosts.js'
 import { ItemSums } from './item-sums.js'
@@ -119,7 +120,11 @@ export async function count(
   if (!inTables.isEmpty) found.push(`the game's tables have ${inTables.describe()}`)
   for (const stock of [...Object.values(test.stock), stage.sharedStock])
     surplus.subtract(counter.declared(stock))
-  for (const [item, amount] of named(stage, hosts, surplus))
+  const unpacked = named(stage, hosts, withContents(surplus, counter, test.notItems))
+  // A test from before 0.10 may have declared packing as consumption, since it did not count what boxes hold.
+  const wrong = test.isStrict || unpacked.isEmpty ? unpacked : named(stage, hosts, surplus)
+  if (wrong.isEmpty) story.surplusInBoxes.add(unpacked)
+  for (const [item, amount] of wrong)
     story.fail(
       amount > 0n ? 'duplicated' : 'lost',
       amount > 0n ? `${amount} ${item} duplicated` : `${-amount} ${item} lost`,

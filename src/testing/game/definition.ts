@@ -155,7 +155,10 @@ export interface GameTest<
   readonly stock?: Readonly<Record<string, GameCounts>>
   /** The name under which an item is counted. The default is its id, so wear does not make another item. */
   countAs?(item: PreparedItem): string
-  /** The fields of saves that hold no items or money, such as `['xp', 'position']`. A name matches at any depth, and may be a path with dots. */
+  /**
+   * The fields of saves that hold no items or money, such as `['xp', 'position']`. A name matches at any depth, and may be a path with dots.
+   * A component of an item's data that is named here is not counted as the contents of a box.
+   */
   readonly notItems?: readonly string[]
   /**
    * What each item is worth, such as `{ coin: 1, sword: 10 }`. An action or a tick then fails if it declares more worth than it uses up, so
@@ -196,6 +199,6 @@ export interface GameTestReport {
   readonly actions: Readonly<Record<string, number>>
   /** How often each fault struck. */
   readonly faults: Readonly<Partial<Record<GameFault, number>>>
-  /** What has not been tested: real timers, uncounted state and idle actions. With `defaults: '0.10'` these fail the test instead. */
+  /** What has not been tested: real timers, uncounted state, idle actions and the like. With `defaults: '0.10'` these fail the test instead. */
   readonly warnings: readonly string[]
 }

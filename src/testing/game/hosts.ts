@@ -7,6 +7,7 @@ import { MoveWatcher } from './move-watcher.js'
 import type { GameTestSettings } from './settings.js'
 import { diceOf, type Story } from './story.js'
 import type { Tallies } from './tallies.js'
+import { noteDeclared } from './worth.js'
 
 const KEEPERS = 2
 const PORT = 7_400
@@ -109,7 +110,9 @@ export class Host {
         tallies.declare(owner?.state, declared, once)
         deed.states.add(owner.state)
         moves.resumed(deed)
-        if (!gift && once === undefined) deed.exchanged.add(declared)
+        const isExchange = !gift && once === undefined
+        if (isExchange) deed.exchanged.add(declared)
+        noteDeclared(stage, counter, declared, isExchange)
       },
     }
     const started: HostProcess = {

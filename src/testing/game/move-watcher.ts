@@ -59,7 +59,7 @@ export class MoveWatcher {
 
   /** Begins a turn before any of its code has run. */
   begin(deed: Deed): void {
-    this.look(() => this.turn)
+    if (this.isWatching(deed)) this.look(() => this.turn)
     this.open(deed)
   }
 
@@ -69,8 +69,12 @@ export class MoveWatcher {
    */
   resumed(deed: Deed): void {
     if (this.turn === deed) return
-    this.look((state) => (deed.states.has(state) ? deed : this.turn))
+    if (this.isWatching(deed)) this.look((state) => (deed.states.has(state) ? deed : this.turn))
     this.open(deed)
+  }
+
+  private isWatching(next: Deed): boolean {
+    return this.stage.test.watchesTicks || next.action !== undefined || this.turn?.action !== undefined
   }
 
   private open(deed: Deed): void {
@@ -79,7 +83,7 @@ export class MoveWatcher {
     this.turn = deed
     if (turn) return
     afterReactions(() => {
-      this.look(() => this.turn)
+      if (this.isWatching(this.turn!)) this.look(() => this.turn)
       requireNoProfit(stage, this.counter, this.turn!)
       this.turn = undefined
     })
@@ -134,7 +138,8 @@ export class MoveWatcher {
   private credit(deed: Deed, place: string, change: ItemSums): void {
     if (change.isEmpty) return
     deed.hasMovedItems = true
-    this.stage.story.moved(deed, place, change)
+    // Without a look at its start, a tick would be credited with all changes since the last action.
+    if (deed.action || this.stage.test.watchesTicks) this.stage.story.moved(deed, place, change)
   }
 }
 

@@ -17,6 +17,8 @@ export interface GameTestSettings
   readonly builds: readonly TestServerOptions[]
   /** Whether what the test has not tested fails it, which the `defaults` of the newest build decide. */
   readonly isStrict: boolean
+  /** Whether the items are counted around each tick of the game. That costs much, so a test from before 0.10 does it only for its story. */
+  readonly watchesTicks: boolean
 }
 
 /** A seed keeps its plan and its story in memory, and a failing one is played many times. */
@@ -120,10 +122,12 @@ export function settingsOf(test: AnyGameTest): GameTestSettings {
       ? value
       : refuse(`${name} must be a whole number from ${least} on`)
   }
+  const isStrict = hasDefault(builds.at(-1).defaults, 'failsBlindTests')
   return {
     ...test,
     builds: builds.map(forTestMesh),
-    isStrict: hasDefault(builds.at(-1).defaults, 'failsBlindTests'),
+    isStrict,
+    watchesTicks: isStrict,
     notItems,
     faults,
     players,

@@ -3,6 +3,7 @@ import { SeededRandom } from '../../base/util/seeded-random.js'
 import type { Deed } from './deed.js'
 import type { GameFault, GameHost } from './definition.js'
 import { ItemSums } from './item-sums.js'
+import { PriceCoverage } from './price-coverage.js'
 
 export interface Problem {
   /** Shrinking keeps a run only if it still has a problem of the same kind. */
@@ -24,6 +25,8 @@ export interface Problem {
 export interface Line {
   readonly atMs: number
   text: string
+  /** Whether it sums up ticks, or what an action has done after a wait. */
+  readonly isAside: boolean
   /** By place, what has moved. The acting player's place is ''. */
   readonly moves: Map<string, ItemSums>
 }
@@ -49,6 +52,9 @@ export class Story {
   timers: readonly string[] = []
   /** Where the items have ended, if the run has got that far. */
   ending: string | undefined
+  /** What the count has let pass, because it is wrong only with the contents of boxes. */
+  readonly surplusInBoxes = new ItemSums()
+  readonly prices = new PriceCoverage()
   /** By heading, the lines of ticks and resumed actions since the last step. They sum up, so that a busy tick does not drown the story. */
   private readonly sinceStep = new Map<string, Line>()
 
@@ -56,13 +62,13 @@ export class Story {
 
   tell(text: string): Line {
     this.sinceStep.clear()
-    return this.addLine(text)
+    return this.addLine(text, false)
   }
 
   moved({ action, heading }: Deed, place: string, change: ItemSums): void {
     let line = action?.line
     if (line?.atMs !== this.nowMs()) {
-      line = this.sinceStep.get(heading) ?? this.addLine(heading)
+      line = this.sinceStep.get(heading) ?? this.addLine(heading, true)
       this.sinceStep.set(heading, line)
     }
     line.moves.set(place, new ItemSums(line.moves.get(place)).add(change))
@@ -85,14 +91,26 @@ export class Story {
   }
 
   toString(): string {
-    const lines = this.lines.map(
+    return this.print(this.lines)
+  }
+
+  /** The story without ticks, and without what an action has moved outside its player's save. */
+  outline(): string {
+    const steps = this.lines.filter(({ isAside }) => !isAside)
+    return this.print(
+      steps.map((line) => ({ ...line, moves: new Map([...line.moves].filter(([place]) => place === '')) })),
+    )
+  }
+
+  private print(told: readonly Line[]): string {
+    const lines = told.map(
       ({ atMs, moves, text }) => `${(atMs / 1_000).toFixed(3).padStart(9)} s  ${text}${describeMoves(moves)}`,
     )
     return [...this.problems.map(({ text }) => text), '', ...lines].map(printable).join('\n')
   }
 
-  private addLine(text: string): Line {
-    const line = { atMs: this.nowMs(), text, moves: new Map() }
+  private addLine(text: string, isAside: boolean): Line {
+    const line = { atMs: this.nowMs(), text, isAside, moves: new Map() }
     this.lines.push(line)
     return line
   }

@@ -42,24 +42,35 @@ export async function testGame<
   const run: Run = (plan, progress) => playOnce(test, plan, progress)
   const blind = new BlindSpots(test)
   const faults = Object.fromEntries(test.faults.map((name) => [name, 0]))
+  let unrepeated: string | undefined
   for (let played = 0; played < seeds; played++) {
     const plan = planOf(test, test.seed + played)
     const progress = `${played + 1} of ${seeds} seeds played`
     const story = await playOnce(test, plan, progress, blind.uncounted)
-    blind.add(story)
+    blind.add(story, plan)
     const ofTimers = blind.describeTimers()
     if (ofTimers && test.isStrict) throw failure(ofTimers, plan, story)
     const hasFailed = story.problems.length > 0
-    if (played === 0 || hasFailed) requireRepeat(plan, story, await run(plan, progress))
+    if (played === 0 || hasFailed) {
+      const again = await run(plan, progress)
+      unrepeated = describeDifference(plan, String(story), String(again))
+      // A story from before 0.10 was only this outline, so a test of that time may repeat nothing else.
+      const fatal = test.isStrict ? unrepeated : describeDifference(plan, story.outline(), again.outline())
+      if (fatal) throw failure(fatal, plan, story)
+    }
     if (hasFailed) {
-      const short = await shrink(plan, story, run, test.shrinkRuns)
+      const [shortPlan, shrunk] = await shrink(plan, story, run, test.shrinkRuns)
+      const retold = test.watchesTicks
+        ? shrunk
+        : await playOnce({ ...test, watchesTicks: true }, shortPlan, progress)
+      const short = retold.problems.length > 0 ? retold : shrunk
       const notes = [`Repeat this with { seed: ${plan.seed} }.`, ofTimers ?? []].flat()
       throw failure(`${short}\n\n${notes.join('\n')}`, plan, short)
     }
     for (const fault of story.faults) faults[fault]! += 1
   }
   const { idle, inert } = await blind.idleActions(playOnce)
-  const warnings = [blind.describeTimers(), blind.describeUncounted()].flatMap((text) => text ?? [])
+  const warnings = blind.describeAll().concat(unrepeated ?? [])
   if (inert.length > 0 && !test.isStrict)
     throw assertionError([describeIdle(inert, 'changed a save'), ...warnings].join('\n'))
   if (idle.length > 0) warnings.push(describeIdle(idle, 'moved or made a counted item'))
@@ -69,21 +80,17 @@ export async function testGame<
   return { seeds, actions: blind.effects, faults, warnings }
 }
 
-function requireRepeat(plan: Plan, first: Story, second: Story): void {
-  const [one, other] = [String(first).split('\n'), String(second).split('\n')]
+function describeDifference(plan: Plan, first: string, second: string): string | undefined {
+  const [one, other] = [first.split('\n'), second.split('\n')]
   const at = [...one, undefined].findIndex((line, index) => line !== other[index])
-  if (at < 0) return
+  if (at < 0) return undefined
   const advice =
     "Use int, pick, now and sleep in place of Math.random, Date.now and real timers, and keep the game's own state in boot or shared, not in a module's variables."
-  throw failure(
-    `Seed ${plan.seed} does not repeat. ${advice} Two runs first differ here:\n${one[at] ?? ''}\n${other[at] ?? ''}`,
-    plan,
-    first,
-  )
+  return `Seed ${plan.seed} does not repeat. ${advice} Two runs first differ here:\n${one[at] ?? ''}\n${other[at] ?? ''}`
 }
 
 /** Removes ever smaller runs of steps, for as long as the first problem remains. */
-async function shrink(failing: Plan, told: Story, run: Run, maxRuns: number): Promise<Story> {
+async function shrink(failing: Plan, told: Story, run: Run, maxRuns: number): Promise<[Plan, Story]> {
   const { kind } = told.problems[0]!
   let [plan, story, runs] = [failing, told, 0]
   for (let size = Math.ceil(plan.steps.length / 2); size >= 1; ) {
@@ -96,7 +103,7 @@ async function shrink(failing: Plan, told: Story, run: Run, maxRuns: number): Pr
     // Removing one step can make another one needless, so the last size is repeated while it helps.
     if (size > 1 || plan.steps.length === length) size = Math.floor(size / 2)
   }
-  return story
+  return [plan, story]
 }
 
 /** With any other operator, Jest wraps the message in a comparison of undefined with undefined. */
