@@ -1,4 +1,7 @@
+import type { ItemCounts } from 'silo-mesh/server'
+import { TestMesh } from 'silo-mesh/testing'
 import t from 'tap'
+import { loadChunk } from '../../docs/examples/hopper.js'
 import { RECIPE_GAMES } from './recipe-games.js'
 
 t.test(
@@ -18,3 +21,26 @@ for (const [name, play] of Object.entries(RECIPE_GAMES))
     )
     t.ok(Object.values(faults).some(Boolean))
   })
+
+t.test("the hopper's recipe repeats a load that waits for a peer", async (t) => {
+  const mesh = new TestMesh()
+  t.teardown(() => mesh.stop())
+  const save = { create: (): ItemCounts => ({ coal: 8 }), inventory: (items: ItemCounts) => items }
+  const start = (name: string) => mesh.startServer(name, { defaults: '0.10', player: save, chunk: save })
+  await start('keeper')
+  const chunk = await mesh.passUntil((await start('mine')).loadChunk('w/0,0'))
+  await mesh.pass(5_000)
+  mesh.cutDatabase('mine')
+  chunk.session.storage('guild').insert('coal', 8)
+  await mesh.pass(1_000)
+  mesh.crash('mine')
+  mesh.heal()
+  mesh.cut('mine', 'keeper')
+  let retries = 0
+  const loading = loadChunk(await start('mine'), 'w/0,0', {}, (ms) => {
+    if (++retries === 2) mesh.heal()
+    return mesh.sleep('mine', ms)
+  })
+  t.match((await mesh.passUntil(loading, { timeoutMs: 120_000 })).state, { coal: 8 })
+  t.ok(retries >= 2)
+})

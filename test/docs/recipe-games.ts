@@ -184,9 +184,12 @@ const hoppers: Game = (seeds) =>
     },
   })
 
+/** Two barrels of each server belong to its world, and have the names of shared ones. */
 const BARRELS = ['s1', 's2'].flatMap((server) =>
-  [0, 1, 2, 3].map((x) => ({ server, x, id: `barrel:${server}:${x}` })),
+  [0, 1, 2, 3, 4, 5].map((x) => ({ server, x, id: `barrel:${server}:${x % 4}`, ownWorld: x >= 4 })),
 )
+type Barrel = (typeof BARRELS)[number]
+const placeOf = ({ server, x }: Barrel) => new WorldPosition(server, { x, y: 0, z: 0 })
 
 /** Each server has barrels in its chunk, which the players of all servers use for as long as their anchors exist. */
 const barrels: Game = (seeds) =>
@@ -195,11 +198,18 @@ const barrels: Game = (seeds) =>
     game: gameWith({ [DIAMOND]: 100 }),
     stock: Object.fromEntries(BARRELS.map(({ id }) => [id, { [DIAMOND]: 500 }])),
     settleMs: 20_000,
-    shared: () => new Set<string>(),
-    async boot({ server, serverId, shared: built, sleep }) {
-      for (const { id, x } of BARRELS.filter((each) => each.server === serverId && !built.has(each.id))) {
-        await server.node.anchors.create({ storage: id, world: serverId, position: { x, y: 0, z: 0 } })
-        built.add(id)
+    shared: () => ({ built: new Set<Barrel>(), broken: new Set<Barrel>() }),
+    async boot({ server, serverId, shared: { built }, sleep }) {
+      await server.node.worlds.add(serverId)
+      for (const barrel of BARRELS.filter((each) => each.server === serverId && !built.has(each))) {
+        const { id, ownWorld, x } = barrel
+        await server.node.anchors.create({
+          storage: id,
+          ownWorld,
+          world: serverId,
+          position: { x, y: 0, z: 0 },
+        })
+        built.add(barrel)
       }
       const world: { chunk?: LoadedChunk<Record<string, ItemCounts>> | undefined } = {}
       const keepSpilling = async () => {
@@ -216,18 +226,19 @@ const barrels: Game = (seeds) =>
       return world
     },
     actions: {
-      use({ int, me, pick, server }) {
-        const { id, server: world, x } = pick(BARRELS)
-        if (!server.node.anchors.at(new WorldPosition(world, { x, y: 0, z: 0 }))) return
-        return me.session.storage(id)[pick(['insert', 'take'] as const)](DIAMOND, int(1, 9))
+      use({ int, me, pick, server, serverId }) {
+        const barrel = pick(BARRELS.filter((each) => !each.ownWorld || each.server === serverId))
+        if (!server.node.anchors.at(placeOf(barrel))) return
+        return me.session
+          .storage(barrel.id, { world: barrel.ownWorld ? serverId : undefined })
+          [pick(['insert', 'take'] as const)](DIAMOND, int(1, 9))
       },
-      break({ app: { chunk }, int, pick, server, serverId }) {
+      break({ app: { chunk }, int, pick, server, serverId, shared }) {
         if (!chunk || int(1, 4) > 1) return
-        return breakStorageBlock(
-          server.node,
-          chunk,
-          pick(BARRELS.filter((each) => each.server === serverId)).id,
-        )
+        const barrel = pick(BARRELS.filter((each) => each.server === serverId))
+        const anchor = server.node.anchors.at(placeOf(barrel))
+        shared.broken.add(barrel)
+        return anchor && breakStorageBlock(server.node, chunk, anchor)
       },
       pickUp({ app: { chunk }, int, me, pick, server }) {
         const pile = pick(Object.values(chunk?.state ?? {}))
@@ -236,8 +247,15 @@ const barrels: Game = (seeds) =>
         )
       },
     },
-    async check({ server, storages }) {
-      const standing = (await server.node.anchors.list()).entries.map(({ storage }) => storage)
+    check({ server, shared, storages }) {
+      const gone = BARRELS.filter((barrel) => !server.node.anchors.at(placeOf(barrel)))
+      assert.ok(
+        gone.every((barrel) => shared.broken.has(barrel)),
+        'only broken barrels are gone',
+      )
+      const standing = BARRELS.filter((barrel) => !gone.includes(barrel)).map(
+        ({ id, ownWorld, server: world }) => (ownWorld ? `${world}/${id}` : id),
+      )
       const stranded = Object.keys(storages).filter((id) => !standing.includes(id))
       assert.deepEqual(stranded, [], 'no broken barrel keeps items')
     },
