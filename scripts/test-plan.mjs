@@ -56,6 +56,7 @@ const GATE = [
   'game-api/requests',
   'game-api/sessions',
   'game-files/autosaves',
+  'game-files/registries/current-copy',
   'game-files/registries/existing-tables',
   'game-files/registries/places',
   'game-files/sync-aware-persistence',

@@ -105,8 +105,11 @@ export class StoreFreshness {
   }
 
   private ask(): void {
-    if (this.state !== 'running' || this.isCurrent || this.isAsking) return
+    if (this.state !== 'running') return
     const { disk, logger, store } = this.options
+    // A move of the keys, or a snapshot from a backend, begins a new copy that continues the current one.
+    if (this.isCurrent && disk.isFilling) void this.secure()
+    if (this.isCurrent || this.isAsking) return
     this.retry?.cancel()
     if (!this.hasGroup) {
       this.askLater()
