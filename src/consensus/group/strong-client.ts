@@ -29,7 +29,8 @@ const RESEND_MS = 1_500
 export interface LogDriver {
   /** Local reads reflect the log up to here. */
   readonly appliedIndex: number
-  propose(data: Uint8Array): ProposeResult
+  /** @param isAwaited false once the caller has its outcome or has given up, after which a driver should drop the command */
+  propose(data: Uint8Array, isAwaited?: () => boolean): ProposeResult
   requestRead(): ReadResult
   /** The specific error, if any, that explains why requests are currently refused. */
   refusal?(): Error | undefined
@@ -257,7 +258,8 @@ export class StrongClient {
 
   /** Returns whether the proposal is on its way. */
   private propose(tuple: WireTuple, sequence: number): boolean {
-    const result = this.driver?.propose(encodeMessage(tuple))
+    const isAwaited = () => sequence === 0 || this.commands.has(sequence)
+    const result = this.driver?.propose(encodeMessage(tuple), isAwaited)
     if (!result || result.status === 'refused') return false
     if (result.status === 'forwarded') this.byRequest.set(result.requestId, sequence)
     return true

@@ -1,12 +1,16 @@
 import t, { type Test } from 'tap'
-import {
-  decodeForwarding,
-  encodeForwarding,
-  isForwarding,
-} from '../../../src/backends/driver/keys/forwarding.js'
+import { decodeForwarding, encodeForwarding } from '../../../src/backends/driver/keys/forwarding.js'
 import { Seal } from '../../../src/backends/driver/seal.js'
-import { type Backend, MemoryBackend, type ServerMessage } from '../../../src/index.js'
+import {
+  type Backend,
+  type BackendSession,
+  MemoryBackend,
+  type MeshNode,
+  type ServerMessage,
+} from '../../../src/index.js'
 import { TestMesh } from '../../../src/testing.js'
+import { nonEmpty } from '../../non-empty.js'
+import { delayedBackend, type Way } from './delayed-backend.js'
 
 const at = (x: number) => ({ storage: 'vault', world: 'overworld', position: { x, y: 64, z: 0 } })
 
@@ -14,32 +18,10 @@ const at = (x: number) => ({ storage: 'vault', world: 'overworld', position: { x
 async function nearAndFar(t: Test, alter = (message: ServerMessage) => [message]) {
   const mesh = new TestMesh()
   const memory = new MemoryBackend()
-  const delayed = <Calls extends object>(calls: Calls): Calls => {
-    const slow = Object.entries(calls).map(([name, call]) => [
-      name,
-      async (...values: unknown[]) => {
-        await mesh.sleep('far', 75)
-        return call(...values).finally(() => mesh.sleep('far', 75))
-      },
-    ])
-    return Object.fromEntries(slow)
-  }
-  const distant: Backend = {
-    name: memory.name,
-    async connect(options) {
-      const { cells, keys, messages, ...session } = await memory.connect(options)
-      const send = (all: readonly ServerMessage[]) =>
-        messages.send(all.flatMap((each) => (isForwarding(each.bytes) ? alter(each) : each)))
-      return {
-        ...session,
-        cells: delayed(cells),
-        keys: delayed(keys),
-        messages: delayed({ ...messages, send }),
-      }
-    },
-  }
+  const way: Way = { roundTripMs: 150, alter }
+  const startFar = (id: string) => mesh.start(id, { backend: delayedBackend(mesh, memory, id, way) })
   const near = await mesh.start('near', { backend: memory })
-  const far = await mesh.start('far', { backend: distant })
+  const far = await startFar('far')
   await mesh.pass(10_000)
   const load = { isOn: true }
   t.teardown(() => {
@@ -51,7 +33,7 @@ async function nearAndFar(t: Test, alter = (message: ServerMessage) => [message]
       await near.provider.incrementCounter('near', 1, { level: 'STRONG' })
   }
   void write().catch(() => undefined)
-  return { far, load, mesh, near }
+  return { far, load, memory, mesh, near, startFar, way }
 }
 
 t.test('a distant server gets its writes and locks beside a busy one, each of them once', async (t) => {
@@ -69,6 +51,73 @@ t.test('it appends by itself once its helper has died', async (t) => {
   mesh.crash('near')
   t.match(await mesh.passUntil(far.anchors.create(at(3))), at(3))
 })
+
+/** Lets a server write to keys of its own, without waiting for the results. Returns the codes of its failures. */
+function keepWriting(mesh: TestMesh, node: MeshNode, everyMs: number): unknown[] {
+  const failures: unknown[] = []
+  const { serverId } = node.identity
+  const write = async () => {
+    for (let n = 0; ; n++) {
+      await mesh.sleep(serverId, everyMs)
+      node.provider
+        .incrementCounter(`${serverId}-${n % 200}`, 1, { level: 'STRONG', timeoutMs: 2_500 })
+        .catch(({ code }) => failures.push(code))
+    }
+  }
+  void write().catch(() => undefined)
+  return failures
+}
+
+t.test('many distant servers find the near one, also when they look for a helper again', async (t) => {
+  const { mesh, startFar } = await nearAndFar(t)
+  const nodes = []
+  for (let n = 0; n < 6; n++) nodes.push(await startFar(`far-${n}`))
+  await mesh.pass(10_000)
+  const first = nodes.map(({ provider }) =>
+    provider.incrementCounter('first', 1, { level: 'STRONG', timeoutMs: 60_000 }),
+  )
+  await mesh.passUntil(Promise.all(first))
+  const failures = nodes.map((node, n) => keepWriting(mesh, node, 70 + n))
+  await mesh.pass(40_000)
+  t.same(failures.flat(), [])
+})
+
+t.test('a write that has timed out does not land when the log falls quiet', async (t) => {
+  const { far, load, mesh, near, way } = await nearAndFar(t)
+  await mesh.passUntil(far.anchors.create(at(1)))
+  way.alter = () => []
+  await mesh.passUntil(t.rejects(far.anchors.create(at(2)), { code: 'OUTCOME_UNKNOWN' }))
+  await mesh.pass(1_000)
+  load.isOn = false
+  await mesh.pass(5_000)
+  t.match((await mesh.passUntil(near.anchors.list({ linearizable: true }))).entries, [at(1)])
+})
+
+for (const helper of ['runs', 'is frozen'])
+  t.test(`a command that arrives a minute late is dropped, if its helper ${helper} meanwhile`, async (t) => {
+    const { far, memory, mesh, near, way } = await nearAndFar(t)
+    let mailbox!: BackendSession['messages']
+    const connect: Backend['connect'] = async (options) => {
+      const session = await memory.connect(options)
+      mailbox = session.messages
+      return session
+    }
+    await mesh.start('third', { backend: { name: memory.name, connect } })
+    await mesh.passUntil(far.anchors.create(at(1)))
+    const held: ServerMessage[] = []
+    way.alter = (message) => {
+      held.push(message)
+      return []
+    }
+    far.anchors.create(at(2)).catch(() => undefined)
+    await mesh.pass(900)
+    mesh.crash('far')
+    if (helper === 'is frozen') void mesh.freeze('near', 60_000)
+    await mesh.pass(59_000)
+    await mesh.passUntil(mailbox.send(nonEmpty(held)))
+    await mesh.pass(10_000)
+    t.match((await mesh.passUntil(near.anchors.list({ linearizable: true }))).entries, [at(1)])
+  })
 
 const seal = new Seal(new Uint8Array(32), 'test')
 const ALTERATIONS: Record<string, (message: ServerMessage) => Uint8Array> = {
@@ -106,7 +155,7 @@ t.test('the messages keep their bytes', async (t) => {
     wantsReceipt: true,
     data: Uint8Array.of(1),
   } as const
-  const unsealed = [command, { type: 'receipt', from: 'far' } as const].map((message) =>
+  const unsealed = [command, { type: 'receipt', helper: 'far' } as const].map((message) =>
     Buffer.from(encodeForwarding(seal, 'near', message).subarray(0, -16)).toString('hex'),
   )
   t.same(unsealed, ['ff8600636661720709f54101', 'ff820163666172'])

@@ -15,6 +15,7 @@ import type { ProposeResult, ReadResult } from '../../../consensus/raft/transiti
 import { CommandQueue } from '../core/command-queue.js'
 import { haveSameEpoch, isLater, nameOfLog, STORE_KEY } from '../core/epoch-record.js'
 import { type LogCommand, SNAPSHOT_COMES } from '../core/log-command.js'
+import { RecentCommands } from '../core/recent-commands.js'
 import { RevisionFloor } from '../core/revision-floor.js'
 import { StoreEpochs } from '../core/store-epochs.js'
 import type { Seal } from '../seal.js'
@@ -73,6 +74,7 @@ export class BackendStore extends LoggedStore implements LogDriver, LogTarget {
   /** A random rate for this server's lease clock, so that servers do not all propose the same expiry at once. */
   private readonly pace: number
   private readonly queue: CommandQueue
+  private readonly recent = new RecentCommands()
   /** Commands of other servers, until the next exchange has read as much of the log as their senders had. */
   private offered: (Forwarding & { type: 'command' })[] = []
   private reads: string[] = []
@@ -90,11 +92,11 @@ export class BackendStore extends LoggedStore implements LogDriver, LogTarget {
     this.copy = new LogCopy(options)
     this.queue = new CommandQueue({
       nowMs: () => this.nowMs(),
-      random: () => options.environment.random.uniform(),
+      maxForwardedBytes: MAX_FORWARDED_BYTES,
+      refer: (to, helper) => this.tell(to, { type: 'receipt', helper }),
       forward: (to, data, wantsReceipt) => {
         const { index, term } = this.end
-        if (data.length <= MAX_FORWARDED_BYTES)
-          this.tell(to, { type: 'command', from: options.serverId, index, term, wantsReceipt, data })
+        this.tell(to, { type: 'command', from: options.serverId, index, term, wantsReceipt, data })
       },
     })
     this.upkeep = new LogUpkeep({
@@ -191,10 +193,10 @@ export class BackendStore extends LoggedStore implements LogDriver, LogTarget {
       this.client.readOutcome({ requestId, status: 'refused', reason: 'no-leader' })
   }
 
-  propose(data: Uint8Array): ProposeResult {
+  propose(data: Uint8Array, isAwaited?: () => boolean): ProposeResult {
     if (!this.isOpen) return { status: 'refused', reason: 'no-leader' }
     if (this.queue.size >= MAX_COMMANDS_QUEUED) return { status: 'refused', reason: 'overloaded' }
-    this.queue.add(data)
+    this.queue.add(data, isAwaited)
     this.options.onWork()
     return { status: 'accepted', index: 0, term: 0 }
   }
@@ -203,7 +205,7 @@ export class BackendStore extends LoggedStore implements LogDriver, LogTarget {
   receive(bytes: Uint8Array): void {
     const message = decodeForwarding(this.options.seal, this.options.serverId, bytes)
     if (!message || !this.isOpen) return
-    if (message.type === 'receipt') this.queue.receipt(message.from)
+    if (message.type === 'receipt') this.queue.receipt(message.helper)
     else if (this.queue.size + this.offered.length < MAX_COMMANDS_QUEUED / 2) {
       this.offered.push(message)
       this.options.onWork()
@@ -233,14 +235,17 @@ export class BackendStore extends LoggedStore implements LogDriver, LogTarget {
     const isOver = () => this.upSinceMs !== upSinceMs || upSinceMs === undefined
     const reads = [...this.reads]
     const offered = this.offered.splice(0)
+    const beganMs = this.nowMs()
     if (!(await this.catchUp(call)) || isOver()) return
+    this.recent.read(beganMs, this.appliedIndex)
     if (this.isHome && this.review()) return this.beginEpoch(call)
     if (!this.isOpen) return
     this.reads.splice(0, reads.length)
     for (const requestId of reads)
       this.client.readOutcome({ requestId, status: 'confirmed', index: this.appliedIndex })
     for (const { data, from, index, term, wantsReceipt } of offered)
-      if (this.copy.endAt(index)?.term === term) this.queue.addForeign(data, from, wantsReceipt)
+      if (this.copy.endAt(index)?.term === term && this.recent.has(index, this.nowMs()))
+        this.queue.addForeign(data, from, wantsReceipt)
     if (this.queue.due(1).length > 0 || this.floor.isAbove(this.machine)) {
       const hasWon = await this.appendDue(call)
       if (isOver()) return
@@ -287,7 +292,7 @@ export class BackendStore extends LoggedStore implements LogDriver, LogTarget {
     if (stored === 0) this.queue.lost(beganMs)
     else
       for (const server of this.queue.won(due.slice(0, stored - raise.length)))
-        this.tell(server, { type: 'receipt', from: serverId })
+        this.tell(server, { type: 'receipt', helper: serverId })
     return stored > 0
   }
 

@@ -18,7 +18,8 @@ export type Forwarding =
       readonly wantsReceipt: boolean
       readonly data: Uint8Array
     }
-  | { readonly type: 'receipt'; readonly from: string }
+  /** Names the server that has appended a command of the receiver, or that appends those of the sender. */
+  | { readonly type: 'receipt'; readonly helper: string }
 
 /** The rest of a message needs less than the difference. */
 export const MAX_FORWARDED_BYTES = MAX_SERVER_MESSAGE_BYTES - 1_024
@@ -34,7 +35,7 @@ const LAYOUT = union<Forwarding>({
     wantsReceipt: boolean('forwarding.wants_receipt'),
     data: bytes('forwarding.data', MAX_FORWARDED_BYTES),
   }),
-  receipt: variant(1, { from }),
+  receipt: variant(1, { helper: string('forwarding.helper', MAX_SERVER_ID_LENGTH) }),
 })
 
 export function isForwarding(message: Uint8Array): boolean {

@@ -7,7 +7,7 @@ import { encodeCommand, type LogCodec } from './log-codec.js'
 import { forgetSnapshots, storeSnapshot } from './log-snapshots.js'
 
 /** When the log is compacted. The simulator uses smaller sizes so that it exercises compaction. */
-const LOG_SIZES = {
+export const LOG_SIZES = {
   /** The server that appends a command at a multiple of this index stores a snapshot and truncates the log. */
   snapshotEvery: 4096,
   /** Commands that stay behind a snapshot, so that a server that is a little behind needs none. */
