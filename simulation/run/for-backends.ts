@@ -140,11 +140,13 @@ export function forMoves(options: RunOptions, random: SeededRandom): RunOptions 
   return { ...drawn, store: { ...store, unheardShare: Math.min(store.unheardShare, 0.2) } }
 }
 
-/** The last server is 80 to 200 ms from the store, and the others are next to it. */
+/** The last server, or the last two, are 80 to 200 ms from the store, and the others are next to it. */
 export function forDistant(options: RunOptions, random: SeededRandom): RunOptions {
   const drawn = forBackends(options, random)
   const store = drawn.store!
-  const far = { server: drawn.names.length - 1, latencyUs: random.fork('far').integer(40_000, 100_000) }
+  const distance = random.fork('far')
+  const latencyUs = distance.integer(40_000, 100_000)
+  const far = { from: Math.max(1, drawn.names.length - distance.integer(1, 2)), latencyUs }
   const near = { minLatencyUs: 200, maxLatencyUs: 1_000, unheardShare: Math.min(store.unheardShare, 0.2) }
   return { ...drawn, store: { ...store, ...near, far } }
 }

@@ -12,8 +12,8 @@ import { sessionOver } from './session-over.js'
 export interface StoreProfile {
   readonly minLatencyUs: number
   readonly maxLatencyUs: number
-  /** One server whose way to the store takes so much longer, in each direction. */
-  readonly far?: { readonly server: number; readonly latencyUs: number }
+  /** The way to the store takes so much longer, in each direction, for the servers from this number on. */
+  readonly far?: { readonly from: number; readonly latencyUs: number }
   /** Share of changes of which a server is not informed: it has to look by itself. */
   readonly unheardShare: number
   /**
@@ -215,7 +215,7 @@ export class SimulatedStore implements StoreTarget {
     const { far, maxLatencyUs, minLatencyUs } = this.profile
     const latencyUs = this.#random.integer(minLatencyUs, maxLatencyUs)
     const factor = this.#has('store-late') ? this.#random.integer(1, LATE_FACTOR) : 1
-    return latencyUs * factor + (far?.server === server ? far.latencyUs : 0)
+    return latencyUs * factor + (far && server >= far.from ? far.latencyUs : 0)
   }
 
   #disconnect(which: (connection: Connection) => boolean): void {

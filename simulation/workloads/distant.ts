@@ -1,3 +1,4 @@
+import { LOG_SIZES, LogUpkeep } from '../../src/backends/driver/keys/log-upkeep.js'
 import type { MeshNode } from '../../src/node/mesh-node.js'
 import type { Server } from '../cluster/server.js'
 import { type Run, textOf } from '../run/run.js'
@@ -19,8 +20,8 @@ const EXCUSED: ReadonlySet<string> = new Set([
 ])
 
 /**
- * The workload `backends` with one server far from the store, and a near one that writes all the time. The far one's commands
- * then go through another server, amid all faults. In the healed mesh it must get its writes in the default time (B6).
+ * The workload `backends` with one or two servers far from the store, and a near one that writes all the time, as does the second
+ * far one. Their commands then go through another server, amid all faults. In the healed mesh the last server must get its writes in the default time (B6).
  */
 export const distant: Workload = {
   ...backends,
@@ -32,7 +33,14 @@ export const distant: Workload = {
   },
   finish(run) {
     backends.finish!(run)
-    const far = run.cluster.servers[run.options.store!.far!.server]!
+    const far = run.cluster.servers.at(-1)!
+    // Amid the faults the log may be cut every second, which is about as long as a far server needs to fetch a snapshot.
+    run.override(LogUpkeep.prototype, 'appended', (original) => {
+      return function (after, count) {
+        this.sizes = LOG_SIZES
+        original.call(this, after, count)
+      }
+    })
     let isOver = false
     keepBusy(run, () => !isOver)
     run.cluster.within(far, (node) =>
@@ -46,15 +54,21 @@ export const distant: Workload = {
 }
 
 function keepBusy(run: Run, goesOn: () => boolean): void {
-  const near: Server<MeshNode> = run.cluster.servers[0]!
+  const { servers } = run.cluster
+  const busy: Server<MeshNode>[] = [servers[0]!, ...servers.slice(run.options.store!.far!.from, -1)]
   if (run.over || !goesOn()) return
-  attempt(
-    run,
-    near,
-    'a write of the near server',
-    ({ provider }) => provider.incrementCounter('near', 1, { level: 'STRONG' }),
-    EXCUSED,
-  )
+  for (const server of busy)
+    attempt(
+      run,
+      server,
+      'a write of a busy server',
+      // A distant server's writes overlap, and would conflict on one key.
+      ({ provider }) =>
+        provider.incrementCounter(`${server.name}-${Math.floor(run.nowUs / BUSY_EVERY_MS / 1_000) % 20}`, 1, {
+          level: 'STRONG',
+        }),
+      EXCUSED,
+    )
   run.cluster.after(BUSY_EVERY_MS, () => keepBusy(run, goesOn))
 }
 
