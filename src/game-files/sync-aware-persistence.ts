@@ -182,7 +182,7 @@ export class SyncAwarePersistence<State> {
    * changes; continue from that result at once. It also has the edits that were made during the call, which the next save stores.
    * A state with unchanged bytes is no change, and only fetches the others' changes.
    * @throws what the host's `save` throws, or its `load` if the host's copy has yet to be read, in which cases the cluster is
-   * unchanged; OverloadedError beyond 64 waiting calls, the last of which then saves this state
+   * unchanged; what `current` throws, after the state is saved; OverloadedError beyond 64 waiting calls, the last of which then saves this state
    */
   save(state: State, options: StateSaveOptions<State> = {}): Promise<MergedState<State>> {
     const queued = { state, current: options?.current }
@@ -247,11 +247,13 @@ export class SyncAwarePersistence<State> {
         ? { version, isChanged: isChanged || basis.isChanged }
         : { version: held.version, isChanged: false }
     const meanwhile = { ...basis, ...position, bytes: given.bytes, unseen }
+    // A game that gets no result, because its `current` throws, goes on from the state that it has given.
+    this.#basis = meanwhile
     // The event that has ended the last wait may have woken the game too. In a turn of its own, no edit can come
     // between the last look at the game's state and the caller's taking the result.
     const environment = environmentOf(this.#options.provider)
     if (environment && (current || held.state !== state)) await nextTurn(environment.scheduler)
-    return this.#answerSave(merge, meanwhile, current ? current() : state)
+    return this.#answerSave(merge, meanwhile, presentOf({ current, state }))
   }
 
   /** Adds to the result what the game has edited since its state was encoded. Those edits count as a change at the next save. */
@@ -355,7 +357,10 @@ export class SyncAwarePersistence<State> {
    */
   #answer(merge: StateMerge<State>, meanwhile: Basis): MergedState<State> {
     const queued = this.#queued
-    if (queued) return this.#answerWith(queued.current ? queued.current() : queued.state, merge, meanwhile)
+    if (queued) {
+      this.#basis = meanwhile
+      return this.#answerWith(presentOf(queued), merge, meanwhile)
+    }
     const { conflicts, problems, source, unresolved } = merge
     const held = this.#held
     this.#basis = {
@@ -421,6 +426,17 @@ function snapshotOf<State>({ bytes, state }: Content<State>, codec: StateCodec<S
     // A server that needs these bytes reports the codec's error. The host's own copy does not depend on them.
     return state
   }
+}
+
+/** A promise or a forgotten result could encode as an empty state, and so count as the deletion of everything. */
+function presentOf<State>({ current, state }: Save<State>): State {
+  if (!current) return state
+  const present = current()
+  if (present === undefined || present instanceof Promise)
+    throw new InvalidArgumentError(
+      `current() has returned ${present ? 'a promise' : 'undefined'}. Let it return the game's state at once`,
+    )
+  return present
 }
 
 /** A host that parses its file as a `SavedState` returns this for the file that it had before it was wrapped. */

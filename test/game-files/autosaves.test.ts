@@ -71,6 +71,31 @@ for (const style of ['in place', 'by replacing the state'] as const)
     t.strictSame((await spread(mine.persistence.load())).state, state)
   })
 
+const BROKEN_CURRENTS: Record<string, [() => unknown, RegExp]> = {
+  throws: [() => JSON.parse('busy'), /busy/],
+  'returns nothing': [() => undefined, /has returned undefined/],
+  'returns a promise': [async () => ({}), /has returned a promise/],
+}
+
+for (const [fault, [current, message]] of Object.entries(BROKEN_CURRENTS))
+  for (const earlier of ['nothing', 'save', 'load'] as const)
+    t.test(
+      `a current that ${fault} once, behind ${earlier}, deletes no edit of another server`,
+      async (t) => {
+        const { lobby, mine, spread } = await behindTheMine(t)
+        const { persistence } = lobby
+        const titles = { old: 'Old', own: 'Own' }
+        const calls = [
+          ...(earlier === 'nothing' ? [] : [persistence[earlier](titles)]),
+          persistence.save(titles, { current: current as () => Titles }),
+        ]
+        await spread(Promise.all(calls.map((call) => t.rejects(call, message))))
+        const { state } = await spread(persistence.save(titles))
+        t.strictSame(state, { ...titles, ores: 'Ores' })
+        t.strictSame((await spread(mine.persistence.load())).state, state)
+      },
+    )
+
 t.test('a file holds what its version stands for, however late the host reads the state', async (t) => {
   const servers = new VirtualServers(t)
   const { disk, persistence } = gameOn(await servers.start('lobby'), 'lobby')
