@@ -10,7 +10,7 @@ import type { MeshNode } from '../../node/mesh-node.js'
 import type { RegistryChange, RegistryDelegate } from './registry-delegate.js'
 import { RegistryMirror } from './registry-mirror.js'
 import type { KeptRow, RegistryOptions } from './registry-options.js'
-import { TableAdoption } from './table-adoption.js'
+import { type OwnFields, TableAdoption } from './table-adoption.js'
 
 /** The most rows that one warning names. */
 const MAX_NAMED = 5
@@ -57,6 +57,7 @@ export function openMirror<Stored extends Entity>(
         [...ofAnchors.values()].some((each) => each.isOpen() && !each.adoption.isRecorded),
       anchorTables: () => [...ofAnchors.values()].map((each) => each.adoption.prefix),
       scheduler: environment.scheduler,
+      onOwnFields: (rows) => alert({ rows: rows.length }, describeOwnFields(type, rows)),
     })
   const mirror = new RegistryMirror({
     ...common,
@@ -79,6 +80,14 @@ export function openMirror<Stored extends Entity>(
   if (adoption && type.name === ANCHOR.name)
     ofAnchors.set(existing.table, { adoption, isOpen: () => mirror.isOpen })
   return mirror
+}
+
+function describeOwnFields(type: EntityType, rows: readonly OwnFields[]): string {
+  const named = rows.map(({ id, ...own }) => {
+    const values = Object.entries(own).map(([name, value]) => `${name}: ${String(value)}`)
+    return `${JSON.stringify(id)} (${values.join(', ')})`
+  })
+  return `the ${type.name} registry has adopted rows with fields that the mesh sets itself: ${firstFew(named, MAX_NAMED)}. The table gets the mesh's values for them, at once if the row has a version and at the latest with its next update, so keep your own in metadata (docs/guide/provider.md)`
 }
 
 function describeKept(type: EntityType, rows: readonly KeptRow[], table: string | undefined): string {

@@ -12,7 +12,7 @@ import { HostTable, type HostTableParts } from './host-table.js'
 import { MeshEntities, type MeshEntitiesParts } from './mesh-entities.js'
 import { inOrderOfPlaces, placeOf, type TableStep } from './place-order.js'
 import type { KeptRow } from './registry-options.js'
-import type { Release, TableAdoption, TableRow } from './table-adoption.js'
+import { hasOwnCreator, type Release, type TableAdoption, type TableRow } from './table-adoption.js'
 
 /**
  * The most changes queued for a slow delegate. Beyond this the queue is dropped, and the delegate gets a fresh diff.
@@ -443,8 +443,10 @@ export class RegistryMirror<Stored extends Entity> {
     if (!this.isBehind) this.mirroredRevision = revision
   }
 
-  private async update({ isOver, last = 0, outdated, removals, since }: TableUpdate<Stored>): Promise<void> {
+  private async update(update: TableUpdate<Stored>): Promise<void> {
+    const { isOver, last = 0, removals, since } = update
     const { table } = this
+    const outdated = this.parts.adoption ? await this.spareCreators(update.outdated) : update.outdated
     if (removals.length + outdated.length > 0 && this.isUnsecured(this.parts.store.revision))
       await this.secure()
     // Deletions come first, since other entities may have taken their places.
@@ -459,6 +461,22 @@ export class RegistryMirror<Stored extends Entity> {
       if (step.kind === 'unregister') await table.unregister(step.id)
       else await table.register(step.entity, Math.max(step.revision, step === steps.at(-1) ? last : 0))
     }
+  }
+
+  /** Leaves out the entities that would give an adopted row nothing but another `createdBy`. */
+  private async spareCreators(entities: readonly Stored[]): Promise<readonly Stored[]> {
+    const { table } = this
+    const adoption = this.parts.adoption!
+    const isUnchanged = (entity: Stored) => table.ids.has(entity.id) && adoption.isAsAdopted(entity)
+    const unchanged = new Map(entities.filter(isUnchanged).map((entity) => [entity.id, entity]))
+    if (unchanged.size === 0) return entities
+    const spared = new Set<Stored>()
+    for (const row of await table.insist(() => adoption.readRows())) {
+      const entity = unchanged.get(row.id)
+      if (entity && hasOwnCreator(row, entity)) spared.add(entity)
+    }
+    for (const entity of spared) table.holds(entity)
+    return entities.filter((entity) => !spared.has(entity))
   }
 
   /** Where the table has those of the entities that it holds. Unless it shows its rows, that is wherever they are known to have stood. */

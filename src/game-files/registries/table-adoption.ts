@@ -12,6 +12,7 @@
  * its row back. Only rows that were refused at the one adoption of their table can get one, which bounds them.
  */
 
+import { isDeepStrictEqual } from 'node:util'
 import { ifReadable } from '../../base/codec/readable.js'
 import { ConflictError, InvalidArgumentError, NotFoundError } from '../../base/model/errors.js'
 import type { Scheduler } from '../../base/ports/environment.js'
@@ -65,7 +66,12 @@ export interface TableAdoptionParts {
   /** The `prefix` of each table of anchors that this node adopts. */
   readonly anchorTables: () => readonly string[]
   readonly scheduler: Scheduler
+  /** Gets the adopted rows whose own fields have the names of those that the mesh adds. It must not throw. */
+  readonly onOwnFields: (rows: readonly OwnFields[]) => void
 }
+
+/** A row's id, with the game's values for fields such as `createdBy`. */
+export type OwnFields = Pick<Entity, 'id'> & Partial<Entity>
 
 export class TableAdoption {
   /** The rows that the last run could not take in, by id. The registry neither overwrites nor removes them. */
@@ -105,6 +111,13 @@ export class TableAdoption {
     return this.refusedPlaces.size > 0 && this.refusedPlaces.has(placeOf(entity))
   }
 
+  /** Whether nobody has changed the entity since this table was taken in. */
+  isAsAdopted({ id, version }: Entity): boolean {
+    const { store, type } = this.parts
+    const isEarlier = (mark: string) => version < (store.get(this.prefix + mark)?.modRevision ?? 0)
+    return ['all', ...this.marks].some(isEarlier) && type.find(store, id)?.createRevision === version
+  }
+
   /** Ends the protection of a refused row. */
   release(id: string, how: Release): void {
     this.released.set(id, how)
@@ -128,6 +141,7 @@ export class TableAdoption {
       (row) => !released.has(row.id) && entities.isChosen(row) && this.isDue(row, entities),
     )
     const refused = new Map<string, Error>()
+    const withOwnFields = due.flatMap((row) => this.ownFieldsOf(row) ?? [])
     // An anchor that arrives during this run must cause another one.
     this.awaitedAnchors = new Set(due.flatMap(anchorsOf))
     for (let at = 0; at < due.length; at += ROWS_AT_ONCE) {
@@ -135,6 +149,8 @@ export class TableAdoption {
       const errors = await Promise.all(some.map((row) => this.adopt(row, entities, signal)))
       for (const [index, error] of errors.entries()) if (error) refused.set(some[index]!.id, error)
     }
+    const adopted = withOwnFields.filter(({ id }) => !refused.has(id) && entities.has(id))
+    if (adopted.length > 0) this.parts.onOwnFields(adopted)
     const elsewhere = rows.filter((row) => !entities.isChosen(row) && this.isRefused(row.id))
     await this.record(
       [...due.filter(({ id }) => refused.has(id)), ...elsewhere],
@@ -185,11 +201,6 @@ export class TableAdoption {
       return new ConflictError(
         `its anchor ${foreign.anchor} was refused, since the mesh had another one of that id`,
       )
-    const own = isDeleted() ? [] : this.ownFieldsOf(row, entities)
-    if (own.length > 0)
-      return new InvalidArgumentError(
-        `${own.join(', ')}: the mesh would overwrite this with a value of its own, so move it into metadata, or leave it out of the row`,
-      )
     try {
       if (!isDeleted()) await this.parts.create(withoutEmptyFilter(contentOf(row)), { signal })
       return undefined
@@ -200,17 +211,18 @@ export class TableAdoption {
     }
   }
 
-  /** The game's own fields that have the name of one which the mesh adds. A stored entity has all of those, or mirrors this mesh. */
-  private ownFieldsOf(row: TableRow, entities: MeshEntities): string[] {
-    const named = [...ADDED_FIELDS].filter((name) => row[name] !== undefined)
-    const isMirrored = row.createdBy === undefined ? entities.has(row.id) : this.hasCreatorOf(row)
-    return named.length === ADDED_FIELDS.size || isMirrored ? [] : named
-  }
-
-  private hasCreatorOf({ createdBy, id }: TableRow): boolean {
+  /** The row's values for the fields that the mesh adds, unless it has them from this mesh. */
+  private ownFieldsOf(row: TableRow): OwnFields | undefined {
     const { store, type } = this.parts
-    const entry = type.find(store, id)
-    return entry !== undefined && readEntity(store, entry)?.createdBy === createdBy
+    const named = [...ADDED_FIELDS].filter((name) => row[name] !== undefined)
+    if (named.length === 0) return undefined
+    const entry = type.find(store, String(row.id))
+    const entity = entry && readEntity(store, entry)
+    const isMirrored =
+      row.createdBy === undefined ? row.version === entity?.version : row.createdBy === entity?.createdBy
+    return isMirrored
+      ? undefined
+      : { id: row.id, ...Object.fromEntries(named.map((name) => [name, row[name]])) }
   }
 
   /** Whether the mesh's entity stems from this row, or the row from the mesh. Their difference is then an update, and no clash. */
@@ -303,6 +315,18 @@ export function contentOf<Row extends object>(row: Row): Row {
   if (typeof row !== 'object' || row === null || !('version' in row || 'createdBy' in row)) return row
   const content = Object.entries(row).filter(([name]) => !ADDED_FIELDS.has(name as keyof Entity))
   return withoutEmptyFilter(Object.fromEntries(content)) as Row
+}
+
+/**
+ * Whether the entity would only replace the row's own `createdBy`, which may name a player. A row with a `version` needs the
+ * mesh's, since the game may pass it as `expectedVersion`.
+ */
+export function hasOwnCreator(row: TableRow, entity: Entity): boolean {
+  if (row.version !== undefined || row.createdBy === undefined || row.createdBy === entity.createdBy)
+    return false
+  return Object.entries(contentOf(row)).every(
+    ([name, value]) => value === undefined || isDeepStrictEqual(value, entity[name as keyof Entity]),
+  )
 }
 
 /** A hopper without a filter is shown with an empty blacklist. Taking that for a choice would invert its first list. */

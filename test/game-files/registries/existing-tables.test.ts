@@ -1,4 +1,5 @@
 import t, { type Test } from 'tap'
+import { silentLogger } from '../../../src/base/model/logger.js'
 import { unexpected } from '../../../src/consensus/group/strong-client.js'
 import { Tombstones } from '../../../src/consensus/registry/tombstones.js'
 import {
@@ -428,20 +429,46 @@ t.test('a hopper stays off a foreign anchor that its owner has created anew', as
   t.match(hoppers.kept, [{ id: uuid(21), reason: 'refused' }])
 })
 
-t.test('a row whose own field has the name of one that the mesh adds is kept as it is', async (t) => {
-  const { start, wrap } = network(t)
-  const whole = { createdBy: 'old', createdAtMs: 1, updatedBy: 'old', updatedAtMs: 1, version: 7 }
-  const own = [{ createdBy: 'steve', createdAtMs: 1 }, { version: 2 }].map((more, x) => ({
-    ...anchor(x),
-    ...more,
-  }))
-  const table = tableOf(...own, { ...anchor(2), ...whole })
-  const node = await start('a')
-  await wrap(node, table, table.as('a'))
-  t.strictSame([...table.rows.values()].slice(0, 2), own)
-  t.match(table.kept, [
-    { reason: 'refused', error: { message: /^createdBy, createdAtMs: .*metadata/ } },
-    { reason: 'refused', error: { message: /^version: / } },
-  ])
-  t.equal(node.anchors.peek(uuid(2))?.createdBy, 'a', 'the stored entity of another mesh is adopted')
-})
+t.test(
+  'rows whose own fields have the names of those that the mesh adds are adopted and reported',
+  async (t) => {
+    const warnings: string[] = []
+    const logger = { ...silentLogger, warn: (_: object, message: string) => void warnings.push(message) }
+    const { idsIn, start, until, wrap } = network(t, { logger })
+    const whole = { createdBy: 'old', createdAtMs: 1, updatedBy: 'old', updatedAtMs: 1, version: 7 }
+    const ofSteve = { ...anchor(0), createdBy: 'steve', createdAtMs: 1n }
+    const table = tableOf(ofSteve, { ...anchor(1), version: 2 }, { ...anchor(2), ...whole }, anchor(3))
+    let node = await start('a')
+    await wrap(node, table, table.as('a'))
+    t.same(await idsIn(node), [0, 1, 2, 3].map(uuid))
+    t.same(table.kept, [])
+    t.equal(table.rows.get(uuid(0)), ofSteve)
+    for (const x of [1, 2, 3]) t.strictSame(table.rows.get(uuid(x)), node.anchors.peek(uuid(x)))
+
+    await until(node.stop())
+    node = await start('a')
+    await wrap(node, { ...table, revision: () => undefined }, table.as('a'))
+    t.equal(table.rows.get(uuid(0)), ofSteve, 'a later start leaves the name alone too')
+    t.match(
+      warnings.filter((warning) => warning.includes('registry')),
+      [
+        /0" \(createdBy: steve, createdAtMs: 1\), .*1" \(version: 2\), .*2" \(createdBy: old, .*version: 7\)\. .*metadata/,
+      ],
+    )
+  },
+)
+
+for (const change of ['an update', 'a new anchor of its id', 'an edit by hand'] as const)
+  t.test(`a row with a creator of its own is replaced after ${change}`, async (t) => {
+    const { start, until, wrap } = network(t, { logger: { ...silentLogger } })
+    const ofSteve = { ...anchor(0), createdBy: 'steve' }
+    const table = tableOf(ofSteve)
+    const node = await start('a')
+    await (await wrap(node, table, table.as('a'))).close()
+    const metadata = { owner: 'steve' }
+    if (change === 'an update') await until(node.anchors.update(uuid(0), { metadata }))
+    else if (change === 'an edit by hand') table.rows.set(uuid(0), { ...ofSteve, storage: 'other' })
+    else await until(node.anchors.delete(uuid(0)).then(() => node.anchors.create({ ...anchor(0), metadata })))
+    await wrap(node, table, table.as('a'))
+    t.strictSame(table.rows.get(uuid(0)), node.anchors.peek(uuid(0)))
+  })
