@@ -47,6 +47,7 @@ async function writeJson(path: string, contents: AnchorFile | TitleFile): Promis
 class Saver {
   #timer: NodeJS.Timeout | undefined
   #last: Promise<void> = Promise.resolve()
+  #isQueued = false
 
   constructor(private readonly write: () => Promise<void>) {}
 
@@ -57,7 +58,13 @@ class Saver {
   now(): Promise<void> {
     clearTimeout(this.#timer)
     this.#timer = undefined
-    this.#last = this.#last.then(this.write, this.write)
+    if (this.#isQueued) return this.#last
+    this.#isQueued = true
+    const write = () => {
+      this.#isQueued = false
+      return this.write()
+    }
+    this.#last = this.#last.then(write, write)
     return this.#last
   }
 }
@@ -83,7 +90,21 @@ export async function openAnchors(node: MeshNode, folder: string, world: string)
       saver.soon()
     },
   }
-  const anchors = new SyncAwareAnchorRegistry(node, table, {
+  // The game's own calls do wait for the file. A crash could otherwise bring back an anchor that a player has seen go.
+  class SavedAnchors extends SyncAwareAnchorRegistry {
+    override register(...call: Parameters<SyncAwareAnchorRegistry['register']>) {
+      return super.register(...call).finally(() => saver.now())
+    }
+
+    override unregister(...call: Parameters<SyncAwareAnchorRegistry['unregister']>) {
+      return super.unregister(...call).finally(() => saver.now())
+    }
+
+    override close() {
+      return super.close().finally(() => saver.now())
+    }
+  }
+  const anchors: SyncAwareAnchorRegistry = new SavedAnchors(node, table, {
     adopt: {
       table: node.identity.serverId,
       rows: () => Object.entries(file.anchors).map(([id, anchor]) => ({ id, ...anchor })),

@@ -83,6 +83,12 @@ t.test('three servers adopt the example mod, and keep everything through 20 kill
     titles[storage] = text
     return server.ask('name', [storage, text])
   }
+  const own = north.nextAnchor()
+  await north.ask('place', own)
+  t.ok(north.read('anchors')[own.id], "the file has the game's own change as soon as its call resolves")
+  await north.ask('destroy', north.expected.pop()!)
+  t.equal(north.read('anchors')[own.id], undefined)
+
   /** The victim dies with a save under way, and one of its anchors is broken while it is down. */
   async function killRound(round: number, victim: ModServer, other: ModServer) {
     await name(victim, `round ${round}`, 'new')
