@@ -319,3 +319,12 @@ for (const home of ['the mesh', 'a backend'])
     )
     t.equal(locks, 1)
   })
+
+t.test('a timeout of null counts as none in a call of several steps', async (t) => {
+  const { mesh, nodes } = await threeServers(t, 20)
+  const { anchors, renames } = nodes[2]!
+  const { id } = await mesh.passUntil(anchors.create({ storage: 'vault', ...place(0) }))
+  await t.resolves(mesh.passUntil(anchors.delete(id, { timeoutMs: null as never })))
+  await mesh.passUntil(renames.create('grass', 'short_grass'))
+  await t.resolves(mesh.passUntil(renames.delete('grass', { timeoutMs: null as never })))
+})

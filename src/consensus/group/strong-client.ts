@@ -330,8 +330,8 @@ export class StrongClient {
 
   /** Arms the timeout and the abort signal, and returns a function that disarms both. */
   private arm(options: StrongOptions, fire: (why: 'timeout' | 'aborted') => void): () => void {
-    const { timeoutMs = DEFAULT_STRONG_TIMEOUT_MS, signal } = options
-    return armLimit(this.environment.scheduler, { timeoutMs, signal }, fire)
+    const timeoutMs = options.timeoutMs ?? DEFAULT_STRONG_TIMEOUT_MS
+    return armLimit(this.environment.scheduler, { timeoutMs, signal: options.signal }, fire)
   }
 }
 

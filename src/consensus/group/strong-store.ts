@@ -17,7 +17,8 @@ export const DEFAULT_STRONG_TIMEOUT_MS = 5_000
  * the default, since their number may be large.
  */
 export function restOf<Options extends StrongOptions>(clock: Clock, options: Options): () => Options {
-  if (options.timeoutMs === undefined) return () => options
+  // Plain JavaScript and JSON give null for a missing value.
+  if (options.timeoutMs == null) return () => options
   const endMs = clock.monotonicMs() + options.timeoutMs
   return () => ({ ...options, timeoutMs: Math.max(0, endMs - clock.monotonicMs()) })
 }
