@@ -75,6 +75,7 @@ const GATE = [
   'saves/session',
   'saves/session-storage',
   'saves/shares/',
+  'saves/sick-disks/servers',
   'saves/standby',
   'saves/store-cases',
   'saves/take-over',

@@ -482,6 +482,7 @@ export type {
   DirectoryPlace,
   Disk,
   DiskLock,
+  DiskSpace,
   Environment,
   KeyPair,
   Listener,

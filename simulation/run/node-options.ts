@@ -58,6 +58,7 @@ function ofGameServer(run: Run, server: number): Partial<MeshNodeOptions> {
       | 'batchContainers'
       | 'beats'
       | 'namesakeStaysOut'
+      | 'outlastDisk'
       | 'preloadHalf'
       | 'preloadOnTake'
       | 'rationScarceItems'

@@ -1,5 +1,6 @@
 import type { Environment } from '../base/ports/environment.js'
 import { itemSettings } from '../items/storage/amounts.js'
+import type { LabelledCount } from '../items/storage/player-counts.js'
 import { type AdminAccess, adminAccess } from '../node/access/admin.js'
 import type { MeshNode } from '../node/mesh-node.js'
 import type { LentSaves } from '../node/players/lent-saves.js'
@@ -51,6 +52,15 @@ export class ServedNode {
       const total = latest.items.get(id)?.total ?? (latest.uncounted > 0 ? undefined : 0)
       return total === undefined ? [] : [[item, Number(total) / 10 ** (this.itemScales.get(id) ?? 0)]]
     })
+  }
+
+  /** What players have noticed of this server. */
+  players(): Record<'logins' | 'shortTakes', readonly LabelledCount[]> & {
+    readonly openSessions: Readonly<Record<string, number>>
+  } {
+    const { logins, shortTakes } = this.access.playerCounts
+    const openSessions = this.node.saves.status.openSessions()
+    return { logins: logins.list(), shortTakes: shortTakes.list(), openSessions }
   }
 
   activity(): Activity {

@@ -110,6 +110,7 @@ export class MeshAuditor {
     this.reportRequests = new ReportRequests({
       environment: options.environment,
       ledger: () => durableState.ledger,
+      proveDisk: () => durableState.proveDisk(),
       vocabulary: options.vocabulary,
       writeSums: options.writeSums,
       findings: options.findings,

@@ -46,12 +46,14 @@ export interface ReportRequestsOptions {
   readonly cutLedger: (filter: LedgerFilter, knowsScopes: boolean) => Promise<LedgerCut | undefined>
   /** See `Saves.isBusy`. */
   readonly isSaveBusy: (scope: string) => boolean
+  /** See `DurableState.proveDisk`. */
+  readonly proveDisk: () => Promise<void> | undefined
   readonly keeper: LineKeeper
   readonly logger: Logger
   readonly linkTo: (server: string) => PeerLink | undefined
 }
 
-/** Asks other servers for their clock, their health or their ledger, passes them lines, and answers the same questions. */
+/** Asks other servers for their clock, their health, a sync or their ledger, passes them lines, and answers the same questions. */
 export class ReportRequests {
   private readonly requests: PeerRequests<Reply | undefined>
   /** The servers for which a search runs, at most `MAX_SEARCHES`. Each is removed when its search ends. */
@@ -60,6 +62,8 @@ export class ReportRequests {
   private checking: Promise<HealthAnswer> | undefined
   /** The servers whose batch of lines is being stored. Each is removed when that ends. */
   private readonly storingFor = new Set<string>()
+  /** The sync under way, which answers every question that arrives meanwhile. */
+  private syncing: { readonly askers: Map<string, number> } | undefined
   private isStoreFailing = false
   private lastSearchFailure: string | undefined
   private lastId = 0
@@ -142,6 +146,7 @@ export class ReportRequests {
     else if (inquiry.type === 'pass' || inquiry.type === 'pass-compressed')
       void this.store(server, id, inquiry)
     else if (inquiry.type === 'health') void this.checkHealth(server, id, inquiry.isRoutine === true)
+    else if (inquiry.type === 'sync') void this.sync(server, id)
     else {
       const { environment, isSaveBusy } = this.options
       const reply: Reply =
@@ -182,6 +187,24 @@ export class ReportRequests {
     if (answer === undefined) return
     const reply = replyToTuple(id, { type: 'health', ...answer })
     this.options.linkTo(server)?.sendBulk(encodeMessage(reply, MAX_PARTED_BYTES))
+  }
+
+  private async sync(server: string, id: number): Promise<void> {
+    if (this.syncing) return void this.syncing.askers.set(server, id)
+    const askers = new Map([[server, id]])
+    this.syncing = { askers }
+    try {
+      const proof = this.options.proveDisk()
+      if (!proof) return
+      await proof
+      for (const [asker, question] of askers)
+        this.options.linkTo(asker)?.sendControl(encodeMessage(replyToTuple(question, { type: 'sync' })))
+    } catch (error) {
+      // The journal reports its own faults, and silence is the answer.
+      if (!(error instanceof SiloMeshError)) throw error
+    } finally {
+      this.syncing = undefined
+    }
   }
 
   private async store(

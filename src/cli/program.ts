@@ -1,5 +1,6 @@
 import { Command, CommanderError } from 'commander'
 import { SiloMeshError } from '../base/model/errors.js'
+import { HungStopError } from '../node/lifecycle/hung-stop.js'
 import type { CommandContext } from '../terminal/context.js'
 import { painter } from '../terminal/output.js'
 import { plain, withoutHidden } from '../terminal/visible.js'
@@ -56,6 +57,7 @@ export async function run(words: readonly string[], given: CommandContext): Prom
   } catch (error) {
     const meaning = explainImport(error)
     report(context, meaning)
+    if (error instanceof HungStopError) context.killProcess?.()
     return exitCodeOf(meaning)
   } finally {
     letProcessEnd()

@@ -88,7 +88,9 @@ export class RequestRunner {
       return new Attempt(this.services, request, loans).run()
     if (client === undefined || sequence === undefined)
       throw new InvalidArgumentError('client and sequence: give both, or neither if the request only reads')
-    return this.inTurn(client, () => {
+    const { disk } = this.services.core
+    disk.requireNotStuck()
+    const answering = this.inTurn(client, () => {
       const { requests } = this.services.core.durableState
       const { digest, instance: holder = instance, sequence: last = 0 } = requests.last(client) ?? {}
       if (instance !== undefined && instance !== holder) throw fencedInstance(client)
@@ -100,6 +102,7 @@ export class RequestRunner {
         throw new Refusal('SEQUENCE_REUSED', `number ${sequence} was used for another request; ${next}`)
       return new Attempt(this.services, request, loans, requests.open(id), sequence === last).run()
     })
+    return disk.unlessStuck(answering)
   }
 
   private inTurn<Result>(client: string, task: () => Promise<Result>): Promise<Result> {

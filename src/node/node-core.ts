@@ -21,6 +21,7 @@ import type { DurableState, DurableStateOwner } from '../durable/commit/durable-
 import type { Incarnation } from '../durable/commit/journal-records.js'
 import { worldOfPartition } from '../durable/commit/partitions.js'
 import type { WriteGroup } from '../durable/commit/write-group.js'
+import type { DiskWatch } from '../durable/health/disk-watch.js'
 import type { JournalStatus } from '../durable/journal/journal.js'
 import type { LineSender } from '../history/line-sender.js'
 import type { Checkpoints } from '../items/checkpoints/checkpoints.js'
@@ -36,6 +37,7 @@ import { type ItemSettings, itemSettings } from '../items/storage/amounts.js'
 import type { CapacityAlarm } from '../items/storage/capacity-alarm.js'
 import { IdempotencyStore } from '../items/storage/idempotency-store.js'
 import { LedgerRecorder } from '../items/storage/ledger-recorder.js'
+import { PlayerCounts } from '../items/storage/player-counts.js'
 import type { StorageHost } from '../items/storage/storage-host.js'
 import type { TransferRunner } from '../items/transfers/transfer-runner.js'
 import type { WithdrawalDrivers } from '../items/withdrawals/withdrawal-drivers.js'
@@ -66,6 +68,7 @@ import { alertOf } from './alert.js'
 import { createBackends, firstPeers } from './assembly/create-backend.js'
 import { createCapacityAlarm } from './assembly/create-capacity-alarm.js'
 import { createCheckpoints } from './assembly/create-checkpoints.js'
+import { createDiskWatch } from './assembly/create-disk-watch.js'
 import { createDuplicateWatch } from './assembly/create-duplicate-watch.js'
 import { createEvents, type EventParts } from './assembly/create-events.js'
 import { createGarbageCollector, type GarbageCollector } from './assembly/create-garbage-collector.js'
@@ -83,6 +86,7 @@ import type { NodeConfig } from './config/config.js'
 import { describeSkew, findSettingSkews, summarizeSettings } from './config/mesh-settings.js'
 import { answerDoctor } from './health/mesh-health.js'
 import { DisposableRules, requireStillDisposable } from './lifecycle/disposable.js'
+import { unlessDiskHangs } from './lifecycle/hung-stop.js'
 import { InterruptedLeave } from './lifecycle/interrupted-leave.js'
 import { Readiness } from './lifecycle/readiness.js'
 import { ReturnedServer } from './lifecycle/returned-server.js'
@@ -101,6 +105,8 @@ import { HostedWorlds } from './worlds/hosted-worlds.js'
  */
 export class NodeCore implements StorageHost, DurableStateOwner {
   readonly settings: ItemSettings
+  readonly disk: DiskWatch
+  readonly playerCounts = new PlayerCounts()
   readonly storages: StorageHandles
   readonly worlds: HostedWorlds
   readonly checkpoints: Checkpoints
@@ -161,6 +167,7 @@ export class NodeCore implements StorageHost, DurableStateOwner {
   stopping: ReturnType<typeof shutDown> | undefined
   /** Set by `silo-mesh stop --keep-rights`, which leaves the call of `stop` to the program that owns the node. */
   keepsRightsAtStop = false
+  private hasStopped = false
 
   private constructor(
     readonly config: NodeConfig,
@@ -173,6 +180,7 @@ export class NodeCore implements StorageHost, DurableStateOwner {
     const names = this.itemNames
     this.startedMs = environment.clock.monotonicMs()
     this.emitter = new NodeEmitter(config.logger)
+    this.disk = createDiskWatch(this)
     this.moveGate = new MoveGate(environment.clock, config.holdAllWrites)
     this.readiness = new Readiness(this.emitter, {
       serverId: config.serverId,
@@ -622,6 +630,7 @@ export class NodeCore implements StorageHost, DurableStateOwner {
       capacityOf: (place) => this.registry.storages.capacityOf(place),
       knowsRenames: () => this.groups.knowsRenames && !names.areInDoubt,
       recorder: this.recorder,
+      disk: this.disk,
       canWrite: () => this.isWritable,
       isLoading: () =>
         this.readiness.standing === 'loading' || (names.areInDoubt && this.freshness.isAwaited),
@@ -686,6 +695,7 @@ export class NodeCore implements StorageHost, DurableStateOwner {
     for (const part of [this.gossip, this.settlements, this.garbageCollector, this.trust.upkeep, this.leave])
       part?.start()
     this.duplicates.start()
+    this.disk.start()
   }
 
   get ready(): Promise<void> {
@@ -755,8 +765,16 @@ export class NodeCore implements StorageHost, DurableStateOwner {
   stop(options: ShutDownOptions = {}): ReturnType<typeof shutDown> {
     this.joining.stop()
     this.serverHold.stop()
-    this.stopping ??= shutDown(this, options)
+    this.disk.isStopping = true
+    this.stopping ??= unlessDiskHangs(this, shutDown(this, options))
     return this.stopping
+  }
+
+  /** A stop that a hung disk has cut short gets here again if the disk answers. */
+  announceStopped(): void {
+    if (this.hasStopped) return
+    this.hasStopped = true
+    this.emitter.emit('stopped')
   }
 
   entryChanged(partition: Partition, entry: EntryRow, writer?: ReplicaState): void {

@@ -1,10 +1,5 @@
 import { statfs } from 'node:fs/promises'
-
-export interface DiskSpace {
-  /** The bytes that this user may still write. */
-  readonly freeBytes: number
-  readonly totalBytes: number
-}
+import type { DiskSpace } from '../base/ports/environment.js'
 
 /** The space of the file system that holds a directory, or undefined if the system does not report it. */
 export async function diskSpace(directory: string): Promise<DiskSpace | undefined> {

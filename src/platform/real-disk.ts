@@ -1,9 +1,17 @@
 import fs from 'node:fs'
 import { dirname, resolve } from 'node:path'
-import type { AppendFile, DirectoryPlace, Disk, DiskLock, ReadFile } from '../base/ports/environment.js'
+import type {
+  AppendFile,
+  DirectoryPlace,
+  Disk,
+  DiskLock,
+  DiskSpace,
+  ReadFile,
+} from '../base/ports/environment.js'
 import { acquireDirectoryLock } from './directory-lock.js'
 import { placeOfDirectory } from './directory-place.js'
 import { toDiskError } from './disk-errors.js'
+import { diskSpace } from './disk-space.js'
 import { isOpenToOthers } from './file-mode.js'
 import { despiteScanners } from './held-files.js'
 import { RealAppendFile } from './real-append-file.js'
@@ -98,6 +106,10 @@ class RealDisk implements Disk {
 
   isOpenToOthers(path: string): boolean {
     return isOpenToOthers(path)
+  }
+
+  space(path: string): Promise<DiskSpace | undefined> {
+    return diskSpace(path)
   }
 
   placeOf(path: string): Promise<DirectoryPlace> {

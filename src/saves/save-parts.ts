@@ -4,6 +4,7 @@ import type { Logger } from '../base/model/logger.js'
 import type { Limit } from '../base/util/deadline.js'
 import type { Pacer } from '../base/util/pacer.js'
 import type { Beat } from '../durable/commit/beat.js'
+import type { DiskWatch } from '../durable/health/disk-watch.js'
 import type { CheckpointParts } from '../items/checkpoints/checkpoint-parts.js'
 import type { MoveGate } from '../items/gate/move-gate.js'
 import type { Storage } from '../items/storage/storage.js'
@@ -32,6 +33,9 @@ export interface SaveParts extends CheckpointParts {
   readonly dataDir: string | undefined
   /** True with durability 'sync'. */
   readonly awaitsDisk: boolean
+  readonly disk: DiskWatch
+  /** The option `outlastDisk`. */
+  readonly outlastsDisk: boolean
   /** @throws InvalidArgumentError, DefinitionMissingError */
   readonly prepare: (item: string | ItemKey) => PreparedItem
   /** The same item under its present name, if it has been renamed. */

@@ -49,12 +49,17 @@ export const BETTER_DEFAULTS = {
   sharesLookups: { since: '0.10', without: "a round of hoppers costs the square of a chunk's size" },
   usesRounds: { since: '0.10', without: 'the hubs of a large mesh relay each move by itself' },
   sparesKeepers: { since: '0.10', without: 'the keepers of a large mesh are its hubs too' },
+  outlastsDisk: { since: '0.10', without: 'no player is saved while the disk is full or hangs' },
 } as const satisfies Record<string, { readonly since: DefaultsVersion; readonly without: string }>
 
 export type BetterDefault = keyof typeof BETTER_DEFAULTS
 
 export function hasDefault(adopted: DefaultsVersion | undefined, name: BetterDefault): boolean {
-  return adopted !== undefined && VERSIONS.indexOf(adopted) >= VERSIONS.indexOf(BETTER_DEFAULTS[name].since)
+  return includesVersion(adopted, BETTER_DEFAULTS[name].since)
+}
+
+export function includesVersion(adopted: DefaultsVersion | undefined, version: DefaultsVersion): boolean {
+  return adopted !== undefined && VERSIONS.indexOf(adopted) >= VERSIONS.indexOf(version)
 }
 
 /** @throws ConfigError */

@@ -25,7 +25,7 @@ import { protectionsOfOptions } from '../saves/core/session-protections.js'
 import { jointSaveOf, withJointSave } from '../saves/groups/joint-store.js'
 import type { SessionOptions } from '../saves/save-options.js'
 import type { SaveSession } from '../saves/session/save-session.js'
-import { type DefaultsVersion, describeMissedDefaults, hasDefault } from './defaults.js'
+import { type DefaultsVersion, describeMissedDefaults, hasDefault, includesVersion } from './defaults.js'
 import { DescribedStates } from './described-states.js'
 import { type SaveDescription, tuningOf } from './description.js'
 import { inventoryOf, type RoundLookup, stacksOf } from './live-inventory.js'
@@ -169,6 +169,8 @@ export class GameServer<Player = unknown, Chunk = unknown> implements AsyncDispo
       earlierSaves: typeof game.player.store === 'object' ? undefined : game.keepEarlier !== false,
       reconcileAtStart: game.reconcileAtStart !== false,
       defaults: game.defaults !== undefined,
+      defaultsOf09: includesVersion(game.defaults, '0.9'),
+      defaultsOf010: includesVersion(game.defaults, '0.10'),
     })
     this.#watchForCopies(this.#playerStates, stores.players)
     if (this.#chunkStates) this.#watchForCopies(this.#chunkStates, stores.chunks!)

@@ -114,6 +114,7 @@ export function splitOptions<Player, Chunk, Rest extends Omit<NodeSettings, 'log
       namesakeStaysOut: rest.namesakeStaysOut ?? hasDefault(defaults, 'keepsNamesakesOut'),
       rationScarceItems: rest.rationScarceItems ?? hasDefault(defaults, 'rationsScarceItems'),
       rounds: rest.rounds ?? hasDefault(defaults, 'usesRounds'),
+      outlastDisk: rest.outlastDisk ?? hasDefault(defaults, 'outlastsDisk'),
       spareKeepers: rest.spareKeepers ?? hasDefault(defaults, 'sparesKeepers'),
       ...(ledger !== false && { ledger: ledger as LedgerConfigOptions }),
     },

@@ -3,9 +3,10 @@ import { silentLogger } from '../base/model/logger.js'
 import { onAbort } from '../base/util/abort.js'
 import { pause } from '../base/util/deadline.js'
 import { serverAccess } from '../node/access/server.js'
+import { HungStopError } from '../node/lifecycle/hung-stop.js'
 import type { StopReport } from '../node/lifecycle/shut-down.js'
 import { MeshNode } from '../node/mesh-node.js'
-import { exitProcess, processContext } from '../terminal/context.js'
+import { exitProcess, killProcess, processContext } from '../terminal/context.js'
 import { loggerFromVariables } from '../terminal/logs.js'
 import { GameServer } from './game-server.js'
 import { storesIn } from './open-stores.js'
@@ -118,11 +119,15 @@ function supervise(server: GameServer<unknown, unknown>, exit: (code: number) =>
   let exiting: Promise<void> | undefined
   const stopAndExit = async (codeOf: (report: StopReport | undefined) => number) => {
     const letProcessEnd = environment.keepProcessAlive()
-    const report = await server
-      .stop()
-      .catch((error: unknown) => void alert({ error }, `the stop has failed: ${String(error)}`))
+    let isDiskHung = false
+    const report = await server.stop().catch((error: unknown) => {
+      isDiskHung = error instanceof HungStopError
+      return void alert({ error }, `the stop has failed: ${String(error)}`)
+    })
     await pause(environment.scheduler, ANSWER_MS)
     letProcessEnd()
+    // A game with an `exit` of its own decides how its process ends.
+    if (isDiskHung && exit === exitProcess) killProcess()
     try {
       await exit(codeOf(report))
     } catch (error) {

@@ -24,6 +24,8 @@ export interface CommandContext {
   readonly environment: Environment
   /** Begins to listen for the operator's wish that the command ends, or for that of a supervising parent, which allows `supervisedStopMs` for it. */
   readonly interruption: (supervisedStopMs?: number) => Interruption
+  /** Ends the process although a write hangs. A context that does not own its process lacks it. */
+  readonly killProcess?: () => void
 }
 
 export function processContext(): CommandContext {
@@ -34,6 +36,7 @@ export function processContext(): CommandContext {
     stdin: process.stdin,
     variables: process.env,
     environment,
+    killProcess,
     interruption: (supervisedStopMs) =>
       supervisedStopMs === undefined
         ? interruption(environment.clock)
@@ -43,4 +46,9 @@ export function processContext(): CommandContext {
 
 export function exitProcess(code: number): never {
   process.exit(code)
+}
+
+/** Ends the process although a write hangs. `process.exit` would wait for the thread that makes it. */
+export function killProcess(): void {
+  process.kill(process.pid, 'SIGKILL')
 }

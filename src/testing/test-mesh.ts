@@ -19,6 +19,8 @@ import type { MessageObserver } from '../virtual/network/pipe.js'
 import { databaseLink } from './test-database.js'
 import { TestTime } from './test-time.js'
 
+const DISK_BYTES = 10_000_000_000
+
 /** Options of a `TestMesh`. */
 export interface TestMeshOptions {
   /**
@@ -228,9 +230,37 @@ export class TestMesh implements AsyncDisposable {
     this.#server(serverId).isCutFromDatabase = true
   }
 
-  /** Restores all connections that `cut` or `cutDatabase` has severed. */
+  /**
+   * Fills a server's disk, so that its writes fail until `heal`, also after a crash. With `freeBytes` the disk only reports that so little of its
+   * 10 GB is left, and still takes writes.
+   */
+  fillDisk(serverId: string, options: { readonly freeBytes?: number } = {}): void {
+    requireKnownOptions('fillDisk', options, { freeBytes: true })
+    const { freeBytes = 0 } = options
+    if (!(Number.isFinite(freeBytes) && freeBytes >= 0 && freeBytes <= DISK_BYTES))
+      throw new InvalidArgumentError(`freeBytes: a number from 0 to ${DISK_BYTES} expected`)
+    const disk = this.diskOf(serverId)
+    disk.space = { freeBytes, totalBytes: DISK_BYTES }
+    disk.full = freeBytes === 0
+  }
+
+  /** Lets a server's disk hang until `heal`, also after a crash. With `syncMs` it works, and each sync takes that long. */
+  stallDisk(serverId: string, options: { readonly syncMs?: number } = {}): void {
+    requireKnownOptions('stallDisk', options, { syncMs: true })
+    const disk = this.diskOf(serverId)
+    if (options.syncMs === undefined) disk.stall()
+    else {
+      disk.addedSyncUs = checkDelay('syncMs', options.syncMs) * 1_000
+      disk.resume()
+    }
+  }
+
+  /** Restores all connections that `cut` or `cutDatabase` has severed, and cures all disks. */
   heal(): void {
-    for (const server of this.#servers.values()) server.isCutFromDatabase = false
+    for (const server of this.#servers.values()) {
+      server.isCutFromDatabase = false
+      server.machine.disk.cure()
+    }
     for (const { number: from } of this.#servers.values())
       for (const { number: to } of this.#servers.values()) this.#network.conditions.restore(from, to)
   }
@@ -253,8 +283,9 @@ export class TestMesh implements AsyncDisposable {
     return this.pass(ms)
   }
 
-  /** Stops all nodes; after that no time passes. Idempotent. */
+  /** Cures all disks and stops all nodes; after that no time passes. Idempotent. */
   async stop(): Promise<void> {
+    for (const { machine } of this.#servers.values()) machine.disk.cure()
     const running = [...this.#servers.values()].filter(({ hasStopped }) => !hasStopped)
     try {
       await this.passUntil(Promise.all(running.map(({ node }) => node?.stop())))

@@ -3,6 +3,7 @@ import { SILENCE } from '../../src/mesh/link/open-link.js'
 import { RefusalLog } from '../../src/mesh/link/refusal-log.js'
 import { advise } from '../../src/node/health/advice.js'
 import { CHECKS } from '../../src/node/health/checks.js'
+import type { DiskFacts } from '../../src/node/health/disk-checks.js'
 import type { HealthFacts } from '../../src/node/health/health-facts.js'
 import { judge } from '../../src/node/health/verdict.js'
 
@@ -58,6 +59,11 @@ const wrongSecret = { serverId: '', dialled: '', by: 'local', reason: 'wrong-sec
 const formerVoters = voters('a', 'b', 'c').map((voter) => ({ ...voter, replica: `${voter.serverId}@1` }))
 const away = { name: 'redis', connected: false }
 const COPIES = { reachMs: 1_800_000, bytes: GIB / 4, maxBytes: GIB / 4, isCutBySize: true }
+
+function diskThatIs(condition: DiskFacts['condition'], facts: Partial<DiskFacts>): DiskFacts {
+  const well = { isAside: false, isLow: false, isSlow: false, hangsAlone: false, waitedMs: 0 }
+  return { ...well, condition, problem: `the disk is ${condition}`, ...facts }
+}
 
 const CASES: [given: Record<string, unknown>, found: string][] = [
   [{}, ''],
@@ -124,10 +130,19 @@ const CASES: [given: Record<string, unknown>, found: string][] = [
   [{ notDisposed: 'b runs a version before 0.6.0' }, 'warning retirements'],
   [{ b: { clockOffsetMs: -5_000 } }, 'warning clocks'],
   [{ b: { version: '0.1.0' } }, 'warning versions'],
+  [{ diskHealth: diskThatIs('slow', { isSlow: true }) }, 'warning journal'],
+  [{ diskHealth: diskThatIs('hung', { waitedMs: 9_000 }) }, 'warning journal'],
+  [{ diskHealth: diskThatIs('hung', { waitedMs: 9_000, hangsAlone: true }) }, 'failure journal'],
+  [{ diskHealth: diskThatIs('hung', { waitedMs: 30_000 }) }, 'failure journal'],
+  [{ diskHealth: diskThatIs('well', { isAside: true }) }, 'failure journal'],
   [{ disk: { freeBytes: 0.5 * GIB, totalBytes: GIB } }, ''],
   [{ disk: { freeBytes: 0.5 * GIB, totalBytes: 100 * GIB } }, 'warning disk'],
   [
-    { disk: { freeBytes: 0.01 * GIB, totalBytes: 100 * GIB }, duplicates: 1 },
+    {
+      disk: { freeBytes: 0.01 * GIB, totalBytes: 100 * GIB },
+      diskHealth: diskThatIs('low', { isLow: true }),
+      duplicates: 1,
+    },
     'failure disk, warning duplicates',
   ],
   [{ packFaults: [{ file: 'a.pack', fault: 'deleted' }] }, 'failure packs'],

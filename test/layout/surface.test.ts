@@ -104,7 +104,7 @@ function errorsTable(): string {
   return [
     '# Errors',
     '',
-    'Every error that silo-mesh raises on purpose has its own class and a stable `code`. The exception is a plain `TypeError` for a game\'s container that breaks its contract, as with a fractional count. An error is *retryable* if the',
+    "Every error that silo-mesh raises on purpose has its own class and a stable `code`. The exception is a plain `TypeError` for a game's container that breaks its contract, as with a fractional count. An error is *retryable* if the",
     'same call may succeed later. It is *indeterminate* if the operation may have happened or may still happen, in which',
     'case it is only safe to retry with the same operation id. After any other error, a move has not happened.',
     '',

@@ -1,12 +1,16 @@
 import { Counter, Gauge, Registry } from 'prom-client'
 import { isAway, isOffDuty } from '../../node/health/absences.js'
 import { CHECKS } from '../../node/health/checks.js'
+import { DISK_CONDITIONS } from '../../node/health/disk-checks.js'
 import type { HealthFacts, PeerFacts } from '../../node/health/health-facts.js'
 import { type Health, judge, VERDICTS } from '../../node/health/verdict.js'
 import { VERSION } from '../../version.js'
 import type { Activity, ServedNode } from '../served-node.js'
 
-type Scrape = HealthFacts & Health & Activity & { readonly supply: ReturnType<ServedNode['chosenSupply']> }
+type Scrape = HealthFacts &
+  Health &
+  Activity &
+  ReturnType<ServedNode['players']> & { readonly supply: ReturnType<ServedNode['chosenSupply']> }
 type Value = number | bigint | boolean | undefined
 type Sample = readonly [labels: readonly string[], value: Value]
 
@@ -107,6 +111,21 @@ export const FAMILIES: Readonly<Record<string, Family>> = {
   oldest_withdrawal_seconds: single('Age of the oldest open withdrawal.', ({ withdrawals }) =>
     seconds(withdrawals.oldestMs),
   ),
+  logins_total: {
+    help: 'Loads of players and worlds, also through the game API. The outcome is opened, taken-over, the code of an error, or game-error.',
+    labels: ['save', 'outcome'],
+    read: ({ logins }) => logins,
+  },
+  open_sessions: {
+    help: 'Players and worlds that are being played on this server, also through the game API.',
+    labels: ['save'],
+    read: ({ openSessions }) => Object.entries(openSessions).map(([save, count]) => [[save], count]),
+  },
+  short_takes_total: {
+    help: 'Takes of players and named machines that got less than they asked for. The reason is that of the shortfall, or unsaved, rationed or loading.',
+    labels: ['taker', 'reason'],
+    read: ({ shortTakes }) => shortTakes,
+  },
   failing_save_sessions: single(
     'Sessions in this process whose saves do not get stored.',
     ({ saves }) => saves?.failing,
@@ -134,6 +153,16 @@ export const FAMILIES: Readonly<Record<string, Family>> = {
     ],
   },
   disk_free_bytes: single('Free space on the disk of the data directory.', ({ disk }) => disk?.freeBytes),
+  disk_condition: {
+    help: 'Whether the disk of the data directory is well, slow, low, hung, full or failed. The most severe one that applies is 1.',
+    labels: ['condition'],
+    read: ({ diskHealth }) =>
+      DISK_CONDITIONS.map((each) => [[each], diskHealth && diskHealth.condition === each]),
+  },
+  stepped_aside: single(
+    'Whether this server refuses logins and moves because of its disk.',
+    ({ diskHealth }) => diskHealth?.isAside,
+  ),
   event_loop_delay_seconds: single(
     'Longest delay of the event loop in the last 30 seconds.',
     ({ loopDelayMs }) => seconds(loopDelayMs),
@@ -152,7 +181,13 @@ export class Metrics {
   render(): Promise<string> {
     const { registry, served } = this
     const facts = served.monitor.facts()
-    const scrape = { ...facts, ...judge(facts), ...served.activity(), supply: served.chosenSupply() }
+    const scrape = {
+      ...facts,
+      ...judge(facts),
+      ...served.activity(),
+      ...served.players(),
+      supply: served.chosenSupply(),
+    }
     // Starting afresh drops the series of servers that have left, and omits values that are unknown.
     registry.clear()
     for (const [suffix, { help, labels: labelNames, read }] of Object.entries(FAMILIES)) {

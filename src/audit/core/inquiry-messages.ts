@@ -37,12 +37,15 @@ const PASS = 20
 const FAILED = 21
 const SAVE = 22
 const PASS_COMPRESSED = 23
+const SYNC = 24
 const MAX_ERROR_LENGTH = 1_000
 const GROUPS: readonly LedgerGroup[] = ['by', 'item', 'storage']
 
 /** A question that one message answers. */
 export type Inquiry =
   | { readonly type: 'clock' }
+  /** It is answered once a write to the server's disk is durable, and not at all by a server without one. */
+  | { readonly type: 'sync' }
   /** Asks whether the server has a session of that save, or moves of it that are not final. */
   | { readonly type: 'save'; readonly scope: string }
   /** A routine question is repeated every few seconds, and content with the latest measurements. */
@@ -67,6 +70,7 @@ export type Reply =
   | { readonly type: 'pass'; readonly held: readonly HeldRun[] | undefined }
   | ({ readonly type: 'cut' } & LedgerCut)
   | { readonly type: 'clock'; readonly wallMs: number }
+  | { readonly type: 'sync' }
   | ({ readonly type: 'health' } & HealthAnswer)
   | { readonly type: 'save'; readonly isBusy: boolean }
   | LedgerReply
@@ -121,6 +125,7 @@ const CUT_INQUIRY = record<CutFilter & { knowsScopes: boolean }>('inquiry', {
 
 const INQUIRY = union<Inquiry>({
   clock: variant(CLOCK, {}),
+  sync: variant(SYNC, {}),
   ledger: { code: LEDGER, write: writeSearch, read: readSearch },
   health: variant(HEALTH, { isRoutine: field.TRAILING_FLAG }),
   cut: { code: CUT, ...CUT_INQUIRY },
@@ -165,6 +170,7 @@ const RUNS_POSITION = 6
 
 const REPLY = union<Reply>({
   clock: variant(CLOCK, { wallMs: field.time('reply.time') }),
+  sync: variant(SYNC, {}),
   ledger: variant(LEDGER, {
     lines: field.nullable(field.bytes('reply.lines', MAX_ANSWER_BYTES)),
     isTruncated: field.boolean('reply.truncated'),

@@ -7,7 +7,7 @@ export interface ItemHolder {
   /** How many of the items it has. */
   readonly amount: bigint
   /**
-   * - 'away': it is stopped, has crashed or is cut off.
+   * - 'away': it is stopped, has crashed, is cut off, or has said that it cannot write to its disk.
    * - 'slow': it seems to be reachable, but has not lent the rights in time.
    * - 'starting': it is this server, which has yet to catch up with its peers.
    * - 'stranded': the rights date from before a restore, a lost disk or a copy of its directory.

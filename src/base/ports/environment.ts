@@ -244,6 +244,16 @@ export interface Disk {
   placeOf(path: string): Promise<DirectoryPlace>
   /** Whether every user of the machine may open a file. A key in such a file causes a warning. Absent: there are no other users. */
   isOpenToOthers?(path: string): boolean
+  /** The space of the file system that holds a directory, or undefined if the system does not report it. It never rejects. */
+  space?(path: string): Promise<DiskSpace | undefined>
+}
+
+/** The size of a file system, and what is left of it. */
+export interface DiskSpace {
+  /** The bytes that this user may still write. */
+  readonly freeBytes: number
+  /** Its size in bytes. */
+  readonly totalBytes: number
 }
 
 /**

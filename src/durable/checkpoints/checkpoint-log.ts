@@ -16,7 +16,7 @@ import type { Quantity } from '../../state/model/rights.js'
 import { Definitions } from '../../state/partition/definitions.js'
 import type { JournalNote } from '../../state/partition/journal-notes.js'
 import { bounded, joined, MAX_UNSURE, type UnsureMoves } from '../ledger/core/unsure.js'
-import type { MarkFacts } from './mark.js'
+import { isSameCheckpoint, type MarkFacts } from './mark.js'
 import { OperationInterner } from './operation-interner.js'
 import { type CheckpointScope, scopeKeys } from './scope.js'
 import { type OperationTraits, ScopeFence } from './scope-fence.js'
@@ -442,19 +442,23 @@ export class CheckpointLog {
   }
 
   /** Whether the operations after this mark were freed for lack of room, and not because a later save has replaced it. */
-  isGivenUp({ scope, text }: MarkFacts): boolean {
-    const mark = this.scopes.get(scope)?.marks.find((each) => each.text === text)
+  isGivenUp(facts: MarkFacts): boolean {
+    const mark = this.findMark(facts)
     return mark?.isKept === false && mark.kind !== 'sealed'
   }
 
   /** The record that commits a mark. Its save is on disk, so earlier marks are obsolete. */
-  committing({ scope, text }: MarkFacts): ScopeMarks {
-    const { marks } = this.scopes.get(scope)!
-    return { scope, marks: marks.slice(marks.findIndex((mark) => mark.text === text)) }
+  committing(facts: MarkFacts): ScopeMarks {
+    const { marks } = this.scopes.get(facts.scope)!
+    return { scope: facts.scope, marks: marks.slice(marks.indexOf(this.findMark(facts)!)) }
   }
 
-  hasMark({ scope, text }: MarkFacts): boolean {
-    return this.scopes.get(scope)?.marks.some((mark) => mark.text === text) ?? false
+  hasMark(facts: MarkFacts): boolean {
+    return this.findMark(facts) !== undefined
+  }
+
+  private findMark(facts: MarkFacts): Mark | undefined {
+    return this.scopes.get(facts.scope)?.marks.find((mark) => isSameCheckpoint(mark, facts))
   }
 
   keptMarks(scope: string): Mark[] {
@@ -531,9 +535,11 @@ export class CheckpointLog {
   }
 
   /** The record that frees the operations after a sealed or clean mark. The mark stays, because it keeps the scope fenced. */
-  releasing({ scope, text }: MarkFacts): ScopeMarks {
+  releasing(facts: MarkFacts): ScopeMarks {
+    const { scope } = facts
     const { marks } = this.scopes.get(scope)!
-    return { scope, marks: marks.map((mark) => (mark.text === text ? { ...mark, isKept: false } : mark)) }
+    const released = this.findMark(facts)
+    return { scope, marks: marks.map((mark) => (mark === released ? { ...mark, isKept: false } : mark)) }
   }
 
   /**
@@ -609,9 +615,10 @@ export class CheckpointLog {
    * Finds a mark, whether or not its operations are retained.
    * @throws CheckpointUnknownError, CheckpointTooOldError
    */
-  require({ madeMs, scope, text }: MarkFacts): Mark {
+  require(facts: MarkFacts): Mark {
+    const { madeMs, scope } = facts
     const marks = this.scopes.get(scope)?.marks ?? []
-    const mark = marks.find((each) => each.text === text)
+    const mark = this.findMark(facts)
     if (mark) return mark
     const remedy = this.hasOtherCopy() ? `. ${lostCheckpointsRemedy(scope)}` : ''
     if (marks.length > 0 && madeMs < marks[0]!.madeMs)

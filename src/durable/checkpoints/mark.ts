@@ -56,6 +56,25 @@ export function parseMark(
   return { serverId: found[1]!, facts }
 }
 
+/** Splits the text of a mark before the last four digits of its random bytes. */
+const ALIAS = /^((?:[^:]+:){3}[0-9a-f]{8})([0-9a-f]{4})/u
+
+/** Another text for the same checkpoint, which differs for 65,535 counts in a row. */
+export function aliasOf(mark: MarkFacts, count: number): MarkFacts {
+  const vary = (digits: string) => Number.parseInt(digits, 16) ^ (1 + (count % 0xffff))
+  const text = mark.text.replace(
+    ALIAS,
+    (_, head, digits) => head + vary(digits).toString(16).padStart(4, '0'),
+  )
+  return { ...mark, text }
+}
+
+/** Whether two marks of one scope are equal, or one is an alias of the other. */
+export function isSameCheckpoint(one: Omit<MarkFacts, 'scope'>, other: Omit<MarkFacts, 'scope'>): boolean {
+  if (one.text === other.text) return true
+  return one.madeMs === other.madeMs && one.text.replace(ALIAS, '$1') === other.text.replace(ALIAS, '$1')
+}
+
 function isScope(key: string): boolean {
   try {
     return scopeKey(scopeOfKey(key)) === key

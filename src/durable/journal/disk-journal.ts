@@ -79,6 +79,8 @@ export class DiskJournal implements Journal {
   #opening: Promise<SnapshotWriter> | undefined
   #snapshot: DiskSnapshotWriter | undefined
   #closing: Promise<void> | undefined
+  /** Set while a closing journal writes its last marker and releases its files. */
+  #isFinishing = false
 
   constructor(parts: DiskJournalParts) {
     this.#parts = parts
@@ -104,6 +106,10 @@ export class DiskJournal implements Journal {
 
   get durable(): JournalPosition {
     return this.#durable
+  }
+
+  get isWriting(): boolean {
+    return this.#loop !== undefined || this.#isFinishing
   }
 
   get pendingBytes(): number {
@@ -328,11 +334,13 @@ export class DiskJournal implements Journal {
       await this.#loop
     }
     this.#stopped = true
+    this.#isFinishing = true
     await this.#opening?.catch(() => undefined)
     await this.#snapshot?.abort()
     await this.#markCleanStop()
     await closeQuietly(this.#segment)
     await this.#parts.lock.release()
+    this.#isFinishing = false
     if (this.#durable === this.appended) return
     throw (
       this.#failure ?? this.#full ?? new JournalFailedError('the journal was closed before its last write')

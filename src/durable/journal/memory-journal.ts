@@ -39,6 +39,10 @@ export class MemoryJournal implements Journal {
     return this.#durable
   }
 
+  get isWriting(): boolean {
+    return false
+  }
+
   get pendingBytes(): number {
     return this.#pendingBytes
   }

@@ -1,7 +1,7 @@
 import type { JournalPosition } from '../../base/model/brand.js'
 import { changeMarks } from '../../durable/checkpoints/change-marks.js'
 import { MARK_RANDOM_BYTES, type MarkFacts, markText, restoreTag } from '../../durable/checkpoints/mark.js'
-import type { MarkKind, RemoteFacts } from '../../durable/checkpoints/scope-marks.js'
+import type { MarkKind, RemoteFacts, ScopeMarks } from '../../durable/checkpoints/scope-marks.js'
 import type { CheckpointParts } from './checkpoint-parts.js'
 
 /** A mark that has been appended to the journal. */
@@ -51,9 +51,27 @@ export function beginMark(
 
 /** Drops the marks before this one. @throws CheckpointUnknownError, CheckpointTooOldError, and as `beginMark` */
 export function commitMark(parts: CheckpointParts, facts: MarkFacts): void {
-  const { host, journal, log, recorder, whenDurable } = parts
-  const { at } = log.require(facts)
-  host.requireWritable()
-  const position = changeMarks(journal, [log.committing(facts)])
-  recorder?.containerLines?.saved(facts.scope, at, () => whenDurable(position))
+  parts.log.require(facts)
+  parts.host.requireWritable()
+  commit(parts, facts, parts.log.committing(facts))
+}
+
+/**
+ * As `commitMark`, for a save that was stored without the journal, which keeps the record until its disk works. Many such saves share one
+ * mark, and only the first and the last add a record. The last also drops the later marks, whose saves were never sent.
+ */
+export function commitWithoutDisk(parts: CheckpointParts, facts: MarkFacts, isLast: boolean): void {
+  const { log } = parts
+  const isFirst = log.require(facts) !== log.keptMarks(facts.scope)[0]
+  if (isLast) commit(parts, facts, log.loading(facts))
+  else if (isFirst) commit(parts, facts, log.committing(facts))
+}
+
+function commit(
+  { journal, recorder, whenDurable }: CheckpointParts,
+  facts: MarkFacts,
+  marks: ScopeMarks,
+): void {
+  const position = changeMarks(journal, [marks])
+  recorder?.containerLines?.saved(facts.scope, marks.marks[0]!.at, () => whenDurable(position))
 }

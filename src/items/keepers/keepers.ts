@@ -14,7 +14,7 @@ import {
 import { type ReplicaId, serverOfReplica } from '../../base/model/identity.js'
 import type { Timer } from '../../base/ports/environment.js'
 import { onAbort } from '../../base/util/abort.js'
-import { holdsWithin } from '../../base/util/deadline.js'
+import { holdsWithin, pause } from '../../base/util/deadline.js'
 import { nextPoll } from '../../base/util/polls.js'
 import { SHARED_PARTITION } from '../../durable/commit/partitions.js'
 import { CellKind } from '../../state/model/cell.js'
@@ -49,6 +49,9 @@ const FETCH_MS = 1_000
  * holds few rights, and a long wait would only draw out a shutdown of the whole network whose keepers have gone first.
  */
 const RETURN_MS = { keeper: 1_500, other: 200 } as const
+
+/** A server that sheds its rights keeps making new ones. It pauses this long between two passes, and longer after a long pass. */
+const SHEDDING_REST = { ms: 2_000, timesPass: 3 } as const
 
 /** Options of `MeshNode.handOver()`. */
 export interface NodeHandOverOptions {
@@ -86,6 +89,7 @@ export class Keepers {
   /** The hand-overs that are under way or have succeeded. While there is any, this server acts as no keeper. */
   private handOvers = 0
   private preloadsOnTake = 0
+  private shedding: AbortController | undefined
 
   constructor(private readonly options: KeepersOptions) {
     this.watch = new KeeperWatch(options)
@@ -100,6 +104,7 @@ export class Keepers {
   stop(): void {
     this.isStopped = true
     this.timer?.cancel()
+    this.shedding?.abort()
   }
 
   /** Whether a keeper could be given rights now. */
@@ -139,8 +144,36 @@ export class Keepers {
       if (!result) throw this.whyFailed(signal)
       return result
     } catch (error) {
-      if (--this.handOvers === 0 && this.options.isKeeper && !this.isStopped) this.options.announce(false)
+      this.endHandOver()
       throw error
+    }
+  }
+
+  /** Says whether this server's disk is so sick that the keepers should hold its rights. Both changes wait until it can write. */
+  setShedding(isSick: boolean): void {
+    const { canGiveRights, canWrite, logger } = this.options
+    if (isSick === (this.shedding !== undefined) || this.isStopped || !canGiveRights() || !canWrite()) return
+    this.shedding?.abort()
+    this.shedding = isSick ? new AbortController() : undefined
+    if (!this.shedding) {
+      this.endHandOver()
+      return
+    }
+    this.beginHandOver()
+    logger.warn({}, 'this server hands its rights to the keepers until its disk is well')
+    this.shed(this.shedding.signal).catch((error: unknown) =>
+      logger.error({ error }, 'the rights could not be handed to the keepers'),
+    )
+  }
+
+  private async shed(signal: AbortSignal): Promise<void> {
+    const { clock, scheduler } = this.options.environment
+    const isCancelled = () => signal.aborted || !this.canReceive
+    while (!signal.aborted) {
+      const beganMs = clock.monotonicMs()
+      if (!isCancelled()) await this.createHandOver({ isCancelled }).giveWhileRunning()
+      const passMs = clock.monotonicMs() - beganMs
+      await pause(scheduler, Math.max(SHEDDING_REST.ms, SHEDDING_REST.timesPass * passMs), signal)
     }
   }
 
@@ -150,7 +183,7 @@ export class Keepers {
    */
   async fetch(partition: Partition, name: string, signal: AbortSignal | undefined): Promise<void> {
     const { environment, keepers } = this.options
-    if (signal?.aborted) return
+    if (signal?.aborted || this.shedding) return
     if (signal) onAbort(signal, this.idleRightsOf(partition).use(name))
     const storage = partition.table.awakeNamespace(CellKind.counter, name)
     const holders = keepers(partition)
@@ -165,7 +198,7 @@ export class Keepers {
    */
   played(partition: Partition, entry: EntryRow, taken: number, player: Player): void {
     const { environment, logger, preloadHalf, preloadOnTake, withdrawals } = this.options
-    if (!preloadOnTake || !this.timer) return
+    if (!preloadOnTake || !this.timer || this.shedding) return
     const storage = partition.table.namespaceOf(entry)
     const play = this.idleRightsOf(partition).played(storage, player, environment.clock.monotonicMs())
     if (taken === 0 || play.stage !== 'begun' || storage.entries.size > PRELOADED_KINDS) return
@@ -263,6 +296,10 @@ export class Keepers {
 
   private beginHandOver(): void {
     if (++this.handOvers === 1 && this.options.isKeeper) this.options.announce(true)
+  }
+
+  private endHandOver(): void {
+    if (--this.handOvers === 0 && this.options.isKeeper && !this.isStopped) this.options.announce(false)
   }
 
   private createHandOver(absence: Omit<Absence, 'spare' | 'isAnnounced'>): HandOver {

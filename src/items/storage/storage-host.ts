@@ -3,6 +3,7 @@ import type { WriteGroup } from '../../durable/commit/write-group.js'
 import type { EntryRow } from '../../state/model/rows.js'
 import type { Partition } from '../../state/partition/partition.js'
 import type { FreshRead } from '../levels/fresh-reads.js'
+import type { PlayerCounts } from './player-counts.js'
 import type { ReceiptHost } from './receipt.js'
 
 /** The visible quantity of an item after a change on any server. */
@@ -28,6 +29,7 @@ export interface ItemQuantity {
 /** The services that a storage needs from its node. */
 export interface StorageHost extends ReceiptHost {
   readonly environment: Pick<Environment, 'clock' | 'probe' | 'random' | 'scheduler'>
+  readonly playerCounts: PlayerCounts
   /** True if `requireWritable` would not throw. */
   readonly isWritable: boolean
   /** @throws NotRunningError, DiskFullError, JournalFailedError when no write can be taken. */

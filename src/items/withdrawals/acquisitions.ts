@@ -1,4 +1,5 @@
 import { AbortedError, OverloadedError } from '../../base/model/errors.js'
+import type { ReplicaId } from '../../base/model/identity.js'
 import type { Scheduler, Timer } from '../../base/ports/environment.js'
 import { armLimit, type Limit } from '../../base/util/deadline.js'
 import { subtractQuantities } from '../../state/model/quantity.js'
@@ -40,8 +41,11 @@ export interface AcquisitionPorts {
   readonly scheduler: Scheduler
   /** The time by which the core goes. */
   readonly nowMs: () => number
+  readonly rightsOf: (entry: EntryRow) => ReadonlyMap<ReplicaId, Quantity>
   /** The present core, which is replaced when the server takes a new incarnation. */
   readonly settlement: () => Settlement
+  /** Whether a donor is out of reach because it has said that it cannot write. No other route would help then. */
+  readonly hasRefused: (donor: ReplicaId) => boolean
   /** Claims were added or released, so the core has work to do. */
   readonly claimsChanged: () => void
 }
@@ -139,7 +143,9 @@ export class Acquisitions {
     return items.reduce((sum, { amount, entry: claimed }) => {
       const entry = settlement.entries.current(claimed)
       if (settlement.spendable(entry, spender) >= amount) return sum
-      const beyond = BigInt(settlement.entries.total(entry)) - BigInt(settlement.withinReach(entry))
+      let beyond = BigInt(settlement.entries.total(entry)) - BigInt(settlement.withinReach(entry))
+      for (const [donor, held] of beyond > 0n ? this.ports.rightsOf(entry) : [])
+        if (held > 0 && this.ports.hasRefused(donor)) beyond -= BigInt(held)
       return beyond > 0n ? sum + beyond : sum
     }, 0n)
   }

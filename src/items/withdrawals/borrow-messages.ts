@@ -75,6 +75,26 @@ export function answersToTuple(
   return [MessageType.borrowAnswer, partition, from, list]
 }
 
+/**
+ * The answer of a donor that cannot write: it grants nothing, and a further field says why. Versions before 0.10.0 skip that field,
+ * and ask again after a pause.
+ */
+export function refusalToTuple(partition: string, from: ReplicaId, asks: readonly BorrowAsk[]): WireTuple {
+  const answers = asks.map(({ item, purpose, storage, target }) => ({
+    storage,
+    item,
+    purpose,
+    target,
+    total: 0,
+  }))
+  return [...answersToTuple(partition, from, answers), true]
+}
+
+/** @throws FrameError */
+export function isRefusal(answer: WireTuple): boolean {
+  return expectBoolean(answer[4] ?? false, 'borrow_answer.cannot_write')
+}
+
 /** @throws FrameError */
 export function answersFromTuple(tuple: WireTuple): BorrowAnswer[] {
   return listOf(tuple, 'borrow_answer').map((fields) => ({

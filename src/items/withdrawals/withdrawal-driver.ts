@@ -109,6 +109,8 @@ export class WithdrawalDriver {
     this.acquisitions = new Acquisitions({
       ...this.core,
       scheduler: options.environment.scheduler,
+      rightsOf: (entry) => options.partition.rightsOf(entry),
+      hasRefused: (donor) => options.hasRefused?.(donor) === true,
       claimsChanged: () => this.runSoon(),
     })
   }
@@ -560,6 +562,8 @@ export interface WithdrawalDriverOptions {
   readonly isLoading: () => boolean
   /** Whether this server is new and has no link, so that an empty storage here says nothing about the mesh. */
   readonly hasNotLoaded: () => boolean
+  /** See `AcquisitionPorts`. */
+  readonly hasRefused?: (donor: ReplicaId) => boolean
   readonly groupOf: (partition: Partition) => WriteGroup
   /** Sends a message to the server of a replica, if it is linked; it may get lost. */
   readonly send: (replica: ReplicaId, message: Uint8Array) => void

@@ -1,8 +1,9 @@
+import { encodeMessage } from '../../base/codec/encode.js'
 import { MessageType } from '../../base/codec/message-type.js'
 import type { WireTuple } from '../../base/codec/wire-value.js'
-import { serverOfReplica } from '../../base/model/identity.js'
+import { type ReplicaId, serverOfReplica } from '../../base/model/identity.js'
 import type { ItemNames } from '../../base/model/items/item-names.js'
-import type { Environment } from '../../base/ports/environment.js'
+import type { Environment, Timer } from '../../base/ports/environment.js'
 import type { CheckpointLog } from '../../durable/checkpoints/checkpoint-log.js'
 import type { SharePlace } from '../../durable/checkpoints/core/share-view.js'
 import { SHARED_PARTITION, worldOfPartition } from '../../durable/commit/partitions.js'
@@ -12,13 +13,16 @@ import type { Partition } from '../../state/partition/partition.js'
 import type { ProvisionalWithdrawal } from '../../state/partition/provisional.js'
 import { compensationNote } from '../checkpoints/compensation-note.js'
 import type { LedgerRecorder } from '../storage/ledger-recorder.js'
-import { askedReplica, asksFromTuple, borrowHeader } from './borrow-messages.js'
+import { askedReplica, asksFromTuple, borrowHeader, isRefusal, refusalToTuple } from './borrow-messages.js'
 import { ItemEntries } from './core/item-entries.js'
 import type { ConflictResolver } from './core/resolver.js'
 import type { Reachable, SettlementConditions } from './core/settlement-conditions.js'
 import { HandOver, type HandOverOptions } from './hand-over.js'
 import { describeCase, type WithdrawalCase } from './withdrawal.js'
 import { WithdrawalDriver } from './withdrawal-driver.js'
+
+/** For how long a donor that cannot write counts as away, before a request finds out whether it still cannot. */
+const STUCK_DONOR_MS = 2_000
 
 /** Reports to the application how its withdrawals end. */
 export interface WithdrawalEmitter {
@@ -43,6 +47,8 @@ export interface WithdrawalDriversOptions extends Omit<HandOverOptions, 'openWit
   readonly canWrite: () => boolean
   /** Whether local writes are being numbered, which a grant needs in order to replicate. */
   readonly canGiveRights: () => boolean
+  /** Whether this server has stepped aside, and its disk could not record a grant. */
+  readonly isStuck: () => boolean
   readonly isLoading: () => boolean
   readonly hasNotLoaded: () => boolean
 }
@@ -53,7 +59,12 @@ export class WithdrawalDrivers {
   private readonly byPartition = new Map<Partition, WithdrawalDriver>()
   private isRunning = false
   /** The replicas that can be asked for rights. Each change of the links replaces it. */
-  private reachable: Reachable = new Set()
+  private linked: Reachable = new Set()
+  /** The donors that have said that they cannot write. Each is removed after `STUCK_DONOR_MS`. */
+  private readonly stuckDonors = new Map<ReplicaId, Timer>()
+  private readonly reachable: Reachable = {
+    has: (replica) => this.linked.has(replica) && !this.stuckDonors.has(replica),
+  }
   /**
    * Called when a peer asks this server for rights in a partition that is not hosted here. The peer has seen this
    * server's writes in that partition up to `known`.
@@ -119,6 +130,7 @@ export class WithdrawalDrivers {
   /** Stops all drivers. A server that leaves for good first hands over its rights, within a bounded time. */
   async stop(isLeaving: boolean): Promise<void> {
     this.isRunning = false
+    for (const timer of this.stuckDonors.values()) timer.cancel()
     const { canGiveRights } = this.options
     const handOver = new HandOver({ ...this.options, openWithdrawals: () => this.open() })
     const isHeard = isLeaving && (await handOver.findsReceivers())
@@ -141,8 +153,8 @@ export class WithdrawalDrivers {
   }
 
   setReachable(replicas: Reachable): void {
-    this.reachable = replicas
-    for (const withdrawals of this.byPartition.values()) withdrawals.setReachable(replicas)
+    this.linked = replicas
+    for (const withdrawals of this.byPartition.values()) withdrawals.setReachable(this.reachable)
   }
 
   /** @throws FrameError */
@@ -150,12 +162,30 @@ export class WithdrawalDrivers {
     const { partition: name, from } = borrowHeader(tuple)
     const partition = this.options.partitions.get(name)
     // A server may ask and answer for itself only.
-    if (serverOfReplica(from) !== server || !this.options.canWrite()) return
+    if (serverOfReplica(from) !== server) return
+    if (partition && type === MessageType.borrow && this.options.isStuck()) {
+      const refusal = refusalToTuple(name, partition.ownReplica.replica, asksFromTuple(tuple))
+      this.options.send(server, encodeMessage(refusal))
+      return
+    }
+    if (!this.options.canWrite()) return
+    if (type === MessageType.borrowAnswer && isRefusal(tuple)) this.avoid(from)
     if (partition === undefined && type === MessageType.borrow) this.receiveElsewhere(name, tuple)
     if (partition?.takes !== 'everything') return
     const withdrawals = this.of(partition)
     if (type === MessageType.borrow) withdrawals.receiveAsks(from, tuple)
     else withdrawals.receiveAnswers(from, tuple)
+  }
+
+  /** Takes wait no longer for that donor than for one that is down. */
+  private avoid(donor: ReplicaId): void {
+    if (this.stuckDonors.has(donor) || !this.isRunning) return
+    const timer = this.options.environment.scheduler.after(STUCK_DONOR_MS, () => {
+      this.stuckDonors.delete(donor)
+      this.setReachable(this.linked)
+    })
+    this.stuckDonors.set(donor, timer)
+    this.setReachable(this.linked)
   }
 
   private receiveElsewhere(partition: string, tuple: WireTuple): void {
@@ -229,6 +259,7 @@ export class WithdrawalDrivers {
       beats: options.beats,
       isLoading: options.isLoading,
       hasNotLoaded: options.hasNotLoaded,
+      hasRefused: (donor) => this.stuckDonors.has(donor),
       groupOf,
       send: (replica, message) => send(serverOfReplica(replica), message),
       onCompensated: (withdrawal) => emitter.emit('compensated', this.describe(withdrawal)),

@@ -15,7 +15,8 @@ import type { ScannedNode } from '../status/storage-scan.js'
 import { lendSaves } from './lend-saves.js'
 
 /** What the control API needs of a node beyond its public API. */
-export interface AdminAccess extends Pick<NodeCore, 'config' | 'environment' | 'itemNames' | 'meshHold'> {
+export interface AdminAccess
+  extends Pick<NodeCore, 'config' | 'environment' | 'itemNames' | 'meshHold' | 'playerCounts'> {
   /** The argument of the read-only scans and searches in `node/status`. */
   readonly storages: ScannedNode
   readonly ledger: Pick<Ledger, 'counts' | 'reach'> | undefined
@@ -59,6 +60,7 @@ export function adminAccess(node: MeshNode): AdminAccess {
     environment,
     itemNames,
     meshHold: core.meshHold,
+    playerCounts: core.playerCounts,
     storages: core,
     ledger: core.durableState.ledger,
     isWritable: () => core.isWritable,

@@ -10,6 +10,7 @@ export interface GameApiAccess
       Pick<
         NodeCore,
         | 'config'
+        | 'disk'
         | 'disposable'
         | 'environment'
         | 'freshness'

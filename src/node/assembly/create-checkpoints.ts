@@ -101,6 +101,8 @@ function saveParts(core: NodeCore, parts: CheckpointParts): SaveParts {
     hasDisk: config.dataDir !== undefined,
     dataDir: config.dataDir,
     awaitsDisk: config.durability === 'sync',
+    disk: core.disk,
+    outlastsDisk: config.outlastDisk,
     prepare,
     renamed: (item) => {
       const key = registry.names.confirmed.current(item.key)

@@ -31,6 +31,7 @@ export function createKeepers(parts: NodeParts, drivers: WithdrawalDrivers, pres
     announce: (isHandingOver) => presence.setHandingOver(isHandingOver),
   })
   drivers.neededElsewhere = (partition, storage) => keepers.neededElsewhere(partition, storage)
+  parts.disk.afterEachLook(() => keepers.setShedding(parts.disk.health.shedsRights))
   return keepers
 }
 
@@ -68,6 +69,7 @@ function driverOptions(parts: NodeParts, presence: Presence): WithdrawalDriversO
       parts.gossip.linkTo(server)?.sendControl(message)
     },
     canWrite: parts.canWrite,
+    isStuck: () => parts.disk.health.isStuck,
     isLoading: parts.isLoading,
     hasNotLoaded: parts.hasNotLoaded,
     canGiveRights: () => durableState.journalStatus === 'ok' && !durableState.committer.numberingHeld,

@@ -3,6 +3,7 @@ import type { StoragePlace } from '../../base/model/storage-place.js'
 import type { Environment } from '../../base/ports/environment.js'
 import type { StorageCapacity } from '../../consensus/registry/capacity.js'
 import type { DurableState } from '../../durable/commit/durable-state.js'
+import type { DiskWatch } from '../../durable/health/disk-watch.js'
 import type { LedgerRecorder } from '../../items/storage/ledger-recorder.js'
 import type { GossipDriver } from '../../mesh/gossip/gossip-driver.js'
 import type { MeshView } from '../../mesh/membership/mesh-view.js'
@@ -25,6 +26,7 @@ export interface NodeParts {
   /** Says which retired servers this server must take over. */
   readonly succession: Succession
   /** Undefined if the node keeps no ledger. */
+  readonly disk: DiskWatch
   readonly recorder: LedgerRecorder | undefined
   readonly emitter: NodeEmitter
   readonly gossip: GossipDriver

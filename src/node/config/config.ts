@@ -246,6 +246,12 @@ export interface MeshNodeOptions {
    */
   readonly spareKeepers?: boolean
   /**
+   * Has a server whose own disk is sick step aside. It hands its rights to the keepers while space is low or syncs are slow. While it cannot
+   * write, it refuses logins, moves and loans, saves the sessions that have no unsaved move, and ends those of the other players. Default false;
+   * `defaults: '0.10'` of `silo-mesh/server` turns it on.
+   */
+  readonly outlastDisk?: boolean
+  /**
    * Keeps a ledger of the operations on this server (`node.ledger`). It is in the data directory; without
    * one, the last 10,000 lines are in memory. Default: no ledger.
    */

@@ -519,6 +519,13 @@ export const NODE_OPTIONS = {
     meaning:
       "whether the moves that nobody awaits travel in rounds in a busy mesh of more than eight servers; defaults: '0.10' of silo-mesh/server turns it on",
   },
+  outlastDisk: {
+    schema: v.boolean(),
+    default: false,
+    inFile: true,
+    meaning:
+      "whether a server whose own disk is full, slow or hung steps aside, and goes on saving its players; defaults: '0.10' of silo-mesh/server turns it on",
+  },
   spareKeepers: {
     schema: v.boolean(),
     default: false,

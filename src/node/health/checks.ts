@@ -15,10 +15,10 @@ import {
   LONG_ABSENCE_MS,
   refusalsOf,
 } from './absences.js'
+import { checkJournal, checkSpace } from './disk-checks.js'
 import type { HealthFacts, PeerFacts } from './health-facts.js'
 import { checkHubLoad, checkLedgerCopies } from './large-meshes.js'
 
-const MIB = 1024 * 1024
 const MAX_REMEDIES = 3
 
 /** Where each measurement becomes a finding. docs/operations/monitoring.md lists them. */
@@ -26,9 +26,6 @@ export const THRESHOLDS = {
   lagMs: 10_000,
   /** Beyond this the mesh overrules the server's clock, and merged ledgers are visibly out of order. */
   clockOffsetMs: 2_000,
-  diskWarningBytes: 1024 * MIB,
-  /** A snapshot needs about this much. */
-  diskFailureBytes: 100 * MIB,
   loopDelayMs: 1_000,
   openWithdrawalMs: 60_000,
   /** Games that save by hand do so every few minutes. */
@@ -93,15 +90,7 @@ const SKEW_REMEDIES: Partial<Record<SettingSkew['name'], string>> = {
 
 /** Every check by its name, which is also a label of the metrics. The order is that of the findings. */
 export const CHECKS = {
-  *journal({ status }) {
-    if (status.journal === 'full')
-      yield failure('the disk is full, so writes are refused', 'Free some space. No restart is needed.')
-    if (status.journal === 'failed')
-      yield failure(
-        'the disk reported an error, so writes are refused',
-        'Check the disk, and restart the server.',
-      )
-  },
+  journal: checkJournal,
 
   *packs({ packFaults }) {
     for (const { fault, file } of packFaults) {
@@ -339,6 +328,7 @@ export const CHECKS = {
 
   *saves({
     chunksBesideRestored,
+    diskHealth,
     failingLoads = [],
     lockedShares = [],
     refusedStores = [],
@@ -346,11 +336,11 @@ export const CHECKS = {
     strandedSaves,
     unreachedDatabase,
   }) {
+    const isDiskSick = diskHealth?.problem !== undefined && diskHealth.condition !== 'low'
+    const repair = `Repair what the error names${isDiskSick ? '' : ', which is usually the store of the saves'}.`
     if (unreachedDatabase?.problem) yield failure(unreachedDatabase.problem, REMEDY_OF_UNREACHED_DATABASE)
     // A later outage is no failure, or `/readyz` would take every server out at once.
-    else
-      for (const problem of failingLoads)
-        yield warning(problem, 'Repair what the error names, which is usually the store of the saves.')
+    else for (const problem of failingLoads) yield warning(problem, repair)
     if (lockedShares.length > 0) {
       const { cause, scope } = lockedShares[0]!
       const others = lockedShares.length > 1 ? `, one of ${lockedShares.length} such saves` : ''
@@ -388,7 +378,7 @@ export const CHECKS = {
     if (problem !== undefined)
       yield warning(
         `${saves.failing} of ${saves.sessions} sessions cannot save; ${unsavedMs > 0 ? oldest : `one is ${scope}`}, and ${problem}`,
-        'Repair what the error names, which is usually the store of the saves. The sessions then save again, whereas a restart loses what is unsaved.',
+        `${repair} The sessions then save again, whereas a restart loses what is unsaved.`,
       )
     else if (unsavedMs >= THRESHOLDS.unsavedMoveMs)
       yield warning(
@@ -443,17 +433,7 @@ export const CHECKS = {
       )
   },
 
-  *disk({ disk }) {
-    if (!disk) return
-    // A small volume is judged by its share, or it could never be healthy.
-    const isBelow = (bytes: number, share: number) =>
-      disk.freeBytes < Math.min(bytes, share * disk.totalBytes)
-    if (!isBelow(THRESHOLDS.diskWarningBytes, 0.2)) return
-    yield (isBelow(THRESHOLDS.diskFailureBytes, 0.05) ? failure : warning)(
-      `only ${Math.floor(disk.freeBytes / MIB)} MiB are free on the disk of the data directory`,
-      'Free some space. Compacting the journal needs four times the size of the state.',
-    )
-  },
+  disk: checkSpace,
 
   *event_loop({ loopDelayMs }) {
     if (loopDelayMs >= THRESHOLDS.loopDelayMs)

@@ -1,7 +1,7 @@
+import type { DiskSpace } from '../../base/ports/environment.js'
 import type { LockedShare } from '../../durable/checkpoints/core/share-view.js'
 import type { PackFault } from '../../durable/dormant/dormancy.js'
 import type { LastingRefusal } from '../../mesh/link/refusal-log.js'
-import type { DiskSpace } from '../../platform/disk-space.js'
 import type { StoreRefusal } from '../../saves/core/store-refusals.js'
 import type { SaveBacklog } from '../../saves/writing/save-schedule.js'
 import type { SettingSkew } from '../config/mesh-settings.js'
@@ -10,6 +10,7 @@ import type { WorldFile } from '../lifecycle/lost-worlds.js'
 import type { MemberStatus } from '../status/member-status.js'
 import type { NodeStatus, RaftView } from '../status/status.js'
 import type { Lag } from '../status/write-history.js'
+import type { DiskFacts } from './disk-checks.js'
 
 export interface PeerFacts extends MemberStatus {
   /** Undefined for this server, and for one that has acknowledged nothing since this one started. */
@@ -56,6 +57,7 @@ export interface HealthFacts {
   readonly raft: RaftView | undefined
   readonly packFaults: readonly PackFault[]
   readonly disk: DiskSpace | undefined
+  readonly diskHealth?: DiskFacts | undefined
   /** The longest recent delay of the event loop. */
   readonly loopDelayMs: number
   readonly load?: {

@@ -1,10 +1,17 @@
 import { silentLogger } from '../../base/model/logger.js'
+import { DEFAULT_TUNING } from '../../base/model/tuning.js'
 import { firstFew } from '../../base/util/first-few.js'
 import type { NodeCore } from '../node-core.js'
 import type { Advice } from './advice.js'
 
 const ofSessions = (option: string, byHand = `\`${option}\``) =>
   [`Pass ${byHand} to the sessions`, `Remove \`${option}\` from \`player.session\``] as const
+
+const ofNodes = (option: string, key: string, defaults: string) =>
+  [
+    `With version 0.10.0 or later, set \`${key}\` in config.json or silo-mesh.properties. In a Node.js game, pass \`${option}\``,
+    `Pass \`defaults: '${defaults}'\` or later, and remove \`${option}: false\``,
+  ] as const
 
 /** What a server that lacks each protection is missing, how it gets it by hand, and how it gets it with `startServer`. */
 const PROTECTIONS = {
@@ -73,6 +80,30 @@ const PROTECTIONS = {
     'With version 0.10.0 or later, set `ration_scarce_items` in config.json or silo-mesh.properties. In a Node.js game, pass `rationScarceItems`',
     "With version 0.10.0 or later, pass `defaults: '0.10'`, and remove `rationScarceItems: false`",
   ],
+  outlastDisk: [
+    'the care for a sick disk, so a full or hung one there loses play and keeps its rights',
+    ...ofNodes('outlastDisk', 'outlast_disk', '0.10'),
+  ],
+  rounds: ['rounds, so the hubs relay each of its moves by itself', ...ofNodes('rounds', 'rounds', '0.10')],
+  namesakeStaysOut: [
+    "the guard against clones, so a refused process of that name takes the original's place at its next restart",
+    ...ofNodes('namesakeStaysOut', 'namesake_stays_out', '0.9'),
+  ],
+  withholding: [
+    'the withholding of unsaved insertions, so a player who makes a state unsaveable can double items there',
+    'Pass `withholdUnsaved` to the node, or in Java to the sessions',
+    "Pass `defaults: '0.9'` or later, and remove `withholdUnsaved: false`",
+  ],
+  defaultsOf09: [
+    'the defaults of 0.9, so unsaved insertions can be doubled there, and its restores give back what deals gave away',
+    'See docs/guide/defaults.md for what to guard against',
+    "Pass the other servers' `defaults`",
+  ],
+  defaultsOf010: [
+    'the defaults of 0.10, so its restores give back what players have used up, and a sick disk there loses play',
+    'See docs/guide/defaults.md for what to guard against',
+    "With version 0.10.0 or later, pass the other servers' `defaults`",
+  ],
   defaults: [
     'the better defaults, so emptied counts are deleted there, and a load there takes a chunk that is being played',
     'See docs/guide/defaults.md for what to guard against',
@@ -86,6 +117,14 @@ const LEDGER_IN_SETTINGS =
 
 type Name = keyof typeof PROTECTIONS
 
+/** A server that lacks the second is not named for the first as well, since one remedy brings both. */
+const COMES_WITH: Partial<Record<Name, Name>> = {
+  outlastDisk: 'defaultsOf010',
+  rounds: 'defaultsOf010',
+  namesakeStaysOut: 'defaultsOf09',
+  withholding: 'defaultsOf09',
+}
+
 /** A server that lends its saves counts as having these until a login shows otherwise, because players often log in at only some servers. */
 const PRESUMED: ReadonlySet<Name> = new Set(['earlierSaves', 'takeOver'])
 
@@ -95,17 +134,33 @@ export type Protections = { readonly [Each in Name]?: boolean | undefined } & {
   readonly isDescribed?: boolean | undefined
 }
 
-export function protectionsOf({ config, monitor, saves }: NodeCore): Protections {
+export function protectionsOf({ config, directory, monitor, saves }: NodeCore): Protections {
   const lends = saves.reconciler.open !== undefined
   return {
     ledger: config.ledger !== undefined,
     log: config.logger !== silentLogger,
     control: monitor !== undefined,
     rationing: config.rationScarceItems,
+    outlastDisk: config.dataDir === undefined ? undefined : config.outlastDisk,
+    rounds: directory.members().size > DEFAULT_TUNING.rounds.aboveMembers ? config.rounds : undefined,
+    namesakeStaysOut: config.namesakeStaysOut,
+    withholding:
+      lends || saves.logins.hasOpenedPlayer ? config.withholdUnsaved : saves.remote.lastLoginWithholds,
     ...saves.status.described,
     ...saves.logins.lastLogin,
     lentSaves: lends || (saves.logins.lastLogin && false),
     isDescribed: saves.status.described !== undefined,
+  }
+}
+
+/** A version before 0.10.0 lacks the protections of that version, and does not mention them. */
+export function withUnmentioned(reported: Protections): Protections {
+  if (reported.rationing !== undefined) return reported
+  return {
+    ...reported,
+    rationing: false,
+    outlastDisk: false,
+    ...(reported.isDescribed && { defaultsOf010: false }),
   }
 }
 
@@ -115,15 +170,20 @@ export function adviseProtections(servers: ReadonlyMap<string, Protections>): Ad
     const name = key as Name
     if (![...servers.values()].some((has) => has[name] ?? (PRESUMED.has(name) && has.lentSaves))) return []
     const adviceFor = (isDescribed: boolean, remedy: string): Advice[] => {
+      const wider = COMES_WITH[name]
+      const isNamedAnyway = (has: Protections) =>
+        wider !== undefined && has[wider] === false && [...servers.values()].some((other) => other[wider])
       const lacking = [...servers].flatMap(([server, has]) =>
-        has[name] === false && (has.isDescribed ?? false) === isDescribed ? [server] : [],
+        has[name] === false && !isNamedAnyway(has) && (has.isDescribed ?? false) === isDescribed
+          ? [server]
+          : [],
       )
       if (lacking.length === 0) return []
       const names = firstFew(lacking)
       const message = `unlike other servers, ${names} ${lacking.length > 1 ? 'run' : 'runs'} without ${what}`
       return [{ topic: 'protections', message, remedy }]
     }
-    const inProgram = `${byHand} there, or start the server with \`silo-mesh/server\`${name === 'rationing' ? " and `defaults: '0.10'`" : ''}.`
+    const inProgram = `${byHand} there, or start the server with \`silo-mesh/server\`${name === 'rationing' || name in COMES_WITH ? " and `defaults: '0.10'`" : ''}.`
     return [
       ...adviceFor(
         false,

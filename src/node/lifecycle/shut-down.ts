@@ -24,7 +24,6 @@ import { CellKind } from '../../state/model/cell.js'
 import type { EventParts } from '../assembly/create-events.js'
 import type { GarbageCollector } from '../assembly/create-garbage-collector.js'
 import type { NodeTrust } from '../assembly/node-trust.js'
-import type { NodeEmitter } from '../node-events.js'
 import { awaitHolder, handOverWorlds, type LeavingParts, leaveMesh } from './leaving.js'
 import type { Readiness } from './readiness.js'
 import type { ReturnedServer } from './returned-server.js'
@@ -38,7 +37,6 @@ export interface ShutDownParts extends LeavingParts {
   readonly consistency: Consistency
   readonly departedNames: DepartedNames
   readonly disposableServers: DisposableServers
-  readonly emitter: NodeEmitter
   readonly events: EventParts
   readonly freshness: StoreFreshness
   readonly garbageCollector: GarbageCollector
@@ -61,6 +59,7 @@ export interface ShutDownParts extends LeavingParts {
   readonly transfers: TransferRunner
   readonly trust: NodeTrust
   readonly writerIdentity: WriterIdentity
+  announceStopped(): void
 }
 
 export interface ShutDownOptions {
@@ -168,7 +167,7 @@ export async function shutDown(core: ShutDownParts, options: ShutDownOptions): P
   const failure = await durableState.close(beganMs, depart && !unfinished).catch((error: unknown) => error)
   consistency.stop()
   core.readiness.fail(new NotRunningError('the node stopped before it was ready'), true)
-  core.emitter.emit('stopped')
+  core.announceStopped()
   if (failure) throw failure
   return options.depart ? unfinished : 'it was already stopping. Start it again, and repeat `silo-mesh leave`'
 }

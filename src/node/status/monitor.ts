@@ -1,6 +1,6 @@
 import { pause } from '../../base/util/deadline.js'
-import { type DiskSpace, diskSpace } from '../../platform/disk-space.js'
 import { findSettingSkews } from '../config/mesh-settings.js'
+import { diskFactsOf } from '../health/disk-checks.js'
 import type { HealthFacts, PeerFacts } from '../health/health-facts.js'
 import { type WorldFile, worldFiles } from '../lifecycle/lost-worlds.js'
 import type { NodeCore } from '../node-core.js'
@@ -18,6 +18,7 @@ const SURVEY_EVERY_MS = 5_000
 /** A survey of a large state is followed by a pause this many times as long, which caps its share of a core. */
 const SURVEY_REST = 30
 const CENSUS_WAIT_MS = 500
+const FILES_WAIT_MS = 500
 const CLOCK_TIMEOUT_MS = 900
 
 /** Measures in the background what is too slow to measure for each request. It exists only while a node is served or asked. */
@@ -30,7 +31,7 @@ export class Monitor {
   private clockOffsets: ReadonlyMap<string, number> = new Map()
   private census: Census | undefined
   private censusMs = 0
-  private disk: DiskSpace | undefined
+  private inspecting: Promise<void> | undefined
   private worldFiles: readonly WorldFile[] = []
   private counting: Promise<void> | undefined
   private surveying: Promise<void> | undefined
@@ -87,7 +88,8 @@ export class Monitor {
       locked: this.census?.locked ?? new Map(),
       servers: this.servers(),
       raft: describeRaft(core.strong.status()),
-      disk: this.disk,
+      disk: core.disk.health.space,
+      diskHealth: diskFactsOf(core.disk),
       loopDelayMs: Math.round(Math.max(...this.delaysMs)),
       load: {
         backlogShare: core.links.turns.backlogShare,
@@ -170,18 +172,32 @@ export class Monitor {
   }
 
   private async measure(): Promise<void> {
-    const { config, environment } = this.core
     const others = membersOf(this.core).filter(({ self }) => !self)
     const linked = others.flatMap(({ linked, serverId }) => (linked ? [serverId] : []))
     const unreachable = others.flatMap((member) => (this.canReach(member) ? [] : [member.serverId]))
     this.clockOffsets = new Map((await Promise.all(linked.map((server) => this.readClock(server)))).flat())
-    this.disk = config.dataDir === undefined ? undefined : await diskSpace(config.dataDir)
-    await this.core.durableState.dormancy?.findDeleted()
-    if (config.dataDir !== undefined) this.worldFiles = await worldFiles(environment.disk, config.dataDir)
+    // `doctor` must not wait for the disk that it is to report.
+    this.inspecting ??= this.inspectFiles().finally(() => {
+      this.inspecting = undefined
+    })
+    await this.briefly(this.inspecting, FILES_WAIT_MS)
     this.counting ??= this.count(new Set(unreachable))
-    const counted = new AbortController()
-    await Promise.race([this.counting, pause(environment.scheduler, CENSUS_WAIT_MS, counted.signal)])
-    counted.abort()
+    await this.briefly(this.counting, CENSUS_WAIT_MS)
+  }
+
+  private async briefly(work: Promise<void>, limitMs: number): Promise<void> {
+    const over = new AbortController()
+    await Promise.race([work, pause(this.core.environment.scheduler, limitMs, over.signal)]).finally(() =>
+      over.abort(),
+    )
+  }
+
+  private async inspectFiles(): Promise<void> {
+    const { config, disk, durableState, environment } = this.core
+    if (config.dataDir === undefined || disk.health.waitedMs > 0) return
+    await disk.measureSpace()
+    await durableState.dormancy?.findDeleted()
+    this.worldFiles = await worldFiles(environment.disk, config.dataDir)
   }
 
   private async count(unreachable: ReadonlySet<string>): Promise<void> {

@@ -10,6 +10,7 @@ export function worldStorageHost(
   world: string,
 ): StorageHost {
   return {
+    playerCounts: node.playerCounts,
     environment: node.environment,
     get isWritable() {
       return partition.takes === 'everything' && node.isWritable

@@ -4,15 +4,11 @@
  * is either a group or a cut. Each snapshot gets a *mark*, its position in the undo log.
  */
 
-import {
-  DiskFullError,
-  NoLastingServerError,
-  OverloadedError,
-  SaveWriteStalledError,
-} from '../../base/model/errors.js'
+import { NoLastingServerError, OverloadedError, SaveWriteStalledError } from '../../base/model/errors.js'
 import type { PreparedItem } from '../../base/model/items/item-key.js'
 import { strictJson } from '../../base/util/strict-json.js'
 import type { ScopedOperation } from '../../durable/checkpoints/scoped-operation.js'
+import { isPassingDiskFault } from '../../durable/health/disk-watch.js'
 import { REPAIR_MS, SHORT_REPAIR_MS } from '../core/cut-rules.js'
 import { isOver } from '../core/session-machine.js'
 import type { Ties } from '../core/ties.js'
@@ -123,9 +119,10 @@ export class GroupMember {
         if (this.abortError) throw error
         const verdict = this.session.writer.cutFailed(error)
         if (verdict === 'give-up') throw error
-        const isLong = [SaveWriteStalledError, NoLastingServerError, DiskFullError].some(
-          (kind) => error instanceof kind,
-        )
+        const isLong =
+          error instanceof SaveWriteStalledError ||
+          error instanceof NoLastingServerError ||
+          isPassingDiskFault(error)
         if (verdict === 'background' || isLong) onDelayed(error)
       }
     }

@@ -113,11 +113,12 @@ function requireCommonStore(parts: SaveParts, members: readonly GroupMember[]): 
     })
 }
 
-function requireAvailable({ host, moveGate, requireAccepted }: SaveParts): void {
+function requireAvailable({ disk, host, moveGate, requireAccepted }: SaveParts): void {
   if (moveGate.isClosing) refuse({ reason: 'backup', detail: 'a backup holds all moves' })
   try {
     host.requireWritable()
     requireAccepted()
+    disk.requireNotAside()
   } catch (cause) {
     refuse({ reason: 'unsaved', detail: `this server cannot save at present (${String(cause)})`, cause })
   }

@@ -402,6 +402,7 @@ export class SaveLoader {
     requireNotAborted(this.options.signal, this.scope)
     this.parts.host.requireWritable()
     this.parts.requireAccepted()
+    this.parts.disk.requireNotAside()
   }
 }
 

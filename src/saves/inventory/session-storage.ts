@@ -194,8 +194,7 @@ export class SessionStorage {
     const limit = this.#count(wanted, most)
     this.#inventory.noteItemSpelling(item)
     while (this.#gate.isHeld)
-      if (!(await this.#gate.waitForHoldEnd(options.signal)))
-        return Receipt.ofNothing(this.#parts.host).withShortfall(SESSION_ENDED)
+      if (!(await this.#gate.waitForHoldEnd(options.signal))) return this.#counted(undefined, machine)
     const space = this.#moving((container) => container.space(wanted, limit))
     if (space > 0 && machine === undefined) this.#storage.played(wanted, space, this.#ending)
     const writes = space === 0 ? [] : [{ item: wanted, withdraw: space }]
@@ -205,8 +204,15 @@ export class SessionStorage {
       options,
       (container, storage) => this.#takeHeld(container, storage, wanted, limit, machine),
     )
-    if (!receipt) return Receipt.ofNothing(this.#parts.host).withShortfall(SESSION_ENDED)
-    return this.#withLimitShortfall(receipt, wanted, most)
+    return this.#counted(receipt && this.#withLimitShortfall(receipt, wanted, most), machine)
+  }
+
+  /** Counts a take for the metrics. It has no receipt yet if the session has ended meanwhile. */
+  #counted(taken: Receipt | undefined, machine: string | undefined): Receipt {
+    const { host } = this.#parts
+    const receipt = taken ?? Receipt.ofNothing(host).withShortfall(SESSION_ENDED)
+    host.playerCounts.took(receipt.shortfall, machine !== undefined)
+    return receipt
   }
 
   /** Adds a shortfall if the move was truncated to the largest safe integer, which is all that `#count` asks of a container. */

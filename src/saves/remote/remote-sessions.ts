@@ -138,6 +138,8 @@ interface SessionRegistry {
  * a handover is the same as for an embedded session (invariant U2).
  */
 export class RemoteSessions {
+  /** Whether the latest login of a player with a store has asked to have its unsaved insertions withheld. */
+  lastLoginWithholds: boolean | undefined
   readonly games: RemoteGames
   readonly stranded: StrandedSaves
   /**
@@ -252,6 +254,25 @@ export class RemoteSessions {
     save: RemoteSave | undefined,
     options: RemoteOpenOptions,
   ): RemoteSession | undefined {
+    if (options.ifStranded) return this.admit(scope, save, options)
+    const { playerCounts } = this.parts.host
+    try {
+      const session = this.admit(scope, save, options)
+      if (session) playerCounts.loggedIn(scope, session)
+      if (session && options.claimed && 'player' in scope)
+        this.lastLoginWithholds = options.withholdUnsaved === true
+      return session
+    } catch (error) {
+      playerCounts.loginFailed(scope, error)
+      throw error
+    }
+  }
+
+  private admit(
+    scope: CheckpointScope,
+    save: RemoteSave | undefined,
+    options: RemoteOpenOptions,
+  ): RemoteSession | undefined {
     const key = scopeKey(scope)
     const mark = save && readSave(key, save)
     const carried = [...new Set(save?.carried)].map((text) => readCarried(key, text))
@@ -265,6 +286,7 @@ export class RemoteSessions {
       )
     this.parts.host.requireWritable()
     this.parts.requireAccepted()
+    this.parts.disk.requireNotAside()
     if (this.registry.isEmbedded(key))
       throw new ConflictError(`${key} has a session in the process of the node; close that first`)
     if (!options.ifStranded) this.requireNotDeparting()

@@ -13,7 +13,7 @@ import type { SaveMark } from '../core/save-mark.js'
 import { protectionsOfOptions, type SessionProtections } from '../core/session-protections.js'
 import type { SaveGroups } from '../groups/save-groups.js'
 import type { HandoverChannel } from '../handover/handover-channel.js'
-import { requireNotAborted } from '../handover/save-loader.js'
+import { type LoadedSave, requireNotAborted } from '../handover/save-loader.js'
 import type { SaveOwner } from '../handover/save-owner.js'
 import { notLentError } from '../offline/share-release.js'
 import { type CheckedSaveOptions, checkSaveOptions, type SessionOptions } from '../save-options.js'
@@ -24,6 +24,7 @@ import { SaveSession } from '../session/save-session.js'
 import { SessionDriver } from '../session/session-driver.js'
 import { SaveOutage } from '../writing/save-outage.js'
 import { MAX_SESSIONS } from './session-registry.js'
+import { SickDisk } from './sick-disk.js'
 
 /** The interval at which a login polls for the end of an earlier session. */
 const POLL_MS = 10
@@ -43,6 +44,7 @@ export class Logins {
   hasOpenedPlayer = false
   /** Undefined unless the server is disposable. */
   private readonly outage: SaveOutage | undefined
+  private readonly sickDisk: SickDisk
   private loginsAwaitingMajority = 0
   private hasWarnedOfMemory = false
 
@@ -54,6 +56,7 @@ export class Logins {
     private readonly saves: Pick<Saves, 'lent' | 'reconciler' | 'sessions' | 'shareRelease' | 'stop'>,
   ) {
     this.failingLoads = new FailingLoads(parts.host.environment.clock)
+    this.sickDisk = new SickDisk(parts, saves.sessions)
     this.outage = parts.heldByLasting && new SaveOutage(() => this.testStore())
   }
 
@@ -79,6 +82,7 @@ export class Logins {
       if (this.parts.awaitsStrongStore()) await this.awaitStrongStore(key, signal)
       return await this.openInTurn(key, { ...checked, signal })
     } catch (error) {
+      if (!checked.isLent) this.parts.host.playerCounts.loginFailed(scope, error)
       const isStopped = error instanceof AbortedError && !checked.signal?.aborted && signal.aborted
       // The command that has asked for a lent session adds the directory as its user has typed it.
       if (error instanceof SiloMeshError && !checked.isLent) addDataDirTo(error, this.parts.dataDir)
@@ -101,6 +105,7 @@ export class Logins {
         requireNotAborted(signal, key)
         host.requireWritable()
         requireAccepted()
+        this.parts.disk.requireNotAside()
         await pause(host.environment.scheduler, MAJORITY_POLL_MS, signal)
       }
     } finally {
@@ -119,6 +124,7 @@ export class Logins {
       requireNotAborted(options.signal, key)
       host.requireWritable()
       this.parts.requireAccepted()
+      this.parts.disk.requireNotAside()
       const earlier = this.saves.sessions.all.get(key)
       if (!earlier && !this.owner.isReconciling(key)) return this.start(key, options, untilMs)
       const refusesIfInUse = options.ifOffline || (options.refuseOnline && !earlier?.isLent)
@@ -149,6 +155,7 @@ export class Logins {
       outage: this.outage,
       stalled: () => this.owner.noteStalled(key),
       storeLostSave: () => this.groups.storeLostSave(),
+      needsStandIns: () => this.sickDisk.needsStandIns,
       saveFailed: () => this.groups.saveFailed(driver),
       sending: (mark) => this.owner.noteSent(mark),
       overwritten: (mark) => this.undoOverwritten(mark),
@@ -159,8 +166,9 @@ export class Logins {
     })
     sessions.add(driver)
     const kind = 'player' in driver.scope ? 'player' : 'world'
+    let loaded: LoadedSave
     try {
-      await driver.open(untilMs)
+      loaded = await driver.open(untilMs)
       this.failingLoads.succeeded(kind)
       shareRelease.loaded(key)
     } catch (error) {
@@ -182,6 +190,7 @@ export class Logins {
         earlierSaves: driver.stores?.at(-1)?.keepsEarlier,
       }
     sessions.loggedIn(driver)
+    if (!options.isLent) this.parts.host.playerCounts.loggedIn(driver.scope, loaded)
     return new SaveSession(this.parts, driver)
   }
 

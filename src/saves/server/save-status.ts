@@ -20,7 +20,10 @@ export interface SaveActivity {
 /** What the status, `doctor` and a backup learn of a server's saves, including those of games in other processes. */
 export class SaveStatus {
   /** The protections that a game has described to `silo-mesh/server`, which are known before any login. */
-  described: (SessionProtections & Readonly<Record<'defaults' | 'reconcileAtStart', boolean>>) | undefined
+  described:
+    | (SessionProtections &
+        Readonly<Record<'defaults' | 'defaultsOf09' | 'defaultsOf010' | 'reconcileAtStart', boolean>>)
+    | undefined
   /** Set until the database that was named to `silo-mesh/server` first answers. `problem` tells of the latest attempt. */
   unreachedDatabase: { readonly problem?: string } | undefined
 
@@ -45,11 +48,18 @@ export class SaveStatus {
     }
   }
 
-  activity(): SaveActivity {
+  /** How many players and worlds are being played, here or through the game API. */
+  openSessions(): Record<'player' | 'world', number> {
     const embedded = [...this.sessions.all.values()].flatMap(({ isOpen, key }) => (isOpen ? [key] : []))
+    const keys = [...embedded, ...this.openRemotely()]
+    const player = keys.filter((key) => 'player' in scopeOfKey(key)).length
+    return { player, world: keys.length - player }
+  }
+
+  activity(): SaveActivity {
     const failing = this.lags().filter(({ problem }) => problem !== undefined)
     return {
-      players: [...embedded, ...this.openRemotely()].filter((key) => 'player' in scopeOfKey(key)).length,
+      players: this.openSessions().player,
       failing: failing.length,
       failingScopes: failing.slice(0, MAX_NAMED).map(({ scope }) => scope),
     }

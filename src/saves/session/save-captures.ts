@@ -22,6 +22,7 @@ type CapturingSession = Pick<
   | 'requireNotEnded'
   | 'schedule'
   | 'snapshots'
+  | 'standIns'
   | 'stores'
 >
 
@@ -69,7 +70,10 @@ export class SaveCaptures implements CopyingSession {
     })
   }
 
-  /** Returns undefined if the save has to wait. */
+  /**
+   * Returns undefined if the save has to wait. Only a save whose turn has come can be a *stand-in*, which reuses an earlier mark,
+   * because the commit of a save ahead of it would drop that mark.
+   */
   captureNext(isLast: boolean): Capture | 'tied' | undefined {
     const next = this.nextSave(isLast)
     switch (next.kind) {
@@ -81,9 +85,9 @@ export class SaveCaptures implements CopyingSession {
         this.session.handle({ kind: 'unpinned', by: next.by })
         return next.save
       case 'live':
-        return this.mark(this.takeSnapshot(false))
+        return this.mark(this.takeSnapshot(false), { mayStandIn: true })
       case 'due':
-        this.captureLast()
+        this.captureLast({ mayStandIn: true })
         return this.captureNext(isLast)
       case 'marked':
         return next.save
@@ -93,12 +97,12 @@ export class SaveCaptures implements CopyingSession {
   }
 
   /** Takes the last snapshot unless it has been taken, and gives it a new mark. */
-  captureLast(): Extract<NextSave<Capture>, { kind: 'marked' | 'failed' }> {
+  captureLast({ mayStandIn = false } = {}): Extract<NextSave<Capture>, { kind: 'marked' | 'failed' }> {
     const { session } = this
     try {
       const snapshot = session.machine.logout?.snapshot ?? this.takeLastSnapshot()
       session.handle({ kind: 'last-taken', snapshot })
-      const save = this.mark(session.member?.isInGroup ? leftOpen(snapshot) : snapshot)
+      const save = this.mark(session.member?.isInGroup ? leftOpen(snapshot) : snapshot, { mayStandIn })
       session.handle({ kind: 'last-marked', save })
       return { kind: 'marked', save }
     } catch (error) {
@@ -144,9 +148,10 @@ export class SaveCaptures implements CopyingSession {
    * Gives a snapshot its mark. No operation may fall between the two, so call this in the snapshot's turn unless the
    * scope is fenced.
    */
-  mark(snapshot: Snapshot): Capture {
+  mark(snapshot: Snapshot, { mayStandIn = false } = {}): Capture {
     const { session } = this
-    const save = session.snapshots.mark(snapshot)
+    const isStandIn = mayStandIn && snapshot.isSettled && session.standIns.areDue
+    const save = isStandIn ? session.snapshots.standIn(snapshot) : session.snapshots.mark(snapshot)
     session.schedule.captured()
     return save
   }

@@ -1,5 +1,6 @@
-import { assertInvariant, DiskFullError, SaveWriteStalledError } from '../../base/model/errors.js'
+import { assertInvariant, SaveWriteStalledError } from '../../base/model/errors.js'
 import { pause } from '../../base/util/deadline.js'
+import { isDiskFault, isPassingDiskFault } from '../../durable/health/disk-watch.js'
 import { isOver } from '../core/session-machine.js'
 import type { GroupMember } from '../groups/group-member.js'
 import type { SaveParts } from '../save-parts.js'
@@ -185,7 +186,7 @@ export class SaveQueue {
     }
   }
 
-  /** Captures the last save. Its mark needs the journal, so a full disk is waited out like a store that is away. */
+  /** Captures the last save. Its mark needs the journal, so a full or hung disk is waited out like a store that is away. */
   private async captureLastDurably(onDelayed: (error: unknown) => void): Promise<Capture> {
     const { session } = this
     let releaseReservation: (() => void) | undefined
@@ -197,7 +198,7 @@ export class SaveQueue {
           return save
         } catch (error) {
           const snapshot = session.machine.logout?.snapshot
-          if (!(error instanceof DiskFullError && snapshot?.json && snapshot.isSettled)) throw error
+          if (!(isPassingDiskFault(error) && snapshot?.json && snapshot.isSettled)) throw error
           releaseReservation ??= this.parts.pendingLogouts.reserve(snapshot.json.length)
           if (!releaseReservation) throw error
           onDelayed(error)
@@ -211,22 +212,43 @@ export class SaveQueue {
     }
   }
 
+  /** Captures a save and waits for its mark. If the disk fails that, the save is captured again as a stand-in, where it can be. */
   private async captureDurably(isLast: boolean): Promise<Capture | 'tied'> {
     const { session } = this
+    const attempt = { isPinned: false }
+    try {
+      return await this.captureOnce(isLast, attempt)
+    } catch (error) {
+      // A backup needs the very snapshot that it has pinned.
+      if (attempt.isPinned || !isDiskFault(error) || !session.standIns.areDue) throw error
+      session.requireNotEnded()
+      const snapshot = session.machine.logout?.snapshot
+      if (snapshot && !snapshot.isSettled) throw error
+      if (snapshot) session.handle({ kind: 'last-taken', snapshot })
+      return this.captureOnce(isLast, attempt)
+    }
+  }
+
+  private async captureOnce(isLast: boolean, attempt: { isPinned: boolean }): Promise<Capture | 'tied'> {
+    const { session } = this
+    const captureNext = () => {
+      attempt.isPinned = session.captures.nextSave(isLast).kind === 'pinned'
+      return session.captures.captureNext(isLast)
+    }
     let save: Capture | 'tied' | undefined
     while (!save) {
       if (session.captures.nextSave(isLast).kind === 'held') await this.parts.moveGate.whenOpen()
       const { kind } = session.captures.nextSave(isLast)
       save =
         kind === 'pinned' || kind === 'tied'
-          ? session.captures.captureNext(isLast)
-          : await session.gate.whenIdle(() => session.captures.captureNext(isLast), session.options.timeoutMs)
+          ? captureNext()
+          : await session.gate.whenIdle(captureNext, session.options.timeoutMs)
     }
     if (save === 'tied') return save
     // After a power cut the storages must not be older than the save.
     await save.durable()
     const { replicationWaitMs } = session.policy
-    if (replicationWaitMs !== undefined && !session.lastingServer)
+    if (replicationWaitMs !== undefined && !session.lastingServer && !save.isStandIn)
       await this.replication.wait(replicationWaitMs, !this.isSaveAwaited)
     session.requireNotEnded()
     return save

@@ -40,6 +40,7 @@ import type { Replacement } from '../core/stored-save.js'
 import type { GroupMember } from '../groups/group-member.js'
 import type { HandoverChannel } from '../handover/handover-channel.js'
 import { InheritedMarks, type InheritingSession } from '../handover/inherited-marks.js'
+import type { LoadedSave } from '../handover/save-loader.js'
 import type { LocalSession } from '../handover/save-owner.js'
 import { SessionGate } from '../hold/session-gate.js'
 import { SessionInventory } from '../inventory/session-inventory.js'
@@ -50,11 +51,13 @@ import type { SaveOutage } from '../writing/save-outage.js'
 import { RETRY_MS, type SaveLag, SaveSchedule, type ScheduledSession } from '../writing/save-schedule.js'
 import { type CapturedSave, SaveWriter, type WritingSession } from '../writing/save-writer.js'
 import { GameCallbacks } from './game-callbacks.js'
+import { MarkWait } from './mark-wait.js'
 import { SaveCaptures } from './save-captures.js'
 import { SaveFailures } from './save-failures.js'
 import { SaveQueue } from './save-queue.js'
 import { type OpeningSession, SessionLogin } from './session-login.js'
 import { type Capture, SessionSnapshots, type Snapshot } from './session-snapshots.js'
+import { StandIns } from './stand-ins.js'
 
 /** What a session learns from the registry of sessions, and reports to it. */
 export interface SessionEvents {
@@ -69,6 +72,8 @@ export interface SessionEvents {
   /** The store has lost an acknowledged save of a session that has made deals. */
   storeLostSave(): void
   saveFailed(): void
+  /** See `SickDisk`. */
+  readonly needsStandIns: () => boolean
   /** A store is about to get the save with this mark. */
   sending(mark: SaveMark): void
   /** Undefined unless the server is disposable. */
@@ -98,6 +103,8 @@ export class SessionDriver
   readonly writer: SaveWriter
   readonly schedule: SaveSchedule
   readonly failures: SaveFailures
+  readonly markWait: MarkWait
+  readonly standIns: StandIns
   /** Undefined unless the server is disposable. */
   readonly lastingServer: LastingServerWait | undefined
   /** Undefined until the game names the session in `together`. */
@@ -108,6 +115,8 @@ export class SessionDriver
   areWritesBlocked = false
   /** Set during the callback of `together`. `closed` is the reason if the callback has closed the session. */
   private change: { closed?: Error } | undefined
+  /** Whether another login has asked for the save. */
+  isWanted = false
   /** What every call of `close` returns. */
   closing: Promise<void> | undefined
 
@@ -134,6 +143,8 @@ export class SessionDriver
     this.writer = new SaveWriter(parts, this, this.game, options, this.policy)
     this.lastingServer =
       parts.heldByLasting && new LastingServerWait(parts.heldByLasting, () => this.requireNotEnded())
+    this.standIns = new StandIns(parts, this, events.needsStandIns)
+    this.markWait = new MarkWait(parts, this)
     this.queue = new SaveQueue(parts, this, events.stopped)
     this.snapshots = new SessionSnapshots(parts, this, options)
     this.schedule = new SaveSchedule(parts, this, options)
@@ -204,8 +215,9 @@ export class SessionDriver
   }
 
   /** Loads the save, hands it to the game and writes a first save. @throws as `Saves.open` */
-  async open(untilMs: number): Promise<void> {
+  async open(untilMs: number): Promise<LoadedSave> {
     const { key, options, parts } = this
+    this.markWait.loginUntilMs = untilMs
     // A server that could not save must not take the save away from one that can.
     if (this.lastingServer) await this.lastingServer.require(options.signal)
     const loaded = await new SessionLogin(parts, this.channel, this, options).run(untilMs)
@@ -217,6 +229,7 @@ export class SessionDriver
     this.schedule.start()
     await this.inherited.reconcile(loaded.isTakeOver ? loaded.mark : undefined)
     this.signal.throwIfAborted()
+    return loaded
   }
 
   correctLate(corrections: readonly SaveDebt[]): void {
@@ -238,6 +251,7 @@ export class SessionDriver
     }
     this.parts.requireAccepted()
     this.parts.moveGate.requireOpen()
+    this.parts.disk.requireNotAside()
     if (this.state === 'overdue') throw this.schedule.overdueError()
     const refusal = this.events.outage?.refusal
     if (!refusal) return
@@ -358,6 +372,7 @@ export class SessionDriver
   }
 
   closeForLogin(server: string): void {
+    this.isWanted = true
     // An admin's tool that waits for an absent owner must not keep the player waiting too.
     const endsAtOnce = this.isLent
       ? !this.queue.hasWritten

@@ -8,12 +8,13 @@ import { InvalidArgumentError } from '../../base/model/errors.js'
 import { contentHash } from '../../base/util/content-hash.js'
 import { isThenable } from '../../base/util/host-callback.js'
 import { strictJson } from '../../base/util/strict-json.js'
+import type { MarkFacts } from '../../durable/checkpoints/mark.js'
 import type { CheckpointScope } from '../../durable/checkpoints/scope.js'
 import type { ScopedOperation } from '../../durable/checkpoints/scoped-operation.js'
 import { beginMark } from '../../items/checkpoints/marking.js'
 import { IF_FIELD_IS_NEW, termsOf } from '../core/game-terms.js'
 import { type SaveDebt, type SaveEnvelope, wrapState } from '../core/save-envelope.js'
-import { makeSaveMark } from '../core/save-mark.js'
+import { makeSaveMark, type SaveMark } from '../core/save-mark.js'
 import type { SavePolicy } from '../core/save-policy.js'
 import { isOver, type SessionState } from '../core/session-machine.js'
 import { PlayerDeals } from '../groups/player-deals.js'
@@ -24,6 +25,8 @@ import type { SessionInventory } from '../inventory/session-inventory.js'
 import type { CheckedSaveOptions, RequestedCopy, SaveMoment } from '../save-options.js'
 import type { SaveParts } from '../save-parts.js'
 import type { CapturedSave } from '../writing/save-writer.js'
+import type { MarkWait } from './mark-wait.js'
+import type { StandIns } from './stand-ins.js'
 import { SupportNotes } from './support-notes.js'
 
 /** The most saves that can be under way at once: an ordinary one, that of a backup, two cuts and a logout. */
@@ -62,6 +65,8 @@ export interface CapturedSession {
   readonly state: SessionState
   readonly inherited: InheritedMarks
   readonly inventory: SessionInventory | undefined
+  readonly markWait: MarkWait
+  readonly standIns: StandIns
 }
 
 /**
@@ -136,6 +141,22 @@ export class SessionSnapshots {
     const save = this.marked(json === undefined ? state : JSON.parse(json), json, isClean)
     this.unconfirmed = [...this.unconfirmed.slice(1 - MAX_UNCONFIRMED), { holdings, mark: save.mark }]
     return { ...save, holdings, moment }
+  }
+
+  /** As `mark`, without the journal. The copies that the game has asked for have marks that are not durable, and wait for an ordinary save. */
+  standIn({ holdings, isClean, json, moment: { isLast, timeMs }, state }: Snapshot): Capture {
+    const mark = this.saveMarkOf(this.session.standIns.nextMark(), isClean)
+    this.unconfirmed = [...this.unconfirmed.slice(1 - MAX_UNCONFIRMED), { holdings, mark }]
+    return {
+      state: json === undefined ? state : JSON.parse(json),
+      json,
+      mark,
+      durable: () => Promise.resolve(),
+      outcomes: this.session.inherited.unsaved,
+      holdings,
+      moment: { isLast, timeMs },
+      isStandIn: true,
+    }
   }
 
   confirmed({ holdings, mark }: CapturedSave): void {
@@ -218,17 +239,23 @@ export class SessionSnapshots {
   }
 
   private marked(state: unknown, json: string | undefined, isClean: boolean): Capture {
+    const { parts, session } = this
+    // Each retry would otherwise add a record to the queue of a journal that hangs.
+    parts.disk.requireNotStuck()
     const writeDeals = this.deals?.beforeMark()
-    const { durable, facts } = beginMark(this.parts, this.session.key, 'managed')
-    const owner = this.parts.serverId
-    const mark = makeSaveMark({
-      kind: 'embedded',
-      owner,
-      session: this.session.id,
-      isClean,
-      checkpoint: facts,
-    })
-    return { state, json, mark, durable: () => durable(writeDeals), outcomes: this.session.inherited.unsaved }
+    const { durable, facts } = beginMark(parts, session.key, 'managed')
+    return {
+      state,
+      json,
+      mark: this.saveMarkOf(facts, isClean),
+      durable: () => session.markWait.until(facts, durable(writeDeals)),
+      outcomes: session.inherited.unsaved,
+    }
+  }
+
+  private saveMarkOf(checkpoint: MarkFacts, isClean: boolean): SaveMark {
+    const { serverId: owner } = this.parts
+    return makeSaveMark({ kind: 'embedded', owner, session: this.session.id, isClean, checkpoint })
   }
 
   private envelope(

@@ -57,6 +57,10 @@ export interface ScheduledSession {
     /** Whether the stored save is known to equal the live state. */
     isSaved(): boolean
   }
+  readonly markWait: {
+    /** What is wrong with the disk, if a save is waiting for it. */
+    readonly problem: string | undefined
+  }
   setOverdue(isOverdue: boolean): void
   readonly failures: {
     /** A save is stored, or the live state has returned to the stored one. */
@@ -228,7 +232,8 @@ export class SaveSchedule {
   }
 
   private problem(): string {
-    return this.failure ? `saving fails with ${String(this.failure.cause)}` : 'the store has not answered'
+    if (this.failure) return `saving fails with ${String(this.failure.cause)}`
+    return this.session.markWait.problem ?? 'the store has not answered'
   }
 
   private cancelReport(): void {

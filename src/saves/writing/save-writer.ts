@@ -7,7 +7,7 @@ import {
 import { pause } from '../../base/util/deadline.js'
 import { changeMarks } from '../../durable/checkpoints/change-marks.js'
 import { scopeOfKey } from '../../durable/checkpoints/scope.js'
-import { commitMark } from '../../items/checkpoints/marking.js'
+import { commitMark, commitWithoutDisk } from '../../items/checkpoints/marking.js'
 import { termsOf } from '../core/game-terms.js'
 import type { FinishedHandover } from '../core/handover.js'
 import { takeOverFactsOf } from '../core/save-envelope.js'
@@ -41,6 +41,8 @@ export interface CapturedSave {
   readonly holdings?: Holdings | undefined
   /** Undefined for the claim of a take-over, which stores the state that it has loaded. */
   readonly moment?: SaveMoment
+  /** Set if the save was made without the journal; see `../session/stand-ins.ts`. */
+  readonly isStandIn?: true
 }
 
 /** The session on whose behalf a writer works. */
@@ -304,7 +306,8 @@ export class SaveWriter {
     const { mark } = save
     const { journal, log, logger } = this.parts
     try {
-      commitMark(this.parts, mark.checkpoint)
+      if (save.isStandIn) commitWithoutDisk(this.parts, mark.checkpoint, mark.isClean)
+      else commitMark(this.parts, mark.checkpoint)
       // Nobody will ask about a clean save, so its scope is among the first that the undo log may forget.
       if (mark.isClean) changeMarks(journal, [log.releasing(mark.checkpoint)])
     } catch (error) {

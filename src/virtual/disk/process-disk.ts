@@ -1,5 +1,12 @@
 import { DiskError, DiskFullError } from '../../base/model/errors.js'
-import type { AppendFile, DirectoryPlace, Disk, DiskLock, ReadFile } from '../../base/ports/environment.js'
+import type {
+  AppendFile,
+  DirectoryPlace,
+  Disk,
+  DiskLock,
+  DiskSpace,
+  ReadFile,
+} from '../../base/ports/environment.js'
 import { hashBytes } from '../../base/util/hash.js'
 import { EventKind } from '../kernel/event.js'
 import type { SimulatedProcess } from '../kernel/process.js'
@@ -73,22 +80,31 @@ export class ProcessDisk implements Disk {
     return this.perform(this.store.profile.writeUs, () => this.store.place)
   }
 
+  space(): Promise<DiskSpace | undefined> {
+    return Promise.resolve(this.store.space)
+  }
+
   syncUs(): number {
     const { syncUs, maxSyncUs } = this.store.profile
-    return this.store.random.delay(syncUs, maxSyncUs)
+    return this.store.random.delay(syncUs, maxSyncUs) + this.store.addedSyncUs
   }
 
   /** Runs `operation` after the disk's time for it; its result or error is an event of the process. */
   perform<T>(durationUs: number, operation: () => T): Promise<T> {
     return new Promise((resolve, reject) => {
       const slowedUs = Math.min(durationUs * this.store.slowdown, Math.max(durationUs, MAX_OPERATION_US))
-      this.process.schedule(slowedUs, EventKind.disk, () => {
+      const finish = () => {
+        if (this.store.isStalled) return this.store.afterStall(begin)
         try {
           resolve(operation())
         } catch (error) {
           reject(error)
         }
-      })
+      }
+      const begin = () => {
+        if (this.process.alive) this.process.schedule(slowedUs, EventKind.disk, finish)
+      }
+      begin()
     })
   }
 }

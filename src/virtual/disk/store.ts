@@ -1,5 +1,5 @@
 import { DirectoryInUseError, DiskFullError, FileNotFoundError } from '../../base/model/errors.js'
-import type { DirectoryPlace } from '../../base/ports/environment.js'
+import type { DirectoryPlace, DiskSpace } from '../../base/ports/environment.js'
 import type { SeededRandom } from '../../base/util/seeded-random.js'
 import type { SimulatedProcess } from '../kernel/process.js'
 import { StoredFile } from './stored-file.js'
@@ -37,7 +37,13 @@ export class StoredDisk {
   readonly #locks = new Map<string, SimulatedProcess>()
   /** The factor by which the disk is slower than normal. */
   slowdown = 1
+  /** Each sync takes this much longer. */
+  addedSyncUs = 0
   full = false
+  /** What the disk reports of its space. It has no bearing on `full`. */
+  space: DiskSpace | undefined
+  /** The operations that a stall holds up. Undefined unless the disk has stalled. */
+  #stalled: (() => void)[] | undefined
   /** So many of the next writes fail with an input/output error. */
   failWrites = 0
   /** The appends to all files so far. */
@@ -48,6 +54,33 @@ export class StoredDisk {
     readonly random: SeededRandom,
     readonly place: DirectoryPlace,
   ) {}
+
+  get isStalled(): boolean {
+    return this.#stalled !== undefined
+  }
+
+  /** Lets no operation finish until `resume`. */
+  stall(): void {
+    this.#stalled ??= []
+  }
+
+  afterStall(operation: () => void): void {
+    this.#stalled!.push(operation)
+  }
+
+  resume(): void {
+    const stalled = this.#stalled ?? []
+    this.#stalled = undefined
+    for (const operation of stalled) operation()
+  }
+
+  /** Ends a lack of space, a stall and slow syncs. */
+  cure(): void {
+    this.full = false
+    this.space = undefined
+    this.addedSyncUs = 0
+    this.resume()
+  }
 
   makeDirectory(path: string): void {
     for (let at = normal(path); at !== '' && at !== '/'; at = parentOf(at)) this.#directories.add(at)

@@ -54,6 +54,8 @@ t.test('a window equals a fresh listing through moves, grants, a split and a ret
   await play(3)
   for (const server of ['a', 'c']) mesh.cut('b', server)
   await play(3)
+  // The failure detector needs longer than that play.
+  await mesh.pass(10_000)
   t.ok(hasLocked())
   mesh.heal()
   await play(3)

@@ -4,6 +4,7 @@ import type { Partition } from '../../../state/partition/partition.js'
 import { CHUNK_ROWS } from '../../../state/table/chunks.js'
 import { Float64Column } from '../../../state/table/column.js'
 import { ItemState } from './item-state.js'
+import { LateDonors } from './late-donors.js'
 
 /** Items visited per tick to refill reserves and drop idle state. This bounds background traffic and tick time. */
 const SWEEP_PER_TICK = 512
@@ -28,6 +29,7 @@ export class ActiveItems {
   /** The entries with a nonzero amount in `taken`, each listed once. `coming` fills while `due` is drained. */
   private coming: EntryRow[] = []
   private due: EntryRow[] = []
+  private readonly lateDonors = new LateDonors()
   private sweep: IterableIterator<[EntryRow, ItemState]> | undefined
 
   constructor(private readonly partition: Partition) {}
@@ -58,7 +60,7 @@ export class ActiveItems {
   of(entry: EntryRow, nowMs: number): ItemState {
     let state = this.states.get(entry)
     if (!state) {
-      state = new ItemState(this.partition, entry, nowMs)
+      state = new ItemState(this.partition, entry, this.lateDonors, nowMs)
       this.states.set(entry, state)
     }
     return state

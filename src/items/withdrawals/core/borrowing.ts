@@ -7,6 +7,7 @@ import type { Partition } from '../../../state/partition/partition.js'
 import { DEFERRED_MS } from './deferred-asks.js'
 import type { BorrowAnswer, BorrowAsk, EffectQueue, ItemPlace } from './effects.js'
 import { grantedInAll, shownHere } from './granted-in-all.js'
+import type { LateDonors } from './late-donors.js'
 import type { Reachable } from './settlement-conditions.js'
 import { NOTHING_UNSAVED, type Unsaved } from './withheld-rights.js'
 
@@ -41,6 +42,7 @@ export class Borrowing {
     private readonly entry: EntryRow,
     private readonly place: ItemPlace,
     private readonly purpose: BorrowAsk['purpose'],
+    private readonly late: LateDonors,
   ) {}
 
   get isIdle(): boolean {
@@ -70,7 +72,7 @@ export class Borrowing {
     let missing = subtractQuantities(need, this.underWay(nowMs))
     if (missing <= 0) return
     const isAwaited = claimant.isAwaited === true
-    for (const [donor, held] of this.donors(reachable, isAwaited)) {
+    for (const [donor, held] of this.donors(reachable, isAwaited, nowMs)) {
       const amount = lesser(held, missing)
       const known = this.knownOf(donor)
       const before = this.grantedBy(donor, known)
@@ -106,7 +108,10 @@ export class Borrowing {
   expire(nowMs: number): void {
     if (this.isIdle) return
     for (const [donor, { known, target, untilMs }] of this.asked) {
-      if (untilMs <= nowMs || this.grantedBy(donor, known) >= target) this.asked.delete(donor)
+      if (this.grantedBy(donor, known) >= target) this.late.granted(donor)
+      else if (untilMs <= nowMs) this.late.timedOut(donor, untilMs)
+      else continue
+      this.asked.delete(donor)
     }
     for (const [donor, { untilMs }] of this.paused) {
       if (untilMs <= nowMs) this.paused.delete(donor)
@@ -125,7 +130,7 @@ export class Borrowing {
     return sum
   }
 
-  private donors(reachable: Reachable, isAwaited: boolean): [ReplicaId, Quantity][] {
+  private donors(reachable: Reachable, isAwaited: boolean, nowMs: number): [ReplicaId, Quantity][] {
     const self = this.partition.ownReplica.replica
     const donors = [...this.partition.rightsOf(this.entry)].filter(
       ([replica, held]) =>
@@ -135,7 +140,11 @@ export class Borrowing {
         !this.asked.has(replica) &&
         !this.isPaused(replica, isAwaited),
     )
-    return donors.sort(([, left], [, right]) => (left > right ? -1 : left < right ? 1 : 0))
+    const lateness = (donor: ReplicaId) => Number(this.late.has(donor, nowMs))
+    return donors.sort(
+      ([one, left], [other, right]) =>
+        lateness(one) - lateness(other) || (left > right ? -1 : left < right ? 1 : 0),
+    )
   }
 
   /** A waiting call ranks above the pollers that were refused, and a refusal is void once a save has let the donor grant after all. */

@@ -3,6 +3,7 @@ import type { Partition } from '../../../state/partition/partition.js'
 import { Borrowing } from './borrowing.js'
 import { Demand } from './demand.js'
 import type { BorrowAsk, ItemPlace } from './effects.js'
+import type { LateDonors } from './late-donors.js'
 import type { PollerQueue } from './poller-queue.js'
 
 /** The volatile settlement state of one item. None of it needs to survive a crash. */
@@ -25,6 +26,7 @@ export class ItemState {
   constructor(
     private readonly partition: Partition,
     private readonly entry: EntryRow,
+    private readonly lateDonors: LateDonors,
     nowMs: number,
   ) {
     this.demand = new Demand(nowMs)
@@ -36,7 +38,7 @@ export class ItemState {
   }
 
   borrowing(purpose: BorrowAsk['purpose']): Borrowing {
-    this[purpose] ??= new Borrowing(this.partition, this.entry, this.place, purpose)
+    this[purpose] ??= new Borrowing(this.partition, this.entry, this.place, purpose, this.lateDonors)
     return this[purpose]
   }
 

@@ -155,7 +155,7 @@ t.test(
   },
 )
 
-t.test('requests expire and are made again; a poor donor is left for the next', async (t) => {
+t.test('a donor that lets a request expire is asked last; a poor donor is left for the next', async (t) => {
   const [a, b, c] = [new Server('a'), new Server('b').deposit(5), new Server('c').deposit(4)]
   a.hear(b, c).reach(b, c)
   a.withdraw(4, 'id-1')
@@ -167,9 +167,9 @@ t.test('requests expire and are made again; a poor donor is left for the next', 
   )
   a.settlement.tick(NOW + BORROW_TIMEOUT_MS)
   const again = NOW + BORROW_TIMEOUT_MS
-  t.same(asks(a.run(again)), [['b@1', 4, 'debt']])
-  a.settlement.borrowAnswered(b.replica, { ...PLACE, purpose: 'debt', total: 1 }, again)
   t.same(asks(a.run(again)), [['c@1', 4, 'debt']])
+  a.settlement.borrowAnswered(c.replica, { ...PLACE, purpose: 'debt', total: 1 }, again)
+  t.same(asks(a.run(again)), [['b@1', 4, 'debt']])
 })
 
 t.test('an answer that its grant has overtaken is no refusal of the next request', async (t) => {

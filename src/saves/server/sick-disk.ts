@@ -1,0 +1,74 @@
+import { ScopeClosedError } from '../../base/model/errors.js'
+import type { SaveParts } from '../save-parts.js'
+import type { SessionDriver } from '../session/session-driver.js'
+import type { SessionRegistry } from './session-registry.js'
+
+/** A player who cannot be saved stays this long on a server that has stepped aside, in case its disk returns at once. */
+const UNSAVED_STAY_MS = 2_000
+
+/**
+ * Decides what a disk that cannot be written means for the sessions of a server. Those without an unsaved move store *stand-ins*,
+ * which need no journal. A player who cannot must not play on beside them, because whatever he hands to a friend who is being saved
+ * would exist twice once another server has taken his older save over.
+ */
+export class SickDisk {
+  /** Whether the disk hangs on a server that has not stepped aside, and every player there can store stand-ins. */
+  private canSaveAll = false
+
+  constructor(
+    private readonly parts: Pick<SaveParts, 'disk' | 'logger' | 'outlastsDisk'>,
+    private readonly sessions: SessionRegistry,
+  ) {
+    if (parts.outlastsDisk) parts.disk.afterEachLook(() => this.look())
+  }
+
+  get needsStandIns(): boolean {
+    const { health } = this.parts.disk
+    return health.isStuck || (this.canSaveAll && health.condition === 'hung')
+  }
+
+  private look(): void {
+    const { asideMs, condition, isStuck } = this.parts.disk.health
+    // A stall that other servers may share ends no session, so nobody is saved ahead of a player who has to wait.
+    this.canSaveAll = !isStuck && condition === 'hung' && this.unsaveable().length === 0
+    if (!isStuck || asideMs <= UNSAVED_STAY_MS) return
+    for (const session of this.unsaveable()) {
+      if (session.isOpen && !session.options.onSaveFailed && !session.isLent) this.sendAway(session)
+      else if (session.state === 'closing' && session.isWanted) this.giveUp(session)
+    }
+  }
+
+  /** A save without take-over cannot be loaded elsewhere before this disk works, so its session loses nothing by waiting. */
+  private unsaveable(): SessionDriver[] {
+    return [...this.sessions.all.values()].filter(
+      ({ isOpen, policy, standIns, state }) =>
+        policy.allowsTakeOver && (isOpen || state === 'closing') && !standIns.arePossible,
+    )
+  }
+
+  /** The last save stays in memory, and is still stored if the disk returns before the player logs in elsewhere. */
+  private sendAway(session: SessionDriver): void {
+    const reason = this.reasonFor(session)
+    this.parts.logger.warn({ scope: session.key }, reason.message)
+    void session.closeUnattended(reason)
+  }
+
+  private giveUp(session: SessionDriver): void {
+    const reason = this.reasonFor(session)
+    this.parts.logger.warn(
+      { scope: session.key },
+      `${session.key} goes on from an earlier save on another server, because ${this.parts.disk.problem}`,
+    )
+    session.reportOutflow('the disk has kept a last save from being stored')
+    session.schedule.gaveUp(reason)
+    session.end(reason)
+  }
+
+  private reasonFor({ key }: SessionDriver): ScopeClosedError {
+    const { disk } = this.parts
+    return new ScopeClosedError(
+      `the save session of ${key} has ended: it cannot be saved, because ${disk.problem}. Log in on another server`,
+      { cause: disk.error() },
+    )
+  }
+}
