@@ -8,7 +8,7 @@ import type { Share, Tally } from './week/tally.js'
 type Figures = ReturnType<typeof figuresOf>
 
 /**
- * What thirty roaming players notice while servers stop, crash and are cut off, with keepers, members and take-over and
+ * What thirty roaming players notice while servers stop, crash, are cut off and have sick disks, with keepers, members and take-over and
  * without them. It runs in virtual time, so its figures depend on the seeds and not on the machine.
  *
  * Each player changes among five servers about every 30 seconds, and uses a vault, a guild's chest or a shop every three. A refused
@@ -16,7 +16,7 @@ type Figures = ReturnType<typeof figuresOf>
  * minutes, a repair, and a count of every item. The store answers at once. The dormant rows first let 20,000 vaults of 15 kinds fall
  * asleep, and each visit then uses one of them.
  *
- * The options are two keepers, `beats`, `preloadOnTake` and `withholdUnsaved` as in `startServer`,
+ * The options are two keepers, `beats`, `preloadOnTake`, `withholdUnsaved` and `outlastDisk` as in `startServer`,
  * the take-over of `PLAYER_OPTIONS`, and `role: 'member'` for the three servers that go in `three_off` and
  * `matches_end`. With them, the match servers depart, and the two servers of `containers_lost` are disposable; nobody intervenes there for
  * four minutes. In `rolling_restart` each server is off for 20 seconds, and the next stops as soon as it is ready.

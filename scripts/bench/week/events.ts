@@ -4,6 +4,8 @@ const NIGHT_MS = 120_000
 const MATCHES = ['match1', 'match2', 'match3']
 const GAMELESS = ['k1', 'k2']
 const RETIRE_AFTER_MS = 10_000
+/** The time from low space to none. */
+const WARNING_MS = 15_000
 const CONTAINERS = ['s4', 's5']
 const MINORITY = ['s4', 's5']
 
@@ -66,6 +68,19 @@ export const EVENTS: Readonly<Record<string, WeekEvent>> = {
       await servers.mesh.pass(NIGHT_MS)
     },
   },
+  keeper_disk_full: { happen: (servers) => sickKeeper(servers, (mesh) => mesh.fillDisk('s1')) },
+  keeper_disk_hung: { happen: (servers) => sickKeeper(servers, (mesh) => mesh.stallDisk('s1')) },
+  keeper_disk_slow: {
+    happen: (servers) => sickKeeper(servers, (mesh) => mesh.stallDisk('s1', { syncMs: 2_000 })),
+  },
+  keeper_disk_fills: {
+    async happen(servers) {
+      servers.mesh.fillDisk('s1', { freeBytes: 50e6 })
+      await servers.mesh.pass(WARNING_MS)
+      servers.mesh.fillDisk('s1')
+      await servers.mesh.pass(NIGHT_MS - WARNING_MS)
+    },
+  },
   gameless_keeper_crash: {
     permanent: [...PERMANENT, ...GAMELESS],
     gameless: GAMELESS,
@@ -103,6 +118,11 @@ async function night(servers: Servers, names: readonly string[]): Promise<void> 
     await servers.mesh.pass(5_000)
   }
   await servers.mesh.pass(NIGHT_MS)
+}
+
+async function sickKeeper({ mesh }: Servers, strike: (mesh: Servers['mesh']) => void): Promise<void> {
+  strike(mesh)
+  await mesh.pass(NIGHT_MS)
 }
 
 async function split(servers: Servers): Promise<void> {

@@ -67,7 +67,7 @@ export class Player {
     const { visit } = this
     if (visit?.isBusy || nowMs < this.nextMs) return
     if (!visit?.session) {
-      if (isOpen && game.servers.up.size > 0) await this.logIn()
+      if (isOpen && game.servers.ready.length > 0) await this.logIn()
     } else if (!isOpen || nowMs >= visit.untilMs || visit.session.signal.aborted) {
       this.leave(0)
       // The last save fails on a server that is cut off from the store, which the next login then shows.
@@ -87,7 +87,7 @@ export class Player {
 
   private async logIn(): Promise<void> {
     const { game, hasOldVaults, nowMs: startMs, tally } = this.stage
-    const [server, node] = this.random.pick([...game.servers.up])
+    const [server, node] = this.random.pick(game.servers.ready)
     const hasStore = !game.servers.cutFromStore.has(server)
     // Among old vaults, each visit stands for an owner who returns after a long time.
     const vault = hasOldVaults

@@ -80,9 +80,9 @@ async function play(stage: Stage, seed: number, over: AbortSignal): Promise<void
 
 /** A lock stands for all that needs the Raft group: capacities, anchors, invitations and retirements. */
 async function tryLock({ game, nowMs, tally }: Stage, random: SeededRandom): Promise<void> {
-  const { up } = game.servers
-  if (up.size === 0) return
-  const [server, node] = random.pick([...up])
+  const { ready, up } = game.servers
+  if (ready.length === 0) return
+  const [server, node] = random.pick(ready)
   const isGiven = await node.locks.executeAtomic(`at-${nowMs}`, () => true).catch(refused)
   if (up.get(server) === node) tally.locks.note(!isGiven)
 }

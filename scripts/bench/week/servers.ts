@@ -1,4 +1,5 @@
 import type { Logger, MeshNode } from '../../../src/index.js'
+import { coreOf } from '../../../src/node/internals.js'
 import { TestMesh } from '../../../src/testing.js'
 
 export const PERMANENT = ['s1', 's2', 's3', 's4', 's5']
@@ -52,6 +53,14 @@ export class Servers {
     return node
   }
 
+  /** The servers to which a proxy sends players, if it asks them whether their disks let them be ready. */
+  get ready(): [string, MeshNode][] {
+    return [...this.up].filter(([, node]) => {
+      const { condition, hangsAlone, isAside, isLow } = coreOf(node).disk.health
+      return !(condition === 'full' || hangsAlone || isAside || isLow)
+    })
+  }
+
   async start(name: string): Promise<void> {
     const { gameless, members, permanent, preloadHalf = false, preloadOnTake = true } = this.layout
     const peers = permanent.filter((other) => other !== name).map((other) => `ws://${other}:${PORT}`)
@@ -59,7 +68,13 @@ export class Servers {
       listen: { host: name, port: PORT },
       logger: SILENT,
       ...(this.away.delete(name) && { peers }),
-      ...(this.hasOptions && { beats: true, preloadHalf, preloadOnTake, withholdUnsaved: true }),
+      ...(this.hasOptions && {
+        beats: true,
+        preloadHalf,
+        outlastDisk: true,
+        preloadOnTake,
+        withholdUnsaved: true,
+      }),
       ...(this.hasOptions && (gameless ?? KEEPERS).includes(name) && { keeper: true }),
       ...(this.hasOptions && members.includes(name) && { role: 'member' }),
       ...(this.isDisposable(name) && { disposable: true }),

@@ -19,8 +19,11 @@ export type GameFault =
   | 'logout'
   | 'switch'
   | 'second login'
+  | 'full disk'
+  | 'stalled disk'
 
-export const GAME_FAULTS: readonly GameFault[] = [
+/** The faults of a test that names none, before `defaults: '0.10'`. */
+export const FORMER_GAME_FAULTS: readonly GameFault[] = [
   'crash',
   'power cut',
   'restart',
@@ -32,6 +35,8 @@ export const GAME_FAULTS: readonly GameFault[] = [
   'switch',
   'second login',
 ]
+
+export const GAME_FAULTS: readonly GameFault[] = [...FORMER_GAME_FAULTS, 'full disk', 'stalled disk']
 
 /** One run of one server. */
 export interface GameHost<Player, Chunk, Shared> {

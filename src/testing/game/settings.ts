@@ -4,7 +4,7 @@ import { hasDefault } from '../../server/defaults.js'
 import { checkDescription, type SaveDescription } from '../../server/description.js'
 import type { ServerOptions } from '../../server/settings.js'
 import type { TestServerOptions } from '../test-mesh.js'
-import { GAME_FAULTS, type GameTest } from './definition.js'
+import { FORMER_GAME_FAULTS, GAME_FAULTS, type GameTest } from './definition.js'
 
 export type AnyGameTest = GameTest<unknown, unknown, unknown, unknown>
 
@@ -86,17 +86,14 @@ export function settingsOf(test: AnyGameTest): GameTestSettings {
     onProgress: true,
     signal: true,
   })
-  const {
-    actions,
-    builds = test.game ? [test.game] : [],
-    faults = GAME_FAULTS,
-    players = ['ann', 'bob', 'cat', 'dan'],
-  } = test
+  const { actions, builds = test.game ? [test.game] : [], players = ['ann', 'bob', 'cat', 'dan'] } = test
   if (!Array.isArray(builds) || builds.length === 0 || (test.game && test.builds))
     refuse('give either game, with the options of startServer, or builds, with a list of them')
   const calls = Object.values(actions ?? {})
   if (calls.length === 0 || calls.some((call) => typeof call !== 'function'))
     refuse('actions must name at least one function, as in { deposit: ({ me }) => … }')
+  const { faults = hasDefault(builds.at(-1)?.defaults, 'outlastsDisk') ? GAME_FAULTS : FORMER_GAME_FAULTS } =
+    test
   if (!Array.isArray(faults) || !faults.every((fault) => GAME_FAULTS.includes(fault)))
     refuse(`faults must be a list of some of these: ${GAME_FAULTS.join(', ')}`)
   if (!Array.isArray(players) || players.length === 0 || players.some((name) => typeof name !== 'string'))
