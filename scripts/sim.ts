@@ -35,6 +35,7 @@ import { KEEPER_VARIANTS } from '../simulation/run/with-keepers.js'
 import { PACK_VARIANTS } from '../simulation/run/with-packs.js'
 import { withoutRationing } from '../simulation/run/with-rationing.js'
 import { withoutRounds } from '../simulation/run/with-rounds.js'
+import { withoutSickDisks } from '../simulation/run/with-sick-disks.js'
 import { noWithdrawals } from '../simulation/run/withdrawal-book.js'
 import { WORKLOADS } from '../simulation/workloads/all.js'
 import { SeededRandom } from '../src/base/util/seeded-random.js'
@@ -267,7 +268,7 @@ function seedCount(): number | undefined {
 }
 
 function requireKnown(workload: string): void {
-  if (!known.includes(withoutBeats(withoutRationing(withoutRounds(workload)))))
+  if (!known.includes(withoutBeats(withoutRationing(withoutRounds(withoutSickDisks(workload))))))
     usage(
       `unknown workload ${workload}; known: ${known.join(', ')}, each also with any of +beats, +rationing and +rounds, in that order`,
     )

@@ -15,7 +15,7 @@ export const COVERING = wordsOf(`
   older-releases+beats:1 deals:28 cheats:4 storage-mod:20 chests+rationing:2 factory:6
   mixed+keepers:1 withdrawals+keepers:1 chests+keepers:1 containers+keepers:1 transfers+keepers:1
   renames+keepers:1 freeing+keepers:1 claimed-saves+keepers:1 requests+keepers:1 membership+keepers:1
-  crossings+keepers:1 mixed+rounds:6 take-overs+keepers+beats+rounds:2
+  crossings+keepers:1 mixed+rounds:6 take-overs+keepers+beats+rounds:2 deals+sick:3
 `)
 
 /** Fresh seeds draw from every workload. */
@@ -27,6 +27,7 @@ export const FRESH = wordsOf(`
   transfers+rationing:2 crossings+rationing:2 withdrawals+rationing:2 requests+rationing:2 cheats+rationing:3
   mixed+rounds:8 take-overs+keepers+beats+rounds:4 withdrawals+rounds:3 factory+rounds:2
   lost-disk-hunt+rounds:2 membership+rounds:2 backups+rounds:2 disposables+rounds:2
+  deals+sick:6 cheats+sick:6 fair+sick:4 take-overs+keepers+sick:4 backups+sick:2 mixed+keepers+sick:4
   factory:6 distant:4 others:2
 `)
 

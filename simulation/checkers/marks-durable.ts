@@ -18,15 +18,20 @@ export function marksDurable(run: Run): Checker {
   run.onRunning(({ number }, node) => nodes.set(number, inspect(node)))
   run.probes.on('markBegun', ({ mark, position }, server) => {
     const node = nodes.get(server)!
-    marks.set(mark, () => node.durablePosition >= position)
+    marks.set(withoutAlias(mark), () => node.durablePosition >= position)
   })
   return { invariants: ['U7'] }
+}
+
+/** The marks of stand-ins differ from their checkpoint's in the last four digits of its random bytes. */
+function withoutAlias(mark: string): string {
+  return mark.replace(/^((?:[^:]+:){3}.{8}).{4}/u, '$1')
 }
 
 /** Called when a game is asked to store a save with this mark. */
 export function requireDurableMark(run: Run, server: number, text: string): void {
   const { checkpoint, owner } = parseSaveMark(text)!
   run.checked('U7')
-  if (marksOf.get(run)!.get(checkpoint.text)?.() === false)
+  if (marksOf.get(run)!.get(withoutAlias(checkpoint.text))?.() === false)
     run.fail('U7', `a save is stored before the journal of ${owner} holds its mark`, server)
 }

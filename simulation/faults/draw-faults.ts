@@ -1,7 +1,7 @@
 import type { SeededRandom } from '../../src/base/util/seeded-random.js'
 import type { Fault, FaultKind, StoreTrouble } from './fault.js'
 
-type ServerFaultKind = Exclude<FaultKind, StoreTrouble['kind'] | 'ambush'>
+type ServerFaultKind = Exclude<FaultKind, StoreTrouble['kind'] | 'ambush' | 'sick-disk'>
 
 /** Expected number of faults of each kind per server and virtual minute. */
 export type FaultRates = Readonly<Record<ServerFaultKind, number>>

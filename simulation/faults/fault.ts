@@ -56,11 +56,20 @@ export type Fault = At &
         readonly forMs: number
       }
     | { readonly kind: 'wipe'; readonly server: number; readonly forMs: number }
+    | SickDisk
     | StoreTrouble
     | Ambush
   )
 
 export type FaultKind = Fault['kind']
+
+/** Only the runs with `outlastDisk` have these faults. A low disk merely reports that it has little space. */
+export interface SickDisk {
+  readonly kind: 'sick-disk'
+  readonly server: number
+  readonly illness: 'full' | 'hung' | 'low' | 'slow'
+  readonly forMs: number
+}
 
 /** What happens to the store that servers share. */
 export interface StoreTrouble {

@@ -35,6 +35,8 @@ export interface StoreTarget {
 }
 
 const US = 1000
+const SICK_SYNC_US = 1_500_000
+const LOW_SPACE = { freeBytes: 1e6, totalBytes: 1e10 } as const
 /** A struck disk is this many times slower. With a loss of power to follow, it stays so for `LAG_MS`. */
 const SLOWDOWN = 1_000
 const LAG_MS = 150
@@ -82,7 +84,7 @@ export class FaultInjector {
     for (const one of servers) {
       const server = this.#server(one)
       server.machine.disk.slowdown = 1
-      server.machine.disk.full = false
+      server.machine.disk.cure()
       server.machine.disk.failWrites = 0
       server.heldDown = false
       server.machine.process?.unblock()
@@ -147,6 +149,16 @@ export class FaultInjector {
         this.target.faultHappened(fault.kind)
         this.#disk(fault.server, fault.forMs, 'disk full', (disk, on) => {
           disk.full = on
+        })
+        break
+      case 'sick-disk':
+        this.target.faultHappened(fault.kind)
+        this.#disk(fault.server, fault.forMs, `disk ${fault.illness}`, (disk, on) => {
+          if (!on) disk.cure()
+          else if (fault.illness === 'hung') disk.stall()
+          else if (fault.illness === 'slow') disk.addedSyncUs = SICK_SYNC_US
+          else if (fault.illness === 'low') disk.space = LOW_SPACE
+          else disk.full = true
         })
         break
       case 'disk-error':

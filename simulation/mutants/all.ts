@@ -32,6 +32,7 @@ import { retryMutants } from './retries.js'
 import { rollbackMutants } from './rollbacks.js'
 import { saveMutants } from './saves.js'
 import { shareMutants } from './shares.js'
+import { sickDiskMutants } from './sick-disks.js'
 import { snapshotMutants } from './snapshots.js'
 import { stoppedMemberMutants } from './stopped-members.js'
 import { storageModMutants } from './storage-mod.js'
@@ -83,6 +84,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...backupMutants,
   ...dealMutants,
   ...shareMutants,
+  ...sickDiskMutants,
   ...storageModMutants,
   ...rationingMutants,
   ...worldMutants,

@@ -7,6 +7,7 @@ import { WITH_BEATS } from './with-beats.js'
 import { KEEPER_VARIANTS } from './with-keepers.js'
 import { WITH_RATIONING } from './with-rationing.js'
 import { WITH_ROUNDS } from './with-rounds.js'
+import { WITH_SICK_DISKS } from './with-sick-disks.js'
 
 /** Runs spent on finding a shorter list of faults. */
 const MAX_TRIES = 150
@@ -58,7 +59,8 @@ export function pageOf(result: RunResult): string {
         (options.variant ? `+${options.variant}` : '') +
         (options.beats ? WITH_BEATS : '') +
         (options.rationingServers && options.workload !== 'factory' ? WITH_RATIONING : '') +
-        (options.rounds ? WITH_ROUNDS : ''),
+        (options.rounds ? WITH_ROUNDS : '') +
+        (options.hasSickDisks ? WITH_SICK_DISKS : ''),
       'trace hash': traceHash,
       servers: String(options.names.length),
       operations: String(result.operations),

@@ -43,6 +43,7 @@ export function nodeOptions(run: Run, server: number, generation: number): MeshN
     ...(['cheats', 'deals', 'factory'].includes(options.workload) && ofGameServer(run, server)),
     ...(run.rationing.has(server) && { rationScarceItems: true }),
     ...(options.rounds?.servers.includes(server) && { rounds: true, spareKeepers: true }),
+    ...(options.hasSickDisks && { outlastDisk: true }),
     ...options.node,
     resolver: RESOLVERS[options.resolvers[server]!],
   }

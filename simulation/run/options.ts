@@ -19,6 +19,7 @@ import { withMembers } from './with-members.js'
 import { PACK_VARIANTS, withPacks } from './with-packs.js'
 import { WITH_RATIONING, withoutRationing, withRationing } from './with-rationing.js'
 import { WITH_ROUNDS, withoutRounds, withRounds } from './with-rounds.js'
+import { WITH_SICK_DISKS, withoutSickDisks, withSickDisks } from './with-sick-disks.js'
 import { drawCore, WORKLOAD_SHAPES } from './workload-shapes.js'
 
 export type DurabilityChoice = 'sync' | 'group' | 'memory'
@@ -113,6 +114,8 @@ export interface RunOptions {
   readonly ledgers: readonly boolean[]
   /** The servers that run with `beats` and `preloadOnTake`, and their `Tuning.busyMoves`. Those with odd numbers also have `preloadHalf`. */
   readonly beats?: { readonly servers: readonly number[]; readonly busyMoves: number }
+  /** Whether the servers run with `outlastDisk`, and meet the faults that it is for. */
+  readonly hasSickDisks?: true
   /** The servers that run with `rounds` and `spareKeepers`. */
   readonly rounds?: { readonly servers: readonly number[]; readonly tuning: RoundTuning }
   /** The servers that run with `batchContainers`. */
@@ -140,6 +143,11 @@ export interface RunOptions {
 const MAX_SERVERS = 20 // The overlay above 16 is exercised too, but rarely, since it costs.
 
 export function drawRunOptions(seed: number, workload: string): RunOptions {
+  if (workload.endsWith(WITH_SICK_DISKS))
+    return withSickDisks(
+      drawRunOptions(seed, withoutSickDisks(workload)),
+      new SeededRandom(seed).fork('sick'),
+    )
   if (workload.endsWith(WITH_ROUNDS))
     return withRounds(drawRunOptions(seed, withoutRounds(workload)), new SeededRandom(seed).fork('rounds'))
   if (workload.endsWith(WITH_RATIONING))

@@ -248,7 +248,10 @@ export class ClaimingVisit implements AttendedSession {
   /** Anything may happen to a visit that has lost its claim. */
   private refused({ code, message }: NonNullable<Result['error']>): void {
     const isLockedOut = code === 'SAVE_OWNER_UNAVAILABLE' && message.includes('down or cut off')
-    const isPassing = code === 'SCOPE_CLOSED' || (code === 'SAVE_OWNER_UNAVAILABLE' && !isLockedOut)
+    // A server that has stepped aside refuses logins, and nothing of a session that it has opened.
+    const isTurnedAway = code === 'OVERLOADED' && this.run.options.hasSickDisks === true && !this.live
+    const isPassing =
+      code === 'SCOPE_CLOSED' || isTurnedAway || (code === 'SAVE_OWNER_UNAVAILABLE' && !isLockedOut)
     if (this.store.row === this.stored && !isPassing) this.fail(isLockedOut ? 'U4' : 'U2', message)
     this.phase = 'ended'
   }

@@ -13,6 +13,7 @@ import { claimLosses } from './desk.js'
 import { attemptHeist, restartAlone } from './heist.js'
 import { overlapCuts } from './overlapping-cuts.js'
 import { takeReleaseBack } from './rolling-update.js'
+import { outlastSickDisk } from './sick-server.js'
 import { strayOntoCopy } from './stray-server.js'
 import { Town } from './town.js'
 
@@ -79,6 +80,7 @@ async function afterStorm(run: Run, town: Town, random: SeededRandom): Promise<v
     ? [attemptHeist, takeReleaseBack, restartAlone]
     : [overlapCuts, claimLosses, restoreBuilder, strayOntoCopy])
     await scene(run, town, random)
+  if (run.options.hasSickDisks) await outlastSickDisk(run, town, random)
   town.populate()
   await settle()
   await closeAll()
