@@ -1,17 +1,19 @@
 import { log } from 'node:console'
 import { type ItemCounts, startServer } from 'silo-mesh/server'
 
-// Describe a player once. Without further settings, the server runs alone and keeps everything in ./data.
-await using server = await startServer({
-  defaults: '0.10',
-  player: {
-    create: () => ({ level: 1, bag: { 'minecraft:diamond': 64 } as ItemCounts }),
-    inventory: (hero) => hero.bag,
-  },
-})
+const player = {
+  create: () => ({ bag: { 'minecraft:diamond': 64 } }),
+  inventory: (hero: { bag: ItemCounts }) => hero.bag,
+}
+const secret = Buffer.alloc(32, 'only for this demo')
+const game = { defaults: '0.10', clusterId: 'demo', secret, player, logger: false } as const
 
-// A login loads the player's save. Each move changes the bag and the vault together.
-const { state: steve, session } = await server.logIn('steve')
-const vault = session.storage('vault:steve')
-log('inserted:', vault.insert('diamond', 24).amount, steve.bag)
-log('taken:', (await vault.take('diamond', 64)).amount, steve.bag)
+// Two servers, which would normally be two processes. They keep everything in ./data.
+await using lobby = await startServer({ ...game, serverId: 'lobby', listen: { host: '127.0.0.1', port: 0 } })
+await using mine = await startServer({ ...game, serverId: 'mine', peers: [lobby.node.address] })
+
+// Each move changes a player's bag and the guild's bank together.
+const [steve, alex] = [await lobby.logIn('steve'), await mine.logIn('alex')]
+await steve.session.storage('guild').insert('diamond', 8).reached('QUORUM')
+const { amount } = await alex.session.storage('guild').take('diamond', 64)
+log('alex has taken', amount) // alex has taken 8n

@@ -38,7 +38,7 @@ const { state: hero, session } = await server
     throw error
   })
 
-const { stored, taken } = await visitVault(session, id)
+const { stored, taken } = await visitVault(session, `vault:${id}`)
 log('stored', stored.amount, 'taken', taken.amount)
 
 // `get` reads this server's copy, whereas even a repeated `create` needs a majority of the Raft group.

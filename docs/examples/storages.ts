@@ -1,8 +1,8 @@
 // The recipes of docs/guide/recipes.md for a vault, a chest and a shop.
 import type { SaveSession } from 'silo-mesh/server'
 
-export async function visitVault(session: SaveSession, id: string) {
-  const vault = session.storage(`vault:${id}`)
+export async function visitVault(session: SaveSession, vaultId: string) {
+  const vault = session.storage(vaultId) // Any name, such as 'guild:miners'.
   const stored = vault.insert('emerald', 64) // What the player has and what fits, within the tick.
   const taken = await vault.take('emerald', 4) // What there is and what fits.
 

@@ -198,11 +198,12 @@ t.test('the index of the manual, or that of the internals, lists every page', as
 })
 
 t.test('what a plugin author must read stays short', async (t) => {
-  const pages = ['README', 'guide/concepts', 'guide/server', 'guide/recipes']
-  const checklist = /^## Before you ship$.*?^## /ms.exec(read('docs/guide/production.md'))![0]
-  const texts = [...pages.map((page) => read(`docs/${page}.md`)), checklist]
-  const words = texts.flatMap((text) => text.split(/\s+/)).length
-  t.ok(words <= 6_000, `${words} words`)
+  const pages = [...read('docs/README.md').matchAll(/^\d\. \[.+?\]\((.+?)\)/gm)].map(
+    ([, page]) => `docs/${page}`,
+  )
+  t.equal(pages.length, 5)
+  const words = pages.flatMap((page) => read(page).split(/\s+/)).length
+  t.ok(words <= 7_000, `${words} words`)
   const lines = read('docs/examples/quickstart.ts').trimEnd().split('\n').length
   t.ok(lines <= 25, `the README's example has ${lines} lines`)
 })

@@ -150,10 +150,7 @@ const EXPECTED: Readonly<Record<string, readonly RegExp[]>> = {
   // test/node/config/backend-settings.test.ts runs it on a Redis.
   'provider-redis.ts': [],
   'provider.ts': [/^sold: sword$/m, /^sold: shield$/m, /^sales: 3n$/m, /^diamonds: 100n$/m],
-  'quickstart.ts': [
-    /^inserted: 24n \{ 'minecraft:diamond': 40 \}$/m,
-    /^taken: 24n \{ 'minecraft:diamond': 64 \}$/m,
-  ],
+  'quickstart.ts': [/^alex has taken 8n$/m],
   'recipes.ts': [
     /^stored 64n taken 4n$/m,
     /^moved 40: as asked$/m,
@@ -297,16 +294,14 @@ t.test('the examples do what they say', async (t) => {
 
 t.test('every example of startServer has the better defaults', async (t) => {
   const read = (name: string) => readFileSync(join(EXAMPLES, name), 'utf8')
-  for (const [name, next] of matchesIn(readdirSync(EXAMPLES), read, /startServer\(.*\n(.*)/g))
-    t.equal(next.trim(), "defaults: '0.10',", name)
+  for (const [name, options] of matchesIn(readdirSync(EXAMPLES), read, /startServer\((.*\n.*)/g))
+    t.match(options.includes('...game') ? read(name) : options, "defaults: '0.10',", name)
 })
 
 t.test("the README's example says the same when it is run again", async (t) => {
   const directory = t.testdir()
   const file = join(ROOT, 'dist/docs/examples/quickstart.js')
-  // On a busy machine, the server may warn that its disk is slow.
-  const run = async () => (await runAlone(file, directory)).replace(/^\{"level":40,.* is slow\b.*\n/gm, '')
-  t.equal(await run(), await run())
+  t.equal(await runAlone(file, directory), await runAlone(file, directory))
 })
 
 t.test('the code in the README and the manual is an excerpt of an example that runs', async (t) => {

@@ -69,7 +69,7 @@ const storages: Game = (seeds) =>
     game: gameWith({ [EMERALD]: 1_000 }),
     stock: { shop: { [DIAMOND]: 30 }, 'free:small': { [SPACE]: 5 } },
     actions: {
-      vault: ({ me, name }) => visitVault(me.session, name),
+      vault: ({ me, name }) => visitVault(me.session, `vault:${name}`),
       click: ({ me, pick }) =>
         onClick(me.session, pick(['inventory', 'chest'] as const), pick([EMERALD, DIAMOND])),
       buy: ({ me }) => buyDiamond(me.session),
@@ -270,7 +270,7 @@ const accounts: Game = (seeds) =>
       async play({ int, kick, me, name, pick, players, server, sleep }) {
         market.listLot(me.session, name, SWORD, int(1, 3))
         await market.collect(me.session, pick(['evidence', `mailbox:${name}`]))
-        await visitVault(me.session, name)
+        await visitVault(me.session, `vault:${name}`)
         if (int(1, 4) > 1) return
         kick()
         await sleep(int(0, 100))

@@ -127,7 +127,7 @@ function refusalOfFormer(
     message: `\`from\` names ${place}, which belongs to ${describeMesh(mesh, known.clusterId)}, so its saves come without their vaults and other storages`,
     remedy: known.isRehearsal
       ? REMEDY_OF_REHEARSAL
-      : `To keep the storages, let that mesh grow instead of founding a new one (docs/guide/production.md). To take only the saves, stop that mesh for good, and run \`silo-mesh saves use-store ${identity} --as-former\`.`,
+      : `To keep the storages, let that mesh grow instead of founding a new one (docs/operations/moving.md). To take only the saves, stop that mesh for good, and run \`silo-mesh saves use-store ${identity} --as-former\`.`,
   }
 }
 
