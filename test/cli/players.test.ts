@@ -192,9 +192,15 @@ t.test('a restore offers a pattern first, and returns the excess only with conse
   const restore = ['saves', 'restore', '--player', 'ann', '--to', to, '--yes']
   t.match(await run(restore), {
     stdout: /left out.*game:stone/s,
-    stderr: /crafted.*--pattern.*--accept-doubling/s,
+    stderr: /crafted.*--pattern.*the product stays.*--accept-doubling.*also returns all of the excess/s,
   })
-  await run([...restore, '--pattern', 'game:sword'])
+  t.match(await run([...restore, '--pattern', 'swrod']), {
+    stdout: /nothing that the player has lost matches swrod/,
+  })
+  t.match(await run([...restore, '--pattern', '*stone']), {
+    stdout: /every change is left out, so nothing changes/,
+  })
+  t.match(await run([...restore, '--pattern', 'game:sword']), { stdout: /gained since.*game:brick\W+16/s })
   t.same(await storedItems(store, 'ann'), { 'game:sword': 1, 'game:stone': 0, 'game:brick': 16 })
   t.match(await run([...restore, '--accept-doubling']), { stderr: /64 game:stone return beyond/ })
   t.same(await storedItems(store, 'ann'), { 'game:sword': 1, 'game:stone': 64 })

@@ -51,8 +51,9 @@ const plan = {
   deals: v.optional(v.array(v.object({ ...itemAmount, partners: texts }))),
   keeps_deals: v.optional(v.boolean()),
   deals_uncovered: v.optional(texts),
-  // Version 0.9.0 does not send this.
+  // Version 0.9.0 sends neither of these two.
   excess: v.optional(amounts),
+  kept: v.optional(amounts),
   unpaid: amounts,
   uncovered: texts,
   skipped: texts,

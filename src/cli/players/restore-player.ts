@@ -1,6 +1,7 @@
 import type { Given } from '../../admin/routes.js'
 import { shellWord } from '../../base/util/shell-word.js'
 import { isoTime } from '../../base/util/time-text.js'
+import { adviceOnConsent } from '../../node/players/core/advice.js'
 import { confirm } from '../../terminal/confirm.js'
 import type { CommandContext } from '../../terminal/context.js'
 import { printJson, printTable } from '../../terminal/output.js'
@@ -59,21 +60,21 @@ export async function restorePlayer(context: CommandContext, options: RestoreCom
           waitMs,
         )
       : cautious
-  if (!json) printPlan(context, display, plan, accepted)
+  if (!json) printPlan(context, display, plan, { accepted, pattern })
   if (options.dryRun || (plan.changes.length === 0 && !plan.needs_consent && !plan.replaces_damaged)) {
     if (json) printJson(stdout, { ...plan, undo: null })
     return
   }
   if (plan.needs_consent && !acceptDoubling) {
     if (json) printJson(stdout, { ...plan, undo: null })
-    // A pattern takes nothing away, and so cannot take a restore back.
-    const offer =
-      plan.replaces_damaged || plan.save.reason === 'restore'
-        ? ''
-        : `First try to return only what was lost, with ${pattern === undefined ? '' : 'a narrower '}--pattern. `
-    throw new RefusedError(
-      `this restore may double items, so nothing has changed. ${offer}Pass --accept-doubling to consent`,
-    )
+    const advice = adviceOnConsent({
+      replacesDamaged: plan.replaces_damaged === true,
+      isUndo: plan.save.reason === 'restore',
+      hasPattern: pattern !== undefined,
+      leavesOutExcess: (plan.excess ?? []).some((each) => isLeftOut(plan, each)),
+      consent: 'Pass --accept-doubling to consent',
+    })
+    throw new RefusedError(`this restore may double items, so nothing has changed. ${advice}`)
   }
   await confirm(context, 'Go ahead?', options.yes)
   // A consent to one plan must not cover the doubts that arise while its owner reads it.
@@ -107,7 +108,7 @@ function acceptedOf({ changes, withheld = [] }: Plan, named: readonly string[]):
   const unknown = named.find((item) => ![...changes, ...withheld].some((each) => each.item === item))
   if (unknown !== undefined && withheld.length > 0)
     throw new RefusedError(
-      `the plan has no change of ${plain(unknown)}. Give --accept-item the item exactly as --dry-run prints it`,
+      `the plan has no change of ${plain(unknown)}. Either the player has it already, or --accept-item needs the item exactly as --dry-run prints it`,
     )
   return withheld.filter(({ item }) => named.includes(item))
 }
@@ -124,20 +125,25 @@ function printPlan(
   context: CommandContext,
   display: ItemDisplay,
   plan: Plan,
-  accepted: readonly Withheld[],
+  { accepted, pattern }: { readonly accepted: readonly Withheld[]; readonly pattern: string | undefined },
 ): void {
   const { stderr, stdout } = context
   const { changes, moves, save, skipped, uncovered, unpaid, withheld: leftOut = [] } = plan
   stdout.write(`earlier save ${save.id} of ${isoTime(save.time_ms)} (${reasonOf(save)})\n`)
   const cellsOf = (each: Plan['changes'][number]) => [nameOf(each), display.change(each.item, each.amount)]
   if (changes.length > 0) printTable(stdout, ['the restore changes', 'by'], changes.map(cellsOf))
-  else if (leftOut.length === 0 && !plan.replaces_damaged)
-    stdout.write('the player already has these items, so nothing changes\n')
+  else if (!plan.replaces_damaged) stdout.write(`${whyNothingChanges(plan, pattern)}, so nothing changes\n`)
   if (leftOut.length > 0)
     printTable(
       stdout,
       ['left out without --accept-item', 'by', 'because'],
       leftOut.map((each) => [...cellsOf(each), each.reason]),
+    )
+  if (plan.kept?.length && changes.length > 0)
+    printTable(
+      stdout,
+      ['gained since, which stays and must not be made of what returns', 'by'],
+      plan.kept.map(cellsOf),
     )
   if (moves.length > 0)
     printTable(
@@ -172,7 +178,7 @@ function printPlan(
     ...warningOfUnsearched(plan),
     ...uncovered.map((reason) => `${reason}, so what has moved through ${kept} may be doubled or lost`),
     ...(keepsDeals ? [] : dealsUncovered),
-    ...warningsOfExcess(display, plan),
+    ...warningsOfExcess(display, plan, accepted),
     ...unpaid.map(
       (each) =>
         `${display.amount(each.item, each.amount)} ${nameOf(each)} went into ${kept}, which the earlier inventory cannot pay for. If they were crafted or worn, what they were made of is doubled`,
@@ -189,15 +195,27 @@ function printPlan(
   for (const warning of warnings) stderr.write(`warning: ${plain(warning)}\n`)
 }
 
-function warningsOfExcess(display: ItemDisplay, { changes, excess = [], withheld = [] }: Plan): string[] {
-  const isLeftOut = ({ item }: Pick<Withheld, 'item'>) => withheld.some((each) => each.item === item)
+function whyNothingChanges({ withheld = [] }: Plan, pattern: string | undefined): string {
+  if (withheld.length > 0) return 'every change is left out'
+  return pattern === undefined
+    ? 'the player already has these items'
+    : `nothing that the player has lost matches ${plain(shellWord(pattern))}`
+}
+
+function isLeftOut({ withheld = [] }: Plan, { item }: Pick<Withheld, 'item'>): boolean {
+  return withheld.some((each) => each.item === item)
+}
+
+/** An accepted item has a warning of its own. */
+function warningsOfExcess(display: ItemDisplay, plan: Plan, accepted: readonly Withheld[]): string[] {
+  const { changes, excess = [] } = plan
   const warnings = excess
-    .filter((each) => !isLeftOut(each))
+    .filter((each) => !isLeftOut(plan, each) && !accepted.some(({ item }) => item === each.item))
     .map(
       (each) =>
         `${display.amount(each.item, each.amount)} ${nameOf(each)} return beyond what the earlier save accounts for. If the player has used them up or placed them, they are doubled. --pattern returns only the items that you name`,
     )
-  if (excess.some(isLeftOut) && changes.some(({ amount }) => amount.startsWith('-')))
+  if (excess.some((each) => isLeftOut(plan, each)) && changes.some(({ amount }) => amount.startsWith('-')))
     warnings.push('what the restore takes away may have been crafted from the items that it leaves out')
   return warnings
 }

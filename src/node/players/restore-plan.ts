@@ -72,6 +72,8 @@ export interface RestorePlan {
    * With `LentSaves.withholdsExcess` they are `withheld`, and otherwise they return.
    */
   readonly excess: readonly ItemAmount[]
+  /** What a whole restore would take away, and a `pattern` lets the player keep. If it was made of what returns, that is doubled. */
+  readonly kept: readonly ItemAmount[]
   /** Where the plan could not look for the unique items that return. It never sees the ground, or the game's own chests. */
   readonly unsearched: readonly string[]
   /** The moves through storages since the earlier save, which stay as they are. */
@@ -214,6 +216,7 @@ export async function draftRestore(core: NodeCore, request: PlanRequest, before?
       withText({ ...change, holders: findings.flatMap(({ holder }) => holder ?? []) }),
     ),
     excess: decision.excess.map(withText),
+    kept: proposal.kept.map(({ amount, item }) => withText({ item, amount: -amount })),
     unsearched: [...unsearched, ...(saves.keepsDeals ? [] : ofCounts)],
     moves: moves.map(withText),
     deals: deals.map(withText),

@@ -3,6 +3,7 @@ import { openingsOf } from '../../saves/core/save-envelope.js'
 import { requireNotAborted } from '../../saves/handover/save-loader.js'
 import type { SaveSession } from '../../saves/session/save-session.js'
 import type { NodeCore } from '../node-core.js'
+import { adviceOnConsent } from './core/advice.js'
 import { difference, sharesOf } from './core/restoration.js'
 import { replaceDamaged } from './damaged-save.js'
 import { requireLent } from './lent-saves.js'
@@ -84,18 +85,18 @@ export async function applyRestore(
   })
 }
 
-/** A pattern is offered first, so that consent does not become routine. A damaged save allows none, and none takes a restore back. */
 export function consentError({ concern, plan }: Draft, { pattern }: PlanRequest): ConflictError {
   const reason =
     concern ??
     `the earlier inventory cannot pay for the ${plan.unpaid[0]!.item} that went into storages${plan.keepsDeals ? ' or deals' : ''}`
-  const offer =
-    plan.replacesDamaged || plan.save.reason === 'restore'
-      ? ''
-      : `First try to return only what was lost, with ${pattern === undefined ? 'a' : 'a narrower'} pattern, or --pattern. `
-  return new ConflictError(
-    `this restore may double items, because ${reason}; nothing has changed. ${offer}Consent with acceptDoubling, or --accept-doubling`,
-  )
+  const advice = adviceOnConsent({
+    replacesDamaged: plan.replacesDamaged,
+    isUndo: plan.save.reason === 'restore',
+    hasPattern: pattern !== undefined,
+    leavesOutExcess: plan.excess.some(({ item }) => plan.withheld.some((each) => each.item === item)),
+    consent: 'Consent with acceptDoubling, or --accept-doubling',
+  })
+  return new ConflictError(`this restore may double items, because ${reason}; nothing has changed. ${advice}`)
 }
 
 export function outdatedPlanError(scope: string): ConflictError {

@@ -50,7 +50,11 @@ t.test('a restore does not take away what may have been crafted from the excess'
   const { ann, restore } = await builder(t)
   ann.state[BRICK] = 160
   await t.rejects(restore(), { message: /640 game:stone .* game:brick .*--pattern.*--accept-doubling/ })
-  t.match(await restore({ pattern: '*' }), { changes: [COINS], withheld: [STONES] })
+  t.match(await restore({ pattern: '*' }), {
+    changes: [COINS],
+    withheld: [STONES],
+    kept: [{ item: BRICK, amount: 160n }],
+  })
   t.match(await restore({ acceptDoubling: true }), { changes: [{ item: BRICK, amount: -160n }, STONES] })
 })
 
