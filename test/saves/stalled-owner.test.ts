@@ -158,7 +158,7 @@ t.test(
     t.equal(reports.length, 1)
     t.match(
       reports[0],
-      /^lobby has taken a save over, .* player:steve .* lost: 5 minecraft:emerald; .* twice: 30 minecraft:diamond$/,
+      /^lobby has taken a save over, .* player:steve .* lost: 5 minecraft:emerald; .* twice: 30 minecraft:diamond\. If the former were crafted/,
     )
     t.equal(mine.saves.status.backlog().doubled, reports[0], 'doctor has it')
   },

@@ -59,7 +59,10 @@ export function reportSurplus(
       `still has items that had left the inventory here outside storages, so they may exist twice: ${describe(left)}`,
   ].filter(Boolean)
   if (findings.length === 0) return
-  const message = `${why}, and the stored save of ${scope} ${findings.join('; it ')}`
+  // No count tells crafting from an exchange, and an operator who only gave the products would double them.
+  const ofCrafting =
+    findings.length > 1 ? '. If the former were crafted from the latter, nothing is lost or doubled' : ''
+  const message = `${why}, and the stored save of ${scope} ${findings.join('; it ')}${ofCrafting}`
   parts.outdated.report('doubled', { scope, left, arrived }, message)
 }
 
