@@ -4,7 +4,8 @@
  * `doctor` judges the saves, and `loading` and `ready` set the standing that the client is told. `hold <ms>` begins the hold
  * of a backup and is answered once it is complete, and `release` is answered with its gaps. `reconcile` makes the pass that
  * precedes a backup, and is answered with the saves that still need the node. `forget` restarts the game API, and `leave` makes the
- * second server depart. `machines` is answered with the operations that have named a machine.
+ * second server depart. `machines` is answered with the operations that have named a machine. `version <number>` sets the
+ * version that clients are told, and `version` alone brings the real one back.
  */
 import { createInterface } from 'node:readline'
 import { serveGameApi } from '../src/game-api.js'
@@ -12,7 +13,7 @@ import { MeshNode } from '../src/index.js'
 import { adminAccess } from '../src/node/access/admin.js'
 import { startLossyNode, TEST_MESH } from './play/lossy-node.js'
 
-const { changeToken, node, operations, pretend, stop, tokenFile, url } = await startLossyNode(
+const { changeToken, greetAs, node, operations, pretend, stop, tokenFile, url } = await startLossyNode(
   process.argv[2]!,
 )
 console.log(url)
@@ -46,6 +47,11 @@ for await (const line of createInterface(process.stdin)) {
         .flatMap(({ machine, op }) => (machine ? [`${op} ${machine}`] : []))
         .join(),
     )
+    continue
+  }
+  if (line.startsWith('version')) {
+    greetAs(line.split(' ')[1])
+    console.log('set')
     continue
   }
   if (line === 'forget') {

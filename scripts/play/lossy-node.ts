@@ -28,6 +28,7 @@ export async function startLossyNode(directory: string) {
   const seen = new Set<string>()
   let standing: ServerStanding = 'ready'
   let refusesMachines = false
+  let version: string | undefined
   const proxy = createServer(async (request, response) => {
     const body = await buffer(request)
     const id = `${request.url} ${body}`
@@ -38,6 +39,8 @@ export async function startLossyNode(directory: string) {
       if (isLost) answer.resume().on('end', () => response.destroy())
       else if (standing !== 'ready' && id.includes('"standing"'))
         void text(answer).then((json) => response.end(json.replaceAll('"ready"', `"${standing}"`)))
+      else if (version && request.url!.startsWith('/v1/client?'))
+        void text(answer).then((json) => response.end(JSON.stringify({ ...JSON.parse(json), version })))
       else if (isRefused)
         void text(answer).then((json) => response.end(json.replaceAll('MACHINE:', 'machine:')))
       else answer.pipe(response.writeHead(answer.statusCode!, answer.headers))
@@ -52,6 +55,10 @@ export async function startLossyNode(directory: string) {
     /** Makes the proxy report this standing, since a real node loads too briefly for a game to be tested against it. */
     pretend(next: ServerStanding) {
       standing = next
+    },
+    /** Makes the proxy greet clients as this version, or with undefined as the real one. */
+    greetAs(next: string | undefined) {
+      version = next
     },
     /** Makes the node refuse the field `machine`, as those before 0.10.0 do. */
     refuseMachines() {

@@ -1,4 +1,5 @@
 import t, { type Test } from 'tap'
+import { adminAccess } from '../../src/node/access/admin.js'
 import type { MeshNode } from '../../src/node/mesh-node.js'
 import { TestMesh } from '../../src/testing/test-mesh.js'
 import { gameOf, type Json, move } from './virtual-game.js'
@@ -55,7 +56,24 @@ t.test('no take waits for a save that fails, or for a game that is silent', asyn
   await attend({})
   t.match(await mesh.passUntil(take(b), { timeoutMs: 5_000 }), locked)
   await mesh.pass(40_000)
-  t.match(a.saves.shareRelease.locked, [{ scope: 'player:ann' }])
+  const access = adminAccess(a)
+  const monitor = access.startMonitor()
+  const { health } = await mesh.passUntil(access.judgeMesh(monitor)).finally(() => monitor.stop())
+  t.match(JSON.stringify(health.findings), /nobody can take the unsaved insertions of player:ann/)
+})
+
+t.test('a restarted game hears first of the saves that lock items, and is told to hurry', async (t) => {
+  const { game, mesh } = await unsavedGems(t, { claimed: true })
+  const stranded = async (instance: string) => {
+    await mesh.passUntil(game.runner.claim(holder.client, instance))
+    const { awaited, saves } = await game.call({ op: 'saves.stranded', holder: { ...holder, instance } })
+    return [awaited, ...saves.map((save: Json) => save.scope.player)]
+  }
+  t.strictSame(await stranded('second'), [false, 'ann'])
+  const { mark, position } = await game.call({ op: 'saves.open', scope: { player: 'zoe' }, ...WITHHELD })
+  await game.call({ op: 'saves.confirm', session: mark, position })
+  await game.call(move('insert', 'gem', 1, { session: mark }))
+  t.strictSame(await stranded('third'), [true, 'zoe', 'ann'])
 })
 
 t.test('a share outlasts a restart, and its undo waits for a peer', async (t) => {

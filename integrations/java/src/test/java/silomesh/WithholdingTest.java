@@ -7,6 +7,7 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 import static silomesh.Purse.GEM;
 
 import java.sql.SQLException;
+import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -85,6 +86,41 @@ final class WithholdingTest extends NodeFixture {
     }
 
     @Test
+    void theInsertionsOfAKilledGameStayLockedUntilItsSuccessorUndoesThem() throws Exception {
+        // The former game keeps a store of its own, since its writes go on in this process.
+        FaultyStore before = new FaultyStore();
+        mesh.lendStore(store);
+        InventorySession ann = InventorySession.builder(mesh, scopeOf("ann")).playerOptions().withholdUnsaved().load(before, new Purse());
+        await(ann.ready());
+        before.mode = "down";
+        assertEquals(10, await(ann.storage(id).insert(GEM, 10)));
+        mesh.close(Duration.ofMillis(1));
+        connectClient();
+        assertEquals(10, await(mesh.storage(id).quantity(GEM)));
+        assertEquals(0, await(mesh.storage(id).take(GEM, 10)));
+
+        rowOf(scopeOf("ann")).row = before.row;
+        mesh.lendStore(store);
+        until(() -> await(mesh.storage(id).quantity(GEM)) == 0);
+        Purse next = new Purse();
+        assertEquals(Map.of(), logIn("ann", next).debts());
+        assertEquals(64, next.gems);
+    }
+
+    @Test
+    void anEarlierNodeIsRefused() throws Exception {
+        mesh.close();
+        command("version 0.9.0");
+        try {
+            connectClient();
+        } finally {
+            command("version");
+        }
+        Exception refusal = assertThrows(Exception.class, () -> logIn("ann", new Purse()));
+        assertTrue(refusal.getMessage().contains("needs a node of 0.10.0"), refusal.getMessage());
+    }
+
+    @Test
     void itNeedsAStoreThatIsLent() {
         SessionBuilder builder = InventorySession.builder(mesh, scopeOf("ann")).withholdUnsaved();
         assertTrue(assertThrows(IllegalStateException.class, () -> builder.load(store, new Purse())).getMessage().contains("lendStore"));
@@ -93,7 +129,7 @@ final class WithholdingTest extends NodeFixture {
 
     private InventorySession logIn(String name, Purse purse) throws Exception {
         mesh.lendStore(store);
-        InventorySession session = InventorySession.builder(mesh, scopeOf(name)).withholdUnsaved().load(store, purse);
+        InventorySession session = InventorySession.builder(mesh, scopeOf(name)).playerOptions().withholdUnsaved().load(store, purse);
         await(session.ready());
         return session;
     }
