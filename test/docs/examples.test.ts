@@ -199,7 +199,7 @@ const EXPECTED: Readonly<Record<string, readonly RegExp[]>> = {
     /^restored minecraft:sword 1n$/m,
     /^level then: 3$/m,
   ],
-  'test-game.ts': [/^exact in 5 seeds$/m],
+  'test-game.ts': [/^exact in 10 seeds$/m],
   'testing.ts': [/^# pass 4$/m, /^# fail 0$/m],
   'trading.ts': [
     /^in the bank: 67.50$/m,
