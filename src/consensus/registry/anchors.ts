@@ -32,6 +32,7 @@ import {
 import type { Metadata } from './metadata.js'
 import { checkPageOptions, type Page, type PageOptions, readPage } from './pages.js'
 import type { Tombstones } from './tombstones.js'
+import { Turn } from './turns.js'
 import { NO_VALUE, put, putText, remove, sameWire, text } from './values.js'
 
 /** An anchor to create. */
@@ -86,7 +87,7 @@ export interface AnchorDeletionOptions extends VersionOptions {
 
 export interface RegistryParts {
   readonly store: StrongStore
-  readonly environment: Pick<Environment, 'clock' | 'random'>
+  readonly environment: Pick<Environment, 'clock' | 'random' | 'scheduler'>
   readonly serverId: string
   /** The namespace given to item ids that have none. */
   readonly itemNamespace: string | undefined
@@ -199,7 +200,7 @@ export class Anchors {
         const anchor = this.#calls.require(id, options)
         const deletion = prepareDeletion(this.#parts, anchor, options.cascade ?? false)
         finished = deletion.last
-        return deletion
+        return { ...deletion, turn: new Turn(this.#parts, id) }
       })
     }
   }

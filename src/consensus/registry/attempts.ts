@@ -7,6 +7,7 @@ import {
 import type { Clock, Environment } from '../../base/ports/environment.js'
 import { DEFAULT_STRONG_TIMEOUT_MS, type StrongOptions, type StrongStore } from '../group/strong-store.js'
 import type { Comparison, Operation } from '../kv/commands.js'
+import { CLAIM_AFTER_MS, type Turn } from './turns.js'
 
 /** The most attempts at a change whose conditions fail although they stay the same. */
 export const MAX_ATTEMPTS = 32
@@ -15,6 +16,8 @@ export const MAX_ATTEMPTS = 32
 export interface Plan {
   readonly comparisons: readonly Comparison[]
   readonly operations: readonly Operation[]
+  /** Set for a key that several servers may change all the time. */
+  readonly turn?: Turn
 }
 
 export interface Committed {
@@ -43,7 +46,8 @@ async function attempt(
   }
   let fresh = false
   let refused = ''
-  let [rounds, repeats, lastMs] = [0, 0, 0]
+  let [rounds, repeats, lastMs, lostMs] = [0, 0, 0, 0]
+  let hasWaited = false
   // A last attempt that the deadline cut short would leave the outcome unknown.
   const hasTime = () => rounds < MAX_ATTEMPTS || deadlineMs - clock.monotonicMs() > 2 * lastMs
   for (; repeats < MAX_ATTEMPTS && hasTime(); rounds++) {
@@ -55,8 +59,18 @@ async function attempt(
       if (fresh || error instanceof InvalidArgumentError) throw error
     }
     if (plan !== undefined) {
-      const { comparisons, operations: success } = plan
-      const { succeeded, revision } = await store.transact({ comparisons, success }, rest())
+      const { comparisons, operations, turn } = plan
+      const isClaiming = turn !== undefined && lostMs >= CLAIM_AFTER_MS
+      const isClaimed = turn?.claimedAt !== undefined
+      if (turn && isClaimed && !isClaiming && !hasWaited) {
+        await turn.wait(rest())
+        hasWaited = true
+        continue
+      }
+      hasWaited = false
+      const success = turn && isClaimed ? [...operations, turn.release] : operations
+      const failure = isClaiming ? [turn.claim] : []
+      const { succeeded, revision } = await store.transact({ comparisons, success, failure }, rest())
       if (succeeded) return { revision }
       const conditions = JSON.stringify(comparisons)
       repeats = conditions === refused ? repeats + 1 : 1
@@ -64,9 +78,11 @@ async function attempt(
     } else if (fresh) {
       return undefined
     }
-    await store.barrier(rest())
+    // Others are waiting for a claimant, whose copy has all that came before its claim.
+    if (!(fresh && plan?.turn && lostMs >= CLAIM_AFTER_MS)) await store.barrier(rest())
     fresh = true
     lastMs = clock.monotonicMs() - beganMs
+    lostMs += lastMs
   }
   throw new ConflictError(`gave up after ${rounds} attempts because of concurrent changes`)
 }

@@ -4,6 +4,7 @@ import type { StrongOptions } from '../group/strong-store.js'
 import type { RegistryParts, VersionOptions } from './anchors.js'
 import { change, type Plan, readBarrier, type StrongReadOptions } from './attempts.js'
 import { type Authorship, checkExpectedVersion, type Entity, requireVersion } from './entity.js'
+import { Turn } from './turns.js'
 
 /** The options that every strong call has. */
 export const STRONG_OPTIONS = { timeoutMs: true, signal: true } as const
@@ -85,7 +86,8 @@ export class EntityCalls<Stored extends Entity> {
       const { createdBy, createdAtMs } = before
       write = plan(before, { key, author: { ...this.author(), createdBy, createdAtMs } })
       const unchanged = { key, target: 'mod-revision', operator: '=', operand: before.version } as const
-      return { comparisons: [unchanged, ...(write.comparisons ?? [])], operations: write.operations }
+      const comparisons = [unchanged, ...(write.comparisons ?? [])]
+      return { comparisons, operations: write.operations, turn: new Turn(this.parts, id) }
     }
     const committed = await (call === 'delete'
       ? this.parts.tombstones.commit(what, options, prepare)

@@ -11,6 +11,7 @@ import { Deadline } from '../../base/util/deadline.js'
 import { DEFAULT_STRONG_TIMEOUT_MS, type StrongOptions, type StrongStore } from '../group/strong-store.js'
 import { change, type Plan } from './attempts.js'
 import { counterKey } from './keys.js'
+import { Turn } from './turns.js'
 import { putText, text } from './values.js'
 
 /** The most calls on this server that may wait for a strong counter. */
@@ -139,6 +140,7 @@ export class StrongCounters {
     const plan = {
       comparisons: [{ key: stored, target: 'mod-revision', operator: '=', operand }] as const,
       operations: [putText(stored, String(value))],
+      turn: new Turn(this.parts, stored),
     }
     return { plan, results }
   }

@@ -56,9 +56,9 @@ export class Tombstones {
   /** Commits a deletion as `change` does, together with a tombstone for each entity that it removes. */
   async commit(what: string, options: StrongOptions, prepare: () => Plan): Promise<Committed | undefined> {
     const withTombstones = (): Plan => {
-      const { comparisons, operations } = prepare()
+      const { operations, ...plan } = prepare()
       const tombstones = operations.flatMap((operation) => this.tombstoneFor(operation) ?? [])
-      return { comparisons, operations: [...operations, ...tombstones] }
+      return { ...plan, operations: [...operations, ...tombstones] }
     }
     const committed = await change(this.parts, what, options, withTombstones).catch((error: unknown) => {
       // Deleting is the way out of a full store, so it must not need space.

@@ -8,8 +8,10 @@ import {
   type MeshNode,
   type ServerMessage,
 } from '../../../src/index.js'
+import { strongStoreAccess } from '../../../src/node/access/strong-store.js'
 import { TestMesh } from '../../../src/testing.js'
 import { nonEmpty } from '../../non-empty.js'
+import { until } from '../../until.js'
 import { delayedBackend, type Way } from './delayed-backend.js'
 
 const at = (x: number) => ({ storage: 'vault', world: 'overworld', position: { x, y: 64, z: 0 } })
@@ -80,6 +82,47 @@ t.test('many distant servers find the near one, also when they look for a helper
   const failures = nodes.map((node, n) => keepWriting(mesh, node, 70 + n))
   await mesh.pass(40_000)
   t.same(failures.flat(), [])
+})
+
+t.test(
+  'a distant server gets its turn at a counter and an anchor that a near one keeps changing',
+  async (t) => {
+    const { far, load, mesh, near } = await nearAndFar(t)
+    const { id } = await mesh.passUntil(near.anchors.create(at(1)))
+    const update = async () => {
+      for (let n = 0; ; n++) {
+        await near.anchors.update(id, { metadata: { n } })
+        await mesh.sleep('near', 60)
+      }
+    }
+    const updating = update().catch(({ code }) => code)
+    const tickets = new Set<bigint>()
+    for (const storage of ['first', 'second', 'third']) {
+      tickets.add(await mesh.passUntil(far.provider.incrementCounter('near', 1_000, { level: 'STRONG' })))
+      t.match(await mesh.passUntil(far.anchors.update(id, { storage })), { storage })
+    }
+    t.same(
+      [...tickets].map((ticket) => ticket / 1_000n),
+      [1n, 2n, 3n],
+    )
+    await mesh.passUntil(far.anchors.delete(id))
+    t.equal(await mesh.passUntil(updating), 'NOT_FOUND', 'no earlier update of the near one has failed')
+    load.isOn = false
+    t.same(strongStoreAccess(far).store.list('turn/'), [])
+  },
+)
+
+t.test('the claim of a server that has crashed costs one wait, and is removed', async (t) => {
+  const { far, mesh, near } = await nearAndFar(t)
+  const claims = () => strongStoreAccess(near).store.list('turn/').length
+  const count = () => near.provider.incrementCounter('near', 0, { level: 'STRONG' })
+  far.provider.incrementCounter('near', 1, { level: 'STRONG' }).catch(() => undefined)
+  await until(claims, { mesh, stepMs: 10 })
+  mesh.crash('far')
+  const before = await mesh.passUntil(count())
+  await mesh.pass(4_000)
+  t.equal(claims(), 0)
+  t.ok((await mesh.passUntil(count())) > before + 10n)
 })
 
 t.test('a write that has timed out does not land when the log falls quiet', async (t) => {

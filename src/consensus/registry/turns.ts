@@ -1,0 +1,52 @@
+import type { Environment } from '../../base/ports/environment.js'
+import { contentHash } from '../../base/util/content-hash.js'
+import { holdsWithin } from '../../base/util/deadline.js'
+import type { StrongOptions, StrongStore } from '../group/strong-store.js'
+import type { Operation } from '../kv/commands.js'
+import { putText, remove } from './values.js'
+
+/** A change whose attempts have failed for this long claims the next turn. */
+export const CLAIM_AFTER_MS = 100
+/** How long other changes leave the key to a claimant, which may have crashed. */
+const TURN_MS = 2_000
+
+export interface TurnParts {
+  readonly store: StrongStore
+  readonly environment: Pick<Environment, 'clock' | 'scheduler'>
+}
+
+/**
+ * Lets a slow server change a key that a faster one keeps changing. Its reading is always outdated when its write arrives, so
+ * a write that fails leaves a claim, for which other writers pause. A claim only affects who goes first. Each write still checks its
+ * own conditions, so servers before 0.10.0 may ignore it.
+ */
+export class Turn {
+  /** Keys share 4,096 claims, which bounds those that are left behind. */
+  private readonly key: string
+
+  constructor(
+    private readonly parts: TurnParts,
+    contended: string,
+  ) {
+    this.key = `turn/${contentHash(contended).slice(0, 3)}`
+  }
+
+  /** The revision of the present claim. */
+  get claimedAt(): number | undefined {
+    return this.parts.store.get(this.key)?.modRevision
+  }
+
+  get claim(): Operation {
+    return putText(this.key, '')
+  }
+
+  get release(): Operation {
+    return remove(this.key)
+  }
+
+  /** Waits until the claim has gone, but leaves the caller half of its time. */
+  async wait({ signal, timeoutMs = TURN_MS }: StrongOptions): Promise<void> {
+    const isOver = () => signal?.aborted === true || this.claimedAt === undefined
+    await holdsWithin(this.parts.environment, isOver, Math.min(TURN_MS, timeoutMs / 2))
+  }
+}
