@@ -1,4 +1,9 @@
-import { ConflictError, OverloadedError } from '../../base/model/errors.js'
+import {
+  ConflictError,
+  NoQuorumError,
+  OutcomeUnknownError,
+  OverloadedError,
+} from '../../base/model/errors.js'
 import type { Logger } from '../../base/model/logger.js'
 import type { Environment, Timer } from '../../base/ports/environment.js'
 import type { Operation } from '../kv/commands.js'
@@ -22,7 +27,8 @@ export interface Waiter {
 
 /**
  * Deletes waiters from the store, retrying until the deletion is confirmed. Otherwise a lease that is renewed for
- * other locks would keep them alive. Retries stop when the lease is lost, since the group then deletes its keys.
+ * other locks would keep them alive. So would, for its whole term, one that this server has given up during an outage: the group
+ * starts every term anew when it is back.
  */
 export class LockCleanup {
   /** The places in lock queues that have yet to be given up. They count towards `MAX_LOCAL_LOCKS`. */
@@ -34,6 +40,7 @@ export class LockCleanup {
       readonly store: StrongStore
       readonly environment: Pick<Environment, 'scheduler'>
       readonly gates: LockGates
+      readonly writes: { readonly replica: string }
       readonly logger: Logger
     },
   ) {}
@@ -47,7 +54,8 @@ export class LockCleanup {
   async remove(waiter: Waiter): Promise<void> {
     this.pending.set(waiter, undefined)
     if (waiter.state === 'absent') this.done(waiter)
-    else await this.attempt(waiter)
+    else if (waiter.use.lease.isValid()) await this.attempt(waiter)
+    else void this.attempt(waiter)
   }
 
   stop(): void {
@@ -57,9 +65,9 @@ export class LockCleanup {
   }
 
   private async attempt(waiter: Waiter): Promise<void> {
-    const { store, gates, logger, environment } = this.options
+    const { store, gates, logger } = this.options
     const { key, use, state, release = [{ kind: 'delete', key: intentKey(key) }] } = waiter
-    if (!use.lease.isValid()) return this.done(waiter)
+    if (!use.lease.isValid()) return this.attemptWithoutLease(waiter)
     const { id } = use.lease
     const closeGate = state === 'unknown' ? [gates.put(id)] : []
     try {
@@ -73,14 +81,45 @@ export class LockCleanup {
       logger.debug({ key, error }, 'a lock is not released yet')
       // A full store refuses the holder's position, which must not keep the lock held.
       if (error instanceof OverloadedError || error instanceof ConflictError) waiter.release = []
-      if (this.stopped) return this.done(waiter)
+      this.retry(waiter)
+    }
+  }
+
+  /**
+   * The group may have ended the lease, or be another one in which its id is another server's, so the waiter must still be this
+   * server's. Without a release its intent stays, and warns the next holder as after an expiry.
+   */
+  private async attemptWithoutLease(waiter: Waiter): Promise<void> {
+    const { logger, store, writes } = this.options
+    const { key, release = [], use } = waiter
+    use.end()
+    if (this.stopped) return this.done(waiter)
+    const operand = new TextEncoder().encode(writes.replica)
+    const comparisons = [
+      { key, target: 'exists', exists: true },
+      { key: intentKey(key), target: 'value', operator: '=', operand },
+    ] as const
+    try {
+      await store.transact(
+        { comparisons, success: [{ kind: 'delete', key }, ...release] },
+        { timeoutMs: TRY_MS },
+      )
+      this.done(waiter)
+    } catch (error) {
+      logger.debug({ key, error }, 'a lock whose lease is lost is not released yet')
+      // After any other refusal, the lease's expiry will do.
+      if (error instanceof NoQuorumError || error instanceof OutcomeUnknownError) this.retry(waiter)
+      else this.done(waiter)
+    }
+  }
+
+  private retry(waiter: Waiter): void {
+    if (this.stopped) this.done(waiter)
+    else
       this.pending.set(
         waiter,
-        environment.scheduler.after(RETRY_MS, () => {
-          void this.attempt(waiter)
-        }),
+        this.options.environment.scheduler.after(RETRY_MS, () => void this.attempt(waiter)),
       )
-    }
   }
 
   private done(waiter: Waiter): void {
