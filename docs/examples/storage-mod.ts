@@ -107,7 +107,7 @@ export async function openAnchors(node: MeshNode, folder: string, world: string)
   const anchors: SyncAwareAnchorRegistry = new SavedAnchors(node, table, {
     adopt: {
       table: node.identity.serverId,
-      rows: () => Object.entries(file.anchors).map(([id, anchor]) => ({ id, ...anchor })),
+      rows: () => Object.entries(file.anchors).map(([id, anchor]) => ({ ...anchor, id })),
     },
     worlds: [world],
     onKept: ({ id, reason, error }) => warn(`anchor ${id} is not shared: ${error?.message ?? reason}`),
@@ -156,6 +156,7 @@ export async function openTitles(node: MeshNode, folder: string) {
     for (const problem of problems) warn(`titles: ${problem}`)
   }
 
+  /** The title is set even if this rejects, as it does beyond 64 waiting saves, and the next save stores it. */
   function set(storage: string, text: string | null): Promise<void> {
     const editedAt = Math.max(Date.now(), (titles[storage]?.editedAt ?? 0) + 1)
     titles = { ...titles, [storage]: { text, editedAt } }

@@ -165,8 +165,15 @@ export class RegistryMirror<Stored extends Entity> {
   }
 
   /** Call when the game has created an entity. Resolves when the delegate has this version or whatever has followed it. */
-  registered({ id, version }: Entity, signal?: AbortSignal): Promise<void> {
+  registered(entity: Entity, signal?: AbortSignal): Promise<void> {
+    const { id, version } = entity
     const { table } = this
+    const { adoption, alert, type } = this.parts
+    if (!table.ids.has(id) && adoption?.displacesRefused(entity))
+      alert(
+        { id },
+        `the mesh has the new ${type.name} ${id}, but this server's table does not get it, because a refused row stands on its block. Unregister that row (docs/guide/provider.md)`,
+      )
     this.discards.delete(id)
     this.release(id, 'registered')
     return this.until(() => table.versions.get(id) === version || this.hasReached(id, version), signal)

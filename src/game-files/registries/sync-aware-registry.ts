@@ -226,7 +226,8 @@ export class SyncAwareAnchorRegistry extends SyncAwareRegistry<Anchor> {
   }
 
   /**
-   * Creates an anchor for all servers. Resolves when the delegate here has it; other servers follow.
+   * Creates an anchor for all servers. Resolves when the delegate here has it; other servers follow. On the block of a refused row, it
+   * resolves with a warning, and the delegate gets it once that row is unregistered.
    * @throws as `node.anchors.create`, and OutcomeUnknownError if the delegate has not taken it in time. After AbortedError it may exist.
    */
   register(anchor: NewAnchor, options: StrongOptions = {}): Promise<Anchor> {

@@ -472,3 +472,20 @@ for (const change of ['an update', 'a new anchor of its id', 'an edit by hand'] 
     await wrap(node, table, table.as('a'))
     t.strictSame(table.rows.get(uuid(0)), node.anchors.peek(uuid(0)))
   })
+
+t.test(
+  'an anchor on the block of a refused row is reported, and arrives once that row has gone',
+  async (t) => {
+    const warnings: string[] = []
+    const logger = { ...silentLogger, warn: (_: object, message: string) => void warnings.push(message) }
+    const { mesh, start, until, wrap } = network(t, { logger })
+    const table = tableOf({ ...anchor(0), owner: 'steve' })
+    const registry = await wrap(await start('a'), table, table.as('a'))
+    await until(registry.register({ ...anchor(0), id: uuid(1) }))
+    t.same(table.ids(), [uuid(0)])
+    t.match(warnings.at(-1), /1, but this server's table does not get it.*Unregister that row/)
+    await until(registry.unregister(uuid(0)))
+    await mesh.pass(1_000)
+    t.same(table.ids(), [uuid(1)])
+  },
+)
