@@ -61,6 +61,8 @@ t.test('no parameter is ignored without a word', async (t) => {
     ['redis://db?family=5', 0],
   ] as const)
     t.has(redis(url), { database, warnings: { length: 1 } }, url)
+  for (const url of ['redis:/db:6390', 'redis:db:6390'])
+    t.match(redis(url).warnings[0], /lacks the \/\//, url)
   for (const urls of [['tls://db?tls=true'], ['nats://db/game'], ['nats://a@one', 'nats://b@two']]) {
     const warnings: string[] = []
     connectOptions(urls, undefined, {}, warnings)

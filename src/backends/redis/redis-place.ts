@@ -39,6 +39,10 @@ export function redisPlace(texts: readonly string[], given: RedisClientOptions):
     const known = familyIn(url) === undefined ? ['db'] : ['db', 'family']
     return checkParameters(url, WHAT, known, protectionOf(servers[0]!.tls))
   })
+  if (texts.some((text) => /^rediss?:(?!\/\/)./.test(text)))
+    warnings.push(
+      'the URL lacks the // before its host, so it is taken to mean the Redis on this machine at port 6379',
+    )
   const named = urls.flatMap(databasesIn)
   const database = Number(db ?? named.find((each) => /^\d{1,9}$/.test(each)) ?? 0)
   if (db === undefined && named.some((each) => Number(each) !== database))

@@ -138,8 +138,14 @@ export function checkSyncConfig(given: SyncConfig): Config<typeof SYNC_OPTIONS> 
     backend &&
     !isBackend(backend) &&
     BACKEND_TYPES[backend.type]?.syncType !== backendType
-  )
-    throw new ConfigError(`node.backend: its type does not go with backendType ${backendType}`)
+  ) {
+    const types = Object.entries(BACKEND_TYPES).flatMap(([name, { syncType }]) =>
+      syncType === backendType ? name : [],
+    )
+    const remedy =
+      types.length > 0 ? `give { type, url } with the type ${types.join(' or ')}` : 'leave it out'
+    throw new ConfigError(`node.backend: its type does not go with backendType ${backendType}, so ${remedy}`)
+  }
   if (localServer.clusterId !== clusterId)
     throw new ConfigError(
       `localServer.clusterId: ${localServer.clusterId} is not the clusterId, which is ${clusterId}`,
