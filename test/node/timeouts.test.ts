@@ -1,7 +1,17 @@
 /** Every call that takes a timeout uses its time, takes effect once, and ends by then. All time here is virtual. */
 import t, { type Test } from 'tap'
-import { MemoryBackend, type MeshNode, SyncAwareAnchorRegistry } from '../../src/index.js'
-import { TestMesh } from '../../src/testing.js'
+import { RemoteLocks } from '../../src/game-api/remote-locks.js'
+import {
+  MemoryBackend,
+  type MeshNode,
+  memorySaves,
+  SyncAwareAnchorRegistry,
+  SyncAwarePersistence,
+} from '../../src/index.js'
+import { strongStoreAccess } from '../../src/node/access/strong-store.js'
+import { TestMesh, type TestNodeOptions } from '../../src/testing.js'
+import { delayedBackend, type Way } from '../backends/memory/delayed-backend.js'
+import { gameOn, storedItems } from './players/game.js'
 
 interface Limit {
   readonly timeoutMs: number
@@ -150,6 +160,20 @@ const TOGETHER: Record<string, Prepare> = {
     async ({ node }) =>
     (limit) =>
       node.renames.mergeUpperCase(limit),
+  async 'SyncAwarePersistence.load and save'({ n, node }) {
+    return async (limit) => {
+      const file = new SyncAwarePersistence<string>({
+        ...limit,
+        provider: node.provider,
+        serverId: 'mine',
+        key: `file-${n}`,
+        local: { load: async () => undefined, save: async () => undefined },
+        codec: { encode: (text) => Buffer.from(text), decode: (bytes) => Buffer.from(bytes).toString() },
+        resolver: { resolve: (local) => local },
+      })
+      return (await file.load()).problems.length === 0 && (await file.save('a')).state === 'a'
+    }
+  },
   async 'worlds.add'({ node, others }) {
     for (const other of others) await other.worlds.add('end', PATIENT)
     return (limit) => node.worlds.add('end', limit)
@@ -175,7 +199,80 @@ async function lostServer({ mesh }: Stage): Promise<string[]> {
   return ['lost']
 }
 
+/** Steve has ten coins, and has last played on another server. */
+async function steveOf({ mesh, node, others }: Stage, where: 'online' | 'offline') {
+  const store = memorySaves({ keepEarlier: {} })
+  const { session } = await gameOn(others[0]!, store).logIn('steve', { 'a:coin': 10 })
+  await (where === 'online' ? session.save() : session.close())
+  others[0]!.storage('prizes').deposit('a:coin', 5)
+  await mesh.sleep('lobby', 2_000)
+  return { ...gameOn(node, store), store, coins: async () => (await storedItems(store, 'steve'))['a:coin'] }
+}
+
+const OF_PLAYERS: Record<string, Prepare> = {
+  async 'saves.open'(stage) {
+    const { logIn } = await steveOf(stage, 'online')
+    return async (limit) => (await logIn('steve', {}, limit)).items['a:coin'] === 10
+  },
+  async 'players.planRestore'(stage) {
+    const { saves, store } = await steveOf(stage, 'offline')
+    const to = (await store.earlier('steve'))[0]!.id
+    return async (limit) =>
+      !(await stage.node.players.planRestore('steve', { ...limit, saves, to })).needsConsent
+  },
+  async 'players.restore'(stage) {
+    const { coins, saves, store } = await steveOf(stage, 'offline')
+    const to = (await store.earlier('steve'))[0]!.id
+    return (limit) =>
+      stage.node.players.restore('steve', { ...limit, saves, to }).then(async () => (await coins()) === 10)
+  },
+  async 'players.take'(stage) {
+    const { coins, saves } = await steveOf(stage, 'offline')
+    const move = { storage: 'prizes', item: 'a:coin', amount: 4, saves }
+    return (limit) =>
+      stage.node.players.take('steve', { ...limit, ...move }).then(async () => (await coins()) === 6)
+  },
+  async 'players.give'(stage) {
+    const { coins, saves } = await steveOf(stage, 'offline')
+    const move = { storage: 'prizes', item: 'a:coin', amount: 4, saves }
+    return (limit) =>
+      stage.node.players.give('steve', { ...limit, ...move }).then(async () => (await coins()) === 14)
+  },
+  async 'take of a session'(stage) {
+    const { session } = await (await steveOf(stage, 'offline')).logIn('steve')
+    return async (limit) => (await session.storage('prizes').take('a:coin', 5, limit)).amount === 5n
+  },
+  async 'trade of a session'(stage) {
+    const { items, session } = await (await steveOf(stage, 'offline')).logIn('steve')
+    return (limit) =>
+      session
+        .storage('prizes')
+        .trade([{ item: 'a:coin', take: 5 }], limit)
+        .then(() => items['a:coin'] === 15)
+  },
+  async 'checkpoints.reconcile'({ mesh, node, others }) {
+    const scope = { player: 'steve' }
+    const { mark } = node.checkpoints.begin(scope)
+    await node.storage('vault').deposit('a:coin', 5, { scope }).reached('STRONG', PATIENT)
+    // The other server borrows the rights, which the undo needs back.
+    await others[0]!.storage('vault').withdraw('a:coin', 5, PATIENT)
+    others[0]!.storage('vault').deposit('a:coin', 5)
+    await mesh.sleep('lobby', 2_000)
+    return async (limit) =>
+      (await node.checkpoints.reconcile({ scope, mark }, 'undo', limit)).remaining.length === 0
+  },
+}
+
 const ALONE: Record<string, Prepare> = {
+  ...OF_PLAYERS,
+  async 'a lock of the game API'({ node }) {
+    const locks = new RemoteLocks(node, strongStoreAccess(node).environment.scheduler)
+    return (limit) => locks.acquire({ ...limit, holder: 'game', key: 'auction', leaseMs: 1_000 })
+  },
+  'home.move':
+    async ({ node }) =>
+    async (limit) =>
+      (await node.home.move('memory', limit)).place === 'memory',
   executeAtomic: async (stage) => (limit) => lockOnce(stage, limit),
   async 'executeAtomic under the lease of a transfer'(stage) {
     const { mesh, node } = stage
@@ -225,13 +322,26 @@ const ALONE: Record<string, Prepare> = {
       node.ledger.sums(limit),
 }
 
-async function threeServers(t: Test, roundTripMs: number, backend?: MemoryBackend) {
+type Home = 'the mesh' | 'a backend' | 'the mesh, beside a backend'
+
+/** `way` leads from the last server to the backend. */
+async function threeServers(t: Test, roundTripMs: number, home: Home = 'the mesh') {
   const mesh = new TestMesh({ roundTripMs })
   t.teardown(() => mesh.stop())
+  const memory = new MemoryBackend()
+  const way: Way = { roundTripMs }
   const nodes: MeshNode[] = []
-  for (const id of ['lobby', 'arena', 'mine']) nodes.push(await mesh.start(id, backend && { backend }))
+  const optionsOf = (id: string): TestNodeOptions => {
+    if (home === 'the mesh') return { ledger: {} }
+    const backend = id === 'mine' ? delayedBackend(mesh, memory, id, way) : memory
+    const peers = nodes.slice(0, 1).map(({ address }) => address)
+    return home === 'a backend'
+      ? { backend, ledger: {} }
+      : { backend, peers, strongKeys: 'mesh', listen: { host: id, port: 7_000 } }
+  }
+  for (const id of ['lobby', 'arena', 'mine']) nodes.push(await mesh.start(id, optionsOf(id)))
   await mesh.pass(40_000)
-  return { mesh, nodes }
+  return { mesh, nodes, way }
 }
 
 /** Makes the calls on one server, and returns what became of each, and when. */
@@ -240,13 +350,15 @@ async function outcomesOf(
   calls: Record<string, Prepare>,
   obstacle: 'split' | 'older split' | 'distance',
   timeoutMs: number,
+  home: Home,
 ) {
-  const { mesh, nodes } = await threeServers(t, obstacle === 'distance' ? 200 : 2)
+  const { mesh, nodes, way } = await threeServers(t, obstacle === 'distance' ? 200 : 2, home)
   const [node, others] = [nodes[2]!, nodes.slice(0, 2)]
   const preparing = Object.values(calls).map((prepare, n) => prepare({ mesh, n, node, others }))
   const prepared = await mesh.passUntil(Promise.all(preparing), { timeoutMs: 600_000 })
   await mesh.pass(2_000)
   if (obstacle !== 'distance') for (const { identity } of others) mesh.cut('mine', identity.serverId)
+  way.isDown = obstacle !== 'distance'
   // By then the links have closed.
   if (obstacle === 'older split') await mesh.pass(2 * SPLIT_MS)
   const beganMs = mesh.nowMs
@@ -256,28 +368,52 @@ async function outcomesOf(
   })
   await mesh.pass(SPLIT_MS)
   mesh.heal()
+  way.isDown = false
   return mesh.passUntil(Promise.all(outcomes), { timeoutMs: 120_000 })
 }
 
-for (const [name, calls] of [
-  ['calls on entities, values, items and worlds', TOGETHER] as const,
-  ...Object.entries(ALONE).map(([name, prepare]) => [name, { [name]: prepare }] as const),
-])
+/** These are documented not to wait for a server or a backend that is known to be out of reach. */
+const ENDING_EARLY = new Set(['players.give', 'take of a session', 'trade of a session', 'home.move'])
+/** The timeout of these is documented to cover each wait for rights or ledgers, and not the whole call. */
+const WITH_FURTHER_WAITS = /^players\./
+
+const ON_BACKEND = Object.entries(TOGETHER).filter(([name]) => !name.startsWith('invites.'))
+
+const CASES: readonly (readonly [string, Record<string, Prepare>, Home])[] = [
+  ['calls on entities, values, items and worlds', TOGETHER, 'the mesh'],
+  ['those calls on a backend', Object.fromEntries(ON_BACKEND), 'a backend'],
+  ['executeAtomic on a backend', { executeAtomic: ALONE.executeAtomic! }, 'a backend'],
+  ...Object.entries(ALONE).map(
+    ([name, prepare]) =>
+      [name, { [name]: prepare }, name === 'home.move' ? 'the mesh, beside a backend' : 'the mesh'] as const,
+  ),
+]
+
+for (const [name, calls, home] of CASES)
   t.test(name, async (t) => {
     for (const obstacle of ['split', 'older split'] as const) {
-      const outcomes = await outcomesOf(t, calls, obstacle, PATIENT.timeoutMs)
+      const outcomes = await outcomesOf(t, calls, obstacle, PATIENT.timeoutMs, home)
+      if (obstacle === 'older split' && ENDING_EARLY.has(name)) {
+        t.match(
+          outcomes,
+          [{ outcome: /^wrong|TradeRefusedError|ConflictError/ }],
+          'it gives up, as documented',
+        )
+        continue
+      }
       t.same(
         outcomes.filter(({ outcome }) => outcome !== 'done'),
         [],
         `the ${obstacle} is outlasted`,
       )
     }
+    if (WITH_FURTHER_WAITS.test(name)) return
     // Far from the others, a call of several steps has the time for each of them, but not for all.
     for (const [obstacle, timeoutMs] of [
       ['split', 1_000],
       ['distance', 450],
     ] as const) {
-      const outcomes = await outcomesOf(t, calls, obstacle, timeoutMs)
+      const outcomes = await outcomesOf(t, calls, obstacle, timeoutMs, home)
       const allowedMs = timeoutMs + (name.startsWith('executeAtomic') && obstacle === 'distance' ? 500 : 100)
       t.same(
         outcomes.filter(({ tookMs }) => tookMs > allowedMs),
@@ -287,9 +423,9 @@ for (const [name, calls] of [
     }
   })
 
-for (const home of ['the mesh', 'a backend'])
+for (const home of ['the mesh', 'a backend'] as const)
   t.test(`contended calls succeed once the others pause, with the strong store in ${home}`, async (t) => {
-    const { mesh, nodes } = await threeServers(t, 20, home === 'the mesh' ? undefined : new MemoryBackend())
+    const { mesh, nodes } = await threeServers(t, 20, home)
     const { id } = await mesh.passUntil(nodes[0]!.anchors.create({ storage: 'vault', ...place(0) }))
     await mesh.pass(1_000)
     const endMs = mesh.nowMs + 3_000
