@@ -9,6 +9,7 @@
  */
 const GATE = [
   // Backends and stores of saves on the real databases.
+  'backends/distance',
   'backends/nats/nats-backend',
   'backends/redis/redis-backend',
   'save-stores/sql/cuts',
@@ -41,6 +42,7 @@ const GATE = [
   'backends/driver/core/conversation',
   'backends/memory/compression',
   'backends/memory/distance',
+  'backends/memory/outage-locks',
   'backends/redis/missing-package',
   'base/model/items/formats',
   'chaos/game',

@@ -1,6 +1,7 @@
 import { Client } from 'pg'
 import type { Test } from 'tap'
 import type { BackendSettings } from '../../src/index.js'
+import { checkWritesFromAfar, distantUrl } from '../backends/from-afar.js'
 import { answers as natsAnswers, removeStreams } from '../backends/nats/private-nats.js'
 import { answers as redisAnswers, removeKeys } from '../backends/redis/private-redis.js'
 import { withoutPostgres } from '../backends/sql/postgres-server.js'
@@ -15,7 +16,7 @@ const NATS = process.env.SILO_TEST_NATS ?? 'nats://127.0.0.1:4222'
 const prefix = `silo_released_${process.pid}`
 
 interface Service {
-  readonly backend: BackendSettings
+  readonly backend: BackendSettings & { readonly url: string }
   readonly skip: string | false
   /** Removes everything under the prefix. */
   clean(): Promise<void>
@@ -72,6 +73,28 @@ export async function checkBackend(t: Test, service: Service, release: Build, to
     // A backend holds the key of a large item, and only servers hold its text.
     await checkListing(t, newcomer, contents)
     await checkGoesOn(t, lobby, newcomer, contents)
+  } finally {
+    await servers.stop()
+    await service.clean()
+  }
+}
+
+/** A distant server asks both busy ones for help. That of the release drops the question, and reads what the other appends. */
+export async function checkForwarding(
+  t: Test,
+  service: Service,
+  release: Build,
+  today: Build,
+): Promise<void> {
+  const { backend } = service
+  const servers = new Servers(t)
+  const url = await distantUrl(t, backend.url)
+  try {
+    const near = [
+      await servers.start(release, 'old', { backend }),
+      await servers.start(today, 'near', { backend }),
+    ]
+    await checkWritesFromAfar(t, await servers.start(today, 'far', { backend: { ...backend, url } }), near)
   } finally {
     await servers.stop()
     await service.clean()

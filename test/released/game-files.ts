@@ -1,5 +1,5 @@
 /** The game's own tables and files, as a program of the release uses them. Today's build runs the same program. */
-import { rmSync } from 'node:fs'
+import { readdirSync, readFileSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import type { Test } from 'tap'
 import type { Anchor, MeshNode, RegistryDelegate, SavedState, StateCodec } from '../../src/index.js'
@@ -101,6 +101,49 @@ export async function checkAdoptedTable(t: Test, release: Build, today: Build): 
   t.same(inMesh, ['kept'], 'the table is not adopted a second time')
   t.same(table.unregistered, ['deleted'])
   t.same(unshared, [{ id: stray!.id, reason: 'unknown' }])
+}
+
+/** The game's rows have fields of their own, with the names of those that the mesh adds. */
+export async function checkOwnFields(t: Test, release: Build, today: Build): Promise<void> {
+  const rows = [{ version: 1 }, { createdBy: 'steve' }].map((own, x) => ({
+    id: `00000000-0000-4000-8000-00000000000${x}`,
+    storage: `vault-${x}`,
+    world: 'overworld',
+    position: { x, y: 64, z: 0 },
+    ...own,
+  }))
+  for (const build of [release, today]) {
+    const node = await new Servers(t).start(build, 'lobby', FOUNDER)
+    const adopt = { table: 'lobby', rows: () => rows }
+    await new build.library.SyncAwareAnchorRegistry(node, anchorTable(false, rows).delegate, {
+      adopt,
+    }).caughtUp()
+    const shared = async () => (await node.anchors.list()).entries.map(({ storage }) => storage).sort()
+    t.same(await until(shared, { is: ['vault-0', 'vault-1'] }), ['vault-0', 'vault-1'], build.name)
+  }
+}
+
+/** Today's journal marks a copy that has never been current, in a field of record 68 that the release does not know. */
+export async function checkMarkedJournal(t: Test, release: Build, today: Build): Promise<void> {
+  const servers = new Servers(t)
+  const node = await servers.start(today, 'lobby', FOUNDER)
+  await anchorAt(node, 'first', 0)
+  await servers.stop()
+  const files = readdirSync(servers.directory, { recursive: true, withFileTypes: true }).filter((each) =>
+    each.isFile(),
+  )
+  const bytes = files.map(({ name, parentPath }) => readFileSync(join(parentPath, name), 'hex')).join()
+  t.ok(/83184483(..){3,80}?f5/.test(bytes), 'the journal has a marked record')
+
+  const storages = ['first']
+  for (const build of [release, today]) {
+    const again = await servers.start(build, 'lobby', FOUNDER)
+    storages.push((await anchorAt(again, `of-${storages.length}`, storages.length)).storage)
+    const table = anchorTable(false)
+    await new build.library.SyncAwareAnchorRegistry(again, table.delegate).caughtUp()
+    t.equal(table.storages(), storages.join(), build.name)
+    await servers.stop()
+  }
 }
 
 async function mixedMesh(t: Test, release: Build, today: Build) {

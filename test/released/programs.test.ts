@@ -2,12 +2,19 @@
 import '../without-async-hooks.js'
 import t from 'tap'
 import { withoutMariaServer } from '../backends/sql/private-mariadb.js'
+import { checkForwarding, SERVICES } from './backends.js'
 import { checkBackupOfRelease, checkLaterServer, checkMixedHold } from './backups.js'
 import { checkKeptDeals, checkMixedDeals } from './deals.js'
 import { checkDormancy } from './dormant.js'
 import { checkExamples } from './examples.js'
 import { checkMixedGame } from './game.js'
-import { checkMixedState, checkMixedTables, checkThrowingLoad } from './game-files.js'
+import {
+  checkMarkedJournal,
+  checkMixedState,
+  checkMixedTables,
+  checkOwnFields,
+  checkThrowingLoad,
+} from './game-files.js'
 import { checkMixedVersions } from './game-versions.js'
 import { checkSummedLines } from './history.js'
 import { checkJava, checkJavaSave, checkOvertakenOffer } from './java.js'
@@ -99,6 +106,16 @@ t.test('programs and mixed meshes', async (t) => {
   )
   t.test('a program of 0.8.0 whose load throws is told what to return', (t) =>
     checkThrowingLoad(t, releases['0.8.0'], current),
+  )
+  t.test('rows with a version or a creator of their own are adopted as in 0.9.0', (t) =>
+    checkOwnFields(t, releases['0.9.0'], current),
+  )
+  t.test("0.9.0 opens today's journal of a first start, and today's build what it leaves", (t) =>
+    checkMarkedJournal(t, releases['0.9.0'], current),
+  )
+  const redis = SERVICES[0]!
+  t.test('a distant server gets its writes on Redis beside a busy one of 0.9.0', { skip: redis.skip }, (t) =>
+    checkForwarding(t, redis, releases['0.9.0'], current),
   )
   t.test("a server of 0.9.0 refuses the save of a later game on today's", (t) =>
     checkMixedVersions(t, releases['0.9.0'], current),
