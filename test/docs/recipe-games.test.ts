@@ -11,6 +11,10 @@ t.test(
   },
 )
 
+t.test('a take that is undone after its barrel was broken reaches the pile at the next load', async (t) => {
+  await t.resolves(RECIPE_GAMES.barrels!({ seed: 5_049, shrinkRuns: 0, onProgress() {} }))
+})
+
 for (const [name, play] of Object.entries(RECIPE_GAMES))
   t.test(`the recipes keep every item through faults: ${name}`, async (t) => {
     const { actions, faults } = await play({ seeds: 3, onProgress() {} })

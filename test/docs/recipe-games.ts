@@ -247,7 +247,15 @@ const barrels: Game = (seeds) =>
         )
       },
     },
-    check({ server, shared, storages }) {
+    async check({ recount, server, shared }) {
+      // The count has reconciled the saves of absent players after the game's end, which may have undone takes. The next load fetches those.
+      await server.node.worlds.add('s2')
+      for (const world of ['s1', 's2'])
+        await spillAgain(
+          server.node,
+          (await server.loadChunk(`${world}/0,0`)) as LoadedChunk<Record<string, ItemCounts>>,
+        )
+      const { storages } = await recount()
       const gone = BARRELS.filter((barrel) => !server.node.anchors.at(placeOf(barrel)))
       assert.ok(
         gone.every((barrel) => shared.broken.has(barrel)),
