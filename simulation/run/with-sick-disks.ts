@@ -5,7 +5,7 @@ import type { RunOptions } from './options.js'
 /** A workload or variant also runs with sick disks, under its name followed by this. It comes after all other suffixes. */
 export const WITH_SICK_DISKS = '+sick'
 
-/** A hung disk needs ten seconds to end a session, and the mesh some more to show what follows. */
+/** A hung disk needs nine seconds to end a session, and the mesh some more to show what follows. */
 const LEAST_SAFETY_MS = 25_000
 const ILLNESSES: readonly SickDisk['illness'][] = ['full', 'full', 'hung', 'hung', 'hung', 'slow', 'low']
 const LASTS_MS = [1_000, 4_000, 9_000, 12_000, 16_000] as const

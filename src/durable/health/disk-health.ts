@@ -20,7 +20,7 @@ export const DISK_LIMITS = {
   slowWrites: 3,
   slowForMs: 60_000,
   /** A longer limit would cost a player who cannot be saved over 15 s of play, and a shorter one would end sessions in a host's backup. */
-  hungMs: 8_000,
+  hungMs: 7_000,
   /** One answer may only mean that a common stall has ended a moment earlier on that peer. */
   answersForHung: 3,
   /** From here on, a hung disk is a failure even if no peer is known to do better. */
@@ -129,6 +129,11 @@ export class DiskHealth {
   /** Whether the server's rights are better off with the keepers. */
   get shedsRights(): boolean {
     return this.stepsAside && (this.isLow || this.slowerThanPeers.isLong)
+  }
+
+  /** Whether rights that this server fetched now might be locked here soon. */
+  get shunsRights(): boolean {
+    return this.shedsRights || this.isAside || (this.stepsAside && (this.pending?.outpaced ?? 0) > 0)
   }
 
   /** The pending write, if it has to be compared with the disks of peers. */

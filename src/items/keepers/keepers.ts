@@ -71,6 +71,8 @@ export interface KeepersOptions extends WithdrawalDriversOptions {
   /** Whether any other member hosts the partition, and so could miss this server's rights. */
   readonly hasOtherHosts: (partition: Partition) => boolean
   readonly isLinked: () => boolean
+  /** Whether this server's disk is in such a state that it should preload nothing. */
+  readonly shunsRights: () => boolean
   /** Tells the mesh whether this keeper refuses further rights. */
   readonly announce: (isHandingOver: boolean) => void
 }
@@ -183,7 +185,7 @@ export class Keepers {
    */
   async fetch(partition: Partition, name: string, signal: AbortSignal | undefined): Promise<void> {
     const { environment, keepers } = this.options
-    if (signal?.aborted || this.shedding) return
+    if (signal?.aborted || this.options.shunsRights()) return
     if (signal) onAbort(signal, this.idleRightsOf(partition).use(name))
     const storage = partition.table.awakeNamespace(CellKind.counter, name)
     const holders = keepers(partition)
@@ -198,7 +200,7 @@ export class Keepers {
    */
   played(partition: Partition, entry: EntryRow, taken: number, player: Player): void {
     const { environment, logger, preloadHalf, preloadOnTake, withdrawals } = this.options
-    if (!preloadOnTake || !this.timer || this.shedding) return
+    if (!preloadOnTake || !this.timer || this.options.shunsRights()) return
     const storage = partition.table.namespaceOf(entry)
     const play = this.idleRightsOf(partition).played(storage, player, environment.clock.monotonicMs())
     if (taken === 0 || play.stage !== 'begun' || storage.entries.size > PRELOADED_KINDS) return

@@ -28,6 +28,7 @@ export function createKeepers(parts: NodeParts, drivers: WithdrawalDrivers, pres
     areKnown: () => parts.view.hasOtherKeepers(),
     hasOtherHosts: ({ name }) => parts.view.knownServers(name).length > 1,
     isLinked: () => parts.gossip.replicator.peers.size > 0,
+    shunsRights: () => parts.disk.health.shunsRights,
     announce: (isHandingOver) => presence.setHandingOver(isHandingOver),
   })
   drivers.neededElsewhere = (partition, storage) => keepers.neededElsewhere(partition, storage)

@@ -346,7 +346,9 @@ export const CHECKS = {
       const others = lockedShares.length > 1 ? `, one of ${lockedShares.length} such saves` : ''
       yield warning(
         `nobody can take the unsaved insertions of ${scope}${others}, because that save cannot be loaded: ${cause}`,
-        `Repair what the error names. Otherwise \`silo-mesh saves settle ${flagOfScope(scope)}\` frees the items, which may double them.`,
+        isDiskSick
+          ? 'Repair the disk. The server then undoes those insertions.'
+          : `Repair what the error names. Otherwise \`silo-mesh saves settle ${flagOfScope(scope)}\` frees the items, which may double them.`,
       )
     }
     if (strandedSaves) {

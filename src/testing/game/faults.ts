@@ -8,7 +8,7 @@ const MAX_FREEZE_MS = 8_000
 /** Long enough for players to act on, and shorter than the time after which their moves are refused. */
 const OUTAGE_BEFORE_CRASH_MS = 1_000
 
-/** A server steps aside only after a stall of eight seconds, which is longer than most faults. */
+/** A server steps aside only after a stall of seven seconds, which is longer than most faults. */
 const STALL_FACTOR = 3
 const MAX_STALL_MS = 90_000
 

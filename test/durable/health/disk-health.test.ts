@@ -44,7 +44,7 @@ t.test('a journal that is always writing, and makes progress, is well', async (t
 
 t.test('a hung disk makes a server step aside only if peers do better', async (t) => {
   const [alone, common, former] = [disk(), disk(), disk({ stepsAside: false })]
-  alone.begin(7_750, { peerSyncs: true })
+  alone.begin(6_750, { peerSyncs: true })
   t.match(alone.health, { condition: 'well', isAside: false })
   alone.pass(LOOK_MS)
   t.match(alone.health, { condition: 'hung', isAside: true, isStuck: true })

@@ -17,7 +17,7 @@ export const FAULTS = {
 }
 
 /** Long enough for either fault to make a server step aside, and to end the sessions that cannot be saved. */
-export const SICK_MS = 11_500
+export const SICK_MS = 10_000
 
 /** The first server is a keeper. Every player and chunk begins with 100 gems. */
 export async function network(

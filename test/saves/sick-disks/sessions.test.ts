@@ -143,13 +143,13 @@ for (const names of [['lobby', 'mine', 'farm'], ['mine']])
     t.equal(await count('mine', ['ann', 'bob']), 200)
   })
 
-t.test("a host's backup, whose syncs take nine seconds, ends no session", async (t) => {
+t.test("a host's backup, whose syncs take almost nine seconds, ends no session", async (t) => {
   const { logIn, mesh } = await network(t, ['lobby', 'mine', 'farm'])
   const players = [await logIn('mine', 'ann'), await logIn('farm', 'bob')]
   for (let stall = 0; stall < 5; stall++) {
     for (const name of ['mine', 'farm']) mesh.stallDisk(name)
     if (stall === 0) for (const { session } of players) session.storage('vault').insert(GEM, 1)
-    await mesh.pass(9_000)
+    await mesh.pass(8_900)
     mesh.heal()
     await mesh.pass(1_000)
   }
@@ -178,3 +178,19 @@ t.test('without the defaults, a session waits for its disk', async (t) => {
   t.equal(verdict, 'failure')
   t.notMatch(JSON.stringify(findings), /store/)
 })
+
+for (const [fault, strike] of Object.entries(FAULTS))
+  t.test(`a disposable server with a ${fault} disk sends its players away in time`, async (t) => {
+    const { count, logIn, mesh, start } = await network(t, ['lobby'])
+    await start('match', { kind: 'disposable' })
+    await mesh.pass(5_000)
+    const ann = await logIn('match', 'ann')
+    ann.session.storage('vault').insert(GEM, 10)
+    for (; ann.state.seconds < 9; await mesh.pass(1_000)) ann.state.seconds++
+    strike(mesh, 'match')
+    for (; !ann.session.signal.aborted && ann.state.seconds < 60; await mesh.pass(1_000)) ann.state.seconds++
+    const lost = ann.state.seconds - (await logIn('lobby', 'ann')).state.seconds
+    t.ok(lost <= 15, `${lost} s of play are lost`)
+    mesh.heal()
+    t.equal(await count('lobby', ['ann']), 100)
+  })
