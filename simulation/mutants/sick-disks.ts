@@ -19,8 +19,8 @@ export const sickDiskMutants: readonly Mutant[] = [
     alsoInvariants: ['U2', 'U7', 'U13'],
     apply: (run) =>
       run.override(StandIns.prototype, 'nextMark', (nextMark) => {
-        return function (this: StandIns) {
-          const { madeMs, scope, text } = nextMark.call(this)
+        return function (this: StandIns, isClean) {
+          const { madeMs, scope, text } = nextMark.call(this, isClean)
           const later = text.replace(`:${madeMs.toString(36)}:`, `:${(madeMs + 1).toString(36)}:`)
           return { madeMs: madeMs + 1, scope, text: later }
         }

@@ -198,7 +198,7 @@ export class AbortedError extends SiloMeshError {
   override readonly indeterminate = true
 }
 
-/** A bounded queue is full; try again when it has drained. */
+/** A bounded queue is full, or the server's disk has stalled. Try again later, or on another server. */
 export class OverloadedError extends SiloMeshError {
   readonly code = 'OVERLOADED'
   readonly retryable = true

@@ -453,6 +453,14 @@ export class CheckpointLog {
     return { scope: facts.scope, marks: marks.slice(marks.indexOf(this.findMark(facts)!)) }
   }
 
+  /** The record that replaces all marks of a scope by a new one, which no operation separates from the newest. */
+  replacing({ madeMs, scope, text }: MarkFacts): ScopeMarks {
+    return {
+      scope,
+      marks: [{ text, at: this.next, madeMs, isKept: true, kind: 'managed', isOfThisRun: true }],
+    }
+  }
+
   hasMark(facts: MarkFacts): boolean {
     return this.findMark(facts) !== undefined
   }

@@ -69,6 +69,13 @@ export function aliasOf(mark: MarkFacts, count: number): MarkFacts {
   return { ...mark, text }
 }
 
+/** A mark that is as little later as can be. The running time may be far ahead of the journal, and go back in a crash. */
+export function justAfter(mark: MarkFacts): MarkFacts {
+  const madeMs = mark.madeMs + 1
+  const text = mark.text.split(':').with(2, madeMs.toString(36)).join(':')
+  return { ...mark, madeMs, text }
+}
+
 /** Whether two marks of one scope are equal, or one is an alias of the other. */
 export function isSameCheckpoint(one: Omit<MarkFacts, 'scope'>, other: Omit<MarkFacts, 'scope'>): boolean {
   if (one.text === other.text) return true

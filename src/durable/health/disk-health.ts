@@ -111,6 +111,10 @@ export class DiskHealth {
     return this.slow.isLong
   }
 
+  get isSlowerThanPeers(): boolean {
+    return this.slowerThanPeers.isLong
+  }
+
   /** Whether the disk hangs while those of other servers work. */
   get hangsAlone(): boolean {
     return this.condition === 'hung' && this.pending!.outpaced >= DISK_LIMITS.answersForHung
@@ -128,7 +132,7 @@ export class DiskHealth {
 
   /** Whether the server's rights are better off with the keepers. */
   get shedsRights(): boolean {
-    return this.stepsAside && (this.isLow || this.slowerThanPeers.isLong)
+    return this.stepsAside && (this.isLow || this.isSlowerThanPeers)
   }
 
   /** Whether rights that this server fetched now might be locked here soon. */

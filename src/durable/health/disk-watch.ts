@@ -93,6 +93,10 @@ export class DiskWatch {
     )
   }
 
+  get isAside(): boolean {
+    return this.health.isAside
+  }
+
   /** @throws DiskFullError, JournalFailedError, OverloadedError while the server has stepped aside */
   requireNotAside(): void {
     if (this.health.isAside) throw this.error()

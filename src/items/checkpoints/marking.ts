@@ -58,13 +58,12 @@ export function commitMark(parts: CheckpointParts, facts: MarkFacts): void {
 
 /**
  * As `commitMark`, for a save that was stored without the journal, which keeps the record until its disk works. Many such saves share one
- * mark, and only the first and the last add a record. The last also drops the later marks, whose saves were never sent.
+ * mark, and only the first and the last add a record. A clean one has a mark of its own, which the journal gets only now.
  */
-export function commitWithoutDisk(parts: CheckpointParts, facts: MarkFacts, isLast: boolean): void {
+export function commitWithoutDisk(parts: CheckpointParts, facts: MarkFacts, isClean: boolean): void {
   const { log } = parts
-  const isFirst = log.require(facts) !== log.keptMarks(facts.scope)[0]
-  if (isLast) commit(parts, facts, log.loading(facts))
-  else if (isFirst) commit(parts, facts, log.committing(facts))
+  if (isClean) commit(parts, facts, log.replacing(facts))
+  else if (log.require(facts) !== log.keptMarks(facts.scope)[0]) commit(parts, facts, log.committing(facts))
 }
 
 function commit(

@@ -60,7 +60,8 @@ export class Batches implements TransactionPorts {
     try {
       this.parts.host.requireWritable()
       if (!simulate) this.parts.moveGate.admitSynchronous()
-      if (this.parts.requireSession && this.takesOut(writes)) this.parts.requireSession(options.scope)
+      this.parts.disk.requireNotAside()
+      if (this.parts.admitWithdrawal && this.takesOut(writes)) this.parts.admitWithdrawal(options.scope)
       return this.writeTogether(writes, options, simulate)
     } catch (error) {
       if (!simulate) this.parts.recorder?.refused(operationsOf(this.place, writes), options, error)

@@ -61,7 +61,8 @@ export async function drain(
   const { limit, operation } = checkBorrowOptions('drain', options)
   if (operation.scope !== undefined) parts.awaitedWithScope('drain', operation.scope)
   host.requireWritable()
-  parts.requireSession?.(operation.scope)
+  parts.disk.requireNotAside()
+  parts.admitWithdrawal?.(operation.scope)
   const { clock, scheduler } = host.environment
   if (moveGate.isClosed) await moveGate.whenOpen(limit.signal)
   let untilMs = clock.monotonicMs() + limit.timeoutMs

@@ -1,6 +1,7 @@
 import type { StorageCapacity } from '../../consensus/registry/capacity.js'
 import type { CheckpointLog } from '../../durable/checkpoints/checkpoint-log.js'
 import type { CheckpointScope } from '../../durable/checkpoints/scope.js'
+import type { DiskWatch } from '../../durable/health/disk-watch.js'
 import type { EntryRow } from '../../state/model/rows.js'
 import type { Partition } from '../../state/partition/partition.js'
 import type { MoveGate } from '../gate/move-gate.js'
@@ -33,8 +34,9 @@ export interface PartitionParts {
   readonly checkpoints: CheckpointLog
   /** An awaited call that writes with this scope begins. A save may fall between its write and its caller's next step. */
   readonly awaitedWithScope: (call: string, scope: CheckpointScope | readonly CheckpointScope[]) => void
-  /** On a disposable server, throws unless the scope of a withdrawal is that of open sessions. */
-  readonly requireSession:
+  readonly disk: Pick<DiskWatch, 'isAside' | 'requireNotAside'>
+  /** Is called before items leave the storages, if the server has rules for that. @throws DisposableError without a session's scope */
+  readonly admitWithdrawal:
     | ((scope: CheckpointScope | readonly CheckpointScope[] | undefined) => void)
     | undefined
   readonly moveGate: MoveGate

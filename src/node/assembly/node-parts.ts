@@ -25,8 +25,8 @@ export interface NodeParts {
   readonly capacityOf: (place: StoragePlace) => StorageCapacity | undefined
   /** Says which retired servers this server must take over. */
   readonly succession: Succession
-  /** Undefined if the node keeps no ledger. */
   readonly disk: DiskWatch
+  /** Undefined if the node keeps no ledger. */
   readonly recorder: LedgerRecorder | undefined
   readonly emitter: NodeEmitter
   readonly gossip: GossipDriver

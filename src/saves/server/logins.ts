@@ -155,7 +155,7 @@ export class Logins {
       outage: this.outage,
       stalled: () => this.owner.noteStalled(key),
       storeLostSave: () => this.groups.storeLostSave(),
-      needsStandIns: () => this.sickDisk.needsStandIns,
+      needsStandIns: () => this.sickDisk.needsStandIn(driver),
       saveFailed: () => this.groups.saveFailed(driver),
       sending: (mark) => this.owner.noteSent(mark),
       overwritten: (mark) => this.undoOverwritten(mark),

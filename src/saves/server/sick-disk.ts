@@ -22,27 +22,30 @@ export class SickDisk {
     if (parts.outlastsDisk) parts.disk.afterEachLook(() => this.look())
   }
 
-  get needsStandIns(): boolean {
+  /** A logout also does without a disk that is merely slow, since the player is waiting for it on the next server. */
+  needsStandIn({ state }: SessionDriver): boolean {
     const { health } = this.parts.disk
+    if (!this.parts.outlastsDisk) return false
+    if (state === 'closing' && health.isSlowerThanPeers) return true
     return health.isStuck || (this.canSaveAll && health.condition === 'hung')
   }
 
   private look(): void {
     const { asideMs, condition, isStuck } = this.parts.disk.health
     // A stall that other servers may share ends no session, so nobody is saved ahead of a player who has to wait.
-    this.canSaveAll = !isStuck && condition === 'hung' && this.unsaveable().length === 0
+    this.canSaveAll =
+      !isStuck && condition === 'hung' && !this.unsaveable().some(({ scope }) => 'player' in scope)
     if (!isStuck || asideMs <= UNSAVED_STAY_MS) return
-    for (const session of this.unsaveable()) {
+    // A save without take-over cannot be loaded elsewhere before this disk works, so its session loses nothing by waiting.
+    for (const session of this.unsaveable().filter(({ policy }) => policy.allowsTakeOver)) {
       if (session.isOpen && !session.options.onSaveFailed && !session.isLent) this.sendAway(session)
       else if (session.state === 'closing' && session.isWanted) this.giveUp(session)
     }
   }
 
-  /** A save without take-over cannot be loaded elsewhere before this disk works, so its session loses nothing by waiting. */
   private unsaveable(): SessionDriver[] {
     return [...this.sessions.all.values()].filter(
-      ({ isOpen, policy, standIns, state }) =>
-        policy.allowsTakeOver && (isOpen || state === 'closing') && !standIns.arePossible,
+      ({ isOpen, standIns, state }) => (isOpen || state === 'closing') && !standIns.arePossible,
     )
   }
 

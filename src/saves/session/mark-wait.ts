@@ -50,11 +50,12 @@ export class MarkWait {
       : undefined
   }
 
-  /** A login that has spent its time elsewhere may still wait for a disk that makes progress. */
+  /** A login that has spent its time elsewhere may still wait for a disk that makes progress, unless another server's would be faster. */
   private get isLoginLate(): boolean {
     const { disk, host } = this.parts
     const { hungMs, slowMs } = DISK_LIMITS
     const patienceMs = Math.min(hungMs, Math.max(slowMs, this.session.options.timeoutMs - slowMs))
-    return host.environment.clock.monotonicMs() >= this.loginUntilMs && disk.health.waitedMs >= patienceMs
+    const isHopeless = disk.health.waitedMs >= patienceMs || disk.health.isSlowerThanPeers
+    return isHopeless && host.environment.clock.monotonicMs() >= this.loginUntilMs
   }
 }

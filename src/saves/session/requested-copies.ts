@@ -60,10 +60,11 @@ export class RequestedCopies {
     }
   }
 
-  /** Forgets the copies that a stored save has included. */
+  /** Forgets the copies that a stored save has included, perhaps under other marks. */
   stored(copies: readonly RequestedCopy[] = []): void {
     this.hasWarned = false
-    if (copies.length > 0) this.waiting = this.waiting.filter((copy) => !copies.includes(copy))
+    if (copies.length > 0)
+      this.waiting = this.waiting.filter(({ state }) => !copies.some((copy) => copy.state === state))
   }
 
   private decline(why: string): false {

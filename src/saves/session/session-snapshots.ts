@@ -14,7 +14,7 @@ import type { ScopedOperation } from '../../durable/checkpoints/scoped-operation
 import { beginMark } from '../../items/checkpoints/marking.js'
 import { IF_FIELD_IS_NEW, termsOf } from '../core/game-terms.js'
 import { type SaveDebt, type SaveEnvelope, wrapState } from '../core/save-envelope.js'
-import { makeSaveMark, type SaveMark } from '../core/save-mark.js'
+import { makeSaveMark, parseSaveMark, type SaveMark } from '../core/save-mark.js'
 import type { SavePolicy } from '../core/save-policy.js'
 import { isOver, type SessionState } from '../core/session-machine.js'
 import { PlayerDeals } from '../groups/player-deals.js'
@@ -143,9 +143,15 @@ export class SessionSnapshots {
     return { ...save, holdings, moment }
   }
 
-  /** As `mark`, without the journal. The copies that the game has asked for have marks that are not durable, and wait for an ordinary save. */
-  standIn({ holdings, isClean, json, moment: { isLast, timeMs }, state }: Snapshot): Capture {
-    const mark = this.saveMarkOf(this.session.standIns.nextMark(), isClean)
+  /** As `mark`, without the journal. */
+  standIn({ holdings, isClean, json, moment, state }: Snapshot): Capture {
+    const { standIns } = this.session
+    const copies = moment.copies?.map((copy) =>
+      standIns.isAfterAnchor(parseSaveMark(copy.mark)!.checkpoint)
+        ? { ...copy, mark: this.aliasMark().text }
+        : copy,
+    )
+    const mark = this.aliasMark(isClean)
     this.unconfirmed = [...this.unconfirmed.slice(1 - MAX_UNCONFIRMED), { holdings, mark }]
     return {
       state: json === undefined ? state : JSON.parse(json),
@@ -154,7 +160,7 @@ export class SessionSnapshots {
       durable: () => Promise.resolve(),
       outcomes: this.session.inherited.unsaved,
       holdings,
-      moment: { isLast, timeMs },
+      moment: { ...moment, ...(copies && { copies }) },
       isStandIn: true,
     }
   }
@@ -176,7 +182,7 @@ export class SessionSnapshots {
   copy(): Omit<RequestedCopy, 'reason'> {
     const { json, state } = this.serialise()
     const copied: unknown = JSON.parse(json ?? strictJson(state))
-    const { mark } = this.marked(copied, json, false)
+    const mark = this.session.standIns.areDue ? this.aliasMark() : this.marked(copied, json, false).mark
     return { state: copied, mark: mark.text, timeMs: this.parts.host.environment.clock.wallMs() }
   }
 
@@ -198,11 +204,19 @@ export class SessionSnapshots {
     const { savedJson, stored } = this
     if (savedJson === undefined || !stored) return false
     try {
-      return this.parts.log.isUnchangedSince(stored.mark.checkpoint) && this.serialise().json === savedJson
+      // Once the disk works, an ordinary save replaces a stand-in, which cannot be told from earlier ones.
+      const hasNoMove =
+        this.parts.log.isUnchangedSince(stored.mark.checkpoint) || this.isStoredAtAnchor(stored)
+      return hasNoMove && this.serialise().json === savedJson
     } catch {
       // The save that follows fails in the same way, and reports it.
       return false
     }
+  }
+
+  private isStoredAtAnchor({ mark }: MarkedSave): boolean {
+    const { standIns } = this.session
+    return standIns.areDue && standIns.isAnchor(mark.checkpoint)
   }
 
   /** Whether the operation inserts items that the stored save may lack. */
@@ -251,6 +265,10 @@ export class SessionSnapshots {
       durable: () => session.markWait.until(facts, durable(writeDeals)),
       outcomes: session.inherited.unsaved,
     }
+  }
+
+  private aliasMark(isClean = false): SaveMark {
+    return this.saveMarkOf(this.session.standIns.nextMark(isClean), isClean)
   }
 
   private saveMarkOf(checkpoint: MarkFacts, isClean: boolean): SaveMark {

@@ -4,7 +4,7 @@
  * undoes everything behind the mark of the stored save (invariant U17).
  */
 
-import { aliasOf, type MarkFacts } from '../../durable/checkpoints/mark.js'
+import { aliasOf, isSameCheckpoint, justAfter, type MarkFacts } from '../../durable/checkpoints/mark.js'
 import type { SaveParts } from '../save-parts.js'
 
 export interface StandInSession {
@@ -20,7 +20,10 @@ export class StandIns {
   private made = 0
 
   constructor(
-    private readonly parts: Pick<SaveParts, 'heldByLasting' | 'log' | 'unfinishedWithdrawals'>,
+    private readonly parts: Pick<
+      SaveParts,
+      'hasUnscopedWithdrawalsDurably' | 'heldByLasting' | 'log' | 'unfinishedWithdrawals'
+    >,
     private readonly session: StandInSession,
     /** Whether the server's saves should do without its journal now. */
     private readonly areNeeded: () => boolean,
@@ -36,6 +39,7 @@ export class StandIns {
     const { anchor, session } = this
     const { heldByLasting, unfinishedWithdrawals } = this.parts
     if (!anchor || heldByLasting || session.isOpening || session.isTied) return false
+    if (!this.parts.hasUnscopedWithdrawalsDurably()) return false
     return this.hasNoMoveSince(anchor) && unfinishedWithdrawals(session.key).length === 0
   }
 
@@ -49,8 +53,21 @@ export class StandIns {
     return this.areNeeded() && this.arePossible
   }
 
-  /** A mark is also the version of its save in the store, so each stand-in has a text of its own. */
-  nextMark(): MarkFacts {
-    return aliasOf(this.anchor!, this.made++)
+  /**
+   * A mark is also the version of its save in the store, so each stand-in has a text of its own. Nobody asks about a clean save,
+   * which can therefore have a later checkpoint. That shows all earlier stand-ins to be outdated.
+   */
+  nextMark(isClean: boolean): MarkFacts {
+    const alias = aliasOf(this.anchor!, this.made++)
+    return isClean ? justAfter(alias) : alias
+  }
+
+  isAnchor(mark: MarkFacts): boolean {
+    return isSameCheckpoint(mark, this.anchor!)
+  }
+
+  /** Whether a mark of this session is later than the anchor, and so may never become durable. */
+  isAfterAnchor({ madeMs }: MarkFacts): boolean {
+    return madeMs > this.anchor!.madeMs
   }
 }

@@ -127,7 +127,9 @@ t.test('what could carry items past a save is refused with the remedy', async (t
   const { logIn, mesh } = await network(t)
   const match = await mesh.ready('match', { ...DISPOSABLE, worlds: ['arena'] })
   const vault = match.storage('vault')
-  vault.deposit(DIRT, 64)
+  // The second deposit puts the item on the fast path.
+  vault.deposit(DIRT, 32)
+  vault.deposit(DIRT, 32)
   t.throws(() => vault.tryWithdraw(DIRT, 1), {
     ...REFUSED,
     message: /outside a save session.*session's storage/,

@@ -24,6 +24,7 @@ export async function network(
   t: Test,
   names = ['lobby', 'mine'],
   given: Partial<TestServerOptions<State, State>> = {},
+  ofPlayer = {},
 ) {
   const mesh = new TestMesh({ databaseMs: 4 })
   t.teardown(() => mesh.stop())
@@ -42,7 +43,7 @@ export async function network(
       chunk: description,
       ...given,
       ...options,
-      player: description,
+      player: { ...description, ...ofPlayer },
     })
     return servers[name]
   }

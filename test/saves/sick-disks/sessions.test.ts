@@ -143,7 +143,22 @@ for (const names of [['lobby', 'mine', 'farm'], ['mine']])
     t.equal(await count('mine', ['ann', 'bob']), 200)
   })
 
-t.test("a host's backup, whose syncs take almost nine seconds, ends no session", async (t) => {
+t.test("a host's backup, during which every sync takes almost seven seconds, ends no session", async (t) => {
+  const { logIn, mesh } = await network(t, ['lobby', 'mine', 'farm'])
+  const players = [await logIn('mine', 'ann'), await logIn('farm', 'bob')]
+  for (const name of ['mine', 'farm']) mesh.stallDisk(name, { syncMs: 6_800 })
+  let moves = 0
+  for (let second = 0; second < 90; second++, await mesh.pass(1_000))
+    for (const { session } of players)
+      try {
+        moves += Number(session.storage('vault').insert(GEM, 1).amount)
+      } catch (error) {
+        if ((error as SiloMeshError).code !== 'SAVE_OVERDUE') throw error
+      }
+  t.ok(moves > 4 && players.every(({ session }) => !session.signal.aborted), `${moves} moves`)
+})
+
+t.test('single stalls of almost nine seconds end no session either', async (t) => {
   const { logIn, mesh } = await network(t, ['lobby', 'mine', 'farm'])
   const players = [await logIn('mine', 'ann'), await logIn('farm', 'bob')]
   for (let stall = 0; stall < 5; stall++) {
@@ -194,3 +209,69 @@ for (const [fault, strike] of Object.entries(FAULTS))
     mesh.heal()
     t.equal(await count('lobby', ['ann']), 100)
   })
+
+t.test('no save is stored ahead of a withdrawal outside sessions', async (t) => {
+  const { count, logIn, mesh, servers, start } = await network(t)
+  const vault = servers.mine!.node.storage('vault')
+  const ann = await logIn('mine', 'ann')
+  await mesh.passUntil(vault.deposit(GEM, 50).durable)
+  mesh.stallDisk('mine')
+  ann.state.bag[GEM]! += Number(vault.tryWithdraw(GEM, 20)!.amount)
+  await mesh.pass(SICK_MS + 5_000)
+  t.throws(() => vault.tryWithdraw(GEM, 20), { code: 'OVERLOADED' })
+  t.throws(() => vault.deposit(GEM, 1), { code: 'OVERLOADED' })
+  t.ok(ann.session.signal.aborted)
+  mesh.crash('mine', { losePower: true })
+  mesh.heal()
+  await start('mine')
+  const total = await count('lobby', ['ann'])
+  t.ok(total <= 150, `${total} gems`)
+})
+
+t.test('a player without take-over keeps others from being saved in a lone stall', async (t) => {
+  const { logIn, mesh } = await network(t, ['mine'], {}, { session: { takeOverAfterMs: undefined } })
+  const [ann, bob] = [await logIn('mine', 'ann'), await logIn('mine', 'bob')]
+  mesh.stallDisk('mine')
+  ann.session.storage('vault').insert(GEM, 1)
+  await t.rejects(mesh.passUntil(bob.session.save(), { timeoutMs: 30_000 }), { code: 'ABORTED' })
+})
+
+t.test('stand-ins keep requested copies, are not repeated, and are outdated by the logout', async (t) => {
+  const { logIn, mesh, servers } = await network(t)
+  const ann = await logIn('mine', 'ann')
+  const store = servers.lobby!.players
+  const stored = () => mesh.passUntil(store.of('ann').read())
+  mesh.stallDisk('mine')
+  ann.state.seconds = 1
+  t.ok(ann.session.keepCopy('early'))
+  await mesh.pass(SICK_MS)
+  ann.state.seconds = 2
+  t.ok(ann.session.keepCopy('late'))
+  await mesh.pass(6_000)
+  const older = (await stored())!
+  await mesh.pass(20_000)
+  t.equal((await stored())!.mark, older.mark, 'an unchanged state is not written again')
+  ann.state.seconds = 3
+  await mesh.passUntil(ann.session.close())
+  await mesh.pass(1_000)
+  const kept = await mesh.passUntil(store.earlier('ann'))
+  t.strictSame(kept.flatMap(({ keptFor }) => keptFor ?? []).sort(), ['early', 'late'])
+  mesh.heal()
+  await mesh.pass(10_000)
+  const context = { replaces: (await stored())!.mark, signal: new AbortController().signal }
+  await mesh.passUntil(Promise.resolve(store.of('ann').write(older as never, context)))
+  await t.rejects(logIn('lobby', 'ann'), { code: 'SAVE_UNVERIFIABLE', message: /outdated/ })
+})
+
+t.test('a player leaves a slow disk at once, and a login there ends at its timeout', async (t) => {
+  const { logIn, mesh, servers } = await network(t)
+  const ann = await logIn('mine', 'ann')
+  mesh.stallDisk('mine', { syncMs: 6_500 })
+  const bob = logIn('mine', 'bob').catch(() => undefined)
+  for (; ann.state.seconds < 30; await mesh.pass(1_000)) ann.state.seconds++
+  await bob
+  t.notOk(ann.session.signal.aborted)
+  t.equal((await mesh.passUntil(servers.lobby!.logIn('ann'), { timeoutMs: 1_000 })).state.seconds, 30)
+  const outcome = servers.mine!.logIn('cat').catch((error: SiloMeshError) => error.code)
+  t.ok(await mesh.passUntil(outcome, { timeoutMs: 10_500 }))
+})
