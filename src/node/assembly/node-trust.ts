@@ -55,7 +55,7 @@ export class NodeTrust implements LinkTrust {
       canWrite: () =>
         core.isWritable && durableState.raftDisk.belongsTo !== '' && core.home.store.replica !== '',
       canRotate: config.backend === undefined,
-      onChanged: () => core.membersChanged(),
+      onChanged: () => core.changes.membersChanged(),
     })
   }
 
