@@ -76,7 +76,7 @@ const GATE = [
   'saves/requested-copies',
   'saves/session',
   'saves/session-storage',
-  'saves/shares/',
+  'saves/withholding/',
   'saves/sick-disks/servers',
   'saves/standby',
   'saves/store-cases',

@@ -19,6 +19,7 @@ import { foldsComplete } from './folds-complete.js'
 import { forgottenForGood } from './forgotten-for-good.js'
 import { grantsAskedFor } from './grants-asked-for.js'
 import { grantsKept } from './grants-kept.js'
+import { insertionsWithheld } from './insertions-withheld.js'
 import { keptVotes } from './kept-votes.js'
 import { ledgerTrue } from './ledger-true.js'
 import { lockExclusion } from './lock-exclusion.js'
@@ -37,7 +38,6 @@ import { rightsHandedOver } from './rights-handed-over.js'
 import { rowsRepaired } from './rows-repaired.js'
 import { savesConserved } from './saves-conserved.js'
 import { settledWithdrawals } from './settled-withdrawals.js'
-import { sharesKept } from './shares-kept.js'
 import { soundCompensations } from './sound-compensations.js'
 import { soundMembers } from './sound-members.js'
 import { storedCells } from './stored-cells.js'
@@ -100,7 +100,7 @@ export const ALL_CHECKERS: readonly CreateChecker[] = [
   checkpointsReconciled,
   savesConserved,
   dealsWhole,
-  sharesKept,
+  insertionsWithheld,
   marksDurable,
   worldsApart,
   anchorsFound,

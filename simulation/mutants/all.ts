@@ -31,7 +31,6 @@ import { retirementMutants } from './retirements.js'
 import { retryMutants } from './retries.js'
 import { rollbackMutants } from './rollbacks.js'
 import { saveMutants } from './saves.js'
-import { shareMutants } from './shares.js'
 import { sickDiskMutants } from './sick-disks.js'
 import { snapshotMutants } from './snapshots.js'
 import { stoppedMemberMutants } from './stopped-members.js'
@@ -42,6 +41,7 @@ import { takeOverMutants } from './take-overs.js'
 import { transferMutants } from './transfers.js'
 import { trustMutants } from './trust.js'
 import { withdrawalMutants } from './withdrawals.js'
+import { withholdingMutants } from './withholding.js'
 import { worldMutants } from './worlds.js'
 
 /** Every broken variant. A new family is a file of its own and a line here. */
@@ -83,7 +83,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...takeOverMutants,
   ...backupMutants,
   ...dealMutants,
-  ...shareMutants,
+  ...withholdingMutants,
   ...sickDiskMutants,
   ...storageModMutants,
   ...rationingMutants,

@@ -1,4 +1,4 @@
-import type { Share } from '../../src/mesh/membership/core/retirement.js'
+import type { Portion } from '../../src/mesh/membership/core/retirement.js'
 import { Retiring, type SeenMesh } from '../../src/mesh/membership/core/retiring.js'
 import { RetirementSteps } from '../../src/mesh/membership/retirement-steps.js'
 import { Retirements } from '../../src/mesh/membership/retirements.js'
@@ -58,9 +58,9 @@ export const retirementMutants: readonly Mutant[] = [
       run.override(Retirements.prototype, 'due', () => {
         return function (this: Retirements, { name }) {
           const { entries } = (this as unknown as { readonly known: Retiring }).known
-          const isOpen = ({ isDone, partition }: Share) => partition === name && !isDone
-          return [...entries.values()].flatMap(({ last, phase, shares }) =>
-            phase === 'taken' && shares.some(isOpen) ? [{ last, after: [], isHeld: () => true }] : [],
+          const isOpen = ({ isDone, partition }: Portion) => partition === name && !isDone
+          return [...entries.values()].flatMap(({ last, phase, portions }) =>
+            phase === 'taken' && portions.some(isOpen) ? [{ last, after: [], isHeld: () => true }] : [],
           )
         }
       })

@@ -377,7 +377,7 @@ const onceMutants: readonly Mutant[] = [
         return function (this: OwnWrites, writes) {
           for (const write of writes) {
             original.call(this, [write])
-            ;(this as unknown as { seal(): void }).seal()
+            ;(this as unknown as { closeGeneration(): void }).closeGeneration()
           }
         }
       })

@@ -8,7 +8,7 @@ export const NAMES = [...VOTERS, 'd', OCCASIONAL]
 /** steps.ts says what each does. */
 const KINDS = [
   ...['deposit', 'withdraw', 'overdraw', 'grant'],
-  ...['seal', 'number', 'commit', 'send', 'tell', 'apply'],
+  ...['close', 'number', 'commit', 'send', 'tell', 'apply'],
   ...['tick', 'collect', 'report', 'settle', 'wait', 'age'],
   ...['link', 'cut', 'isolate'],
   ...['start', 'stop', 'kill', 'crash', 'wipe', 'backup', 'restore', 'rewind', 'propose', 'retire'],

@@ -23,7 +23,7 @@ export class RandomSteps {
     () => this.partlySent({ kind: 'withdraw', at: this.rich(), amount: this.amount() }),
     () => this.partlySent({ kind: 'overdraw', at: this.victim(), amount: 1 }),
     () => this.partlySent({ kind: 'grant', at: this.rich(), to: this.victim(), amount: this.amount() }),
-    () => this.inTurn(this.victim(), this.random.pick(['number', 'seal'] as const)),
+    () => this.inTurn(this.victim(), this.random.pick(['number', 'close'] as const)),
     () => this.inTurn(this.victim(), 'age'),
     () => this.inTurn(this.victim(), 'wait', 'tick'),
     () => this.links(this.victim()),
@@ -59,7 +59,7 @@ export class RandomSteps {
     const isBusy = this.random.chance(0.5)
     for (const step of this.draw()) {
       yield step
-      if (isBusy && step.kind === 'tick') yield { kind: 'seal', at: step.at }
+      if (isBusy && step.kind === 'tick') yield { kind: 'close', at: step.at }
     }
   }
 
@@ -118,7 +118,7 @@ export class RandomSteps {
     const phase = random.pick(['taken', 'over'])
     const isReached = () => mesh.withDisks.some(({ records }) => records.get(lost)?.phase === phase)
     for (let left = MAX_ROUNDS; left > 0 && !isReached(); left--) yield { kind: 'round' }
-    const [share] = mesh.withDisks.flatMap(({ records }) => records.open.get(lost)?.shares ?? [])
+    const [share] = mesh.withDisks.flatMap(({ records }) => records.open.get(lost)?.portions ?? [])
     const heir = share?.successor ?? this.any()
     if (phase === 'taken') {
       yield* this.inTurn(heir, 'wipe', 'start')
@@ -139,7 +139,7 @@ export class RandomSteps {
     yield* [proposal, ...this.inTurn(at, 'start'), ...VOTERS.map((to) => ({ kind: 'link', at, to }) as const)]
     const stalls: Stall[] = [{ kind: 'apply', at: proposal.at }]
     for (let left = 2; left > 0; left--) yield* this.roundDespite([...stalls, { kind: 'tick', at }])
-    yield* this.maybe([{ kind: 'deposit', at, amount: 1 }, ...this.inTurn(at, 'seal')])
+    yield* this.maybe([{ kind: 'deposit', at, amount: 1 }, ...this.inTurn(at, 'close')])
     yield* this.inTurn(at, 'tick')
     yield* this.maybe([{ kind: 'link', at, to: 'd' }, ...this.sendOn('d', at), ...this.inTurn(at, 'tick')])
     const stall = this.random.pick<Stall>([this.stall(), { kind: 'commit', at }])

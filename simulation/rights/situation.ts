@@ -48,7 +48,7 @@ function noteCells(
       .some(({ replica }) => isDead(replica) && (folds.rights(entry).get(replica) ?? 0) > 0),
   )
   note('claiming', own.grantsUnderWay(entry) < 0)
-  note('queued', own.sealedCount > 0)
+  note('queued', own.closedCount > 0)
   for (const row of table.cellsOf(entry)) {
     const writer = partition.replicaAt(table.replicaOf(row))
     const { granted, passed, taken } = table.counterValue(row)

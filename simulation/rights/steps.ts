@@ -37,9 +37,9 @@ function stepOfOne(mesh: Mesh, at: Server, { amount = 1, kind, replica }: Step):
       return at.spendable > 0 && withdraw(mesh, at, Math.min(amount, at.spendable))
     case 'overdraw':
       return isVerified && withdraw(mesh, at, at.spendable + amount)
-    case 'seal':
+    case 'close':
       if (partition.own.openGeneration.length === 0) return false
-      partition.own.seal()
+      partition.own.closeGeneration()
       return true
     case 'number':
       return isVerified && numberWrites(mesh, at)

@@ -1,5 +1,5 @@
+import { Authenticator } from '../../src/backends/driver/authenticator.js'
 import { placeOf } from '../../src/backends/driver/row-check.js'
-import { Seal } from '../../src/backends/driver/seal.js'
 import { MemoryCells } from '../../src/backends/memory/memory-cells.js'
 import { MemoryLog } from '../../src/backends/memory/memory-log.js'
 import {
@@ -95,7 +95,7 @@ export class Contents {
 
 /** The data of another mesh with the same name, whose servers have another secret. */
 export function strangersContents(): Contents {
-  const seal = new Seal(new Uint8Array(32).fill(1), 'simulated')
+  const authenticator = new Authenticator(new Uint8Array(32).fill(1), 'simulated')
   const contents = new Contents()
   const partition = new Partition('')
   const replica = 'stranger@1'
@@ -109,9 +109,15 @@ export function strangersContents(): Contents {
   const span = { partition: '', replica, from: 0, to: delta!.to }
   const bytes = encodeDelta(delta!)
   contents.cells.offer([
-    { partition: 'marks', replica: seal.mark, from: 0, to: 1, bytes: Buffer.from(seal.mark) },
-    { ...span, bytes: seal.close(placeOf(span), bytes) },
+    {
+      partition: 'marks',
+      replica: authenticator.mark,
+      from: 0,
+      to: 1,
+      bytes: Buffer.from(authenticator.mark),
+    },
+    { ...span, bytes: authenticator.authenticate(placeOf(span), bytes) },
   ])
-  contents.log.append({ after: 0, commands: [seal.close('log 1', Buffer.from('a command'))] })
+  contents.log.append({ after: 0, commands: [authenticator.authenticate('log 1', Buffer.from('a command'))] })
   return contents
 }

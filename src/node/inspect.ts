@@ -125,7 +125,7 @@ function inspectionOf(core: NodeCore): NodeInspection {
       const current = core.itemNames.current(item)
       return [current, ...core.itemNames.former(current)]
     },
-    undoableOperations: () => durableState.checkpoints.unsealed(),
+    undoableOperations: () => durableState.checkpoints.undoableOperations(),
     isFinal: (operation) => durableState.checkpoints.isFinal(operation),
     unnumberedGenerations: (partition) => committer.unnumberedGenerations(partition),
     awaitedForFormer: (partition, state) => gossip.formerSums.awaited(partition, state),

@@ -3,8 +3,7 @@
  *
  * Each save belongs to a *scope*, a player or world, and has a *mark*, a position in the undo log of the server that
  * wrote it. A save that was taken over from an absent server *carries* that server's mark. A *lent* session is one that
- * the library opens for an offline player, through a function of the game. A *share* is a session's unsaved insertions,
- * which nobody else may take.
+ * the library opens for an offline player, through a function of the game.
  */
 
 import type { WireTuple } from '../base/codec/wire-value.js'
@@ -17,10 +16,10 @@ import { SaveGroups } from './groups/save-groups.js'
 import { together } from './groups/together.js'
 import { HandoverChannel } from './handover/handover-channel.js'
 import { SaveOwner } from './handover/save-owner.js'
+import { InsertionRelease } from './offline/insertion-release.js'
 import { LentOpens } from './offline/lent-opens.js'
 import { OfflineReconciler } from './offline/offline-reconciler.js'
 import { settleSave } from './offline/settle.js'
-import { ShareRelease } from './offline/share-release.js'
 import { RemoteSessions } from './remote/remote-sessions.js'
 import type { SessionOptions } from './save-options.js'
 import type { SaveParts } from './save-parts.js'
@@ -59,7 +58,7 @@ export class Saves {
   /** @internal */
   readonly reconciler: OfflineReconciler
   /** @internal */
-  readonly shareRelease: ShareRelease
+  readonly insertionRelease: InsertionRelease
   readonly #parts: SaveParts
   readonly #groups: SaveGroups
   readonly #owner: SaveOwner
@@ -70,7 +69,7 @@ export class Saves {
   constructor(parts: SaveParts) {
     this.#parts = parts
     this.sessions = new SessionRegistry(parts, {
-      playEnded: (key) => void this.shareRelease.undoAbandoned(key, this.stop.signals.stopping),
+      playEnded: (key) => void this.insertionRelease.undoAbandoned(key, this.stop.signals.stopping),
       endingAll: (end) => this.#groups.endingAll(end),
     })
     this.status = new SaveStatus(parts, this.sessions)
@@ -84,7 +83,7 @@ export class Saves {
       isEmbedded: (scope) => this.sessions.all.has(scope),
     })
     this.reconciler = new OfflineReconciler(parts, this, this.stop.signals.lendingEnds)
-    this.shareRelease = new ShareRelease(parts, this.reconciler, this.remote, (scope) =>
+    this.insertionRelease = new InsertionRelease(parts, this.reconciler, this.remote, (scope) =>
       this.sessions.all.get(scope),
     )
     this.logins = new Logins(parts, this.#owner, this.#channel, this.#groups, this)

@@ -53,22 +53,22 @@ t.test('judgeMark: the next step in the life of a mark', async (t) => {
     isClaimable: false,
     hasUnfencedSuccessor: false,
     hasRemoteSession: false,
-    isDurablySealed: false,
+    isDurablyFinalised: false,
     undecidedWithdrawal: undefined,
   }
   const undecidedWithdrawal = { id: 'w1', state: 'parked' }
   const waits = { status: 'busy', detail: 'its provisional withdrawal w1 is still parked' }
   for (const [facts, verdict] of [
-    [{}, 'undo-and-seal'],
+    [{}, 'undo-and-finalise'],
     [{ undecidedWithdrawal }, waits],
     [{ hasUnfencedSuccessor: true }, { status: 'unfenced' }],
-    [{ hasUnfencedSuccessor: true, isDurablySealed: true }, { status: 'unfenced' }],
-    [{ hasUnfencedSuccessor: true, isClaimable: true }, 'undo-and-seal'],
-    [{ isDurablySealed: true }, 'send-corrections'],
-    [{ isDurablySealed: true, undecidedWithdrawal }, 'send-corrections'],
-    [{ isDurablySealed: true, hasRemoteSession: true }, 'undo-and-seal'],
-    [{ isDurablySealed: true, hasRemoteSession: true, undecidedWithdrawal }, waits],
-    [{ isDurablySealed: true, hasRemoteSession: true, isClaimable: true }, 'send-corrections'],
+    [{ hasUnfencedSuccessor: true, isDurablyFinalised: true }, { status: 'unfenced' }],
+    [{ hasUnfencedSuccessor: true, isClaimable: true }, 'undo-and-finalise'],
+    [{ isDurablyFinalised: true }, 'send-corrections'],
+    [{ isDurablyFinalised: true, undecidedWithdrawal }, 'send-corrections'],
+    [{ isDurablyFinalised: true, hasRemoteSession: true }, 'undo-and-finalise'],
+    [{ isDurablyFinalised: true, hasRemoteSession: true, undecidedWithdrawal }, waits],
+    [{ isDurablyFinalised: true, hasRemoteSession: true, isClaimable: true }, 'send-corrections'],
   ] as const)
     t.strictSame(judgeMark({ ...kept, ...facts }), verdict, JSON.stringify(facts))
 })

@@ -4,8 +4,8 @@ import { put } from '../../../src/consensus/registry/values.js'
 import {
   encodeHolding,
   type Holding,
+  type Portion,
   type Retirement,
-  type Share,
 } from '../../../src/mesh/membership/core/retirement.js'
 import type { Retiring } from '../../../src/mesh/membership/core/retiring.js'
 import type { RetirementRecords } from '../../../src/mesh/membership/retirement-records.js'
@@ -24,8 +24,8 @@ interface Decoding {
 }
 
 /**
- * Makes a node take part in retirements as 0.5.0 does. It reads no standing report, settles no share, writes its reports at once and
- * without the marker, and drops the newer fields of every share that it rewrites. The checkers need a node of today's classes, so
+ * Makes a node take part in retirements as 0.5.0 does. It reads no standing report, settles no portion, writes its reports at once and
+ * without the marker, and drops the newer fields of every portion that it rewrites. The checkers need a node of today's classes, so
  * `test/released` runs the real release in one such story. The node does ask for new reports when the highest one lapses. 0.5.0
  * does not, and no other server can make up for that (docs/operations/upgrading.md).
  */
@@ -53,19 +53,19 @@ export function actAsOlderRelease(node: MeshNode): void {
     ],
   })
   const takeOver = steps.takeOver.bind(steps)
-  steps.takeOver = (server, shares) => takeOver(server, shares.map(olderShare), false)
+  steps.takeOver = (server, portions) => takeOver(server, portions.map(olderShare), false)
 }
 
 function olderRetirement(entry: Retirement): Retirement {
-  return { ...entry, shares: entry.shares.map(olderShare) }
+  return { ...entry, portions: entry.portions.map(olderShare) }
 }
 
 /** The grantor stays, because without it 0.5.0 has a fault of its own that keeps a retirement open. */
-function olderShare(share: Share): Share {
-  return { ...share, chosenAs: undefined, isSettled: false }
+function olderShare(portion: Portion): Portion {
+  return { ...portion, chosenAs: undefined, isSettled: false }
 }
 
-function olderHolding({ knows, replica, shares }: Holding): Holding {
-  const older = shares.map(({ needsGame = false, partition, rows }) => ({ partition, rows, needsGame }))
-  return { replica, knows, shares: older }
+function olderHolding({ knows, replica, portions }: Holding): Holding {
+  const older = portions.map(({ needsGame = false, partition, rows }) => ({ partition, rows, needsGame }))
+  return { replica, knows, portions: older }
 }

@@ -15,13 +15,13 @@ import type { Replicator } from '../../mesh/gossip/core/replicator.js'
 import type { Relay, RelayStatus } from '../../mesh/link/link-manager-options.js'
 import type { BackendAdmission } from '../../mesh/membership/backend-admission.js'
 import type { Partition } from '../../state/partition/partition.js'
+import { Authenticator } from './authenticator.js'
 import { CellExchange } from './cell-exchange.js'
 import { BackendStore, type BackendStoreOptions } from './keys/backend-store.js'
 import { isForwarding } from './keys/forwarding.js'
 import { backendGroup, type LogEnd } from './keys/log-copy.js'
 import { MessageNetwork } from './message-network.js'
 import { OneAtATime } from './one-at-a-time.js'
-import { Seal } from './seal.js'
 import { type Call, SessionKeeper } from './session-keeper.js'
 import { requireOwnStore } from './store-mark.js'
 
@@ -39,7 +39,7 @@ export interface BackendDriverOptions {
   readonly logger: Logger
   readonly clusterId: string
   readonly serverId: string
-  /** The mesh secret: rows of the backend are sealed with it. */
+  /** The mesh secret: rows of the backend are authenticated with it. */
   readonly secret: Uint8Array
   /** How often the node polls the backend when it gets no notification. */
   readonly syncIntervalMs: number
@@ -70,7 +70,7 @@ export class BackendDriver implements Relay, StoreHost {
   private hasCheckedName = false
   /** The name of this server's mailbox while it is a guest. */
   private alias: string | undefined
-  private readonly seal: Seal
+  private readonly authenticator: Authenticator
   private readonly keeper: SessionKeeper
   private readonly cells: CellExchange
   private readonly tasks: Readonly<
@@ -82,12 +82,12 @@ export class BackendDriver implements Relay, StoreHost {
   constructor(private readonly options: BackendDriverOptions) {
     const { backend, clusterId, environment, scheme, secret, serverId } = options
     const { scheduler } = environment
-    const seal = new Seal(secret, clusterId)
+    const authenticator = new Authenticator(secret, clusterId)
     const keeper = new SessionKeeper({
       ...options,
       alias: () => this.alias,
       admit: async (session) => {
-        await Promise.all([requireOwnStore(session, seal.mark), this.checkName(session)])
+        await Promise.all([requireOwnStore(session, authenticator.mark), this.checkName(session)])
       },
       onNews: (what) => {
         if (what === undefined) this.look()
@@ -105,11 +105,11 @@ export class BackendDriver implements Relay, StoreHost {
       },
     })
     this.keeper = keeper
-    this.seal = seal
+    this.authenticator = authenticator
     this.scheme = scheme
     this.cells = new CellExchange({
       ...options,
-      seal,
+      authenticator,
       name: backend.name,
       onWork: () => this.tasks.cells.ask(),
     })
@@ -163,11 +163,19 @@ export class BackendDriver implements Relay, StoreHost {
   }
 
   open(home: Home): BackendStore {
-    const { keeper, options, seal } = this
+    const { keeper, options, authenticator } = this
     const { scheduler } = options.environment
     const onWork = () => this.tasks.keys.ask()
     const post = (message: ServerMessage) => this.post(message)
-    const store = new BackendStore({ ...options, ...options.keys, home, seal, scheduler, onWork, post })
+    const store = new BackendStore({
+      ...options,
+      ...options.keys,
+      home,
+      authenticator,
+      scheduler,
+      onWork,
+      post,
+    })
     this.store = store
     if (keeper.isUp && !this.isGuest) store.up(keeper.store.identity)
     if (this.isStarted) store.start()

@@ -13,11 +13,11 @@ import { encodeDelta } from '../../state/codec/delta-encoder.js'
 import { splitDelta } from '../../state/codec/split-delta.js'
 import type { Delta } from '../../state/model/cell.js'
 import type { Partition } from '../../state/partition/partition.js'
+import type { Authenticator } from './authenticator.js'
 import { Rewriting } from './core/rewriting.js'
 import { compressPiece, decompressPiece, isCompressed, isWorthCompressing } from './piece-codec.js'
 import { PieceReaders } from './piece-readers.js'
 import { placeOf, RowCheck, type WrongRow } from './row-check.js'
-import type { Seal } from './seal.js'
 import type { Call } from './session-keeper.js'
 
 /** The most bytes of pieces queued for the backend, beyond which the replicator pauses. */
@@ -42,7 +42,7 @@ export interface CellExchangeOptions {
   readonly logger: Logger
   readonly replicator: Replicator
   readonly partitions: ReadonlyMap<string, Partition>
-  readonly seal: Seal
+  readonly authenticator: Authenticator
   readonly serverId: string
   /** Whether large pieces are compressed. */
   readonly compression: boolean
@@ -59,7 +59,7 @@ export interface CellExchangeOptions {
  */
 export class CellExchange implements PeerLink {
   private peer: Peer | undefined
-  /** Neither compressed nor sealed yet. At most `MAX_OFFERED_BYTES` and one piece. */
+  /** Neither compressed nor authenticated yet. At most `MAX_OFFERED_BYTES` and one piece. */
   private offers: CellPiece[] = []
   private offeredBytes = 0
   /**
@@ -76,7 +76,7 @@ export class CellExchange implements PeerLink {
   private readonly readers: PieceReaders
 
   constructor(private readonly options: CellExchangeOptions) {
-    this.rows = new RowCheck(options.seal)
+    this.rows = new RowCheck(options.authenticator)
     this.readers = new PieceReaders(options.serverId)
     this.checkedMs = options.environment.clock.monotonicMs()
   }
@@ -190,7 +190,7 @@ export class CellExchange implements PeerLink {
         this.options.compression && this.readers.isOneOlder === false && pieces.some(isWorthCompressing)
       const rows = (isCompressing ? await this.compressed(pieces) : pieces).map((piece) => ({
         ...piece,
-        bytes: this.options.seal.close(placeOf(piece), piece.bytes),
+        bytes: this.options.authenticator.authenticate(placeOf(piece), piece.bytes),
       }))
       const areTaken = await call(({ cells }) => cells.offer(rows))
       if (this.peer !== peer) return false
@@ -299,7 +299,7 @@ export class CellExchange implements PeerLink {
         bytesOfTurn = 0
       }
       const { partition, replica, from, to } = piece
-      const stored = this.options.seal.open(placeOf(piece), piece.bytes)
+      const stored = this.options.authenticator.verify(placeOf(piece), piece.bytes)
       if (!stored) {
         // Servers that hold these cells rewrite the row at their next check.
         logger.error({ backend: name, partition, replica, from, to }, 'a row of the backend was altered')

@@ -1,8 +1,8 @@
 import type { CellPiece, CellPosition } from '../../base/ports/backend.js'
 import type { Partition } from '../../state/partition/partition.js'
 import { isComplete } from '../../state/partition/replica-state.js'
+import type { Authenticator } from './authenticator.js'
 import { isCompressed } from './piece-codec.js'
-import type { Seal } from './seal.js'
 import type { Call } from './session-keeper.js'
 
 /**
@@ -30,7 +30,7 @@ interface Cursor {
 
 const START: Cursor = { replica: '', end: 0 }
 
-/** Names a piece for its seal. */
+/** Names a piece for its tag. */
 export function placeOf({ from, partition, replica, to }: Omit<CellPiece, 'bytes'>): string {
   return `cells ${JSON.stringify([partition, replica, from, to])}`
 }
@@ -43,7 +43,7 @@ export class RowCheck {
   /** Where the check of each partition goes on. A cursor is removed at the end of the rows, or with its partition. */
   private readonly cursors = new WeakMap<Partition, Cursor>()
 
-  constructor(private readonly seal: Seal) {}
+  constructor(private readonly authenticator: Authenticator) {}
 
   /**
    * The first wrong row of each replica whose cells this server has, and so can put back.
@@ -89,7 +89,7 @@ export class RowCheck {
   }
 
   /**
-   * Finds the first gap or broken seal in `pieces`, which should continue from `after` towards the position `to`.
+   * Finds the first gap or broken tag in `pieces`, which should continue from `after` towards the position `to`.
    */
   private firstWrong(
     pieces: readonly CellPiece[],
@@ -101,7 +101,7 @@ export class RowCheck {
     let end = after
     for (const piece of pieces) {
       if (piece.from > end) return { from: end, to: piece.from, what: 'missing' }
-      if (!this.seal.open(placeOf(piece), piece.bytes))
+      if (!this.authenticator.verify(placeOf(piece), piece.bytes))
         return { from: piece.from, to: piece.to, what: 'altered' }
       if (isCompressionWrong && isCompressed(piece.bytes))
         return { from: piece.from, to: piece.to, what: 'compressed' }

@@ -38,9 +38,9 @@ import {
   type ScopedChange,
   type ScopedOperation,
 } from './scoped-operation.js'
-import { Shares } from './shares.js'
 import { SingleChange } from './single-change.js'
 import { UndoableDeposits } from './undoable-deposits.js'
+import { UnsavedInsertions } from './unsaved-insertions.js'
 
 /**
  * The most item changes that are retained since the oldest mark of one scope: 1,000 a second for almost eleven
@@ -103,8 +103,8 @@ interface Kept {
 export class CheckpointLog {
   readonly fence = new ScopeFence()
   /** Undefined during the replay. */
-  shares: Shares | undefined
-  /** Whether the sessions in the node's own process have shares, as with the option `withholdUnsaved`. */
+  insertions: UnsavedInsertions | undefined
+  /** Whether the sessions in the node's own process have their unsaved insertions withheld, as with the option `withholdUnsaved`. */
   withholdsEmbedded = false
   /** If set, it gets each operation of the journal by its number, even one that a save has made final. It is dropped after the replay. */
   replayed: Map<number, ReplayedOperation> | undefined
@@ -196,15 +196,15 @@ export class CheckpointLog {
     const amount = subtractQuantities(undone, operation.undone)
     operation.undone = undone
     for (const scope of operation.scopes)
-      if (operation.number >= this.unsavedFrom(scope)) this.shares?.undone(scope, operation, amount)
+      if (operation.number >= this.unsavedFrom(scope)) this.insertions?.undone(scope, operation, amount)
     return noteOf(this.find(operation) ?? { operation, journalled: undefined })
   }
 
-  /** The operations that may yet be undone. Those after a sealed mark must not change, since they are sent in pages. */
-  unsealed(): ScopedOperation[] {
+  /** The operations that may yet be undone. Those after a finalised mark must not change, since they are sent in pages. */
+  undoableOperations(): ScopedOperation[] {
     const found: ScopedOperation[] = []
     for (const { marks, operations } of this.scopes.values()) {
-      if (marks.at(-1)?.kind === 'sealed') continue
+      if (marks.at(-1)?.kind === 'finalised') continue
       for (const { operation } of operations.values()) found.push(operation)
     }
     return found
@@ -229,7 +229,7 @@ export class CheckpointLog {
   unsavedSinceMs(): number {
     let sinceMs = Number.POSITIVE_INFINITY
     for (const followed of this.scopes.values()) {
-      if (followed.oldestMs >= sinceMs || followed.marks.at(-1)?.kind === 'sealed') continue
+      if (followed.oldestMs >= sinceMs || followed.marks.at(-1)?.kind === 'finalised') continue
       if (finalBelowOf(followed.marks) === 0) sinceMs = followed.oldestMs
       else for (const { madeAtMs } of this.openOperations(followed)) sinceMs = Math.min(sinceMs, madeAtMs)
     }
@@ -237,7 +237,7 @@ export class CheckpointLog {
   }
 
   private openOperations({ marks, operations }: Followed): ScopedOperation[] {
-    if (operations.size === 0 || marks.at(-1)?.kind === 'sealed') return []
+    if (operations.size === 0 || marks.at(-1)?.kind === 'finalised') return []
     const from = finalBelowOf(marks)
     return [...operations.values()].flatMap(({ operation }) => (operation.number >= from ? [operation] : []))
   }
@@ -265,24 +265,24 @@ export class CheckpointLog {
     return this.deposits
   }
 
-  /** Begins to keep `shares`. Call it after the replay, and before any rights can move. */
+  /** Begins to keep `insertions`. Call it after the replay, and before any rights can move. */
   withholdUnsaved(names: ItemNames, { embedded = true } = {}): void {
     this.withholdsEmbedded = embedded
-    this.shares = new Shares(this, names)
+    this.insertions = new UnsavedInsertions(this, names)
   }
 
-  /** The key of the scope whose share an operation may spend. The scope of a session is always the only one. */
+  /** The key of the scope whose unsaved insertion an operation may spend. The scope of a session is always the only one. */
   spenderOf(scope: CheckpointScope | readonly CheckpointScope[] | undefined): string | undefined {
-    return this.shares && scope && scopeKeys(scope)[0]
+    return this.insertions && scope && scopeKeys(scope)[0]
   }
 
-  /** The moves of a session with shares that no stored save, seal or operator has made final, oldest first. */
+  /** The moves of a withholding session that no stored save, finalisation or operator has made final, oldest first. */
   unsavedMoves(scope: string): ScopedOperation[] {
     const at = this.unsavedFrom(scope)
     return at < this.next && this.scopes.get(scope)?.changes ? this.since(scope, { at }) : []
   }
 
-  /** The node cannot hasten the save of a manual mark, nor that of a game in another process, which therefore has to ask for shares. */
+  /** The node cannot hasten the save of a manual mark, nor that of a game in another process, which therefore has to ask for withholding. */
   private unsavedFrom(scope: string): number {
     const { isRemote, marks } = this.scopes.get(scope) ?? {}
     if (marks?.at(-1)?.kind !== 'managed') return Number.POSITIVE_INFINITY
@@ -291,7 +291,7 @@ export class CheckpointLog {
   }
 
   private countDeposits(scope: string, { marks, operations }: Followed): void {
-    const from = marks.at(-1)?.kind === 'sealed' ? Number.POSITIVE_INFINITY : finalBelowOf(marks)
+    const from = marks.at(-1)?.kind === 'finalised' ? Number.POSITIVE_INFINITY : finalBelowOf(marks)
     this.deposits?.replace(
       scope,
       [...operations.values()].filter(({ operation }) => operation.number >= from),
@@ -438,13 +438,13 @@ export class CheckpointLog {
     const followed = this.scopes.get(scope)
     const first = followed?.marks[0]
     if (!first || first.madeMs <= madeMs) return false
-    return first.stage === 'open' || first.kind === 'sealed' || !first.isKept || followed.changes > 0
+    return first.stage === 'open' || first.kind === 'finalised' || !first.isKept || followed.changes > 0
   }
 
   /** Whether the operations after this mark were freed for lack of room, and not because a later save has replaced it. */
   isGivenUp(facts: MarkFacts): boolean {
     const mark = this.findMark(facts)
-    return mark?.isKept === false && mark.kind !== 'sealed'
+    return mark?.isKept === false && mark.kind !== 'finalised'
   }
 
   /** The record that commits a mark. Its save is on disk, so earlier marks are obsolete. */
@@ -510,7 +510,7 @@ export class CheckpointLog {
     if (position > this.next)
       throw new CheckpointUnknownError('the save contains operations that this data directory does not know')
     const isTakenBack = ({ number, undone }: ScopedOperation) => number < position && undone !== 0
-    if (position > mark.at && (mark.kind === 'sealed' || this.since(facts.scope, mark).some(isTakenBack)))
+    if (position > mark.at && (mark.kind === 'finalised' || this.since(facts.scope, mark).some(isTakenBack)))
       throw new CheckpointTooOldError('an earlier save of that session has been loaded since')
     return mark
   }
@@ -533,16 +533,16 @@ export class CheckpointLog {
   }
 
   /** The record that ends the reconciliation of a managed mark. */
-  sealing(facts: MarkFacts, sparesRemoteSession = false): ScopeMarks {
+  finalising(facts: MarkFacts, sparesRemoteSession = false): ScopeMarks {
     const { scope } = facts
     const mark = this.require(facts)
-    // A session that has lost the save may ask again, when a mark that followed the seal is already the stored one.
-    if (mark.kind === 'sealed' && (sparesRemoteSession || !this.remoteMark(scope)))
+    // A session that has lost the save may ask again, when a mark that followed the finalisation is already the stored one.
+    if (mark.kind === 'finalised' && (sparesRemoteSession || !this.remoteMark(scope)))
       return this.committing(facts)
-    return { scope, marks: [{ ...mark, kind: 'sealed' }] }
+    return { scope, marks: [{ ...mark, kind: 'finalised' }] }
   }
 
-  /** The record that frees the operations after a sealed or clean mark. The mark stays, because it keeps the scope fenced. */
+  /** The record that frees the operations after a finalised or clean mark. The mark stays, because it keeps the scope fenced. */
   releasing(facts: MarkFacts): ScopeMarks {
     const { scope } = facts
     const { marks } = this.scopes.get(scope)!
@@ -565,7 +565,7 @@ export class CheckpointLog {
     const from = this.unsavedFrom(scope)
     const addsMark = marks.length > (this.scopes.get(scope)?.marks.length ?? 0)
     this.replaceMarks(change)
-    if (!addsMark || from !== this.unsavedFrom(scope)) this.shares?.recount(scope)
+    if (!addsMark || from !== this.unsavedFrom(scope)) this.insertions?.recount(scope)
   }
 
   private replaceMarks({ marks, scope }: ScopeMarks): void {
@@ -578,12 +578,12 @@ export class CheckpointLog {
       isRemote: false,
     }
     const from = firstNumber(marks)
-    const isSealed = marks.length === 1 && marks[0]!.kind === 'sealed'
+    const isFinalised = marks.length === 1 && marks[0]!.kind === 'finalised'
     // The undone operations with ids show, even after a restart, which partitions the next owner has to wait for.
     const isSpent = (operation: ScopedOperation) => isUndone(operation) && operation.operationId === undefined
-    const isPruned = isSealed || from !== firstNumber(followed.marks)
+    const isPruned = isFinalised || from !== firstNumber(followed.marks)
     if (isPruned)
-      this.prune(followed, (operation) => operation.number >= from && !(isSealed && isSpent(operation)))
+      this.prune(followed, (operation) => operation.number >= from && !(isFinalised && isSpent(operation)))
     const newest = marks.at(-1)
     followed.isRemote =
       newest?.stage !== undefined ||
@@ -731,7 +731,7 @@ export class CheckpointLog {
       if (!followed || number < firstNumber(followed.marks)) continue
       this.retain(followed, kept)
       this.deposits?.add(scope, kept.operation)
-      if (this.shares && number >= this.unsavedFrom(scope)) this.shares.moved(scope, kept.operation)
+      if (this.insertions && number >= this.unsavedFrom(scope)) this.insertions.moved(scope, kept.operation)
       if (followed.changes > MAX_CHANGES_OF_SCOPE) this.giveUpOldest(scope)
       if (this.changes > MAX_SCOPED_CHANGES) this.giveUpOldest(this.largest())
     }

@@ -9,13 +9,13 @@ import { MAX_SCOPE_LENGTH } from './scope.js'
 export const MAX_MARKS = 16
 
 /**
- * 'manual': `node.checkpoints` made the mark. 'managed': a session of `node.saves` made it. 'sealed': a managed mark
+ * 'manual': `node.checkpoints` made the mark. 'managed': a session of `node.saves` made it. 'finalised': a managed mark
  * whose reconciliation has finished, so that the operations which remain after it will never be undone.
  */
-export type MarkKind = 'manual' | 'managed' | 'sealed'
+export type MarkKind = 'manual' | 'managed' | 'finalised'
 
 /** The journal stores the position in this list. Records of earlier versions have none and are 'manual'. */
-const KINDS: readonly MarkKind[] = ['manual', 'managed', 'sealed']
+const KINDS: readonly MarkKind[] = ['manual', 'managed', 'finalised']
 
 /**
  * How far the session of a game in another process has come: 'opening' until the stored save names it, and then 'open'.

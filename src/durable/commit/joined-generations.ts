@@ -23,7 +23,7 @@ export interface PlainChange {
 export class JoinedGenerations {
   /**
    * The generations that wait for those of another partition, until the journal holds them. Each partition has at most
-   * `MAX_SEALED_GENERATIONS`.
+   * `MAX_CLOSED_GENERATIONS`.
    */
   private readonly groups = new Map<Generation, Group>()
 
@@ -71,10 +71,10 @@ export class JoinedGenerations {
     for (const generation of group.values()) this.groups.set(generation, group)
   }
 
-  /** Seals the partition's open generation if any generation joined to it has been sealed. */
+  /** Closes the partition's open generation if any generation joined to it has been closed. */
   private leaveClosedGroup({ own }: Partition): void {
     const group = this.groups.get(own.openGeneration)
     if (group && [...group].some(([member, generation]) => member.own.openGeneration !== generation))
-      own.seal()
+      own.closeGeneration()
   }
 }

@@ -223,7 +223,7 @@ export class DiskJournal implements Journal {
   }
 
   async #writeGroup(group: Group): Promise<void> {
-    const chunks = group.seal({ mark: this.#segment.mark, sequence: this.#sequence })
+    const chunks = group.finish({ mark: this.#segment.mark, sequence: this.#sequence })
     // The group is kept and tried again while the disk is full: its records are numbered already.
     const bytes = await this.#retry.run(() => this.#segment.append(chunks))
     // Check the lock after the write: if it is still held, any process that takes the directory later will read this
@@ -354,7 +354,7 @@ export class DiskJournal implements Journal {
     if (this.#rotation !== undefined) return
     const stop = new Group(new FrameBuilderPool())
     await this.#segment
-      .append(stop.seal({ mark: this.#segment.mark, sequence: this.#sequence, flags: FLAG_CLEAN_STOP }))
+      .append(stop.finish({ mark: this.#segment.mark, sequence: this.#sequence, flags: FLAG_CLEAN_STOP }))
       .catch(() => undefined)
   }
 

@@ -51,11 +51,11 @@ export class Group {
   }
 
   /** The frames to write; the same bytes again when called again. */
-  seal(label: { readonly mark: number; readonly sequence: number; readonly flags?: number }): Uint8Array[] {
+  finish(label: { readonly mark: number; readonly sequence: number; readonly flags?: number }): Uint8Array[] {
     const { mark, sequence, flags = 0 } = label
     const end = this.#builders.length - 1
     return this.#builders.map((builder, part) =>
-      builder.seal(mark, { flags: part === end ? flags | FLAG_GROUP_END : flags, part, sequence }),
+      builder.finish(mark, { flags: part === end ? flags | FLAG_GROUP_END : flags, part, sequence }),
     )
   }
 

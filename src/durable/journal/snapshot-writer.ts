@@ -105,7 +105,7 @@ export class DiskSnapshotWriter implements SnapshotWriter {
 
   async #writeFrame(flags: number): Promise<void> {
     if (this.#aborting) throw new InvalidArgumentError('the snapshot was aborted')
-    const frame = this.#builder.seal(this.#options.mark, { flags, part: 0, sequence: this.#sequence })
+    const frame = this.#builder.finish(this.#options.mark, { flags, part: 0, sequence: this.#sequence })
     const last = (flags & FLAG_SNAPSHOT_END) !== 0
     this.#unsyncedBytes += frame.length
     const durable = last || this.#unsyncedBytes >= SNAPSHOT_SYNC_BYTES

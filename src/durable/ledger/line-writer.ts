@@ -9,7 +9,7 @@ const LAST_PRINTABLE = 0x7e
 const FIELD_BYTES = 32
 
 /**
- * Writes lines of JSON, each sealed with its checksum, straight into bytes. The result equals that of `JSON.stringify`, which
+ * Writes lines of JSON, each with its checksum, straight into bytes. The result equals that of `JSON.stringify`, which
  * would allocate an object and three strings for every operation of a game. Names must be printable ASCII.
  */
 export class LineWriter {

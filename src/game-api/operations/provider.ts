@@ -68,7 +68,7 @@ export const providerOperations = {
     world: ({ world }) => (world === undefined ? undefined : checkWorldId(world)),
     run({ events, world }, { core, node }) {
       // A generation that filled up halfway would separate the first events from the outcome.
-      if (events.length > 1) for (const { own } of core.partitions()) own.seal()
+      if (events.length > 1) for (const { own } of core.partitions()) own.closeGeneration()
       const drafts = events.map(({ payload, type, ...entity }) => ({
         ...entity,
         type: type as SyncEventType,

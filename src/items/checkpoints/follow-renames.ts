@@ -13,7 +13,7 @@ import { inTurns } from './in-turns.js'
 export async function followRenames(parts: CheckpointParts, names: ItemNames): Promise<void> {
   if (names.isEmpty) return
   const { host, journal, log, whenDurable } = parts
-  for await (const some of inTurns(host.environment.scheduler, log.unsealed())) {
+  for await (const some of inTurns(host.environment.scheduler, log.undoableOperations())) {
     for (const operation of some) convertDeposits(parts, operation, names)
     const records = some.flatMap((operation) => log.rename(operation, names) ?? [])
     if (records.length > 0) await whenDurable(journal.append(records))

@@ -40,7 +40,7 @@ export class Undo {
   /** The place of the last reversal. Consecutive operations nearly always share it. */
   private place: BatchPlace | undefined
 
-  /** The undo may spend the share of its scope, the `spender`. */
+  /** The undo may spend the unsaved insertion of its scope, the `spender`. */
   constructor(
     private readonly parts: UndoParts,
     private readonly spender: string,

@@ -357,7 +357,7 @@ export class Keepers {
       acknowledges: (keeper) => this.watch.confirm(serverOfReplica(keeper)),
       isKeeper: () => isKeeper && this.handOvers === 0,
       // The game's own writes come first when the journal is behind.
-      mayGrant: () => this.mayMoveRights(partition) && knowsNames() && partition.own.sealedCount === 0,
+      mayGrant: () => this.mayMoveRights(partition) && knowsNames() && partition.own.closedCount === 0,
       spare: (entry) => this.spare(partition, entry),
       inDemand: (entry) => withdrawals(partition).inDemand(entry),
       forgetDemand: (entry) => withdrawals(partition).forgetDemand(entry),

@@ -130,8 +130,8 @@ export class LastingCopies {
     const reported = this.ports
       .standingReports(partition.name)
       .map(
-        ({ shares }) =>
-          new Map(rowsIn(shares, partition.name).map(({ number, replica }) => [replica, number])),
+        ({ portions }) =>
+          new Map(rowsIn(portions, partition.name).map(({ number, replica }) => [replica, number])),
       )
     return [this.confirmed.get(partition), ...reported].some(
       (positions) => positions && covers(positions, wanted),

@@ -16,7 +16,7 @@ export interface RightsWanted {
   readonly acceptsFewer: boolean
   /** The call waits for its whole timeout even if the missing rights are out of reach, since their holder may return. */
   readonly waitsForUnreachable?: boolean
-  /** The key of the scope whose share the call may spend. */
+  /** The key of the scope whose unsaved insertion the call may spend. */
   readonly spender?: string | undefined
   /** Set if the caller is a machine. It ranks as a poller, and does not wait for an item that is dealt. */
   readonly rationer?: Rationer | undefined

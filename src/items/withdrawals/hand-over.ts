@@ -369,7 +369,7 @@ export class HandOver {
     if (!absence && sleepers.cells.isEmpty) return this.leftMs > 0
     if (!own.isEmpty) groupOf(partition)
     const waitMs = absence ? this.leftMs - DELIVERY_MS : PACKING_MS
-    const hasRoom = await this.until(() => own.sealedCount === 0 && !sleepers.isCrowded, waitMs)
+    const hasRoom = await this.until(() => own.closedCount === 0 && !sleepers.isCrowded, waitMs)
     if (absence) return this.mayGoOn(partition)
     this.untilMs = environment.clock.monotonicMs() + HAND_OVER_MS
     return hasRoom

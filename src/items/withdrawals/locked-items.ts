@@ -48,7 +48,7 @@ export function lockedItems(
   reach: Reach,
   unsaved = 0n,
 ): LockedItems {
-  const shares = [...rights].map(([replica, held]) => ({
+  const holdings = [...rights].map(([replica, held]) => ({
     replica,
     held,
     state: obstacleTo(replica, reach) ?? 'slow',
@@ -56,7 +56,7 @@ export function lockedItems(
   const byServerAndState = new Map<string, ItemHolder>()
   let left = amount - unsaved
   for (const state of ['away', 'stranded', 'starting', 'slow'] as const) {
-    for (const { held, replica } of shares.filter((share) => share.state === state)) {
+    for (const { held, replica } of holdings.filter((holding) => holding.state === state)) {
       const part = BigInt(lesser(held, left))
       if (part <= 0n || (state === 'slow' && replica === reach.self)) continue
       left -= part

@@ -224,7 +224,7 @@ export class WithdrawalDriver {
     return notNegative(lesser(this.settlement.spendable(entry, spender), this.entries.total(entry)))
   }
 
-  /** How many items need no borrowing. A listing is the same for every reader, so this includes the shares of all sessions. */
+  /** How many items need no borrowing. A listing is the same for every reader, so this includes the unsaved insertions of all sessions. */
   atHand(entry: EntryRow): Quantity {
     const takeable = this.takeable(entry)
     if (!this.options.conditions.isCertain()) return takeable

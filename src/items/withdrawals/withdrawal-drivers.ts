@@ -5,7 +5,7 @@ import { type ReplicaId, serverOfReplica } from '../../base/model/identity.js'
 import type { ItemNames } from '../../base/model/items/item-names.js'
 import type { Environment, Timer } from '../../base/ports/environment.js'
 import type { CheckpointLog } from '../../durable/checkpoints/checkpoint-log.js'
-import type { SharePlace } from '../../durable/checkpoints/core/share-view.js'
+import type { InsertionPlace } from '../../durable/checkpoints/core/insertions-view.js'
 import { SHARED_PARTITION, worldOfPartition } from '../../durable/commit/partitions.js'
 import type { RunningTime } from '../../durable/commit/running-time.js'
 import type { EntryRow } from '../../state/model/rows.js'
@@ -76,8 +76,8 @@ export class WithdrawalDrivers {
   constructor(private readonly options: WithdrawalDriversOptions) {
     for (const partition of options.partitions.values())
       this.byPartition.set(partition, this.create(partition))
-    const { shares } = options.checkpoints
-    if (shares) shares.onFreed = (place) => this.freed(place)
+    const { insertions } = options.checkpoints
+    if (insertions) insertions.onFreed = (place) => this.freed(place)
   }
 
   /** Returns the partition's driver. A partition that is no longer hosted gets one that is never started. */
@@ -143,7 +143,7 @@ export class WithdrawalDrivers {
     this.byPartition.get(partition)?.changed(entry)
   }
 
-  private freed(place: SharePlace): void {
+  private freed(place: InsertionPlace): void {
     const partition = this.options.partitions.get(place.partition)
     if (partition && this.isRunning && this.options.canWrite()) this.byPartition.get(partition)?.freed(place)
   }

@@ -56,7 +56,7 @@ export class LateGrants {
 }
 
 function hasOwnWritesOf(server: string, report: Holding, partition: Partition): boolean {
-  return rowsIn(report.shares, partition.name)
+  return rowsIn(report.portions, partition.name)
     .filter(({ replica }) => serverOfReplica(replica) === server)
     .every(({ number, replica }) => hasWritesUpTo(partition, replica, number))
 }

@@ -207,7 +207,7 @@ export class FormerWritesBarrier {
     const report = this.options.standingReportOf(server)
     if (report === undefined) return false
     const needsOthers = this.hasFormerTaken(partition)
-    return rowsIn(report.shares, partition.name).every(({ number, replica }) => {
+    return rowsIn(report.portions, partition.name).every(({ number, replica }) => {
       if (partition.folds.isReleased(replica)) return true
       if (!this.isOwn(replica)) return !needsOthers || partition.known(replica) >= number
       return isHere(partition, replica, number)

@@ -215,7 +215,7 @@ export class MeshView {
     const report = this.stopped()?.confirmedReportOf(server)
     // The name of a server that has left may mean a later one, whose writes the report then lists.
     const hasReturned = (other: string) =>
-      rowsIn(report!.shares, SHARED_PARTITION).some(
+      rowsIn(report!.portions, SHARED_PARTITION).some(
         ({ replica }) => serverOfReplica(replica) === other && !this.isFormer(replica),
       )
     const isKnown = (other: string) =>

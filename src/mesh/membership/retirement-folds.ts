@@ -21,7 +21,7 @@ export interface Succession {
   due(partition: Partition): readonly DueFold[]
   /** Whether the fold may be forgotten, although the members with these standing reports do not hold it. */
   mayEnd(partition: Partition, last: ReplicaId, stopped: readonly Holding[]): boolean
-  /** How often a share has been reopened for a late loan, which a scan from before may have missed. */
+  /** How often a portion has been reopened for a late loan, which a scan from before may have missed. */
   reopenings(): number
   /** Reports that no server holds or refers to a cell of the retired server in the partition any more. */
   ended(partition: Partition, last: ReplicaId, passesStopped: boolean): void
@@ -133,7 +133,7 @@ export class RetirementFolds {
 
   /**
    * Returns those of the retired servers to which a complete scan has found no grant. One scan suffices, because an heir merges
-   * no further one after its release unless it reopens the share.
+   * no further one after its release unless it reopens the portion.
    */
   private findUnnamed(partition: Partition, retired: readonly ReplicaId[]): ReplicaId[] {
     this.forgetOutdatedScans()

@@ -110,7 +110,7 @@ export function restartReports(
   const named = store.list(prefix).flatMap(({ key, value }) => [key.slice(prefix.length), ...namesIn(value)])
   const knows = namesThatFit([...new Set(named)].filter(keeps))
   if (knows.length === 0) return [deleteReports(server)]
-  const names = encodeHolding({ replica: last, knows, shares: [], isMarked: true })
+  const names = encodeHolding({ replica: last, knows, portions: [], isMarked: true })
   return [deleteReports(server), put(prefix + server, names)]
 }
 

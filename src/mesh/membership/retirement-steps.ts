@@ -16,8 +16,8 @@ import {
 } from '../../consensus/kv/group-keys.js'
 import { put, unchanged } from '../../consensus/registry/values.js'
 import { withReopened } from './core/late-loans.js'
-import { encodeHolding, type Holding, type Retirement, type Share } from './core/retirement.js'
-import { isAlive, type SeenMesh, withShares } from './core/retiring.js'
+import { encodeHolding, type Holding, type Portion, type Retirement } from './core/retirement.js'
+import { isAlive, type SeenMesh, withPortions } from './core/retiring.js'
 import {
   deleteReportMarker,
   deleteReports,
@@ -48,16 +48,16 @@ export class RetirementSteps {
     return this.transaction(server, [putEntry(server, entry)])
   }
 
-  takeOver(server: string, shares: readonly Share[], passesStopped: boolean): StrongTransaction {
+  takeOver(server: string, portions: readonly Portion[], passesStopped: boolean): StrongTransaction {
     const entry = this.records.open.get(server)!
     const reports = [...(this.records.reports.get(server)?.values() ?? [])]
     // A successor that is fenced meanwhile could be taken over without anybody knowing of this job.
-    const successors = [...new Set(shares.map(({ successor }) => RETIREMENT_PREFIX + successor))]
+    const successors = [...new Set(portions.map(({ successor }) => RETIREMENT_PREFIX + successor))]
     const isPrecise =
       reports.every(({ isMarked }) => isMarked) && successors.length <= MAX_COMPARED_SUCCESSORS
     const read = isPrecise ? [REPORTED_PREFIX + server, ...successors] : [RETIREMENTS_KEY]
     if (passesStopped) read.push(STANDING_KEY)
-    const operations = this.update(server, withShares(entry, shares))
+    const operations = this.update(server, withPortions(entry, portions))
     if (this.hasStandingEntry(server, entry.last)) {
       read.push(STANDING_PREFIX + server)
       operations.push({ kind: 'delete', key: STANDING_PREFIX + server })
@@ -80,15 +80,15 @@ export class RetirementSteps {
     ])
   }
 
-  /** Replaces the share of one partition. `passesStopped` means that this relies on standing reports. */
-  progress(server: string, share: Share, passesStopped: boolean): StrongTransaction {
+  /** Replaces the portion of one partition. `passesStopped` means that this relies on standing reports. */
+  progress(server: string, portion: Portion, passesStopped: boolean): StrongTransaction {
     const entry = this.records.open.get(server)!
-    const shares = entry.shares.map((each) => (each.partition === share.partition ? share : each))
+    const portions = entry.portions.map((each) => (each.partition === portion.partition ? portion : each))
     const read = passesStopped ? [STANDING_KEY] : []
-    return this.transaction(server, this.update(server, withShares(entry, shares)), read)
+    return this.transaction(server, this.update(server, withPortions(entry, portions)), read)
   }
 
-  /** Even if the share is still open, this makes any proposal of its end fail that is on its way. */
+  /** Even if the portion is still open, this makes any proposal of its end fail that is on its way. */
   reopen(server: string, partition: string, heir: ReplicaId): StrongTransaction {
     const entry = withReopened(this.records.open.get(server)!, partition, heir)
     return this.transaction(server, [putEntry(server, entry)], [RETIREMENT_PREFIX + serverOfReplica(heir)])

@@ -21,7 +21,13 @@ import { hasUnfinishedWithdrawals } from '../../state/partition/provisional.js'
 import { MAX_RESTORES, type RestoreTerms } from '../link/restores.js'
 import { type HeldRow, hasAll } from './core/host-entry.js'
 import { LateLoans } from './core/late-loans.js'
-import { type HeldShare, type Holding, namesThatFit, type Retirement, type Share } from './core/retirement.js'
+import {
+  type HeldPortion,
+  type Holding,
+  namesThatFit,
+  type Portion,
+  type Retirement,
+} from './core/retirement.js'
 import { hasMet, isAlive, Retiring, type SeenMesh, withClaimants } from './core/retiring.js'
 import type { DueFold, Succession } from './retirement-folds.js'
 import { type RetirementRecords, writeStanding } from './retirement-records.js'
@@ -75,7 +81,7 @@ const FIRST_REPORT_MS = 2_000
  * there, because a new round of reports would wait for every member.
  */
 const WORLD_FETCH_MS = 30_000
-/** A reopened share stays so for a few rounds of anti-entropy, which bring the refused loan again. */
+/** A reopened portion stays so for a few rounds of anti-entropy, which bring the refused loan again. */
 const REOPENED_MS = 5_000
 
 /**
@@ -150,13 +156,13 @@ export class Retirements implements Succession {
   /** The retirements that somebody still waits for. */
   status(): RetirementStatus[] {
     const mesh = this.options.mesh()
-    return [...this.known.entries].flatMap(([serverId, { phase, shares }]) => {
-      const open = shares.filter(({ isDone, isSettled }) => !isDone && !isSettled)
+    return [...this.known.entries].flatMap(([serverId, { phase, portions }]) => {
+      const open = portions.filter(({ isDone, isSettled }) => !isDone && !isSettled)
       if (phase === 'over' || (phase === 'taken' && open.length === 0)) return []
-      const heirs = open.flatMap((share) =>
-        share.grantor !== undefined && mesh.members.has(share.grantor)
-          ? share.grantor
-          : (this.known.heirOf(share)?.server ?? []),
+      const heirs = open.flatMap((portion) =>
+        portion.grantor !== undefined && mesh.members.has(portion.grantor)
+          ? portion.grantor
+          : (this.known.heirOf(portion)?.server ?? []),
       )
       const waitsFor = phase === 'fenced' ? this.awaited(serverId, mesh) : [...new Set(heirs)].sort()
       const problem = this.writes.problemOf(serverId)
@@ -188,27 +194,27 @@ export class Retirements implements Succession {
     if (this.options.partitions.gone.isRetired(replica)) return true
     const entry = this.get(serverOfReplica(replica))
     if (entry?.phase !== 'taken' || !isUpTo(replica, entry.last)) return false
-    return entry.shares.every(({ isDone, isSettled }) => isDone || isSettled)
+    return entry.portions.every(({ isDone, isSettled }) => isDone || isSettled)
   }
 
   due(partition: Partition): readonly DueFold[] {
     const durable = (replica: ReplicaId) => this.options.durable(partition.name, replica)
-    return this.duties().flatMap(({ after, entry: { last }, server, share }) => {
-      if (share.partition !== partition.name) return []
+    return this.duties().flatMap(({ after, entry: { last }, server, portion }) => {
+      if (portion.partition !== partition.name) return []
       const isHeld = () => {
-        const rows = this.known.toHold(server, share)
+        const rows = this.known.toHold(server, portion)
         return rows !== undefined && hasAll(partition, rows, durable)
       }
       return [{ last, after, isHeld }]
     })
   }
 
-  /** The shares that this server has yet to finish as their heir. */
-  private duties(): { server: string; entry: Retirement; share: Share; after: readonly ReplicaId[] }[] {
+  /** The portions that this server has yet to finish as their heir. */
+  private duties(): { server: string; entry: Retirement; portion: Portion; after: readonly ReplicaId[] }[] {
     return [...this.known.entries].flatMap(([server, entry]) =>
-      entry.shares.flatMap((share) => {
-        const heir = entry.phase === 'taken' && !share.isDone ? this.known.heirOf(share) : undefined
-        return heir?.server === this.options.serverId ? [{ server, entry, share, after: heir.after }] : []
+      entry.portions.flatMap((portion) => {
+        const heir = entry.phase === 'taken' && !portion.isDone ? this.known.heirOf(portion) : undefined
+        return heir?.server === this.options.serverId ? [{ server, entry, portion, after: heir.after }] : []
       }),
     )
   }
@@ -216,19 +222,19 @@ export class Retirements implements Succession {
   /** Whether a retirement needs this server to host the partition now. A settled one can wait for the stopped members. */
   needsPartition(partition: string): boolean {
     return [...this.duties(), ...this.grantsToRedirect()].some(
-      ({ entry, share }) => share.partition === partition && this.isPressing(entry, share),
+      ({ entry, portion }) => portion.partition === partition && this.isPressing(entry, portion),
     )
   }
 
-  /** The shares that wait for this server as a former host. */
-  private grantsToRedirect(): { entry: Retirement; share: Share }[] {
-    const waitsHere = ({ grantor, isDone }: Share) => grantor === this.options.serverId && !isDone
+  /** The portions that wait for this server as a former host. */
+  private grantsToRedirect(): { entry: Retirement; portion: Portion }[] {
+    const waitsHere = ({ grantor, isDone }: Portion) => grantor === this.options.serverId && !isDone
     return [...this.known.entries.values()].flatMap((entry) =>
-      entry.phase === 'taken' ? entry.shares.filter(waitsHere).map((share) => ({ entry, share })) : [],
+      entry.phase === 'taken' ? entry.portions.filter(waitsHere).map((portion) => ({ entry, portion })) : [],
     )
   }
 
-  private isPressing(entry: Retirement, { isSettled }: Share): boolean {
+  private isPressing(entry: Retirement, { isSettled }: Portion): boolean {
     const members = isSettled ? [...this.options.mesh().members.values()] : []
     return !members.some(({ standing }) => standing && hasMet(standing, entry))
   }
@@ -259,13 +265,13 @@ export class Retirements implements Succession {
   private finish(
     server: string,
     partition: string,
-    news: Partial<Pick<Share, 'grantor' | 'isDone' | 'isSettled'>>,
+    news: Partial<Pick<Portion, 'grantor' | 'isDone' | 'isSettled'>>,
     passesStopped: boolean,
   ): void {
-    const share = this.known.entries.get(server)!.shares.find((each) => each.partition === partition)!
-    const isKnown = Object.entries(news).every(([field, value]) => share[field as keyof Share] === value)
+    const portion = this.known.entries.get(server)!.portions.find((each) => each.partition === partition)!
+    const isKnown = Object.entries(news).every(([field, value]) => portion[field as keyof Portion] === value)
     if (isKnown || !this.writes.isReady(server)) return
-    const transaction = this.steps.progress(server, { ...share, ...news }, passesStopped)
+    const transaction = this.steps.progress(server, { ...portion, ...news }, passesStopped)
     void this.writes.send(server, 'finish', transaction).then((isWritten) => {
       if (isWritten && !this.known.entries.has(server))
         this.options.logger.info({ server }, 'a retired server has been taken over')
@@ -384,7 +390,7 @@ export class Retirements implements Succession {
     const { gone, shared } = this.options.partitions
     const { replica } = shared.ownReplica
     const partition = this.lateLoans.wanted(server)
-    // An heir that is leaving could not finish the share, and leaves the loan to its own heir.
+    // An heir that is leaving could not finish the portion, and leaves the loan to its own heir.
     if (partition === undefined || gone.has(replica)) return false
     void this.writes
       .send(server, 'reopen', this.steps.reopen(server, partition, replica))
@@ -415,11 +421,11 @@ export class Retirements implements Succession {
       }
       case 'take-over': {
         if (this.appointsClaimant(server, entry)) return
-        const { passesStopped, shares } = step
+        const { passesStopped, portions } = step
         void this.writes
-          .send(server, step.do, this.steps.takeOver(server, shares, passesStopped))
+          .send(server, step.do, this.steps.takeOver(server, portions, passesStopped))
           .then((isWritten) => {
-            if (isWritten) logger.info({ server, shares }, 'the takeover of a retired server has begun')
+            if (isWritten) logger.info({ server, portions }, 'the takeover of a retired server has begun')
           })
         return
       }
@@ -458,18 +464,18 @@ export class Retirements implements Succession {
   /** An heir or a grantor returns to a world that it has dropped. If nobody hosts that world any more, no cell is left to fold. */
   private finishDroppedWorlds(): void {
     const { isHostedElsewhere, partitions } = this.options
-    for (const { entry, share } of this.grantsToRedirect())
+    for (const { entry, portion } of this.grantsToRedirect())
       if (
-        !partitions.byName.has(share.partition) &&
-        isHostedElsewhere(share.partition) &&
-        this.isPressing(entry, share)
+        !partitions.byName.has(portion.partition) &&
+        isHostedElsewhere(portion.partition) &&
+        this.isPressing(entry, portion)
       )
-        this.onWorldNeeded(share.partition)
-    for (const { entry, server, share } of this.duties()) {
-      const { partition } = share
+        this.onWorldNeeded(portion.partition)
+    for (const { entry, server, portion } of this.duties()) {
+      const { partition } = portion
       if (partitions.byName.has(partition)) continue
       if (isHostedElsewhere(partition)) {
-        if (this.isPressing(entry, share)) this.onWorldNeeded(partition)
+        if (this.isPressing(entry, portion)) this.onWorldNeeded(partition)
       } else if (this.known.mayEnd(server, partition)) this.finish(server, partition, { isDone: true }, false)
     }
   }
@@ -479,7 +485,7 @@ export class Retirements implements Succession {
    */
   private holding(server: string, { last }: Retirement, mesh: SeenMesh): Holding | undefined {
     const { durable, partitions } = this.options
-    const shares: HeldShare[] = []
+    const portions: HeldPortion[] = []
     for (const partition of partitions.byName.values()) {
       if (partition.isInstalling) return undefined
       const rows = partition.replicas().flatMap(({ known, replica }) => {
@@ -495,23 +501,23 @@ export class Retirements implements Succession {
         !mesh.worldsOf?.(last).includes(partition.name) &&
         !mayGrantTo(partition, last)
       if (hasNoPart && this.known.mayEnd(server, partition.name)) continue
-      shares.push({ partition: partition.name, rows, released })
+      portions.push({ partition: partition.name, rows, released })
     }
     // Other reports name those that do not fit, all of which are alive.
     const knows = namesThatFit(this.known.toName(server, mesh))
-    return { replica: mesh.members.get(mesh.self)!.replica, knows, shares }
+    return { replica: mesh.members.get(mesh.self)!.replica, knows, portions }
   }
 
   /** Adds what the choice of a successor needs. This visits every awake storage, so it waits until a report is sent. */
   private withTraits(holding: Holding): Holding {
     const { byName, gone } = this.options.partitions
-    const shares = holding.shares.map((share) => {
-      const partition = byName.get(share.partition)!
+    const portions = holding.portions.map((portion) => {
+      const partition = byName.get(portion.partition)!
       // The withdrawals of any retired server count, because this one may have been about to inherit them.
       const needsGame = hasUnfinishedWithdrawals(partition, (replica) => gone.has(replica))
-      return { ...share, needsGame, hasFormers: formerReplicas(partition).length > 0 }
+      return { ...portion, needsGame, hasFormers: formerReplicas(partition).length > 0 }
     })
-    return { ...holding, shares }
+    return { ...holding, portions }
   }
 }
 

@@ -44,7 +44,7 @@ export class StoppedMembers {
     if (report === undefined || report.replica !== directory.get(member)?.replica) return undefined
     // Every start writes the member's cell. That exposes a report which a recovery of the Raft group has brought back.
     const hasRunSince =
-      partitions.shared.known(report.replica) > numberIn(report.shares, SHARED_PARTITION, report.replica)
+      partitions.shared.known(report.replica) > numberIn(report.portions, SHARED_PARTITION, report.replica)
     return hasRunSince ? undefined : report
   }
 
@@ -92,7 +92,7 @@ export class StoppedMembers {
   /** Whether this server's journal has all that a stopped member holds, in the partitions that both have. */
   isHeldHere({ report }: StoppedMember): boolean {
     const { durable, partitions } = this.options
-    return report.shares.every(({ partition: name, rows }) => {
+    return report.portions.every(({ partition: name, rows }) => {
       const partition = partitions.byName.get(name)
       if (partition?.takes !== 'everything') return true
       const needed = rows.filter(({ replica }) => !partitions.gone.isRetired(replica))

@@ -4,7 +4,7 @@ import type { NodeCore } from '../node-core.js'
 /** Lets the node open the game's saves while their players are offline. */
 export function lendSaves(core: NodeCore, open: OpenOffline | undefined): void {
   core.saves.reconciler.open = open
-  core.saves.shareRelease.isLogConfirmed = () => isLogConfirmed(core)
+  core.saves.insertionRelease.isLogConfirmed = () => isLogConfirmed(core)
 }
 
 /** A retired or restored server has an undo log that the mesh no longer goes by, and only its peers can tell it so. */

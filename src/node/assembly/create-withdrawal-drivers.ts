@@ -49,7 +49,7 @@ function driverOptions(parts: NodeParts, presence: Presence): WithdrawalDriversO
     logger: config.logger,
     recorder,
     conditions: (partition: Partition) => ({
-      shares: durableState.checkpoints.shares,
+      insertions: durableState.checkpoints.insertions,
       rationing: config.rationScarceItems ? rationingConditions(parts, partition) : undefined,
       isCertain: () => !durableState.committer.numberingHeld,
       ...memberConditions(view, partition, acknowledgements),

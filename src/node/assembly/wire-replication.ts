@@ -36,7 +36,7 @@ export function buildGossip(core: NodeCore, opened: OpenParts): GossipDriver {
     isClosed: () => core.standingReport.mayStand,
     holdsNothing: (server, partition, replica) => {
       const report = core.view.confirmedReportOf(server)
-      return report !== undefined && numberIn(report.shares, partition, replica) === 0
+      return report !== undefined && numberIn(report.portions, partition, replica) === 0
     },
     linkDown: (server) => core.startupCheck.linkDown(server),
     merged: (replica) => merged(core, replica),

@@ -330,7 +330,7 @@ export const CHECKS = {
     chunksBesideRestored,
     diskHealth,
     failingLoads = [],
-    lockedShares = [],
+    lockedInsertions = [],
     refusedStores = [],
     saves,
     strandedSaves,
@@ -341,9 +341,9 @@ export const CHECKS = {
     if (unreachedDatabase?.problem) yield failure(unreachedDatabase.problem, REMEDY_OF_UNREACHED_DATABASE)
     // A later outage is no failure, or `/readyz` would take every server out at once.
     else for (const problem of failingLoads) yield warning(problem, repair)
-    if (lockedShares.length > 0) {
-      const { cause, scope } = lockedShares[0]!
-      const others = lockedShares.length > 1 ? `, one of ${lockedShares.length} such saves` : ''
+    if (lockedInsertions.length > 0) {
+      const { cause, scope } = lockedInsertions[0]!
+      const others = lockedInsertions.length > 1 ? `, one of ${lockedInsertions.length} such saves` : ''
       yield warning(
         `nobody can take the unsaved insertions of ${scope}${others}, because that save cannot be loaded: ${cause}`,
         isDiskSick

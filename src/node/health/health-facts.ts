@@ -1,5 +1,5 @@
 import type { DiskSpace } from '../../base/ports/environment.js'
-import type { LockedShare } from '../../durable/checkpoints/core/share-view.js'
+import type { LockedInsertion } from '../../durable/checkpoints/core/insertions-view.js'
 import type { PackFault } from '../../durable/dormant/dormancy.js'
 import type { LastingRefusal } from '../../mesh/link/refusal-log.js'
 import type { StoreRefusal } from '../../saves/core/store-refusals.js'
@@ -81,7 +81,7 @@ export interface HealthFacts {
   readonly refusedStores?: readonly StoreRefusal[]
   /** See `SaveStatus.unreachedDatabase`. */
   readonly unreachedDatabase?: { readonly problem?: string } | undefined
-  readonly lockedShares?: readonly LockedShare[]
+  readonly lockedInsertions?: readonly LockedInsertion[]
   /** See `StrandedSaves.neglected`. */
   readonly strandedSaves?: { readonly scopes: readonly string[]; readonly remedy: string } | undefined
   readonly failingLoads?: readonly string[]

@@ -130,8 +130,8 @@ export class FormerJournals {
           message: `this server cannot tell yet whether the mesh still has its former worlds (${waiting.join(', ')}), because one of their hosts does not answer`,
           remedy: `Keep ${former}. Start the hosts that \`silo-mesh world list\` names, or retire those that are gone for good.`,
         })
-      const { last, shares } = this.entry!
-      const life = { retired: replica, isLatest, shares: replica === last ? shares : [] }
+      const { last, portions } = this.entry!
+      const life = { retired: replica, isLatest, portions: replica === last ? portions : [] }
       return reportWorlds({ ...this.parts, onWaiting }, life)
     })
   }
@@ -139,12 +139,12 @@ export class FormerJournals {
   private async listUnsent(replica: ReplicaId, worlds: string[]): Promise<Report> {
     const { directory, environment, logger } = this.parts
     const { disk, scheduler } = environment
-    const { last, shares } = this.entry!
+    const { last, portions } = this.entry!
     const former = formerDirectory(directory, replica)
     // The mesh keeps the final numbers of a name's latest retirement only. Without them every write has to be listed.
     const hasNumbers = replica === last
     const known = new Map(
-      hasNumbers ? shares.map(({ partition }) => [partition, numberIn(shares, partition, replica)]) : [],
+      hasNumbers ? portions.map(({ partition }) => [partition, numberIn(portions, partition, replica)]) : [],
     )
     const unsent = await readUnsent(disk, scheduler, former, replica, known, (partition) => {
       const world = worldOfPartition(partition)

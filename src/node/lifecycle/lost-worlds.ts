@@ -15,7 +15,7 @@ import { DurableState } from '../../durable/commit/durable-state.js'
 import { partitionOfWorld } from '../../durable/commit/partitions.js'
 import { formerDirectory, JOURNAL_FILE, type Report } from '../../durable/commit/set-aside.js'
 import type { StorageHost } from '../../items/storage/storage-host.js'
-import type { Share } from '../../mesh/membership/core/retirement.js'
+import type { Portion } from '../../mesh/membership/core/retirement.js'
 import type { MeshView } from '../../mesh/membership/mesh-view.js'
 import { visitStorages } from '../../state/partition/dormant/scans.js'
 import type { Partition } from '../../state/partition/partition.js'
@@ -57,9 +57,9 @@ export interface LostWorldsParts {
   readonly onWaiting: (worlds: readonly string[]) => void
 }
 
-/** A retired replica, with the shares of its retirement as far as the mesh still has them. */
+/** A retired replica, with the portions of its retirement as far as the mesh still has them. */
 export interface FormerLife extends Pick<FormerWorld, 'retired' | 'isLatest'> {
-  readonly shares: readonly Share[]
+  readonly portions: readonly Portion[]
 }
 
 interface Contents extends FormerWorld {
@@ -105,7 +105,7 @@ export async function reportWorlds(parts: LostWorldsParts, life: FormerLife): Pr
   })
 }
 
-async function readContents(parts: LostWorldsParts, { shares, ...life }: FormerLife): Promise<Contents[]> {
+async function readContents(parts: LostWorldsParts, { portions, ...life }: FormerLife): Promise<Contents[]> {
   const all: Contents[] = []
   await withFormerState(parts, life.retired, async ({ partitions }) => {
     const { textOf } = partitions.definitions
@@ -121,9 +121,9 @@ async function readContents(parts: LostWorldsParts, { shares, ...life }: FormerL
           lines.push(`${JSON.stringify({ storage, item, quantity: String(quantity), world })}\n`)
         },
       )
-      const share = shares.find((each) => each.partition === partition.name && each.rows.length > 0)
+      const portion = portions.find((each) => each.partition === partition.name && each.rows.length > 0)
       if (lines.length + damaged > 0)
-        all.push({ ...life, ...originsOf(partition), share, world, lines, damaged })
+        all.push({ ...life, ...originsOf(partition), portion, world, lines, damaged })
     }
   })
   return all

@@ -5,7 +5,7 @@
 
 import { type ReplicaId, serverOfReplica } from '../../base/model/identity.js'
 import { heldRows } from '../../mesh/membership/core/host-entry.js'
-import type { Share } from '../../mesh/membership/core/retirement.js'
+import type { Portion } from '../../mesh/membership/core/retirement.js'
 import { CellKind } from '../../state/model/cell.js'
 import { foldedBy, isOfServer } from '../../state/model/fold.js'
 import type { Partition } from '../../state/partition/partition.js'
@@ -25,8 +25,8 @@ export interface Origins {
 
 export interface FormerWorld extends Origins {
   readonly retired: ReplicaId
-  /** The retirement's share of the world. There is none if no remaining server held a write of the retired one there. */
-  readonly share: Pick<Share, 'successor'> | undefined
+  /** The retirement's portion of the world. There is none if no remaining server held a write of the retired one there. */
+  readonly portion: Pick<Portion, 'successor'> | undefined
   /** False if the server has been retired again since. It may then have had the same world once more. */
   readonly isLatest: boolean
 }
@@ -61,7 +61,7 @@ export function fateOf(former: FormerWorld, { hasOtherHost, here, isCurrent }: P
   if (here === undefined && hasOtherHost) return 'uncertain'
   const { writers = [] } = here ?? {}
   // A host that has never received the world still writes a fold of the retired replica, with nothing in it.
-  const isEmptyFold = (replica: ReplicaId) => replica === former.retired && !former.share && former.isLatest
+  const isEmptyFold = (replica: ReplicaId) => replica === former.retired && !former.portion && former.isLatest
   const folded = here?.folded.filter((replica) => !isEmptyFold(replica)) ?? []
   const isHere = (replica: ReplicaId) => writers.includes(replica) || folded.includes(replica)
   if (here?.isComplete && isKept(former, isHere)) return 'kept'
@@ -74,12 +74,15 @@ export function fateOf(former: FormerWorld, { hasOtherHost, here, isCurrent }: P
   return mayShareWrites || !former.isLatest ? 'uncertain' : 'lost'
 }
 
-function isKept({ retired, share, writers }: FormerWorld, isHere: (replica: ReplicaId) => boolean): boolean {
+function isKept(
+  { retired, portion, writers }: FormerWorld,
+  isHere: (replica: ReplicaId) => boolean,
+): boolean {
   const latest = writers.filter((one) => !writers.some((other) => other > one && isOfServer(other, one)))
   const others = latest.filter((writer) => !isOfServer(writer, retired))
   if (!others.every(isHere)) return false
-  // Without a share, the list of unsent writes has all that the retired server wrote there.
-  if (share === undefined) return latest.some(isHere)
-  const carriers = [serverOfReplica(retired), share.successor]
+  // Without a portion, the list of unsent writes has all that the retired server wrote there.
+  if (portion === undefined) return latest.some(isHere)
+  const carriers = [serverOfReplica(retired), portion.successor]
   return isHere(retired) || latest.some((one) => isHere(one) && carriers.includes(serverOfReplica(one)))
 }

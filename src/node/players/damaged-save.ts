@@ -13,7 +13,7 @@ import {
 } from '../../saves/core/save-envelope.js'
 import type { RawSave } from '../../saves/writing/save-archive.js'
 import type { NodeCore } from '../node-core.js'
-import { difference, sharesOf } from './core/restoration.js'
+import { difference, splitOverInventories } from './core/restoration.js'
 import { requireLent } from './lent-saves.js'
 import type { Draft, PlanRequest } from './restore-plan.js'
 import { allOf } from './save-reader.js'
@@ -77,11 +77,13 @@ export async function replaceDamaged(
   const loaded = allOf(reader.read(stored, player.scope))
   const texts = new Map([...loaded, ...plan.changes].map(({ item, text }) => [item, text]))
   const corrections = difference(loaded, plan.changes).flatMap((change): SaveDebt[] =>
-    sharesOf(change, containers, { current: loaded, earlier: allOf(earlier) }).map(({ amount, by }) => ({
-      text: texts.get(change.item)!,
-      amount,
-      by,
-    })),
+    splitOverInventories(change, containers, { current: loaded, earlier: allOf(earlier) }).map(
+      ({ amount, by }) => ({
+        text: texts.get(change.item)!,
+        amount,
+        by,
+      }),
+    ),
   )
   const identityComponent = identityComponentOf(stored)
   const envelope = wrapState(

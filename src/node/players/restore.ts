@@ -4,7 +4,7 @@ import { requireNotAborted } from '../../saves/handover/save-loader.js'
 import type { SaveSession } from '../../saves/session/save-session.js'
 import type { NodeCore } from '../node-core.js'
 import { adviceOnConsent } from './core/advice.js'
-import { difference, sharesOf } from './core/restoration.js'
+import { difference, splitOverInventories } from './core/restoration.js'
 import { replaceDamaged } from './damaged-save.js'
 import { requireLent } from './lent-saves.js'
 import { inLentSession } from './lent-session.js'
@@ -115,10 +115,10 @@ function correct(session: SaveSession, { current: listed, earlier, plan, player,
       `the session of ${player.scope} has ${mismatch ? `another amount of ${mismatch.item} than its stored save lists` : 'no container'}, so nothing was restored. ` +
         'saves.itemsOf must list exactly what the inventory holds. If apply() has changed the items, try again',
     )
-  const shares = { current: allOf(counted), earlier: allOf(earlier) }
+  const held = { current: allOf(counted), earlier: allOf(earlier) }
   session.correct(
     plan.changes.flatMap((change) =>
-      sharesOf(change, [...tallies.keys()], shares).map(({ amount, by }) => ({
+      splitOverInventories(change, [...tallies.keys()], held).map(({ amount, by }) => ({
         text: change.text,
         amount,
         by,

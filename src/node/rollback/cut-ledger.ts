@@ -49,7 +49,7 @@ export async function cutLedger(core: RollbackAccess, filter: LedgerFilter): Pro
   }
   for (const duplicate of core.duplicates.list())
     if (duplicate.state === 'reversing') add(unsettledOf(duplicate))
-  await inSlices(core.environment, core.durableState.checkpoints.unsealed(), (operation) => {
+  await inSlices(core.environment, core.durableState.checkpoints.undoableOperations(), (operation) => {
     if (operation.isCompensation || isUndone(operation) || core.durableState.checkpoints.isFinal(operation))
       return
     const { by, changes, madeAtMs: sinceMs, partition, scopes } = operation

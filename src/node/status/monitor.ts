@@ -109,7 +109,7 @@ export class Monitor {
       saves: core.saves.status.backlog(),
       chunksBesideRestored: core.saves.stores.chunksBesideRestored?.place,
       unreachedDatabase: core.saves.status.unreachedDatabase,
-      lockedShares: core.saves.shareRelease.locked,
+      lockedInsertions: core.saves.insertionRelease.locked,
       strandedSaves: core.saves.remote.stranded.neglected,
       failingLoads: core.saves.logins.failingLoads.problems,
       refusedStores: core.saves.admission.refusals,

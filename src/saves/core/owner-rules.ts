@@ -2,7 +2,7 @@
  * Decides how the *owner* of a save, the server that wrote it, answers a request to reconcile it.
  *
  * The save's *mark* is a position in the owner's undo log for one *scope*, a player or world. The owner undoes the
- * moves after the mark, and then *seals* it: nothing more is undone, so every later request gets the same corrections.
+ * moves after the mark, and then *finalises* it: nothing more is undone, so every later request gets the same corrections.
  */
 
 import type { NotDone } from './handover.js'
@@ -24,7 +24,7 @@ export interface MarkLogFacts {
   /** Whether a later session has begun since the requesting server last asked to end (fence) the scope's session. */
   readonly hasUnfencedSuccessor: boolean
   readonly hasRemoteSession: boolean
-  readonly isDurablySealed: boolean
+  readonly isDurablyFinalised: boolean
   readonly undecidedWithdrawal: { readonly id: string; readonly state: string } | undefined
 }
 
@@ -46,18 +46,18 @@ export function judgeScope({
 }
 
 /**
- * Decides whether the mark has yet to be undone and sealed, whether its corrections can be sent, or why neither is
+ * Decides whether the mark has yet to be undone and finalised, whether its corrections can be sent, or why neither is
  * possible now.
  */
-export function judgeMark(mark: MarkLogFacts): 'undo-and-seal' | 'send-corrections' | NotDone {
+export function judgeMark(mark: MarkLogFacts): 'undo-and-finalise' | 'send-corrections' | NotDone {
   // The player may have left the requesting server and come back here. This game would then keep the moves that are undone.
   if (mark.hasUnfencedSuccessor && !mark.isClaimable) return { status: 'unfenced' }
-  // A game in another process may be opening the same save here. Sealing once more ends its session.
-  if (mark.isDurablySealed && (mark.isClaimable || !mark.hasRemoteSession)) return 'send-corrections'
+  // A game in another process may be opening the same save here. Finalising once more ends its session.
+  if (mark.isDurablyFinalised && (mark.isClaimable || !mark.hasRemoteSession)) return 'send-corrections'
   const withdrawal = mark.undecidedWithdrawal
   return withdrawal
     ? busy(`its provisional withdrawal ${withdrawal.id} is still ${withdrawal.state}`)
-    : 'undo-and-seal'
+    : 'undo-and-finalise'
 }
 
 export function busy(detail: string): NotDone {

@@ -172,11 +172,11 @@ export class GroupMember {
 
   /**
    * How long a cut is retried while the store refuses its content, which no repair of the live state can change. A
-   * session with a *share*, unsaved insertions that nobody else may take, must not lock those items for long.
+   * session with unsaved insertions, which nobody else may take, must not lock those items for long.
    */
   get contentRetryLimitMs(): number {
     if (this.session.options.endsGroupSoon) return SHORT_REPAIR_MS
-    return this.session.hasShare ? REPAIR_MS : Number.POSITIVE_INFINITY
+    return this.session.hasUnsavedInsertions ? REPAIR_MS : Number.POSITIVE_INFINITY
   }
 
   onCutTaken(cutSave: CutSave): void {

@@ -1,7 +1,7 @@
 /**
  * A save's *mark* is a position in the undo log that its *owner*, the server that wrote it, keeps for each player or
  * world (the *scope*). In a *handover*, the next server has the owner *fence* (end) its session, undo the moves after
- * the mark, *seal* the mark against any further undo, and at last *release* it. A save that was taken over without the
+ * the mark, *finalise* the mark against any further undo, and at last *release* it. A save that was taken over without the
  * owner's answer *carries* the mark until then.
  */
 
@@ -55,14 +55,14 @@ export interface LocalSession {
  * The side of a handover that runs on the server which wrote a save. It answers every request at once and works in the
  * background, so a lost message or a restart only causes another request.
  *
- * A reconciliation ends by sealing the mark in the journal. No corrections leave the server before the seal is durable,
+ * A reconciliation ends by finalising the mark in the journal. No corrections leave the server before the finalisation is durable,
  * and nothing is undone after it, so everybody who loads that save gets the same corrections (invariant U2).
  */
 export class SaveOwner {
-  /** The scopes whose reconciliation is running. Each is removed when its seal is durable. */
+  /** The scopes whose reconciliation is running. Each is removed when its finalisation is durable. */
   private readonly running = new Set<string>()
-  /** The sealed marks that are known to be durable, and whose freed ids are being tracked, with what was undone. */
-  private readonly durablySealed = new WeakMap<Mark, readonly SaveCorrection[]>()
+  /** The finalised marks that are known to be durable, and whose freed ids are being tracked, with what was undone. */
+  private readonly durablyFinalised = new WeakMap<Mark, readonly SaveCorrection[]>()
   /** The servers that have fenced a scope while this was its newest mark. */
   private readonly fencedBy = new WeakMap<Mark, Set<string>>()
   /** The marks that sessions have found carried by another save. */
@@ -134,7 +134,7 @@ export class SaveOwner {
   private lastSent(scope: string): MarkFacts | undefined {
     const { log } = this.parts
     const newest = log.newestMark(scope)!
-    if (newest.kind === 'sealed' || !newest.isKept) return undefined
+    if (newest.kind === 'finalised' || !newest.isKept) return undefined
     const sent = this.sent.get(scope)
     return sent && log.hasMark(sent) ? sent : { scope, text: newest.text, madeMs: newest.madeMs }
   }
@@ -153,7 +153,7 @@ export class SaveOwner {
     const { host, log, logger } = this.parts
     const { scope } = mark
     if (this.running.has(scope) || this.countUnsent([mark]) === 0) return
-    if (log.newestMark(scope)?.kind === 'sealed') return
+    if (log.newestMark(scope)?.kind === 'finalised') return
     this.running.add(scope)
     try {
       const borrowUntilMs = Math.min(untilMs, host.environment.clock.monotonicMs() + UNDO_BORROW_MS)
@@ -192,11 +192,14 @@ export class SaveOwner {
   }
 
   /**
-   * Undoes the operations since a save that returns to this server, and leaves its mark unsealed. The next session can then
+   * Undoes the operations since a save that returns to this server, and leaves its mark open to further undos. The next session can then
    * begin before it has saved, since the same save would undo its operations too.
    * @throws as `undoToMark` and `requirePosition`
    */
-  async undoWithoutSealing(checkpoint: MarkFacts, position: number | undefined): Promise<SaveCorrection[]> {
+  async undoWithoutFinalising(
+    checkpoint: MarkFacts,
+    position: number | undefined,
+  ): Promise<SaveCorrection[]> {
     const { host, log } = this.parts
     const { scope } = checkpoint
     this.running.add(scope)
@@ -268,16 +271,16 @@ export class SaveOwner {
       isClaimable: isClaimable(save),
       hasUnfencedSuccessor: !!successor && successor !== mark && !this.fencedBy.get(successor)?.has(asker),
       hasRemoteSession: remote !== undefined,
-      isDurablySealed: this.durablySealed.has(mark),
+      isDurablyFinalised: this.durablyFinalised.has(mark),
       undecidedWithdrawal: unfinishedWithdrawals(scope).find(({ state }) => isUndecided(state)),
     })
     if (verdict === 'send-corrections') return this.page(scope, mark, offset, asker)
-    if (verdict !== 'undo-and-seal') return verdict
+    if (verdict !== 'undo-and-finalise') return verdict
 
     // This ends the session of a game in another process, in the journal and so ahead of any undo.
     if (advance) changeMarks(journal, [advance])
     this.running.add(scope)
-    this.seal(save, mark)
+    this.finalise(save, mark)
       .catch((error: unknown) =>
         this.parts.logger.warn({ scope, error }, 'the reconciliation of a save was interrupted'),
       )
@@ -285,12 +288,12 @@ export class SaveOwner {
     return UNDOING
   }
 
-  private async seal(save: SaveMark, mark: Mark): Promise<void> {
+  private async finalise(save: SaveMark, mark: Mark): Promise<void> {
     const { checkpoint } = save
     const { acknowledge, freedIds, host, journal, log, partition, unfinishedWithdrawals, whenDurable } =
       this.parts
     const { scope } = checkpoint
-    if (mark.kind !== 'sealed') {
+    if (mark.kind !== 'finalised') {
       await this.undoDeals(checkpoint)
       // The game can no longer take these items back itself. Acknowledging enters them in the log as corrections.
       for (const { id } of unfinishedWithdrawals(scope)) acknowledge(id)
@@ -309,18 +312,18 @@ export class SaveOwner {
         operations.filter((operation) => outcomeOf(operation) === 'items-gone'),
       )
     }
-    // The seal frees the operations that have been undone.
+    // The finalisation frees the operations that have been undone.
     const undone = this.pageOf(undoneChanges(log.since(scope, log.require(checkpoint))))
-    const position = changeMarks(journal, [log.sealing(checkpoint, isClaimable(save))])
-    const sealed = log.require(checkpoint)
-    const withIds = log.since(scope, sealed).filter(({ operationId }) => operationId !== undefined)
+    const position = changeMarks(journal, [log.finalising(checkpoint, isClaimable(save))])
+    const finalised = log.require(checkpoint)
+    const withIds = log.since(scope, finalised).filter(({ operationId }) => operationId !== undefined)
     const partitions = [...new Set(withIds.map((operation) => operation.partition))].flatMap(
       (name) => partition(name) ?? [],
     )
     await Promise.all([whenDurable(position), freedIds.announce(scope, partitions)])
     // The asker's save will drop this mark, so the undo must not vanish with a disposable server.
     await this.parts.heldByLasting?.({ timeoutMs: UNDO_BORROW_MS })
-    this.durablySealed.set(sealed, undone)
+    this.durablyFinalised.set(finalised, undone)
   }
 
   private reportInsertions(scope: string, operations: readonly ScopedOperation[]): void {
@@ -344,9 +347,9 @@ export class SaveOwner {
 
   private page(scope: string, mark: Mark, offset: number, asker: string): HandoverAnswer {
     assertInvariant(
-      mark.kind === 'sealed',
+      mark.kind === 'finalised',
       'U2',
-      'corrections must not leave a server before their mark is sealed',
+      'corrections must not leave a server before their mark is finalised',
     )
     const awaited = asker === this.parts.serverId ? [] : this.parts.freedIds.positionsOf(scope)
     if (!awaited) return busy('it has yet to replicate the undo')
@@ -358,7 +361,7 @@ export class SaveOwner {
       corrections,
       hasMore,
       awaited,
-      undone: hasMore ? [] : this.durablySealed.get(mark)!,
+      undone: hasMore ? [] : this.durablyFinalised.get(mark)!,
     }
   }
 
@@ -383,15 +386,16 @@ export class SaveOwner {
     const { checkpoint, isClean } = save
     const { freedIds, journal, log, outdated } = this.parts
     const { isKept, kind } = log.require(checkpoint)
-    // A sealed mark is refused by the journal from now on, whereas a closed save would load again.
-    if (save.kind === 'remote' && kind !== 'sealed' && !outdated.has(save)) outdated.replaced(save)
+    // A finalised mark is refused by the journal from now on, whereas a closed save would load again.
+    if (save.kind === 'remote' && kind !== 'finalised' && !outdated.has(save)) outdated.replaced(save)
     // A session here has either reopened the save or is taking it back, and still needs the positions.
     if (!this.sessionOf(checkpoint.scope)) freedIds.handedOver(checkpoint.scope)
     // A game in another process closes its saves without this server, which may only now learn of that.
     const isClosedRemotely =
       isKept && isClean && save.kind === 'remote' && !this.running.has(checkpoint.scope)
     if (isClosedRemotely) changeMarks(journal, [log.advancing(checkpoint, save.position)])
-    if (isClosedRemotely || (isKept && kind === 'sealed')) changeMarks(journal, [log.releasing(checkpoint)])
+    if (isClosedRemotely || (isKept && kind === 'finalised'))
+      changeMarks(journal, [log.releasing(checkpoint)])
     return DONE
   }
 }

@@ -21,7 +21,7 @@ export type OpenOffline = LentOpen<{ close(): Promise<void> }>
 interface ServerSaves {
   readonly lent: LentOpens
   readonly sessions: { readonly isLoggingIn: boolean; isOpening(key: string): boolean }
-  readonly shareRelease: { loadFailed(scope: string, error: unknown): void }
+  readonly insertionRelease: { loadFailed(scope: string, error: unknown): void }
   hasSession(key: string): boolean
 }
 
@@ -167,7 +167,7 @@ export class OfflineReconciler {
       await deadline.wait(openAndClose())
       return 'done'
     } catch (error) {
-      this.saves.shareRelease.loadFailed(scope, error)
+      this.saves.insertionRelease.loadFailed(scope, error)
       if (this.stopping.aborted) return 'done'
       // The session that has the save reconciles it.
       if (error instanceof SaveInUseError) return 'in-use'

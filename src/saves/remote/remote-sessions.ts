@@ -1,6 +1,6 @@
 /**
  * A save's *mark* names its *owner*, the server that wrote it, and a checkpoint in that server's undo log. In a
- * *handover*, the owner *fences* (ends) its session, undoes the moves that the save lacks, and *seals* the mark against
+ * *handover*, the owner *fences* (ends) its session, undoes the moves that the save lacks, and *finalises* the mark against
  * any further undo. A save that was taken over without the owner's answer *carries* the mark until then. An *embedded*
  * session is one in the node's own process.
  */
@@ -112,7 +112,7 @@ type Loaded = Pick<RemoteSession, 'carried' | 'corrections' | 'isTakeOver' | 'ou
   readonly handedOver?: SaveMark | undefined
 } & (
     | { readonly how: 'loaded' }
-    /** This server has gone back to `mark` without sealing it. */
+    /** This server has gone back to `mark` without finalising it. */
     | { readonly how: 'resumed'; readonly mark: Mark }
   )
 
@@ -335,7 +335,7 @@ export class RemoteSessions {
   }
 
   /**
-   * Frees the shares in a stored save ahead of its `confirm`, which may be queued behind a take that waits for them. Whatever keeps
+   * Frees the unsaved insertions in a stored save ahead of its `confirm`, which may be queued behind a take that waits for them. Whatever keeps
    * this from working is left for that confirmation to report.
    */
   stored(session: string, position: number): void {
@@ -510,7 +510,7 @@ export class RemoteSessions {
     pending: PendingOpen,
   ): Promise<Loaded> {
     const untilMs = this.deadlineOf(options)
-    // A session that has lost a claimable save may still ask about its mark, which is harmless only after a seal.
+    // A session that has lost a claimable save may still ask about its mark, which is harmless only after a finalisation.
     if (
       mark.owner === this.parts.serverId &&
       mark.kind === 'remote' &&
@@ -616,8 +616,8 @@ export class RemoteSessions {
     // The later session may be that of another game on this node, to which the player has gone since this request was sent.
     if (log.newestMark(facts.scope)?.text !== facts.text) await this.confirmWanted(facts.scope, pending)
     const isTaken = this.owner.isReconciling(facts.scope) || this.registry.isEmbedded(facts.scope)
-    if (isTaken || log.requireKept(facts, runningTime.nowMs()).kind === 'sealed') return undefined
-    const corrections = await this.owner.undoWithoutSealing(facts, position)
+    if (isTaken || log.requireKept(facts, runningTime.nowMs()).kind === 'finalised') return undefined
+    const corrections = await this.owner.undoWithoutFinalising(facts, position)
     const resumed = log.require(facts)
     return { how: 'resumed', mark: resumed, corrections, handedOver: this.replaced.get(resumed)?.save }
   }

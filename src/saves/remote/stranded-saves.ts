@@ -83,7 +83,7 @@ export class StrandedSaves {
   has(scope: string): boolean {
     const { games, log } = this.parts
     if (!log.isUnreconciled(scope) || games.isPlayed(scope) || this.registry.isEmbedded(scope)) return false
-    // A mark whose undo is complete (sealed) no longer shows what kind of session has made it.
+    // A mark whose undo is complete (finalised) no longer shows what kind of session has made it.
     return log.remoteMark(scope) !== undefined || games.clientOf(scope) !== undefined || this.lenders.size > 0
   }
 
@@ -141,13 +141,15 @@ export class StrandedSaves {
     const newest = log.newestMark(scope)
     host.requireWritable()
     if (newest?.text !== checkpoint || !this.has(scope) || this.registry.isReconciling(scope)) return
-    // Unlike a closed mark, a sealed one says nothing about the position at which its session has ended.
-    changeMarks(journal, [{ scope, marks: [{ ...newest, kind: 'sealed', stage: undefined, isKept: false }] }])
+    // Unlike a closed mark, a finalised one says nothing about the position at which its session has ended.
+    changeMarks(journal, [
+      { scope, marks: [{ ...newest, kind: 'finalised', stage: undefined, isKept: false }] },
+    ])
   }
 
   /** Whether the save's unsaved insertions are withheld from others until it is reconciled. */
   locksItems(scope: string): boolean {
-    return this.parts.log.shares?.has(scope) === true
+    return this.parts.log.insertions?.has(scope) === true
   }
 
   /** Whether the lenders should hurry. */

@@ -15,7 +15,7 @@ import type { SaveGroups } from '../groups/save-groups.js'
 import type { HandoverChannel } from '../handover/handover-channel.js'
 import { type LoadedSave, requireNotAborted } from '../handover/save-loader.js'
 import type { SaveOwner } from '../handover/save-owner.js'
-import { notLentError } from '../offline/share-release.js'
+import { notLentError } from '../offline/insertion-release.js'
 import { type CheckedSaveOptions, checkSaveOptions, type SessionOptions } from '../save-options.js'
 import type { SaveParts } from '../save-parts.js'
 import type { Saves } from '../saves.js'
@@ -53,7 +53,7 @@ export class Logins {
     private readonly owner: SaveOwner,
     private readonly channel: HandoverChannel,
     private readonly groups: SaveGroups,
-    private readonly saves: Pick<Saves, 'lent' | 'reconciler' | 'sessions' | 'shareRelease' | 'stop'>,
+    private readonly saves: Pick<Saves, 'lent' | 'reconciler' | 'sessions' | 'insertionRelease' | 'stop'>,
   ) {
     this.failingLoads = new FailingLoads(parts.host.environment.clock)
     this.sickDisk = new SickDisk(parts, saves.sessions)
@@ -144,7 +144,7 @@ export class Logins {
   }
 
   private async start(key: string, options: CheckedSaveOptions, untilMs: number): Promise<SaveSession> {
-    const { sessions, shareRelease, stop } = this.saves
+    const { sessions, insertionRelease, stop } = this.saves
     if (sessions.all.size >= MAX_SESSIONS)
       throw new OverloadedError(
         `${MAX_SESSIONS} save sessions are open; close those of players who have left`,
@@ -170,11 +170,11 @@ export class Logins {
     try {
       loaded = await driver.open(untilMs)
       this.failingLoads.succeeded(kind)
-      shareRelease.loaded(key)
+      insertionRelease.loaded(key)
     } catch (error) {
       if (!options.isLent && !options.signal?.aborted) {
         this.failingLoads.failed(kind, error)
-        shareRelease.loadFailed(key, error)
+        insertionRelease.loadFailed(key, error)
       }
       // A session that got as far as being open is already writing its last save.
       if (driver.isOpening) driver.end(error)

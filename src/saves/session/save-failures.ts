@@ -7,7 +7,7 @@ import type { SessionDriver, SessionEvents } from './session-driver.js'
 type FailingSession = Pick<
   SessionDriver,
   | 'closeUnattended'
-  | 'hasShare'
+  | 'hasUnsavedInsertions'
   | 'isOpen'
   | 'isTied'
   | 'key'
@@ -18,8 +18,8 @@ type FailingSession = Pick<
 >
 
 /**
- * Follows the failures of one session's saves, reports them to the server, and decides when they end the session. Its
- * *share* is its unsaved insertions, which nobody else may take, and it is *tied* to others while a deal is not stored.
+ * Follows the failures of one session's saves, reports them to the server, and decides when they end the session. Nobody
+ * else may take its unsaved insertions, and it is *tied* to others while a deal is not stored.
  */
 export class SaveFailures {
   private readonly refused = new RefusedState()
@@ -83,19 +83,23 @@ export class SaveFailures {
   private endIfRefused(error: unknown): void {
     const { session } = this
     const verdict = this.judgeRefusal(error)
-    // A game may keep a session whose state cannot be saved, but not while its share locks items for everybody else.
-    if (!session.options.endsIfRefused && !session.hasShare) return
+    // A game may keep a session whose state cannot be saved, but not while its unsaved insertion locks items for everybody else.
+    if (!session.options.endsIfRefused && !session.hasUnsavedInsertions) return
     if (verdict === 'repairable') session.schedule.saveSoon()
     else if (verdict === 'permanent')
       void session.closeUnattended(new SaveStateRefusedError(session.key, error))
   }
 
-  /** Whether the last save must not be retried after this error, because the share would stay locked for ever. */
+  /** Whether the last save must not be retried after this error, because the unsaved insertion would stay locked for ever. */
   shouldAbandonLastSave(error: unknown): boolean {
-    return this.session.hasShare && this.judgeRefusal(error) === 'permanent'
+    return this.session.hasUnsavedInsertions && this.judgeRefusal(error) === 'permanent'
   }
 
   private judgeRefusal(error: unknown): ReturnType<RefusedState['judge']> {
-    return this.refused.judge(error, this.parts.host.environment.clock.monotonicMs(), this.session.hasShare)
+    return this.refused.judge(
+      error,
+      this.parts.host.environment.clock.monotonicMs(),
+      this.session.hasUnsavedInsertions,
+    )
   }
 }

@@ -7,7 +7,6 @@
  * - A *deal* moves items between saves, and *ties* their sessions into a *group* until a *cut* has stored them
  *   atomically.
  * - A *hold* is the pause of all moves and saves in which a backup *pins* a snapshot of each session.
- * - The *share* is the session's unsaved insertions, which nobody else may take.
  * - A *lent* session is one that the library has opened for an offline player.
  */
 
@@ -18,7 +17,7 @@ import {
   ScopeClosedError,
 } from '../../base/model/errors.js'
 import { pause } from '../../base/util/deadline.js'
-import type { Urgency } from '../../durable/checkpoints/core/share-view.js'
+import type { Urgency } from '../../durable/checkpoints/core/insertions-view.js'
 import { type CheckpointScope, scopeOfKey } from '../../durable/checkpoints/scope.js'
 import type { OperationTraits, ScopeGuard } from '../../durable/checkpoints/scope-fence.js'
 import type { ScopedOperation } from '../../durable/checkpoints/scoped-operation.js'
@@ -197,8 +196,8 @@ export class SessionDriver
   }
 
   /** Whether the session has unsaved insertions that nobody else may take. */
-  get hasShare(): boolean {
-    return this.parts.log.shares?.has(this.key) === true
+  get hasUnsavedInsertions(): boolean {
+    return this.parts.log.insertions?.has(this.key) === true
   }
 
   get isInsideRun(): boolean {
@@ -274,7 +273,7 @@ export class SessionDriver
   }
 
   /**
-   * Saves early because a caller is waiting for the share, and returns whether that save is likely to succeed soon. A
+   * Saves early because a caller is waiting for the unsaved insertion, and returns whether that save is likely to succeed soon. A
    * closing session is saving already.
    */
   hasten(urgency: Urgency): boolean {

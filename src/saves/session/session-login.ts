@@ -108,7 +108,7 @@ export class SessionLogin {
     } catch (error) {
       this.session.requireNotEnded()
       const staysElsewhere = error instanceof SaveInUseError || error instanceof SaveTooNewError
-      if (staysElsewhere && (options.isLent || parts.log.shares?.has(key)))
+      if (staysElsewhere && (options.isLent || parts.log.insertions?.has(key)))
         await this.checkIfSuperseded(signal)
       throw error
     } finally {
@@ -119,7 +119,7 @@ export class SessionLogin {
   /**
    * Finds out whether the stored save has no mark of this server, so that nobody will ask for the undo of its moves. That
    * happens when a crash hides that a logout was stored, and another server loads the save. For as long as the player stays
-   * there, the inserted items (the *share*) would otherwise stay locked, and no backup would be consistent.
+   * there, the unsaved insertions would otherwise stay locked, and no backup would be consistent.
    */
   private async checkIfSuperseded(signal: AbortSignal): Promise<void> {
     const { host, journal, log, serverId, storeLimiter } = this.parts
@@ -133,8 +133,8 @@ export class SessionLogin {
     // A game in another process keeps its carried marks outside the state.
     if (mark?.kind !== 'embedded' || log.newestMark(key) !== newest) return
     if ([mark, ...takeOverFactsOf(stored?.state, key).carried].some(({ owner }) => owner === serverId)) return
-    // A failover may yet lose the save that was read, so the moves become final only if that frees a share.
-    if (log.shares?.has(key)) {
+    // A failover may yet lose the save that was read, so the moves become final only if that frees an unsaved insertion.
+    if (log.insertions?.has(key)) {
       host.requireWritable()
       changeMarks(journal, [log.settling(key)])
     }

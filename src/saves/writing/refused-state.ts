@@ -20,14 +20,18 @@ export class RefusedState {
   }
 
   /**
-   * Classifies a failed save. `hasShare` says that the session's unsaved insertions lock items for others. The
+   * Classifies a failed save. `hasUnsavedInsertions` says that the session's unsaved insertions lock items for others. The
    * database's rejections of the content then count as faults of the state too.
    */
-  judge(error: unknown, nowMs: number, hasShare: boolean): 'other-cause' | 'repairable' | 'permanent' {
+  judge(
+    error: unknown,
+    nowMs: number,
+    hasUnsavedInsertions: boolean,
+  ): 'other-cause' | 'repairable' | 'permanent' {
     // A store of the package throws InvalidArgumentError for a state that it can never hold, such as one that is too large.
     const isOwn =
       error instanceof InvalidArgumentError ||
-      (hasShare && isRefusedContent(error)) ||
+      (hasUnsavedInsertions && isRefusedContent(error)) ||
       (this.snapshotFailure && error === this.snapshotFailure.error)
     this.sinceMs = isOwn ? (this.sinceMs ?? nowMs) : undefined
     if (this.sinceMs === undefined) return 'other-cause'

@@ -5,7 +5,7 @@ import { pause } from '../../base/util/deadline.js'
 import { callHost } from '../../base/util/host-callback.js'
 import { nextTurn } from '../../base/util/next-turn.js'
 import { TokenBucket } from '../../base/util/token-bucket.js'
-import type { Urgency } from '../../durable/checkpoints/core/share-view.js'
+import type { Urgency } from '../../durable/checkpoints/core/insertions-view.js'
 import type { CheckedSaveOptions } from '../save-options.js'
 import type { SaveParts } from '../save-parts.js'
 

@@ -9,7 +9,7 @@ export interface JournalNote {
 
 /** Holds the notes of unflushed writes, by generation. */
 export class JournalNotes {
-  /** The flush of a generation takes its notes, so `MAX_SEALED_GENERATIONS` bounds them. */
+  /** The flush of a generation takes its notes, so `MAX_CLOSED_GENERATIONS` bounds them. */
   private readonly waiting = new WeakMap<Generation, JournalNote[]>()
 
   add(generation: Generation, note: JournalNote): void {

@@ -63,10 +63,10 @@ export class OwnWrites {
   private open: OwnChange[] = []
   private openObjectBytes = 0
   /** Full generations waiting for their flush, oldest first. */
-  private readonly sealed: Generation[] = []
+  private readonly closed: Generation[] = []
   /**
    * The newest value of each object that is not in the table yet, where reads look first. Its flush removes it, and
-   * `MAX_GENERATION_CHANGES` for each of `MAX_SEALED_GENERATIONS` bounds them.
+   * `MAX_GENERATION_CHANGES` for each of `MAX_CLOSED_GENERATIONS` bounds them.
    */
   private readonly pendingObjects = new Map<EntryRow, ObjectValue>()
   /** The grants that are not in the table yet, by entry and receiver. They are bounded and removed like `pendingObjects`. */
@@ -80,12 +80,12 @@ export class OwnWrites {
   constructor(private readonly table: CellTable) {}
 
   get isEmpty(): boolean {
-    return this.open.length === 0 && this.sealed.length === 0
+    return this.open.length === 0 && this.closed.length === 0
   }
 
   /** Full generations that wait for their flush: how far writes are ahead of the journal. */
-  get sealedCount(): number {
-    return this.sealed.length
+  get closedCount(): number {
+    return this.closed.length
   }
 
   /** The generation that the newest write went into; a stable object until a flush has taken it. */
@@ -93,15 +93,15 @@ export class OwnWrites {
     return this.open
   }
 
-  /** Seals the open generation if it is full, so that the next write will not have to. */
+  /** Closes the open generation if it is full, so that the next write will not have to. */
   leaveRoom(): void {
     const isFull = this.open.length >= MAX_GENERATION_CHANGES
-    if (isFull || this.openObjectBytes > MAX_GENERATION_OBJECT_BYTES) this.seal()
+    if (isFull || this.openObjectBytes > MAX_GENERATION_OBJECT_BYTES) this.closeGeneration()
   }
 
   /** Returns all unflushed generations, oldest first. */
   generations(): readonly Generation[] {
-    return [...this.sealed, this.open]
+    return [...this.closed, this.open]
   }
 
   deposit(entry: EntryRow, amount: Quantity): void {
@@ -194,22 +194,22 @@ export class OwnWrites {
   setObject(entry: EntryRow, value: ObjectValue): void {
     const bytes = valueBytes(value)
     this.leaveFullSpan(entry, bytes)
-    if (this.openObjectBytes > MAX_GENERATION_OBJECT_BYTES) this.seal()
+    if (this.openObjectBytes > MAX_GENERATION_OBJECT_BYTES) this.closeGeneration()
     this.putObject(entry, value, bytes)
   }
 
-  /** Seals the open generation if the entry's change is in a span that has no room for `bytes` more. */
+  /** Closes the open generation if the entry's change is in a span that has no room for `bytes` more. */
   private leaveFullSpan(entry: EntryRow, bytes: number): void {
     const slot = this.table.openSlot.get(entry)
     const span = slot >= 0 ? this.open[slot]!.span : undefined
-    if (span && span.bytes + bytes > MAX_SPAN_BYTES) this.seal()
+    if (span && span.bytes + bytes > MAX_SPAN_BYTES) this.closeGeneration()
   }
 
   /** Writes an object in a generation of its own, so that earlier writes get lower numbers and later ones higher. */
   setObjectAlone(entry: EntryRow, value: ObjectValue): void {
-    this.seal()
+    this.closeGeneration()
     this.setObject(entry, value)
-    this.seal()
+    this.closeGeneration()
   }
 
   /**
@@ -252,7 +252,7 @@ export class OwnWrites {
     const most = writes.length * MAX_COUNTER_BYTES + bytes
     assertInvariant(most <= MAX_SPAN_BYTES, 'D4', 'a batch larger than a message may be')
     const entries = writes.map(({ entry }) => entry)
-    if (!this.roomFor(entries, bytes)) this.seal()
+    if (!this.roomFor(entries, bytes)) this.closeGeneration()
     this.joinSpan(entries)
     for (const write of writes) this.write(write)
   }
@@ -349,23 +349,23 @@ export class OwnWrites {
     return this.pendingObjects.keys()
   }
 
-  /** Removes and returns the oldest generation, sealing it if necessary. The result is empty if there is none. */
+  /** Removes and returns the oldest generation, closing it if necessary. The result is empty if there is none. */
   take(): Generation {
-    if (this.sealed.length === 0) this.seal()
-    return this.sealed.shift() ?? []
+    if (this.closed.length === 0) this.closeGeneration()
+    return this.closed.shift() ?? []
   }
 
   /**
-   * Returns the generation to be numbered next, sealing it if necessary. Long grant lists in its spans are first
+   * Returns the generation to be numbered next, closing it if necessary. Long grant lists in its spans are first
    * moved to pages in a generation of their own, so that a span stays within its size limit however many grants
    * there are.
    */
   nextToNumber(): Generation | undefined {
-    if (this.sealed.length === 0) this.seal()
-    const entries = longLists(this.sealed[0] ?? [], this.table)
+    if (this.closed.length === 0) this.closeGeneration()
+    const entries = longLists(this.closed[0] ?? [], this.table)
     if (entries.length > 0)
-      this.sealed.unshift(entries.map((entry) => ({ ...emptyChange(entry), isTouched: true })))
-    return this.sealed[0]
+      this.closed.unshift(entries.map((entry) => ({ ...emptyChange(entry), isTouched: true })))
+    return this.closed[0]
   }
 
   takeToNumber(): Generation {
@@ -374,10 +374,10 @@ export class OwnWrites {
   }
 
   /** Closes the open generation, so that later writes go into a new one. */
-  seal(): void {
+  closeGeneration(): void {
     if (this.open.length === 0) return
     for (const change of this.open) this.table.openSlot.set(change.entry, -1)
-    this.sealed.push(this.open)
+    this.closed.push(this.open)
     this.open = []
     this.openObjectBytes = 0
   }
@@ -412,7 +412,7 @@ export class OwnWrites {
   private changeOf(entry: EntryRow): OwnChange {
     const slot = this.table.openSlot.get(entry)
     if (slot >= 0) return this.open[slot]!
-    if (this.open.length >= MAX_GENERATION_CHANGES) this.seal()
+    if (this.open.length >= MAX_GENERATION_CHANGES) this.closeGeneration()
     const change = emptyChange(entry)
     this.table.changed(entry)
     this.table.openSlot.set(entry, this.open.push(change) - 1)

@@ -1,6 +1,6 @@
 import t, { type Test } from 'tap'
+import { Authenticator } from '../../../src/backends/driver/authenticator.js'
 import { decodeForwarding, encodeForwarding } from '../../../src/backends/driver/keys/forwarding.js'
-import { Seal } from '../../../src/backends/driver/seal.js'
 import {
   type Backend,
   type BackendSession,
@@ -162,14 +162,18 @@ for (const helper of ['runs', 'is frozen'])
     t.match((await mesh.passUntil(near.anchors.list({ linearizable: true }))).entries, [at(1)])
   })
 
-const seal = new Seal(new Uint8Array(32), 'test')
+const authenticator = new Authenticator(new Uint8Array(32), 'test')
 const ALTERATIONS: Record<string, (message: ServerMessage) => Uint8Array> = {
-  'without the seal of the mesh': ({ bytes, to }) =>
-    encodeForwarding(new Seal(new Uint8Array(32).fill(1), 'test'), to, decodeForwarding(seal, to, bytes)!),
+  'without the tag of the mesh': ({ bytes, to }) =>
+    encodeForwarding(
+      new Authenticator(new Uint8Array(32).fill(1), 'test'),
+      to,
+      decodeForwarding(authenticator, to, bytes)!,
+    ),
   'from another history of the log': ({ bytes, to }) => {
-    const message = decodeForwarding(seal, to, bytes)!
+    const message = decodeForwarding(authenticator, to, bytes)!
     return encodeForwarding(
-      seal,
+      authenticator,
       to,
       message.type === 'command' ? { ...message, term: message.term + 1 } : message,
     )
@@ -198,8 +202,8 @@ t.test('the messages keep their bytes', async (t) => {
     wantsReceipt: true,
     data: Uint8Array.of(1),
   } as const
-  const unsealed = [command, { type: 'receipt', helper: 'far' } as const].map((message) =>
-    Buffer.from(encodeForwarding(seal, 'near', message).subarray(0, -16)).toString('hex'),
+  const untagged = [command, { type: 'receipt', helper: 'far' } as const].map((message) =>
+    Buffer.from(encodeForwarding(authenticator, 'near', message).subarray(0, -16)).toString('hex'),
   )
-  t.same(unsealed, ['ff8600636661720709f54101', 'ff820163666172'])
+  t.same(untagged, ['ff8600636661720709f54101', 'ff820163666172'])
 })

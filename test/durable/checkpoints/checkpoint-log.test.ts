@@ -376,25 +376,28 @@ t.test('a managed scope refuses operations instead of giving up its mark, which 
   t.equal(real.list(mark).length, MAX_CHANGES_OF_SCOPE / MAX_BATCH)
 })
 
-t.test('a seal keeps only what was not undone, also in a snapshot, until it is released', async (t) => {
-  const real = new Journalled()
-  const mark = real.begin('world:a', 'managed')
-  real.write(['world:a'])
-  const partly = real.write(['world:a'])
-  for (const operation of real.list(mark)) real.undo(operation, operation.id === partly ? 2 : 5)
-  real.flush('')
-  real.change([real.log.sealing(mark)])
-  for (const restart of [() => undefined, () => real.crash(), () => real.snapshot(), () => real.crash()]) {
-    restart()
-    t.same(
-      real.list(mark).map(({ id, undone }) => [id, undone]),
-      [[partly, 2]],
-    )
-  }
-  real.change([real.log.releasing(mark)])
-  t.equal([...real.log.records()].length, 1)
-  t.throws(() => real.log.admit({ world: 'a' }), { code: 'SCOPE_CLOSED' })
-})
+t.test(
+  'a finalisation keeps only what was not undone, also in a snapshot, until it is released',
+  async (t) => {
+    const real = new Journalled()
+    const mark = real.begin('world:a', 'managed')
+    real.write(['world:a'])
+    const partly = real.write(['world:a'])
+    for (const operation of real.list(mark)) real.undo(operation, operation.id === partly ? 2 : 5)
+    real.flush('')
+    real.change([real.log.finalising(mark)])
+    for (const restart of [() => undefined, () => real.crash(), () => real.snapshot(), () => real.crash()]) {
+      restart()
+      t.same(
+        real.list(mark).map(({ id, undone }) => [id, undone]),
+        [[partly, 2]],
+      )
+    }
+    real.change([real.log.releasing(mark)])
+    t.equal([...real.log.records()].length, 1)
+    t.throws(() => real.log.admit({ world: 'a' }), { code: 'SCOPE_CLOSED' })
+  },
+)
 
 t.test('scopes that were closed cleanly are forgotten before an open or a crashed one', async (t) => {
   const log = new CheckpointLog()

@@ -30,7 +30,7 @@ class ManualScheduler implements Scheduler {
 }
 
 /** One partition and its journal in memory; `committed` gets the number of cells of each delta. */
-function setUp(options: Pick<CommitterPorts, 'maxSealedGenerations'> = {}) {
+function setUp(options: Pick<CommitterPorts, 'maxClosedGenerations'> = {}) {
   const scheduler = new ManualScheduler()
   const partition = new Partition('')
   partition.writeAs('a@01')
@@ -48,7 +48,7 @@ function setUp(options: Pick<CommitterPorts, 'maxSealedGenerations'> = {}) {
 }
 
 t.test('writes that outrun the journal are refused until it has caught up', async (t) => {
-  const { scheduler, partition, committer, committed } = setUp({ maxSealedGenerations: 2 })
+  const { scheduler, partition, committer, committed } = setUp({ maxClosedGenerations: 2 })
   const items = partition.table.namespace(CellKind.counter, 'vault')
   let written = 0
   while (!committer.isOverloaded) {

@@ -92,7 +92,7 @@ function sumsAfter(appends: Bench['appends']): Map<string, number> {
 
 const step = fc.oneof(
   { weight: 5, arbitrary: fc.record({ from: fc.nat(2), by: fc.integer({ min: 1, max: 2 }) }) },
-  { weight: 2, arbitrary: fc.record({ seal: fc.nat(2) }) },
+  { weight: 2, arbitrary: fc.record({ close: fc.nat(2) }) },
   { weight: 2, arbitrary: fc.record({ run: fc.integer({ min: 1, max: 3 }) }) },
 )
 
@@ -104,7 +104,7 @@ t.test('a crash after any append finds both sides of a crossing, or neither', as
       if (isHeld) bench.committer.holdNumbering()
       for (const [number, each] of steps.entries()) {
         if (isHeld && number === 20) bench.committer.openNumbering()
-        if ('seal' in each) bench.at(each.seal).own.seal()
+        if ('close' in each) bench.at(each.close).own.closeGeneration()
         else if ('run' in each) bench.run(each.run)
         else bench.cross(each.from, (each.from + each.by) % NAMES.length)
       }

@@ -155,7 +155,7 @@ t.test('a batch of the replay never shares its turn with the read before it', as
   const replayer = new Replayer(scheduler, (records) => void batches.push(records.length))
   const frame = new FrameBuilder()
   for (let count = 0; count < 3; count++) frame.add(new Uint8Array(DELTA_BYTES / 2))
-  const taken = replayer.take(parseFrame(frame.seal(1, { flags: 0, part: 0, sequence: 1 }))!.payload)
+  const taken = replayer.take(parseFrame(frame.finish(1, { flags: 0, part: 0, sequence: 1 }))!.payload)
   for (const expected of [[], [1], [1, 1], [1, 1, 1]]) {
     await new Promise(setImmediate)
     t.same(batches, expected, 'a turn replays one large delta')

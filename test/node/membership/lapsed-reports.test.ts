@@ -139,7 +139,7 @@ t.test('a new round keeps the final numbers of a fold that is released', async (
   const finalRows = () =>
     coreOf(keeper)
       .retirements.get('lost')!
-      .shares.find(({ partition }) => partition === '')?.rows
+      .portions.find(({ partition }) => partition === '')?.rows
   const fixed = finalRows()
   t.equal(fixed?.length, 1)
   await mesh.lose('holder', keeper)
@@ -150,7 +150,7 @@ t.test('a new round keeps the final numbers of a fold that is released', async (
 })
 
 for (const loss of ['retired', 'retired after another host has gone', 'restored'] as const)
-  t.test(`a settled share ends although its successor is ${loss}`, async (t) => {
+  t.test(`a settled portion ends although its successor is ${loss}`, async (t) => {
     const { keeper, mesh } = await ChangingMesh.found(t)
     const successor = await mesh.ready('a-successor', HOST)
     const other = loss === 'retired after another host has gone' ? await mesh.ready('other', HOST) : undefined
@@ -198,7 +198,7 @@ t.test('an heir awaits what a stopped member holds of an earlier server of a reu
   t.equal((await mesh.passUntil(vault(back).take(DIRT, 100))).amount, 6n)
 })
 
-t.test('a share does not grow while its name is reused and a stopped member keeps it open', async (t) => {
+t.test('a portion does not grow while its name is reused and a stopped member keeps it open', async (t) => {
   const { keeper, mesh } = await ChangingMesh.found(t)
   const off = await mesh.ready('off', { ...MEMBER, standingReport: true })
   const first = await mesh.match('match', 1)
@@ -209,9 +209,9 @@ t.test('a share does not grow while its name is reused and a stopped member keep
     await mesh.depart(await mesh.match('match', 1))
   }
   await mesh.pass(5_000)
-  const { phase, shares } = coreOf(keeper).retirements.get('match')!
+  const { phase, portions } = coreOf(keeper).retirements.get('match')!
   t.strictSame(
-    [phase, shares.map(({ rows }) => rows.length)],
+    [phase, portions.map(({ rows }) => rows.length)],
     ['taken', [2]],
     'the replica that the member met, and the last',
   )

@@ -19,7 +19,7 @@ for (const isMarked of [true, false])
       await mesh.lose('match', keeper)
       const { store } = coreOf(keeper).registry.parts
       const reports = Array.from({ length: 2 * STATE_MACHINE_LIMITS.maxOperations }, (_, number) => {
-        const report = encodeHolding({ replica: `other-${number}@1`, knows: [], shares: [], isMarked })
+        const report = encodeHolding({ replica: `other-${number}@1`, knows: [], portions: [], isMarked })
         return store.transact({ success: [put(`${HOLDING_PREFIX}match/other-${number}`, report)] })
       })
       await mesh.passUntil(Promise.all(reports))

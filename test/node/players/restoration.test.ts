@@ -1,5 +1,10 @@
 import t from 'tap'
-import { type Count, restoration, type Share, sharesOf } from '../../../src/node/players/core/restoration.js'
+import {
+  type Count,
+  type HeldCount,
+  restoration,
+  splitOverInventories,
+} from '../../../src/node/players/core/restoration.js'
 
 const gold = (amount: number): Count[] => [{ item: 'gold', amount: BigInt(amount) }]
 const sumOf = (counts: readonly Count[]) => counts.reduce((sum, { amount }) => sum + Number(amount), 0)
@@ -34,10 +39,13 @@ t.test('a restore reverses what happened outside storages, once, and makes no de
 })
 
 t.test('items return to the containers that lost them, and leave those that have them', async (t) => {
-  const held = (amounts: Record<string, number>): Share[] =>
+  const held = (amounts: Record<string, number>): HeldCount[] =>
     Object.entries(amounts).map(([by, amount]) => ({ by, item: 'gold', amount: BigInt(amount) }))
   const divide = (change: number, earlier: Record<string, number>, current: Record<string, number>) =>
-    sharesOf(gold(change)[0]!, ['hand', 'bag'], { earlier: held(earlier), current: held(current) })
+    splitOverInventories(gold(change)[0]!, ['hand', 'bag'], {
+      earlier: held(earlier),
+      current: held(current),
+    })
   t.strictSame(divide(7, { hand: 2, bag: 5 }, {}), held({ hand: 2, bag: 5 }))
   t.strictSame(divide(7, { bag: 5, lost: 2 }, {}), held({ hand: 2, bag: 5 }))
   t.strictSame(divide(-3, { hand: 9 }, { hand: 9, bag: 3 }), held({ bag: -3 }))

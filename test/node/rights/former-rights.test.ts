@@ -264,7 +264,7 @@ t.test('a claim that is given back before it is durable is not due a second time
   const { own, table } = coreOf(mine).durableState.partitions.shared
   const entry = table.findNamespace(CellKind.counter, 'vault')!.entries.values().next().value!
   own.claim(entry, replica, 4)
-  own.seal()
+  own.closeGeneration()
   own.claim(entry, replica, -4)
   const totals: unknown[] = []
   const merged = own.merged.bind(own)

@@ -197,7 +197,7 @@ t.test('a replica that has only confirmed a withdrawal of its predecessor become
       )
     }
     const { mesh } = await play(history, { heals: false })
-    return mesh.running.get('a')!.records.get('a')!.shares[0]?.successor
+    return mesh.running.get('a')!.records.get('a')!.portions[0]?.successor
   }
   t.equal(await heirAfter('commit a'), 'b')
   t.equal(await heirAfter(SPREAD, true), 'b', 'a renewal of its cell settles nothing')
@@ -234,7 +234,7 @@ t.test('a withdrawal that waits behind a doubled item is settled once deposits c
   const steps = `deposit b 2; grant b a 2; commit b; send b a; start d; link d a; withdraw a 1; commit a;
     send a d; wipe a; start a; link a b; link a c; send b a b@1; send b a a@1; send b a c@1;
     wait a; commit a; send a b a@2; send a c a@2; commit b; tell b a; commit c; tell c a;
-    tick a; seal a; withdraw a 2; commit a; send a b a@2; overdraw b 1`
+    tick a; close a; withdraw a 2; commit a; send a b a@2; overdraw b 1`
   const after = async (ending: string) => {
     const { failure, mesh } = await replay(`${steps}; ${ending}`)
     const { entry, settlement } = mesh.running.get('b')!

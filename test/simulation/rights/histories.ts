@@ -30,7 +30,7 @@ export const HISTORIES: Readonly<Record<string, { steps: string; needs: Circumst
   'a claim that is given back after the takeover': {
     needs: ['unknown-holder'],
     steps: `deposit a 2; round; start d; link d a; withdraw a 2; commit a; send a d; wipe a; start a;
-      link a b; link a c; send b a; tell b a; wait a; tick a; seal a; link a d; send d a; tick a;
+      link a b; link a c; send b a; tell b a; wait a; tick a; close a; link a d; send d a; tick a;
       isolate a; retire b a@1; apply c; report c; report b; apply b; report b; apply b; tick b;
       commit b; tick b; commit b; link a b; send b a; commit a; commit a; send a b`,
   },
@@ -38,7 +38,7 @@ export const HISTORIES: Readonly<Record<string, { steps: string; needs: Circumst
     needs: ['unknown-holder'],
     steps: `deposit a 2; round; start d; link d a; withdraw a 2; commit a; send a d; wipe a;
       propose b a@1; start a; link a b; link a c; commit a; send a b; send a c; commit b; commit c;
-      send b a; tell b a; tell c a; commit a; deposit a 1; seal a; wait a; tick a; seal a;
+      send b a; tell b a; tell c a; commit a; deposit a 1; close a; wait a; tick a; close a;
       link a d; send d a; tick a; apply b; apply c; apply a; commit a; report a; report c;
       report b; apply b; report b; apply b; send a b a@1; commit b; tick b; commit b; tick b;
       commit b; send b a; commit a; commit a`,
@@ -109,7 +109,7 @@ export const HISTORIES: Readonly<Record<string, { steps: string; needs: Circumst
     needs: ['unknown-holder'],
     steps: `deposit b 2; grant b a 2; commit b; send b a; withdraw a 2; start d; link d a; commit a; send a d; wipe a;
       start a; link a b; link a c; send b a; wait a; commit a; send a b a@2; send a c a@2; commit b; tell b a;
-      commit c; tell c a; tick a; seal a`,
+      commit c; tell c a; tick a; close a`,
   },
   'only a stranger holds the refund of a withdrawal, which the next incarnation refunds again': {
     needs: ['unknown-holder'],
@@ -262,7 +262,7 @@ export const HISTORIES: Readonly<Record<string, { steps: string; needs: Circumst
     needs: ['claim-and-retirement'],
     steps: `deposit b 2; grant b a 2; commit b; wipe a; propose b a@1; start a; link a b; link a c;
       send b a b@1; send b a a@1; send b a c@1; wait a; commit a; send a b a@2; send a c a@2;
-      commit b; tell b a; commit c; tell c a; deposit a 1; seal a; tick a; apply b; apply a;
+      commit b; tell b a; commit c; tell c a; deposit a 1; close a; tick a; apply b; apply a;
       report a; commit a; send a b a@2; wipe a; propose b a@2; start a; link a b; link a c;
       send b a b@1; send b a a@1; send b a c@1; send b a a@2; wait a; apply a; commit a;
       send a b a@3; send a c a@3; commit b; tell b a; commit c; tell c b; tell c a; report a;

@@ -214,7 +214,7 @@ t.test('a grant that an own fold cancels on its way to the journal keeps its rig
   new FoldWriter(partition).begin('a@1')
   const fold = partition.prepareFlush(10_000)!
   partition.own.deposit(entry, 1)
-  partition.own.seal()
+  partition.own.closeGeneration()
   partition.own.grant(entry, 'a@1', 4)
   partition.completeFlush(fold)
   t.same([present.flush().held('a@2'), partition.own.rights(entry)], [21, 21])

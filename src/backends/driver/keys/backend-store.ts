@@ -12,13 +12,13 @@ import { LeaseExpiry } from '../../../consensus/kv/lease-expiry.js'
 import { STATE_MACHINE_LIMITS } from '../../../consensus/kv/limits.js'
 import type { StateMachine } from '../../../consensus/kv/state-machine.js'
 import type { ProposeResult, ReadResult } from '../../../consensus/raft/transitions.js'
+import type { Authenticator } from '../authenticator.js'
 import { CommandQueue } from '../core/command-queue.js'
 import { haveSameEpoch, isLater, nameOfLog, STORE_KEY } from '../core/epoch-record.js'
 import { type LogCommand, SNAPSHOT_COMES } from '../core/log-command.js'
 import { RecentCommands } from '../core/recent-commands.js'
 import { RevisionFloor } from '../core/revision-floor.js'
 import { StoreEpochs } from '../core/store-epochs.js'
-import type { Seal } from '../seal.js'
 import { BackendCallError, type Call } from '../session-keeper.js'
 import { followLog, type LogTarget, type Restored } from './follow-log.js'
 import { decodeForwarding, encodeForwarding, type Forwarding, MAX_FORWARDED_BYTES } from './forwarding.js'
@@ -40,7 +40,7 @@ export interface BackendStoreOptions extends LogCopyOptions {
   readonly environment: Environment
   readonly logger: Logger
   readonly serverId: string
-  readonly seal: Seal
+  readonly authenticator: Authenticator
   /** How often the server checks whether the log was altered. */
   readonly checksumIntervalMs: number
   /** Sends a message through the backend, or drops it. */
@@ -88,7 +88,7 @@ export class BackendStore extends LoggedStore implements LogDriver, LogTarget {
 
   constructor(private readonly options: BackendStoreOptions) {
     super(options.environment, options.serverId)
-    this.codec = new LogCodec(options.seal, options.environment.random)
+    this.codec = new LogCodec(options.authenticator, options.environment.random)
     this.copy = new LogCopy(options)
     this.queue = new CommandQueue({
       nowMs: () => this.nowMs(),
@@ -203,7 +203,7 @@ export class BackendStore extends LoggedStore implements LogDriver, LogTarget {
 
   /** Takes a message for which `isForwarding` holds. */
   receive(bytes: Uint8Array): void {
-    const message = decodeForwarding(this.options.seal, this.options.serverId, bytes)
+    const message = decodeForwarding(this.options.authenticator, this.options.serverId, bytes)
     if (!message || !this.isOpen) return
     if (message.type === 'receipt') this.queue.receipt(message.helper)
     else if (this.queue.size + this.offered.length < MAX_COMMANDS_QUEUED / 2) {
@@ -297,7 +297,7 @@ export class BackendStore extends LoggedStore implements LogDriver, LogTarget {
   }
 
   private tell(to: string, message: Forwarding): void {
-    this.options.post({ to, bytes: encodeForwarding(this.options.seal, to, message) })
+    this.options.post({ to, bytes: encodeForwarding(this.options.authenticator, to, message) })
   }
 
   /** The author of a command, if that is another server. */

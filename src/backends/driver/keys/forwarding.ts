@@ -5,7 +5,7 @@ import { ifReadable } from '../../../base/codec/readable.js'
 import { decodeTuple } from '../../../base/codec/safe-cbor.js'
 import { MAX_SERVER_ID_LENGTH } from '../../../base/model/identity.js'
 import { MAX_SERVER_MESSAGE_BYTES } from '../../../base/ports/backend.js'
-import type { Seal } from '../seal.js'
+import type { Authenticator } from '../authenticator.js'
 
 /** What servers say to each other about commands that one of them appends for the other. */
 export type Forwarding =
@@ -42,14 +42,21 @@ export function isForwarding(message: Uint8Array): boolean {
   return message[0] === MARK
 }
 
-/** The message is sealed like a row of the log, since its receiver would otherwise seal a stranger's command. */
-export function encodeForwarding(seal: Seal, to: string, message: Forwarding): Uint8Array {
-  return Buffer.concat([Uint8Array.of(MARK), seal.close(placeOf(to), encodeMessage(LAYOUT.write(message)))])
+/** The message is authenticated like a row of the log, since its receiver would otherwise authenticate a stranger's command. */
+export function encodeForwarding(authenticator: Authenticator, to: string, message: Forwarding): Uint8Array {
+  return Buffer.concat([
+    Uint8Array.of(MARK),
+    authenticator.authenticate(placeOf(to), encodeMessage(LAYOUT.write(message))),
+  ])
 }
 
 /** Returns undefined for a message that was altered, or that a later version has written. */
-export function decodeForwarding(seal: Seal, to: string, message: Uint8Array): Forwarding | undefined {
-  const opened = seal.open(placeOf(to), message.subarray(1))
+export function decodeForwarding(
+  authenticator: Authenticator,
+  to: string,
+  message: Uint8Array,
+): Forwarding | undefined {
+  const opened = authenticator.verify(placeOf(to), message.subarray(1))
   return opened && ifReadable(() => LAYOUT.read(decodeTuple(opened), 0))
 }
 

@@ -21,7 +21,7 @@ export interface FoundSnapshot {
 /** Leaves a snapshot in the backend. @throws BackendCallError */
 export async function storeSnapshot(
   call: Call,
-  { seal }: LogCodec,
+  { authenticator }: LogCodec,
   end: LogEnd,
   bytes: Uint8Array,
 ): Promise<void> {
@@ -29,8 +29,8 @@ export async function storeSnapshot(
   const replica = nameOf(end, count)
   for (let from = 0; from < count; from++) {
     const part = bytes.subarray(from * PIECE_BYTES, (from + 1) * PIECE_BYTES)
-    const sealed = seal.close(placeOf(replica, from), part)
-    const piece: CellPiece = { partition: SNAPSHOTS, replica, from, to: from + 1, bytes: sealed }
+    const tagged = authenticator.authenticate(placeOf(replica, from), part)
+    const piece: CellPiece = { partition: SNAPSHOTS, replica, from, to: from + 1, bytes: tagged }
     await call(({ cells }) => cells.offer([piece]))
   }
 }
@@ -88,7 +88,7 @@ async function isInLog(
 
 async function read(
   call: Call,
-  { seal }: LogCodec,
+  { authenticator }: LogCodec,
   { name, pieces }: Stored,
 ): Promise<Uint8Array | undefined> {
   const parts: Uint8Array[] = []
@@ -97,7 +97,7 @@ async function read(
     const found = await call(({ cells }) => cells.read(query))
     if (found.length === 0) return undefined
     for (const { bytes, from } of found) {
-      const part = seal.open(placeOf(name, from), bytes)
+      const part = authenticator.verify(placeOf(name, from), bytes)
       if (!part || from !== parts.length) return undefined
       parts.push(part)
     }

@@ -1,5 +1,5 @@
 import type { ReplicaId } from '../../../base/model/identity.js'
-import type { ShareView } from '../../../durable/checkpoints/core/share-view.js'
+import type { InsertionsView } from '../../../durable/checkpoints/core/insertions-view.js'
 import type { EntryRow } from '../../../state/model/rows.js'
 
 /**
@@ -8,7 +8,7 @@ import type { EntryRow } from '../../../state/model/rows.js'
  */
 export interface SettlementConditions {
   /** Without it, no rights are withheld. */
-  readonly shares?: ShareView | undefined
+  readonly insertions?: InsertionsView | undefined
   /** Undefined without the option `rationScarceItems`. */
   readonly rationing?: RationingConditions | undefined
   /**

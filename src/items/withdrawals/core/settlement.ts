@@ -117,7 +117,7 @@ export class Settlement implements RowHolder {
     this.effects = new EffectQueue(reports)
     this.index = new ProvisionalIndex(partition)
     this.items = new ActiveItems(partition)
-    this.withheld = new WithheldRights(partition, entries, conditions.shares)
+    this.withheld = new WithheldRights(partition, entries, conditions.insertions)
     this.debts = new Debts(partition, entries, this.index, conditions, this.withheld)
     for (const item of this.index.items()) this.dirty.add(item)
     partition.table.holders.add(this)
@@ -225,7 +225,7 @@ export class Settlement implements RowHolder {
     return { type: 'provisional', withdrawal }
   }
 
-  /** Rights of this server that a withdrawal may use now; negative is a debt. They include the share of the scope `spender`. */
+  /** Rights of this server that a withdrawal may use now; negative is a debt. They include the unsaved insertion of the scope `spender`. */
   spendable(entry: EntryRow, spender?: string): Quantity {
     if (this.conditions.isCertain()) this.debts.gather(entry)
     return this.debts.spendable(entry, spender)
@@ -402,7 +402,7 @@ export class Settlement implements RowHolder {
     return conditions.hasWritten(asker) && conditions.exchangesDeltasWith(asker)
   }
 
-  /** A provisional withdrawal has its items already, so its debt gets the shares too, rather than wait for their saves (invariant W9). */
+  /** A provisional withdrawal has its items already, so its debt gets the unsaved insertions too, rather than wait for their saves (invariant W9). */
   private grantableFor({ purpose }: BorrowAsk, entry: EntryRow): Quantity {
     const free = this.grantable(entry)
     return purpose === 'debt' && this.conditions.isCertain()

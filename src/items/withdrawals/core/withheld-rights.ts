@@ -1,4 +1,8 @@
-import type { ItemShares, ShareView, Urgency } from '../../../durable/checkpoints/core/share-view.js'
+import type {
+  InsertionsView,
+  ItemInsertions,
+  Urgency,
+} from '../../../durable/checkpoints/core/insertions-view.js'
 import { addQuantities, subtractQuantities } from '../../../state/model/quantity.js'
 import { lesser, notNegative, type Quantity } from '../../../state/model/rights.js'
 import type { EntryRow } from '../../../state/model/rows.js'
@@ -13,22 +17,22 @@ export interface Unsaved {
 }
 
 export const NOTHING_UNSAVED: Unsaved = { amount: 0, failing: 0 }
-const NO_SHARES: readonly ItemShares[] = []
+const NO_INSERTIONS: readonly ItemInsertions[] = []
 
-/** Applies the shares of this server's sessions to the rights in one partition. A `spender` is the key of the scope that wants to withdraw. */
+/** Applies the unsaved insertions of this server's sessions to the rights in one partition. A `spender` is the key of the scope that wants to withdraw. */
 export class WithheldRights {
   constructor(
     private readonly partition: Partition,
     private readonly entries: ItemEntries,
-    private readonly shares: ShareView | undefined,
+    private readonly insertions: InsertionsView | undefined,
   ) {}
 
   /**
-   * How many of this server's rights the spender must leave alone. After a provisional withdrawal the shares can exceed the rights. A
-   * spender's own share then comes first, or two undos would keep the remaining items from each other.
+   * How many of this server's rights the spender must leave alone. After a provisional withdrawal the unsaved insertions can exceed the rights. A
+   * spender's own unsaved insertion then comes first, or two undos would keep the remaining items from each other.
    */
   from(entry: EntryRow, spender?: string): Quantity {
-    const found = this.sharesOf(entry)
+    const found = this.insertionsOf(entry)
     if (found.length === 0) return 0
     let all: Quantity = 0
     let own: Quantity = 0
@@ -43,9 +47,10 @@ export class WithheldRights {
     const amount = this.from(entry, spender)
     if (amount <= 0) return NOTHING_UNSAVED
     let failing: Quantity = 0
-    for (const { byScope } of this.sharesOf(entry))
-      for (const [scope, share] of byScope)
-        if (scope !== spender && this.shares?.saves?.isFailing(scope)) failing = addQuantities(failing, share)
+    for (const { byScope } of this.insertionsOf(entry))
+      for (const [scope, insertion] of byScope)
+        if (scope !== spender && this.insertions?.saves?.isFailing(scope))
+          failing = addQuantities(failing, insertion)
     return { amount, failing: lesser(failing, amount) }
   }
 
@@ -55,14 +60,14 @@ export class WithheldRights {
   }
 
   private askSaves(entry: EntryRow, lacking: Quantity, urgency: Urgency, spender?: string): void {
-    const saves = this.shares?.saves
+    const saves = this.insertions?.saves
     if (!saves) return
     let left = lacking
-    for (const shares of this.sharesOf(entry)) {
-      shares.isWanted = true
-      for (const [scope, share] of shares.byScope) {
+    for (const insertions of this.insertionsOf(entry)) {
+      insertions.isWanted = true
+      for (const [scope, insertion] of insertions.byScope) {
         if (left <= 0) break
-        if (scope !== spender && saves.hasten(scope, urgency)) left = subtractQuantities(left, share)
+        if (scope !== spender && saves.hasten(scope, urgency)) left = subtractQuantities(left, insertion)
       }
     }
   }
@@ -75,17 +80,17 @@ export class WithheldRights {
   }
 
   /** There are several only while the storage also has the item in the notation of an earlier version, or a rename is in doubt. */
-  private sharesOf(entry: EntryRow): readonly ItemShares[] {
-    const { entries, shares } = this
-    if (!shares) return NO_SHARES
+  private insertionsOf(entry: EntryRow): readonly ItemInsertions[] {
+    const { entries, insertions } = this
+    if (!insertions) return NO_INSERTIONS
     const { name: partition, table } = this.partition
     const storage = table.namespaceOf(entry).name
-    if (!shares.concern(storage)) return NO_SHARES
-    const found: ItemShares[] = []
+    if (!insertions.concern(storage)) return NO_INSERTIONS
+    const found: ItemInsertions[] = []
     const keys = [entry, ...entries.former(entry)].map((each) => table.keyOf(each))
-    // A crash in the middle of a rename may have left the rights under one name, and their share under the other.
+    // A crash in the middle of a rename may have left the rights under one name, and their unsaved insertion under the other.
     for (const item of [...keys, ...entries.keysInDoubt(keys[0]!)]) {
-      const ofItem = shares.of({ partition, storage, item })
+      const ofItem = insertions.of({ partition, storage, item })
       if (ofItem && !found.includes(ofItem)) found.push(ofItem)
     }
     return found

@@ -9,19 +9,19 @@ import type { Retirement } from './retirement.js'
  * retirement may end without its knowledge, by a proposal of this run or an earlier one, or in another partition. The lender then
  * takes the loan back, while the fold here would still give it to the heir.
  *
- * The heir therefore merges such a loan only after it has reopened its share with a strong write, and proposes no end meanwhile.
+ * The heir therefore merges such a loan only after it has reopened its portion with a strong write, and proposes no end meanwhile.
  */
 export class LateLoans {
   reopenings = 0
-  /** By retired server and partition. A row is removed when its share closes again, or its retirement is over. */
-  private readonly shares = new Map<string, Map<string, 'wanted' | 'reopened'>>()
+  /** By retired server and partition. A row is removed when its portion closes again, or its retirement is over. */
+  private readonly portions = new Map<string, Map<string, 'wanted' | 'reopened'>>()
 
   holdsBack(partition: Partition, delta: Delta): boolean {
     if (partition.folds.gone.fenced.size === 0 || partition.ownReplica.folds.length === 0) return false
     let isHeld = false
     for (const server of lateBorrowers(partition, delta)) {
       if (this.isReopened(server, partition.name)) continue
-      this.shares.set(server, (this.shares.get(server) ?? new Map()).set(partition.name, 'wanted'))
+      this.portions.set(server, (this.portions.get(server) ?? new Map()).set(partition.name, 'wanted'))
       isHeld = true
     }
     return isHeld
@@ -29,34 +29,34 @@ export class LateLoans {
 
   /** A partition in which a loan to this server waits. */
   wanted(server: string): string | undefined {
-    return [...(this.shares.get(server) ?? [])].find(([, state]) => state === 'wanted')?.[0]
+    return [...(this.portions.get(server) ?? [])].find(([, state]) => state === 'wanted')?.[0]
   }
 
   reopened(server: string, partition: string): void {
     this.reopenings += 1
-    this.shares.get(server)?.set(partition, 'reopened')
+    this.portions.get(server)?.set(partition, 'reopened')
   }
 
   isReopened(server: string, partition: string): boolean {
-    return this.shares.get(server)?.get(partition) === 'reopened'
+    return this.portions.get(server)?.get(partition) === 'reopened'
   }
 
   close(server: string, partition: string): void {
-    this.shares.get(server)?.delete(partition)
+    this.portions.get(server)?.delete(partition)
   }
 
   forget(server: string): void {
-    this.shares.delete(server)
+    this.portions.delete(server)
   }
 }
 
-/** The successor of a finished share may have been retired since, so the share names the heir that has its fold now. */
+/** The successor of a finished portion may have been retired since, so the portion names the heir that has its fold now. */
 export function withReopened(entry: Retirement, partition: string, heir: ReplicaId): Retirement {
   const open = { successor: serverOfReplica(heir), chosenAs: heir, isDone: false }
-  const shares = entry.shares.map((share) =>
-    share.partition === partition && share.isDone ? { ...share, ...open } : share,
+  const portions = entry.portions.map((portion) =>
+    portion.partition === partition && portion.isDone ? { ...portion, ...open } : portion,
   )
-  return { ...entry, shares }
+  return { ...entry, portions }
 }
 
 function* lateBorrowers(partition: Partition, { cells, replica }: Delta): Iterable<string> {

@@ -28,16 +28,16 @@ export interface Retirement {
   /** The latest incarnation of an earlier retirement under this name that is over; '' for none. */
   readonly before: ReplicaId | ''
   /**
-   * One share per partition. In the 'fenced' phase these are left from an earlier round of reports, or name a
+   * One portion per partition. In the 'fenced' phase these are left from an earlier round of reports, or name a
    * later replica of the server that has claimed its rights.
    */
-  readonly shares: readonly Share[]
+  readonly portions: readonly Portion[]
   /** The mesh's time at the fence, which bounds the ledger lines that may be missing. Versions before 0.6.0 omit it. */
   readonly atMs?: number
 }
 
 /** One partition of a server that is taken over. */
-export interface Share {
+export interface Portion {
   readonly partition: string
   /** The server that folds the retired server's cells in this partition. */
   readonly successor: string
@@ -51,7 +51,7 @@ export interface Share {
   /** The retired server's cells in this partition have been removed everywhere. */
   readonly isDone: boolean
   /**
-   * Every running member has dropped those cells. Nobody waits for the share any more, but the successor keeps its fold
+   * Every running member has dropped those cells. Nobody waits for the portion any more, but the successor keeps its fold
    * for the members that stopped with a standing report. Versions before 0.6.0 omit it.
    */
   readonly isSettled?: boolean
@@ -69,12 +69,12 @@ export interface Holding {
   /** Members that the reporter knows of, which must report as well. It omits those that other reports name. */
   readonly knows: readonly string[]
   /** The reporter's partitions that contain writes of the fenced server. */
-  readonly shares: readonly HeldShare[]
+  readonly portions: readonly HeldPortion[]
   /** The report was written together with the marker that stands for all reports. Versions before 0.6.0 write none. */
   readonly isMarked?: boolean
 }
 
-export interface HeldShare {
+export interface HeldPortion {
   readonly partition: string
   readonly rows: readonly HeldRow[]
   /** The successor would inherit provisional withdrawals that a game may have to act on. Versions before 0.5.0 do not say. */
@@ -110,7 +110,7 @@ export interface Closing {
 
 /** More than fit into a value of the strong store. */
 const MAX_ROWS = 2_048
-const MAX_SHARES = 1_025
+const MAX_PORTIONS = 1_025
 const MAX_KNOWN = 1_024
 const MAX_RUN_LENGTH = MAX_SERVER_ID_LENGTH + 64
 /** The part of a value that the names in a report may take. */
@@ -126,15 +126,17 @@ export function namesThatFit(names: readonly string[]): string[] {
   })
 }
 
-export function encodeRetirement({ atMs, before, by, last, phase, shares }: Retirement): Uint8Array {
-  const wire = shares.map(({ chosenAs, grantor, isDone, isSettled = false, partition, rows, successor }) => [
-    partition,
-    successor,
-    rowsToWire(rows),
-    isDone,
-    // The entry of a finished retirement stays for ever, and has no use for these.
-    ...(phase === 'over' ? [] : [chosenAs ?? null, isSettled, grantor ?? null]),
-  ])
+export function encodeRetirement({ atMs, before, by, last, phase, portions }: Retirement): Uint8Array {
+  const wire = portions.map(
+    ({ chosenAs, grantor, isDone, isSettled = false, partition, rows, successor }) => [
+      partition,
+      successor,
+      rowsToWire(rows),
+      isDone,
+      // The entry of a finished retirement stays for ever, and has no use for these.
+      ...(phase === 'over' ? [] : [chosenAs ?? null, isSettled, grantor ?? null]),
+    ],
+  )
   return encodeMessage([PHASES.indexOf(phase), last, by, before, wire, ...(atMs === undefined ? [] : [atMs])])
 }
 
@@ -148,11 +150,11 @@ export function decodeRetirement(value: Uint8Array): Retirement {
     by: expectString(fields[2], MAX_SERVER_ID_LENGTH, 'retirement.by'),
     before: before === '' ? '' : replicaFromWire(before),
     ...(fields[5] !== undefined && { atMs: expectUint(fields[5], 'retirement.at') }),
-    shares: expectArray(fields[4], MAX_SHARES, 'retirement.shares').map((share) => {
+    portions: expectArray(fields[4], MAX_PORTIONS, 'retirement.portions').map((portion) => {
       const [partition, successor, rows, isDone, chosenAs, isSettled, grantor] = expectTuple(
-        share,
+        portion,
         4,
-        'retirement.share',
+        'retirement.portion',
       )
       return {
         partition: expectString(partition, MAX_PARTITION_LENGTH, 'retirement.partition'),
@@ -171,8 +173,8 @@ export function encodeHolding(holding: Holding): Uint8Array {
   return encodeMessage(holdingToTuple(holding))
 }
 
-function holdingToTuple({ isMarked = false, knows, replica, shares }: Holding): WireTuple {
-  const wire = shares.map(({ hasFormers = false, needsGame = false, partition, released, rows }) => [
+function holdingToTuple({ isMarked = false, knows, replica, portions }: Holding): WireTuple {
+  const wire = portions.map(({ hasFormers = false, needsGame = false, partition, released, rows }) => [
     partition,
     rowsToWire(rows),
     needsGame,
@@ -188,17 +190,17 @@ export function decodeHolding(value: Uint8Array): Holding {
 }
 
 function holdingFromWire(value: WireValue): Holding {
-  const [replica, knows, shares, isMarked] = expectTuple(value, 3, 'holding')
+  const [replica, knows, portions, isMarked] = expectTuple(value, 3, 'holding')
   return {
     replica: replicaFromWire(replica),
     knows: expectArray(knows, MAX_KNOWN, 'holding.knows').map((server) =>
       expectString(server, MAX_SERVER_ID_LENGTH, 'holding.server'),
     ),
-    shares: expectArray(shares, MAX_SHARES, 'holding.shares').map((share) => {
+    portions: expectArray(portions, MAX_PORTIONS, 'holding.portions').map((portion) => {
       const [partition, rows, needsGame = false, hasFormers, released] = expectTuple(
-        share,
+        portion,
         2,
-        'holding.share',
+        'holding.portion',
       )
       return {
         partition: expectString(partition, MAX_PARTITION_LENGTH, 'holding.partition'),
@@ -238,7 +240,7 @@ function closingFromWire(value: WireValue): Closing {
     atMs: expectUint(atMs, 'closing.at'),
     run: run === null ? undefined : expectString(run, MAX_RUN_LENGTH, 'closing.run'),
     unsettled: expectUint(unsettled, 'closing.unsettled'),
-    incomplete: expectArray(incomplete, MAX_SHARES, 'closing.incomplete').map((partition) =>
+    incomplete: expectArray(incomplete, MAX_PORTIONS, 'closing.incomplete').map((partition) =>
       expectString(partition, MAX_PARTITION_LENGTH, 'closing.partition'),
     ),
   }

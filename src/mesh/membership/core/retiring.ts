@@ -16,7 +16,7 @@
 import { type ReplicaId, serverOfReplica } from '../../../base/model/identity.js'
 import { isUpTo } from '../../../state/model/fold.js'
 import type { HeldRow } from './host-entry.js'
-import type { HeldShare, Holding, Retirement, Share } from './retirement.js'
+import type { HeldPortion, Holding, Portion, Retirement } from './retirement.js'
 
 /** A member of the mesh as this server sees it. */
 export interface SeenMember {
@@ -59,17 +59,17 @@ export type RetirementStep =
   /** Report which of the retired server's writes are in the local journal. */
   | { readonly do: 'report' }
   /** Fix the final sequence numbers and the successors. `passesStopped` means that this relies on standing reports. */
-  | { readonly do: 'take-over'; readonly shares: readonly Share[]; readonly passesStopped: boolean }
+  | { readonly do: 'take-over'; readonly portions: readonly Portion[]; readonly passesStopped: boolean }
   /**
    * No remaining member has reported the last writes that members may merge, or a report names a replica that its member has
    * forgotten, so all of them must report again. After a takeover, `lostIn` names the partitions of those writes.
    */
   | { readonly do: 'report-again'; readonly lostIn?: readonly string[] }
 
-/** The server that has to fold a share now. */
+/** The server that has to fold a portion now. */
 export interface Heir {
   readonly server: string
-  /** The retired successors on the way to it. Their folds must begin first, because they may have begun to fold the share. */
+  /** The retired successors on the way to it. Their folds must begin first, because they may have begun to fold the portion. */
   readonly after: readonly ReplicaId[]
 }
 
@@ -94,16 +94,16 @@ export class Retiring {
     const entry = this.entries.get(server)
     if (entry === undefined || !isUpTo(replica, entry.last)) return true
     if (entry.phase === 'over') return false
-    const shares =
-      entry.phase === 'taken' ? [entry.shares] : this.reports(server).map(([, { shares }]) => shares)
-    return shares.some((some) => to <= numberIn(some, partition, replica))
+    const portions =
+      entry.phase === 'taken' ? [entry.portions] : this.reports(server).map(([, { portions }]) => portions)
+    return portions.some((some) => to <= numberIn(some, partition, replica))
   }
 
   /** See `GoneServers.finalNumber`. */
   finalNumber(partition: string, replica: ReplicaId): number {
     const entry = this.entries.get(serverOfReplica(replica))
     const isFixed = entry?.phase === 'taken' && isUpTo(replica, entry.last)
-    return isFixed ? numberIn(entry.shares, partition, replica) : Number.POSITIVE_INFINITY
+    return isFixed ? numberIn(entry.portions, partition, replica) : Number.POSITIVE_INFINITY
   }
 
   /**
@@ -121,11 +121,11 @@ export class Retiring {
     })
   }
 
-  private addsWorld(server: string, { shares }: Holding, mesh: SeenMesh): boolean {
+  private addsWorld(server: string, { portions }: Holding, mesh: SeenMesh): boolean {
     const isReported = (world: string) =>
-      this.present(server, mesh).some(([, report]) => shareIn(report.shares, world))
+      this.present(server, mesh).some(([, report]) => portionIn(report.portions, world))
     return (mesh.worldsOf?.(this.entries.get(server)!.last) ?? []).some(
-      (world) => rowsIn(shares, world).length > 0 && !isReported(world),
+      (world) => rowsIn(portions, world).length > 0 && !isReported(world),
     )
   }
 
@@ -174,12 +174,12 @@ export class Retiring {
   }
 
   /** Whether a report has writes of the fenced server beyond those that the remaining members have reported. */
-  private addsWrites(server: string, { shares }: Holding, mesh: SeenMesh): boolean {
+  private addsWrites(server: string, { portions }: Holding, mesh: SeenMesh): boolean {
     const { before, last } = this.entries.get(server)!
     const reports = this.present(server, mesh)
     const isReported = (partition: string, row: HeldRow) =>
       reports.some(([, report]) => covers(report, partition, row))
-    return shares.some(({ partition, rows }) =>
+    return portions.some(({ partition, rows }) =>
       rows.some((row) => isUpTo(row.replica, last) && row.replica > before && !isReported(partition, row)),
     )
   }
@@ -240,7 +240,7 @@ export class Retiring {
     const lapsed = this.reports(server).filter(([member]) => !this.isPresent(server, member, mesh))
     if (!lapsed.every(([member]) => this.mayDiscard(server, member, mesh))) return { do: 'report-again' }
     const passesStopped = this.unreported(server, mesh).length > 0
-    return { do: 'take-over', shares: this.share(server, present, mesh), passesStopped }
+    return { do: 'take-over', portions: this.portion(server, present, mesh), passesStopped }
   }
 
   /**
@@ -252,17 +252,19 @@ export class Retiring {
     return report === undefined || !this.addsWrites(server, report, mesh)
   }
 
-  private share(server: string, present: readonly Report[], mesh: SeenMesh): Share[] {
-    const { last, shares } = this.entries.get(server)!
-    const partitions = new Set(present.flatMap(([, { shares }]) => shares.map(({ partition }) => partition)))
-    for (const { partition } of shares) partitions.add(partition)
-    for (const { share } of this.wards(server)) partitions.add(share.partition)
+  private portion(server: string, present: readonly Report[], mesh: SeenMesh): Portion[] {
+    const { last, portions } = this.entries.get(server)!
+    const partitions = new Set(
+      present.flatMap(([, { portions }]) => portions.map(({ partition }) => partition)),
+    )
+    for (const { partition } of portions) partitions.add(partition)
+    for (const { portion } of this.wards(server)) partitions.add(portion.partition)
     return [...partitions].sort().map((partition) => {
-      const before = shares.find((share) => share.partition === partition)
+      const before = portions.find((portion) => portion.partition === partition)
       const folded = before ? foldedRows(before, last, present, mesh) : []
       const numbers = new Map(folded.map(({ number, replica }) => [replica, number]))
-      for (const [, { shares }] of present)
-        for (const row of rowsIn(shares, partition))
+      for (const [, { portions }] of present)
+        for (const row of rowsIn(portions, partition))
           numbers.set(row.replica, Math.max(row.number, numbers.get(row.replica) ?? 0))
       const rows = [...numbers].sort(byName).map(([replica, number]) => ({ replica, number }))
       // Keep a successor that was chosen earlier, because it may have begun the fold. If the job has since passed to a
@@ -280,13 +282,13 @@ export class Retiring {
    * voter may have no game either, but a non-voter is often off, and would lock the inherited rights.
    */
   private successor(partition: string, present: readonly Report[], mesh: SeenMesh): Report {
-    const needsGame = present.some(([, { shares }]) => shareIn(shares, partition)?.needsGame)
-    const worth = ([member, { shares }]: Report) => {
+    const needsGame = present.some(([, { portions }]) => portionIn(portions, partition)?.needsGame)
+    const worth = ([member, { portions }]: Report) => {
       const seen = mesh.members.get(member)
-      const known = rowsIn(shares, partition).reduce((sum, { number }) => sum + number, 0)
+      const known = rowsIn(portions, partition).reduce((sum, { number }) => sum + number, 0)
       // A retired server that has returned is still waiting for the takeover of its own former replicas.
       const isFree = !this.isOpen(member)
-      const canBegin = !shareIn(shares, partition)?.hasFormers
+      const canBegin = !portionIn(portions, partition)?.hasFormers
       const byRole = needsGame ? [!seen?.keeper] : [seen?.keeper === 'keeping', seen?.mayVote]
       const merits = [
         seen?.isAlive,
@@ -298,7 +300,7 @@ export class Retiring {
       ]
       return [...merits.map((merit) => Number(merit === true)), known]
     }
-    const hosts = present.filter(([, { shares }]) => shareIn(shares, partition))
+    const hosts = present.filter(([, { portions }]) => portionIn(portions, partition))
     const ranked = (hosts.length > 0 ? hosts : present).toSorted((left, right) => {
       const [a, b] = [worth(left), worth(right)]
       const place = a.findIndex((value, at) => value !== b[at])
@@ -321,12 +323,12 @@ export class Retiring {
    */
   private hasOverstated(server: string, entry: Retirement, mesh: SeenMesh): boolean {
     if (!this.hasReported(server, mesh.self, mesh)) return false
-    const { shares } = this.holdings.get(server)!.get(mesh.self)!
+    const { portions } = this.holdings.get(server)!.get(mesh.self)!
     const lacks = (partition: string, row: HeldRow) =>
-      numberIn(shares, partition, row.replica) >= row.number && mesh.holdsHere?.(partition, row) === false
+      numberIn(portions, partition, row.replica) >= row.number && mesh.holdsHere?.(partition, row) === false
     const exceeds = (partition: string, row: HeldRow) =>
-      numberIn(shares, partition, row.replica) === row.number && mesh.exceedsHere?.(partition, row) === true
-    return entry.shares.some(
+      numberIn(portions, partition, row.replica) === row.number && mesh.exceedsHere?.(partition, row) === true
+    return entry.portions.some(
       ({ isDone, partition, rows }) =>
         !isDone && rows.some((row) => lacks(partition, row) || exceeds(partition, row)),
     )
@@ -339,83 +341,83 @@ export class Retiring {
         // A stopped member cannot lower its report, so its standing one must agree.
         [report, mesh.members.get(member)?.standing ?? report].every((one) => canSupply(one, partition, row)),
       )
-    const isLost = (share: Share) => {
-      const { isDone, isSettled, partition, rows } = share
-      const heir = this.heirOf(share)
+    const isLost = (portion: Portion) => {
+      const { isDone, isSettled, partition, rows } = portion
+      const heir = this.heirOf(portion)
       if (isDone || heir?.server !== mesh.self) return false
-      // A successor may drop the world of a settled share. Its fold can still be lost, with its disk or to a restore.
+      // A successor may drop the world of a settled portion. Its fold can still be lost, with its disk or to a restore.
       if (isSettled && heir.after.length === 0 && !mesh.hostsHere?.(partition)) return false
       return !rows.every((row) => mesh.holdsHere?.(partition, row) || isReported(partition, row))
     }
-    return entry.shares.filter(isLost).map(({ partition }) => partition)
+    return entry.portions.filter(isLost).map(({ partition }) => partition)
   }
 
   /**
-   * Returns the server that is now responsible for folding a share. If the successor has been retired too, its own
+   * Returns the server that is now responsible for folding a portion. If the successor has been retired too, its own
    * successor in that partition inherits the job, and there is none until that one is chosen.
    */
-  heirOf(share: Share): Heir | undefined {
-    const { after, server } = this.successionOf(share)
+  heirOf(portion: Portion): Heir | undefined {
+    const { after, server } = this.successionOf(portion)
     return server === undefined ? undefined : { server, after }
   }
 
-  private successionOf(first: Share): { server: string | undefined; after: ReplicaId[] } {
+  private successionOf(first: Portion): { server: string | undefined; after: ReplicaId[] } {
     const after: ReplicaId[] = []
-    for (let share: Share | undefined = first; share !== undefined; ) {
-      const entry = this.retirementOfSuccessor(share)
-      if (entry === undefined) return { server: share.successor, after }
+    for (let portion: Portion | undefined = first; portion !== undefined; ) {
+      const entry = this.retirementOfSuccessor(portion)
+      if (entry === undefined) return { server: portion.successor, after }
       if (after.includes(entry.last)) break
       after.push(entry.last)
-      share = entry.shares.find(({ partition }) => partition === first.partition)
+      portion = entry.portions.find(({ partition }) => partition === first.partition)
     }
     return { server: undefined, after }
   }
 
   /** The successor was a member when it was chosen, so a retirement that is over concerned an earlier server of its name. */
-  private retirementOfSuccessor({ chosenAs, successor }: Share): Retirement | undefined {
+  private retirementOfSuccessor({ chosenAs, successor }: Portion): Retirement | undefined {
     const entry = this.isOpen(successor) ? this.entries.get(successor) : undefined
     return entry && (chosenAs === undefined || chosenAs <= entry.last) ? entry : undefined
   }
 
-  /** The open shares of other retirements that a retired server was to fold, itself or as the heir of their successors. */
-  private wards(server: string): { readonly entry: Retirement; readonly share: Share }[] {
+  /** The open portions of other retirements that a retired server was to fold, itself or as the heir of their successors. */
+  private wards(server: string): { readonly entry: Retirement; readonly portion: Portion }[] {
     const { last } = this.entries.get(server)!
     return [...this.entries.values()].flatMap((entry) =>
-      entry.shares.flatMap((share) =>
-        entry.last !== last && !share.isDone && this.successionOf(share).after.includes(last)
-          ? [{ entry, share }]
+      entry.portions.flatMap((portion) =>
+        entry.last !== last && !portion.isDone && this.successionOf(portion).after.includes(last)
+          ? [{ entry, portion }]
           : [],
       ),
     )
   }
 
   /**
-   * The writes that an heir must hold before it folds a share, or undefined while they are not fixed. They include those
+   * The writes that an heir must hold before it folds a portion, or undefined while they are not fixed. They include those
    * of the servers that the retired one may have begun to fold, because its fold continues theirs.
    */
-  toHold(server: string, { partition, rows }: Share): HeldRow[] | undefined {
-    const wards = this.wards(server).filter(({ share }) => share.partition === partition)
+  toHold(server: string, { partition, rows }: Portion): HeldRow[] | undefined {
+    const wards = this.wards(server).filter(({ portion }) => portion.partition === partition)
     if (wards.some(({ entry }) => entry.phase !== 'taken')) return undefined
-    return [...rows, ...wards.flatMap(({ share }) => share.rows)]
+    return [...rows, ...wards.flatMap(({ portion }) => portion.rows)]
   }
 
-  /** A share may end only after all the shares that its server was to fold as a successor. */
+  /** A portion may end only after all the portions that its server was to fold as a successor. */
   mayEnd(server: string, partition: string): boolean {
-    return !this.wards(server).some(({ share }) => share.partition === partition)
+    return !this.wards(server).some(({ portion }) => portion.partition === partition)
   }
 }
 
 /**
  * Returns the entry that fences a server. If the retirement of an earlier server of that name is still open, this extends
- * it. Its unfinished shares keep their successors, and the caller must delete its reports.
+ * it. Its unfinished portions keep their successors, and the caller must delete its reports.
  */
 export function fencedEntry(last: ReplicaId, by: string, earlier: Retirement | undefined): Retirement {
   if (earlier === undefined || earlier.phase === 'over')
-    return { last, by, phase: 'fenced', before: earlier?.last ?? '', shares: [] }
-  const shares = earlier.shares
+    return { last, by, phase: 'fenced', before: earlier?.last ?? '', portions: [] }
+  const portions = earlier.portions
     .filter(({ isDone }) => !isDone)
-    .map((share) => ({ ...share, isSettled: false }))
-  return { last, by, phase: 'fenced', before: earlier.before, shares }
+    .map((portion) => ({ ...portion, isSettled: false }))
+  return { last, by, phase: 'fenced', before: earlier.before, portions }
 }
 
 /**
@@ -430,71 +432,76 @@ export function withClaimants(
 ): Retirement | undefined {
   if (entry.phase !== 'fenced') return undefined
   const added = [...partitions].flatMap((partition) => {
-    const chosenAs = shareIn(entry.shares, partition) ? undefined : claimantIn(partition)
+    const chosenAs = portionIn(entry.portions, partition) ? undefined : claimantIn(partition)
     return chosenAs
       ? [{ partition, successor: serverOfReplica(chosenAs), chosenAs, rows: [], isDone: false }]
       : []
   })
-  return added.length > 0 ? { ...entry, shares: [...entry.shares, ...added] } : undefined
+  return added.length > 0 ? { ...entry, portions: [...entry.portions, ...added] } : undefined
 }
 
 /**
- * Returns the entry with updated shares. A finished retirement keeps only the final sequence numbers, from which a
+ * Returns the entry with updated portions. A finished retirement keeps only the final sequence numbers, from which a
  * returning server can tell which of its writes were never replicated.
  */
-export function withShares(entry: Retirement, shares: readonly Share[]): Retirement {
-  if (shares.some(({ isDone }) => !isDone)) return { ...entry, phase: 'taken', shares }
+export function withPortions(entry: Retirement, portions: readonly Portion[]): Retirement {
+  if (portions.some(({ isDone }) => !isDone)) return { ...entry, phase: 'taken', portions }
   const { last } = entry
-  const left = shares.flatMap(({ partition, rows }) => {
+  const left = portions.flatMap(({ partition, rows }) => {
     const number = numberIn([{ partition, rows }], partition, last)
     return number > 0 ? [{ partition, successor: '', rows: [{ replica: last, number }], isDone: true }] : []
   })
-  return { ...entry, phase: 'over', shares: left }
+  return { ...entry, phase: 'over', portions: left }
 }
 
 /** Whether a member that has left this standing report holds writes of a retired server, in any partition. */
-export function hasMet({ shares }: Holding, { before, last }: Retirement): boolean {
-  return shares.some(({ rows }) => rows.some(({ replica }) => isUpTo(replica, last) && replica > before))
+export function hasMet({ portions }: Holding, { before, last }: Retirement): boolean {
+  return portions.some(({ rows }) => rows.some(({ replica }) => isUpTo(replica, last) && replica > before))
 }
 
 /**
- * The final numbers of a share that must outlast a new round, although nobody reports the writes of a released fold. A returning
+ * The final numbers of a portion that must outlast a new round, although nobody reports the writes of a released fold. A returning
  * server needs the last replica's to list its unsent writes. If the fold is lost, an heir needs those of which stopped members hold writes.
  */
-function foldedRows(share: Share, last: ReplicaId, present: readonly Report[], mesh: SeenMesh): HeldRow[] {
-  const { isDone, partition, rows } = share
+function foldedRows(
+  portion: Portion,
+  last: ReplicaId,
+  present: readonly Report[],
+  mesh: SeenMesh,
+): HeldRow[] {
+  const { isDone, partition, rows } = portion
   const stopped = [...mesh.members.values()].flatMap(({ standing }) => standing ?? [])
   const isNeeded = (replica: ReplicaId) =>
-    replica === last || stopped.some(({ shares }) => numberIn(shares, partition, replica) > 0)
+    replica === last || stopped.some(({ portions }) => numberIn(portions, partition, replica) > 0)
   const isFolded = (replica: ReplicaId) =>
-    isDone || present.some(([, { shares }]) => hasReleased(shares, partition, replica))
+    isDone || present.some(([, { portions }]) => hasReleased(portions, partition, replica))
   return rows.filter(({ replica }) => isFolded(replica) && isNeeded(replica))
 }
 
 /** Whether a report has a replica's writes up to that number, or the fold that has replaced them. */
-function covers({ shares }: Holding, partition: string, { number, replica }: HeldRow): boolean {
-  return hasReleased(shares, partition, replica) || numberIn(shares, partition, replica) >= number
+function covers({ portions }: Holding, partition: string, { number, replica }: HeldRow): boolean {
+  return hasReleased(portions, partition, replica) || numberIn(portions, partition, replica) >= number
 }
 
 /** Like `covers`, but a holder of later writes does not count, since those have overwritten cells of the final state. */
-function canSupply({ shares }: Holding, partition: string, { number, replica }: HeldRow): boolean {
-  return hasReleased(shares, partition, replica) || numberIn(shares, partition, replica) === number
+function canSupply({ portions }: Holding, partition: string, { number, replica }: HeldRow): boolean {
+  return hasReleased(portions, partition, replica) || numberIn(portions, partition, replica) === number
 }
 
-function hasReleased(shares: readonly HeldShare[], partition: string, replica: ReplicaId): boolean {
-  return replica <= (shareIn(shares, partition)?.released ?? '')
+function hasReleased(portions: readonly HeldPortion[], partition: string, replica: ReplicaId): boolean {
+  return replica <= (portionIn(portions, partition)?.released ?? '')
 }
 
-function shareIn(shares: readonly HeldShare[], partition: string): HeldShare | undefined {
-  return shares.find((share) => share.partition === partition)
+function portionIn(portions: readonly HeldPortion[], partition: string): HeldPortion | undefined {
+  return portions.find((portion) => portion.partition === partition)
 }
 
-export function rowsIn(shares: readonly HeldShare[], partition: string): readonly HeldRow[] {
-  return shareIn(shares, partition)?.rows ?? []
+export function rowsIn(portions: readonly HeldPortion[], partition: string): readonly HeldRow[] {
+  return portionIn(portions, partition)?.rows ?? []
 }
 
-export function numberIn(shares: readonly HeldShare[], partition: string, replica: ReplicaId): number {
-  return rowsIn(shares, partition).find((row) => row.replica === replica)?.number ?? 0
+export function numberIn(portions: readonly HeldPortion[], partition: string, replica: ReplicaId): number {
+  return rowsIn(portions, partition).find((row) => row.replica === replica)?.number ?? 0
 }
 
 export function isAlive(member: string, mesh: SeenMesh): boolean {

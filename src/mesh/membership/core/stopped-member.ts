@@ -15,16 +15,17 @@ export interface StoppedMember extends Closing {
 
 /** The report that a member leaves: the other members that it knows, and its whole version vector. */
 export function reportAtStop(replica: ReplicaId, knows: string[], partitions: readonly Partition[]): Holding {
-  const shares = partitions.map((partition) => ({ partition: partition.name, rows: heldRows(partition) }))
-  return { replica, knows, shares }
+  const portions = partitions.map((partition) => ({ partition: partition.name, rows: heldRows(partition) }))
+  return { replica, knows, portions }
 }
 
 /** Whether the member's disk has all of these writes to a partition. */
 export function hasOnDisk(
-  { incomplete, report: { shares } }: StoppedMember,
+  { incomplete, report: { portions } }: StoppedMember,
   partition: string,
   rows: readonly HeldRow[],
 ): boolean {
-  if (incomplete.includes(partition) || !shares.some((share) => share.partition === partition)) return false
-  return rows.every(({ number, replica }) => numberIn(shares, partition, replica) >= number)
+  if (incomplete.includes(partition) || !portions.some((portion) => portion.partition === partition))
+    return false
+  return rows.every(({ number, replica }) => numberIn(portions, partition, replica) >= number)
 }

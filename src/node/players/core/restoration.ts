@@ -7,7 +7,7 @@ export interface Count {
 }
 
 /** What one container has of an item, or with a debt is due or owes. */
-export interface Share extends Count {
+export interface HeldCount extends Count {
   readonly by: string | undefined
 }
 
@@ -85,13 +85,13 @@ export function difference(from: readonly Count[], to: readonly Count[]): Count[
  * Divides a change among the containers that a save has now, of which there is at least one. Items return to the containers
  * that have lost them, and leave those that have gained them before any other that has them.
  */
-export function sharesOf(
+export function splitOverInventories(
   { amount, item }: Count,
   containers: readonly (string | undefined)[],
-  { current, earlier }: Readonly<Record<'current' | 'earlier', readonly Share[]>>,
-): Share[] {
-  const heldIn = (shares: readonly Share[], by: string | undefined) =>
-    totalsOf(shares.filter((share) => share.item === item && share.by === by)).get(item) ?? 0n
+  { current, earlier }: Readonly<Record<'current' | 'earlier', readonly HeldCount[]>>,
+): HeldCount[] {
+  const heldIn = (held: readonly HeldCount[], by: string | undefined) =>
+    totalsOf(held.filter((count) => count.item === item && count.by === by)).get(item) ?? 0n
   const sign = amount < 0n ? -1n : 1n
   const sizes = new Map(containers.map((by) => [by, 0n]))
   let left = sign * amount

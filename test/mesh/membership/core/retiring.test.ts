@@ -53,7 +53,7 @@ class Story {
       this.members.set(name, {
         ...seen!,
         isAlive: false,
-        standing: { replica: seen!.replica, knows: [], shares: [] },
+        standing: { replica: seen!.replica, knows: [], portions: [] },
       })
     else if (what === 'forgets') {
       this.members.set(name, { ...seen!, replica: `${name}@2` })
@@ -61,10 +61,11 @@ class Story {
     } else if (what === 'turn') this.turn(name)
     else if (what === 'done') {
       const entry = this.entries.get(name)!
-      const [share] = entry.shares
+      const [portion] = entry.portions
       const mayEnd = this.retiring.mayEnd(name, '')
       this.lines.push(`  ${name}: ${mayEnd ? 'over' : 'waits for what it was to take over itself'}`)
-      if (mayEnd) this.entries.set(name, { ...entry, phase: 'over', shares: [{ ...share!, isDone: true }] })
+      if (mayEnd)
+        this.entries.set(name, { ...entry, phase: 'over', portions: [{ ...portion!, isDone: true }] })
     } else throw new Error(what)
   }
 
@@ -93,8 +94,8 @@ class Story {
         case undefined: {
           const missing = entry.phase === 'fenced' ? retiring.missing(server, mesh) : []
           if (missing.length > 0) say(`waits for ${missing.join(' ')}`)
-          for (const share of entry.phase === 'taken' ? entry.shares : []) {
-            const heir = retiring.heirOf(share)
+          for (const portion of entry.phase === 'taken' ? entry.portions : []) {
+            const heir = retiring.heirOf(portion)
             if (heir?.server === self)
               say(`folds it${heir.after.length > 0 ? ` after ${heir.after.join(' ')}` : ''}`)
           }
@@ -105,16 +106,16 @@ class Story {
             .filter(([replica]) => isUpTo(replica, entry.last))
             .map(([replica, number]) => ({ replica, number }))
           const { replica } = this.members.get(self)!
-          const report = { replica, knows: [...this.members.keys()], shares: [{ partition: '', rows }] }
+          const report = { replica, knows: [...this.members.keys()], portions: [{ partition: '', rows }] }
           const reports = this.holdings.get(server) ?? new Map<string, Holding>()
           this.holdings.set(server, reports.set(self, decodeHolding(encodeHolding(report))))
           say(`reports ${rows.map((row) => `${row.replica} ${row.number}`).join(', ') || 'nothing'}`)
           break
         }
         case 'take-over': {
-          const { shares } = step
-          this.entries.set(server, decodeRetirement(encodeRetirement({ ...entry, phase: 'taken', shares })))
-          for (const { rows, successor } of shares)
+          const { portions } = step
+          this.entries.set(server, decodeRetirement(encodeRetirement({ ...entry, phase: 'taken', portions })))
+          for (const { rows, successor } of portions)
             say(
               `${successor} takes over ${rows.map((row) => `${row.replica} ${row.number}`).join(', ') || 'nothing'}`,
             )
@@ -212,9 +213,9 @@ t.test('golden traces', async (t) => {
 })
 
 t.test('what is taken in of a server that is gone', async (t) => {
-  const fenced: Retirement = { last: 'x@2', by: 'a', phase: 'fenced', before: '', shares: [] }
+  const fenced: Retirement = { last: 'x@2', by: 'a', phase: 'fenced', before: '', portions: [] }
   const rows = [{ replica: 'x@2', number: 7 }]
-  const report: Holding = { replica: 'a@1', knows: ['a'], shares: [{ partition: '', rows }] }
+  const report: Holding = { replica: 'a@1', knows: ['a'], portions: [{ partition: '', rows }] }
   const reports = new Map([['x', new Map([['a', report]])]])
   const takes = (entry: Retirement, ...write: [string, string, number]) =>
     new Retiring(new Map([['x', entry]]), reports).takes(...write)
@@ -223,8 +224,8 @@ t.test('what is taken in of a server that is gone', async (t) => {
   t.notOk(takes(fenced, '', 'x@1', 1), 'an earlier incarnation that nobody has')
   t.ok(takes(fenced, '', 'x@3', 1), 'a later incarnation')
   t.ok(takes(fenced, '', 'y@1', 1), 'another server')
-  const share = { partition: '', successor: 'a', rows: [{ replica: 'x@2', number: 6 }], isDone: false }
-  const taken: Retirement = { ...fenced, phase: 'taken', shares: [share] }
+  const portion = { partition: '', successor: 'a', rows: [{ replica: 'x@2', number: 6 }], isDone: false }
+  const taken: Retirement = { ...fenced, phase: 'taken', portions: [portion] }
   t.ok(takes(taken, '', 'x@2', 6))
   t.notOk(takes(taken, '', 'x@2', 7))
   t.notOk(takes(taken, 'world:w', 'x@2', 1))
@@ -232,8 +233,8 @@ t.test('what is taken in of a server that is gone', async (t) => {
 })
 
 t.test('the names that a new round keeps let no member put its report off', async (t) => {
-  const fenced: Retirement = { last: 'x@1', by: 'a', phase: 'fenced', before: '', shares: [] }
-  const report = (replica: string): Holding => ({ replica, knows: ['off'], shares: [] })
+  const fenced: Retirement = { last: 'x@1', by: 'a', phase: 'fenced', before: '', portions: [] }
+  const report = (replica: string): Holding => ({ replica, knows: ['off'], portions: [] })
   const mesh = { self: 'a', members: new Map(), hasLeft: (server: string) => server === 'x' }
   const mayDefer = (member: string) => {
     const reports = new Map([['x', new Map([[member, report(`${member}@1`)]])]])
@@ -244,8 +245,8 @@ t.test('the names that a new round keeps let no member put its report off', asyn
 
 t.test('a report of 0.4.0 mentions no withdrawals', async (t) => {
   const report = decodeHolding(Buffer.from('8363614031826161616281826081826378403105', 'hex'))
-  const shares = [{ partition: '', rows: [{ replica: 'x@1', number: 5 }], needsGame: false }]
-  t.strictSame(report, { replica: 'a@1', knows: ['a', 'b'], shares })
+  const portions = [{ partition: '', rows: [{ replica: 'x@1', number: 5 }], needsGame: false }]
+  t.strictSame(report, { replica: 'a@1', knows: ['a', 'b'], portions })
 })
 
 t.test('the reports of the largest mesh name each member once, and fit into the store', async (t) => {
@@ -260,8 +261,8 @@ t.test('the reports of the largest mesh name each member once, and fit into the 
   )
   const meshOf = (self: string) => ({ self, members, hasLeft: () => false })
   for (const name of names) {
-    const shares = [{ partition: '', rows: [{ replica: 'x@1', number: 7 }] }]
-    reports.set(name, { replica: `${name}@1`, knows: retiring.toName('x', meshOf(name)), shares })
+    const portions = [{ partition: '', rows: [{ replica: 'x@1', number: 7 }] }]
+    reports.set(name, { replica: `${name}@1`, knows: retiring.toName('x', meshOf(name)), portions })
   }
   t.equal([...reports.values()].flatMap(({ knows }) => knows).length, names.length)
   t.ok(
@@ -273,8 +274,8 @@ t.test('the reports of the largest mesh name each member once, and fit into the 
 })
 
 t.test('a server that knows no other member does not take its own report for all of them', async (t) => {
-  const entry = { last: 'lost@1', by: 'lost', phase: 'fenced', before: '', shares: [] } as const
-  const report = { replica: 'new@1', knows: ['new'], shares: [] }
+  const entry = { last: 'lost@1', by: 'lost', phase: 'fenced', before: '', portions: [] } as const
+  const report = { replica: 'new@1', knows: ['new'], portions: [] }
   const retiring = new Retiring(new Map([['lost', entry]]), new Map([['lost', new Map([['new', report]])]]))
   const next = (isLoading: boolean, voters: string[]) => {
     const members = new Map([['new', { replica: 'new@1', isAlive: true, isLasting: true, isLoading }]])

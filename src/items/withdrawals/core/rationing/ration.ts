@@ -92,7 +92,7 @@ export class Ration {
       want.amount <= Math.max(RECIPE.items, (this.scarcity.production * RECIPE.productionMs) / PRODUCTION_MS)
     let allowed = held
     // The items of a save that fails are of no use to anybody but the machines in that save.
-    if (held > 0 && this.isDealt(nowMs) && !this.ownsFailingShare(want, held)) {
+    if (held > 0 && this.isDealt(nowMs) && !this.ownsFailingInsertion(want, held)) {
       const spare = this.spare(nowMs)
       allowed = Math.min(held, machine.due + spare)
     }
@@ -226,7 +226,7 @@ export class Ration {
     return this.claims.size === 0 ? this.machines.soleSpender : undefined
   }
 
-  private ownsFailingShare({ spender }: Want, held: number): boolean {
+  private ownsFailingInsertion({ spender }: Want, held: number): boolean {
     const { entry, ports } = this
     if (spender === undefined) return false
     const own =

@@ -1,10 +1,10 @@
 import { CheckpointLog } from '../../src/durable/checkpoints/checkpoint-log.js'
-import { Shares } from '../../src/durable/checkpoints/shares.js'
+import { UnsavedInsertions } from '../../src/durable/checkpoints/unsaved-insertions.js'
 import { Settlement } from '../../src/items/withdrawals/core/settlement.js'
 import { WithheldRights } from '../../src/items/withdrawals/core/withheld-rights.js'
 import { SaveLoader } from '../../src/saves/handover/save-loader.js'
+import { InsertionRelease } from '../../src/saves/offline/insertion-release.js'
 import { OfflineReconciler } from '../../src/saves/offline/offline-reconciler.js'
-import { ShareRelease } from '../../src/saves/offline/share-release.js'
 import { RemoteSessions } from '../../src/saves/remote/remote-sessions.js'
 import { RefusedState } from '../../src/saves/writing/refused-state.js'
 import { SaveSchedule } from '../../src/saves/writing/save-schedule.js'
@@ -13,10 +13,10 @@ import type { Mutant } from './mutant.js'
 
 const common = { invariant: 'U15', workload: 'cheats', withinSeeds: 12 } as const
 
-export const shareMutants: readonly Mutant[] = [
+export const withholdingMutants: readonly Mutant[] = [
   {
     ...common,
-    name: 'a-session-spends-the-shares-of-others',
+    name: 'a-session-spends-the-insertions-of-others',
     apply: (run) =>
       run.override(WithheldRights.prototype, 'from', (from) => {
         return function (this: WithheldRights, entry, spender) {
@@ -28,7 +28,7 @@ export const shareMutants: readonly Mutant[] = [
     ...common,
     workload: 'claimed-saves',
     withinSeeds: 30,
-    name: 'a-game-asks-for-shares-in-vain',
+    name: 'a-game-asks-for-insertions-in-vain',
     apply: (run) =>
       run.override(RemoteSessions.prototype, 'open', (open) => {
         return function (this: RemoteSessions, scope, save, options) {
@@ -38,7 +38,7 @@ export const shareMutants: readonly Mutant[] = [
   },
   {
     ...common,
-    name: 'a-share-is-lent',
+    name: 'a-insertion-is-lent',
     apply: (run) =>
       run.override(Settlement.prototype, 'grantable', (grantable) => {
         return function (this: Settlement, entry) {
@@ -53,18 +53,18 @@ export const shareMutants: readonly Mutant[] = [
   },
   {
     ...common,
-    name: 'a-restart-forgets-the-shares',
+    name: 'a-restart-forgets-the-insertions',
     withinSeeds: 40,
     apply: (run) =>
-      run.override(Shares.prototype, 'recount', (recount) => {
-        return function (this: Shares, scope) {
+      run.override(UnsavedInsertions.prototype, 'recount', (recount) => {
+        return function (this: UnsavedInsertions, scope) {
           if (this.saves) recount.call(this, scope)
         }
       }),
   },
   {
     ...common,
-    name: 'a-lone-restart-seals-a-save-with-a-share',
+    name: 'a-lone-restart-finalises-a-save-with-a-insertion',
     apply: (run) =>
       run.override(
         SaveLoader.prototype as unknown as { needsPeer(): boolean },
@@ -80,16 +80,16 @@ export const shareMutants: readonly Mutant[] = [
   {
     ...common,
     name: 'a-take-waits-for-a-failing-save',
-    apply: (run) => run.override(ShareRelease.prototype, 'isFailing', () => () => false),
+    apply: (run) => run.override(InsertionRelease.prototype, 'isFailing', () => () => false),
   },
   {
     ...common,
-    name: 'a-cheat-keeps-a-share-by-staying',
+    name: 'a-cheat-keeps-a-insertion-by-staying',
     apply: (run) => run.override(RefusedState.prototype, 'judge', () => () => 'other-cause' as const),
   },
   {
     ...common,
-    name: 'an-abandoned-share-stays-locked',
+    name: 'an-abandoned-insertion-stays-locked',
     apply: (run) => run.override(OfflineReconciler.prototype, 'reconcileOne', () => async () => {}),
   },
 ]

@@ -2,7 +2,11 @@ import { ConfigError, NotRunningError, SaveInUseError } from '../../base/model/e
 import { pause } from '../../base/util/deadline.js'
 import { nextTurn } from '../../base/util/next-turn.js'
 import { remember } from '../../base/util/remember.js'
-import type { LockedShare, ShareSaves, Urgency } from '../../durable/checkpoints/core/share-view.js'
+import type {
+  InsertionSaves,
+  LockedInsertion,
+  Urgency,
+} from '../../durable/checkpoints/core/insertions-view.js'
 import type { RemoteSessions } from '../remote/remote-sessions.js'
 import type { SaveParts } from '../save-parts.js'
 import type { SessionDriver } from '../session/session-driver.js'
@@ -15,14 +19,13 @@ const MAX_RETRY_ABANDONED_MS = 30_000
 const MAX_FAILURES = 4_096
 
 /**
- * Frees the shares that other callers are waiting for. A session's *share* is the items that it has inserted and not
- * yet saved, which nobody else may take.
+ * Frees the unsaved insertions that other callers are waiting for. Nobody but their session may take them until they are saved.
  *
  * An open session is asked to save. A save without a session is loaded through the `open` that the game has *lent* to
  * the library, which undoes the insertions, because its player may never return. A game in another process does both
  * by itself: it saves after every move, and reconciles the saves that the node names as stranded.
  */
-export class ShareRelease implements ShareSaves {
+export class InsertionRelease implements InsertionSaves {
   /**
    * Whether the mesh has confirmed that the undo log of this server's earlier runs is still valid. It is set together
    * with the lent `open`.
@@ -30,9 +33,9 @@ export class ShareRelease implements ShareSaves {
   isLogConfirmed: () => Promise<boolean> = async () => false
   /** At most `LOADS_AT_ONCE` scopes, each removed when its load is over. */
   private readonly loading = new Set<string>()
-  /** The latest failed load of each scope with a share. A load that succeeds removes it, and the oldest beyond `MAX_FAILURES` goes. */
+  /** The latest failed load of each scope with an unsaved insertion. A load that succeeds removes it, and the oldest beyond `MAX_FAILURES` goes. */
   private readonly failures = new Map<string, { readonly error: unknown; readonly atMs: number }>()
-  /** The scopes whose sessions have ended with a share, each until that is freed or has a session again. */
+  /** The scopes whose sessions have ended with an unsaved insertion, each until that is freed or has a session again. */
   private readonly abandoned = new Set<string>()
 
   constructor(
@@ -41,7 +44,7 @@ export class ShareRelease implements ShareSaves {
     private readonly remote: Pick<RemoteSessions, 'games' | 'stranded'>,
     private readonly sessionOf: (scope: string) => SessionDriver | undefined,
   ) {
-    if (parts.log.shares) parts.log.shares.saves = this
+    if (parts.log.insertions) parts.log.insertions.saves = this
   }
 
   hasten(scope: string, urgency: Urgency): boolean {
@@ -59,16 +62,16 @@ export class ShareRelease implements ShareSaves {
   }
 
   /**
-   * Undoes the share of an ended session even if nobody waits for it, because retiring this server would free the items
+   * Undoes the unsaved insertion of an ended session even if nobody waits for it, because retiring this server would free the items
    * without an undo.
    */
   async undoAbandoned(scope: string, stopping: AbortSignal): Promise<void> {
     const { host, log } = this.parts
-    if (!log.shares?.has(scope) || this.abandoned.has(scope)) return
+    if (!log.insertions?.has(scope) || this.abandoned.has(scope)) return
     this.abandoned.add(scope)
     for (let delayMs = RETRY_LOAD_MS; ; delayMs = Math.min(2 * delayMs, MAX_RETRY_ABANDONED_MS)) {
       await pause(host.environment.scheduler, delayMs, stopping)
-      if (stopping.aborted || !log.shares.has(scope) || this.sessionOf(scope)?.isOpen) break
+      if (stopping.aborted || !log.insertions.has(scope) || this.sessionOf(scope)?.isOpen) break
       this.hasten(scope, 'polled')
     }
     this.abandoned.delete(scope)
@@ -84,20 +87,22 @@ export class ShareRelease implements ShareSaves {
   }
 
   loadFailed(scope: string, error: unknown): void {
-    if (this.parts.log.shares?.has(scope) && !this.sessionOf(scope)?.isOpen)
+    if (this.parts.log.insertions?.has(scope) && !this.sessionOf(scope)?.isOpen)
       remember(this.failures, scope, { error, atMs: this.nowMs() }, MAX_FAILURES)
   }
 
   /**
-   * The shares that stay locked because their saves cannot be loaded. A save that is in use is left out, since its
+   * The unsaved insertions that stay locked because their saves cannot be loaded. A save that is in use is left out, since its
    * session reconciles it.
    */
-  get locked(): LockedShare[] {
+  get locked(): LockedInsertion[] {
     const ofEmbedded = [...this.failures]
-      .filter(([scope, { error }]) => this.parts.log.shares?.has(scope) && !(error instanceof SaveInUseError))
+      .filter(
+        ([scope, { error }]) => this.parts.log.insertions?.has(scope) && !(error instanceof SaveInUseError),
+      )
       .map(([scope, { error }]) => ({ scope, cause: String(error) }))
     const { scopes = [] } = this.remote.stranded.neglected ?? {}
-    const ofRemote = scopes.filter((scope) => this.isRemote(scope) && this.parts.log.shares?.has(scope))
+    const ofRemote = scopes.filter((scope) => this.isRemote(scope) && this.parts.log.insertions?.has(scope))
     return [...ofEmbedded, ...ofRemote.map((scope) => ({ scope, cause: 'no game is reconciling it' }))]
   }
 

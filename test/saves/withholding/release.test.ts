@@ -31,7 +31,7 @@ for (const [by, error] of Object.entries(REFUSALS))
       },
     )
 
-t.test('without a share, onSaveFailed still keeps a session open', async (t) => {
+t.test('without an unsaved insertion, onSaveFailed still keeps a session open', async (t) => {
   const { mesh, mule } = await guild(t)
   mule.state.yaw = Number.NaN
   await mesh.pass(30_000)
@@ -43,7 +43,7 @@ t.test('without a share, onSaveFailed still keeps a session open', async (t) => 
   t.notOk(mule.session.signal.aborted, 'a later failure gets its own ten seconds')
 })
 
-t.test('shares survive a crash and a take-over, and are undone without a debt', async (t) => {
+t.test('unsaved insertions survive a crash and a take-over, and are undone without a debt', async (t) => {
   const { banked, far, logIn, mesh, mule, near, start, take, town } = await guild(t)
   for (const party of [mule, near]) cheat(party, 10)
   await mesh.pass(500)
@@ -56,7 +56,7 @@ t.test('shares survive a crash and a take-over, and are undone without a debt', 
   t.same([moved.session.debts, (await logIn(town, 'near')).session.debts], [[], []])
 })
 
-t.test('a stop keeps a share, whereas it hands other rights to the keeper', async (t) => {
+t.test('a stop keeps an unsaved insertion, whereas it hands other rights to the keeper', async (t) => {
   const { far, logIn, mesh, mule, start, take, until, zone } = await guild(t)
   zone.node.storage('guild').deposit(COIN, 3)
   cheat(mule, 10)
@@ -212,7 +212,7 @@ t.test('such a take is still undone if a failover loses the logout and the next 
   t.equal(keeper.node.storage('guild').quantity(COIN), 10n)
 })
 
-t.test('doctor names a share whose save cannot be loaded, and settling frees it', async (t) => {
+t.test('doctor names an unsaved insertion whose save cannot be loaded, and settling frees it', async (t) => {
   const { database, far, mesh, mule, take, until, zone } = await guild(t)
   cheat(mule, 10)
   await mesh.pass(11_000)
@@ -255,34 +255,41 @@ t.test('a server without peers never waits', async (t) => {
   await mesh.pass(500)
   mesh.crash('only')
   const only = await launch('only', { reconcileAtStart: false })
-  t.ok(logOf(only).shares?.has('player:mule'))
+  t.ok(logOf(only).insertions?.has('player:mule'))
   t.same((await mesh.passUntil(only.logIn('mule'), { timeoutMs: 1_000 })).session.debts, [])
   t.equal(only.node.storage('guild').quantity(COIN), 0n)
 })
 
-t.test('a share stays withheld and can be undone if its server crashes just after a rename', async (t) => {
-  const { launch, logIn, mesh, mule, start, town, until } = await guild(t)
-  await start('witness')
-  cheat(mule, 10)
-  await mesh.pass(200)
-  await until(town.node.renames.create(COIN, 'game:gold'))
-  await mesh.pass(30)
-  for (const name of ['zone', 'town']) mesh.crash(name)
-  const zone = await launch('zone')
-  await mesh.pass(20_000)
-  for (const item of [COIN, 'game:gold']) t.equal(zone.node.storage('guild').tryWithdraw(item, 1), undefined)
-  t.same([(await logIn(zone, 'mule')).session.debts, zone.node.storage('guild').quantity(COIN)], [[], 0n])
-})
+t.test(
+  'an unsaved insertion stays withheld and can be undone if its server crashes just after a rename',
+  async (t) => {
+    const { launch, logIn, mesh, mule, start, town, until } = await guild(t)
+    await start('witness')
+    cheat(mule, 10)
+    await mesh.pass(200)
+    await until(town.node.renames.create(COIN, 'game:gold'))
+    await mesh.pass(30)
+    for (const name of ['zone', 'town']) mesh.crash(name)
+    const zone = await launch('zone')
+    await mesh.pass(20_000)
+    for (const item of [COIN, 'game:gold'])
+      t.equal(zone.node.storage('guild').tryWithdraw(item, 1), undefined)
+    t.same([(await logIn(zone, 'mule')).session.debts, zone.node.storage('guild').quantity(COIN)], [[], 0n])
+  },
+)
 
-t.test('an abandoned share is undone although nobody wants it, also after a failed attempt', async (t) => {
-  const { banked, database, mesh, mule, zone } = await guild(t)
-  cheat(mule, 10)
-  database.writeErrors.set('mule', new Error('away'))
-  await mesh.pass(20_000)
-  database.writeErrors.clear()
-  await mesh.pass(20_000)
-  t.same([banked(), findingsOf(zone), logOf(zone).unreconciled().includes('player:mule')], [0n, [], false])
-})
+t.test(
+  'an abandoned unsaved insertion is undone although nobody wants it, also after a failed attempt',
+  async (t) => {
+    const { banked, database, mesh, mule, zone } = await guild(t)
+    cheat(mule, 10)
+    database.writeErrors.set('mule', new Error('away'))
+    await mesh.pass(20_000)
+    database.writeErrors.clear()
+    await mesh.pass(20_000)
+    t.same([banked(), findingsOf(zone), logOf(zone).unreconciled().includes('player:mule')], [0n, [], false])
+  },
+)
 
 t.test('an outage of a part of the store ends no session', async (t) => {
   const { database, mesh, mule, near, until } = await guild(t)
@@ -297,7 +304,7 @@ t.test('an outage of a part of the store ends no session', async (t) => {
   database.writeErrors.clear()
 })
 
-t.test('a stalled save does not keep a take from the share of a healthy one', async (t) => {
+t.test('a stalled save does not keep a take from the unsaved insertion of a healthy one', async (t) => {
   const { database, far, near, take, until, zone } = await guild(t)
   const [stalled, healthy] = [await until(zone.loadChunk('stalled')), await until(zone.loadChunk('healthy'))]
   database.unanswered.add('stalled')

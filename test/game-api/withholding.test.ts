@@ -76,7 +76,7 @@ t.test('a restarted game hears first of the saves that lock items, and is told t
   t.strictSame(await stranded('third'), [true, 'zoe', 'ann'])
 })
 
-t.test('a share outlasts a restart, and its undo waits for a peer', async (t) => {
+t.test('an unsaved insertion outlasts a restart, and its undo waits for a peer', async (t) => {
   const { b, mark, mesh, saved, take } = await unsavedGems(t)
   mesh.crash('a')
   mesh.cut('a', 'b')
@@ -94,7 +94,7 @@ t.test('a share outlasts a restart, and its undo waits for a peer', async (t) =>
   t.equal(b.storage('vault').quantity('gem'), 0n)
 })
 
-t.test('a session that does not ask has no shares, and that of an engine cannot ask', async (t) => {
+t.test('a session that does not ask has nothing withheld, and that of an engine cannot ask', async (t) => {
   const { b, game, mesh, take } = await unsavedGems(t, { claimed: true })
   t.match(await mesh.passUntil(take(b)), { amount: 10n })
   t.match(await game.call({ op: 'saves.open', scope: { player: 'bob' }, withholdUnsaved: true }), {

@@ -30,56 +30,59 @@ function undoLog() {
       changes: [{ ...PLACE, deposited: Math.max(net, 0), withdrawn: Math.max(-net, 0) }],
       undone: 0,
     })
-  return { log, mark, move, share: () => Number(log.shares!.of(PLACE)?.sum ?? 0) }
+  return { log, mark, move, insertion: () => Number(log.insertions!.of(PLACE)?.sum ?? 0) }
 }
 
 /** The most that undoing the last so many moves takes out of the storage. */
 const needOf = (moves: readonly number[]) =>
   Math.max(0, ...moves.map((_, from) => moves.slice(from).reduce((sum, net) => sum + net)))
 
-t.test('a share is what an undo can need, and an undo never withholds more than it has', async (t) => {
-  const random = new SeededRandom(1)
-  for (let round = 0; round < 20; round++) {
-    const { log, mark, move, share } = undoLog()
-    const draw = () => Array.from({ length: 6 }, () => random.integer(1, 9) * random.pick([1, -1]))
-    const [saved, unsaved] = [draw(), draw()]
-    mark()
-    saved.forEach(move)
-    const stored = mark()
-    unsaved.forEach(move)
-    t.equal(share(), needOf([...saved, ...unsaved]))
-    log.apply(log.committing(stored))
-    t.equal(share(), needOf(unsaved))
-    let rights = share()
-    const steps = log
-      .unsavedMoves(scope)
-      .reverse()
-      .map((operation) => {
-        log.undo(operation, amountOf(operation))
-        rights -= unsaved.pop()!
-        return needOf(unsaved) <= share() && share() <= rights
-      })
-    t.same(steps, Array(6).fill(true))
-    log.apply(log.sealing(stored))
-    t.notOk(log.shares!.concern('guild') || log.shares!.has(scope))
-  }
-})
+t.test(
+  'an unsaved insertion is what an undo can need, and an undo never withholds more than it has',
+  async (t) => {
+    const random = new SeededRandom(1)
+    for (let round = 0; round < 20; round++) {
+      const { log, mark, move, insertion } = undoLog()
+      const draw = () => Array.from({ length: 6 }, () => random.integer(1, 9) * random.pick([1, -1]))
+      const [saved, unsaved] = [draw(), draw()]
+      mark()
+      saved.forEach(move)
+      const stored = mark()
+      unsaved.forEach(move)
+      t.equal(insertion(), needOf([...saved, ...unsaved]))
+      log.apply(log.committing(stored))
+      t.equal(insertion(), needOf(unsaved))
+      let rights = insertion()
+      const steps = log
+        .unsavedMoves(scope)
+        .reverse()
+        .map((operation) => {
+          log.undo(operation, amountOf(operation))
+          rights -= unsaved.pop()!
+          return needOf(unsaved) <= insertion() && insertion() <= rights
+        })
+      t.same(steps, Array(6).fill(true))
+      log.apply(log.finalising(stored))
+      t.notOk(log.insertions!.concern('guild') || log.insertions!.has(scope))
+    }
+  },
+)
 
 t.test(
-  'manual marks have no shares, nor has a game in another process, even once its session has ended',
+  'manual marks have no insertions, nor has a game in another process, even once its session has ended',
   async (t) => {
-    const { log, mark, move, share } = undoLog()
+    const { log, mark, move, insertion } = undoLog()
     mark('manual')
     move(5)
-    t.equal(share(), 0)
+    t.equal(insertion(), 0)
     const remote = mark('managed', 'open')
     move(5)
-    t.equal(share(), 0)
+    t.equal(insertion(), 0)
     log.apply(log.returning(remote))
-    t.equal(share(), 0)
-    log.apply(log.sealing(remote))
+    t.equal(insertion(), 0)
+    log.apply(log.finalising(remote))
     mark()
     move(2)
-    t.equal(share(), 2)
+    t.equal(insertion(), 2)
   },
 )

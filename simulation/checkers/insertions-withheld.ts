@@ -9,7 +9,7 @@ import { TRAVELLERS_ITEM, TRAVELLERS_STORAGES, travellersWithhold } from '../run
 import type { Checker } from './checker.js'
 
 /** A server always holds the rights that the undos of all its sessions need, and no insertion ever becomes a correction (U15). */
-export function sharesKept(run: Run): Checker {
+export function insertionsWithheld(run: Run): Checker {
   const isFactory = run.options.workload === 'factory'
   const isWithheld = () => hasCheats(run) || isFactory || travellersWithhold(run)
   run.probes.on('insertionReconciled', (event, server) => {

@@ -1,28 +1,33 @@
 import type { ItemNames } from '../../base/model/items/item-names.js'
 import { addQuantities, subtractQuantities } from '../../state/model/quantity.js'
 import { notNegative, type Quantity } from '../../state/model/rights.js'
-import type { ItemShares, SharePlace, ShareSaves, ShareView } from './core/share-view.js'
+import type {
+  InsertionPlace,
+  InsertionSaves,
+  InsertionsView,
+  ItemInsertions,
+} from './core/insertions-view.js'
 import { isUndone, type ScopedOperation } from './scoped-operation.js'
 
-/** The undo log, from which the shares are derived. */
+/** The undo log, from which the unsaved insertions are derived. */
 interface ShareSource {
   unreconciled(): readonly string[]
   unsavedMoves(scope: string): readonly ScopedOperation[]
 }
 
 /**
- * The rights that the undos of sessions may need, and that nobody else may therefore spend or borrow (invariant U15). A session's
- * *share* of an item rises with its unsaved insertions and falls with its takes, but never below zero. That is the largest net
+ * The rights that the undos of sessions may need, and that nobody else may therefore spend or borrow (invariant U15). The amount of
+ * an item rises with a session's unsaved insertions and falls with its takes, but never below zero. That is the largest net
  * insertion since any moment, and so the most that an undo can need, whichever save turns out to be the stored one.
  */
-export class Shares implements ShareView {
-  saves: ShareSaves | undefined
-  /** Is told when a share that somebody has wanted may have shrunk. */
-  onFreed: (place: SharePlace) => void = () => undefined
-  /** By storage, and then by partition and item. The changes in the undo log bound them, and each is removed with its last share. */
-  private readonly byStorage = new Map<string, Map<string, ItemShares>>()
-  /** The items of each scope, which is removed with its last share. */
-  private readonly byScope = new Map<string, Set<ItemShares>>()
+export class UnsavedInsertions implements InsertionsView {
+  saves: InsertionSaves | undefined
+  /** Is told when an unsaved insertion that somebody has wanted may have shrunk. */
+  onFreed: (place: InsertionPlace) => void = () => undefined
+  /** By storage, and then by partition and item. The changes in the undo log bound them, and each is removed with its last unsaved insertion. */
+  private readonly byStorage = new Map<string, Map<string, ItemInsertions>>()
+  /** The items of each scope, which is removed with its last unsaved insertion. */
+  private readonly byScope = new Map<string, Set<ItemInsertions>>()
   private namesRevision: number | undefined
 
   constructor(
@@ -40,7 +45,7 @@ export class Shares implements ShareView {
     return this.byStorage.has(storage)
   }
 
-  of({ item, partition, storage }: SharePlace): ItemShares | undefined {
+  of({ item, partition, storage }: InsertionPlace): ItemInsertions | undefined {
     this.followNames()
     return this.byStorage.get(storage)?.get(keyOf(partition, this.names.confirmed.current(item)))
   }
@@ -51,7 +56,7 @@ export class Shares implements ShareView {
   }
 
   /**
-   * The log has recorded that `amount` more of the operation is undone. What the undo of a take returns joins the share until the
+   * The log has recorded that `amount` more of the operation is undone. What the undo of a take returns joins the unsaved insertion until the
    * next recount, because the undo of an earlier insertion may need it.
    */
   undone(scope: string, { changes, partition }: ScopedOperation, amount: Quantity): void {
@@ -66,9 +71,9 @@ export class Shares implements ShareView {
   /** The marks of the scope have changed. */
   recount(scope: string): void {
     const before = [...(this.byScope.get(scope) ?? [])]
-    for (const shares of before) this.set(scope, shares, 0)
+    for (const insertions of before) this.set(scope, insertions, 0)
     for (const operation of this.log.unsavedMoves(scope)) this.count(scope, operation)
-    for (const shares of before) if (shares.isWanted) this.onFreed(shares)
+    for (const insertions of before) if (insertions.isWanted) this.onFreed(insertions)
   }
 
   /** A take under an item's new name must lower what was inserted under its old one. Returns whether everything was counted anew. */
@@ -90,32 +95,42 @@ export class Shares implements ShareView {
       )
   }
 
-  private change(scope: string, place: SharePlace, by: Quantity): void {
+  private change(scope: string, place: InsertionPlace, by: Quantity): void {
     if (by <= 0 && !this.has(scope)) return
     const { partition, storage } = place
     const item = this.names.confirmed.current(place.item)
     const key = keyOf(partition, item)
-    const items = this.byStorage.get(storage) ?? new Map<string, ItemShares>()
-    const shares = items.get(key) ?? { partition, storage, item, sum: 0, byScope: new Map(), isWanted: false }
-    this.byStorage.set(storage, items.set(key, shares))
-    this.set(scope, shares, notNegative(addQuantities(shares.byScope.get(scope) ?? 0, by)))
+    const items = this.byStorage.get(storage) ?? new Map<string, ItemInsertions>()
+    const insertions = items.get(key) ?? {
+      partition,
+      storage,
+      item,
+      sum: 0,
+      byScope: new Map(),
+      isWanted: false,
+    }
+    this.byStorage.set(storage, items.set(key, insertions))
+    this.set(scope, insertions, notNegative(addQuantities(insertions.byScope.get(scope) ?? 0, by)))
   }
 
-  private set(scope: string, shares: ItemShares, share: Quantity): void {
+  private set(scope: string, insertions: ItemInsertions, insertion: Quantity): void {
     const ofScope = this.byScope.get(scope) ?? new Set()
-    shares.sum = addQuantities(subtractQuantities(shares.sum, shares.byScope.get(scope) ?? 0), share)
-    if (share > 0) {
-      shares.byScope.set(scope, share)
-      this.byScope.set(scope, ofScope.add(shares))
+    insertions.sum = addQuantities(
+      subtractQuantities(insertions.sum, insertions.byScope.get(scope) ?? 0),
+      insertion,
+    )
+    if (insertion > 0) {
+      insertions.byScope.set(scope, insertion)
+      this.byScope.set(scope, ofScope.add(insertions))
       return
     }
-    shares.byScope.delete(scope)
-    ofScope.delete(shares)
+    insertions.byScope.delete(scope)
+    ofScope.delete(insertions)
     if (ofScope.size === 0) this.byScope.delete(scope)
-    if (shares.byScope.size > 0) return
-    const items = this.byStorage.get(shares.storage)!
-    items.delete(keyOf(shares.partition, shares.item))
-    if (items.size === 0) this.byStorage.delete(shares.storage)
+    if (insertions.byScope.size > 0) return
+    const items = this.byStorage.get(insertions.storage)!
+    items.delete(keyOf(insertions.partition, insertions.item))
+    if (items.size === 0) this.byStorage.delete(insertions.storage)
   }
 }
 

@@ -38,7 +38,7 @@ t.test(
   },
 )
 
-t.test('the saved items beside a share stay available on every server', async (t) => {
+t.test('the saved items beside an unsaved insertion stay available on every server', async (t) => {
   const { far, mesh, mule, near, take, zone } = await guild(t)
   zone.node.storage('guild').deposit(COIN, 30)
   cheat(mule, 1_000)
@@ -47,7 +47,7 @@ t.test('the saved items beside a share stay available on every server', async (t
   t.equal((await take(far, 1_000)).amount, 20n)
 })
 
-t.test('a session spends its own share through every call, without a save', async (t) => {
+t.test('a session spends its own unsaved insertion through every call, without a save', async (t) => {
   const { database, until, zone } = await guild(t)
   const chunk = await until(zone.loadChunk('mine'))
   const storage = zone.node.storage('guild')
@@ -68,7 +68,7 @@ t.test('a session spends its own share through every call, without a save', asyn
   t.equal(database.writes.get('mine'), writes)
 })
 
-t.test('hoppers and transfers on any server leave a share alone', async (t) => {
+t.test('hoppers and transfers on any server leave an unsaved insertion alone', async (t) => {
   const { banked, hopper, logIn, mesh, mule, town, until, zone } = await guild(t)
   const hoppers = [await hopper(zone, 'output', 100), await hopper(town, 'output', 100)]
   const anchor = async (storage: string, z: number) =>
@@ -146,7 +146,7 @@ t.test('an outage locks an insertion without ending its session, and its end fre
   t.notOk(mule.session.signal.aborted)
 })
 
-t.test('a share follows a rename, also once that has ended', async (t) => {
+t.test('an unsaved insertion follows a rename, also once that has ended', async (t) => {
   const { database, mesh, near, until, zone } = await guild(t)
   const chunk = await until(zone.loadChunk('mine'))
   const takeGold = async (party: typeof near, most: number) =>
@@ -163,15 +163,18 @@ t.test('a share follows a rename, also once that has ended', async (t) => {
   t.equal(await takeGold(chunk, 100), 6n)
 })
 
-t.test('a provisional withdrawal spends a share, and the undos still get the rest', async (t) => {
-  const { banked, logIn, mesh, mule, near, town, until, zone } = await guild(t)
-  for (const party of [mule, near]) cheat(party, 10)
-  await mesh.pass(300)
-  t.equal(await until(town.node.storage('guild').withdrawNow(COIN, 10).settled), 'confirmed')
-  t.same((await logIn(zone, 'mule')).session.debts, [])
-  t.match((await logIn(zone, 'near')).session.debts, [{ amount: -10n }])
-  t.equal(banked(), 0n)
-})
+t.test(
+  'a provisional withdrawal spends an unsaved insertion, and the undos still get the rest',
+  async (t) => {
+    const { banked, logIn, mesh, mule, near, town, until, zone } = await guild(t)
+    for (const party of [mule, near]) cheat(party, 10)
+    await mesh.pass(300)
+    t.equal(await until(town.node.storage('guild').withdrawNow(COIN, 10).settled), 'confirmed')
+    t.same((await logIn(zone, 'mule')).session.debts, [])
+    t.match((await logIn(zone, 'near')).session.debts, [{ amount: -10n }])
+    t.equal(banked(), 0n)
+  },
+)
 
 for (const options of [{ defaults: '0.8' }, { withholdUnsaved: false }] as const)
   t.test(`nothing is withheld with ${JSON.stringify(options)}`, async (t) => {
