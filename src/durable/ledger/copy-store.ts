@@ -98,7 +98,9 @@ export class CopyStore {
     const nowMs = options.runningMs()
     // A file whose header is damaged has no age.
     const sinceMs = Math.min(nowMs, ...series.segments.map(({ beganRunningMs }) => beganRunningMs))
-    const reachMs = Math.round(nowMs - sinceMs)
+    // Running time is journalled with a server's own writes, so a keeper without a game loses it at a restart.
+    const wallMs = options.clock.wallMs()
+    const reachMs = Math.round(Math.max(nowMs - sinceMs, wallMs - Math.min(wallMs, ...this.beganMs.values())))
     const isCutBySize = series.isAtLimit && reachMs < options.retentionMs
     return { reachMs, bytes: series.bytes, maxBytes: options.maxBytes, isCutBySize }
   }

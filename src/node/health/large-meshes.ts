@@ -36,7 +36,7 @@ export function* checkLedgerCopies({ status: { ledgerCopies, serverId } }: Healt
   const { bytes, reachMs } = ledgerCopies
   const forDay = Math.ceil((bytes * DAY_MS) / Math.max(reachMs, 1_000) / GIB) * GIB
   const setting = (most: number) =>
-    `\`ledger.maxCopiedBytes\` to ${most} (${Math.round(most / GIB)} GiB) on ${serverId}`
+    `\`ledger.maxCopiedBytes\` to ${most} (${Math.round(most / GIB)} GiB) on ${serverId}, which config.json spells \`max_copied_bytes\``
   yield {
     severity: 'warning',
     message: `the keeper ${serverId} has copies of the other servers' ledgers for only the last ${describeSpan(reachMs)}, because of their size limit`,

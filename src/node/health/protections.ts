@@ -85,6 +85,10 @@ const PROTECTIONS = {
     ...ofNodes('outlastDisk', 'outlast_disk', '0.10'),
   ],
   rounds: ['rounds, so the hubs relay each of its moves by itself', ...ofNodes('rounds', 'rounds', '0.10')],
+  spareKeepers: [
+    'the sparing of keepers, so it may choose one as its hub',
+    ...ofNodes('spareKeepers', 'spare_keepers', '0.10'),
+  ],
   namesakeStaysOut: [
     "the guard against clones, so a refused process of that name takes the original's place at its next restart",
     ...ofNodes('namesakeStaysOut', 'namesake_stays_out', '0.9'),
@@ -121,6 +125,7 @@ type Name = keyof typeof PROTECTIONS
 const COMES_WITH: Partial<Record<Name, Name>> = {
   outlastDisk: 'defaultsOf010',
   rounds: 'defaultsOf010',
+  spareKeepers: 'defaultsOf010',
   namesakeStaysOut: 'defaultsOf09',
   withholding: 'defaultsOf09',
 }
@@ -143,6 +148,7 @@ export function protectionsOf({ config, directory, monitor, saves }: NodeCore): 
     rationing: config.rationScarceItems,
     outlastDisk: config.dataDir === undefined ? undefined : config.outlastDisk,
     rounds: directory.members().size > DEFAULT_TUNING.rounds.aboveMembers ? config.rounds : undefined,
+    spareKeepers: directory.members().size > config.tiersAbove ? config.spareKeepers : undefined,
     namesakeStaysOut: config.namesakeStaysOut,
     withholding:
       lends || saves.logins.hasOpenedPlayer ? config.withholdUnsaved : saves.remote.lastLoginWithholds,

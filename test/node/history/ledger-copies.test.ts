@@ -226,6 +226,21 @@ t.test('lines are compressed on their way, and the status says how far their cop
   t.equal(node.status().ledgerCopies, undefined)
 })
 
+t.test('a keeper without writes of its own keeps the reach of its copies through a restart', async (t) => {
+  const { mesh, zone } = await historyMesh(t)
+  const [node, keeper] = [await zone(), await zone('keeper', { keeper: true })]
+  await mesh.pass(5_000)
+  node.storage('vault').deposit(DIAMOND, 1, STEVE)
+  await mesh.pass(120_000)
+  const { reachMs } = keeper.status().ledgerCopies!
+  t.ok(reachMs > 100_000)
+  mesh.crash('keeper')
+  const restarted = await zone('keeper', { keeper: true })
+  node.storage('vault').deposit(DIAMOND, 1, STEVE)
+  await mesh.pass(5_000)
+  t.ok(restarted.status().ledgerCopies!.reachMs >= reachMs)
+})
+
 t.test('a later server of a name does not hide that the lines of an earlier one are missing', async (t) => {
   const { mesh, retired, search, zone } = await historyMesh(t)
   const refusal = t.capture(LineKeeper.prototype, 'holds', () => false)

@@ -4,6 +4,7 @@ import { DEFAULT_TUNING, type RoundTuning } from '../../../src/base/model/tuning
 import { type MeshNode, memorySaves, PLAYER_OPTIONS, plainInventory } from '../../../src/index.js'
 import { Replicator } from '../../../src/mesh/gossip/core/replicator.js'
 import { FEEDER_LATE_MS, FIRST_COPIES } from '../../../src/mesh/gossip/core/rounds/own-moves.js'
+import { adviseProtections, protectionsOf } from '../../../src/node/health/protections.js'
 import { coreOf } from '../../../src/node/internals.js'
 import { TestMesh, type TestNodeOptions } from '../../../src/testing/test-mesh.js'
 import { nonEmpty } from '../../non-empty.js'
@@ -290,4 +291,16 @@ t.test('servers that rank keepers differently still form one mesh', async (t) =>
     const place = { world: 'w', position: { x: nodes.indexOf(writer), y: 0, z: 0 } }
     await mesh.passUntil(writer.anchors.create({ storage: 'base', ...place }))
   }
+})
+
+t.test('the advice names a server that does not spare keepers, once the mesh has tiers', async (t) => {
+  await using mesh = new TestMesh()
+  const nodes = new Map<string, MeshNode>()
+  const adviceAfter = async (server: string) => {
+    nodes.set(server, await mesh.start(server, { spareKeepers: server !== 'b', tiersAbove: 3 }))
+    await mesh.pass(3_000)
+    return adviseProtections(new Map([...nodes].map(([name, node]) => [name, protectionsOf(coreOf(node))])))
+  }
+  for (const server of 'abc') t.same(await adviceAfter(server), [])
+  t.match(await adviceAfter('d'), [{ message: /b runs without the sparing/, remedy: /spare_keepers/ }])
 })
