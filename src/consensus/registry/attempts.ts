@@ -63,13 +63,14 @@ async function attempt(
       const isClaiming = turn !== undefined && lostMs >= CLAIM_AFTER_MS
       const isClaimed = turn?.claimedAt !== undefined
       if (turn && isClaimed && !isClaiming && !hasWaited) {
-        await turn.wait(rest())
+        await turn.wait(comparisons[0]!.key, rest())
         hasWaited = true
         continue
       }
       hasWaited = false
       const success = turn && isClaimed ? [...operations, turn.release] : operations
-      const failure = isClaiming ? [turn.claim] : []
+      // Others would wait in vain for a claimant that has no time for a further attempt.
+      const failure = isClaiming && deadlineMs - beganMs > lastMs ? [turn.claim] : []
       const { succeeded, revision } = await store.transact({ comparisons, success, failure }, rest())
       if (succeeded) return { revision }
       const conditions = JSON.stringify(comparisons)

@@ -44,9 +44,14 @@ export class Turn {
     return remove(this.key)
   }
 
-  /** Waits until the claim has gone, but leaves the caller half of its time. */
-  async wait({ signal, timeoutMs = TURN_MS }: StrongOptions): Promise<void> {
-    const isOver = () => signal?.aborted === true || this.claimedAt === undefined
+  /**
+   * Waits until the claim has gone, but leaves the caller half of its time. A change of the key also ends the wait: either the
+   * claimant has had its turn, or a server before 0.10.0 has taken it.
+   */
+  async wait(key: string, { signal, timeoutMs = TURN_MS }: StrongOptions): Promise<void> {
+    const revisionOf = () => this.parts.store.get(key)?.modRevision
+    const before = revisionOf()
+    const isOver = () => signal?.aborted === true || this.claimedAt === undefined || revisionOf() !== before
     await holdsWithin(this.parts.environment, isOver, Math.min(TURN_MS, timeoutMs / 2))
   }
 }

@@ -112,6 +112,14 @@ t.test(
   },
 )
 
+t.test('a distant call that runs out of time leaves no claim', async (t) => {
+  const { far, mesh, near } = await nearAndFar(t)
+  const call = far.provider.incrementCounter('near', 1, { level: 'STRONG', timeoutMs: 800 })
+  await t.rejects(mesh.passUntil(call))
+  await mesh.pass(500)
+  t.same(strongStoreAccess(near).store.list('turn/'), [])
+})
+
 t.test('the claim of a server that has crashed costs one wait, and is removed', async (t) => {
   const { far, mesh, near } = await nearAndFar(t)
   const claims = () => strongStoreAccess(near).store.list('turn/').length
