@@ -6,7 +6,7 @@ import type { ItemSettings } from '../items/storage/amounts.js'
 import { SearchIndex } from '../items/storage/search-index.js'
 import { Storage } from '../items/storage/storage.js'
 import type { PartitionParts } from '../items/storage/storage-parts.js'
-import { UnscopedWithdrawals } from '../items/storage/unscoped-withdrawals.js'
+import { UnscopedMoves } from '../items/storage/unscoped-moves.js'
 import type { Partition } from '../state/partition/partition.js'
 import type { NodeCore } from './node-core.js'
 import { worldStorageHost } from './worlds/world-storage-host.js'
@@ -22,7 +22,7 @@ interface PartitionHandles {
 
 /** Gives the application one handle for each storage. */
 export class StorageHandles {
-  readonly unscoped = new UnscopedWithdrawals((partition) => this.core.groupOf(partition))
+  readonly unscoped = new UnscopedMoves()
   /** The handles of each hosted partition, removed when it is dropped. */
   private readonly byPartition = new Map<Partition, PartitionHandles>()
   private ofShared: WeakValues<Storage> | undefined
@@ -99,11 +99,8 @@ export class StorageHandles {
       withdrawals: core.settlements.of(partition),
       operations: core.operations(partition),
       disk: core.disk,
-      admitWithdrawal: disposable
-        ? (scope) => disposable.requireSession(scope)
-        : core.config.outlastDisk
-          ? (scope) => scope === undefined && this.unscoped.note(partition)
-          : undefined,
+      admitWithdrawal: disposable && ((scope) => disposable.requireSession(scope)),
+      movedUnscoped: core.config.outlastDisk ? (group) => this.unscoped.note(partition, group) : undefined,
       moveGate: core.moveGate,
       awaitsDisk: this.awaitsDisk,
       recorder: core.recorder,

@@ -36,8 +36,8 @@ export interface SaveParts extends CheckpointParts {
   readonly disk: DiskWatch
   /** The option `outlastDisk`. */
   readonly outlastsDisk: boolean
-  /** With that option, whether the journal holds all withdrawals that belong to no session. */
-  readonly hasUnscopedWithdrawalsDurably: () => boolean
+  /** With that option, whether the journal holds all deposits and withdrawals that belong to no session. */
+  readonly hasUnscopedMovesDurably: () => boolean
   /** @throws InvalidArgumentError, DefinitionMissingError */
   readonly prepare: (item: string | ItemKey) => PreparedItem
   /** The same item under its present name, if it has been renamed. */

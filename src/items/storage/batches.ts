@@ -87,10 +87,15 @@ export class Batches implements TransactionPorts {
 
   /** Whether items leave the storages, instead of only moving among them. */
   private takesOut(writes: readonly BatchWrite[]): boolean {
+    return this.gainsOf(writes).some((gain) => gain < 0n)
+  }
+
+  /** What the storages together gain of each item. */
+  private gainsOf(writes: readonly BatchWrite[]): bigint[] {
     const gains = new Map<string, bigint>()
     for (const { amount, item, type } of operationsOf(this.place, writes))
       gains.set(item, (gains.get(item) ?? 0n) + (type === 'deposit' ? 1n : -1n) * BigInt(amount))
-    return [...gains.values()].some((gain) => gain < 0n)
+    return [...gains.values()]
   }
 
   /** Borrows the rights to all withdrawn items, and writes the batch the moment they are here. */
@@ -194,6 +199,9 @@ export class Batches implements TransactionPorts {
       host.changedHere(partition, entry)
     }
     const group = host.groupOf(partition)
+    const { movedUnscoped } = this.parts
+    if (movedUnscoped && options.scope === undefined && this.gainsOf(writes).some((gain) => gain !== 0n))
+      movedUnscoped(group)
     this.parts.moveGate.wrote(this.place.storage, options.by)
     recorder?.madeTogether(operationsOf(this.place, writes), options, group)
     return new Receipt(host, group, 0)

@@ -1,6 +1,7 @@
 import type { StorageCapacity } from '../../consensus/registry/capacity.js'
 import type { CheckpointLog } from '../../durable/checkpoints/checkpoint-log.js'
 import type { CheckpointScope } from '../../durable/checkpoints/scope.js'
+import type { WriteGroup } from '../../durable/commit/write-group.js'
 import type { DiskWatch } from '../../durable/health/disk-watch.js'
 import type { EntryRow } from '../../state/model/rows.js'
 import type { Partition } from '../../state/partition/partition.js'
@@ -39,6 +40,8 @@ export interface PartitionParts {
   readonly admitWithdrawal:
     | ((scope: CheckpointScope | readonly CheckpointScope[] | undefined) => void)
     | undefined
+  /** Is called when items have entered or left the storages without a scope, if the server follows that. */
+  readonly movedUnscoped: ((group: WriteGroup) => void) | undefined
   readonly moveGate: MoveGate
   /** True with durability 'sync', where asynchronous calls resolve only once the journal holds their writes. */
   readonly awaitsDisk: boolean

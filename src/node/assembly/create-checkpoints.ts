@@ -103,7 +103,7 @@ function saveParts(core: NodeCore, parts: CheckpointParts): SaveParts {
     awaitsDisk: config.durability === 'sync',
     disk: core.disk,
     outlastsDisk: config.outlastDisk,
-    hasUnscopedWithdrawalsDurably: () => core.storages.unscoped.areDurable,
+    hasUnscopedMovesDurably: () => core.storages.unscoped.areDurable,
     prepare,
     renamed: (item) => {
       const key = registry.names.confirmed.current(item.key)

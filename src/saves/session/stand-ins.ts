@@ -22,7 +22,7 @@ export class StandIns {
   constructor(
     private readonly parts: Pick<
       SaveParts,
-      'hasUnscopedWithdrawalsDurably' | 'heldByLasting' | 'log' | 'unfinishedWithdrawals'
+      'hasUnscopedMovesDurably' | 'heldByLasting' | 'log' | 'unfinishedWithdrawals'
     >,
     private readonly session: StandInSession,
     /** Whether the server's saves should do without its journal now. */
@@ -39,7 +39,7 @@ export class StandIns {
     const { anchor, session } = this
     const { heldByLasting, unfinishedWithdrawals } = this.parts
     if (!anchor || heldByLasting || session.isOpening || session.isTied) return false
-    if (!this.parts.hasUnscopedWithdrawalsDurably()) return false
+    if (!this.parts.hasUnscopedMovesDurably()) return false
     return this.hasNoMoveSince(anchor) && unfinishedWithdrawals(session.key).length === 0
   }
 

@@ -228,6 +228,51 @@ t.test('no save is stored ahead of a withdrawal outside sessions', async (t) => 
   t.ok(total <= 150, `${total} gems`)
 })
 
+for (const call of ['deposit', 'insert', 'batch'] as const)
+  t.test(`no save is stored ahead of a ${call} outside sessions`, async (t) => {
+    const { count, logIn, mesh, servers, start } = await network(t)
+    const vault = servers.mine!.node.storage('vault')
+    const ann = await logIn('mine', 'ann')
+    await mesh.pass(1_000)
+    mesh.stallDisk('mine')
+    ann.state.bag[GEM]! -= 50
+    if (call === 'batch') vault.batch([{ item: GEM, deposit: 50 }])
+    else vault[call](GEM, 50)
+    await mesh.pass(20_000)
+    mesh.crash('mine', { losePower: true })
+    mesh.heal()
+    await start('mine')
+    t.equal(await count('lobby', ['ann']), 100)
+  })
+
+t.test('no save is stored ahead of a withdrawal whose rights arrive after the disk has hung', async (t) => {
+  const { count, logIn, mesh, servers, start } = await network(t)
+  await mesh.passUntil(servers.lobby!.node.storage('vault').deposit(GEM, 50).durable)
+  const ann = await logIn('mine', 'ann')
+  await mesh.pass(3_000)
+  void mesh.freeze('lobby', 1_000)
+  const taken = servers.mine!.node.storage('vault').withdraw(GEM, 50, { mode: 'backed' })
+  await mesh.pass(500)
+  mesh.stallDisk('mine')
+  ann.state.bag[GEM]! += Number((await mesh.passUntil(taken)).amount)
+  await mesh.pass(20_000)
+  mesh.crash('mine')
+  mesh.heal()
+  await start('mine')
+  t.equal(await count('lobby', ['ann']), 150)
+})
+
+t.test('a poll that takes nothing sends nobody away', async (t) => {
+  const { logIn, mesh, servers } = await network(t)
+  const [ann, bob] = [await logIn('mine', 'ann'), await logIn('mine', 'bob')]
+  mesh.stallDisk('mine')
+  bob.session.storage('other').insert(GEM, 1)
+  t.equal(servers.mine!.node.storage('vault').tryWithdraw(GEM, 1), undefined)
+  ann.state.seconds = 1
+  await mesh.pass(20_000)
+  t.same([ann.session.signal.aborted, bob.session.signal.aborted], [false, true])
+})
+
 t.test('a player without take-over keeps others from being saved in a lone stall', async (t) => {
   const { logIn, mesh } = await network(t, ['mine'], {}, { session: { takeOverAfterMs: undefined } })
   const [ann, bob] = [await logIn('mine', 'ann'), await logIn('mine', 'bob')]
