@@ -5,15 +5,17 @@ import type { ItemCounts, LoadedChunk, MeshNode } from 'silo-mesh/server'
 type Chunk = LoadedChunk<Record<string, ItemCounts>>
 
 export async function breakStorageBlock(node: MeshNode, chunk: Chunk, anchor: Anchor) {
-  const { id, ownWorld, storage, world } = anchor
-  const pile = `pile:${JSON.stringify(ownWorld ? [id, storage, world] : [id, storage])}`
+  const { ownWorld, storage, world } = anchor
+  const pile = `pile:${JSON.stringify(ownWorld ? [storage, world] : [storage])}`
+  if (pile.length > 128) throw new RangeError(`${pile} is too long for a container; use shorter ids`)
   chunk.state[pile] ??= {} // Players pick the items up from here.
   await spill(node, chunk, pile)
 }
 
 async function spill(node: MeshNode, chunk: Chunk, pile: string) {
-  const [id, storage, world] = JSON.parse(pile.slice('pile:'.length))
-  if (node.anchors.peek(id)) {
+  const [storage, world] = JSON.parse(pile.slice('pile:'.length))
+  for (const { id, ...anchor } of (await node.anchors.list({ storage })).entries) {
+    if ((anchor.ownWorld ? anchor.world : undefined) !== world) continue // It opens a namesake.
     await chunk.session.save() // The pile is stored before the block is gone.
     await node.anchors.delete(id, { cascade: true }).catch((error) => {
       if (!(error instanceof NotFoundError)) throw error // Another call has been faster.

@@ -234,6 +234,42 @@ t.test(
   },
 )
 
+t.test('under earlier defaults, countAs need not know what boxes hold', async (t) => {
+  t.capture(process, 'emitWarning')
+  const countAs: Test['countAs'] = ({ id }) => {
+    if (id === 'game:box') throw new Error('no such item in the catalogue')
+    return id
+  }
+  const create = () => ({ ...gameOf('0.9').player.create(), bag: { ore: 500, 'game:chest{items:[]}': 1 } })
+  const test = testGame<Hero, never, Set<Hero>>({
+    ...BRIEF,
+    game: { defaults: '0.9', player: { ...gameOf('0.9').player, create } },
+    countAs,
+    actions: {
+      relabel({ me: { state } }) {
+        delete state.bag['game:chest{items:[]}']
+        state.bag[chestOf(1)] = 1
+      },
+    },
+  })
+  await t.resolves(test)
+})
+
+t.test('a correct game passes with full and stalled disks', async (t) => {
+  const { warnings } = await testGame<Hero, never, Set<Hero>>({
+    ...BRIEF,
+    seeds: 3,
+    steps: 100,
+    servers: 3,
+    faults: ['full disk', 'stalled disk'],
+    actions: {
+      bank: ({ me: { session } }) => void session.storage('guild').insert('ore', 3),
+      fetch: async ({ me: { session } }) => void (await session.storage('guild').take('ore', 2)),
+    },
+  })
+  t.strictSame(warnings, [])
+})
+
 t.test('a misspelt worth is named, and a price that no seed needs is not', async (t) => {
   const minting = (item: string, worth: Counts) =>
     testGame<Hero, never, Set<Hero>>({

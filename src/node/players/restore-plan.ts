@@ -5,6 +5,7 @@ import type { Limit } from '../../base/util/deadline.js'
 import { jsonSafe } from '../../base/util/json-safe.js'
 import { isoTime } from '../../base/util/time-text.js'
 import { gainOf } from '../../durable/ledger/core/deals.js'
+import { LINE_LAG_MS } from '../../durable/ledger/core/reversals.js'
 import { effectOf } from '../../durable/ledger/sums.js'
 import { LargeItemTexts } from '../../history/large-item-texts.js'
 import {
@@ -398,8 +399,9 @@ function putAwayOf({ deals, lines }: LinesAfterMark, history: ItemHistory, keeps
   const putAway = new PutAway()
   for (const line of lines) {
     const effect = effectOf(line)
-    if (effect)
-      putAway.moved(`${line.storage}\n${line.world ?? ''}`, history.present(line.item, line.timeMs), effect)
+    const item = history.present(line.item, line.timeMs)
+    const timeMs = line.undoes ? line.undoes.timeMs + LINE_LAG_MS : line.timeMs
+    if (effect) putAway.moved(`${line.storage}\n${line.world ?? ''}`, item, effect, timeMs)
   }
   for (const line of keepsDeals ? deals : [])
     putAway.gained({ item: history.present(line.item, line.timeMs), amount: gainOf(line) })

@@ -109,6 +109,7 @@ t.test('a move that a crash has undone puts nothing away, and fetches nothing', 
   t.equal(left([10, 0], [0, 30], [0, -30]), 10)
   t.equal(left([0, 30], [10, 0], [0, -30]), 10)
   t.equal(left([0, 30], [10, 0], [0, 4]), 6)
+  t.equal(left([0, 30], [10, 0], [0, 10], [0, -10]), 10)
   t.equal(left([0, 30], [10, 0], [0, 14], [0, -14], [-10, 0]), 0)
 })
 

@@ -5,32 +5,34 @@
  */
 import { type Count, totalsOf } from './restoration.js'
 
-interface InStorage {
-  readonly item: string
-  /** What has gone in and has not been fetched since. */
-  left: bigint
-  /** What has come out beyond that. */
-  fetched: bigint
+interface Move {
+  readonly timeMs: number
+  /** It is negative for a take. */
+  deposited: bigint
 }
 
 /** It has an entry for at most each of the ledger's lines that the plan has read. */
 export class PutAway {
-  private readonly stored = new Map<string, InStorage>()
+  private readonly stored = new Map<string, { readonly item: string; readonly moves: Move[] }>()
   private readonly dealt: Count[] = []
 
-  /** Takes the moves oldest first. A negative amount undoes an earlier move. */
-  moved(storage: string, item: string, { deposited, withdrawn }: Record<'deposited' | 'withdrawn', bigint>) {
+  /**
+   * Takes the moves oldest first. A negative amount undoes the latest moves of its direction until `timeMs`, as if they had never happened.
+   * Sums would forget whether an undone take had fetched the player's own items.
+   */
+  moved(storage: string, item: string, effect: Record<'deposited' | 'withdrawn', bigint>, timeMs = 0) {
     const key = `${storage}\n${item}`
-    const sums = this.stored.get(key) ?? { item, left: 0n, fetched: 0n }
-    this.stored.set(key, sums)
-    sums.left += deposited
-    if (withdrawn > 0n) sums.left -= withdrawn
-    else sums.fetched += withdrawn
-    // A take beyond the deposits has fetched other items, and the undo of one that had fetched the player's own puts them away again.
-    if (sums.left < 0n || sums.fetched < 0n) {
-      const beyond = sums.fetched - sums.left
-      Object.assign(sums, beyond > 0n ? { left: 0n, fetched: beyond } : { left: -beyond, fetched: 0n })
+    const moves = this.stored.get(key)?.moves ?? []
+    this.stored.set(key, { item, moves })
+    let deposited = effect.deposited - effect.withdrawn
+    const isUndo = effect.deposited < 0n || effect.withdrawn < 0n
+    for (let index = moves.length - 1; isUndo && deposited !== 0n && index >= 0; index--) {
+      const move = moves[index]!
+      if (move.timeMs > timeMs || move.deposited * deposited >= 0n) continue
+      const sum = move.deposited + deposited
+      ;[move.deposited, deposited] = sum * deposited > 0n ? [0n, sum] : [sum, 0n]
     }
+    if (deposited !== 0n) moves.push({ timeMs, deposited })
   }
 
   /** What a deal brings makes up for nothing, since one block that is placed and picked up again comes any number of times. */
@@ -39,7 +41,11 @@ export class PutAway {
   }
 
   counts(): Count[] {
-    const stored = [...this.stored.values()].map(({ item, left }) => ({ item, amount: left }))
+    // A take beyond the deposits has fetched other items.
+    const stored = [...this.stored.values()].map(({ item, moves }) => ({
+      item,
+      amount: moves.reduce((left, { deposited }) => (left + deposited > 0n ? left + deposited : 0n), 0n),
+    }))
     return [...totalsOf([...stored, ...this.dealt])].map(([item, amount]) => ({ item, amount }))
   }
 }
