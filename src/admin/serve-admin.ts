@@ -60,7 +60,7 @@ export async function serveAdmin(node: MeshNode, options: AdminOptions = {}): Pr
     onLeave: true,
     saves: true,
   })
-  const { config, environment, lendSaves, stopping } = adminAccess(node)
+  const { config, delayedStop, environment, lendSaves, stopping } = adminAccess(node)
   const { directory = config.dataDir, http, onLeave, onStop } = options
   const address = http === undefined ? undefined : readHostAndPort(http)
   if (http !== undefined && !address)
@@ -110,7 +110,17 @@ export async function serveAdmin(node: MeshNode, options: AdminOptions = {}): Pr
     }
     const control =
       directory === undefined ? undefined : await serveControl(directory, app).catch(withoutSocket)
-    if (control) opened.push(control)
+    if (control)
+      opened.push({
+        // The socket's file is removed synchronously, so a hung disk would block the thread that has to end the process.
+        async close() {
+          const delayed = delayedStop()
+          if (!delayed) return control.close()
+          delayed
+            .then(() => control.close())
+            .catch((error: unknown) => logger.warn({ error }, 'the control socket could not be closed'))
+        },
+      })
     if (stopping()) throw new NotRunningError('the node has stopped')
     node.on('stopped', close)
     if (saves.open) lendSaves(saves.open)

@@ -165,6 +165,8 @@ export class NodeCore implements StorageHost {
   /** It exists while the node is served to operators. */
   monitor: Monitor | undefined
   stopping: ReturnType<typeof shutDown> | undefined
+  /** The shutdown that goes on behind a hung write, after the node has announced its stop. It never rejects. */
+  delayedStop: Promise<unknown> | undefined
   /** Set by `silo-mesh stop --keep-rights`, which leaves the call of `stop` to the program that owns the node. */
   keepsRightsAtStop = false
   private hasStopped = false

@@ -1,5 +1,6 @@
 import { execFileSync, spawn } from 'node:child_process'
 import { once } from 'node:events'
+import { existsSync } from 'node:fs'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import t from 'tap'
@@ -25,5 +26,6 @@ t.test(
     game.kill('SIGTERM')
     t.strictSame(await once(game, 'close'), [null, 'SIGKILL'])
     t.match(log, /disk of this server has not answered for 18 s, so the node stops as if it had crashed/)
+    t.ok(existsSync(join(directory, 'data/control.sock')), 'no synchronous removal has risked the thread')
   },
 )

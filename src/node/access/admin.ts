@@ -21,6 +21,8 @@ export interface AdminAccess
   readonly storages: ScannedNode
   readonly ledger: Pick<Ledger, 'counts' | 'reach'> | undefined
   isWritable(): boolean
+  /** The rest of a stop that a hung disk has cut short. */
+  delayedStop(): Promise<unknown> | undefined
   /** The former replicas whose rights are locked because this server's first load was interrupted. */
   strandedReplicas(): string[]
   /** Whether the server has left for good or is retired. `members` gives the same status to one that has only stopped. */
@@ -64,6 +66,7 @@ export function adminAccess(node: MeshNode): AdminAccess {
     storages: core,
     ledger: core.durableState.ledger,
     isWritable: () => core.isWritable,
+    delayedStop: () => core.delayedStop,
     strandedReplicas: () =>
       core.view.formerWrites.refreshStranded()
         ? [

@@ -25,7 +25,9 @@ export async function unlessDiskHangs<Result>(core: NodeCore, shutdown: Promise<
   } catch (error) {
     if (!(error instanceof HungStopError)) throw error
     config.logger.error({ error }, error.message)
-    shutdown.catch((late: unknown) => config.logger.warn({ error: late }, 'the delayed stop has failed'))
+    core.delayedStop = shutdown.catch((late: unknown) =>
+      config.logger.warn({ error: late }, 'the delayed stop has failed'),
+    )
     for (const part of [core.auditor, core.gossip, core.consistency]) part.stop()
     await core.links.stop()
     core.readiness.fail(new NotRunningError('the node stopped before it was ready'), true)

@@ -1,0 +1,94 @@
+import { fstatSync, write, writeSync } from 'node:fs'
+
+/** Lines beyond this are left out while the file takes none. */
+const MAX_QUEUED_BYTES = 1024 * 1024
+
+interface Sink {
+  write(text: string): unknown
+}
+
+export interface FileWrites {
+  /** Resolves with the number of bytes that the file has taken. */
+  write(bytes: Uint8Array): Promise<number>
+  writeSync(bytes: Uint8Array): void
+}
+
+/**
+ * A log in a file, which may be on the very disk whose sickness it reports. Node's own stream would then block the event loop,
+ * or throw. pino's asynchronous destination would retry a full disk for ever at the exit.
+ */
+export class LogFile implements Sink {
+  private queued: Uint8Array[] = []
+  private queuedBytes = 0
+  private lostLines = 0
+  private isWriting = false
+
+  constructor(
+    private readonly file: FileWrites,
+    /** Is told when the file works again after lines were left out. */
+    private readonly onLost: (lines: number) => void,
+  ) {}
+
+  write(line: string): void {
+    const bytes = Buffer.from(line)
+    if (this.queuedBytes > MAX_QUEUED_BYTES) this.lostLines++
+    else {
+      this.queued.push(bytes)
+      this.queuedBytes += bytes.length
+    }
+    if (!this.isWriting) void this.drain()
+  }
+
+  /** Writes the rest as the process exits. */
+  flush(): void {
+    try {
+      if (this.queuedBytes > 0) this.file.writeSync(Buffer.concat(this.queued))
+    } catch {
+      // The log is the only place in which this could be reported.
+    }
+  }
+
+  private async drain(): Promise<void> {
+    this.isWriting = true
+    let rest: Uint8Array = Buffer.concat(this.queued)
+    this.queued = []
+    this.queuedBytes = 0
+    try {
+      while (rest.length > 0) rest = rest.subarray(await this.file.write(rest))
+    } catch {
+      // The next line tries again.
+      this.queued.unshift(rest)
+      this.queuedBytes += rest.length
+      return
+    } finally {
+      this.isWriting = false
+    }
+    if (this.queuedBytes > 0) void this.drain()
+    const { lostLines } = this
+    this.lostLines = 0
+    if (lostLines > 0) this.onLost(lostLines)
+  }
+}
+
+let ofProcess: LogFile | undefined
+
+/** Returns the sink itself, unless it is the standard error of this process, and that is a file. All loggers then share one queue. */
+export function logSinkFor(stderr: Sink, onLost: (lines: number) => void): Sink {
+  // The stream of a worker thread leads to its parent, and has no descriptor.
+  const { fd } = process.stderr
+  if (stderr !== process.stderr || fd === undefined) return stderr
+  // After a plain stat of a pipe, imports would not follow the symbolic links of pnpm (nodejs/node#51142).
+  if (!fstatSync(fd, { bigint: true }).isFile()) return stderr
+  if (ofProcess) return ofProcess
+  const file: FileWrites = {
+    write: (bytes) =>
+      new Promise((resolve, reject) =>
+        write(fd, bytes, (error, taken) => (error ? reject(error) : resolve(taken))),
+      ),
+    writeSync: (bytes) => void writeSync(fd, bytes),
+  }
+  const log = new LogFile(file, onLost)
+  process.once('exit', () => log.flush())
+  ofProcess = log
+  return log
+}
