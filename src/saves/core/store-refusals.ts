@@ -30,7 +30,7 @@ export const REMEDY_OF_REHEARSAL =
   'Point this rehearsal at the saves that were restored for it, and never at those of the live game.'
 
 export const REMEDY_OF_UNIDENTIFIED =
-  'Create its table that ends in _silo_store, and grant SELECT, INSERT and DELETE on it. A folder must be writable and allow hard links (docs/guide/save-stores.md).'
+  'Create its table that ends in _silo_store, and grant SELECT, INSERT and DELETE on it. A folder must be writable and allow hard links (docs/guide/database.md).'
 
 /**
  * Returns a warning for a table or folder without an identity. Other stores cannot have one, and only `place`
