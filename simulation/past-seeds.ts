@@ -189,4 +189,5 @@ export const PAST_SEEDS: readonly (readonly [seed: number, workload: string, wha
   [91818643095552, 'cheats', 'such a player returns during the backup'],
   [78590565974016, 'cheats', 'a message on a slow link outlasts the repair of that link'],
   [56667051458560, 'claimed-saves+sick', 'a stranded save is reconciled on a server that is still aside'],
+  [112137190211584, 'storage-mod', 'a comparison removes a row, and the server then loses power'],
 ]

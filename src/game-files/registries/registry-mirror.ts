@@ -42,6 +42,8 @@ interface TableUpdate<Stored> {
   readonly outdated: readonly Stored[]
   /** The table had all changes up to this revision. */
   readonly since: number
+  /** The revision of the listing. */
+  readonly revision: number
   /** The least revision of the last call. */
   readonly last?: number
   isOver(): boolean
@@ -326,9 +328,9 @@ export class RegistryMirror<Stored extends Entity> {
     if (!this.isBehind && this.pending[0]?.revision !== revision) this.mirroredRevision = revision
   }
 
-  /** Only a stored revision could show after a crash that the table is ahead of the copy, so no other table may ever be. */
-  private isUnsecured(revision: number): boolean {
-    return !this.table.storesRevision && revision > this.securedRevision
+  /** After a crash, only a stored revision shows that the table is ahead of the copy. A change that none covers must not put it there. */
+  private isUnsecured(revision: number, isCovered = true): boolean {
+    return !(this.table.storesRevision && isCovered) && revision > this.securedRevision
   }
 
   private async secure(): Promise<void> {
@@ -397,7 +399,7 @@ export class RegistryMirror<Stored extends Entity> {
   private async fillFromOwnCopy(): Promise<void> {
     const { adoption, discardUnknown, freshness, past, store } = this.parts
     const { ids, revision } = this.table
-    const mayBeAhead = revision > 0 ? revision > store.revision : !freshness.hasBeenCurrent
+    const mayBeAhead = revision > store.revision || !freshness.hasBeenCurrent
     if (mayBeAhead || adoption?.hasWork) return
     const entities = new MeshEntities(this.parts)
     const chosen = this.listChosen(entities)
@@ -409,7 +411,8 @@ export class RegistryMirror<Stored extends Entity> {
     if (discardUnknown && verdicts.includes('unknown')) return
     const removals = strays.filter((_, at) => verdicts[at] === 'remove')
     this.historyId = past.history().id
-    await this.update({ removals, outdated, since: this.trustedRevision, isOver: () => false })
+    const since = this.trustedRevision
+    await this.update({ removals, outdated, since, revision: store.revision, isOver: () => false })
   }
 
   private async compare(rows: ReadonlyMap<string, TableRow>): Promise<void> {
@@ -446,16 +449,15 @@ export class RegistryMirror<Stored extends Entity> {
 
     const removals = strays.filter((_, at) => verdicts[at] === 'remove')
     // The last call lifts the table's revision into this history, so that the next start can trust it.
-    await this.update({ removals, outdated, since, last: history.firstRevision, isOver: () => this.isBehind })
+    const last = history.firstRevision
+    await this.update({ removals, outdated, since, revision, last, isOver: () => this.isBehind })
     if (!this.isBehind) this.mirroredRevision = revision
   }
 
   private async update(update: TableUpdate<Stored>): Promise<void> {
-    const { isOver, last = 0, removals, since } = update
+    const { isOver, last = 0, removals, revision, since } = update
     const { table } = this
     const outdated = this.parts.adoption ? await this.spareCreators(update.outdated) : update.outdated
-    if (removals.length + outdated.length > 0 && this.isUnsecured(this.parts.store.revision))
-      await this.secure()
     // Deletions come first, since other entities may have taken their places.
     const steps: TableStep<Stored>[] = [
       ...removals.map((id) => ({ kind: 'unregister', id }) as const),
@@ -463,10 +465,18 @@ export class RegistryMirror<Stored extends Entity> {
         ? inOrderOfPlaces(outdated, await this.placesInTable(outdated, since))
         : outdated.map((entity) => ({ kind: 'register', entity, revision: entity.version }) as const)),
     ]
+    // Only the listing's revision covers a removal. It would vouch for outdated rows too, so it waits until those are updated.
+    const hasOutdatedRows = outdated.some(({ id }) => table.ids.has(id))
+    const isCovered = steps.every((step) =>
+      step.kind === 'unregister' ? !hasOutdatedRows : step.revision >= step.entity.version,
+    )
+    if (steps.length > 0 && this.isUnsecured(this.parts.store.revision, isCovered)) await this.secure()
+    const ofLastStep = Math.max(last, removals.length > 0 ? revision : 0)
     for (const step of steps) {
       if (isOver()) return
-      if (step.kind === 'unregister') await table.unregister(step.id)
-      else await table.register(step.entity, Math.max(step.revision, step === steps.at(-1) ? last : 0))
+      const atLeast = step === steps.at(-1) ? ofLastStep : 0
+      if (step.kind === 'register') await table.register(step.entity, Math.max(step.revision, atLeast))
+      else await table.unregister(step.id, hasOutdatedRows ? 0 : revision)
     }
   }
 

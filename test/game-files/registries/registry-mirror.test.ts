@@ -158,6 +158,56 @@ t.test('during a split, a table gets the deletions that the copy shows, and gets
   await mirror.stop()
 })
 
+/** A table that stores its revision, and has missed the deletion of its first anchor. */
+async function behindADeletion() {
+  const mesh = new RegistryMesh()
+  const { anchors } = mesh.server('a')
+  const deleted = await mesh.settle(anchors.create(at(1)))
+  const kept = await mesh.settle(anchors.create(at(2)))
+  const table = new StoringTable()
+  for (const anchor of [deleted, kept]) await table.register(anchor, anchor.version)
+  await mesh.settle(anchors.delete(deleted.id))
+  return { anchors, deleted, kept, mesh, store: mesh.servers[0]!.store, table }
+}
+
+t.test('a removal by a comparison puts the stored revision ahead of any copy that has the row', async (t) => {
+  const { kept, mesh, store, table } = await behindADeletion()
+  const mirror = mirrorOf(mesh, table)
+  await mesh.settle(mirror.caughtUp())
+  t.same([...table.anchors.keys()], [kept.id])
+  t.equal(table.stored, store.revision)
+  await mirror.stop()
+})
+
+t.test('a removal that precedes an update waits for the journal, and the update covers both', async (t) => {
+  const { anchors, deleted, kept, mesh, store, table } = await behindADeletion()
+  const updated = await mesh.settle(anchors.update(kept.id, { metadata: { n: 1 } }))
+  await mesh.settle(anchors.delete((await mesh.settle(anchors.create(at(3)))).id))
+  const changes: RegistryChange<Anchor>[] = []
+  const changesAtSecure: number[] = []
+  const secure = async () => void changesAtSecure.push(changes.length)
+  const mirror = mirrorOf(mesh, table, changes, { ...CURRENT, secure })
+  await mesh.settle(mirror.caughtUp())
+  t.same(changesAtSecure, [0])
+  t.match(changes, [
+    { id: deleted.id, revision: kept.version },
+    { entity: updated, revision: store.revision },
+  ])
+  await mirror.stop()
+})
+
+t.test('a copy that has never been current brings no row back, whatever revision is stored', async (t) => {
+  const mesh = new RegistryMesh()
+  const removed = await mesh.settle(mesh.server('a').anchors.create(at(1)))
+  const table = new StoringTable()
+  table.stored = removed.version
+  t.capture(mesh.servers[0]!.store, 'barrier', () => Promise.reject(new NoQuorumError('the disk is new')))
+  const mirror = mirrorOf(mesh, table, [], { ...CURRENT, hasBeenCurrent: false, isCurrent: false })
+  await mesh.settle(mirror.caughtUp())
+  t.equal(table.anchors.size, 0)
+  await mirror.stop()
+})
+
 const step = fc.oneof(
   fc.record({ kind: fc.constant('create' as const), x: fc.integer({ min: 0, max: 5 }) }),
   fc.record({ kind: fc.constant('update' as const), x: fc.integer({ min: 0, max: 5 }) }),
