@@ -190,4 +190,5 @@ export const PAST_SEEDS: readonly (readonly [seed: number, workload: string, wha
   [78590565974016, 'cheats', 'a message on a slow link outlasts the repair of that link'],
   [56667051458560, 'claimed-saves+sick', 'a stranded save is reconciled on a server that is still aside'],
   [112137190211584, 'storage-mod', 'a comparison removes a row, and the server then loses power'],
+  [23303172358144, 'storage-mod', "a recovery gives up the move of a transfer's record, which moves again"],
 ]

@@ -243,9 +243,13 @@ export class RegistryFeed {
   }
 }
 
-/** A record that has moved to the other prefix has a new create revision, so its time of creation has to tell. */
+/**
+ * A transfer's record gets a new create revision when it moves to the other prefix, so its time of creation has to tell. That
+ * holds for equal keys too, since a recovery can give up a move which is then made again.
+ */
 function isSameLifetime(before: KeyValue, current: KeyValue): boolean {
-  if (before.key === current.key) return before.createRevision === current.createRevision
+  if (before.key === current.key && before.createRevision === current.createRevision) return true
+  if (before.key.startsWith(ANCHOR_PREFIX)) return false
   const createdAtMs = ({ key, modRevision, value }: KeyValue) =>
     ifReadable(() => decodeEntity(lastSegment(key), modRevision, value).entity.createdAtMs)
   return createdAtMs(before) === createdAtMs(current)

@@ -50,11 +50,14 @@ t.test(
       lease: 0,
     })
     const [plain, withStock] = TRANSFERS.prefixes
-    for (const [createdAtMs, wanted] of [
-      [1_000, ['1 to 2']],
-      [2_000, ['1 to none', 'none to 2']],
+    for (const [before, createdAtMs, wanted] of [
+      [plain, 1_000, ['1 to 2']],
+      [plain, 2_000, ['1 to none', 'none to 2']],
+      // A recovery has given up the record's first move.
+      [withStock, 1_000, ['1 to 2']],
+      [withStock, 2_000, ['1 to none', 'none to 2']],
     ] as const) {
-      let entry = record(plain, 1, 1_000)
+      let entry = record(before, 1, 1_000)
       let deliver = (_change: StrongChange) => {}
       const store: Pick<StrongStore, 'list' | 'revision' | 'watch'> = {
         revision: 1,
