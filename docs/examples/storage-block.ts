@@ -14,7 +14,7 @@ export async function breakStorageBlock(node: MeshNode, chunk: Chunk, anchor: An
 
 async function spill(node: MeshNode, chunk: Chunk, pile: string) {
   const [storage, world] = JSON.parse(pile.slice('pile:'.length))
-  for (const { id, ...anchor } of (await node.anchors.list({ storage })).entries) {
+  for (const { id, ...anchor } of (await node.anchors.list({ storage, world })).entries) {
     if ((anchor.ownWorld ? anchor.world : undefined) !== world) continue // It opens a namesake.
     await chunk.session.save() // The pile is stored before the block is gone.
     await node.anchors.delete(id, { cascade: true }).catch((error) => {

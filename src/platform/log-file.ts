@@ -1,11 +1,8 @@
 import { fstatSync, write, writeSync } from 'node:fs'
+import type { Logger } from '../base/model/logger.js'
 
 /** Lines beyond this are left out while the file takes none. */
 const MAX_QUEUED_BYTES = 1024 * 1024
-
-interface Sink {
-  write(text: string): unknown
-}
 
 export interface FileWrites {
   /** Resolves with the number of bytes that the file has taken. */
@@ -17,11 +14,12 @@ export interface FileWrites {
  * A log in a file, which may be on the very disk whose sickness it reports. Node's own stream would then block the event loop,
  * or throw. pino's asynchronous destination would retry a full disk for ever at the exit.
  */
-export class LogFile implements Sink {
+export class LogFile {
   private queued: Uint8Array[] = []
   private queuedBytes = 0
   private lostLines = 0
   private isWriting = false
+  private isExiting = false
 
   constructor(
     private readonly file: FileWrites,
@@ -36,13 +34,21 @@ export class LogFile implements Sink {
       this.queued.push(bytes)
       this.queuedBytes += bytes.length
     }
-    if (!this.isWriting) void this.drain()
+    if (this.isExiting) this.flush()
+    else if (!this.isWriting) void this.drain()
   }
 
-  /** Writes the rest as the process exits. */
+  /** Writes the rest as the process exits, and from then on each line at once, since later listeners of the exit may log. */
+  exit(): void {
+    this.isExiting = true
+    this.flush()
+  }
+
   flush(): void {
     try {
       if (this.queuedBytes > 0) this.file.writeSync(Buffer.concat(this.queued))
+      this.queued = []
+      this.queuedBytes = 0
     } catch {
       // The log is the only place in which this could be reported.
     }
@@ -72,14 +78,16 @@ export class LogFile implements Sink {
 
 let ofProcess: LogFile | undefined
 
-/** Returns the sink itself, unless it is the standard error of this process, and that is a file. All loggers then share one queue. */
-export function logSinkFor(stderr: Sink, onLost: (lines: number) => void): Sink {
+export function writeStandardError(text: string): void {
+  ;(ofProcess ?? process.stderr).write(text)
+}
+
+/** From now on, queues what this package writes to standard error, if that is a file. A signal that kills the process loses the queue. */
+export function queueStandardError(logger: Logger): void {
   // The stream of a worker thread leads to its parent, and has no descriptor.
   const { fd } = process.stderr
-  if (stderr !== process.stderr || fd === undefined) return stderr
   // After a plain stat of a pipe, imports would not follow the symbolic links of pnpm (nodejs/node#51142).
-  if (!fstatSync(fd, { bigint: true }).isFile()) return stderr
-  if (ofProcess) return ofProcess
+  if (ofProcess || fd === undefined || !fstatSync(fd, { bigint: true }).isFile()) return
   const file: FileWrites = {
     write: (bytes) =>
       new Promise((resolve, reject) =>
@@ -87,8 +95,9 @@ export function logSinkFor(stderr: Sink, onLost: (lines: number) => void): Sink 
       ),
     writeSync: (bytes) => void writeSync(fd, bytes),
   }
-  const log = new LogFile(file, onLost)
-  process.once('exit', () => log.flush())
+  const log = new LogFile(file, (lines) =>
+    logger.error({ lines }, 'this log lacks lines, because its file could not be written'),
+  )
+  process.once('exit', () => log.exit())
   ofProcess = log
-  return log
 }

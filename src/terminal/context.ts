@@ -1,4 +1,5 @@
 import type { Environment } from '../base/ports/environment.js'
+import { writeStandardError } from '../platform/log-file.js'
 import { createRealEnvironment } from '../platform/real-environment.js'
 import { standardOutput } from '../platform/standard-streams.js'
 import { endOfSupervision, type Interruption, interruption } from './signals.js'
@@ -32,7 +33,7 @@ export function processContext(): CommandContext {
   const environment = createRealEnvironment()
   return {
     stdout: standardOutput(),
-    stderr: process.stderr,
+    stderr: { isTTY: process.stderr.isTTY, write: writeStandardError },
     stdin: process.stdin,
     variables: process.env,
     environment,

@@ -2,7 +2,6 @@ import type { DestinationStream } from 'pino'
 import { ConfigError } from '../base/model/errors.js'
 import type { Logger } from '../base/model/logger.js'
 import { isoTime } from '../base/util/time-text.js'
-import { logSinkFor } from '../platform/log-file.js'
 import type { CommandContext } from './context.js'
 import { type Paint, painter, type Tone } from './output.js'
 import { plain } from './visible.js'
@@ -20,12 +19,9 @@ export async function createLogger(
 ): Promise<Logger> {
   const { stderr, variables } = context
   const isText = format === 'text' || (format === undefined && stderr.isTTY === true)
-  const sink = logSinkFor(stderr, (lines) =>
-    logger.error({ lines }, 'this log lacks lines, because its file could not be written'),
-  )
   const destination: DestinationStream = isText
-    ? { write: (line) => sink.write(`${textLine(line, painter(stderr, variables))}\n`) }
-    : { write: (line) => sink.write(line) }
+    ? { write: (line) => stderr.write(`${textLine(line, painter(stderr, variables))}\n`) }
+    : { write: (line) => stderr.write(line) }
   // Loaded here, since most commands log nothing.
   const { pino } = await import('pino')
   const logger: Logger = pino({ level, serializers: { error: pino.stdSerializers.err } }, destination)

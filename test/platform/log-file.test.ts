@@ -44,7 +44,9 @@ t.test('the last lines reach a file although the process exits at once', async (
   const module = (name: string) => JSON.stringify(new URL(`../../src/terminal/${name}.js`, import.meta.url))
   const program = `
     const logger = await (await import(${module('logs')})).loggerFromVariables((await import(${module('context')})).processContext())
-    for (const word of ['first', 'second', 'third']) logger.error({}, word)
+    ;(await import(${module('../platform/log-file')})).queueStandardError(logger)
+    for (const word of ['first', 'second']) logger.error({}, word)
+    process.on('exit', () => ['third', 'fourth'].map((word) => logger.error({}, word)))
     process.exit(3)`
   const file = openSync(path, 'a')
   const { status } = spawnSync(process.execPath, ['--input-type=module', '-e', program], {
@@ -54,8 +56,8 @@ t.test('the last lines reach a file although the process exits at once', async (
   t.equal(status, 3)
   t.same(
     readFileSync(path, 'utf8')
-      .match(/first|second|third/g)
+      .match(/first|second|third|fourth/g)
       ?.sort(),
-    ['first', 'second', 'third'],
+    ['first', 'fourth', 'second', 'third'],
   )
 })
