@@ -27,7 +27,8 @@ export const FRESH = wordsOf(`
   transfers+rationing:2 crossings+rationing:2 withdrawals+rationing:2 requests+rationing:2 cheats+rationing:3
   mixed+rounds:8 take-overs+keepers+beats+rounds:4 withdrawals+rounds:3 factory+rounds:2
   lost-disk-hunt+rounds:2 membership+rounds:2 backups+rounds:2 disposables+rounds:2
-  deals+sick:6 cheats+sick:6 fair+sick:4 take-overs+keepers+sick:4 backups+sick:2 mixed+keepers+sick:4
+  deals+sick:6 cheats+sick:6 fair+sick:4 take-overs+keepers+sick:4 backups+sick:2
+  claimed-saves+sick:6 requests+sick:2 mixed+keepers+sick:4
   factory:6 distant:4 others:2
 `)
 

@@ -140,6 +140,8 @@ export class TravellingPlayer {
     for (const [index, result] of results.entries()) {
       const { op } = operations[index]!
       const { amount, corrections = [], error, mark, position = 0 } = result
+      // A server that has stepped aside refuses logins, which the player repeats.
+      if (op === 'saves.open' && error?.code === 'OVERLOADED' && this.run.options.hasSickDisks) continue
       if (error && error.code !== 'SAVE_OWNER_UNAVAILABLE')
         this.run.fail('W21', `${op} of the player failed: ${error.message}`, visit.server.number)
       else if (op === 'saves.confirm') {

@@ -9,6 +9,7 @@ import {
 } from '../base/model/errors.js'
 import { contentHash } from '../base/util/content-hash.js'
 import { partitionOfWorld, SHARED_PARTITION } from '../durable/commit/partitions.js'
+import { DiskStalledError } from '../durable/health/disk-watch.js'
 import type { JournalledRequest } from '../durable/requests/journalled-request.js'
 import { MAX_REQUEST_OPERATIONS } from '../durable/requests/request-part.js'
 import type { Partition } from '../state/partition/partition.js'
@@ -116,6 +117,11 @@ export class RequestRunner {
   }
 }
 
+function isLogin(entry: unknown): boolean {
+  const { ifStranded, op } = entry as { readonly ifStranded?: unknown; readonly op?: unknown }
+  return op === 'saves.open' && ifStranded !== true
+}
+
 /** One pass over the operations of a request. It skips those whose outcome an earlier attempt has recorded. */
 class Attempt {
   /** The partitions that one request has written, until it is answered. */
@@ -159,6 +165,8 @@ class Attempt {
     const operation = OPERATIONS.get(name as string)
     // A refusal is an outcome too. A later version that resumes this request might otherwise accept the operation.
     const refuse = (error: unknown) => {
+      // A server that has stepped aside turns players away. Everything else is repeated until it is back, so that no session fails.
+      if (error instanceof DiskStalledError && !isLogin(entry)) throw error
       if (operation?.kind === 'repeatable') return this.failure(index, error)
       this.earlyLoans.outdatePlan()
       return this.refused(index, error)

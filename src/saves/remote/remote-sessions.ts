@@ -286,8 +286,7 @@ export class RemoteSessions {
       )
     this.parts.host.requireWritable()
     this.parts.requireAccepted()
-    // Nobody plays a save that is only reconciled, and its items stay locked until then.
-    if (!options.ifStranded) this.parts.disk.requireNotAside()
+    this.parts.disk.requireNotAside()
     if (this.registry.isEmbedded(key))
       throw new ConflictError(`${key} has a session in the process of the node; close that first`)
     if (!options.ifStranded) this.requireNotDeparting()
