@@ -191,5 +191,6 @@ export const PAST_SEEDS: readonly (readonly [seed: number, workload: string, wha
   [56667051458560, 'claimed-saves+sick', 'a stranded save is reconciled on a server that is still aside'],
   [112137190211584, 'storage-mod', 'a comparison removes a row, and the server then loses power'],
   [23303172358144, 'storage-mod', "a recovery gives up the move of a transfer's record, which moves again"],
+  [10556506996736, 'storage-mod', 'a link falls silent just after its servers have exchanged their times'],
   [23597114687488, 'claimed-saves+sick', 'a session moves items on a server that is still aside'],
 ]
