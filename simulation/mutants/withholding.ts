@@ -38,7 +38,7 @@ export const withholdingMutants: readonly Mutant[] = [
   },
   {
     ...common,
-    name: 'a-insertion-is-lent',
+    name: 'an-insertion-is-lent',
     apply: (run) =>
       run.override(Settlement.prototype, 'grantable', (grantable) => {
         return function (this: Settlement, entry) {
@@ -64,7 +64,7 @@ export const withholdingMutants: readonly Mutant[] = [
   },
   {
     ...common,
-    name: 'a-lone-restart-finalises-a-save-with-a-insertion',
+    name: 'a-lone-restart-finalises-a-save-with-an-insertion',
     apply: (run) =>
       run.override(
         SaveLoader.prototype as unknown as { needsPeer(): boolean },
@@ -84,7 +84,7 @@ export const withholdingMutants: readonly Mutant[] = [
   },
   {
     ...common,
-    name: 'a-cheat-keeps-a-insertion-by-staying',
+    name: 'a-cheat-keeps-an-insertion-by-staying',
     apply: (run) => run.override(RefusedState.prototype, 'judge', () => () => 'other-cause' as const),
   },
   {

@@ -26,6 +26,10 @@ for (const [name, play] of Object.entries(RECIPE_GAMES))
     t.ok(Object.values(faults).some(Boolean))
   })
 
+t.test('a login in the check does not race the reconciliation after a last crash', async (t) => {
+  await t.resolves(RECIPE_GAMES.accounts!({ seed: 7581, seeds: 1, onProgress() {} }))
+})
+
 t.test("the hopper's recipe repeats a load that waits for a peer", async (t) => {
   const mesh = new TestMesh()
   t.teardown(() => mesh.stop())

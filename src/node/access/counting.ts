@@ -11,6 +11,8 @@ export interface CountingAccess {
   storages(): ReturnType<typeof listStorages>
   wallMs(): number
   isLoading(): boolean
+  /** Reconciles the saves that a crash has left open here, which would otherwise be loaded at some later moment. */
+  reconcileStranded(timeoutMs: number): Promise<void>
 }
 
 export function countingAccess(node: MeshNode): CountingAccess {
@@ -20,6 +22,7 @@ export function countingAccess(node: MeshNode): CountingAccess {
     holdings: () => scanHoldings(core),
     storages: () => listStorages(core),
     isLoading: () => core.saves.sessions.isLoggingIn,
+    reconcileStranded: (timeoutMs) => core.saves.reconciler.reconcileWithin(timeoutMs),
     wallMs: () => core.environment.clock.wallMs(),
   }
 }

@@ -47,6 +47,8 @@ export async function comeToRest(stage: Stage, hosts: readonly Host[]): Promise<
     const all = KINDS.flatMap((kind) => [...tallies.tables[kind].keys()].map((id) => reconcile(kind, id)))
     await Promise.allSettled(all)
     await Promise.all(all)
+    // A server's own load of a stranded save could otherwise win against a login in the test's `check`.
+    for (const server of servers) await countingAccess(server.node).reconcileStranded(RETRY_MS)
     const { entries: transfers } = await node.transfers.list({ limit: 1_000 })
     for (const { enabled, id } of transfers) if (enabled) await node.transfers.update(id, { enabled: false })
   })
