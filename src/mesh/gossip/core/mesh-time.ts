@@ -27,6 +27,8 @@ export class MeshTime {
   private gapMs: number
   /** The time of each linked server, removed with its link. */
   private readonly others = new Map<string, number[]>()
+  /** The servers that have no vote until they are heard again. Each is removed then, or with its link. */
+  private readonly silent = new Set<string>()
   private readonly listeners: ClockShift[] = []
 
   /** Both clocks come from the Environment. */
@@ -56,6 +58,7 @@ export class MeshTime {
   /** The time of a linked server has arrived. */
   heard(server: string, timeMs: number): void {
     this.hasMetOthers = true
+    this.silent.delete(server)
     const samples = this.others.get(server) ?? []
     this.others.set(server, samples)
     if (samples.push(timeMs - this.readMonotonicMs()) > SAMPLES) samples.shift()
@@ -64,7 +67,13 @@ export class MeshTime {
     if (isFar && Math.abs(this.error()) > LONGEST_WAIT_MS) this.follow()
   }
 
+  /** The samples stay, because the first message after a silence is the one that has waited longest. */
+  linkSilent(server: string): void {
+    this.silent.add(server)
+  }
+
   linkLost(server: string): void {
+    this.silent.delete(server)
     this.others.delete(server)
   }
 
@@ -112,7 +121,8 @@ export class MeshTime {
   private middle(): number {
     const monotonicMs = this.readMonotonicMs()
     const times = [this.hasMetOthers ? this.nowMs() : this.readWallMs()]
-    for (const samples of this.others.values()) times.push(monotonicMs + Math.max(...samples))
+    for (const [server, samples] of this.others)
+      if (!this.silent.has(server)) times.push(monotonicMs + Math.max(...samples))
     const set = times.filter((timeMs) => timeMs >= LEAST_TIME_MS)
     const sorted = (set.length > 0 ? set : times).sort((left, right) => left - right)
     return Math.floor(sorted[(sorted.length - 1) >> 1]!)

@@ -114,3 +114,22 @@ t.test('as long as most clocks are right, the time is', async () => {
     }),
   )
 })
+
+t.test('a silent server has no vote, and its first late message sets no clock back', async (t) => {
+  let atMs = 0
+  const trueMs = () => 1_800_000_000_000 + atMs
+  const time = new MeshTime(trueMs, () => atMs)
+  const compareTwice = () => {
+    time.compare()
+    time.compare()
+  }
+  time.heard('late', trueMs())
+  time.heard('wrong', trueMs() - 30_000)
+  for (const server of ['late', 'wrong']) time.linkSilent(server)
+  compareTwice()
+  t.equal(time.nowMs(), trueMs())
+  atMs += 8_000
+  time.heard('late', trueMs() - 7_000)
+  compareTwice()
+  t.equal(time.nowMs(), trueMs())
+})
