@@ -166,7 +166,9 @@ class Attempt {
     // A refusal is an outcome too. A later version that resumes this request might otherwise accept the operation.
     const refuse = (error: unknown) => {
       // A server that has stepped aside turns players away. Everything else is repeated until it is back, so that no session fails.
-      if (error instanceof DiskStalledError && !isLogin(entry)) throw error
+      // A slow disk may keep it aside for good, though, and the client's confirmations must not wait behind a move for so long.
+      const { health } = this.services.core.disk
+      if (error instanceof DiskStalledError && !isLogin(entry) && !health.isSlow) throw error
       if (operation?.kind === 'repeatable') return this.failure(index, error)
       this.earlyLoans.outdatePlan()
       return this.refused(index, error)
