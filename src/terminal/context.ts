@@ -4,6 +4,8 @@ import { createRealEnvironment } from '../platform/real-environment.js'
 import { standardOutput } from '../platform/standard-streams.js'
 import { endOfSupervision, type Interruption, interruption } from './signals.js'
 
+export { queueStandardError } from '../platform/log-file.js'
+
 /** Where text goes. */
 export interface TextSink {
   readonly isTTY?: boolean | undefined
