@@ -1,6 +1,7 @@
 import { pause } from '../../base/util/deadline.js'
 import { SeededRandom } from '../../base/util/seeded-random.js'
 import { ProcessFailure } from '../../platform/forked-program.js'
+import { UNSAVED_STAY_MS } from '../../saves/server/sick-disk.js'
 import { addItems, type Inventory, type Items, type PlayerFacts } from '../core/history/plays.js'
 import { type Character, characterOf, SHOP_STOCK, WARE } from '../players/habits.js'
 import { CHUNK, HOPPER_STOCK } from '../players/hopper-chunk.js'
@@ -65,6 +66,7 @@ export class PlayerProxy {
       saves,
       created,
       silentMs: RECOMMENDED.takeOverSilentAfterMs,
+      ...(!this.stage.cast.assemblesByHand && { unsavedStayMs: UNSAVED_STAY_MS }),
       ...(this.chunkHost && { chunk: CHUNK }),
     }
   }

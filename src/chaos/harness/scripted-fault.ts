@@ -8,6 +8,7 @@ export interface FaultRecipe {
   readonly servers: readonly string[]
   readonly down?: readonly string[]
   readonly lostDisk?: readonly string[]
+  readonly isDiskFull?: boolean
   readonly cloned?: string
   readonly sides?: readonly [readonly string[], readonly string[]]
   /** Injects the fault. The returned function ends it and lists the effects that were observed. */
@@ -31,7 +32,7 @@ export class ScriptedFault implements Fault {
 
   async begin(): Promise<() => Promise<void>> {
     const { stage, active, recipe } = this
-    const { title, servers, down = [], lostDisk = [], cloned, sides } = recipe
+    const { title, servers, down = [], lostDisk = [], isDiskFull, cloned, sides } = recipe
     stage.progress.begin(title)
     const start = stage.now()
     const mend = await stage.orEnd(recipe.begin())
@@ -48,6 +49,7 @@ export class ScriptedFault implements Fault {
           servers,
           down,
           lostDisk,
+          ...(isDiskFull && { isDiskFull }),
           ...(cloned && { cloned }),
           ...(sides && { sides }),
           effects,

@@ -4,7 +4,7 @@ import type { SessionDriver } from '../session/session-driver.js'
 import type { SessionRegistry } from './session-registry.js'
 
 /** A player who cannot be saved stays this long on a server that has stepped aside, in case its disk returns at once. */
-const UNSAVED_STAY_MS = 2_000
+export const UNSAVED_STAY_MS = 2_000
 
 /**
  * Decides what a disk that cannot be written means for the sessions of a server. Those without an unsaved move store *stand-ins*,

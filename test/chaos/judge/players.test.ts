@@ -28,6 +28,7 @@ interface Day {
   readonly inventory?: Partial<Inventory> | 'missing'
   readonly loadedAt?: number
   readonly inVault?: number
+  readonly players?: { readonly unsavedStayMs?: number }
   readonly lines?: readonly HistoryLine[]
 }
 
@@ -47,7 +48,13 @@ function historyOfDay(day: Day): History {
         : [{ type: 'inventory', player: name, login: `${name}-2`, ...held, ...inventory } as const]),
     ]
   }
-  const players = { names: ['steve', 'alex'], saves: 'folder', created: { [GEM]: 64 }, silentMs: 60_000 }
+  const players = {
+    names: ['steve', 'alex'],
+    saves: 'folder',
+    created: { [GEM]: 64 },
+    silentMs: 60_000,
+    ...day.players,
+  }
   const gift = { id: 'g', server: 's1', start: 200, number: 7, from: 'steve-1', to: 'alex-1', item: GEM }
   return historyOf([
     { type: 'run', scenario: 'day', title: '', seed: 1, servers: ['s2'], seconds: 1, players, converged: 1 },
@@ -151,6 +158,26 @@ t.test('a server counts as crashed once it has been silent for as long as the ga
   const day = { lacking: ['steve'], lines: [fault({ end: 90_000 })] }
   t.strictSame(judged({ ...day, loadedAt: 60_300 }), [[], 0, 0])
   t.strictSame(judged({ ...day, loadedAt: 60_299 }), [[COUNT, GIFTS], 0, 10])
+})
+
+t.test('a full disk may take a deal back once its server has sent the players away', async (t) => {
+  const day = {
+    gift: { isDeal: true },
+    lacking: ['steve', 'alex'],
+    lines: [fault({ isDiskFull: true })],
+    players: { unsavedStayMs: 2_000 },
+  }
+  const takenBack = [[GIFTS], 0, 0]
+  t.strictSame(judged({ ...day, loadedAt: 2_300 }), [[], 0, 0])
+  t.strictSame(judged({ ...day, loadedAt: 2_299 }), takenBack, 'they were still playing')
+  t.strictSame(
+    judged({ ...day, lines: [fault({ isDiskFull: true, end: 2_299 })] }),
+    takenBack,
+    'it was brief',
+  )
+  t.strictSame(judged({ ...day, lines: [fault({})] }), takenBack, 'the server had only stalled')
+  t.strictSame(judged({ ...day, players: {} }), takenBack, 'the game waits for its disk')
+  t.strictSame(judged({ ...day, lacking: ['steve'] }), [[COUNT, GIFTS], 0, 10], 'but never half of it')
 })
 
 t.test('a clone passes for a restart of its server', async (t) => {

@@ -184,6 +184,8 @@ export interface Fault {
   readonly down: readonly string[]
   /** The affected servers that lost whatever only their disk held. */
   readonly lostDisk: readonly string[]
+  /** Whether the servers in `down` kept running, and only their disks refused writes. */
+  readonly isDiskFull?: boolean
   /** The server that had a clone running under its name. */
   readonly cloned?: string
   /** The two groups that a cut separates, in one direction or in both. */

@@ -65,7 +65,8 @@ const CHECKS: readonly Check[] = [
  * what it did before. Neither need a server that has met its clone reconcile the sessions of that time.
  *
  * The judge follows each inventory back through its saves. A gift may be missing from them if its server was killed or
- * cloned, or had been silent for a minute, before the older save was loaded. A deal must then be missing from both.
+ * cloned, had been silent for a minute, or had stepped aside with a full disk, before the older save was loaded. A deal must
+ * then be missing from both.
  */
 export function judge(history: History): Verdict {
   const checks = CHECKS.map((check) => check(history))

@@ -87,6 +87,7 @@ export function troubleDisks(
     title: `the disk of ${list(servers)} is ${condition}`,
     servers,
     down: condition === 'full' ? servers : [],
+    isDiskFull: condition === 'full',
     begin,
   }
 }

@@ -94,6 +94,8 @@ function isCutShort(
     if (run.disposable?.includes(server) && fault.lostDisk.includes(server)) return fault.start <= loadedAt
     const isAway = fault.down.includes(server) || fault.sides?.flat().includes(server)
     const awayMs = Math.min(fault.end, loadedAt) - fault.start
-    return isAway && fault.end >= start && awayMs >= run.players!.silentMs
+    const { silentMs, unsavedStayMs = silentMs } = run.players!
+    // A server that has stepped aside ends the sessions that it cannot save, as a crash would.
+    return isAway && fault.end >= start && awayMs >= (fault.isDiskFull ? unsavedStayMs : silentMs)
   })
 }
