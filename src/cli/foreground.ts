@@ -10,7 +10,6 @@ import { doubtAboutSecret } from '../mesh/trust/key-files.js'
 import { serverAccess } from '../node/access/server.js'
 import type { MeshNodeOptions } from '../node/config/config.js'
 import { MeshNode } from '../node/mesh-node.js'
-import { queueStandardError } from '../platform/log-file.js'
 import type { CommandContext } from '../terminal/context.js'
 import { RefusedError } from './errors.js'
 import { consumeFounding, founded, isToFound } from './founding.js'
@@ -47,7 +46,7 @@ export async function runInForeground(
   const { signal, release } = context.interruption(options.isSupervised ? SUPERVISED_STOP_MS : undefined)
   try {
     const nodeConfig = nodeOptions(dataDir, config)
-    if (nodeConfig.outlastDisk) queueStandardError(logger)
+    if (nodeConfig.outlastDisk) context.queueStandardError?.(logger)
     const node = await startNode(context, dataDir, {
       ...nodeConfig,
       environment: context.environment,

@@ -6,7 +6,7 @@ import { serverAccess } from '../node/access/server.js'
 import { HungStopError } from '../node/lifecycle/hung-stop.js'
 import type { StopReport } from '../node/lifecycle/shut-down.js'
 import { MeshNode } from '../node/mesh-node.js'
-import { exitProcess, killProcess, processContext, queueStandardError } from '../terminal/context.js'
+import { exitProcess, killProcess, processContext } from '../terminal/context.js'
 import { loggerFromVariables } from '../terminal/logs.js'
 import { GameServer } from './game-server.js'
 import { storesIn } from './open-stores.js'
@@ -55,7 +55,7 @@ export async function startServer<Player, Chunk = never>(
     context.variables,
     ofNode.environment ?? context.environment,
   )
-  if (settings.node.outlastDisk) queueStandardError(logger)
+  if (settings.node.outlastDisk) context.queueStandardError?.(logger)
   requireTakeOver(game, settings.node)
   const connections = connectionsOf(savesConnections, context.variables)
   const place = await openPlace(settings.saves, { connections, environment: context.environment, logger })

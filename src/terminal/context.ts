@@ -1,10 +1,9 @@
+import type { Logger } from '../base/model/logger.js'
 import type { Environment } from '../base/ports/environment.js'
-import { writeStandardError } from '../platform/log-file.js'
+import { queueStandardError, writeStandardError } from '../platform/log-file.js'
 import { createRealEnvironment } from '../platform/real-environment.js'
 import { standardOutput } from '../platform/standard-streams.js'
 import { endOfSupervision, type Interruption, interruption } from './signals.js'
-
-export { queueStandardError } from '../platform/log-file.js'
 
 /** Where text goes. */
 export interface TextSink {
@@ -29,6 +28,8 @@ export interface CommandContext {
   readonly interruption: (supervisedStopMs?: number) => Interruption
   /** Ends the process although a write hangs. A context that does not own its process lacks it. */
   readonly killProcess?: () => void
+  /** Keeps a sick disk under `stderr` from blocking or ending the process. The logger is told of the lines that this costs. */
+  readonly queueStandardError?: (logger: Logger) => void
 }
 
 export function processContext(): CommandContext {
@@ -40,6 +41,7 @@ export function processContext(): CommandContext {
     variables: process.env,
     environment,
     killProcess,
+    queueStandardError,
     interruption: (supervisedStopMs) =>
       supervisedStopMs === undefined
         ? interruption(environment.clock)
