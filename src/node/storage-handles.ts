@@ -100,6 +100,7 @@ export class StorageHandles {
       operations: core.operations(partition),
       disk: core.disk,
       admitWithdrawal: disposable && ((scope) => disposable.requireSession(scope)),
+      checksPlainPolls: disposable !== undefined && core.config.outlastDisk,
       movedUnscoped: core.config.outlastDisk ? (group) => this.unscoped.note(partition, group) : undefined,
       moveGate: core.moveGate,
       awaitsDisk: this.awaitsDisk,
