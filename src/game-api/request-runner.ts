@@ -9,6 +9,7 @@ import {
 } from '../base/model/errors.js'
 import { contentHash } from '../base/util/content-hash.js'
 import { partitionOfWorld, SHARED_PARTITION } from '../durable/commit/partitions.js'
+import type { DiskHealth } from '../durable/health/disk-health.js'
 import { DiskStalledError } from '../durable/health/disk-watch.js'
 import type { JournalledRequest } from '../durable/requests/journalled-request.js'
 import { MAX_REQUEST_OPERATIONS } from '../durable/requests/request-part.js'
@@ -117,9 +118,15 @@ export class RequestRunner {
   }
 }
 
-function isLogin(entry: unknown): boolean {
+/**
+ * Whether an operation that a stalled disk has refused interrupts its request, which the client then repeats until the server is back, so
+ * that no session fails. A login is refused instead, since its player should go elsewhere. So is everything on a slow disk, which may keep
+ * the server aside for good, while the client's confirmations would wait behind the request.
+ */
+function awaitsDisk(entry: unknown, { isSlow }: DiskHealth): boolean {
   const { ifStranded, op } = entry as { readonly ifStranded?: unknown; readonly op?: unknown }
-  return op === 'saves.open' && ifStranded !== true
+  const isLogin = op === 'saves.open' && ifStranded !== true
+  return !isLogin && !isSlow
 }
 
 /** One pass over the operations of a request. It skips those whose outcome an earlier attempt has recorded. */
@@ -165,10 +172,7 @@ class Attempt {
     const operation = OPERATIONS.get(name as string)
     // A refusal is an outcome too. A later version that resumes this request might otherwise accept the operation.
     const refuse = (error: unknown) => {
-      // A server that has stepped aside turns players away. Everything else is repeated until it is back, so that no session fails.
-      // A slow disk may keep it aside for good, though, and the client's confirmations must not wait behind a move for so long.
-      const { health } = this.services.core.disk
-      if (error instanceof DiskStalledError && !isLogin(entry) && !health.isSlow) throw error
+      if (error instanceof DiskStalledError && awaitsDisk(entry, this.services.core.disk.health)) throw error
       if (operation?.kind === 'repeatable') return this.failure(index, error)
       this.earlyLoans.outdatePlan()
       return this.refused(index, error)

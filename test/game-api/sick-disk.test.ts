@@ -1,7 +1,9 @@
 import t from 'tap'
 import { Metrics } from '../../src/admin/http/metrics.js'
 import { ServedNode } from '../../src/admin/served-node.js'
+import { coreOf } from '../../src/node/internals.js'
 import { TestMesh } from '../../src/testing/test-mesh.js'
+import { until } from '../until.js'
 import { gameOf, move } from './virtual-game.js'
 
 const GEM = 'game:gem'
@@ -46,3 +48,42 @@ t.test(
     t.equal(node.storage('vault').quantity(GEM), 5n)
   },
 )
+
+for (const disk of ['well', 'slow'])
+  t.test(
+    `a node that is still aside with a ${disk} disk refuses a login, and a move only if that is slow`,
+    async (t) => {
+      await using mesh = new TestMesh()
+      await mesh.start('lobby')
+      const node = await mesh.start('mine', { outlastDisk: true })
+      const { health } = coreOf(node).disk
+      await mesh.pass(5_000)
+      const { begin, runner } = gameOf(mesh, node)
+      const write = () => mesh.passUntil(node.storage('other').deposit(GEM, 1).durable)
+      mesh.stallDisk('mine', { syncMs: 2_000 })
+      for (let writes = disk === 'slow' ? 4 : 0; writes > 0; writes--) await write()
+      mesh.heal()
+      await write()
+      mesh.stallDisk('mine')
+      node.storage('other').deposit(GEM, 1)
+      await until(() => health.isAside, { mesh })
+      mesh.heal()
+      await until(() => !health.isStuck, { mesh })
+      t.match(health, { isAside: true, isSlow: disk === 'slow' })
+
+      const requestOf = async (operation: object) => ({
+        client: 'game',
+        sequence: (await runner.lastSequence('game')) + 1,
+        operations: [operation],
+      })
+      const refused = [{ error: { code: 'OVERLOADED' } }]
+      const login = await requestOf({ op: 'saves.open', scope: { player: 'ann' } })
+      t.match(await mesh.passUntil(begin(login)), refused)
+      const deposit = await requestOf(move('deposit', GEM, 5))
+      if (disk === 'well') await t.rejects(mesh.passUntil(begin(deposit)), { code: 'OVERLOADED' })
+      else t.match(await mesh.passUntil(begin(deposit)), refused)
+      await until(() => !health.isAside, { mesh })
+      t.match(await mesh.passUntil(begin(deposit)), disk === 'well' ? [{ amount: '5' }] : refused)
+      t.equal(node.storage('vault').quantity(GEM), disk === 'well' ? 5n : 0n)
+    },
+  )
