@@ -2,6 +2,7 @@ import type { ItemCounts } from 'silo-mesh/server'
 import { TestMesh } from 'silo-mesh/testing'
 import t from 'tap'
 import { loadChunk } from '../../docs/examples/hopper.js'
+import { breakStorageBlock, spillAgain } from '../../docs/examples/storage-block.js'
 import { RECIPE_GAMES } from './recipe-games.js'
 
 t.test(
@@ -51,4 +52,27 @@ t.test("the hopper's recipe repeats a load that waits for a peer", async (t) => 
   })
   t.match((await mesh.passUntil(loading, { timeoutMs: 120_000 })).state, { coal: 8 })
   t.ok(retries >= 2)
+})
+
+t.test("a broken block's pile leaves alone a later block of the same storage", async (t) => {
+  await using mesh = new TestMesh()
+  const server = await mesh.startServer('mine', {
+    defaults: '0.10',
+    player: { create: (): ItemCounts => ({}), inventory: (items) => items },
+    chunk: { create: (): Record<string, ItemCounts> => ({}), inventories: (piles) => piles },
+  })
+  const { node } = server
+  const chunk = await mesh.passUntil(server.loadChunk('w/0,0'))
+  const build = async (coal: number) => {
+    const place = { storage: 'barrel', world: 'w', position: { x: 0, y: 0, z: 0 } }
+    const anchor = await mesh.passUntil(node.anchors.create(place))
+    node.storage('barrel').deposit('coal', coal)
+    return anchor
+  }
+  await mesh.passUntil(breakStorageBlock(node, chunk, await build(5)))
+  const later = await build(7)
+  await mesh.passUntil(spillAgain(node, chunk))
+  t.strictSame([node.anchors.peek(later.id)?.id, node.storage('barrel').quantity('coal')], [later.id, 7n])
+  await mesh.passUntil(breakStorageBlock(node, chunk, later))
+  t.strictSame(Object.values(chunk.state), [{ 'minecraft:coal': 5 }, { 'minecraft:coal': 7 }])
 })
