@@ -270,7 +270,7 @@ function seedCount(): number | undefined {
 function requireKnown(workload: string): void {
   if (!known.includes(withoutBeats(withoutRationing(withoutRounds(withoutSickDisks(workload))))))
     usage(
-      `unknown workload ${workload}; known: ${known.join(', ')}, each also with any of +beats, +rationing and +rounds, in that order`,
+      `unknown workload ${workload}; known: ${known.join(', ')}, each also with any of +beats, +rationing, +rounds and +sick, in that order`,
     )
 }
 

@@ -118,8 +118,8 @@ export class RandomSteps {
     const phase = random.pick(['taken', 'over'])
     const isReached = () => mesh.withDisks.some(({ records }) => records.get(lost)?.phase === phase)
     for (let left = MAX_ROUNDS; left > 0 && !isReached(); left--) yield { kind: 'round' }
-    const [share] = mesh.withDisks.flatMap(({ records }) => records.open.get(lost)?.portions ?? [])
-    const heir = share?.successor ?? this.any()
+    const [portion] = mesh.withDisks.flatMap(({ records }) => records.open.get(lost)?.portions ?? [])
+    const heir = portion?.successor ?? this.any()
     if (phase === 'taken') {
       yield* this.inTurn(heir, 'wipe', 'start')
       for (const to of others) yield { kind: 'link', at: heir, to }

@@ -40,7 +40,6 @@ export function savedItems({ scope, stored }: Traveller): { items: number; owed:
 
 const travellers = new WeakMap<Run, Traveller[]>()
 
-/** The travellers of a run. Only the workloads of saves have any. */
 const withholdingRuns = new WeakSet<Run>()
 
 /** From now on, all sessions of the travellers have their unsaved insertions withheld. */
@@ -52,6 +51,7 @@ export function travellersWithhold(run: Run): boolean {
   return withholdingRuns.has(run)
 }
 
+/** The travellers of a run. Only the workloads of saves have any. */
 export function travellersOf(run: Run): Traveller[] {
   const all = travellers.get(run) ?? []
   travellers.set(run, all)

@@ -2,7 +2,7 @@ import { DEFAULT_TUNING } from '../../src/base/model/tuning.js'
 import type { SeededRandom } from '../../src/base/util/seeded-random.js'
 import type { RunOptions } from './options.js'
 
-/** Every workload and variant also runs with rounds, under its name followed by this. It comes after all other suffixes. */
+/** Every workload and variant also runs with rounds, under its name followed by this. Only `+sick` may follow it. */
 export const WITH_ROUNDS = '+rounds'
 
 /** The name of the workload or variant without that suffix. */

@@ -19,7 +19,7 @@ const tupleOf = (hex: string) => decodeTuple(Buffer.from(hex, 'hex')) as Paramet
 const hexOf = (bytes: Uint8Array) => Buffer.from(bytes).toString('hex')
 
 t.test(
-  'the stage of a session, and whether it has shares, are optional last fields of its mark',
+  'the stage of a session, and whether it withholds its insertions, are optional last fields of its mark',
   async (t) => {
     for (const [hex, stage] of MARKS) {
       const mark = { text: 'm', at: 7, madeMs: 9, isKept: true, kind: 'managed', ...stage } as const

@@ -53,15 +53,15 @@ export function actAsOlderRelease(node: MeshNode): void {
     ],
   })
   const takeOver = steps.takeOver.bind(steps)
-  steps.takeOver = (server, portions) => takeOver(server, portions.map(olderShare), false)
+  steps.takeOver = (server, portions) => takeOver(server, portions.map(olderPortion), false)
 }
 
 function olderRetirement(entry: Retirement): Retirement {
-  return { ...entry, portions: entry.portions.map(olderShare) }
+  return { ...entry, portions: entry.portions.map(olderPortion) }
 }
 
 /** The grantor stays, because without it 0.5.0 has a fault of its own that keeps a retirement open. */
-function olderShare(portion: Portion): Portion {
+function olderPortion(portion: Portion): Portion {
   return { ...portion, chosenAs: undefined, isSettled: false }
 }
 

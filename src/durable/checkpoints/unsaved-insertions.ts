@@ -10,7 +10,7 @@ import type {
 import { isUndone, type ScopedOperation } from './scoped-operation.js'
 
 /** The undo log, from which the unsaved insertions are derived. */
-interface ShareSource {
+interface InsertionSource {
   unreconciled(): readonly string[]
   unsavedMoves(scope: string): readonly ScopedOperation[]
 }
@@ -31,7 +31,7 @@ export class UnsavedInsertions implements InsertionsView {
   private namesRevision: number | undefined
 
   constructor(
-    private readonly log: ShareSource,
+    private readonly log: InsertionSource,
     private readonly names: ItemNames,
   ) {
     this.followNames()
