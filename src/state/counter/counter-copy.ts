@@ -5,28 +5,28 @@ import { isSamePass } from '../model/passed-items.js'
 
 /**
  * The state of a `CrdtCounter`: a copy of one entry's cells, with as much of the version vector as merging needs. It
- * merges as cells do, so the later of a writer's two writes wins. A share that a copy has seen but no longer holds
- * was removed, either by garbage collection or by being folded into a later replica's share.
+ * merges as cells do, so the later of a writer's two writes wins. A cell that a copy has seen but no longer holds
+ * was removed, either by garbage collection or by being folded into a later replica's cell.
  */
 export interface CounterCopy {
   /** Keyed by server id, or by replica id if the counter comes from a storage. */
-  readonly shares: ReadonlyMap<string, CounterShare>
+  readonly cells: ReadonlyMap<string, CounterCell>
   /** The version vector: for each writer, the sequence number up to which this copy has seen all writes. */
   readonly seen: ReadonlyMap<string, number>
   /**
-   * For each server, the latest replica whose share has been folded into a successor, along with all earlier ones.
+   * For each server, the latest replica whose cell has been folded into a successor, along with all earlier ones.
    */
   readonly ended: readonly ReplicaId[]
 }
 
 /** What one writer has added and taken. */
-export interface CounterShare {
-  /** The sequence number of the last write that changed this share. */
+export interface CounterCell {
+  /** The sequence number of the last write that changed this cell. */
   readonly number: number
   readonly deposits: bigint
   readonly withdrawals: bigint
   /**
-   * Items being moved to another share (see passed-items.ts). They count here until that share lists them as taken.
+   * Items being moved to another cell (see passed-items.ts). They count here until that cell lists them as taken.
    */
   readonly passed: readonly PassedAmount[]
   readonly taken: readonly PassName[]
@@ -36,12 +36,12 @@ export interface PassedAmount extends PassName {
   readonly amount: bigint
 }
 
-export const EMPTY_COPY: CounterCopy = { shares: new Map(), seen: new Map(), ended: [] }
+export const EMPTY_COPY: CounterCopy = { cells: new Map(), seen: new Map(), ended: [] }
 
-export function sumOf({ shares }: CounterCopy): bigint {
-  const taken = [...shares.values()].flatMap((share) => share.taken)
+export function sumOf({ cells }: CounterCopy): bigint {
+  const taken = [...cells.values()].flatMap((cell) => cell.taken)
   let value = 0n
-  for (const { deposits, withdrawals, passed } of shares.values()) {
+  for (const { deposits, withdrawals, passed } of cells.values()) {
     value += deposits - withdrawals
     for (const items of passed) if (!taken.some((name) => isSamePass(name, items))) value += items.amount
   }
@@ -49,23 +49,23 @@ export function sumOf({ shares }: CounterCopy): bigint {
 }
 
 export function mergeCopies(left: CounterCopy, right: CounterCopy): CounterCopy {
-  const shares = new Map<string, CounterShare>()
+  const cells = new Map<string, CounterCell>()
   for (const [copy, other] of [
     [left, right],
     [right, left],
   ] as const) {
-    for (const [writer, share] of copy.shares) {
-      const known = other.shares.get(writer)
-      if (known?.number === share.number) shares.set(writer, larger(share, known))
-      else if (known ? known.number < share.number : !hasSeen(other, writer, share.number))
-        shares.set(writer, share)
+    for (const [writer, cell] of copy.cells) {
+      const known = other.cells.get(writer)
+      if (known?.number === cell.number) cells.set(writer, larger(cell, known))
+      else if (known ? known.number < cell.number : !hasSeen(other, writer, cell.number))
+        cells.set(writer, cell)
     }
   }
   const ended = latestOfServers([...left.ended, ...right.ended])
   const seen = new Map(left.seen)
   for (const [writer, number] of right.seen) seen.set(writer, Math.max(number, seen.get(writer) ?? 0))
   for (const writer of seen.keys()) if (isEnded(ended, writer)) seen.delete(writer)
-  return { shares, seen, ended }
+  return { cells, seen, ended }
 }
 
 function hasSeen({ seen, ended }: CounterCopy, writer: string, number: number): boolean {
@@ -77,9 +77,9 @@ function isEnded(ended: readonly ReplicaId[], writer: string): boolean {
 }
 
 /**
- * Merges two shares with the same sequence number. They differ only if one writer changed two copies concurrently.
+ * Merges two cells with the same sequence number. They differ only if one writer changed two copies concurrently.
  */
-function larger(left: CounterShare, right: CounterShare): CounterShare {
+function larger(left: CounterCell, right: CounterCell): CounterCell {
   const deposits = left.deposits < right.deposits ? right : left
   const withdrawals = left.withdrawals < right.withdrawals ? right : left
   return { ...left, deposits: deposits.deposits, withdrawals: withdrawals.withdrawals }

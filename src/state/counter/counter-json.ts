@@ -3,7 +3,7 @@ import { InvalidArgumentError } from '../../base/model/errors.js'
 import { isReplicaId, type ReplicaId } from '../../base/model/identity.js'
 import type { PassName } from '../model/cell.js'
 import { MAX_REPLICA_LENGTH } from '../model/limits.js'
-import type { CounterCopy, CounterShare, PassedAmount } from './counter-copy.js'
+import type { CounterCell, CounterCopy, PassedAmount } from './counter-copy.js'
 
 const FORMAT = 1
 /** The largest serialised counter that is accepted. An item's counter takes about 100 bytes per server. */
@@ -13,39 +13,39 @@ export const MAX_COUNTER_COPY_BYTES = 1024 * 1024
 export interface CrdtCounterJson {
   /** The version of this format. */
   readonly format: 1
-  /** Each server's deposits and withdrawals. In a counter from a storage, the keys are replica ids. */
+  /** Each server's cell, with its deposits and withdrawals. In a counter from a storage, the keys are replica ids. */
   readonly shares: Readonly<Record<string, CounterShareJson>>
-  /** The version vector entries that are ahead of their writer's share. */
+  /** The version vector entries that are ahead of their writer's cell. */
   readonly seen?: Readonly<Record<string, number>>
-  /** Replicas whose shares are part of later ones. */
+  /** Replicas whose cells are part of later ones. */
   readonly ended?: readonly ReplicaId[]
 }
 
-/** What one server has put in and taken out. */
+/** One server's cell, which records what it has put in and taken out. */
 export interface CounterShareJson {
-  /** The sequence number of the server's last write to this share. */
+  /** The sequence number of the server's last write to this cell. */
   readonly number: number
   /** The total deposited, as a decimal string. */
   readonly deposits: string
   /** The total withdrawn, as a decimal string. */
   readonly withdrawals: string
-  /** Items that are moving into another share. */
+  /** Items that are moving into another cell. */
   readonly passed?: readonly { readonly giver: string; readonly number: number; readonly amount: string }[]
-  /** Items that have moved into this share. */
+  /** Items that have moved into this cell. */
   readonly taken?: readonly { readonly giver: string; readonly number: number }[]
 }
 
-export function copyToJson({ shares, seen, ended }: CounterCopy): CrdtCounterJson {
-  const more = [...seen].filter(([writer, number]) => number > (shares.get(writer)?.number ?? 0))
+export function copyToJson({ cells, seen, ended }: CounterCopy): CrdtCounterJson {
+  const more = [...seen].filter(([writer, number]) => number > (cells.get(writer)?.number ?? 0))
   return {
     format: FORMAT,
-    shares: Object.fromEntries(sorted(shares).map(([writer, share]) => [writer, shareToJson(share)])),
+    shares: Object.fromEntries(sorted(cells).map(([writer, cell]) => [writer, cellToJson(cell)])),
     ...(more.length > 0 && { seen: Object.fromEntries(sorted(more)) }),
     ...(ended.length > 0 && { ended }),
   }
 }
 
-function shareToJson({ number, deposits, withdrawals, passed, taken }: CounterShare): CounterShareJson {
+function cellToJson({ number, deposits, withdrawals, passed, taken }: CounterCell): CounterShareJson {
   return {
     number,
     deposits: String(deposits),
@@ -78,18 +78,18 @@ export function copyFromBytes(bytes: Uint8Array): CounterCopy {
 export function copyFromJson(json: unknown): CounterCopy {
   const { format, shares: written, seen: more = {}, ended = [] } = objectOf(json, 'it')
   if (format !== FORMAT) throw malformed(`format ${String(format)} is not known to this version`)
-  const shares = new Map<string, CounterShare>()
+  const cells = new Map<string, CounterCell>()
   const seen = new Map<string, number>()
-  for (const [writer, share] of Object.entries(objectOf(written, 'shares'))) {
-    shares.set(writerOf(writer), shareFromJson(share, writer))
-    seen.set(writer, shares.get(writer)!.number)
+  for (const [writer, cell] of Object.entries(objectOf(written, 'shares'))) {
+    cells.set(writerOf(writer), cellFromJson(cell, writer))
+    seen.set(writer, cells.get(writer)!.number)
   }
   for (const [writer, number] of Object.entries(objectOf(more, 'seen')))
     seen.set(writerOf(writer), Math.max(numberOf(number), seen.get(writer) ?? 0))
-  return { shares, seen, ended: listOf(ended, 'ended').map(replicaOf) }
+  return { cells, seen, ended: listOf(ended, 'ended').map(replicaOf) }
 }
 
-function shareFromJson(json: unknown, writer: string): CounterShare {
+function cellFromJson(json: unknown, writer: string): CounterCell {
   const { number, deposits, withdrawals, passed = [], taken = [] } = objectOf(json, writer)
   return {
     number: numberOf(number),

@@ -1,13 +1,13 @@
 import { COUNTER_LIMIT, checkAmount, checkServerId } from '../../base/model/checks.js'
 import { InvalidArgumentError } from '../../base/model/errors.js'
 import { INSPECT, inspected } from '../../base/util/inspection.js'
-import { type CounterCopy, type CounterShare, EMPTY_COPY, mergeCopies, sumOf } from './counter-copy.js'
+import { type CounterCell, type CounterCopy, EMPTY_COPY, mergeCopies, sumOf } from './counter-copy.js'
 import { type CrdtCounterJson, copyFromBytes, copyFromJson, copyToJson } from './counter-json.js'
 
-const NOTHING: CounterShare = { number: 0, deposits: 0n, withdrawals: 0n, passed: [], taken: [] }
+const NOTHING: CounterCell = { number: 0, deposits: 0n, withdrawals: 0n, passed: [], taken: [] }
 
 /**
- * An immutable PN-counter (Shapiro et al. 2011). Each server has its own share, which records what it deposited and
+ * An immutable PN-counter (Shapiro et al. 2011). Each server has its own cell, which records what it deposited and
  * withdrew, so copies that diverged merge to the same result in any order and any number of times.
  *
  * Every change returns a new counter. One server must not change two copies concurrently, because only the later of
@@ -50,17 +50,17 @@ export class CrdtCounter {
     const value = this.value + deposited - withdrawn
     if (value > COUNTER_LIMIT || value < -COUNTER_LIMIT)
       throw new InvalidArgumentError('counter: the value would be beyond 2^511')
-    const { shares, seen, ended } = this.#copy
-    const share = shares.get(writer) ?? NOTHING
-    const number = share.number + 1
+    const { cells, seen, ended } = this.#copy
+    const cell = cells.get(writer) ?? NOTHING
+    const number = cell.number + 1
     const changed = {
-      ...share,
+      ...cell,
       number,
-      deposits: share.deposits + deposited,
-      withdrawals: share.withdrawals + withdrawn,
+      deposits: cell.deposits + deposited,
+      withdrawals: cell.withdrawals + withdrawn,
     }
     return new CrdtCounter({
-      shares: new Map(shares).set(writer, changed),
+      cells: new Map(cells).set(writer, changed),
       seen: new Map(seen).set(writer, number),
       ended,
     })

@@ -3,7 +3,7 @@ import type { EntryRow } from '../model/rows.js'
 import { foldsBefore } from '../partition/fold-index.js'
 import type { Partition } from '../partition/partition.js'
 import { hasAll } from '../partition/replica-state.js'
-import { type CounterShare, latestOfServers } from './counter-copy.js'
+import { type CounterCell, latestOfServers } from './counter-copy.js'
 import { CrdtCounter } from './crdt-counter.js'
 
 /**
@@ -12,7 +12,7 @@ import { CrdtCounter } from './crdt-counter.js'
  */
 export function counterOf(partition: Partition, entry: EntryRow): CrdtCounter {
   const { folds, table } = partition
-  const shares = new Map<ReplicaId, CounterShare>()
+  const cells = new Map<ReplicaId, CounterCell>()
   const ended = folds.ended()
   for (const row of table.cellsOf(entry)) {
     const state = partition.stateAt(table.replicaOf(row))
@@ -20,7 +20,7 @@ export function counterOf(partition: Partition, entry: EntryRow): CrdtCounter {
     // A page holds only grants, and its totals of zero must not replace those of its replica's main cell.
     if (!folds.counts(row) || number <= state.sweptTo || table.pages.of(row) !== 0) continue
     const { deposited, withdrawn, compensated, passed = [], taken = [] } = table.counterValue(row)
-    shares.set(state.replica, {
+    cells.set(state.replica, {
       number,
       deposits: BigInt(deposited) + BigInt(compensated),
       withdrawals: BigInt(withdrawn),
@@ -31,8 +31,8 @@ export function counterOf(partition: Partition, entry: EntryRow): CrdtCounter {
   }
   // During a catch-up, a missing cell may have been overwritten rather than removed, so it must not count as seen.
   const seen = partition.replicas().flatMap((state): [ReplicaId, number][] => {
-    const number = hasAll(state) ? state.known : (shares.get(state.replica)?.number ?? 0)
+    const number = hasAll(state) ? state.known : (cells.get(state.replica)?.number ?? 0)
     return number === 0 ? [] : [[state.replica, number]]
   })
-  return CrdtCounter.of({ shares, seen: new Map(seen), ended: latestOfServers(ended) })
+  return CrdtCounter.of({ cells, seen: new Map(seen), ended: latestOfServers(ended) })
 }

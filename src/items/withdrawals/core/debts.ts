@@ -25,7 +25,10 @@ export class Debts {
     private readonly withheld: WithheldRights,
   ) {}
 
-  /** Returns the rights that may be spent: none of another session's share, and only fresh deposits while local writes may be missing (invariant W7). */
+  /**
+   * Returns the rights that may be spent. They exclude another session's unsaved insertions, and are only fresh deposits while
+   * local writes may be missing (invariant W7).
+   */
   spendable(entry: EntryRow, spender?: string): Quantity {
     const { own } = this.partition
     const rights = subtractQuantities(own.rights(entry), this.withheld.from(entry, spender))
