@@ -91,7 +91,7 @@ export class LogFeed {
     this.best = candidates[0]
     if (candidates.length === 0 || (!hasNewBest && clock.monotonicMs() - this.askedMs < electionMs / 2))
       return
-    // A hub may be no member yet, or have lost the leader, so one that does not answer twice gives way to the next.
+    // A hub may be no member yet, have lost the leader or wait for its disk, so one that does not answer twice gives way to the next.
     const place = candidates.indexOf(this.feeder ?? '')
     this.standInAsks = place > 0 ? this.standInAsks + 1 : 0
     if (place < 0 || hasNewBest || this.standInAsks > STAND_IN_ASKS) this.turnTo(candidates[0])
@@ -169,6 +169,15 @@ export class LogFeed {
     return driver()?.isLeader === true || clock.monotonicMs() - this.leaderHeardMs < electionMs
   }
 
+  /**
+   * The leader stops sending to a member whose disk acknowledges nothing, but its heartbeats go on. Such a member still
+   * passes on what it has. It no longer tells followers that they have everything, so they turn to another feeder.
+   */
+  private get mayLag(): boolean {
+    const { driver, electionMs } = this.ports
+    return (driver()?.unsyncedMs ?? 0) >= electionMs
+  }
+
   private turnTo(feeder: string | undefined): void {
     this.feeder = feeder
     this.unanswered = 0
@@ -181,7 +190,7 @@ export class LogFeed {
     if (message === undefined) return
     const isEmpty = message.type === 'append' && message.entries.length === 0
     if (isEmpty && this.waiting.size < MAX_WAITING_FOLLOWERS) this.waiting.set(server, follower)
-    if (wantsAnswer || !isEmpty) this.feed(server, message)
+    if (!isEmpty || (wantsAnswer && !this.mayLag)) this.feed(server, message)
   }
 
   private feed(server: string, message: Message): void {

@@ -64,6 +64,8 @@ interface Outstanding {
   readonly position: JournalPosition
   /** What other members may rely on once `ready` is durable. */
   readonly stamp: RaftWatermark
+  /** The monotonic time at which `ready` was given to the journal. */
+  readonly sinceMs: number
 }
 
 /**
@@ -128,6 +130,12 @@ export class RaftDriver {
   /** Whom this member takes for the leader. */
   get leader(): NodeId | undefined {
     return this.raft.leader
+  }
+
+  /** For how long the oldest of this member's pending writes has waited for the disk. */
+  get unsyncedMs(): number {
+    const [oldest] = this.outstanding
+    return oldest ? this.options.environment.clock.monotonicMs() - oldest.sinceMs : 0
   }
 
   status(): RaftStatus {
@@ -287,7 +295,7 @@ export class RaftDriver {
   }
 
   private handle(ready: Ready): void {
-    const { disk, owner, send, append } = this.options
+    const { disk, environment, owner, send, append } = this.options
     for (const message of ready.messages) send(message)
     const records: Uint8Array[] = []
     for (const chunk of ready.chunks) records.push(this.takeChunk(chunk))
@@ -300,7 +308,8 @@ export class RaftDriver {
     const before = this.outstanding.at(-1)?.position ?? JOURNAL_START
     // A `Ready` that needs no sync still waits for earlier ones that do, to preserve their order.
     const written = records.length > 0 ? append(records) : JOURNAL_START
-    this.outstanding.push({ ready, position: ready.mustSync ? written : before, stamp: disk.stamp })
+    const position = ready.mustSync ? written : before
+    this.outstanding.push({ ready, position, stamp: disk.stamp, sinceMs: environment.clock.monotonicMs() })
     for (const entry of ready.committed) this.apply(entry)
     for (const outcome of ready.readOutcomes) owner.readOutcome(outcome)
     for (const outcome of ready.proposalOutcomes) owner.proposalOutcome(outcome)

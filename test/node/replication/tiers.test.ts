@@ -282,3 +282,20 @@ t.test('a new edge that leaves while it waits for its best hub follows the log a
   await mesh.passUntil(presence.depart(undefined))
   t.not(overlay.feeders().length, 0)
 })
+
+t.test("edges keep their locks, and see new anchors, while their feeder's disk hangs", async (t) => {
+  const { mesh, nodes } = await meshOf(t)
+  const edges = inTier(nodes, 'edge')
+  const idle = edges.pop()!
+  const hung = coreOf(idle).overlay.feeders()[0]!
+  mesh.stallDisk(hung)
+  // The leader sends a silent member only a limited number of entries, which these use up.
+  for (let y = 0; y < 40; y++) {
+    const anchorAt = (x: number) => ({ storage: 'vault', world: 'w', position: { x, y, z: 0 } })
+    await mesh.passUntil(Promise.all(edges.map((edge, x) => edge.anchors.create(anchorAt(x)))))
+  }
+  await mesh.pass(3_000)
+  const { entries } = await mesh.passUntil(idle.anchors.list({ limit: 1_000 }))
+  t.equal(entries.length, 200, 'an edge that waits for nothing follows too')
+  t.equal(await mesh.passUntil(idle.locks.executeAtomic('guild', () => 'done')), 'done')
+})
