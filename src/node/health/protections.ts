@@ -166,6 +166,8 @@ export function withUnmentioned(reported: Protections): Protections {
     ...reported,
     rationing: false,
     outlastDisk: false,
+    rounds: false,
+    spareKeepers: false,
     ...(reported.isDescribed && { defaultsOf010: false }),
   }
 }

@@ -4,7 +4,7 @@ import { DEFAULT_TUNING, type RoundTuning } from '../../../src/base/model/tuning
 import { type MeshNode, memorySaves, PLAYER_OPTIONS, plainInventory } from '../../../src/index.js'
 import { Replicator } from '../../../src/mesh/gossip/core/replicator.js'
 import { FEEDER_LATE_MS, FIRST_COPIES } from '../../../src/mesh/gossip/core/rounds/own-moves.js'
-import { adviseProtections, protectionsOf } from '../../../src/node/health/protections.js'
+import { adviseProtections, protectionsOf, withUnmentioned } from '../../../src/node/health/protections.js'
 import { coreOf } from '../../../src/node/internals.js'
 import { TestMesh, type TestNodeOptions } from '../../../src/testing/test-mesh.js'
 import { nonEmpty } from '../../non-empty.js'
@@ -303,4 +303,10 @@ t.test('the advice names a server that does not spare keepers, once the mesh has
   }
   for (const server of 'abc') t.same(await adviceAfter(server), [])
   t.match(await adviceAfter('d'), [{ message: /b runs without the sparing/, remedy: /spare_keepers/ }])
+
+  const beside09 = new Map([
+    ['a', { rounds: true, spareKeepers: true }],
+    ['old', withUnmentioned({})],
+  ])
+  t.match(adviseProtections(beside09), [{ message: /old runs without rounds/ }, { message: /the sparing/ }])
 })
