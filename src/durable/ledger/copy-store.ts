@@ -30,7 +30,7 @@ export const MAX_COPIED_BYTES = FILES_IN_LARGE_LIMIT * LARGEST_FILE_BYTES
 
 /** How far a keeper's copies of the other servers' ledgers reach back. */
 export interface LedgerCopiesStatus {
-  /** The age of the oldest copies, counted in the time for which the keeper has run. */
+  /** How long ago the oldest copies arrived. After a catch-up, their lines are older than that. */
   readonly reachMs: number
   /** The size of their files. */
   readonly bytes: number
