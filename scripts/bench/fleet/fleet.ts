@@ -11,8 +11,6 @@ const DEFAULT_SIZES = '10,17,30,50,100'
 const DEFAULT_SYSTEMS = '0.9,0.10'
 /** The first takes borrow whole vaults, and real processes also have to compile their code. */
 const WARM_UP_SECONDS = { virtual: 3, real: 20 } as const
-/** TCP, WebSocket and encryption add about this much to a frame. */
-const FRAME_OVERHEAD_BYTES = 90
 const MAX_HEAP_FLAG = '--max-old-space-size=12000'
 
 export const FLEET_FLAGS = {
@@ -100,17 +98,16 @@ function meanOf(servers: readonly Usage[]) {
       ? rounded(values.reduce((sum, value) => sum + value) / values.length / unit, 1)
       : null
   }
-  // About half of the frames go each way.
-  const overhead = ({ frames }: Usage) => (FRAME_OVERHEAD_BYTES * frames) / 2
   return {
     count: servers.length,
     thread_percent: mean(({ thread }) => thread, 0.01),
     frames_per_s: mean(({ frames }) => frames, 1)!,
-    in_kb_per_s: mean((usage) => usage.bytesIn + overhead(usage), 1e3),
-    out_kb_per_s: mean((usage) => usage.bytesOut + overhead(usage), 1e3),
+    in_kb_per_s: mean(({ bytesIn }) => bytesIn, 1e3),
+    out_kb_per_s: mean(({ bytesOut }) => bytesOut, 1e3),
     disk_kb_per_s: mean(({ diskBytes }) => diskBytes, 1e3),
     disk_writes_per_s: mean(({ diskWrites }) => diskWrites, 1),
-    memory_mb: mean(({ memoryBytes }) => memoryBytes, 1e6),
+    heap_mb: mean(({ heapBytes }) => heapBytes, 1e6),
+    resident_mb: mean(({ residentBytes }) => residentBytes, 1e6),
   }
 }
 
@@ -122,7 +119,8 @@ function rowsOf(figures: ReturnType<typeof figuresOf>): [string, string][] {
       `${mean.frames_per_s} frames/s`,
       `${mean.in_kb_per_s} kB/s in and ${mean.out_kb_per_s} out`,
       ...(mean.disk_kb_per_s === null ? [] : [`${mean.disk_kb_per_s} kB/s to disk`]),
-      `${mean.memory_mb} MB`,
+      `${mean.heap_mb} MB of heap`,
+      ...(mean.resident_mb === null ? [] : [`${mean.resident_mb} MB resident`]),
     ]
     return [`${role} (${mean.count})`, parts.join(', ')]
   })

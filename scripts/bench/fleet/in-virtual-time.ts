@@ -7,18 +7,29 @@ import { serveParent } from '../child.js'
 import { plainItem, range } from '../core-game.js'
 import { DEFLATE, deflate } from '../factory/deflate.js'
 import { FleetGame } from './fleet-game.js'
-import { type Case, KEEPERS, type Outcome, optionsOf, ROLES, roleOf, serverIdsOf } from './setup.js'
+import {
+  type Case,
+  KEEPERS,
+  liveHeapBytes,
+  type Outcome,
+  optionsOf,
+  ROLES,
+  roleOf,
+  serverIdsOf,
+} from './setup.js'
 import { FRAME_MS, ThreadMeter, WRITE_MS } from './thread-model.js'
 
 /** Within this time the edges have moved to the hubs that they prefer. */
 const OVERLAY_SETTLES_MS = 12_000
+/** TCP, WebSocket and encryption add about this much to a frame. */
+const FRAME_OVERHEAD_BYTES = 90
 const TIMED_OF_A_ROLE = 3
 const PROBES = 12
 const PROBE_EVERY_MS = 70
 const LOOK_EVERY_MS = 10
 
 export async function playInVirtualTime(setup: Case): Promise<Outcome> {
-  const emptyHeap = heapBytes()
+  const emptyHeap = liveHeapBytes()
   const mesh = new TestMesh()
   let meter: ThreadMeter | undefined
   const compress = async (data: Uint8Array) => meter?.offThread(() => deflate(data)) ?? deflate(data)
@@ -46,8 +57,8 @@ export async function playInVirtualTime(setup: Case): Promise<Outcome> {
   const traffic = ids.map(() => ({ frames: 0, bytesIn: 0, bytesOut: 0 }))
   mesh.onFrame = (from, to, _sentUs, { length }) => {
     for (const end of [from, to]) traffic[end]!.frames += 1
-    traffic[from]!.bytesOut += length
-    traffic[to]!.bytesIn += length
+    traffic[from]!.bytesOut += length + FRAME_OVERHEAD_BYTES
+    traffic[to]!.bytesIn += length + FRAME_OVERHEAD_BYTES
   }
   const appended = () => ids.map((id) => ({ ...mesh.diskOf(id).appended }))
   const earlier = appended()
@@ -57,7 +68,7 @@ export async function playInVirtualTime(setup: Case): Promise<Outcome> {
   meter[Symbol.dispose]()
   mesh.onFrame = undefined
   const later = appended()
-  const memoryBytes = (heapBytes() - emptyHeap) / setup.servers
+  const heapBytes = (liveHeapBytes() - emptyHeap) / setup.servers
 
   const [played, visibleMs] = [await all(playing), (await all(probes)).flat()]
   await all(games.map((game) => game.end()))
@@ -80,7 +91,8 @@ export async function playInVirtualTime(setup: Case): Promise<Outcome> {
       diskBytes: (later[number]!.bytes - earlier[number]!.bytes) / setup.seconds,
       diskWrites: writes / setup.seconds,
       thread: threadMs && threadMs / (1_000 * setup.seconds),
-      memoryBytes,
+      heapBytes,
+      residentBytes: undefined,
     }
   })
   const seenMs = played.flatMap((each) => each.seenMs)
@@ -115,12 +127,6 @@ async function timeVisibility(mesh: TestMesh, nodes: readonly MeshNode[], probe:
         timesMs.push(mesh.nowMs - beganMs)
   }
   return timesMs
-}
-
-/** It leaves out buffers, which here include the simulated disks. */
-function heapBytes(): number {
-  globalThis.gc?.()
-  return process.memoryUsage().heapUsed
 }
 
 const handlers = { play: playInVirtualTime }

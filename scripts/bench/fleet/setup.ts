@@ -39,13 +39,17 @@ export type Role = (typeof ROLES)[number]
 export interface Usage {
   readonly role: Role
   readonly frames: number
+  /** The bytes include the headers of TCP and of all layers above it. */
   readonly bytesIn: number
   readonly bytesOut: number
   readonly diskBytes: number | undefined
   readonly diskWrites: number | undefined
   /** The share of the game's thread, from 0 to 1. */
   readonly thread: number | undefined
-  readonly memoryBytes: number
+  /** After a collection. Virtual servers share one heap, so each is given their mean. */
+  readonly heapBytes: number
+  /** The whole process, with its code, its buffers and the garbage that it has not collected yet. */
+  readonly residentBytes: number | undefined
 }
 
 export interface Outcome {
@@ -76,6 +80,12 @@ export function optionsOf(setup: Case, number: number): Partial<MeshNodeOptions>
     ...(setup.system === 'worlds' && { worlds: hosted.map(worldOf) }),
     kind: isKeeper ? 'keeper' : 'game',
   }
+}
+
+/** It leaves out buffers, which in virtual time include the simulated disks. */
+export function liveHeapBytes(): number {
+  globalThis.gc?.()
+  return process.memoryUsage().heapUsed
 }
 
 export function worldOf(server: string): string {
