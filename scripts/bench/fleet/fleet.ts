@@ -9,7 +9,7 @@ import { type Case, GAMES, KEEPERS, type Outcome, ROLES, SYSTEMS, type Usage } f
 
 const DEFAULT_SIZES = '10,17,30,50,100'
 const DEFAULT_SYSTEMS = '0.9,0.10'
-/** The first takes borrow whole vaults, and real processes also have to compile their code. */
+/** The first takes borrow whole vaults. Real processes also have to compile their code, and a full state has as long for its many vaults. */
 const WARM_UP_SECONDS = { virtual: 3, real: 20 } as const
 const MAX_HEAP_FLAG = '--max-old-space-size=12000'
 
@@ -20,6 +20,7 @@ export const FLEET_FLAGS = {
   time: 'with --servers: virtual, where the thread is modelled, or real, with a process for each server (default: virtual)',
   state:
     'with --servers: shrunken, with only the rates of the game, or full, which takes 3 GB at 30 (default: shrunken)',
+  tiers: 'with --servers: the tiersAbove of all servers, which gives hubs to a smaller mesh',
 } as const
 
 export async function playFleets(context: BenchmarkContext): Promise<Record<string, unknown>> {
@@ -34,6 +35,10 @@ export async function playFleets(context: BenchmarkContext): Promise<Record<stri
   if (time === 'virtual' && systems.some((system) => system === 'redis' || system === 'nats'))
     throw new UsageError('--systems: redis and nats need --time real')
   if (isFull && systems.includes('worlds')) throw new UsageError('--systems: worlds needs --state shrunken')
+  if (flags.tiers !== undefined && !(/^\d+$/.test(flags.tiers) && Number(flags.tiers) >= 2))
+    throw new UsageError('--tiers: a whole number from 2 on')
+  const tiers = flags.tiers !== undefined && { tiersAbove: Number(flags.tiers) }
+  const warmUpSeconds = WARM_UP_SECONDS[isFull ? 'real' : time!]
 
   const play = async (setup: Case): Promise<Outcome> => {
     if (time === 'real') return playOnProcesses(setup)
@@ -51,7 +56,7 @@ export async function playFleets(context: BenchmarkContext): Promise<Record<stri
     for (const servers of sizes) {
       let firstThread: number | undefined
       for (const system of systems) {
-        const setup = { servers, game, system, isFull, seconds, warmUpSeconds: WARM_UP_SECONDS[time!] }
+        const setup = { servers, game, system, isFull, seconds, warmUpSeconds, ...tiers }
         const figures = figuresOf(await play(setup))
         const thread = Math.max(...Object.values(figures.roles).map((role) => role.thread_percent ?? 0))
         firstThread ??= thread

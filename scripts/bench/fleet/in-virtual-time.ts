@@ -1,7 +1,6 @@
 /** Plays one case in virtual time. As a program it serves a parent, so that each case has a heap of its own. */
 import { fileURLToPath } from 'node:url'
 import { type MeshNode, memorySaves } from '../../../src/index.js'
-import { DEFAULT_TIERS_ABOVE } from '../../../src/mesh/overlay/core/ranking.js'
 import { TestMesh } from '../../../src/testing/test-mesh.js'
 import { serveParent } from '../child.js'
 import { plainItem, range } from '../core-game.js'
@@ -9,6 +8,7 @@ import { DEFLATE, deflate } from '../factory/deflate.js'
 import { FleetGame } from './fleet-game.js'
 import {
   type Case,
+  hasHubs,
   KEEPERS,
   liveHeapBytes,
   type Outcome,
@@ -108,7 +108,7 @@ async function startNodes(mesh: TestMesh, setup: Case): Promise<MeshNode[]> {
     if (number < KEEPERS) await mesh.passUntil(nodes[number]!.ready)
   }
   await mesh.passUntil(Promise.all(nodes.map(({ ready }) => ready)))
-  await mesh.pass(setup.servers > DEFAULT_TIERS_ABOVE ? OVERLAY_SETTLES_MS : 1_000)
+  await mesh.pass(hasHubs(setup) ? OVERLAY_SETTLES_MS : 1_000)
   return nodes
 }
 

@@ -2,14 +2,13 @@
 import { randomBytes } from 'node:crypto'
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { MeshNodeOptions } from '../../../src/index.js'
-import { DEFAULT_TIERS_ABOVE } from '../../../src/mesh/overlay/core/ranking.js'
 import { natsProgram, redisProgram } from '../../../src/platform/database-programs.js'
 import { freePort } from '../../../src/platform/free-port.js'
 import { cpuMsOf } from '../busy-database-cpu.js'
 import { Child } from '../child.js'
 import { Workplace } from '../workplace.js'
 import type { RealServerChild } from './real-server.js'
-import { type Case, KEEPERS, type Outcome, serverIdsOf } from './setup.js'
+import { type Case, hasHubs, KEEPERS, type Outcome, serverIdsOf } from './setup.js'
 
 const OVERLAY_SETTLES_MS = 12_000
 
@@ -29,7 +28,7 @@ export async function playOnProcesses(setup: Case): Promise<Outcome> {
   }
   const onAll = <Result>(ask: (server: Child<RealServerChild>) => Promise<Result>) =>
     Promise.all(servers.map(ask))
-  if (!backend && setup.servers > DEFAULT_TIERS_ABOVE) await sleep(OVERLAY_SETTLES_MS)
+  if (!backend && hasHubs(setup)) await sleep(OVERLAY_SETTLES_MS)
   await servers.at(-1)!.ask('stock')
   await onAll((server) => server.ask('begin'))
   const [beganMs, backendMs] = [performance.now(), backend?.cpuMs()]

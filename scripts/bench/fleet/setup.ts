@@ -1,5 +1,6 @@
 /** One case of `bench busy --servers`, which is the same in virtual time and on real processes. */
 import type { MeshNode, MeshNodeOptions } from '../../../src/index.js'
+import { DEFAULT_TIERS_ABOVE } from '../../../src/mesh/overlay/core/ranking.js'
 import { coreOf } from '../../../src/node/internals.js'
 import { SERVER_OPTIONS } from '../busy-mesh.js'
 import { range } from '../core-game.js'
@@ -28,6 +29,8 @@ export interface Case {
   readonly system: System
   /** Whether the servers have all their players, vaults and hoppers, and not only the rates of those. */
   readonly isFull: boolean
+  /** In place of the node's default, which gives hubs to a mesh that is small enough for a process for each server. */
+  readonly tiersAbove?: number
   readonly warmUpSeconds: number
   readonly seconds: number
 }
@@ -68,6 +71,10 @@ export function serverIdsOf({ servers }: Case): string[] {
   return range(servers).map((number) => `game-${String(number).padStart(3, '0')}`)
 }
 
+export function hasHubs({ servers, tiersAbove = DEFAULT_TIERS_ABOVE }: Case): boolean {
+  return servers > tiersAbove
+}
+
 /** The first servers are the keepers, and play as the others do. */
 export function optionsOf(setup: Case, number: number): Partial<MeshNodeOptions> {
   const isKeeper = number < KEEPERS
@@ -78,6 +85,7 @@ export function optionsOf(setup: Case, number: number): Partial<MeshNodeOptions>
     ...SERVER_OPTIONS,
     ...(setup.system === '0.9' && { rationScarceItems: false, rounds: false, spareKeepers: false }),
     ...(setup.system === 'worlds' && { worlds: hosted.map(worldOf) }),
+    ...(setup.tiersAbove !== undefined && { tiersAbove: setup.tiersAbove }),
     kind: isKeeper ? 'keeper' : 'game',
   }
 }
