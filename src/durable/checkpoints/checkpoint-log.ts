@@ -588,8 +588,10 @@ export class CheckpointLog {
     followed.isRemote =
       newest?.stage !== undefined ||
       (followed.isRemote && followed.marks.some(({ text }) => text === newest?.text))
+    // A session that begins after a finalised mark makes the operations behind that mark undoable again.
+    const isReopened = followed.marks.at(-1)?.kind === 'finalised'
     followed.marks = marks
-    if (isPruned || finalBelowOf(marks) > 0) this.countDeposits(scope, followed)
+    if (isPruned || isReopened || finalBelowOf(marks) > 0) this.countDeposits(scope, followed)
     this.scopes.delete(scope)
     this.released.delete(scope)
     if (marks.length === 0) return

@@ -413,3 +413,18 @@ t.test('scopes that were closed cleanly are forgotten before an open or a crashe
   t.same(log.unreconciled(), ['player:open', 'player:crashed'])
   t.same([log.isManaged('world:w/1001'), log.isManaged('world:w/1002')], [false, true])
 })
+
+t.test('a deposit behind a finalised mark needs its rights again once a session follows', async (t) => {
+  const real = new Journalled()
+  const needed = () => real.log.undoableDeposits().of('', 'vault', 'sim:item')
+  const mark = real.begin('player:c', 'managed')
+  real.write(['player:c'])
+  real.flush('')
+  t.equal(needed(), 5)
+  real.change([real.log.finalising(mark)])
+  t.equal(needed(), 0)
+  real.begin('player:c', 'managed')
+  t.equal(needed(), 5)
+  real.crash()
+  t.equal(needed(), 5, 'as a restart counts it')
+})
