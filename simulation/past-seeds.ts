@@ -193,4 +193,6 @@ export const PAST_SEEDS: readonly (readonly [seed: number, workload: string, wha
   [23303172358144, 'storage-mod', "a recovery gives up the move of a transfer's record, which moves again"],
   [10556506996736, 'storage-mod', 'a link falls silent just after its servers have exchanged their times'],
   [23597114687488, 'claimed-saves+sick', 'a session moves items on a server that is still aside'],
+  [139120159555584, 'deals+sick', 'a session follows a finalised mark behind which a deposit was not undone'],
+  [43912755806208, 'reporter-hunt', 'the writer returns as a new server while its retirement is fenced'],
 ]

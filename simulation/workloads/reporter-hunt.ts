@@ -3,6 +3,7 @@ import type { SeededRandom } from '../../src/base/util/seeded-random.js'
 import { Retiring } from '../../src/mesh/membership/core/retiring.js'
 import { inspect } from '../../src/node/inspect.js'
 import type { MeshNode } from '../../src/node/mesh-node.js'
+import { isUpTo } from '../../src/state/model/fold.js'
 import type { Server } from '../cluster/server.js'
 import { counters } from './counters.js'
 import { restartWhenRetired } from './membership.js'
@@ -35,7 +36,9 @@ export const reporterHunt: Workload = {
     run.override(Retiring.prototype, 'takes', (takes) => {
       return function (this: Retiring, partition, replica, to) {
         const server = serverOfReplica(replica)
-        const isFenced = server === hunt.writer.name && this.entries.get(server)?.phase === 'fenced'
+        const entry = server === hunt.writer.name ? this.entries.get(server) : undefined
+        // The takeover waits for the member cell of a returned writer, so a lag that covered it too would never end.
+        const isFenced = entry?.phase === 'fenced' && isUpTo(replica, entry.last)
         const lags =
           (isFenced || server === hunt.stalled) && hunt.lagging.has(run.cluster.kernel.owner?.server)
         return !lags && takes.call(this, partition, replica, to)
