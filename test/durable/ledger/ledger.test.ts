@@ -991,3 +991,18 @@ t.test(
     t.same(gap!.entry.unsure, [{ scope: 'world:w', sinceMs: 1_003, untilMs: 1_004 }], 'a copy doubts them')
   },
 )
+
+t.test('a keeper forgets the runs of other servers with the files that held their lines', async (t) => {
+  const home = new Home()
+  await home.open({ maxBytes: 64 * KIB })
+  const copies = (await home.run(home.ledger.copies()))!
+  const rest = { after: 0, upTo: 1, sinceMs: 1, untilMs: 2, end: undefined, clockOffsetMs: 0 }
+  for (let match = 0; match < 600; match++) {
+    const run = { id: `match-${match}/1`, replica: `match-${match}@1`, beganMs: 0, previous: undefined }
+    const lines = [{ ...line(match), origin: { run: run.id, position: 1 } }]
+    await home.run(copies.append({ ...rest, run, lacksMachines: false, lacksWorlds: [] }, lines, () => true))
+  }
+  const spans = copies.spans()
+  t.same([spans.has('match-0/1'), spans.has('match-599/1')], [false, true])
+  t.ok(spans.size < 300, `${spans.size} runs`)
+})
