@@ -6,6 +6,7 @@ import type { ItemVocabulary } from '../base/model/items/item-search.js'
 import type { Logger } from '../base/model/logger.js'
 import type { Environment } from '../base/ports/environment.js'
 import type { Limit } from '../base/util/deadline.js'
+import { DISK_LIMITS } from '../durable/health/disk-health.js'
 import type { LedgerFilter } from '../durable/ledger/entry.js'
 import { withItemTest } from '../durable/ledger/item-pattern.js'
 import type { Ledger } from '../durable/ledger/ledger.js'
@@ -62,7 +63,7 @@ export class ReportRequests {
   private checking: Promise<HealthAnswer> | undefined
   /** The servers whose batch of lines is being stored. Each is removed when that ends. */
   private readonly storingFor = new Set<string>()
-  /** The sync under way, which answers every question that arrives meanwhile. */
+  /** The sync under way, which answers every question that arrives meanwhile, unless it is slow. */
   private syncing: { readonly askers: Map<string, number> } | undefined
   private isStoreFailing = false
   private lastSearchFailure: string | undefined
@@ -194,9 +195,13 @@ export class ReportRequests {
     const askers = new Map([[server, id]])
     this.syncing = { askers }
     try {
+      const { clock } = this.options.environment
+      const beganMs = clock.monotonicMs()
       const proof = this.options.proveDisk()
       if (!proof) return
       await proof
+      // To a server that has asked near its end, a slow sync would look prompt.
+      if (clock.monotonicMs() - beganMs >= DISK_LIMITS.slowMs) return
       for (const [asker, question] of askers)
         this.options.linkTo(asker)?.sendControl(encodeMessage(replyToTuple(question, { type: 'sync' })))
     } catch (error) {

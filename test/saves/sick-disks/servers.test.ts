@@ -80,6 +80,21 @@ for (const [fault, strike] of Object.entries({
     },
   )
 
+t.test('servers whose disks are all slow do not take their own for the slower one', async (t) => {
+  const names = ['lobby', 'mine', 'farm', 'arena', 'nether']
+  const { mesh, servers } = await network(t, names, KEEPERS[1])
+  for (const [place, name] of names.entries()) mesh.stallDisk(name, { syncMs: 1_600 + 200 * place })
+  const judged = new Set<string>()
+  for (let second = 0; second < 40; second++) {
+    for (const name of names) servers[name]!.node.storage('vault').deposit(GEM, 1)
+    await mesh.pass(1_000)
+    for (const name of names) if (coreOf(servers[name]!.node).disk.health.isSlowerThanPeers) judged.add(name)
+  }
+  t.same([...judged], [], 'such a server would give its rights away, and refuse slow logins')
+  t.equal(coreOf(servers.lobby!.node).disk.health.condition, 'slow')
+  mesh.heal()
+})
+
 t.test('a frozen process is not blamed on its disk', async (t) => {
   const { logIn, logs, mesh } = await network(t)
   const ann = await logIn('mine', 'ann')
