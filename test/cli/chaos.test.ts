@@ -35,7 +35,7 @@ t.test('what cannot be played is refused before anything starts', async (t) => {
   t.match(await refusal('run', broken), [2, /broken\.mjs cannot be loaded: Unexpected/])
   t.match(await refusal('run'), [64, /name one or more scenarios, or give --all/])
   t.match(await refusal('run', 'halves', '--all'), [64, /or give --all/])
-  t.match(await refusal('run', 'halves', '--servers', '1'), [64, /a whole number from 2 to 15/])
+  t.match(await refusal('run', 'halves', '--servers', '1'), [64, /a whole number from 2 to 30/])
   t.match(await refusal('report', join(directory, 'none.jsonl')), [2, /there is no file/])
   t.match(await refusal('run', 'lost-backend'), [2, /lost-backend needs --backend/])
   t.match(await refusal('run', 'bridge', '--backend', 'redis'), [2, /bridge needs links/])

@@ -21,7 +21,7 @@ interface RunCommandOptions extends CommonOptions {
 }
 
 const MIN_SERVERS = 2
-const MAX_SERVERS = 15
+const MAX_SERVERS = 30
 const MIN_SECONDS = 5
 const MAX_SECONDS = 24 * 60 * 60
 /** Each server's final read lists every vault, and the history has to stay readable as one string. */
