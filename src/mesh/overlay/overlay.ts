@@ -14,7 +14,7 @@ import type { GossipDriver } from '../gossip/gossip-driver.js'
 import { NOT_NEEDED } from '../link/link.js'
 import type { LinkManager } from '../link/link-manager.js'
 import type { MemberDirectory } from '../membership/members.js'
-import { type LinkPlan, LinkPlanner } from './core/link-plan.js'
+import { byRendezvous, type LinkPlan, LinkPlanner } from './core/link-plan.js'
 import { type Ranking, rank } from './core/ranking.js'
 
 const ROUND_MS = 500
@@ -135,7 +135,9 @@ export class Overlay {
     const { feeder, relays, tier } = this.plan
     // A new edge that is about to link with its own hub would load the log twice. One that is leaving plans no more links.
     if (tier === 'edge' && feeder === undefined && relays.size > 0 && !isLeaving) return []
-    return [...new Set([...(feeder ? [feeder] : []), ...relays, ...this.plan.hubs, ...voters()])].filter(
+    // Hubs often share a host, and so a slow disk. The voters come before the further hubs, in another order for each edge.
+    const others = [...byRendezvous(serverId, [...voters()]), ...this.plan.hubs]
+    return [...new Set([...(feeder ? [feeder] : []), ...relays, ...others])].filter(
       (each) => each !== serverId,
     )
   }
