@@ -180,6 +180,22 @@ t.test('a full disk may take a deal back once its server has sent the players aw
   t.strictSame(judged({ ...day, lacking: ['steve'] }), [[COUNT, GIFTS], 0, 10], 'but never half of it')
 })
 
+t.test('a full disk excuses only the gifts of the seconds around its onset', async (t) => {
+  const givenAt = (start: number) =>
+    judged({
+      gift: { start },
+      lacking: ['steve'],
+      lines: [fault({ isDiskFull: true, start: 20_000, end: 70_000 })],
+      players: { unsavedStayMs: 2_000 },
+      loadedAt: 65_000,
+    })
+  const [excused, doubled] = [
+    [[], 0, 0],
+    [[COUNT, GIFTS], 0, 10],
+  ]
+  t.strictSame([9_999, 10_000, 25_000, 25_001].map(givenAt), [doubled, excused, excused, doubled])
+})
+
 t.test('a clone passes for a restart of its server', async (t) => {
   const cloned = (more: Partial<Fault>) =>
     judged({ lacking: ['steve'], lines: [fault({ down: [], cloned: 's1', ...more })] })

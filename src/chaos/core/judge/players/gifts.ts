@@ -2,6 +2,11 @@ import type { History, Numbered } from '../../history/history.js'
 import type { Gift, Login } from '../../history/plays.js'
 import { type Check, failIfAny } from '../check.js'
 
+/** A gift can be this old and still unsaved when a disk fills: an autosave's interval, and as long again for a busy machine. */
+const UNSAVED_BEFORE_MS = 10_000
+/** A server notices a full disk only at its next write. */
+const NOTICE_MS = 3_000
+
 /** A gift that the final save of the giver, of the receiver, or of both lacks. */
 export interface UnsavedGift {
   readonly gift: Numbered<Gift>
@@ -53,7 +58,7 @@ export function unsavedGifts(history: History): UnsavedGift[] {
     if (lacking.length === 0 || !counted.has(from.player) || !counted.has(to.player)) return []
     const surplus = gift.amount * (Number(lacks(from)) - Number(lacks(to)))
     const isTorn = gift.isDeal === true && surplus !== 0
-    const isRisked = !isTorn && lacking.every((login) => isCutShort(history, login, kept.get(login.id)))
+    const isRisked = !isTorn && lacking.every((login) => isCutShort(history, login, kept.get(login.id), gift))
     return [{ gift, lacking, surplus, isRisked }]
   })
 }
@@ -79,6 +84,7 @@ function isCutShort(
   { crashes, faults, run, starts }: History,
   login: Login,
   kept: Kept | undefined,
+  gift: Gift,
 ): boolean {
   const { savedAt, server, start } = login
   if (!kept || savedAt !== undefined) return false
@@ -94,8 +100,12 @@ function isCutShort(
     if (run.disposable?.includes(server) && fault.lostDisk.includes(server)) return fault.start <= loadedAt
     const isAway = fault.down.includes(server) || fault.sides?.flat().includes(server)
     const awayMs = Math.min(fault.end, loadedAt) - fault.start
-    const { silentMs, unsavedStayMs = silentMs } = run.players!
-    // A server that has stepped aside ends the sessions that it cannot save, as a crash would.
-    return isAway && fault.end >= start && awayMs >= (fault.isDiskFull ? unsavedStayMs : silentMs)
+    if (!isAway || fault.end < start) return false
+    const { silentMs, unsavedStayMs } = run.players!
+    if (awayMs >= silentMs) return true
+    // A server that has stepped aside ends the sessions that it cannot save, which takes back only their last seconds.
+    if (!fault.isDiskFull || unsavedStayMs === undefined || awayMs < unsavedStayMs) return false
+    const sinceOnsetMs = gift.start - fault.start
+    return sinceOnsetMs >= -UNSAVED_BEFORE_MS && sinceOnsetMs <= unsavedStayMs + NOTICE_MS
   })
 }
