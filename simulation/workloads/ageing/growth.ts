@@ -21,7 +21,8 @@ const EXEMPT: Readonly<Record<string, string>> = {
   'CellTable.objects': 'outcomes of withdrawals and marks of starts expire, but not within a run',
   'FreeRows.chunks': 'rows that wait to be used again, after a peak',
   'SegmentDigest.': 'the ledger removes its oldest files, but not within a run',
-  'CopyStore.': "a keeper's copies outlive their servers, and go with its oldest files",
+  'CopyStore.byFile': "a keeper's copies outlive their servers, and go with its oldest files",
+  'CopyStore.joined': 'the same spans, joined',
   'HashSlots.shards': 'a fixed number for each partition',
 }
 
