@@ -6,23 +6,25 @@ type Chunk = LoadedChunk<Record<string, ItemCounts>>
 
 export async function breakStorageBlock(node: MeshNode, chunk: Chunk, anchor: Anchor) {
   const { id, ownWorld, storage, world } = anchor
-  const pile = `pile:${JSON.stringify(ownWorld ? [id, storage, world] : [id, storage])}`
+  const tag = id.slice(-12) // Enough to tell the blocks of one storage apart.
+  const pile = `pile:${JSON.stringify(ownWorld ? [tag, storage, world] : [tag, storage])}`
   if (pile.length > 128) throw new RangeError(`${pile} is too long for a container; use shorter ids`)
   chunk.state[pile] ??= {} // Players pick the items up from here.
   await spill(node, chunk, pile)
 }
 
 async function spill(node: MeshNode, chunk: Chunk, pile: string) {
-  const [broken, storage, world] = JSON.parse(pile.slice('pile:'.length))
-  if (node.anchors.peek(broken)) {
+  const [tag, storage, world] = JSON.parse(pile.slice('pile:'.length))
+  const { entries } = await node.anchors.list({ storage, world })
+  const blocks = entries.filter((each) => (each.ownWorld ? each.world : undefined) === world)
+  const broken = blocks.find(({ id }) => id.endsWith(tag))
+  if (broken) {
     await chunk.session.save() // The pile is stored before the block is gone.
-    await node.anchors.delete(broken, { cascade: true }).catch((error) => {
+    await node.anchors.delete(broken.id, { cascade: true }).catch((error) => {
       if (!(error instanceof NotFoundError)) throw error // Another call has been faster.
     })
   }
-  const { entries } = await node.anchors.list({ storage, world })
-  // The contents stay for as long as another block opens the storage.
-  if (entries.some((other) => (other.ownWorld ? other.world : undefined) === world)) return
+  if (blocks.some((each) => each !== broken)) return // Another block still opens the storage.
   const contents = chunk.session.storage(storage, { world, by: pile })
   for (const { item } of [...contents.items()]) await contents.take(item, Infinity)
 }
