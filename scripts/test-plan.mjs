@@ -317,7 +317,7 @@ export const PLATFORM = ['base/', 'platform/']
  */
 export const COMPUTING = ['node', 'state', 'consensus', 'items', 'saves', 'mesh', 'simulation']
 
-/** These files do not share the process of their folder, because they wait for a long time or replace modules. */
+/** These files do not share the process of their folder, because they wait for a long time, replace modules or need async hooks. */
 export const OWN_PROCESS = [
   'cli/swarm',
   'backends/nats/cluster',
@@ -327,6 +327,7 @@ export const OWN_PROCESS = [
   'platform/odd-file-systems',
   'backends/driver/message-network',
   'base/codec/leading-bom',
+  'testing/blind-spots',
 ]
 
 /** The files of these folders take long, so the slow suite divides them among this many processes. */
