@@ -185,9 +185,9 @@ t.test('a full disk excuses only the gifts of the seconds around its onset', asy
     judged({
       gift: { start },
       lacking: ['steve'],
-      lines: [fault({ isDiskFull: true, start: 20_000, end: 70_000 })],
+      lines: [fault({ isDiskFull: true, start: 20_000, end: 95_000 })],
       players: { unsavedStayMs: 2_000 },
-      loadedAt: 65_000,
+      loadedAt: 90_000,
     })
   const [excused, doubled] = [
     [[], 0, 0],

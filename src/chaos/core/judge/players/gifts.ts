@@ -102,9 +102,9 @@ function isCutShort(
     const awayMs = Math.min(fault.end, loadedAt) - fault.start
     if (!isAway || fault.end < start) return false
     const { silentMs, unsavedStayMs } = run.players!
-    if (awayMs >= silentMs) return true
+    if (!fault.isDiskFull || unsavedStayMs === undefined) return awayMs >= silentMs
     // A server that has stepped aside ends the sessions that it cannot save, which takes back only their last seconds.
-    if (!fault.isDiskFull || unsavedStayMs === undefined || awayMs < unsavedStayMs) return false
+    if (awayMs < unsavedStayMs) return false
     const sinceOnsetMs = gift.start - fault.start
     return sinceOnsetMs >= -UNSAVED_BEFORE_MS && sinceOnsetMs <= unsavedStayMs + NOTICE_MS
   })
