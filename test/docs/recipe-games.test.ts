@@ -76,3 +76,26 @@ t.test("a broken block's pile leaves alone a later block of the same storage", a
   await mesh.passUntil(breakStorageBlock(node, chunk, later))
   t.strictSame(Object.values(chunk.state), [{ 'minecraft:coal': 5 }, { 'minecraft:coal': 7 }])
 })
+
+t.test('blocks of one storage break one by one, or together, whatever their ids', async (t) => {
+  await using mesh = new TestMesh()
+  const server = await mesh.startServer('mine', {
+    defaults: '0.10',
+    player: { create: (): ItemCounts => ({}), inventory: (items) => items },
+    chunk: { create: (): Record<string, ItemCounts> => ({}), inventories: (piles) => piles },
+  })
+  const { node } = server
+  const chunk = await mesh.passUntil(server.loadChunk('w/0,0'))
+  const build = (x: number) => {
+    const id = `018f000${x}-0000-7000-8000-000000000001`
+    return node.anchors.create({ id, storage: 'barrel', world: 'w', position: { x, y: 0, z: 0 } })
+  }
+  const [first, second, third] = await mesh.passUntil(Promise.all([build(0), build(1), build(2)]))
+  node.storage('barrel').deposit('coal', 7)
+  await mesh.passUntil(breakStorageBlock(node, chunk, second))
+  await mesh.passUntil(spillAgain(node, chunk))
+  const standing = [first, second, third].map(({ id }) => node.anchors.peek(id) !== undefined)
+  t.strictSame([standing, node.storage('barrel').quantity('coal')], [[true, false, true], 7n])
+  await mesh.passUntil(Promise.all([first, third].map((block) => breakStorageBlock(node, chunk, block))))
+  t.equal(node.storage('barrel').quantity('coal'), 0n)
+})
