@@ -299,3 +299,14 @@ t.test("edges keep their locks, and see new anchors, while their feeder's disk h
   t.equal(entries.length, 200, 'an edge that waits for nothing follows too')
   t.equal(await mesh.passUntil(idle.locks.executeAtomic('guild', () => 'done')), 'done')
 })
+
+t.test(
+  'an edge asks its own hubs for the log, then the voters, and only then the further hubs',
+  async (t) => {
+    const { nodes } = await meshOf(t, (number) =>
+      number < 3 ? { kind: 'keeper', spareKeepers: true } : { spareKeepers: true },
+    )
+    const further = coreOf(nodes.at(-1)!).overlay.feeders().slice(2)
+    t.same(further, ['s0', 's4', 's5'], 's0 only votes, s4 is a hub that votes, and s5 is only a hub')
+  },
+)
