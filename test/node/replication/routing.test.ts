@@ -1,6 +1,7 @@
 import t, { type Test } from 'tap'
 import { encodeMessage } from '../../../src/base/codec/encode.js'
 import { MessageType } from '../../../src/base/codec/message-type.js'
+import { MAX_MESSAGE_BYTES } from '../../../src/base/codec/wire-value.js'
 import { silentLogger } from '../../../src/base/model/logger.js'
 import type { MeshNode } from '../../../src/index.js'
 import { asksToTuple } from '../../../src/items/withdrawals/borrow-messages.js'
@@ -70,6 +71,44 @@ t.test('a relay cannot ask for rights in the name of another server', async (t) 
   t.ok(warnings.includes('a routed message was dropped'))
   t.equal(first.status().links, 1, 'the link stays')
   t.ok(first.storage('vault').tryWithdraw('diamond', 10), 'and so do the rights')
+})
+
+t.test('an answer that is larger than a frame crosses a relay', async (t) => {
+  const { mesh, first, last } = await lineOf(t, 'abc', () => ({ ledger: {} }))
+  const storage = last.storage('vault'.repeat(24))
+  for (let amount = 1; amount <= 1_000; amount++)
+    storage.deposit(`${'long_name_'.repeat(12)}${amount}`, amount)
+  await mesh.pass(1_000)
+  const { entries } = await mesh.passUntil(first.ledger.search({ limit: 1_000 }))
+  t.equal(entries.length, 1_000)
+})
+
+/** Sends so many requests for rights in one turn that their signed envelope is larger than a frame. */
+function askInBulk(asker: MeshNode, lender: MeshNode) {
+  const ends = { partition: '', from: asker.status().replica, to: lender.status().replica }
+  const ask = { storage: 'vault', item: 'minecraft:diamond', target: 4, purpose: 'debt' } as const
+  const request = encodeMessage(asksToTuple(ends, [ask]))
+  const link = coreOf(asker).gossip.linkTo(lender.status().serverId)!
+  for (let bytes = 0; bytes <= MAX_MESSAGE_BYTES; bytes += request.length) link.sendControl(request)
+}
+
+t.test('a signed envelope that is larger than a frame crosses a relay', async (t) => {
+  const { mesh, first, last } = await lineOf(t, 'abc')
+  first.storage('vault').deposit('diamond', 10)
+  await mesh.pass(1_000)
+  askInBulk(last, first)
+  await mesh.pass(500)
+  t.ok(last.storage('vault').tryWithdraw('diamond', 4))
+})
+
+t.test('such an envelope is kept from a server whose process it would end', async (t) => {
+  const { mesh, first, last, nodes } = await lineOf(t, 'abc')
+  first.storage('vault').deposit('diamond', 10)
+  await mesh.pass(1_000)
+  coreOf(nodes[1]!).gossip.replicator.peers.get('a')!.takesLargeEnvelopes = false
+  askInBulk(last, first)
+  await mesh.pass(500)
+  t.ok(first.storage('vault').tryWithdraw('diamond', 10))
 })
 
 t.test('nothing is routed to a server of protocol version 5, which still gets all writes', async (t) => {

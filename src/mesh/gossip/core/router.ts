@@ -8,7 +8,7 @@ import {
 } from '../../../base/codec/expect.js'
 import { MessageType } from '../../../base/codec/message-type.js'
 import { decodeTuple } from '../../../base/codec/safe-cbor.js'
-import type { WireTuple } from '../../../base/codec/wire-value.js'
+import { MAX_MESSAGE_BYTES, MAX_PARTED_BYTES, type WireTuple } from '../../../base/codec/wire-value.js'
 import { MAX_SERVER_ID_LENGTH } from '../../../base/model/identity.js'
 import type { Membership } from './membership.js'
 import type { Contact, Peer, PeerLink } from './peer.js'
@@ -19,6 +19,8 @@ export const MAX_HOPS = 32
 /** The messages and bytes that leave for one server in one turn. Further ones are dropped, as any routed one may be. */
 export const MAX_ROUTED_MESSAGES = 4_096
 export const MAX_ROUTED_BYTES = 5 * 1024 * 1024
+/** The feature of a server that handles an envelope above `MAX_MESSAGE_BYTES`. Such an envelope would end the process of any other. */
+export const LARGE_ENVELOPES_FEATURE = 'large-envelopes'
 /** A larger envelope uses the bulk queue, so that a relay's control queue cannot overflow on behalf of others. */
 const MAX_CONTROL_BYTES = 32 * 1024
 const SIGNATURE_BYTES = 64
@@ -174,14 +176,15 @@ export class Router {
   private pass(to: string, envelope: WireTuple, source: Peer | undefined): void {
     const hop = this.nextHop(to)
     if (!hop?.routes || hop === source) return
-    const bytes = encodeMessage(envelope)
+    const bytes = encodeMessage(envelope, MAX_PARTED_BYTES)
+    if (bytes.length > MAX_MESSAGE_BYTES && !hop.takesLargeEnvelopes) return
     if (bytes.length > MAX_CONTROL_BYTES) hop.link.sendBulk(bytes)
     else hop.link.sendControl(bytes)
   }
 }
 
 function signedBytes(to: string, from: string, messages: Uint8Array[]): Uint8Array {
-  return encodeMessage(['silo-mesh routed', to, from, messages])
+  return encodeMessage(['silo-mesh routed', to, from, messages], MAX_PARTED_BYTES)
 }
 
 /** Reads the type of a message that this server has encoded, a short tuple that begins with a number below 256. */
