@@ -21,12 +21,18 @@ export interface ForkedProgramOptions {
   readonly onUnexpectedEnd?: (error: ProcessFailure) => void
 }
 
+interface OpenQuestion {
+  resolve(result: unknown): void
+  reject(error: Error): void
+  readonly timer: NodeJS.Timeout | undefined
+}
+
 /** A module that runs in a child process, answers questions, and may be killed and launched again. */
 export class ForkedProgram<Handlers extends ProgramHandlers, News = unknown> {
   /** Hears what the program passes to `reportToParent`. */
   onNews: ((news: News) => void) | undefined
   private child: ChildProcess | undefined
-  private readonly waiting = new Map<number, { resolve(result: unknown): void; reject(error: Error): void }>()
+  private readonly waiting = new Map<number, OpenQuestion>()
   private lastId = 0
 
   constructor(private readonly options: ForkedProgramOptions) {}
@@ -81,12 +87,12 @@ export class ForkedProgram<Handlers extends ProgramHandlers, News = unknown> {
     let timer: NodeJS.Timeout | undefined
     try {
       return await new Promise((resolve, reject) => {
-        this.waiting.set(id, { resolve, reject })
+        const silence = `${program} gave no answer to "${name}" within ${answerTimeoutMs} ms`
+        if (answerTimeoutMs !== undefined)
+          timer = setTimeout(() => reject(new ProcessFailure(silence)), answerTimeoutMs)
+        this.waiting.set(id, { resolve, reject, timer })
         // A send fails only if the process has ended, which the exit handler reports.
         child.send({ id, name, argument } satisfies Question, () => undefined)
-        if (answerTimeoutMs === undefined) return
-        const silence = `${program} gave no answer to "${name}" within ${answerTimeoutMs} ms`
-        timer = setTimeout(() => reject(new ProcessFailure(silence)), answerTimeoutMs)
       })
     } finally {
       clearTimeout(timer)
@@ -94,9 +100,10 @@ export class ForkedProgram<Handlers extends ProgramHandlers, News = unknown> {
     }
   }
 
-  /** Suspends or resumes the process. */
+  /** Suspends or resumes the process. A resumed one gets the whole time again for each open question, since it could not work on them. */
   signal(name: 'SIGSTOP' | 'SIGCONT'): void {
     this.child?.kill(name)
+    if (name === 'SIGCONT') for (const { timer } of this.waiting.values()) timer?.refresh()
   }
 
   /** Sends SIGKILL, and resolves when the process is gone. */

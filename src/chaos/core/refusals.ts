@@ -24,7 +24,7 @@ const REASONS: Readonly<Record<string, string>> = {
   DISK_FULL: 'the disk was full',
   SAVE_OWNER_UNAVAILABLE: "the player's last server had not released the save",
   SAVE_OVERDUE: 'an earlier move was still unsaved',
-  SAVE_CALLBACK_FAILED: 'the store of saves failed',
+  SAVE_CALLBACK_FAILED: 'the store of saves failed, or a new server reached no majority to check it',
   SAVE_WRITE_STALLED: 'the store of saves did not answer',
   SCOPE_CLOSED: 'the session had ended',
   TOGETHER_REFUSED: 'a gift could not have been saved at once',

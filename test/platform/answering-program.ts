@@ -1,0 +1,3 @@
+import { serveParent } from '../../src/platform/serve-parent.js'
+
+serveParent({ never: () => new Promise(() => undefined) })
